@@ -16,7 +16,7 @@ const SHOWN = `resource data {
 }
 `
 
-/** What the tools find in the file while they adjust, and what is in it afterwards. */
+/** The content of the resource file during `drbdadm adjust`, and afterwards. */
 async function adjustFile(shown: string | undefined, wanted: string) {
   let [file, given] = [wanted, '']
   const context = {
@@ -40,13 +40,13 @@ async function adjustFile(shown: string | undefined, wanted: string) {
   return { given, file }
 }
 
-describe('what runs is brought in line with its configuration', () => {
+describe('adjusting a DRBD resource', () => {
   const wanted = 'disk {\n    on-io-error detach;\n    size 65536k;\n  }'
   const asItIs = wanted.replace('65536k', '32768k')
   it.each([
-    ['but keeps its size', SHOWN, asItIs],
-    ['and gets a disk of the wanted size when it has none', 'resource data {\n}\n', wanted],
-    ['and comes up with the wanted size', undefined, wanted],
+    ['keeps the current size of an attached disk', SHOWN, asItIs],
+    ['uses the desired size if no disk is attached', 'resource data {\n}\n', wanted],
+    ['uses the desired size if the resource is down', undefined, wanted],
   ])('%s', async (_, shown, given) => {
     expect(await adjustFile(shown, wanted)).toEqual({ given, file: wanted })
   })

@@ -11,23 +11,24 @@ export async function adjustResource(
   name: string,
   signal?: AbortSignal,
 ): Promise<void> {
-  const wanted = (await files.read(name)) ?? ''
+  const desiredText = (await files.read(name)) ?? ''
   const isUp = watch.find(name) !== undefined
-  const text = isUp
-    ? withAttachedDiskSize(await tools.setup(['show', name], { signal }), wanted)
-    : wanted
-  if (text !== wanted) await files.write(name, text)
+  const appliedText = isUp
+    ? withAttachedDiskSize(await tools.setup(['show', name], { signal }), desiredText)
+    : desiredText
+  if (appliedText !== desiredText) await files.write(name, appliedText)
 
   try {
     await tools.adm(files.pathOf(name), ['adjust', name], { signal })
   } finally {
-    // It may have grown by the next boot, and is not attached with less than it has.
-    if (text !== wanted) await files.write(name, wanted)
+    // Restore the desired size: the device may grow before the next boot, and DRBD refuses to
+    // attach a disk with a configured size below its current one.
+    if (appliedText !== desiredText) await files.write(name, desiredText)
   }
 }
 
 /** The configuration with the size that `drbdsetup show` reports for an attached disk. Pure. */
-export function withAttachedDiskSize(shown: string, text: string): string {
-  const sectors = /^\s+size\s+(\d+)s;/m.exec(shown)?.[1]
+export function withAttachedDiskSize(showOutput: string, text: string): string {
+  const sectors = /^\s+size\s+(\d+)s;/m.exec(showOutput)?.[1]
   return sectors === undefined ? text : text.replace(/ size \d+k;/, ` size ${+sectors / 2}k;`)
 }

@@ -4,7 +4,7 @@ import { batchCalls } from '../pools/index.ts'
 import type { ConfigFiles } from './config-files.ts'
 import type { DrbdTools } from './tools.ts'
 
-/** Those that wait for the tools share one run of them. */
+/** Returns a function that brings up a resource. Queued calls share one `drbdadm up`. */
 export function createBringUp(
   clock: Clock,
   tools: DrbdTools,
@@ -13,16 +13,16 @@ export function createBringUp(
   const queue = createKeyedQueue(1)
   return batchCalls({
     clock,
-    together: (take) =>
+    together: (takeBatch) =>
       queue.run('tools', async () => {
-        const names = take()
+        const names = takeBatch()
         const [first = ''] = names
         const path = names.length === 1 ? files.pathOf(first) : await files.gather(names)
 
-        // Where nothing is yet the tools need not compare.
+        // None of these is in the kernel yet, so `up` saves the comparison that `adjust` makes.
         await tools.adm(path, ['up', ...names], { resourceCount: names.length })
       }),
-    // The run that failed may have got half way.
+    // A failed batch may have brought the resource partly up, so the retry uses `adjust`.
     alone: (name) =>
       queue.run('tools', async () => void (await tools.adm(files.pathOf(name), ['adjust', name]))),
   })

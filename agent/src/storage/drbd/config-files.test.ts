@@ -27,7 +27,7 @@ describe('configuration files', () => {
 
   const open = () => createConfigFiles(directory, createDrbdTools(runner))
 
-  it('are accepted by the tools, and nobody else can read them', async () => {
+  it('are accepted by drbdadm, and readable only by their owner', async () => {
     const files = open()
     const text = render({ 'net.ping-int': '5' })
     await files.check('data', text)
@@ -45,7 +45,7 @@ describe('configuration files', () => {
     expect(await readdir(directory)).toEqual([])
   })
 
-  it('are given to the tools together, and those that are not named stay out', async () => {
+  it('can be batched into one file that includes only the named resources', async () => {
     const files = open()
     for (const [index, name] of ['data', 'logs', 'more'].entries()) {
       const numbers = { minor: 1000 + index, port: 7000 + index }
@@ -61,8 +61,8 @@ describe('configuration files', () => {
   })
 
   it.each([
-    ['no option', { 'net.no-such-option': '1' }, /no-such-option/],
-    ['no value', { 'net.ping-int': 'soon' }, /soon/],
+    ['unknown option', { 'net.no-such-option': '1' }, /no-such-option/],
+    ['invalid value', { 'net.ping-int': 'soon' }, /soon/],
     ['out of range', { 'net.ping-int': '100000' }, /ping-int/],
   ])('are refused with the reason: %s', async (_, options, reason) => {
     const error = await open()
@@ -83,7 +83,7 @@ describe('configuration files', () => {
     expect(() => render(options)).toThrow(/replication option/)
   })
 
-  it('are found by the tools of the host, or it is said why not', async () => {
+  it("are included in the host's DRBD configuration, or a warning explains the failure", async () => {
     const path = join(directory, 'keelson.res')
     expect(await writeHostInclude(path, directory)).toBe(undefined)
     const problem = await writeHostInclude(join(directory, 'no', 'such', 'place'), directory)

@@ -10,31 +10,31 @@ import { writeFileDurably } from '@keelson/shared/exec'
 import { ifExists } from '../pools/index.ts'
 import type { DrbdTools } from './tools.ts'
 
-/** Configuration of the resources that come up together. No volume has a dot in its name. */
+/** The configuration of a batch of resources. It cannot collide: volume names have no dots. */
 export const BATCH_FILE = 'several.at.once.conf'
 
 /** Configuration files of this node's resources. */
 export interface ConfigFiles {
-  /** What the tools are given for one resource. */
+  /** The path to pass to `drbdadm -c` for one resource. */
   pathOf(name: string): string
-  /** Writes what the tools are given for several at once, and returns its path. */
+  /** Writes one file that includes all of these resources, and returns its path. */
   gather(names: readonly string[]): Promise<string>
   /** The applied configuration, or undefined. */
   read(name: string): Promise<string | undefined>
-  /** Raises INVALID_ARGUMENT when the tools do not accept `text`; the applied one stays. */
+  /** Throws INVALID_ARGUMENT if `drbdadm` rejects `text`. The applied configuration is kept. */
   check(name: string, text: string, signal?: AbortSignal): Promise<void>
   write(name: string, text: string): Promise<void>
   remove(name: string): Promise<void>
 }
 
-/** Files in `directory`, which exists. */
+/** Keeps the files in `directory`, which must exist. */
 export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFiles {
   const pathOf = (name: string) => join(directory, `${name}.conf`)
-  const resourceOf = (name: string) => join(directory, `${name}.res`)
-  const wrap = (...names: readonly string[]) =>
+  const resourcePathOf = (name: string) => join(directory, `${name}.res`)
+  const renderWrapper = (...names: readonly string[]) =>
     [
       'global { usage-count no; }',
-      ...names.map((name) => `include "${resourceOf(name)}";`),
+      ...names.map((name) => `include "${resourcePathOf(name)}";`),
       '',
     ].join('\n')
 
@@ -42,12 +42,12 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
     pathOf,
     async gather(names) {
       const path = join(directory, BATCH_FILE)
-      await writeFile(path, wrap(...names), { mode: 0o600 })
+      await writeFile(path, renderWrapper(...names), { mode: 0o600 })
       return path
     },
-    read: (name) => ifExists(readFile(resourceOf(name), 'utf8')),
+    read: (name) => ifExists(readFile(resourcePathOf(name), 'utf8')),
     async check(name, text, signal) {
-      // No volume has a dot in its name.
+      // This cannot collide with another volume's files, because volume names have no dots.
       const draft = join(directory, `${name}.draft`)
       await writeFileDurably(draft, `global { usage-count no; }\n${text}`)
 
@@ -64,12 +64,12 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
       }
     },
     async write(name, text) {
-      // In this order a resource that can be read is one that the tools can be given.
-      await writeFileDurably(pathOf(name), wrap(name))
-      await writeFileDurably(resourceOf(name), text)
+      // The wrapper goes first, so that it exists whenever `read` finds the resource file.
+      await writeFileDurably(pathOf(name), renderWrapper(name))
+      await writeFileDurably(resourcePathOf(name), text)
     },
     async remove(name) {
-      for (const path of [resourceOf(name), pathOf(name)]) await ifExists(unlink(path))
+      for (const path of [resourcePathOf(name), pathOf(name)]) await ifExists(unlink(path))
     },
   }
 }
@@ -84,8 +84,8 @@ export async function writeHostInclude(
 ): Promise<string | undefined> {
   const text = `# Written by the agent of Keelson.\ninclude "${directory}/*.res";\n`
   try {
-    const before = await ifExists(readFile(path, 'utf8'))
-    if (before !== text) await writeFileDurably(path, text, { mode: 0o644 })
+    const currentText = await ifExists(readFile(path, 'utf8'))
+    if (currentText !== text) await writeFileDurably(path, text, { mode: 0o644 })
     return undefined
   } catch (error) {
     return `${path} cannot be written, so drbdadm does not show the volumes: ${String(error)}`

@@ -15,51 +15,55 @@ import type { ResourceRecord } from './records.ts'
 import { connectedPeers, hashResourceConfig, withoutTwoPrimaries } from './render.ts'
 
 /** How long a returning node waits for its peers, which may also be down. */
-const PEERS_MS = 15_000
+const PEER_WAIT_MS = 15_000
 
 /**
  * Validates, writes and applies the configuration with the DRBD tools. On failure, restores the
  * previous configuration so that the files match the kernel.
  */
-export async function configureResource(subject: ResourceContext): Promise<void> {
-  const { context, config, record, kernel, signal } = subject
+export async function configureResource(resource: ResourceContext): Promise<void> {
+  const { context, config, record, kernel, signal } = resource
   const { files } = context
   const { text, hash } = renderDesiredConfig(context, config)
-  const returns = kernel() === undefined && record().wasUpToDate
-  const gone = formerPeers(record(), config)
+  const isRejoining = kernel() === undefined && record().wasUpToDate
+  const removedPeers = formerPeers(record(), config)
 
-  // One that is simply brought up shows by itself that its metadata is gone.
-  const isSimple = kernel() === undefined && gone.length === 0
-  if (isSimple && config.disk !== undefined && record().hasMetadata) await relocateMetadata(subject)
-  if (config.disk !== undefined && !isSimple && !isAttached(subject)) await checkMetadata(subject)
+  // A plain `up` fails if the metadata is gone, so it needs no check in advance.
+  const isPlainUp = kernel() === undefined && removedPeers.length === 0
+  if (config.disk !== undefined) {
+    if (isPlainUp && record().hasMetadata) await relocateMetadata(resource)
+    if (!isPlainUp && !isAttached(resource)) await checkMetadata(resource)
+  }
+
   if (kernel() === undefined && !config.replication.parked) await checkPort(config)
   if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
 
-  const before = await files.read(config.name)
+  const previousText = await files.read(config.name)
 
-  // Only what people have chosen can be wrong in it, and only before it was applied once.
-  const isChosen = Object.keys(config.replication.options).length > 0
-  if (isChosen && text !== before) await files.check(config.name, text, signal)
-  if (gone.length > 0) await partFrom(subject, gone)
-  if (text !== before || gone.length > 0) await files.write(config.name, text)
+  // Only user-supplied options can be invalid, and an unchanged text has already been accepted.
+  const hasUserOptions = Object.keys(config.replication.options).length > 0
+  if (hasUserOptions && text !== previousText) await files.check(config.name, text, signal)
+
+  if (removedPeers.length > 0) await removeFormerPeers(resource, removedPeers)
+  if (text !== previousText || removedPeers.length > 0) await files.write(config.name, text)
 
   try {
-    if (isSimple) await context.bringUp(config.name)
+    if (isPlainUp) await context.bringUp(config.name)
     else await adjustResource(context, config.name, signal)
   } catch (error) {
-    if (before !== undefined) await files.write(config.name, before)
-    if (isSimple && config.disk !== undefined) await explainFailure(subject)
+    if (previousText !== undefined) await files.write(config.name, previousText)
+    if (isPlainUp && config.disk !== undefined) await throwIfMetadataLost(resource)
     throw error
   }
 
   await repairConfigLinks(files, config)
-  await subject.settle((state) => state?.device !== undefined)
-  if (returns && config.replication.primary) await awaitPeers(subject)
+  await resource.settle((state) => state?.device !== undefined)
+  if (isRejoining && config.replication.primary) await awaitPeers(resource)
 
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
 
   const { twoPrimariesUntil = 0 } = config.replication
-  await subject.remember({
+  await resource.remember({
     configHash: hash,
     minor: config.minor,
     sizeBytes: Math.max(config.sizeBytes, record().sizeBytes),
@@ -78,20 +82,20 @@ export async function awaitPeers({
   kernel,
   signal,
 }: ResourceContext): Promise<void> {
-  const count = connectedPeers(config).length
-  const areLinked = (): boolean => (kernel()?.peers.filter(isLinked).length ?? 0) >= count
-  await context.watch.until(areLinked, PEERS_MS, signal)
+  const peerCount = connectedPeers(config).length
+  const areAllConnected = (): boolean => (kernel()?.peers.filter(isLinked).length ?? 0) >= peerCount
+  await context.watch.until(areAllConnected, PEER_WAIT_MS, signal)
 }
 
 /** Raises DATA_LOSS if the disk could not be attached because its metadata is gone. */
-async function explainFailure(subject: ResourceContext): Promise<void> {
-  const { context, config, kernel } = subject
-  if (isAttached(subject)) return
+async function throwIfMetadataLost(resource: ResourceContext): Promise<void> {
+  const { context, config, kernel } = resource
+  if (isAttached(resource)) return
 
-  await checkMetadata(subject).catch(async (loss) => {
-    // What the tools left behind has no disk; others could take it for a witness.
+  await checkMetadata(resource).catch(async (error) => {
+    // The failed `up` left a diskless resource, which its peers could mistake for a tiebreaker.
     if (kernel() !== undefined) await context.tools.setup(['down', config.name])
-    throw loss
+    throw error
   })
 }
 
@@ -109,26 +113,33 @@ function formerPeers(record: ResourceRecord, config: ResourceConfig): FormerPeer
  * peer and must forget this one. 8.4 tracks only one: without a new data generation, the next peer
  * would take the former one's place, and the former one would be assumed to have all later writes.
  */
-async function partFrom(subject: ResourceContext, gone: FormerPeers): Promise<void> {
-  const { context, config, kernel, signal } = subject
+async function removeFormerPeers(
+  resource: ResourceContext,
+  removedPeers: FormerPeers,
+): Promise<void> {
+  const { context, config, kernel, signal } = resource
   const { tools, files, profile } = context
   if (profile.kind === 'Full') {
-    for (const { nodeId } of gone) {
+    for (const { nodeId } of removedPeers) {
       const id = String(nodeId)
-      const isKnown = kernel()?.peers.some((peer) => peer.nodeId === nodeId)
-      if (isKnown) await tools.setup(['disconnect', config.name, id], { signal })
-      if (isKnown) await tools.setup(['del-peer', config.name, id], { signal })
-      if (config.disk !== undefined) await forgetPeer(subject, id)
+      const isInKernel = kernel()?.peers.some((peer) => peer.nodeId === nodeId)
+      if (isInKernel) {
+        await tools.setup(['disconnect', config.name, id], { signal })
+        await tools.setup(['del-peer', config.name, id], { signal })
+      }
+
+      if (config.disk !== undefined) await forgetPeer(resource, id)
     }
 
     return
   }
 
-  const alone = { ...config, replication: { ...config.replication, peers: [] } }
-  await files.write(config.name, renderDesiredConfig(context, alone).text)
+  const withoutPeers = { ...config, replication: { ...config.replication, peers: [] } }
+  await files.write(config.name, renderDesiredConfig(context, withoutPeers).text)
   await adjustResource(context, config.name, signal)
+
   await tools.adm(files.pathOf(config.name), ['disconnect', config.name], { signal })
-  await subject.settle(
+  await resource.settle(
     (state) =>
       state?.device !== undefined &&
       state.peers.every((peer) => peer.connection === 'StandAlone') &&
@@ -140,15 +151,16 @@ async function partFrom(subject: ResourceContext, gone: FormerPeers): Promise<vo
   }
 }
 
-/** As long as the disk knows a former peer, that one has a vote. */
-async function forgetPeer(subject: ResourceContext, nodeId: string): Promise<void> {
-  const { context, config, signal } = subject
-  if (isAttached(subject)) {
-    return void (await context.tools.setup(['forget-peer', config.name, nodeId], { signal }))
+/** Removes a former peer from the metadata, where it would still count as a quorum voter. */
+async function forgetPeer(resource: ResourceContext, nodeId: string): Promise<void> {
+  const { context, config, signal } = resource
+  if (isAttached(resource)) {
+    await context.tools.setup(['forget-peer', config.name, nodeId], { signal })
+    return
   }
 
-  const place = [String(config.minor), 'v09', config.disk as string, 'internal']
-  const args = ['--node-id', nodeId, ...place, 'forget-peer']
+  const deviceArgs = [String(config.minor), 'v09', config.disk as string, 'internal']
+  const args = ['--node-id', nodeId, ...deviceArgs, 'forget-peer']
   if ((await context.tools.meta(args, { signal })) !== undefined) return
 
   const problem = `cannot remove a former peer from the DRBD metadata of volume ${config.name}`
@@ -156,13 +168,14 @@ async function forgetPeer(subject: ResourceContext, nodeId: string): Promise<voi
 }
 
 /** Takes a resource out of the kernel; data and files stay. Raises `in-use` while it is open. */
-export async function takeDown(subject: ResourceContext): Promise<void> {
-  const { context, config } = subject
-  await downByName(context, subject.record(), subject.signal)
-  await subject.settle((kernel) => kernel === undefined)
-  await removeLink(context, subject.record())
-  await subject.remember({
-    configHash: config.replication.parked ? '' : subject.record().configHash,
+export async function takeDown(resource: ResourceContext): Promise<void> {
+  const { context, config } = resource
+  await downByName(context, resource.record(), resource.signal)
+  await resource.settle((kernel) => kernel === undefined)
+
+  await removeLink(context, resource.record())
+  await resource.remember({
+    configHash: config.replication.parked ? '' : resource.record().configHash,
   })
 }
 
@@ -174,6 +187,7 @@ export async function removeRecorded(
 ): Promise<void> {
   await downByName(context, record, signal)
   await context.watch.until(() => context.watch.find(record.name) === undefined, 5_000, signal)
+
   await removeLink(context, record)
   await context.files.remove(record.name)
   await context.records.remove(record.uid)
@@ -188,6 +202,7 @@ async function downByName(
   const kernel = watch.find(record.name)
   if (kernel === undefined) return
 
+  // Suspended writes would keep the device of an isolated primary open forever.
   if (profile.canForceSecondary && isIsolatedPrimary(kernel)) {
     await tools.setup(['secondary', record.name, '--force=yes'], { signal })
   }
@@ -197,7 +212,7 @@ async function downByName(
   await tools.setup(['down', record.name], { signal })
 }
 
-/** The path may have passed to a device of another kind. */
+/** Removes the stable device path, unless it now points to another device. */
 async function removeLink({ deviceDirectory }: DrbdContext, record: ResourceRecord) {
   await removeLinkTo(deviceDirectory, record.name, `/dev/drbd${record.minor}`)
 }
@@ -208,10 +223,10 @@ export async function expireDualPrimary(
   record: ResourceRecord,
 ): Promise<void> {
   const { files, records } = context
-  const before = await files.read(record.name)
-  if (before === undefined) return records.save({ ...record, twoPrimariesUntil: 0 })
+  const previousText = await files.read(record.name)
+  if (previousText === undefined) return records.save({ ...record, twoPrimariesUntil: 0 })
 
-  const text = withoutTwoPrimaries(before)
+  const text = withoutTwoPrimaries(previousText)
   await files.write(record.name, text)
   await adjustResource(context, record.name)
   await records.save({ ...record, configHash: hashResourceConfig(text), twoPrimariesUntil: 0 })

@@ -19,12 +19,12 @@ export interface DrbdContext {
   readonly runner: CommandRunner
   readonly clock: Clock
   readonly profile: DrbdProfile
-  /** What `uname -n` says. */
+  /** The output of `uname -n`. */
   readonly hostName: string
   readonly linkSpeeds: LinkSpeeds
   readonly deviceDirectory: string
   readonly tools: DrbdTools
-  /** The tools, for what must see the file systems on a device written out and standing still. */
+  /** Returns tools for `suspend-io`, which needs the device's file systems flushed and frozen. */
   readonly toolsWhileStill: (minor: number) => Promise<DrbdTools>
   /** Mounts and processes that keep a device open. */
   readonly findHolders: (devicePath: string) => Promise<readonly string[]>
@@ -34,7 +34,7 @@ export interface DrbdContext {
   readonly attempts: RetryTracker
   /** The UIDs of the resources whose connections the recovery loop is replacing. */
   readonly reconnecting: Set<string>
-  /** Brings up a resource that the kernel does not have, together with others that wait. */
+  /** Brings up a resource that is not in the kernel, batched with other queued resources. */
   readonly bringUp: (name: string) => Promise<void>
   readonly warn: (message: string) => void
 }
@@ -44,20 +44,20 @@ export interface ResourceContext {
   readonly context: DrbdContext
   readonly config: ResourceConfig
   readonly signal: AbortSignal | undefined
-  /** Whether the metadata was made or found since this began. */
+  /** Whether the metadata was created or found during this driver call. */
   hasSeenMetadata: boolean
   record(): ResourceRecord
   kernel(): KernelResource | undefined
-  /** Changes what is remembered; resolves when it is on disk. */
+  /** Updates the resource's record, and resolves once that is durable. */
   remember(change: Partial<ResourceRecord>): Promise<void>
   /** Waits briefly for the kernel to report that a step has taken effect. */
   settle(isDone: (kernel: KernelResource | undefined) => boolean): Promise<boolean>
 }
 
-/** Longest time an effect is waited for; what takes longer is seen by the next call. */
+/** How long to wait for a step to take effect. The next driver call sees any later effect. */
 export const SETTLE_MS = 3_000
 
-/** Creates the resource's record if there is none. */
+/** Builds the context of one call. A resource without a record gets a new, unsaved one. */
 export function ensureResourceContext(
   context: DrbdContext,
   config: ResourceConfig,
@@ -78,7 +78,7 @@ export function ensureResourceContext(
   }
 }
 
-/** The record of a resource of which nothing is known yet. */
+/** The initial record of a resource. */
 export function newRecord(config: ResourceConfig): ResourceRecord {
   const { uid, name, minor, sizeBytes } = config
   return {
@@ -105,36 +105,36 @@ export function allowsTwoPrimaries(
   return protocol === 'C' && twoPrimariesUntil > clock.now()
 }
 
-/** A configuration as the tools read it. */
+/** The text of a resource file, and its hash. */
 interface Rendered {
   readonly text: string
   readonly hash: string
 }
 
-/** Every event of the kernel has all resources compared with what is wanted of them. */
+/** Cached, because every kernel event compares all resources with their desired configuration. */
 const lastRendered = new WeakMap<object, Rendered & { readonly of: unknown }>()
 
-/** The configuration that is wanted now. A device never shrinks, whatever is asked for. */
+/** Renders the desired configuration. The size never shrinks, even if a smaller one is desired. */
 export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig): Rendered {
   const { profile, hostName, records } = context
   const sizeBytes = Math.max(config.sizeBytes, records.get(config.uid)?.sizeBytes ?? 0)
   const twoPrimaries = allowsTwoPrimaries(context, config)
   const linkSpeedMbps = context.linkSpeeds.get(config.replication.address)
-  const of = [
+  const inputs = [
     { ...config, sizeBytes },
     { profile, hostName, twoPrimaries, linkSpeedMbps },
   ] as const
 
-  const last = lastRendered.get(config.replication)
-  if (last && sameData(last.of, of)) return last
+  const cached = lastRendered.get(config.replication)
+  if (cached && sameData(cached.of, inputs)) return cached
 
-  const text = renderResource(...of)
-  const rendered = { text, hash: hashResourceConfig(text), of }
+  const text = renderResource(...inputs)
+  const rendered = { text, hash: hashResourceConfig(text), of: inputs }
   lastRendered.set(config.replication, rendered)
   return rendered
 }
 
-/** Key of a resource's attempts at a step. */
+/** The key of a resource's step in the `RetryTracker`. */
 export function stepRetryKey(uid: string, step: StepName): string {
   return `${uid} ${step}`
 }

@@ -1,6 +1,6 @@
 /**
- * What the real tools say to what is rendered and computed here. They need no kernel module: the
- * plan of a dry run, and metadata on loop devices, are the same with and without one.
+ * Checks rendered configurations and computed sizes against the real drbd-utils. Dry runs and
+ * metadata on loop devices need no kernel module.
  */
 import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { hostname, tmpdir } from 'node:os'
@@ -34,7 +34,7 @@ beforeAll(async () => {
 })
 afterAll(() => rm(directory, { recursive: true }))
 
-describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
+describe.each(KINDS)('drbd-utils with the $kind profile', ({ kind, profile, adm, format }) => {
   async function plan(text: string, command: string): Promise<string[]> {
     const path = join(directory, `${kind}.conf`)
     await writeFile(path, `global { usage-count no; }\n${text}`)
@@ -49,7 +49,7 @@ describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
     return renderResource(config, { profile, hostName: hostname(), twoPrimaries })
   }
 
-  it('bring up what is rendered', async () => {
+  it('accept the rendered configuration in a dry run of `adjust`', async () => {
     const lines = await plan(render(1), 'adjust')
     const all = lines.join('\n')
     expect(all).toMatch(/new-resource data/)
@@ -61,7 +61,7 @@ describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
     expect(all).toMatch(/--allow-two-primaries=no/)
     expect(lines.at(-1)).toMatch(/ connect data/)
   })
-  it('accept as many hosts as the module can, and two primaries', async () => {
+  it("accept the module's maximum number of nodes, and dual-primary mode", async () => {
     expect((await plan(render(0), 'adjust')).join('\n')).toMatch(/attach 1000/)
 
     if (kind === 'Full') {
@@ -74,7 +74,7 @@ describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
     expect(withoutTwoPrimaries(render(1, true))).toBe(render(1))
   })
   it.each([1, 64, 1000, 1024, 102_401, 3 * 1024 * 1024])(
-    'leave as much of %i MiB as is computed',
+    'leave the computed usable size on a disk of %i MiB',
     async (sizeMib) => {
       for (const gross of [sizeMib * MIB, backingBytes(kind, sizeMib * MIB)]) {
         expect(dataBytes(kind, gross)).toBe(await measure(kind, format, gross))
@@ -87,7 +87,7 @@ describe.each(KINDS)('the tools of $kind', ({ kind, profile, adm, format }) => {
   )
 })
 
-it.each(KINDS)('the tool of $kind finds metadata again after its disk grew', async ({ format }) => {
+it.each(KINDS)('drbdmeta finds $kind metadata after its disk has grown', async ({ format }) => {
   const image = join(directory, `${format}-grown.img`)
   const run = async (file: string, ...args: string[]) =>
     (await runner.run({ file, args, timeoutMs: 30_000, acceptExitCodes: [0, 1, 255] })).exitCode
@@ -124,7 +124,7 @@ it.each(KINDS)('the tool of $kind finds metadata again after its disk grew', asy
 })
 
 it.each(KINDS)(
-  'a disk made larger than its snapshot has no metadata of $kind inside',
+  'a disk that is larger than its source snapshot has no old $kind metadata in its data',
   async (one) => {
     const image = join(directory, `${one.format}-restored.img`)
     const run = async (file: string, ...args: string[]) =>
@@ -162,7 +162,7 @@ it.each(KINDS)(
   },
 )
 
-/** Where the metadata begins that the real tool writes on a device of this size. */
+/** The offset at which the real `drbdmeta` puts the metadata on a device of this size. */
 async function measure(kind: ProfileKind, format: string, grossBytes: number): Promise<number> {
   const image = join(directory, `${kind}.img`)
   await writeFile(image, '')

@@ -17,39 +17,39 @@ const JUST_CREATED_UUID = '0000000000000004'
  * would see an old replica of that volume. Throws DATA_LOSS if the replica is recorded as existing
  * but its metadata is missing.
  */
-export async function makeMetadata(subject: ResourceContext): Promise<void> {
-  const { config } = subject
+export async function makeMetadata(resource: ResourceContext): Promise<void> {
+  const { config } = resource
   const disk = config.disk as string
-  await checkSize(subject, disk)
+  await checkSize(resource, disk)
 
   if (config.provisioned) {
     // While the disk is attached, the kernel has exclusive access to the metadata.
-    if (!isAttached(subject)) await checkMetadata(subject)
+    if (!isAttached(resource)) await checkMetadata(resource)
   } else {
-    if (config.blankBytes === undefined) await wipeMetadata(subject, disk)
-    if (config.snapshotBytes !== undefined) await zeroMetadata(subject, disk, config.snapshotBytes)
+    if (config.blankBytes === undefined) await wipeMetadata(resource, disk)
+    if (config.snapshotBytes !== undefined) await zeroMetadata(resource, disk, config.snapshotBytes)
 
-    await createMetadata(subject, disk)
+    await createMetadata(resource, disk)
   }
 
-  subject.hasSeenMetadata = true
-  await subject.remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
+  resource.hasSeenMetadata = true
+  await resource.remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
 }
 
 /** Recreates the metadata of a detached DRBD 9 replica that has never been up to date. */
-export async function resetMetadata(subject: ResourceContext): Promise<void> {
-  const { context, config, signal } = subject
+export async function resetMetadata(resource: ResourceContext): Promise<void> {
+  const { context, config, signal } = resource
   const disk = config.disk as string
-  const place = [String(config.minor), FORMATS.Full, disk, 'internal']
+  const deviceArgs = [String(config.minor), FORMATS.Full, disk, 'internal']
 
   // The UUID goes first: after a crash, the old one with a cleared bitmap would skip blocks.
   const peerId = String(config.replication.peers[0]!.nodeId)
-  const args = ['--node-id', peerId, ...place, 'set-gi', JUST_CREATED_UUID]
+  const args = ['--node-id', peerId, ...deviceArgs, 'set-gi', JUST_CREATED_UUID]
   if ((await context.tools.meta(args, { signal })) === undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot reset the DRBD metadata on ${disk}`)
   }
 
-  await createMetadata(subject, disk)
+  await createMetadata(resource, disk)
 }
 
 async function createMetadata(
@@ -85,13 +85,13 @@ async function zeroMetadata(
   disk: string,
   snapshotBytes: number,
 ): Promise<void> {
-  const place = ['--offset', '0', '--size', String(snapshotBytes)]
-  const args = ['--probe', '--usages', 'raid', ...place, '--output', 'export', disk]
+  const probeRange = ['--offset', '0', '--size', String(snapshotBytes)]
+  const args = ['--probe', '--usages', 'raid', ...probeRange, '--output', 'export', disk]
   const limits = { timeoutMs: 60_000, signal }
-  const found = await runner.run({ file: 'blkid', args, acceptExitCodes: [0, 2], ...limits })
-  const [, format] = /^TYPE=drbd$/m.test(found.stdout)
-    ? (/^VERSION=(v0[89])$/m.exec(found.stdout) ?? [])
-    : []
+  const probe = await runner.run({ file: 'blkid', args, acceptExitCodes: [0, 2], ...limits })
+  if (!/^TYPE=drbd$/m.test(probe.stdout)) return
+
+  const format = /^VERSION=(v0[89])$/m.exec(probe.stdout)?.[1]
   if (format === undefined) return
 
   const start = dataBytes(format === 'v09' ? 'Full' : 'TwoReplicas', snapshotBytes)
@@ -100,8 +100,8 @@ async function zeroMetadata(
 }
 
 /**
- * Before the kernel gets the disk: moves the metadata to the end of one that grew without DRBD.
- * The tool knows the size of before by itself. Whether there is metadata at all shows afterwards.
+ * Moves the metadata to the end of a disk that grew while detached; call it before attaching.
+ * `drbdmeta` knows the previous size. This does not check that the metadata exists.
  */
 export async function relocateMetadata({
   context,
@@ -110,23 +110,27 @@ export async function relocateMetadata({
 }: ResourceContext): Promise<void> {
   if (await matchesLastKnownSize(config.minor, config.disk as string)) return
 
-  const place = [FORMATS[context.profile.kind], config.disk as string, 'internal']
-  await context.tools.meta([String(config.minor), ...place, 'check-resize'], { signal })
+  const deviceArgs = [FORMATS[context.profile.kind], config.disk as string, 'internal']
+  await context.tools.meta([String(config.minor), ...deviceArgs, 'check-resize'], { signal })
 }
 
 /** Raises DATA_LOSS unless the disk of a known replica has its metadata. */
-export async function checkMetadata(subject: ResourceContext): Promise<void> {
-  if (subject.hasSeenMetadata) return
+export async function checkMetadata(resource: ResourceContext): Promise<void> {
+  if (resource.hasSeenMetadata) return
 
-  const { context, config, signal } = subject
+  const { context, config, signal } = resource
   const disk = config.disk as string
   const format = FORMATS[context.profile.kind]
-  await relocateMetadata(subject)
-  subject.hasSeenMetadata = await hasMetadata(context, config.minor, disk, format, signal)
-  if (subject.hasSeenMetadata) return
 
-  const other = format === 'v09' ? 'v08' : 'v09'
-  if (await hasMetadata(context, config.minor, disk, other, signal)) refuseFormat(subject, other)
+  await relocateMetadata(resource)
+  resource.hasSeenMetadata = await hasMetadata(context, config.minor, disk, format, signal)
+  if (resource.hasSeenMetadata) return
+
+  const otherFormat = format === 'v09' ? 'v08' : 'v09'
+  if (await hasMetadata(context, config.minor, disk, otherFormat, signal)) {
+    throwFormatMismatch(resource, otherFormat)
+  }
+
   throw new KeelsonError(
     'DATA_LOSS',
     `the replica of volume ${config.name} has lost its metadata, which is not recreated automatically`,
@@ -134,24 +138,26 @@ export async function checkMetadata(subject: ResourceContext): Promise<void> {
   )
 }
 
-/** Nothing is lost: another DRBD was installed since the replica was last in use. */
-function refuseFormat({ context, config }: ResourceContext, format: 'v08' | 'v09'): never {
+/** Reports metadata of another DRBD major version than the installed one. No data is lost. */
+function throwFormatMismatch({ context, config }: ResourceContext, format: 'v08' | 'v09'): never {
   const { moduleVersion } = context.profile.abilities
-  const former = format === 'v08' ? '8.4' : '9'
-  const convert = `drbdmeta ${config.minor} v09 ${config.disk} internal create-md 1`
+  const formerVersion = format === 'v08' ? '8.4' : '9'
+  const convertCommand = `drbdmeta ${config.minor} v09 ${config.disk} internal create-md 1`
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `the replica of volume ${config.name} has DRBD ${former} metadata, but this node runs ${moduleVersion}`,
+    `the replica of volume ${config.name} has DRBD ${formerVersion} metadata, but this node runs ${moduleVersion}`,
     {
       details: [
-        `its data is intact: reinstall the DRBD ${former} module`,
-        ...(format === 'v08' ? [`or convert it, on each node of the volume: ${convert}`] : []),
+        `its data is intact: reinstall the DRBD ${formerVersion} module`,
+        ...(format === 'v08'
+          ? [`or convert it, on each node of the volume: ${convertCommand}`]
+          : []),
       ],
     },
   )
 }
 
-/** Whether the kernel has the backing device at the moment. */
+/** Whether the backing device is currently attached to DRBD. */
 export function isAttached({ kernel }: ResourceContext): boolean {
   return ![undefined, 'Diskless'].includes(kernel()?.device?.disk)
 }
@@ -163,8 +169,8 @@ async function hasMetadata(
   format: 'v08' | 'v09',
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const node = format === 'v09' ? ['--node-id', '0'] : []
-  const args = [...node, String(minor), format, disk, 'internal', 'get-gi']
+  const nodeIdArgs = format === 'v09' ? ['--node-id', '0'] : []
+  const args = [...nodeIdArgs, String(minor), format, disk, 'internal', 'get-gi']
   return (await tools.meta(args, { signal })) !== undefined
 }
 
@@ -174,9 +180,9 @@ async function checkSize(
 ): Promise<void> {
   const command = { file: 'blockdev', args: ['--getsize64', disk], timeoutMs: 10_000, signal }
   const grossBytes = config.blankBytes ?? Number((await context.runner.run(command)).stdout)
-  const room = dataBytes(context.profile.kind, grossBytes)
-  if (room >= config.sizeBytes) return
+  const usableBytes = dataBytes(context.profile.kind, grossBytes)
+  if (usableBytes >= config.sizeBytes) return
 
-  const problem = `${disk} has room for ${room} bytes of volume ${config.name}`
+  const problem = `${disk} has room for ${usableBytes} bytes of volume ${config.name}`
   throw new KeelsonError('FAILED_PRECONDITION', `${problem}, not for ${config.sizeBytes}`)
 }

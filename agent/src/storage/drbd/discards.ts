@@ -5,19 +5,19 @@
 import { readFile, realpath, writeFile } from 'node:fs/promises'
 import { basename } from 'node:path'
 
-const LONGEST_BYTES = 1024 ** 3
+const MAX_DISCARD_BYTES = 1024 ** 3
 
 /**
- * Lets the kernel discard zeros on a disk instead of copying them. The module of 8.4 computes the
- * longest discard of a disk in 32 bits. It gets 0 for the 16 GiB that thin pools offer, and then a
- * copy takes the full size of the volume there. What cannot be changed costs space and no data.
+ * Lets a resync discard zeros instead of copying them. DRBD 8.4 computes a disk's maximum discard
+ * size in 32 bits, so the 16 GiB of thin pools overflows to 0, and a resync then allocates the
+ * whole volume. Errors are ignored, because they cost only space, not data.
  */
 export async function limitDiscards(disk: string): Promise<void> {
   try {
     const name = basename(await realpath(disk))
     const path = `/sys/class/block/${name}/queue/discard_max_bytes`
-    if (Number(await readFile(path, 'utf8')) > LONGEST_BYTES) {
-      await writeFile(path, String(LONGEST_BYTES))
+    if (Number(await readFile(path, 'utf8')) > MAX_DISCARD_BYTES) {
+      await writeFile(path, String(MAX_DISCARD_BYTES))
     }
   } catch {
     // The disk has no such limit, or is missing, which is reported elsewhere.

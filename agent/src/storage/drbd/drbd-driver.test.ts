@@ -1,4 +1,4 @@
-/** What the driver does by itself, over a kernel that takes its time to tell its state. */
+/** The driver's background work, with a kernel that is slow to report its state. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -20,7 +20,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(stateDirectory, { recursive: true }))
 
-/** A driver that has begun to follow the kernel, which has told nothing yet. */
+/** A driver that is following the kernel's events, but has received none yet. */
 async function beginDriver(
   answer: () => Promise<void> = async () => undefined,
   moduleVersion = '8.4.11',
@@ -61,7 +61,7 @@ async function beginDriver(
   return { clock, commands, driver, tell: await following.promise }
 }
 
-it('lets writes go on that a killed agent held back, however late the kernel tells', async () => {
+it('resumes I/O that a killed agent left suspended, even if the kernel reports it late', async () => {
   await (await openRecords(stateDirectory)).save(newRecord(configFixture()))
   const { clock, commands, driver, tell } = await beginDriver()
   await clock.advance(60_000)
@@ -78,7 +78,7 @@ it('lets writes go on that a killed agent held back, however late the kernel tel
   await stop()
 })
 
-it('does nothing any more once it is stopped, also if the time of two primaries just ends', async () => {
+it('runs no command after it has stopped, even if dual-primary mode is just expiring', async () => {
   const record = { ...newRecord(configFixture()), twoPrimariesUntil: 1 }
   await (await openRecords(stateDirectory)).save(record)
   await writeFile(join(stateDirectory, 'data.res'), 'resource data {}\n')

@@ -41,7 +41,7 @@ export interface DrbdDriverOptions {
   readonly runner: CommandRunner
   /** Directory of configurations and records, created if missing; survives reboots. */
   readonly stateDirectory: string
-  /** Directory of the volumes' stable device paths; the one of the storage drivers. */
+  /** Directory of the volumes' stable device paths, shared with the storage drivers. */
   readonly deviceDirectory: string
   /** The file that points the host's tools to the configurations. Default: none. */
   readonly hostInclude?: string
@@ -54,7 +54,7 @@ export interface DrbdDriverOptions {
   readonly warn?: (message: string) => void
 }
 
-const FIRST_ACCOUNT_MS = 10_000
+const KERNEL_STATE_TIMEOUT_MS = 10_000
 const RETRY_MS = 5_000
 
 /**
@@ -65,6 +65,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   const { runner, stateDirectory, deviceDirectory, clock = systemClock, hostInclude } = options
   const warn = options.warn ?? (() => undefined)
   const node = options.host ?? thisNode(runner)
+
   const profile = await node.prepare()
   const records = await openRecords(stateDirectory)
   const tools = createDrbdTools(runner)
@@ -110,8 +111,8 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
         return tools
       }
 
-      const still = await createFreezingRunner(runner, devices)
-      return still ? createDrbdTools(still) : tools
+      const freezingRunner = await createFreezingRunner(runner, devices)
+      return freezingRunner ? createDrbdTools(freezingRunner) : tools
     },
     findHolders: node.findHolders,
     files,
@@ -124,39 +125,42 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   }
 
   const suspensions = createSuspensions(context)
-  await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS)
-  return driverOf(context, suspensions, links.stop)
+  await watch.until(() => watch.isComplete(), KERNEL_STATE_TIMEOUT_MS)
+  return assembleDriver(context, suspensions, links.stop)
 }
 
-function driverOf(
+function assembleDriver(
   context: DrbdContext,
   suspensions: ReturnType<typeof createSuspensions>,
   stopLinkWatch: () => void,
 ): ReplicationDriver {
   const { profile, records, watch } = context
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
-  const sharing = watchSharing(context, queue.run)
-  const endCare = startRecoveryLoop(context, queue.run)
+  const dualPrimaryExpiry = startDualPrimaryExpiry(context, queue.run)
+  const stopRecovery = startRecoveryLoop(context, queue.run)
+
   return {
     abilities: profile.abilities,
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
     list: () => (watch.isComplete() ? listResources(context) : undefined),
     lacks(config) {
       if (whyUnsupported(profile, config) !== undefined) return whyUnsupported(profile, config)
-      return watch.isComplete() ? lackOf(context, config)?.text : undefined
+      return watch.isComplete() ? planNextStep(context, config)?.text : undefined
     },
     async ensureResource(config, call = {}) {
       requireDrbdSupport(profile, config)
 
-      // A call that failed half way may have allowed two primaries all the same.
-      await queue.run(config.uid, () => ensure(context, config, call)).finally(sharing.follow)
+      // Even a failed call may have enabled dual-primary mode, so always schedule its expiry.
+      await queue
+        .run(config.uid, () => reconcileResource(context, config, call))
+        .finally(dualPrimaryExpiry.follow)
     },
     removeResource: (uid, { signal } = {}) =>
       queue.run(uid, async () => {
         const record = records.get(uid)
         if (record === undefined) return
 
-        await awaitAccount(context, signal)
+        await awaitKernelState(context, signal)
         await removeRecorded(context, record, signal)
       }),
     async read(uid) {
@@ -170,13 +174,16 @@ function driverOf(
       stopLinkWatch()
 
       // A background task could otherwise bring up a resource that is taken down later.
-      await Promise.all([sharing.stop(), endCare(), suspensions.end()])
+      await Promise.all([dualPrimaryExpiry.stop(), stopRecovery(), suspensions.end()])
       await watch.stop()
     },
   }
 }
 
-function lackOf(context: DrbdContext, config: ResourceConfig): PendingResourceStep | undefined {
+function planNextStep(
+  context: DrbdContext,
+  config: ResourceConfig,
+): PendingResourceStep | undefined {
   return planResourceStep({
     config,
     profile: context.profile,
@@ -188,11 +195,12 @@ function lackOf(context: DrbdContext, config: ResourceConfig): PendingResourceSt
   })
 }
 
-/** Raises ALREADY_EXISTS when the name belongs to another volume, or to a resource not of ours. */
+/** Throws ALREADY_EXISTS if the name belongs to another volume or an unmanaged DRBD resource. */
 function checkName({ records, watch }: DrbdContext, { uid, name, provisioned }: ResourceConfig) {
   requireFreeName(records.all(), { name, uid })
 
-  if (records.get(uid) === undefined && watch.find(name) !== undefined && !provisioned) {
+  const isUpWithoutRecord = records.get(uid) === undefined && watch.find(name) !== undefined
+  if (isUpWithoutRecord && !provisioned) {
     throw new KeelsonError(
       'ALREADY_EXISTS',
       `DRBD resource ${name} exists and is not managed by Keelson`,
@@ -200,32 +208,33 @@ function checkName({ records, watch }: DrbdContext, { uid, name, provisioned }: 
   }
 }
 
-/** Without the kernel's account a resource that is up looks as if it were not there. */
-async function awaitAccount({ watch }: DrbdContext, signal?: AbortSignal): Promise<void> {
-  if (!(await watch.until(() => watch.isComplete(), FIRST_ACCOUNT_MS, signal))) {
+/** Waits for the kernel's full state. Until then, a resource that is up would appear missing. */
+async function awaitKernelState({ watch }: DrbdContext, signal?: AbortSignal): Promise<void> {
+  if (!(await watch.until(() => watch.isComplete(), KERNEL_STATE_TIMEOUT_MS, signal))) {
     throw new KeelsonError('UNAVAILABLE', 'DRBD has not reported its state yet')
   }
 }
 
-/** Each step at most once: what has to be done again waits for the next call. */
-async function ensure(
+/** Runs the planned steps, each at most once. A repeated step has to wait for the next call. */
+async function reconcileResource(
   context: DrbdContext,
   config: ResourceConfig,
   { signal }: ResourceCallOptions,
 ): Promise<void> {
-  await awaitAccount(context, signal)
+  await awaitKernelState(context, signal)
   checkName(context, config)
-  const subject = ensureResourceContext(context, config, signal)
-  const done = new Set<string>()
+
+  const resource = ensureResourceContext(context, config, signal)
+  const stepsRun = new Set<string>()
   for (;;) {
     signal?.throwIfAborted()
-    await awaitAccount(context, signal)
+    await awaitKernelState(context, signal)
 
-    const lack = lackOf(context, config)
-    if (lack === undefined || done.has(lack.step)) return
+    const next = planNextStep(context, config)
+    if (next === undefined || stepsRun.has(next.step)) return
 
-    done.add(lack.step)
-    await STEPS[lack.step](subject)
+    stepsRun.add(next.step)
+    await STEPS[next.step](resource)
   }
 }
 
@@ -233,35 +242,40 @@ async function ensure(
  * Ends dual-primary mode on this node when it expires, even without further calls. DRBD refuses
  * while two primaries remain, so this retries.
  */
-function watchSharing(
+function startDualPrimaryExpiry(
   context: DrbdContext,
-  run: (uid: string, task: () => Promise<void>) => Promise<void>,
+  runExclusive: (uid: string, task: () => Promise<void>) => Promise<void>,
 ) {
   const { clock, records, warn } = context
   let timer: Timer | undefined
-  let ending: Promise<unknown> = Promise.resolve()
+  let runningExpiry: Promise<unknown> = Promise.resolve()
   let isStopped = false
 
-  const endAfter = (delayMs: number) => {
+  const expireAfter = (delayMs: number) => {
     timer?.cancel()
     if (isStopped) return
 
     timer = clock.after(delayMs, () => {
-      ending = ending.then(endAll)
+      runningExpiry = runningExpiry.then(expireOverdue)
     })
   }
 
-  const follow = () => {
+  const reschedule = () => {
     timer?.cancel()
-    const ends = records.all().flatMap(({ twoPrimariesUntil: end }) => (end > 0 ? [end] : []))
-    if (ends.length > 0) endAfter(Math.max(0, Math.min(...ends) - clock.now()))
+    const deadlines = records
+      .all()
+      .flatMap(({ twoPrimariesUntil: deadline }) => (deadline > 0 ? [deadline] : []))
+    if (deadlines.length > 0) expireAfter(Math.max(0, Math.min(...deadlines) - clock.now()))
   }
 
-  const endAll = async () => {
-    const over = records.all().filter(({ twoPrimariesUntil: end }) => end > 0 && end <= clock.now())
+  const expireOverdue = async () => {
+    const overdue = records
+      .all()
+      .filter(({ twoPrimariesUntil: deadline }) => deadline > 0 && deadline <= clock.now())
+
     let failed = false
-    for (const { uid, name } of over) {
-      await run(uid, async () => {
+    for (const { uid, name } of overdue) {
+      await runExclusive(uid, async () => {
         const record = records.get(uid)
         // The permission may have been renewed in the meantime.
         if (record && record.twoPrimariesUntil <= clock.now()) {
@@ -273,17 +287,17 @@ function watchSharing(
       })
     }
 
-    if (failed) endAfter(RETRY_MS)
-    else follow()
+    if (failed) expireAfter(RETRY_MS)
+    else reschedule()
   }
 
-  follow()
+  reschedule()
 
   const stop = async () => {
     isStopped = true
     timer?.cancel()
-    await ending
+    await runningExpiry
   }
 
-  return { follow, stop }
+  return { follow: reschedule, stop }
 }

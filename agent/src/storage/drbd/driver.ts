@@ -19,13 +19,13 @@ export interface ResourceConfig {
   readonly port: number
   /** Usable size in bytes; the same on every node, regardless of pool rounding. */
   readonly sizeBytes: number
-  /** The backing device; undefined for a replica without data. */
+  /** The backing device; undefined for a diskless replica. */
   readonly disk: string | undefined
   /** Size of a disk that was never written, which needs no check before metadata is created. */
   readonly blankBytes?: number | undefined
-  /** Size of the snapshot that its disk began as; undefined for none. */
+  /** Size of the snapshot that the disk was restored from, if any. */
   readonly snapshotBytes?: number | undefined
-  /** Its disk takes no space for zeros: they are discarded there, not copied. Default false. */
+  /** The disk is thin, so a resync discards zeros instead of writing them. Default false. */
   readonly discardsZeros?: boolean
   /** The replica is recorded as previously used, so its metadata must exist. Default false. */
   readonly provisioned?: boolean
@@ -42,9 +42,9 @@ export interface ResourceState extends ReplicationState {
   readonly kernelDevice: string
   /** The path consumers use; stays the same over restarts and reboots. */
   readonly devicePath: string
-  /** What its configuration was when it was last brought in line; another one is to be applied. */
+  /** Hash of the last applied configuration. A different desired hash causes a reconfiguration. */
   readonly configHash: string
-  /** `verifyToken` of the last comparison that began here; empty for none. */
+  /** `verifyToken` of the last online verify that started here; empty for none. */
   readonly verifyToken: string
   /** The initial sync is not confirmed yet, even if the disk is UpToDate. */
   readonly needsHandshake?: boolean
@@ -64,12 +64,11 @@ export interface ReplicationCapabilities {
   readonly limits: readonly string[]
 }
 
-/** What any call accepts. */
 export interface ResourceCallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Keeps replicated devices. */
+/** Manages the DRBD resources of one node. */
 export interface ReplicationDriver {
   readonly abilities: ReplicationCapabilities
 
@@ -83,7 +82,7 @@ export interface ReplicationDriver {
    */
   list(): ReadonlyMap<string, ResourceState> | undefined
 
-  /** One resource as the kernel says at this moment, which `list` may lag behind. */
+  /** Reads one resource directly from the kernel. `list` may lag behind it. */
   read(uid: string): Promise<ResourceState | undefined>
 
   /**
@@ -108,7 +107,7 @@ export interface ReplicationDriver {
   removeResource(uid: string, options?: ResourceCallOptions): Promise<void>
 
   /**
-   * Holds back writes of several resources for at most `leaseMs`, then lets them go on by itself.
+   * Suspends writes to several resources, and resumes them automatically after `leaseMs`.
    * Resolves when the kernel confirms that I/O is suspended and every earlier write is on every
    * replica. Raises FAILED_PRECONDITION if a replica is disconnected or resyncing.
    */
@@ -118,8 +117,8 @@ export interface ReplicationDriver {
   stop(): Promise<void>
 }
 
-/** Writes are held back. */
+/** A time-limited suspension of writes. */
 export interface SuspendLease {
-  /** Lets writes go on; false when the lease had run out, or I/O was resumed meanwhile. */
+  /** Resumes writes. Returns false if the lease had expired or I/O had already been resumed. */
   resume(): Promise<boolean>
 }

@@ -11,23 +11,23 @@ import type { DrbdContext, ResourceContext } from './context.ts'
 import { findDisputedPeer } from './kernel/index.ts'
 
 /** Replaces the connection on which the initial sync was skipped. */
-export async function confirmFirstSync(subject: ResourceContext): Promise<void> {
-  const [peer] = subject.kernel()?.peers.filter(isLinked) ?? []
-  if (peer) await repeatHandshake(subject, peer.nodeId)
+export async function confirmFirstSync(resource: ResourceContext): Promise<void> {
+  const [peer] = resource.kernel()?.peers.filter(isLinked) ?? []
+  if (peer) await repeatHandshake(resource, peer.nodeId)
 
-  await subject.remember({ needsHandshake: false })
+  await resource.remember({ needsHandshake: false })
 }
 
-/** Reconnects to a disputed peer, unless DRBD starts the resync by itself within a moment. */
-export async function resolveDispute(subject: ResourceContext): Promise<boolean> {
-  await subject.settle((kernel) => findDisputedPeer(kernel) === undefined)
-  const peer = findDisputedPeer(subject.kernel())
+/** Reconnects to an Inconsistent peer without a resync, unless DRBD starts one within a moment. */
+export async function resolveDispute(resource: ResourceContext): Promise<boolean> {
+  await resource.settle((kernel) => findDisputedPeer(kernel) === undefined)
+  const peer = findDisputedPeer(resource.kernel())
   if (peer === undefined) return true
 
-  subject.context.warn(
-    `reconnecting volume ${subject.config.name}: its peer is Inconsistent, but no resync is running`,
+  resource.context.warn(
+    `reconnecting volume ${resource.config.name}: its peer is Inconsistent, but no resync is running`,
   )
-  await repeatHandshake(subject, peer.nodeId)
+  await repeatHandshake(resource, peer.nodeId)
 
   // Back off, in case the resync fails and leaves the same state.
   return false
@@ -50,36 +50,36 @@ export async function reconnect(
   else await tools.adm(files.pathOf(name), ['connect', name])
 }
 
-/** Whether no block differs from the only peer. Events do not tell after a disconnect. */
+/** Whether no block is out of sync with the only peer. Events omit that after a disconnect. */
 export async function isUnwritten({ config, context, signal }: ResourceContext): Promise<boolean> {
-  const now = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
+  const statistics = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
     signal,
   })
 
-  return now.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
+  return statistics.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
 }
 
-async function repeatHandshake(subject: ResourceContext, nodeId: number): Promise<void> {
-  await reconnect(subject.context, subject.config.name, nodeId, async () => {
-    await protectUnsentWrites(subject)
+async function repeatHandshake(resource: ResourceContext, nodeId: number): Promise<void> {
+  await reconnect(resource.context, resource.config.name, nodeId, async () => {
+    await protectUnsentWrites(resource)
 
     // Until its event arrives, the old connection would pass for the new one.
-    await subject.settle(
+    await resource.settle(
       (kernel) =>
         !kernel?.peers.some((peer) => peer.nodeId === nodeId && peer.replication !== 'Off'),
     )
   })
-  await awaitPeers(subject)
+  await awaitPeers(resource)
 }
 
 /**
  * Starts a data generation for unsent writes, which DRBD 8.4 omits for an Inconsistent peer. This
  * node then becomes the resync source. If the peer has written too, DRBD reports a split brain.
  */
-async function protectUnsentWrites(subject: ResourceContext): Promise<void> {
-  const { config, context, kernel } = subject
-  if (context.profile.kind === 'Full' || subject.record().needsHandshake) return
-  if (kernel()?.role !== 'Primary' && (await isUnwritten(subject))) return
+async function protectUnsentWrites(resource: ResourceContext): Promise<void> {
+  const { config, context, kernel } = resource
+  if (context.profile.kind === 'Full' || resource.record().needsHandshake) return
+  if (kernel()?.role !== 'Primary' && (await isUnwritten(resource))) return
 
   await context.tools.setup(['new-current-uuid', String(config.minor)])
 }

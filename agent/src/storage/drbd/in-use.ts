@@ -14,16 +14,16 @@ export async function requireClosed(context: DrbdContext, device: Device): Promi
   if (context.profile.kind !== 'Full') return
 
   const holders = await context.findHolders(`/dev/drbd${device.minor}`)
-  if (holders.length > 0) throw inUse(device, holders)
+  if (holders.length > 0) throw inUseError(device, holders)
 }
 
 /** Rethrows the error of a tool; an `in-use` error gets the holders of the device. */
 export async function rethrowWithHolders(device: Device, error: unknown): Promise<never> {
   if (!(error instanceof KeelsonError) || error.reason !== 'in-use') throw error
-  throw inUse(device, await describeHolders(`/dev/drbd${device.minor}`))
+  throw inUseError(device, await describeHolders(`/dev/drbd${device.minor}`))
 }
 
-function inUse({ name }: Device, details: readonly string[]): KeelsonError {
+function inUseError({ name }: Device, details: readonly string[]): KeelsonError {
   const problem = `volume ${name} is in use`
   return new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use', details })
 }

@@ -15,14 +15,14 @@ export interface DrbdNode {
   /** The output of `uname -n`, by which the DRBD tools identify the node. */
   readonly name: string
   /**
-   * Loads the module and reads what it and the tools can do. Raises FAILED_PRECONDITION when either
-   * is missing or too old.
+   * Loads the module and detects the features of module and tools. Throws FAILED_PRECONDITION if
+   * either is missing or too old.
    */
   prepare(): Promise<DrbdProfile>
   /** Mounts and processes that keep a device open. */
   findHolders(devicePath: string): Promise<readonly string[]>
   readLinkSpeeds(): Promise<LinkSpeeds>
-  /** Starts `drbdsetup` as a source of lines. */
+  /** Starts `drbdsetup` and streams its output line by line. */
   follow(args: readonly string[], onLine: (line: string) => void): Promise<LineStream>
 }
 
@@ -40,22 +40,23 @@ export function thisNode(runner: CommandRunner): DrbdNode {
   }
 }
 
-const VERSION = '/sys/module/drbd/version'
-const HELPER = '/sys/module/drbd/parameters/usermode_helper'
+const VERSION_PATH = '/sys/module/drbd/version'
+const HELPER_PARAMETER_PATH = '/sys/module/drbd/parameters/usermode_helper'
 const ALGORITHMS = ['crc32c', 'hmac(sha256)']
 
 async function prepareModule(runner: CommandRunner): Promise<DrbdProfile> {
   const moduleVersion = (await readVersion()) ?? (await loadModule(runner))
   const { stdout } = await runner.run({ file: 'drbdadm', args: ['--version'], timeoutMs: 10_000 })
   const profile = profileOf(moduleVersion, parseToolsVersion(stdout) ?? 'unknown')
-  const limits = [await keepHelperAway(), await findMissingAlgorithms()]
-  const found = limits.filter((limit) => limit !== undefined)
-  const abilities = { ...profile.abilities, limits: [...profile.abilities.limits, ...found] }
+
+  const findings = [await disableUsermodeHelper(), await findMissingAlgorithms()]
+  const hostLimits = findings.filter((limit) => limit !== undefined)
+  const abilities = { ...profile.abilities, limits: [...profile.abilities.limits, ...hostLimits] }
   return { ...profile, abilities }
 }
 
 async function readVersion(): Promise<string | undefined> {
-  return (await ifExists(readFile(VERSION, 'utf8')))?.trim()
+  return (await ifExists(readFile(VERSION_PATH, 'utf8')))?.trim()
 }
 
 async function loadModule(runner: CommandRunner): Promise<string> {
@@ -67,30 +68,31 @@ async function loadModule(runner: CommandRunner): Promise<string> {
 
   const version = await readVersion()
   if (version !== undefined) return version
-  throw new KeelsonError('FAILED_PRECONDITION', `DRBD is loaded, but ${VERSION} is not there`)
+  throw new KeelsonError('FAILED_PRECONDITION', `DRBD is loaded, but ${VERSION_PATH} is not there`)
 }
 
 /**
- * In its own mount namespace, the agent has files that host programs cannot see. Every module
- * version ignores a missing helper, and newer ones recognize this keyword.
+ * Disables the usermode helper if the agent has its own mount namespace, whose files the helper
+ * cannot see. Every module version ignores a missing helper, and newer ones recognize `disabled`.
+ * Returns a warning if the helper cannot be disabled.
  */
-async function keepHelperAway(): Promise<string | undefined> {
-  const [own, node] = await Promise.all(
+async function disableUsermodeHelper(): Promise<string | undefined> {
+  const [agentNamespace, hostNamespace] = await Promise.all(
     ['self', '1'].map((pid) => readlink(`/proc/${pid}/ns/mnt`).catch(() => undefined)),
   )
-  if (own === node) return undefined
+  if (agentNamespace === hostNamespace) return undefined
 
-  const helper = (await ifExists(readFile(HELPER, 'utf8')))?.trim()
+  const helper = (await ifExists(readFile(HELPER_PARAMETER_PATH, 'utf8')))?.trim()
   if (helper === 'disabled') return undefined
-  return writeFile(HELPER, 'disabled').then(
+  return writeFile(HELPER_PARAMETER_PATH, 'disabled').then(
     () => undefined,
     () => `DRBD calls ${helper} of the node, which does not know the volumes: connections may drop`,
   )
 }
 
 async function findMissingAlgorithms(): Promise<string | undefined> {
-  const offered = parseAlgorithms((await ifExists(readFile('/proc/crypto', 'utf8'))) ?? '')
-  const missing = ALGORITHMS.filter((name) => !offered.has(name))
+  const available = parseAlgorithms((await ifExists(readFile('/proc/crypto', 'utf8'))) ?? '')
+  const missing = ALGORITHMS.filter((name) => !available.has(name))
   if (missing.length === 0) return undefined
   return `the kernel has not loaded ${missing.join(' and ')}, which replication needs`
 }

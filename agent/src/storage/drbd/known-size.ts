@@ -3,13 +3,13 @@ import { readFile } from 'node:fs/promises'
 import { readDeviceBytes } from '../pools/index.ts'
 
 /**
- * Whether a disk is as large as the tools last saw it; false in any doubt. After a boot this saves
- * a process for each volume.
+ * Whether a disk still has the size that DRBD's tools last recorded; false if that is unknown.
+ * After a boot, this saves one `drbdmeta` run per volume.
  */
 export async function matchesLastKnownSize(minor: number, disk: string): Promise<boolean> {
   try {
-    const known = await readFile(`/var/lib/drbd/drbd-minor-${minor}.lkbd`, 'utf8')
-    return known.startsWith(`${await readDeviceBytes(disk)}\t${disk}\n`)
+    const recorded = await readFile(`/var/lib/drbd/drbd-minor-${minor}.lkbd`, 'utf8')
+    return recorded.startsWith(`${await readDeviceBytes(disk)}\t${disk}\n`)
   } catch {
     return false
   }

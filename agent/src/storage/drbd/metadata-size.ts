@@ -13,9 +13,13 @@ const BITMAP_WORD_BYTES = 8
 
 /** Bytes of metadata on a backing device of `grossBytes`. */
 export function metadataBytes(kind: ProfileKind, grossBytes: number): number {
-  const one = alignUp(Math.ceil(grossBytes / BYTES_PER_BITMAP_BYTE), BITMAP_WORD_BYTES)
-  const bitmap = alignUp(one * peerSlots(kind), BLOCK_BYTES)
-  return bitmap + ACTIVITY_LOG_BYTES + SUPERBLOCK_BYTES
+  const bitmapBytesPerPeer = alignUp(
+    Math.ceil(grossBytes / BYTES_PER_BITMAP_BYTE),
+    BITMAP_WORD_BYTES,
+  )
+
+  const bitmapBytes = alignUp(bitmapBytesPerPeer * peerSlots(kind), BLOCK_BYTES)
+  return bitmapBytes + ACTIVITY_LOG_BYTES + SUPERBLOCK_BYTES
 }
 
 /** Bytes that a backing device of `grossBytes` leaves for data. */
@@ -29,7 +33,7 @@ export function backingBytes(kind: ProfileKind, sizeBytes: number): number {
   const net = alignUp(sizeBytes, BLOCK_BYTES)
   let gross = net
 
-  // The bitmap also covers itself: a few rounds until it does.
+  // The bitmap also covers the metadata itself, so iterate until the size converges.
   while (dataBytes(kind, gross) < net) gross = net + metadataBytes(kind, gross)
   return gross
 }

@@ -8,7 +8,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 /** Sections of a resource that take options, in the order in which they are written. */
 export const OPTION_SECTIONS = ['options', 'net', 'disk'] as const
 
-/** One of DRBD's sections: of the resource, of its connections, of its backing device. */
+/** A section of a resource file: `options` (resource), `net` (connections) or `disk`. */
 export type OptionSection = (typeof OPTION_SECTIONS)[number]
 
 /** Options by section, then by name. */
@@ -31,19 +31,19 @@ const RESERVED: ReadonlySet<string> = new Set([
   'options.quorum',
 ])
 
-/** Sorts options by section; raises INVALID_ARGUMENT for what no option can look like. */
+/** Groups options by section. Throws INVALID_ARGUMENT for a malformed or reserved option. */
 export function sortOptions(options: Readonly<Record<string, string>>): OptionTable {
   const table: Record<OptionSection, Record<string, string>> = { options: {}, net: {}, disk: {} }
   for (const [key, value] of Object.entries(options)) {
     const [, section, name] = /^(options|net|disk)\.([a-z][a-z0-9-]*)$/.exec(key) ?? []
     if (section === undefined || name === undefined) {
-      throw invalid(key, `must start with one of ${OPTION_SECTIONS.join('., ')}.`)
+      throw invalidOption(key, `must start with one of ${OPTION_SECTIONS.join('., ')}.`)
     }
 
-    if (RESERVED.has(key)) throw invalid(key, 'is set by Keelson and cannot be overridden')
+    if (RESERVED.has(key)) throw invalidOption(key, 'is set by Keelson and cannot be overridden')
 
     if (!/^[A-Za-z0-9][A-Za-z0-9._:/+-]*$/.test(value)) {
-      throw invalid(key, `cannot have the value ${JSON.stringify(value)}`)
+      throw invalidOption(key, `cannot have the value ${JSON.stringify(value)}`)
     }
 
     table[section as OptionSection][name] = value
@@ -52,6 +52,6 @@ export function sortOptions(options: Readonly<Record<string, string>>): OptionTa
   return table
 }
 
-function invalid(key: string, problem: string): KeelsonError {
+function invalidOption(key: string, problem: string): KeelsonError {
   return new KeelsonError('INVALID_ARGUMENT', `replication option ${key} ${problem}`)
 }

@@ -8,32 +8,33 @@ import type { KernelPeer } from './kernel/index.ts'
 import { isSyncPaused, isVerifying, peersToVerify } from './plan.ts'
 
 /** Pauses or resumes resync with every peer. */
-export async function setSyncPaused(subject: ResourceContext, paused: boolean): Promise<void> {
+export async function setSyncPaused(resource: ResourceContext, paused: boolean): Promise<void> {
   const needsChange = (peer: KernelPeer): boolean =>
     peer.connection !== 'StandAlone' && isSyncPaused(peer) !== paused
 
-  for (const peer of subject.kernel()?.peers.filter(needsChange) ?? []) {
-    await runForPeer(subject, paused ? 'pause-sync' : 'resume-sync', peer)
+  for (const peer of resource.kernel()?.peers.filter(needsChange) ?? []) {
+    await runForPeer(resource, paused ? 'pause-sync' : 'resume-sync', peer)
   }
 
-  await subject.settle((kernel) => !kernel?.peers.some(needsChange))
+  await resource.settle((kernel) => !kernel?.peers.some(needsChange))
 }
 
 /** Starts an online verify with the peers that this node is responsible for. */
-export async function startOnlineVerify(subject: ResourceContext): Promise<boolean> {
-  const { config, context, kernel } = subject
+export async function startOnlineVerify(resource: ResourceContext): Promise<boolean> {
+  const { config, context, kernel } = resource
   for (const peer of peersToVerify(config, context.profile, kernel())) {
     if (peer === undefined || isVerifying(peer)) continue
 
-    await runForPeer(subject, 'verify', peer)
+    await runForPeer(resource, 'verify', peer)
 
     // Until its event arrives, a verify that has just started looks like one that has finished.
-    await subject.settle(
-      (state) => !!state?.peers.some((one) => one.nodeId === peer.nodeId && isVerifying(one)),
+    await resource.settle(
+      (state) =>
+        !!state?.peers.some((current) => current.nodeId === peer.nodeId && isVerifying(current)),
     )
   }
 
-  await subject.remember({ verifyToken: config.replication.verifyToken })
+  await resource.remember({ verifyToken: config.replication.verifyToken })
   return true
 }
 

@@ -6,7 +6,7 @@ import { type KernelResource, ONLY_PEER } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'
 import type { DrbdProfile } from './versions.ts'
 
-/** What these decisions depend on. */
+/** The inputs of role decisions. */
 export interface RoleSituation {
   readonly config: ResourceConfig
   readonly profile: DrbdProfile
@@ -38,22 +38,25 @@ export function overridesQuorum({ config, record }: RoleSituation): boolean {
 }
 
 /** Whether the local data is Outdated, and an administrator has given up the newer data. */
-export function acceptsOutdatedData(situation: RoleSituation): boolean {
-  const { config, kernel } = situation
-  const isOrdered = config.replication.useOldData || overridesQuorum(situation)
-  return isOrdered && kernel?.device?.disk === 'Outdated'
+export function acceptsOutdatedData(input: RoleSituation): boolean {
+  const { config, kernel } = input
+  const isRequested = config.replication.useOldData || overridesQuorum(input)
+  return isRequested && kernel?.device?.disk === 'Outdated'
 }
 
 /**
- * Whether the new configuration would cut off a connected primary that has a disk. It has returned
- * since the coordinator replaced it, and would go on writing alone to a doomed replica.
+ * Whether the new configuration would disconnect a diskful primary. That peer has returned since
+ * the coordinator replaced it, and would keep writing alone to a replica that is to be deleted.
  */
 export function dropsWriter({ config, kernel, record }: RoleSituation): boolean {
-  const kept = config.replication.peers.map(({ node }) => node)
-  const dropped = record?.peers.filter(({ node }) => !kept.includes(node)) ?? []
+  const desiredNodes = config.replication.peers.map(({ node }) => node)
+  const removedPeers = record?.peers.filter(({ node }) => !desiredNodes.includes(node)) ?? []
 
-  return dropped.some(({ nodeId }) => {
-    const peer = kernel?.peers.find((one) => one.name === ONLY_PEER || one.nodeId === nodeId)
+  return removedPeers.some(({ nodeId }) => {
+    const peer = kernel?.peers.find(
+      (candidate) => candidate.name === ONLY_PEER || candidate.nodeId === nodeId,
+    )
+
     return peer?.role === 'Primary' && peer.disk === 'UpToDate' && isLinked(peer)
   })
 }

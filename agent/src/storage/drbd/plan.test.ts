@@ -21,7 +21,7 @@ const RECORD: ResourceRecord = {
   twoPrimariesUntil: 0,
 }
 
-/** `Secondary UpToDate; Connected Established Secondary UpToDate`, as the kernel would tell it. */
+/** Builds a kernel state from `Secondary UpToDate; Connected Established Secondary UpToDate`. */
 function kernel(text: string, change: Partial<KernelResource> = {}): KernelResource {
   const [own = '', ...others] = text.split('; ')
   const [role = '', disk = ''] = own.split(' ')
@@ -76,7 +76,7 @@ function situation(
 const HEALTHY = 'Secondary UpToDate; Connected Established Secondary UpToDate'
 const FRESH = 'Secondary Inconsistent; Connected Established Secondary Inconsistent'
 
-describe('what is done in a state', () => {
+describe('the next step for a DRBD state', () => {
   it.each<[string | undefined, Wanted, string | undefined]>([
     [undefined, {}, 'configure'],
     [undefined, { parked: true }, undefined],
@@ -102,14 +102,14 @@ describe('what is done in a state', () => {
     // Connections.
     ['Secondary UpToDate; Connecting', {}, undefined],
     ['Secondary UpToDate; StandAlone', {}, 'connect'],
-    // 8.4 forgets a peer it has given up.
+    // DRBD 8.4 stops listing a peer after dropping its connection.
     ['Secondary UpToDate', {}, 'connect'],
     ['Secondary UpToDate', { peers: [] }, undefined],
     ['Secondary UpToDate; Connecting', { peers: [] }, 'disconnect'],
     ['Primary UpToDate; StandAlone', { primary: true, discardChanges: true }, 'discard'],
     ['Secondary UpToDate; StandAlone', { discardChanges: true }, 'discard'],
     ['Secondary UpToDate; Connecting', { discardChanges: true }, 'discard'],
-    // Copying.
+    // Resync and verify.
     ['Secondary UpToDate; Connected SyncSource Secondary Inconsistent', {}, undefined],
     [HEALTHY, { syncPaused: true }, 'pauseSync'],
     [HEALTHY, { verifyToken: 'one' }, 'verify'],
@@ -140,11 +140,11 @@ describe('what is done in a state', () => {
 
     expect(planResourceStep(situation(state, {}, { record }))?.step).toBe(undefined)
 
-    // Whoever once had the data is not new, whatever its disk says now.
+    // A replica that was once UpToDate is not new, regardless of its current disk state.
     expect(planResourceStep(situation(state, { firstSync: 'Full' }))?.step).toBe(undefined)
   })
 
-  it('metadata comes before everything, and only once', () => {
+  it('creates metadata before any other step, and only once', () => {
     const fresh = { ...RECORD, hasMetadata: false }
     expect(planResourceStep(situation(undefined, {}, { record: undefined }))?.step).toBe(
       'makeMetadata',
@@ -155,14 +155,14 @@ describe('what is done in a state', () => {
       'configure',
     )
   })
-  it('another configuration is applied, also while in use', () => {
+  it('applies a changed configuration, even while the volume is in use', () => {
     const lack = planResourceStep(situation(HEALTHY, {}, { configHash: 'another' }))
     expect(lack).toEqual({
       step: 'configure',
       text: 'has an outdated configuration',
     })
   })
-  it('it grows when every disk is there and nothing is being copied', () => {
+  it('resizes only when all diskful peers are connected and no resync is running', () => {
     const config = configFixture(1, { sizeBytes: 2 * SIZE })
     expect(planResourceStep(situation(HEALTHY, {}, { config }))?.step).toBe('resize')
 
@@ -172,14 +172,14 @@ describe('what is done in a state', () => {
     const smaller = configFixture(1, { sizeBytes: SIZE / 2 })
     expect(planResourceStep(situation(HEALTHY, {}, { config: smaller }))).toBe(undefined)
   })
-  it('what failed waits until it is due again', () => {
+  it('does not repeat a failed step during its backoff', () => {
     const isDue = () => false
     const states = ['Secondary UpToDate; StandAlone', 'Secondary Diskless; Connecting']
     for (const state of states) {
       expect(planResourceStep(situation(state, {}, { isDue }))).toBe(undefined)
     }
   })
-  it('without quorum nobody becomes primary', () => {
+  it('does not promote without quorum', () => {
     const state = kernel(HEALTHY)
     const device = state.device && { ...state.device, quorum: false }
     const change = { kernel: { ...state, device } }
@@ -187,12 +187,12 @@ describe('what is done in a state', () => {
   })
 })
 
-it('gives way to another primary when the time of two is over', () => {
+it('demotes one of two primaries when dual-primary mode has expired', () => {
   const both = 'Primary UpToDate; Connected Established Primary UpToDate'
   const step = (change: Partial<ResourcePlanInput> = {}) =>
     planResourceStep(situation(both, { primary: true }, change))?.step
 
-  // Its configuration cannot change before that: the module refuses it.
+  // DRBD refuses the new configuration until one primary is demoted.
   expect(step({ configHash: 'another' })).toBe('yield')
   expect(step({ isDue: (name) => name !== 'tryDemote' })).toBe('yield')
   expect(step({ twoPrimaries: true })).toBe(undefined)
@@ -215,7 +215,7 @@ it('reconnects a primary that cannot be demoted', () => {
   expect(stepWithout('tryDemote', 'connect')).toBe('demote')
 })
 
-it('takes no role on a lease while it hears nobody', () => {
+it('does not promote in dual-primary mode while no peer is connected', () => {
   const step = (state: string) =>
     planResourceStep(situation(state, { primary: true }, { twoPrimaries: true }))?.step
 
@@ -223,11 +223,11 @@ it('takes no role on a lease while it hears nobody', () => {
   expect(step('Secondary UpToDate; Connected Established Primary UpToDate')).toBe('promote')
 })
 
-describe('what is remembered', () => {
+describe('updates of the resource record', () => {
   const news = (state: string, wanted: Wanted, record: Partial<ResourceRecord> = {}) =>
     findRecordUpdates(situation(state, wanted, { record: { ...RECORD, ...record } }))
 
-  it('an order to give up changes is good for one time', () => {
+  it('discards split-brain changes only once per request', () => {
     expect(news(HEALTHY, { discardChanges: true })).toMatchObject({ discarded: true })
     const later = { ...RECORD, discarded: true }
     const apart = 'Secondary UpToDate; Connecting'
@@ -243,28 +243,28 @@ describe('what is remembered', () => {
     expect(planResourceStep(alone)?.step).toBe('connect')
     expect(news(apart, {}, { discarded: true })).toMatchObject({ discarded: false })
 
-    // The histories are still being compared.
+    // The handshake is still comparing the data generations.
     const early = 'Secondary UpToDate; Connected Off'
     expect(news(early, { discardChanges: true })).toBe(undefined)
   })
-  it('a comparison that another host began counts here too, on DRBD 8.4 only', () => {
+  it('records an online verify that the peer started, on DRBD 8.4 only', () => {
     const state = 'Secondary UpToDate; Connected VerifyT Secondary UpToDate'
     const old = situation(state, { verifyToken: 'one' }, { profile: profileOf('8.4.11', '9.22.0') })
     expect(news(state, { verifyToken: 'one' })).toBe(undefined)
     expect(findRecordUpdates(old)).toMatchObject({ verifyToken: 'one' })
     expect(news(HEALTHY, { verifyToken: 'one' })).toBe(undefined)
   })
-  it('two hosts may write for longer than was said first', () => {
+  it('records an extended dual-primary deadline', () => {
     const shared = { twoPrimariesUntil: 1_000, wasShared: true }
     expect(news(HEALTHY, { twoPrimariesUntil: 9_000 }, shared)).toMatchObject({
       twoPrimariesUntil: 9_000,
     })
     expect(news(HEALTHY, shared, shared)).toBe(undefined)
 
-    // Its time was over, and the module has been told.
+    // Dual-primary mode has expired, and is already turned off in the kernel.
     expect(news(HEALTHY, shared)).toBe(undefined)
   })
-  it('data that was there once', () => {
+  it('records that the disk has been UpToDate', () => {
     expect(news(HEALTHY, {}, { wasUpToDate: false })).toMatchObject({ wasUpToDate: true })
   })
 })
@@ -332,7 +332,7 @@ describe.each(['8.4.11', '9.3.3'])(
   },
 )
 
-it('promotes beside an Inconsistent peer that a third node can resync', () => {
+it('promotes despite an Inconsistent peer if a third node can resync that peer', () => {
   const state = `${HEALTHY}; Connected Established Secondary Inconsistent`
   expect(planResourceStep(situation(state, { primary: true }))?.step).toBe('promote')
 })

@@ -21,7 +21,7 @@ import type { ResourceRecord } from './records.ts'
 import { connectedPeers } from './render.ts'
 import type { DrbdProfile } from './versions.ts'
 
-/** One thing to do; `ensureResource` does each at most once in a call. */
+/** The possible steps. `ensureResource` runs each at most once per call. */
 export type StepName =
   | 'takeDown'
   | 'makeMetadata'
@@ -54,7 +54,7 @@ export interface PendingResourceStep {
 export interface ResourcePlanInput {
   readonly config: ResourceConfig
   readonly profile: DrbdProfile
-  /** Fingerprint of the configuration that is wanted now. */
+  /** Hash of the desired configuration. */
   readonly configHash: string
   /** Whether another node may currently be primary too. */
   readonly twoPrimaries: boolean
@@ -65,49 +65,49 @@ export interface ResourcePlanInput {
 }
 
 /** The first needed step that can run now, if any. */
-export function planResourceStep(situation: ResourcePlanInput): PendingResourceStep | undefined {
-  const { config, kernel } = situation
+export function planResourceStep(input: ResourcePlanInput): PendingResourceStep | undefined {
+  const { config, kernel } = input
   if (config.replication.parked) {
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
   }
 
-  if (isOverstay(situation)) return findWrongRole(situation) ?? findYield(situation)
-  if (dropsWriter(situation)) return findWrongRole(situation)
+  if (isDualPrimaryOverdue(input)) return planDemotion(input) ?? planYield(input)
+  if (dropsWriter(input)) return planDemotion(input)
 
   // Reconfiguring waits for I/O, which an isolated primary never completes.
-  const demotion = needsForcedDemotion(situation) ? findWrongRole(situation) : undefined
+  const demotion = needsForcedDemotion(input) ? planDemotion(input) : undefined
   return (
     demotion ??
-    findMissing(situation) ??
-    findUnremembered(situation) ??
-    findHandshake(situation) ??
-    findConnectBeforeDemotion(situation) ??
-    findWrongRole(situation) ??
-    findUnconnected(situation) ??
-    findRefusedSync(situation) ??
-    findFirstSync(situation) ??
-    findSize(situation) ??
-    findRole(situation) ??
-    findCopying(situation)
+    planSetup(input) ??
+    planRecordUpdate(input) ??
+    planHandshake(input) ??
+    planConnectBeforeDemotion(input) ??
+    planDemotion(input) ??
+    planConnections(input) ??
+    planSyncRestart(input) ??
+    planFirstSync(input) ??
+    planResize(input) ??
+    planPromotion(input) ??
+    planResyncOrVerify(input)
   )
 }
 
 /** Dual-primary mode has expired with two primaries: DRBD rejects changes until one is demoted. */
-function isOverstay({ kernel, twoPrimaries }: ResourcePlanInput): boolean {
-  const isBeside = kernel?.peers.some((peer) => peer.role === 'Primary') === true
-  return kernel?.role === 'Primary' && isBeside && !twoPrimaries
+function isDualPrimaryOverdue({ kernel, twoPrimaries }: ResourcePlanInput): boolean {
+  const hasPrimaryPeer = kernel?.peers.some((peer) => peer.role === 'Primary') === true
+  return kernel?.role === 'Primary' && hasPrimaryPeer && !twoPrimaries
 }
 
 /**
  * A node that is not using the device demotes itself, leaving one primary without a coordinator.
  */
-function findYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefined {
+function planYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (!isDue('yield')) return undefined
   return { step: 'yield', text: 'is still dual-primary after the allowed period' }
 }
 
-/** Metadata, configuration, the attached disk. */
-function findMissing({
+/** Plans whichever is missing first: metadata, the current configuration, or the attached disk. */
+function planSetup({
   config,
   configHash,
   record,
@@ -132,32 +132,33 @@ function findMissing({
 }
 
 /** New facts to persist, and requests that have completed. */
-export function findRecordUpdates(
-  situation: ResourcePlanInput,
-): Partial<ResourceRecord> | undefined {
-  const { config, record, kernel } = situation
+export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRecord> | undefined {
+  const { config, record, kernel } = input
   if (record === undefined || kernel === undefined) return undefined
 
   const { discardChanges, quorumOverride, twoPrimariesUntil } = config.replication
-  const { twoPrimariesUntil: sharedUntil } = record
-  const discarded = discardChanges && (record.discarded || isInTouch(situation))
-  const news = {
+  const { twoPrimariesUntil: recordedUntil } = record
+  const discarded = discardChanges && (record.discarded || areAllPeersConnected(input))
+  const updates = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     discarded,
-    verifyToken: startedVerify(situation, record),
-    // Another end of the time is no other configuration; that there is none any more is one.
-    twoPrimariesUntil: sharedUntil > 0 ? (twoPrimariesUntil ?? sharedUntil) : 0,
-    wasShared: sharedUntil > 0 || (record.wasShared === true && !isInTouch(situation)),
+    verifyToken: startedVerifyToken(input, record),
+    // A new deadline only updates the record. Ending dual-primary mode needs a reconfiguration.
+    twoPrimariesUntil: recordedUntil > 0 ? (twoPrimariesUntil ?? recordedUntil) : 0,
+    wasShared: recordedUntil > 0 || (record.wasShared === true && !areAllPeersConnected(input)),
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
 
-  const known = { wasShared: false, ...record }
-  const isNew = (Object.keys(news) as (keyof typeof news)[]).some((key) => news[key] !== known[key])
-  return isNew ? news : undefined
+  const recorded = { wasShared: false, ...record }
+  const hasChanges = (Object.keys(updates) as (keyof typeof updates)[]).some(
+    (key) => updates[key] !== recorded[key],
+  )
+
+  return hasChanges ? updates : undefined
 }
 
-/** The token of the verify that counts as started. One that lost its connection starts again. */
-function startedVerify(
+/** The token of the verify that counts as started. A verify restarts after a disconnect. */
+function startedVerifyToken(
   { config, kernel, profile }: ResourcePlanInput,
   record: ResourceRecord,
 ): string {
@@ -169,13 +170,13 @@ function startedVerify(
   return isStartedByPeer ? verifyToken : record.verifyToken
 }
 
-function findUnremembered(situation: ResourcePlanInput): PendingResourceStep | undefined {
+function planRecordUpdate(input: ResourcePlanInput): PendingResourceStep | undefined {
   const text = 'has state changes to record'
-  return findRecordUpdates(situation) && { step: 'remember', text }
+  return findRecordUpdates(input) && { step: 'remember', text }
 }
 
 /** Comes before a demotion, so that unsent writes are resynced before the peer can be promoted. */
-function findHandshake({
+function planHandshake({
   config,
   profile,
   record,
@@ -192,26 +193,28 @@ function findHandshake({
   // DRBD 9 still replicates to such a peer, so only a promotion needs the dispute resolved.
   const awaitsPromotion = config.replication.primary && kernel?.role === 'Secondary'
   if (profile.kind === 'Full' && !awaitsPromotion) return undefined
+
+  // Disconnecting two primaries would cause a split brain.
   if (kernel?.role === 'Primary' && peer.role === 'Primary') return undefined
   return { step: 'resolveDispute', text: 'has an Inconsistent peer, but no resync is running' }
 }
 
-function findWrongRole({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
+function planDemotion({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
   if (config.replication.primary || kernel?.role !== 'Primary') return undefined
   return { step: 'demote', text: 'is primary, but is not to be used here' }
 }
 
 /**
  * An open device cannot be demoted, and goes on writing. It must still reconnect, because only a
- * comparison can prove that its replica is current.
+ * handshake with its peers can prove that its replica is current.
  */
-function findConnectBeforeDemotion(situation: ResourcePlanInput): PendingResourceStep | undefined {
-  const demotion = findWrongRole(situation)
-  const connection = demotion && findUnconnected(situation)
+function planConnectBeforeDemotion(input: ResourcePlanInput): PendingResourceStep | undefined {
+  const demotion = planDemotion(input)
+  const connection = demotion && planConnections(input)
   if (!demotion || connection?.step !== 'connect') return undefined
 
   // A closed device is demoted first, because two primaries refuse each other.
-  return situation.isDue('tryDemote') ? { ...demotion, step: 'tryDemote' } : connection
+  return input.isDue('tryDemote') ? { ...demotion, step: 'tryDemote' } : connection
 }
 
 /** Whether DRBD has stopped trying to connect to a peer. */
@@ -221,15 +224,15 @@ export function hasDropped(kernel: KernelResource | undefined, nodeId: number): 
 }
 
 /**
- * StandAlone connections. A plain reconnect loses no data: after split brain, DRBD detects it again
- * and disconnects, until one side is set to discard its changes. That side must find its peer
- * waiting, so the peer keeps trying.
+ * Plans changes to StandAlone or unneeded connections. A plain reconnect loses no data: DRBD
+ * detects a split brain again and disconnects, until one side is set to discard its changes. That
+ * side must find its peer waiting, so the peer keeps trying.
  */
-function findUnconnected(situation: ResourcePlanInput): PendingResourceStep | undefined {
-  const { config, record, kernel, isDue } = situation
-  const wanted = connectedPeers(config)
+function planConnections(input: ResourcePlanInput): PendingResourceStep | undefined {
+  const { config, record, kernel, isDue } = input
+  const desiredPeers = connectedPeers(config)
   const peers = kernel?.peers ?? []
-  if (wanted.length === 0) {
+  if (desiredPeers.length === 0) {
     const isWaiting = peers.some((peer) => peer.connection !== 'StandAlone')
     return isWaiting
       ? { step: 'disconnect', text: 'is waiting for a peer that it does not have' }
@@ -241,19 +244,19 @@ function findUnconnected(situation: ResourcePlanInput): PendingResourceStep | un
     return isDue('discard') ? { step: 'discard', text } : undefined
   }
 
-  const given = wanted.filter(({ nodeId }) => hasDropped(kernel, nodeId))
-  if (given.length === 0 || !isDue('connect')) return undefined
+  const droppedPeers = desiredPeers.filter(({ nodeId }) => hasDropped(kernel, nodeId))
+  if (droppedPeers.length === 0 || !isDue('connect')) return undefined
 
-  const names = given.map(({ node }) => node).join(' and ')
+  const names = droppedPeers.map(({ node }) => node).join(' and ')
   return { step: 'connect', text: `has dropped its connection to ${names}` }
 }
 
 /**
- * A new replica that is still refused after a reconnect. It has never had usable data, so starting
- * over loses none. A running sync is given up only once, so that it can finish.
+ * Restarts the sync of a new replica that a peer still refuses after a reconnect. It has never had
+ * usable data, so none is lost. A running sync is abandoned only once, so that it can finish.
  */
-function findRefusedSync(situation: ResourcePlanInput): PendingResourceStep | undefined {
-  const { config, isDue, kernel, profile, record } = situation
+function planSyncRestart(input: ResourcePlanInput): PendingResourceStep | undefined {
+  const { config, isDue, kernel, profile, record } = input
   if (profile.kind !== 'Full' || !record?.origin || record.wasUpToDate) return undefined
   if (kernel?.role !== 'Secondary' || kernel.device?.disk !== 'Inconsistent') return undefined
   if (record.origin === 'Reset' && kernel.peers.some(isSyncTarget)) return undefined
@@ -283,8 +286,8 @@ export function isSyncTarget(peer: KernelPeer | undefined): boolean {
 }
 
 /**
- * DRBD sees a split brain when two primaries disconnect, even if one wrote nothing. That one
- * resyncs from the other automatically; this returns whether it would.
+ * DRBD sees a split brain when two primaries disconnect, even if one wrote nothing. Returns whether
+ * this node may then resync from its peer. The caller must check that this node wrote nothing.
  */
 export function canAutoResolveSplitBrain({
   config,
@@ -296,8 +299,8 @@ export function canAutoResolveSplitBrain({
   return record?.wasShared === true && isIdle && !useOldData && peers.length === 1
 }
 
-/** Only if no node can have data yet: all are connected, and none has ever been in use. */
-function findFirstSync({
+/** Plans the initial sync only if no node can have data: all are connected and Inconsistent. */
+function planFirstSync({
   config,
   record,
   kernel,
@@ -306,28 +309,28 @@ function findFirstSync({
   if (kernel?.device?.disk !== 'Inconsistent') return undefined
   if (record === undefined || record.wasUpToDate) return undefined
 
-  const others = diskfulPeers(config, kernel)
-  const areReady = others.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
-  if (!areReady || others.some((peer) => peer?.replication !== 'Established')) return undefined
+  const peers = diskfulPeers(config, kernel)
+  const areReady = peers.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
+  if (!areReady || peers.some((peer) => peer?.replication !== 'Established')) return undefined
   return { step: 'firstSync', text: 'has not started its initial sync' }
 }
 
-function findSize({ config, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
+function planResize({ config, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
   const { device } = kernel
   if (device.sizeBytes >= config.sizeBytes) return undefined
 
-  const others = diskfulPeers(config, kernel)
-  const areReady = others.every((peer) => peer?.replication === 'Established')
+  const peers = diskfulPeers(config, kernel)
+  const areReady = peers.every((peer) => peer?.replication === 'Established')
   if (!areReady || findDisputedPeer(kernel) || !isDue('resize')) return undefined
 
   const text = `has ${device.sizeBytes} bytes rather than ${config.sizeBytes}`
   return { step: 'resize', text }
 }
 
-function findRole(situation: ResourcePlanInput): PendingResourceStep | undefined {
-  const { config, kernel, twoPrimaries, isDue } = situation
+function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefined {
+  const { config, kernel, twoPrimaries, isDue } = input
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
   if (findDisputedPeer(kernel)) return undefined
 
@@ -335,19 +338,23 @@ function findRole(situation: ResourcePlanInput): PendingResourceStep | undefined
   const hasData =
     device?.disk === 'UpToDate' ||
     device?.disk === 'Consistent' ||
-    acceptsOutdatedData(situation) ||
+    acceptsOutdatedData(input) ||
     peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
 
-  const isTaken = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
+  const isBlockedByPrimary = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
 
   // In dual-primary mode, a node with no connected peer cannot know that its data is current.
-  const isUnsure = twoPrimaries && !peers.some(isLinked)
-  const lacksQuorum = device?.quorum === false && !overridesQuorum(situation)
-  if (!hasData || isTaken || isUnsure || lacksQuorum || !isDue('promote')) return undefined
+  const mayBeStale = twoPrimaries && !peers.some(isLinked)
+  const lacksQuorum = device?.quorum === false && !overridesQuorum(input)
+  if (!hasData || isBlockedByPrimary || mayBeStale || lacksQuorum || !isDue('promote')) {
+    return undefined
+  }
+
   return { step: 'promote', text: 'is not primary' }
 }
 
-function findCopying({
+/** Plans pausing or resuming the resync, or else a requested online verify. */
+function planResyncOrVerify({
   config,
   profile,
   record,
@@ -356,9 +363,9 @@ function findCopying({
 }: ResourcePlanInput): PendingResourceStep | undefined {
   const { syncPaused, verifyToken } = config.replication
   // Includes disconnected peers, so that no resync starts when they reconnect.
-  const known = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
-  const paused = known.filter(isSyncPaused)
-  if (syncPaused && paused.length < known.length) {
+  const activePeers = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
+  const paused = activePeers.filter(isSyncPaused)
+  if (syncPaused && paused.length < activePeers.length) {
     return { step: 'pauseSync', text: 'needs its resync paused' }
   }
 
@@ -375,7 +382,7 @@ function findCopying({
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
   // Stale marks would count as differences, so wait until a reconnect has cleared them.
-  if (known.some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
+  if (activePeers.some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
 }
@@ -406,8 +413,8 @@ function diskfulPeers(
   config: ResourceConfig,
   kernel: KernelResource | undefined,
 ): readonly (KernelPeer | undefined)[] {
-  const wanted = config.replication.peers.filter((peer) => peer.role === 'Diskful')
-  return wanted.map((peer) => findPeer(kernel, peer.nodeId))
+  const desiredPeers = config.replication.peers.filter((peer) => peer.role === 'Diskful')
+  return desiredPeers.map((peer) => findPeer(kernel, peer.nodeId))
 }
 
 /** The kernel's state of a peer; the single peer in 8.4 has no node ID. */
@@ -419,6 +426,6 @@ export function findPeer(
   return first?.name === ONLY_PEER ? first : kernel?.peers.find((peer) => peer.nodeId === nodeId)
 }
 
-function isInTouch({ kernel }: ResourcePlanInput): boolean {
+function areAllPeersConnected({ kernel }: ResourcePlanInput): boolean {
   return kernel !== undefined && kernel.peers.length > 0 && kernel.peers.every(isLinked)
 }

@@ -11,11 +11,11 @@ import type { ResourceConfig } from './driver.ts'
 export async function checkPort(config: ResourceConfig): Promise<void> {
   const { port, replication } = config
   const server = createServer()
-  const problem = await new Promise<Error | undefined>((resolve) => {
+  const listenError = await new Promise<Error | undefined>((resolve) => {
     server.once('error', resolve)
     server.listen(port, replication.address, () => server.close(() => resolve(undefined)))
   })
-  if (errnoOf(problem) !== 'EADDRINUSE') return
+  if (errnoOf(listenError) !== 'EADDRINUSE') return
   throw new KeelsonError(
     'FAILED_PRECONDITION',
     `port ${port} of ${replication.address} is taken by another program`,

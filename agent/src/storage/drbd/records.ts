@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { syncDirectory, writeFileDurably } from '@keelson/shared/exec'
 
-/** One replicated device. */
+/** The persisted state of one DRBD resource. */
 export interface ResourceRecord {
   /** Uid of the volume. */
   readonly uid: string
@@ -19,23 +19,23 @@ export interface ResourceRecord {
   readonly peers: readonly { readonly node: string; readonly nodeId: number }[]
   /** Fingerprint of the applied configuration; empty before the first. */
   readonly configHash: string
-  /** Metadata was made on the backing device; from then on it must be there. */
+  /** Metadata was created on the backing device. From then on, missing metadata is data loss. */
   readonly hasMetadata: boolean
   /** How the metadata was last written from scratch; unset if it is older than this record. */
   readonly origin?: 'Created' | 'Reset'
-  /** Its data was once the volume's: never again the state before a first sync. */
+  /** The disk has been UpToDate at some time, so it must never be treated as a blank replica. */
   readonly wasUpToDate: boolean
   /** The initial sync was skipped on DRBD 8.4, and the peers have not reconnected since. */
   readonly needsHandshake?: boolean
-  /** The last comparison of all replicas that was begun. */
+  /** The token of the last online verify that was started. */
   readonly verifyToken: string
-  /** Changes were given up as ordered; another order is needed to do it again. */
+  /** Split-brain changes were discarded as requested. Discarding again needs a new request. */
   readonly discarded: boolean
   /** When dual-primary mode expires, in epoch milliseconds; 0 if it is not allowed. */
   readonly twoPrimariesUntil: number
   /** Dual-primary mode is allowed, or was when the nodes were last connected. */
   readonly wasShared?: boolean
-  /** The last order to promote without quorum that was carried out. */
+  /** The token of the last request to promote without quorum that was carried out. */
   readonly quorumOverride?: string | undefined
 }
 
@@ -43,7 +43,7 @@ export interface ResourceRecord {
 export interface RecordStore {
   get(uid: string): ResourceRecord | undefined
   all(): readonly ResourceRecord[]
-  /** Resolves when it is on disk. */
+  /** Resolves once the record is durable. */
   save(record: ResourceRecord): Promise<void>
   remove(uid: string): Promise<void>
 }

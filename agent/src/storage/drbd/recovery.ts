@@ -8,7 +8,7 @@ import { findHealthProblems, type HealthHistory, type HealthProblem } from './ke
 import { hasDropped } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
-const LOOK_MS = 30_000
+const CHECK_INTERVAL_MS = 30_000
 
 /**
  * Starts the checks. The returned function stops them and waits for a running recovery. A recovery
@@ -16,55 +16,60 @@ const LOOK_MS = 30_000
  */
 export function startRecoveryLoop(
   context: DrbdContext,
-  run: (uid: string, task: () => Promise<void>) => Promise<void>,
+  runExclusive: (uid: string, task: () => Promise<void>) => Promise<void>,
 ): () => Promise<void> {
   const { records, watch, attempts, warn } = context
   const clock = createSteadyClock(context.clock)
   let history: HealthHistory = new Map()
   let timer: Timer
-  let looking: Promise<void> | undefined
-  let ended = false
+  let runningCheck: Promise<void> | undefined
+  let isStopped = false
 
-  const check = (): ReturnType<typeof findHealthProblems> => {
+  const checkHealth = (): ReturnType<typeof findHealthProblems> => {
     const resources = records.all().flatMap(({ name }) => watch.find(name) ?? [])
     return findHealthProblems(resources, history, clock.now())
   }
 
-  const look = async () => {
-    const all = records.all()
-    const found = check()
-    history = found.history
+  const checkAndRecover = async () => {
+    const allRecords = records.all()
+    const health = checkHealth()
+    history = health.history
 
-    for (const problem of found.problems) {
-      const record = all.find(({ name }) => name === problem.resource)
+    for (const problem of health.problems) {
+      const record = allRecords.find(({ name }) => name === problem.resource)
       const key = `${record?.uid} ${problem.remedy} ${problem.nodeId}`
       if (record === undefined || !attempts.isDue(key)) continue
 
       attempts.note(key)
       warn(`volume ${record.name} ${problem.text}`)
-      await run(record.uid, async () => {
+      await runExclusive(record.uid, async () => {
+        if (!problem.remedy) return
+
         // Roles may have changed while this waited, and with them the direction of a resync.
-        if (!problem.remedy || !check().problems.some((one) => sameData(one, problem))) return
+        const persists = checkHealth().problems.some((current) => sameData(current, problem))
+        if (!persists) return
 
         await recover(context, record, problem)
       })
     }
   }
 
-  const next = () => {
-    timer = clock.after(LOOK_MS, () => {
-      looking = look()
+  const scheduleCheck = () => {
+    timer = clock.after(CHECK_INTERVAL_MS, () => {
+      runningCheck = checkAndRecover()
         .catch((error) => warn(`could not recover a stuck volume: ${errorChain(error)}`))
-        .finally(() => void (ended || next()))
+        .finally(() => {
+          if (!isStopped) scheduleCheck()
+        })
     })
   }
 
-  next()
+  scheduleCheck()
 
   return async () => {
-    ended = true
+    isStopped = true
     timer.cancel()
-    await looking
+    await runningCheck
   }
 }
 

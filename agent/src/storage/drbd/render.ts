@@ -24,9 +24,9 @@ export interface RenderContext {
 }
 
 /** The disk paths of peers are irrelevant here, and must not cause changes. */
-const ELSEWHERE = '/dev/drbd/this/is/not/used'
+const PEER_DISK_PLACEHOLDER = '/dev/drbd/this/is/not/used'
 /** An unreachable placeholder, because the 8.4 tools reject a resource without a second node. */
-const NOBODY: DesiredPeer = {
+const PLACEHOLDER_PEER: DesiredPeer = {
   node: 'nobody',
   nodeId: 1,
   address: '127.0.0.1',
@@ -35,18 +35,21 @@ const NOBODY: DesiredPeer = {
   role: 'Diskful',
 }
 
-/** Configuration of one resource; raises INVALID_ARGUMENT for options that cannot be. */
+/** Renders one resource file. Throws INVALID_ARGUMENT for malformed or reserved options. */
 export function renderResource(config: ResourceConfig, context: RenderContext): string {
   const sections = optionsOf(config, context)
   const peers = sortedPeers(config)
-  const isFull = context.profile.kind === 'Full'
-  const others = isFull || peers.length > 0 ? peers : [NOBODY]
+  const isDrbd9 = context.profile.kind === 'Full'
+  const renderedPeers = isDrbd9 || peers.length > 0 ? peers : [PLACEHOLDER_PEER]
+
   const lines = [
     `resource ${quote(config.name)} {`,
     ...OPTION_SECTIONS.flatMap((section) => renderSection(section, sections[section])),
-    ...renderHost(context, ownSide(config, context)),
-    ...others.flatMap((peer) => renderHost(context, peerSide(peer, context))),
-    ...(isFull ? connectedPeers(config).flatMap((peer) => renderLink(config, peer, context)) : []),
+    ...renderHost(context, localSection(config, context)),
+    ...renderedPeers.flatMap((peer) => renderHost(context, peerSection(peer, context))),
+    ...(isDrbd9
+      ? connectedPeers(config).flatMap((peer) => renderConnection(config, peer, context))
+      : []),
     '}',
   ]
 
@@ -58,7 +61,7 @@ export function hashResourceConfig(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16)
 }
 
-/** The same configuration without the permission for two primaries, whose time is over. */
+/** The same configuration with dual-primary mode turned off. */
 export function withoutTwoPrimaries(text: string): string {
   return text.replace('allow-two-primaries yes;', 'allow-two-primaries no;')
 }
@@ -74,10 +77,10 @@ function sortedPeers(config: ResourceConfig): readonly DesiredPeer[] {
 
 type Options = Readonly<Record<string, string>>
 
-const WITHOUT_ZEROS: Options = {
+const THIN_RESYNC_OPTIONS: Options = {
   // The kernel takes the disk's own granularity if that is larger.
   'rs-discard-granularity': String(64 * 1024),
-  // The module takes its own discards for the work of others, and slows copying down to this rate.
+  // DRBD mistakes its own discards for application I/O, and throttles the resync to this rate.
   'c-min-rate': '40M',
 }
 
@@ -86,29 +89,28 @@ const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-
 
 function optionsOf(config: ResourceConfig, context: RenderContext): Record<OptionSection, Options> {
   const { replication } = config
-  const wanted = sortOptions(replication.options)
+  const userOptions = sortOptions(replication.options)
   const resync = resyncOptions(context.linkSpeedMbps)
-  const suspends = replication.onNoQuorum === 'SuspendIO'
-  const onNoData = { 'on-no-data-accessible': suspends ? 'suspend-io' : 'io-error' }
-  const full = {
+  const outagePolicy = replication.onNoQuorum === 'SuspendIO' ? 'suspend-io' : 'io-error'
+  const drbd9Options = {
     'auto-promote': 'no',
     quorum: replication.quorum ? 'majority' : 'off',
-    'on-no-quorum': suspends ? 'suspend-io' : 'io-error',
+    'on-no-quorum': outagePolicy,
   }
 
   return {
     options: {
-      ...onNoData,
+      'on-no-data-accessible': outagePolicy,
       ...(replication.quorum && context.profile.canForceSecondary && DEMOTE_STALE_PRIMARY),
-      ...wanted.options,
-      ...(context.profile.kind === 'Full' ? full : {}),
+      ...userOptions.options,
+      ...(context.profile.kind === 'Full' ? drbd9Options : {}),
     },
     net: {
       'verify-alg': 'crc32c',
       // The failover delay assumes that an isolated node notices it this quickly.
       ...(replication.quorum && { 'ping-int': String(QUORUM_PING_SECONDS) }),
       ...resync.net,
-      ...wanted.net,
+      ...userOptions.net,
       protocol: replication.protocol,
       'cram-hmac-alg': 'sha256',
       'shared-secret': quote(secretOf(config, context.profile)),
@@ -119,9 +121,9 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
     },
     disk: {
       'on-io-error': 'detach',
-      ...(config.discardsZeros && WITHOUT_ZEROS),
+      ...(config.discardsZeros && THIN_RESYNC_OPTIONS),
       ...resync.disk,
-      ...wanted.disk,
+      ...userOptions.disk,
       size: `${config.sizeBytes / 1024}k`,
     },
   }
@@ -133,7 +135,8 @@ function secretOf(config: ResourceConfig, profile: DrbdProfile): string {
   return profile.kind === 'Full' ? secret : pairSecret(config.uid, secret, [config, ...peers])
 }
 
-interface Side {
+/** The contents of an `on <host>` section. */
+interface HostSection {
   readonly host: string
   readonly nodeId: number
   readonly minor: number
@@ -141,14 +144,14 @@ interface Side {
   readonly address: string
 }
 
-function ownSide(config: ResourceConfig, { hostName }: RenderContext): Side {
+function localSection(config: ResourceConfig, { hostName }: RenderContext): HostSection {
   const { nodeId, minor, disk = 'none', port, replication } = config
   return { host: hostName, nodeId, minor, disk, address: endpoint(replication.address, port) }
 }
 
-function peerSide(peer: DesiredPeer, context: RenderContext): Side {
+function peerSection(peer: DesiredPeer, context: RenderContext): HostSection {
   const { nodeId, minor, port, role } = peer
-  const disk = role === 'Diskful' ? ELSEWHERE : 'none'
+  const disk = role === 'Diskful' ? PEER_DISK_PLACEHOLDER : 'none'
   const address = endpoint(peer.address, port)
   return { host: peerHost(peer, context), nodeId, minor, disk, address }
 }
@@ -158,26 +161,30 @@ function peerHost({ node }: DesiredPeer, { hostName }: RenderContext): string {
   return node === hostName ? `${node}.peer` : node
 }
 
-function renderHost({ profile }: RenderContext, side: Side): string[] {
-  const isFull = profile.kind === 'Full'
-  const hasMetadata = side.disk !== 'none'
+function renderHost({ profile }: RenderContext, section: HostSection): string[] {
+  const isDrbd9 = profile.kind === 'Full'
+  const hasMetadata = section.disk !== 'none'
   return [
-    `  on ${quote(side.host)} {`,
-    ...(isFull ? [`    node-id ${side.nodeId};`] : [`    address ${side.address};`]),
+    `  on ${quote(section.host)} {`,
+    ...(isDrbd9 ? [`    node-id ${section.nodeId};`] : [`    address ${section.address};`]),
     '    volume 0 {',
-    `      device minor ${side.minor};`,
-    `      disk ${hasMetadata ? quote(side.disk) : 'none'};`,
+    `      device minor ${section.minor};`,
+    `      disk ${hasMetadata ? quote(section.disk) : 'none'};`,
     ...(hasMetadata ? ['      meta-disk internal;'] : []),
     '    }',
     '  }',
   ]
 }
 
-function renderLink(config: ResourceConfig, peer: DesiredPeer, context: RenderContext): string[] {
-  const own = endpoint(config.replication.address, config.port)
+function renderConnection(
+  config: ResourceConfig,
+  peer: DesiredPeer,
+  context: RenderContext,
+): string[] {
+  const localEndpoint = endpoint(config.replication.address, config.port)
   return [
     '  connection {',
-    `    host ${quote(context.hostName)} address ${own};`,
+    `    host ${quote(context.hostName)} address ${localEndpoint};`,
     `    host ${quote(peerHost(peer, context))} address ${endpoint(peer.address, peer.port)};`,
     '  }',
   ]

@@ -7,7 +7,7 @@ import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
-/** What a list is made from. */
+/** The inputs of `listResources`. */
 export interface ListSources {
   readonly records: Pick<DrbdContext['records'], 'all'>
   readonly watch: Pick<DrbdContext['watch'], 'find'>
@@ -15,7 +15,7 @@ export interface ListSources {
   readonly reconnecting?: ReadonlySet<string>
 }
 
-const GIVEN_UP: Omit<PeerState, 'node'> = {
+const STANDALONE_PEER: Omit<PeerState, 'node'> = {
   connection: 'StandAlone',
   role: 'Unknown',
   disk: 'DUnknown',
@@ -74,7 +74,7 @@ function stateOf(
 function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
   return record.peers.map(({ node, nodeId }) => {
     const peer = findPeer(kernel, nodeId)
-    if (peer === undefined) return { node, ...GIVEN_UP }
+    if (peer === undefined) return { node, ...STANDALONE_PEER }
 
     const { connection, role, disk, replication, outOfSyncBytes } = peer
     return { node, connection, role, disk, replication, outOfSyncBytes }

@@ -14,15 +14,18 @@ import { findPeer, isSyncTarget } from './plan.ts'
 const SYNC_START_MS = 45_000
 
 /** Discards the partial sync, and reconnects to its source last. */
-export async function restartInitialSync(subject: ResourceContext): Promise<void> {
-  const { config, context, kernel, signal } = subject
+export async function restartInitialSync(resource: ResourceContext): Promise<void> {
+  const { config, context, kernel, signal } = resource
   const { files, tools, watch } = context
   const setup = (...args: (string | number)[]): Promise<string> =>
     tools.setup(args.map(String), { signal })
 
   const { peers } = config.replication
-  const linked = kernel()?.peers.filter(isLinked) ?? []
-  const first = peers.filter(({ nodeId }) => linked.every((peer) => peer.nodeId !== nodeId))
+  const connectedPeers = kernel()?.peers.filter(isLinked) ?? []
+  const disconnectedPeers = peers.filter(({ nodeId }) =>
+    connectedPeers.every((peer) => peer.nodeId !== nodeId),
+  )
+
   context.warn(`restarting the initial sync of volume ${config.name}, because a peer refuses it`)
 
   // All peers stay configured, so that the handshake marks every block for each of them.
@@ -31,21 +34,22 @@ export async function restartInitialSync(subject: ResourceContext): Promise<void
   // The sync may have finished since this step was planned.
   if ((await watch.read(config.name))?.device?.disk === 'Inconsistent') {
     await setup('detach', config.minor)
-    await resetMetadata(subject)
-    await subject.remember({ origin: 'Reset' })
+    await resetMetadata(resource)
+    await resource.remember({ origin: 'Reset' })
     await tools.adm(files.pathOf(config.name), ['attach', config.name], { signal })
   }
 
-  for (const { nodeId } of first) await setup('connect', config.name, nodeId)
+  for (const { nodeId } of disconnectedPeers) await setup('connect', config.name, nodeId)
+
   const hasStarted = (): boolean =>
     kernel()?.device?.disk === 'UpToDate' ||
-    first.some(({ nodeId }) => isSyncTarget(findPeer(kernel(), nodeId)))
+    disconnectedPeers.some(({ nodeId }) => isSyncTarget(findPeer(kernel(), nodeId)))
 
   await watch.until(hasStarted, SYNC_START_MS, signal)
-  for (const { nodeId } of linked) await setup('connect', config.name, nodeId)
+  for (const { nodeId } of connectedPeers) await setup('connect', config.name, nodeId)
 
   // Until their events arrive, these peers would pass for refusing ones.
-  await subject.settle((state) =>
-    linked.every(({ nodeId }) => findPeer(state, nodeId)?.connection !== 'StandAlone'),
+  await resource.settle((state) =>
+    connectedPeers.every(({ nodeId }) => findPeer(state, nodeId)?.connection !== 'StandAlone'),
   )
 }

@@ -30,7 +30,7 @@ export function createIoResumer(
 ): IoResumer {
   const { clock, files, profile, records, tools, watch, warn } = context
   const running = new Map<string, Promise<boolean>>()
-  let retry: Timer | undefined
+  let retryTimer: Timer | undefined
   let isStopped = false
 
   /** A failure must not keep I/O suspended, and the planner restores a missing connection. */
@@ -40,7 +40,7 @@ export function createIoResumer(
       .catch((error) => warn(`cannot ${verb} volume ${name}: ${errorChain(error)}`))
   }
 
-  async function attempt({ uid, name, minor }: ResourceRecord): Promise<boolean> {
+  async function tryResume({ uid, name, minor }: ResourceRecord): Promise<boolean> {
     try {
       const kernel = await watch.read(name)
       if (!kernel || !isUserSuspended(kernel)) return false
@@ -49,11 +49,11 @@ export function createIoResumer(
       if (isLeased(uid) || isIsolatedPrimary(kernel)) return true
 
       // Disconnecting first is crash-safe: the next agent still finds I/O suspended.
-      const reconnects = hasStuckRequests(profile, kernel) && !isDualPrimary(kernel)
-      if (reconnects) await changeConnection('disconnect', name)
+      const needsReconnect = hasStuckRequests(profile, kernel) && !isDualPrimary(kernel)
+      if (needsReconnect) await changeConnection('disconnect', name)
 
       await tools.setup(['resume-io', String(minor)])
-      if (reconnects) await changeConnection('connect', name)
+      if (needsReconnect) await changeConnection('connect', name)
       return true
     } catch (error) {
       warn(`cannot resume I/O of volume ${name} yet: ${errorChain(error)}`)
@@ -64,10 +64,10 @@ export function createIoResumer(
   function resume(record: ResourceRecord): Promise<boolean> {
     const result =
       running.get(record.uid) ??
-      attempt(record).finally(() => {
+      tryResume(record).finally(() => {
         running.delete(record.uid)
-        retry?.cancel()
-        if (!isStopped) retry = clock.after(RETRY_MS, sweep)
+        retryTimer?.cancel()
+        if (!isStopped) retryTimer = clock.after(RETRY_MS, sweep)
       })
 
     running.set(record.uid, result)
@@ -92,7 +92,7 @@ export function createIoResumer(
     idle,
     async stop() {
       isStopped = true
-      retry?.cancel()
+      retryTimer?.cancel()
       await idle()
     },
   }

@@ -7,28 +7,27 @@ import {
   type Rng,
 } from '@keelson/shared/runtime'
 
-/** Attempts by key. */
+/** Tracks a separate backoff for each key. */
 export interface RetryTracker {
   isDue(key: string): boolean
-  /** An attempt was made; the next one is due later each time. */
+  /** Records an attempt. The delay until the next attempt grows each time, up to `longestMs`. */
   note(key: string, longestMs?: number): void
-  /** It went well, or does not matter any more. */
+  /** Resets the backoff. */
   forget(key: string): void
 }
 
-const LIMITS: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
+const BACKOFF: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
 
-/** No attempts yet. */
-export function createRetryTracker(wall: Clock, rng: Rng): RetryTracker {
-  const clock = createSteadyClock(wall)
-  const made = new Map<string, { readonly failures: number; readonly nextAt: number }>()
+export function createRetryTracker(wallClock: Clock, rng: Rng): RetryTracker {
+  const clock = createSteadyClock(wallClock)
+  const attempts = new Map<string, { readonly failures: number; readonly nextAt: number }>()
   return {
-    isDue: (key) => (made.get(key)?.nextAt ?? 0) <= clock.now(),
-    note(key, longestMs = LIMITS.maximumMs) {
-      const failures = (made.get(key)?.failures ?? 0) + 1
-      const delayMs = backoffMs(failures, { ...LIMITS, maximumMs: longestMs }, rng)
-      made.set(key, { failures, nextAt: clock.now() + delayMs })
+    isDue: (key) => (attempts.get(key)?.nextAt ?? 0) <= clock.now(),
+    note(key, longestMs = BACKOFF.maximumMs) {
+      const failures = (attempts.get(key)?.failures ?? 0) + 1
+      const delayMs = backoffMs(failures, { ...BACKOFF, maximumMs: longestMs }, rng)
+      attempts.set(key, { failures, nextAt: clock.now() + delayMs })
     },
-    forget: (key) => void made.delete(key),
+    forget: (key) => void attempts.delete(key),
   }
 }

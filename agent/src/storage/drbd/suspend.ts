@@ -38,7 +38,8 @@ export function createSuspensions(context: DrbdContext): Suspensions {
       const tools = await context.toolsWhileStill(minor)
       signal.throwIfAborted()
 
-      // It waits for unreachable peers and holds a lock that `resume-io` needs: expiry kills it.
+      // `suspend-io` waits for unreachable peers while holding a lock that `resume-io` needs, so
+      // the signal kills it when the lease expires.
       await tools.setup(['suspend-io', String(minor)], { signal })
     }
 
@@ -48,7 +49,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
   return {
     async begin(uids, leaseMs) {
       const records = uids.map((uid) => findSuspendable(context, uid))
-      const ending = new AbortController()
+      const abortController = new AbortController()
       const expiry = Promise.withResolvers<never>()
       let isExpired = false
       let released: Promise<boolean> | undefined
@@ -56,7 +57,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
       const release = async (): Promise<boolean> => {
         leases.delete(lease)
         timer.cancel()
-        ending.abort()
+        abortController.abort()
         const wereSuspended = await Promise.all(records.map(resumer.resume))
         return !isExpired && wereSuspended.every(Boolean)
       }
@@ -73,7 +74,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
       leases.set(lease, uids)
 
       try {
-        await Promise.race([expiry.promise, suspendAll(records, ending.signal)])
+        await Promise.race([expiry.promise, suspendAll(records, abortController.signal)])
         return lease
       } catch (error) {
         void lease.resume()
@@ -118,7 +119,7 @@ function findSuspendable({ profile, records, watch }: DrbdContext, uid: string):
     throw new KeelsonError('NOT_FOUND', `volume ${uid} has no DRBD device on this node`)
   }
 
-  // Resuming can take a disconnect; see `hasStuckRequests`.
+  // Resuming may need a disconnect (see `hasStuckRequests`), which would cause a split brain.
   if (profile.kind === 'TwoReplicas' && isDualPrimary(kernel)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',

@@ -13,12 +13,12 @@ function metaExitingWith(code: number): Promise<string | undefined> {
   return createDrbdTools(runner).meta(['get-gi'])
 }
 
-it.each([1, 255])('takes exit code %i for missing metadata', async (code) => {
+it.each([1, 255])('treats exit code %i of drbdmeta as missing metadata', async (code) => {
   expect(await metaExitingWith(code)).toBeUndefined()
 })
 
 it.each([10, 20])(
-  'takes exit code %i, of an unreadable or busy disk, for an error',
+  'treats exit code %i of drbdmeta (unreadable or busy disk) as an error',
   async (code) => {
     await expect(metaExitingWith(code)).rejects.toThrow(`exited with ${code}`)
   },

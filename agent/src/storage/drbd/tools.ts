@@ -15,17 +15,17 @@ export interface DrbdTools {
   meta(args: readonly string[], call?: ToolCall): Promise<string | undefined>
 }
 
-/** What any call accepts. */
+/** Options of one tool invocation. */
 export interface ToolCall {
   readonly signal?: AbortSignal | undefined
-  /** Code of a failure of no known kind. Default FAILED_PRECONDITION. */
+  /** The error code of an unclassified failure. Default FAILED_PRECONDITION. */
   readonly failureCode?: Code
-  /** How many resources it is for; each adds its own time to the limit. Default 1. */
+  /** The number of resources in the call, which multiplies the timeout. Default 1. */
   readonly resourceCount?: number
 }
 
 const LIMITS = { timeoutMs: 45_000 } as const
-/** Metadata of a large device takes its time; only silence is a reason to give up. */
+/** Writing the metadata of a large device is slow, so give up early only if the output stalls. */
 const METADATA_LIMITS = { timeoutMs: 30 * 60_000, stallMs: 45_000 } as const
 /**
  * How drbdmeta exits when its command fails, as without metadata: with 1, and since drbd-utils 9.32
@@ -33,7 +33,6 @@ const METADATA_LIMITS = { timeoutMs: 30 * 60_000, stallMs: 45_000 } as const
  */
 const METADATA_FAILURES = [1, 255]
 
-/** Tools that are run by `runner`. */
 export function createDrbdTools(runner: CommandRunner): DrbdTools {
   const run = async (file: string, args: readonly string[], call: ToolCall, limits: object) => {
     const { signal, failureCode = 'FAILED_PRECONDITION' } = call
@@ -42,7 +41,7 @@ export function createDrbdTools(runner: CommandRunner): DrbdTools {
     try {
       return await runner.run(command)
     } catch (error) {
-      throw error instanceof KeelsonError ? explain(error) : error
+      throw error instanceof KeelsonError ? classifyError(error) : error
     }
   }
 
@@ -61,8 +60,8 @@ export function createDrbdTools(runner: CommandRunner): DrbdTools {
   }
 }
 
-/** The tools repeat the command that failed, and with it the secret of the resource. */
-function explain(error: KeelsonError): KeelsonError {
+/** Classifies a tool's error, and redacts the shared secret from the command that it echoes. */
+function classifyError(error: KeelsonError): KeelsonError {
   const details = error.details.map((line) =>
     line.replace(/(shared-secret[= ]"?)[^\s";]+/g, '$1(hidden)'),
   )
@@ -82,8 +81,8 @@ function explain(error: KeelsonError): KeelsonError {
     })
   }
 
-  const said = details.find((line) => /Failure: |State change failed: /.test(line))
-  const problem = said?.replace(/^.*?(Failure|State change failed): (\(-?\d+\) )?/, '')
+  const failureLine = details.find((line) => /Failure: |State change failed: /.test(line))
+  const problem = failureLine?.replace(/^.*?(Failure|State change failed): (\(-?\d+\) )?/, '')
   const message = problem === undefined ? error.message : `${error.message}: ${problem}`
   return new KeelsonError(error.code, message, { cause: error.cause, details })
 }

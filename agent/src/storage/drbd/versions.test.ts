@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { configFixture } from './testing.ts'
 import { parseToolsVersion, profileOf, whyUnsupported } from './versions.ts'
 
-describe('what a version can do', () => {
+describe('the features of a DRBD version', () => {
   it.each([
     ['8.4.11', 2, 'skip', 'data only'],
     ['9.1.20', 8, 'copy', 'data only'],
@@ -21,10 +21,10 @@ describe('what a version can do', () => {
     const isLimited = first === 'copy' || used === 'data only'
     expect(profile.abilities.limits.length > 0).toBe(isLimited)
   })
-  it.each(['8.3.16', '9.0.30', 'unknown'])('%s is not trusted', (version) => {
+  it.each(['8.3.16', '9.0.30', 'unknown'])('rejects module version %s', (version) => {
     expect(() => profileOf(version, '9.22.0')).toThrow(/too old/)
   })
-  it('says why it refuses', () => {
+  it('explains why a configuration is unsupported', () => {
     const old = profileOf('8.4.11', '9.22.0')
     const full = profileOf('9.2.17', '9.22.0')
     const noData = { disk: undefined }

@@ -12,7 +12,7 @@ export type ProfileKind = 'Full' | 'TwoReplicas'
 export interface DrbdProfile {
   readonly kind: ProfileKind
   readonly abilities: ReplicationCapabilities
-  /** Whether replicas may begin as equal without a copy. */
+  /** Whether new replicas may skip the initial sync. */
   readonly canSkipFirstSync: boolean
   /** Whether a diskless node may be primary. */
   readonly canUseWithoutData: boolean
@@ -41,38 +41,38 @@ const SKIP_IS_SAFE = [
 
 const FORCES_SECONDARY = { module: [9, 1, 7], tools: [9, 21, 0] }
 const FREEZES_ON_SUSPEND = [9, 3, 0]
-/** Earlier ones lack the quorum and the witnesses that everything here counts on. */
-const OLDEST_FULL = [9, 1, 0]
+/** Earlier DRBD 9 versions lack the quorum and tiebreaker behavior that Keelson relies on. */
+const OLDEST_DRBD9 = [9, 1, 0]
 
 /**
  * The profile of a module version such as `8.4.11` and a tools version such as `9.22.0`. Raises
  * FAILED_PRECONDITION for a module that is too old to be trusted with data.
  */
 export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProfile {
-  const module = numbersOf(moduleVersion)
+  const module = parseVersion(moduleVersion)
   const versions = { moduleVersion, toolsVersion }
-  if (module[0] === 8 && module[1] === 4) return twoReplicas(versions)
+  if (module[0] === 8 && module[1] === 4) return drbd84Profile(versions)
 
-  if (module[0] !== 9 || compare(module, OLDEST_FULL) < 0) {
+  if (module[0] !== 9 || compareVersions(module, OLDEST_DRBD9) < 0) {
     throw new KeelsonError('FAILED_PRECONDITION', `DRBD ${moduleVersion} is too old`, {
       details: ['8.4 supports two replicas; more need 9.1 or later, preferably 9.2.19 or later'],
     })
   }
 
-  if (numbersOf(toolsVersion)[0] !== 9) {
+  if (parseVersion(toolsVersion)[0] !== 9) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `drbd-utils ${toolsVersion} cannot control DRBD ${moduleVersion}`,
     )
   }
 
-  const canSkipFirstSync = isAtLeast(module, SKIP_IS_SAFE)
+  const canSkipFirstSync = includesFix(module, SKIP_IS_SAFE)
   const canUseWithoutData = supportsDisklessClients(moduleVersion)
   const canForceSecondary =
-    compare(module, FORCES_SECONDARY.module) >= 0 &&
-    compare(numbersOf(toolsVersion), FORCES_SECONDARY.tools) >= 0
+    compareVersions(module, FORCES_SECONDARY.module) >= 0 &&
+    compareVersions(parseVersion(toolsVersion), FORCES_SECONDARY.tools) >= 0
 
-  const freezesOnSuspend = compare(module, FREEZES_ON_SUSPEND) >= 0
+  const freezesOnSuspend = compareVersions(module, FREEZES_ON_SUSPEND) >= 0
   const limits = [
     canSkipFirstSync
       ? undefined
@@ -98,7 +98,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
   }
 }
 
-function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }): DrbdProfile {
+function drbd84Profile(versions: { moduleVersion: string; toolsVersion: string }): DrbdProfile {
   const limits = [
     `DRBD ${versions.moduleVersion} supports at most 2 replicas, without quorum or ` +
       'tie-breakers; these need DRBD 9',
@@ -114,7 +114,7 @@ function twoReplicas(versions: { moduleVersion: string; toolsVersion: string }):
   }
 }
 
-/** Raises FAILED_PRECONDITION for what the installed module cannot do. */
+/** Throws FAILED_PRECONDITION if the installed module does not support the configuration. */
 export function requireDrbdSupport(profile: DrbdProfile, config: ResourceConfig): void {
   const refusal = whyUnsupported(profile, config)
   if (refusal === undefined) return
@@ -123,17 +123,19 @@ export function requireDrbdSupport(profile: DrbdProfile, config: ResourceConfig)
   })
 }
 
-/** Why the module cannot do what is wanted, in words that follow the volume's name. */
+/** Why the module does not support the configuration, worded to follow the volume's name. */
 export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): string | undefined {
   const { replication, disk } = config
   const { moduleVersion, maximumReplicas } = profile.abilities
-  const others = replication.peers.filter((peer) => peer.role === 'Diskful').length
-  if (others + (disk === undefined ? 0 : 1) > maximumReplicas) {
-    return `cannot have ${others + 1} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
+  const peerCount = replication.peers.filter((peer) => peer.role === 'Diskful').length
+  const replicaCount = peerCount + (disk === undefined ? 0 : 1)
+  if (replicaCount > maximumReplicas) {
+    return `cannot have ${peerCount + 1} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
   }
 
   if (profile.kind === 'Full') {
-    if (disk !== undefined || !replication.primary || profile.canUseWithoutData) return undefined
+    const isDisklessPrimary = disk === undefined && replication.primary
+    if (!isDisklessPrimary || profile.canUseWithoutData) return undefined
     return `cannot be used on a node without a replica with DRBD ${moduleVersion}`
   }
 
@@ -155,17 +157,18 @@ export function parseAlgorithms(procCrypto: string): ReadonlySet<string> {
   return new Set([...procCrypto.matchAll(/^name\s*: (\S+)$/gm)].map((match) => match[1] ?? ''))
 }
 
-function isAtLeast(version: readonly number[], fixes: readonly (readonly number[])[]): boolean {
+/** Compares with the fixed release of the same minor branch, or else with the newest fix. */
+function includesFix(version: readonly number[], fixes: readonly (readonly number[])[]): boolean {
   const sameBranch = fixes.find((fix) => fix[1] === version[1])
   const newest = fixes.at(-1) ?? []
-  return compare(version, sameBranch ?? newest) >= 0
+  return compareVersions(version, sameBranch ?? newest) >= 0
 }
 
-function numbersOf(version: string): number[] {
+function parseVersion(version: string): number[] {
   return (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '').split('.').map(Number)
 }
 
-function compare(a: readonly number[], b: readonly number[]): number {
+function compareVersions(a: readonly number[], b: readonly number[]): number {
   for (let index = 0; index < b.length; index++) {
     const difference = (a[index] ?? 0) - (b[index] ?? 0)
     if (difference !== 0) return difference

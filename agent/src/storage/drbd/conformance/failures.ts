@@ -12,10 +12,10 @@ import {
   TEXT,
 } from './harness.ts'
 
-/** Cuts, split brains, replacements, lost metadata. */
+/** Partitions, split brain, replica replacement and lost metadata. */
 export function describeFailures(current: () => ReplicaPair): void {
   describe('a pair of replicas', () => {
-    it('works on while the other host is away, and brings it up to date afterwards', async () => {
+    it('keeps accepting writes during a partition, and resyncs the peer afterwards', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       await pair.h.setNetwork(false)
@@ -38,7 +38,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       }
     })
 
-    it('never gives up changes by itself after both sides were written apart', async () => {
+    it('keeps both sides of a split brain until one is set to discard its changes', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       await pair.h.setNetwork(false)
@@ -65,7 +65,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       expect(await second.read(stateOf(pair, 1), 0, 5)).toBe('first')
     })
 
-    it('comes together by itself after two primaries were parted of which one has written', async () => {
+    it('resolves a dual-primary split brain automatically if only one side has written', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       const shared = { twoPrimariesUntil: pair.h.now() + 600_000, primary: true }
@@ -77,7 +77,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'noticed', () => isApart(0) && isApart(1))
       await first.write(stateOf(pair, 0), 0, 'first')
 
-      // The one that has written is not in use either: it must not be the one that follows.
+      // The node that wrote is demoted too, but must not become the resync target.
       for (const node of [0, 1] as const) {
         setDesiredConfig(pair, node, {}, { twoPrimariesUntil: 0, primary: false })
       }
@@ -89,7 +89,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       expect(await second.read(stateOf(pair, 1), 0, 5)).toBe('first')
     })
 
-    it('takes a new replica in place of another, and copies to it only', async () => {
+    it('syncs a replacement replica from the remaining replica', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       await first.write(stateOf(pair, 0), 4096, TEXT)
@@ -107,7 +107,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       expect(await second.read(stateOf(pair, 1), 4096, TEXT.length)).toBe(TEXT)
     })
 
-    it('keeps the data of a parked replica, which follows again when it is wanted', async () => {
+    it('takes a parked replica down, and resyncs it when it is unparked', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 1, {}, { parked: true })
@@ -121,7 +121,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       expect(await second.read(stateOf(pair, 1), 0, TEXT.length)).toBe(TEXT)
     })
 
-    it('is never made anew over a disk that lost it', async () => {
+    it('fails with DATA_LOSS instead of recreating the metadata of a provisioned replica', async () => {
       const pair = await startedPair(current())
       const { driver } = pair.h.hosts[1]
       await driver.removeResource(pair.wanted[1].uid)

@@ -25,7 +25,7 @@ export interface ReplicationNode {
   readonly name: string
   /** Address for replication. */
   readonly address: string
-  /** Its driver now; another one after `restartAgent`. */
+  /** The current driver, which `restartAgent` replaces. */
   readonly driver: ReplicationDriver
   /** A new backing device of exactly `sizeBytes`, which reads as zeros. Returns its path. */
   createDisk(sizeBytes: number): Promise<string>
@@ -43,7 +43,7 @@ export interface ReplicationNode {
 export const MIB = 1024 * 1024
 export const TEXT = 'the beam that ties the frame to the keel'
 
-/** What a test works with; new for each test. */
+/** The two replicas under test, created for each test. */
 export interface ReplicaPair {
   readonly h: ReplicationHarness
   /** The latest desired configurations of the two nodes. */
@@ -78,15 +78,19 @@ export function findState(pair: ReplicaPair, node: 0 | 1): ResourceState | undef
 }
 
 /** Waits until `isTrue`; each node reconciles its resource between checks. */
-export async function reconcileUntil(pair: ReplicaPair, what: string, isTrue: () => boolean) {
-  let problem: unknown
+export async function reconcileUntil(
+  pair: ReplicaPair,
+  description: string,
+  isTrue: () => boolean,
+) {
+  let lastError: unknown
   for (let turn = 0; turn < pair.h.patience; turn++) {
     for (const [index, node] of pair.h.hosts.entries()) {
       const config = pair.wanted[index as 0 | 1]
       if (node.driver.list() === undefined || node.driver.lacks(config) === undefined) continue
 
       await node.driver.ensureResource(config).catch((error) => {
-        problem = error
+        lastError = error
       })
     }
 
@@ -96,8 +100,8 @@ export async function reconcileUntil(pair: ReplicaPair, what: string, isTrue: ()
   }
 
   throw new Error(
-    `waited in vain: ${what} (${problem ?? 'nothing failed'})\n${describePair(pair)}`,
-    { cause: problem },
+    `waited in vain: ${description} (${lastError ?? 'nothing failed'})\n${describePair(pair)}`,
+    { cause: lastError },
   )
 }
 
@@ -119,8 +123,8 @@ export function isHealthy(pair: ReplicaPair): boolean {
 function describePair(pair: ReplicaPair): string {
   const lines = ([0, 1] as const).map((node) => {
     const { name, driver } = pair.h.hosts[node]
-    const lack = driver.list() && driver.lacks(pair.wanted[node])
-    return `${name}: lacks ${lack}; ${JSON.stringify(findState(pair, node))}`
+    const pendingChange = driver.list() && driver.lacks(pair.wanted[node])
+    return `${name}: lacks ${pendingChange}; ${JSON.stringify(findState(pair, node))}`
   })
 
   return lines.join('\n')

@@ -15,7 +15,7 @@ import {
 /** Initial sync, roles, resizing and removal. */
 export function describeLifecycle(current: () => ReplicaPair): void {
   describe('a pair of replicas', () => {
-    it('begins as equal without copying, and carries what is written to the other host', async () => {
+    it('skips the initial sync, and replicates writes to the peer', async () => {
       const pair = current()
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
@@ -36,14 +36,14 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       expect(await second.read(stateOf(pair, 1), end, TEXT.length)).toBe(TEXT)
     })
 
-    it('is copied from the host that is told to begin', async () => {
+    it('runs a full initial sync from the designated node, which ends as Secondary', async () => {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { firstSync: 'Full' })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       expect(stateOf(pair, 0).role).toBe('Secondary')
     })
 
-    it('stays without usable data until one host is told to begin', async () => {
+    it('stays Inconsistent while no node is designated to start the initial sync', async () => {
       const pair = current()
       const { firstSync: _, ...replication } = pair.wanted[0].replication
       pair.wanted[0] = { ...pair.wanted[0], replication }
@@ -68,7 +68,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       expect(stateOf(pair, 0).configHash).toBe(configHash)
     })
 
-    it('is not taken from whoever has it open', async () => {
+    it('refuses demotion and removal while the device is open', async () => {
       const pair = current()
       const [first] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
@@ -86,7 +86,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
     })
 
-    it('grows in use when both disks have grown', async () => {
+    it('resizes online once both backing disks have grown', async () => {
       const pair = current()
       const [first] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
@@ -98,7 +98,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       await first.write(stateOf(pair, 0), 64 * MIB - TEXT.length, TEXT)
     })
 
-    it('grows while nobody uses it, and can be used afterwards', async () => {
+    it('resizes while both nodes are Secondary, and can be promoted afterwards', async () => {
       const pair = current()
       const [, second] = pair.h.hosts
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
@@ -110,7 +110,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       await second.write(stateOf(pair, 1), 64 * MIB - TEXT.length, TEXT)
     })
 
-    it('is let go of although it is to grow before the last growth was copied', async () => {
+    it('can be demoted while a second resize waits for the resync of the first', async () => {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
@@ -125,7 +125,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'grown again', () => isHealthy(pair) && isGrown(pair))
     })
 
-    it('is gone from a host when removed there, and may be removed again', async () => {
+    it('removes the resource from one node idempotently, leaving the peer UpToDate', async () => {
       const pair = current()
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
 
@@ -137,8 +137,8 @@ export function describeLifecycle(current: () => ReplicaPair): void {
     })
   })
 
-  describe('held back writes', () => {
-    it('go on when told, or by themselves when the time is over', async () => {
+  describe('I/O suspension', () => {
+    it('resumes writes on request, or automatically when the lease expires', async () => {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))

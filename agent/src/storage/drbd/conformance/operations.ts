@@ -16,7 +16,7 @@ import {
 /** Operations on healthy replicas. */
 export function describeReplicaOperations(current: () => ReplicaPair): void {
   describe('a healthy pair of replicas', () => {
-    it('may be used by two hosts for a while, and by one afterwards', async () => {
+    it('allows two primaries until the deadline, and only one afterwards', async () => {
       const pair = current()
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
@@ -47,7 +47,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       expect(stateOf(pair, 0).role).toBe('Secondary')
     })
 
-    it('is given up by a host that learns at once that its turn and the time of two are over', async () => {
+    it('demotes a node that gets its demotion and the end of dual-primary mode together', async () => {
       const pair = current()
       const shared = { twoPrimariesUntil: pair.h.now() + 600_000, primary: true }
       setDesiredConfig(pair, 0, {}, { primary: true })
@@ -66,7 +66,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await release()
     })
 
-    it('is left to whoever uses it when the time of two is over, whatever they are told', async () => {
+    it('keeps only the node with the open device Primary when dual-primary mode expires', async () => {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
@@ -86,7 +86,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await release()
     })
 
-    it('waits with copying until it may', async () => {
+    it('does not resync after a reconnect until the paused resync is resumed', async () => {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
@@ -104,7 +104,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'copied', () => isHealthy(pair))
     })
 
-    it('is compared once for each order', async () => {
+    it('runs one online verify per token, even across an agent restart', async () => {
       const pair = current()
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       setDesiredConfig(pair, 0, {}, { verifyToken: 'one' })
@@ -116,7 +116,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       expect(pair.h.hosts[0].driver.lacks(pair.wanted[0])).toBe(undefined)
     })
 
-    it('takes back a replica that was replaced for a time as one with old data', async () => {
+    it('resyncs a replica that returns after it was temporarily removed as a peer', async () => {
       const pair = current()
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })

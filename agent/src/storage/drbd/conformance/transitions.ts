@@ -58,21 +58,21 @@ export async function playTransitions(
 ): Promise<string> {
   const run: Run = { harness, configs: new Map(), writes: new Map() }
   const [header = '', ...blocks] = recording.split(/^> /m)
-  const played = [header]
+  const outputBlocks = [header]
   for (const block of blocks) {
     const [step = '', ...recorded] = block.trim().split('\n')
     for (const action of step.split('; ')) await perform(run, action)
-    played.push(`${step}\n${await settle(run, recorded.join('\n'))}\n`)
+    outputBlocks.push(`${step}\n${await settle(run, recorded.join('\n'))}\n`)
   }
 
-  return played.join('> ')
+  return outputBlocks.join('> ')
 }
 
 async function perform(run: Run, step: string): Promise<void> {
   const { configs, harness, writes } = run
   const [verb, node = '', other = ''] = step.split(' ')
 
-  const want = (change: Partial<DesiredReplication>): void => {
+  const setDesired = (change: Partial<DesiredReplication>): void => {
     const config = configs.get(node)!
     configs.set(node, { ...config, replication: { ...config.replication, ...change } })
   }
@@ -81,17 +81,17 @@ async function perform(run: Run, step: string): Promise<void> {
     case 'create':
       return create(run, Number(node), !step.endsWith('without quorum'))
     case 'attach':
-      return want({ primary: true, ...(other === '--force' && { quorumOverride: 'once' }) })
+      return setDesired({ primary: true, ...(other === '--force' && { quorumOverride: 'once' }) })
     case 'detach':
-      return want({ primary: false })
+      return setDesired({ primary: false })
     case 'discard':
-      return want({ primary: false, discardChanges: true })
+      return setDesired({ primary: false, discardChanges: true })
     case 'stop':
     case 'start':
-      return want({ parked: verb === 'stop' })
+      return setDesired({ parked: verb === 'stop' })
     case 'expect-diskless': {
       const { peers } = configs.get(node)!.replication
-      return want({
+      return setDesired({
         peers: peers.map((peer) => (peer.node === other ? { ...peer, role: 'TieBreaker' } : peer)),
       })
     }

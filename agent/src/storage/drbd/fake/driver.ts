@@ -22,11 +22,11 @@ import { toKernelResource } from './view.ts'
 /** One call, as fault hooks see it. */
 export interface FakeReplicationCall {
   readonly method: 'ensureResource' | 'removeResource' | 'suspend'
-  /** Of the volume; of the first one for `suspend`. */
+  /** The volume's UID; for `suspend`, that of the first volume. */
   readonly uid: string
 }
 
-/** Settings of a driver; an agent that starts again makes another one. */
+/** Options of one driver. A restarted agent creates a new driver. */
 export interface FakeReplicationOptions {
   /** Called shortly after the node's resources change. */
   readonly onChange?: () => void
@@ -50,12 +50,12 @@ export function createFakeDriver(
   const attempts = createRetryTracker(clock, rng)
   if (onChange) kernel.watchers.add(onChange)
 
-  async function call<R>(about: FakeReplicationCall, effect: () => R | Promise<R>): Promise<R> {
-    await options.beforeCall?.(about)
+  async function call<R>(callInfo: FakeReplicationCall, effect: () => R | Promise<R>): Promise<R> {
+    await options.beforeCall?.(callInfo)
     if (!kernel.powered) throw new KeelsonError('CANCELLED', `${kernel.node} has no power`)
 
     const result = await effect()
-    await options.afterCall?.(about)
+    await options.afterCall?.(callInfo)
     return result
   }
 
@@ -65,13 +65,13 @@ export function createFakeDriver(
     list: () => listFakeResources(fabric, kernel),
     lacks: (config) =>
       whyUnsupported(profile, config) ??
-      planResourceStep(situationOf(fabric, kernel, attempts, config))?.text,
+      planResourceStep(planInputOf(fabric, kernel, attempts, config))?.text,
     async ensureResource(config, { signal } = {}) {
       signal?.throwIfAborted()
       requireDrbdSupport(profile, config)
       requireFreeName([...kernel.records.values()], config)
-      const about = { method: 'ensureResource', uid: config.uid } as const
-      await call(about, () => ensure(fabric, kernel, attempts, config))
+      const callInfo = { method: 'ensureResource', uid: config.uid } as const
+      await call(callInfo, () => reconcileResource(fabric, kernel, attempts, config))
     },
     removeResource: (uid) =>
       call({ method: 'removeResource', uid }, () => {
@@ -83,9 +83,9 @@ export function createFakeDriver(
       }),
     read: async (uid) => listFakeResources(fabric, kernel).get(uid),
     async suspend(uids, leaseMs) {
-      const about = { method: 'suspend', uid: uids[0] ?? '' } as const
-      const releases = await call(about, () =>
-        Promise.all(uids.map((uid) => hold(fabric, kernel, uid, leaseMs))),
+      const callInfo = { method: 'suspend', uid: uids[0] ?? '' } as const
+      const releases = await call(callInfo, () =>
+        Promise.all(uids.map((uid) => suspendWrites(fabric, kernel, uid, leaseMs))),
       )
 
       const resume = async () => releases.map((release) => release()).every(Boolean)
@@ -126,10 +126,10 @@ function findView(fabric: Fabric, kernel: FakeKernel, uid: string) {
   return member && toKernelResource(fabric, group, member)
 }
 
-/** Of the last configuration that was asked about with the same wish for replication. */
+/** The last computed hash for each desired replication object. */
 const fingerprints = new WeakMap<object, { readonly inputs: object; readonly hash: string }>()
 
-/** Simulations ask for it all the time, and seldom about anything new. */
+/** Cached, because simulations constantly hash the same configuration. */
 function fingerprintOf(
   { profile }: Fabric,
   { node: hostName }: FakeKernel,
@@ -137,15 +137,15 @@ function fingerprintOf(
   twoPrimaries: boolean,
 ): string {
   const inputs = [hostName, twoPrimaries, config]
-  const known = fingerprints.get(config.replication)
-  if (known && sameData(known.inputs, inputs)) return known.hash
+  const cached = fingerprints.get(config.replication)
+  if (cached && sameData(cached.inputs, inputs)) return cached.hash
 
   const hash = hashResourceConfig(renderResource(config, { profile, hostName, twoPrimaries }))
   fingerprints.set(config.replication, { inputs, hash })
   return hash
 }
 
-function situationOf(
+function planInputOf(
   fabric: Fabric,
   kernel: FakeKernel,
   attempts: RetryTracker,
@@ -166,23 +166,23 @@ function situationOf(
   }
 }
 
-/** Each step at most once: what has to be done again waits for the next call. */
-function ensure(
+/** Runs the planned steps, each at most once. A repeated step has to wait for the next call. */
+function reconcileResource(
   fabric: Fabric,
   kernel: FakeKernel,
   attempts: RetryTracker,
   config: ResourceConfig,
 ): void {
   const { uid } = config
-  const done = new Set<string>()
+  const stepsRun = new Set<string>()
   for (;;) {
-    const situation = situationOf(fabric, kernel, attempts, config)
+    const situation = planInputOf(fabric, kernel, attempts, config)
     const step = planResourceStep(situation)?.step
-    if (step === undefined || done.has(step)) return
+    if (step === undefined || stepsRun.has(step)) return
 
-    done.add(step)
+    stepsRun.add(step)
 
-    const place: FakeResourceContext = {
+    const resource: FakeResourceContext = {
       fabric,
       kernel,
       config,
@@ -195,13 +195,13 @@ function ensure(
     }
 
     const key = stepRetryKey(uid, step)
-    if (FAKE_STEPS[step](place)) attempts.forget(key)
+    if (FAKE_STEPS[step](resource)) attempts.forget(key)
     else attempts.note(key, config.replication.primary ? 15_000 : undefined)
   }
 }
 
 /** Suspends writes on this node; resolves when in-flight writes have completed. */
-function hold(
+function suspendWrites(
   fabric: Fabric,
   kernel: FakeKernel,
   uid: string,

@@ -25,7 +25,7 @@ export interface TestNode extends ReplicationNode {
   readonly kernel: FakeReplicationNode
   /** The contents of a backing device, regardless of access restrictions. */
   contentOf(path: string): FakeContent
-  /** A block of a backing device changes by itself. */
+  /** Silently corrupts one block of a backing device. */
   damage(path: string, offsetBytes: number): void
 }
 
@@ -44,11 +44,11 @@ export async function createTestNetwork(
   const clock = createFakeClock()
   const network = createFakeReplicationNetwork({ clock, rng: seededRng(1), ...options })
   const names = Array.from({ length: count }, (_, index) => `n${index + 1}`)
-  const hosts = await Promise.all(names.map((name) => createVmTestNode(clock, network, name)))
+  const hosts = await Promise.all(names.map((name) => createTestNode(clock, network, name)))
   return { clock, network, hosts }
 }
 
-async function createVmTestNode(
+async function createTestNode(
   clock: FakeClock,
   network: FakeReplicationNetwork,
   name: string,
@@ -96,7 +96,7 @@ async function createVmTestNode(
   }
 }
 
-/** What a test can say of a volume. */
+/** Overrides for a test volume. */
 export interface TestVolume {
   /** Number of diskless nodes, which follow the diskful ones. */
   readonly tiebreakers?: number
@@ -119,15 +119,15 @@ export function configureVolume(
   }))
 
   return Promise.all(
-    members.map(async ({ role, address, ...numbers }, index): Promise<ResourceConfig> => {
-      const host = nodes[index]!
-      const backingBytes = host.driver.backingBytes(sizeBytes)
+    members.map(async ({ role, address, ...identity }, index): Promise<ResourceConfig> => {
+      const testNode = nodes[index]!
+      const backingBytes = testNode.driver.backingBytes(sizeBytes)
       return {
         uid: 'v',
         name: 'data',
-        ...numbers,
+        ...identity,
         sizeBytes,
-        disk: role === 'Diskful' ? await host.createDisk(backingBytes) : undefined,
+        disk: role === 'Diskful' ? await testNode.createDisk(backingBytes) : undefined,
         replication: {
           address,
           secret: 's',
@@ -141,7 +141,7 @@ export function configureVolume(
           verifyToken: '',
           discardChanges: false,
           useOldData: false,
-          peers: members.filter(({ node }) => node !== host.name),
+          peers: members.filter(({ node }) => node !== testNode.name),
           ...(index === 0 ? { firstSync: 'Skip' } : {}),
           ...replication,
         },

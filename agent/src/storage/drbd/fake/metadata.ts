@@ -9,7 +9,7 @@ export type FakeDiskState = 'Inconsistent' | 'Outdated' | 'UpToDate'
 
 /** Blocks that may differ from another replica. */
 export interface DirtyBlocks {
-  /** Bytes still to be copied of a device that differs as a whole; 0 when only `blocks` do. */
+  /** Bytes left of a full resync; 0 if only `blocks` differ. */
   wholeBytes: number
   /** Offsets in bytes. */
   readonly blocks: Set<number>
@@ -17,15 +17,15 @@ export interface DirtyBlocks {
 
 /** Metadata of one replica. */
 export interface FakeMetadata {
-  /** Name of the data's generation; empty for metadata that was just made. */
+  /** The data generation, like DRBD's current UUID; empty for newly created metadata. */
   generation: string
-  /** Generations this one grew out of. */
+  /** Earlier generations, like DRBD's history UUIDs. */
   readonly ancestors: Set<string>
   state: FakeDiskState
   sizeBytes: number
-  /** Number of the newest write in it. */
+  /** The ID of the newest write that this replica has. */
   newestWrite: number
-  /** By node. */
+  /** The out-of-sync bitmap of each peer, by node name. */
   readonly dirt: Map<string, DirtyBlocks>
   /** Nodes with data that have connected before. */
   readonly seen: Set<string>
@@ -33,10 +33,10 @@ export interface FakeMetadata {
   readonly outdated: Set<string>
 }
 
-/** What one write changes. */
+/** The size of one simulated write. */
 export const BLOCK_BYTES = 4096
 
-/** Metadata as it is made on a device. */
+/** New metadata, as after `create-md`. */
 export function makeMetadata(sizeBytes: number): FakeMetadata {
   return {
     generation: '',
@@ -55,7 +55,7 @@ export function readMetadata(volume: FakeVolume): FakeMetadata | undefined {
   return volume.replication as FakeMetadata | undefined
 }
 
-/** How the data of `a` relates to that of `b`. */
+/** How one replica's data relates to another's. `apart` is a split brain. */
 export type GenerationRelation = 'equal' | 'newer' | 'older' | 'apart' | 'unrelated'
 
 /** Compares generations; metadata that was just made is older than everything. */
@@ -73,40 +73,40 @@ export function beginGeneration(data: FakeMetadata, name: string): void {
   data.generation = name
 }
 
-/** What may differ from the replica on `node`, made if nothing is known yet. */
+/** The out-of-sync bitmap for the peer on `node`, created empty if there is none. */
 export function dirtyBlocksFor(data: FakeMetadata, node: string): DirtyBlocks {
-  const known = data.dirt.get(node)
-  if (known) return known
+  const existing = data.dirt.get(node)
+  if (existing) return existing
 
-  const none: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
-  data.dirt.set(node, none)
-  return none
+  const empty: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
+  data.dirt.set(node, empty)
+  return empty
 }
 
-/** Adds what `more` names. */
-export function addDirtyBlocks(dirt: DirtyBlocks, more: DirtyBlocks | undefined): void {
-  if (more === undefined) return
+/** Merges the `other` bitmap into `bitmap`. */
+export function addDirtyBlocks(bitmap: DirtyBlocks, other: DirtyBlocks | undefined): void {
+  if (other === undefined) return
 
-  dirt.wholeBytes = Math.max(dirt.wholeBytes, more.wholeBytes)
-  for (const block of more.blocks) dirt.blocks.add(block)
+  bitmap.wholeBytes = Math.max(bitmap.wholeBytes, other.wholeBytes)
+  for (const block of other.blocks) bitmap.blocks.add(block)
 }
 
 /** Bytes that have to be copied. */
-export function dirtyBlockBytes(dirt: DirtyBlocks | undefined): number {
-  if (dirt === undefined) return 0
-  return dirt.wholeBytes || dirt.blocks.size * BLOCK_BYTES
+export function dirtyBlockBytes(bitmap: DirtyBlocks | undefined): number {
+  if (bitmap === undefined) return 0
+  return bitmap.wholeBytes || bitmap.blocks.size * BLOCK_BYTES
 }
 
-/** `target` with what `source` has in the blocks that differ. */
+/** The content of `target` after the out-of-sync blocks are copied from `source`. */
 export function copyContent(
   source: FakeContent,
   target: FakeContent,
-  dirt: DirtyBlocks,
+  bitmap: DirtyBlocks,
 ): FakeContent {
-  if (dirt.wholeBytes > 0) return source
+  if (bitmap.wholeBytes > 0) return source
 
   const content = new Map(target)
-  for (const block of dirt.blocks) {
+  for (const block of bitmap.blocks) {
     const data = source.get(block)
     if (data === undefined) content.delete(block)
     else content.set(block, data)

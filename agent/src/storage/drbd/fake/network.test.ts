@@ -8,7 +8,7 @@ interface Cluster extends TestNetwork {
   readonly configs: ResourceConfig[]
 }
 
-/** A volume that is used on n1, its replicas equal. */
+/** A volume that is Primary on n1, with all replicas in sync. */
 async function useVolume(count: number, tiebreakers: number): Promise<Cluster> {
   const net = await createTestNetwork(count, { syncBytesPerSecond: GIB })
   const configs = await configureVolume(net.hosts, { tiebreakers })
@@ -33,7 +33,7 @@ function change(
   configs[index] = { ...config, replication: { ...config.replication, ...replication } }
 }
 
-/** Lets hosts do what they lack, and time pass. */
+/** Reconciles all nodes while the clock advances. */
 async function pass({ clock, configs, hosts }: Cluster, seconds: number): Promise<void> {
   for (let turn = 0; turn < seconds * 4; turn++) {
     for (const [index, { driver }] of hosts.entries()) {
@@ -46,7 +46,7 @@ async function pass({ clock, configs, hosts }: Cluster, seconds: number): Promis
 
 const stateOf = ({ driver }: TestNode) => driver.list()?.get('v')
 
-/** Cuts a host off from all others, or joins it again. */
+/** Partitions a node from all others, or reconnects it. */
 function cutOff({ hosts, network }: Cluster, name: string, connected = false): void {
   if (!connected) network.isolate(name)
 
@@ -56,7 +56,7 @@ function cutOff({ hosts, network }: Cluster, name: string, connected = false): v
 }
 
 describe('a simulated volume of two replicas and a tie-breaker', () => {
-  it('is written on with the tie-breaker, and held back without both others', async () => {
+  it('accepts writes with only the tiebreaker connected, and suspends them when isolated', async () => {
     const cluster = await useVolume(3, 1)
     const { clock, hosts, network } = cluster
     const [first, second] = hosts as [TestNode, TestNode]
@@ -84,7 +84,7 @@ describe('a simulated volume of two replicas and a tie-breaker', () => {
     )
   })
 
-  it('is not used with old data after its host and then the newest replica are lost', async () => {
+  it('does not promote a stale, rebooted replica until the newest replica returns', async () => {
     const cluster = await useVolume(3, 1)
     const [first, second] = cluster.hosts as [TestNode, TestNode]
     second.kernel.powerOff()
@@ -100,7 +100,7 @@ describe('a simulated volume of two replicas and a tie-breaker', () => {
     expect(second.kernel.read('v', 0)).toBe('new')
   })
 
-  it('is used with old data when somebody gives up the newer', async () => {
+  it('promotes a stale replica when an administrator gives up the newer data', async () => {
     const cluster = await useVolume(3, 1)
     const { configs, hosts, network } = cluster
     const [first, second] = hosts as [TestNode, TestNode]
@@ -124,8 +124,8 @@ describe('a simulated volume of two replicas and a tie-breaker', () => {
   })
 })
 
-describe('a simulated copy', () => {
-  it('takes as long as the data is large, and waits while it is told to', async () => {
+describe('a simulated resync', () => {
+  it('takes time in proportion to the data size, and makes no progress while paused', async () => {
     const net = await createTestNetwork(2, { syncBytesPerSecond: GIB / 10 })
     const configs = await configureVolume(net.hosts, {
       replication: { firstSync: 'Full', quorum: false },
@@ -159,8 +159,8 @@ function without({ replication }: ResourceConfig): ResourceConfig['replication']
   return rest
 }
 
-describe('what is written to a simulated volume', () => {
-  it('lies in the backing devices, and an interrupted copy is never taken for data', async () => {
+describe('data written to a simulated volume', () => {
+  it('reaches the backing devices, and an interrupted resync never counts as usable data', async () => {
     const cluster = await useVolume(3, 0)
     const [first, second, third] = cluster.hosts as [TestNode, TestNode, TestNode]
     third.kernel.powerOff()
@@ -175,7 +175,7 @@ describe('what is written to a simulated volume', () => {
     expect(third.contentOf(cluster.configs[2]!.disk!).size).toBe(8)
   })
 
-  it('is compared when asked for, and what differs is told', async () => {
+  it('is compared by an online verify, which reports the differing blocks', async () => {
     const cluster = await useVolume(3, 0)
     const [first] = cluster.hosts as [TestNode]
     await first.write(stateOf(first)!, 0, 'x')

@@ -68,9 +68,9 @@ export interface FakeDrbdDevice {
 
 /** One node's in-kernel replication state, which outlives the agent. */
 export interface FakeReplicationNode {
-  /** A driver as a restarted agent makes it. */
+  /** Creates a new driver, as an agent does at each start. */
   createDriver(options?: FakeReplicationOptions): ReplicationDriver
-  /** As a power cut: every device is gone, disks and metadata are kept. */
+  /** Simulates a power loss: all devices disappear, but disks and metadata are kept. */
   powerOff(): void
   powerOn(): void
   /**
@@ -79,11 +79,11 @@ export interface FakeReplicationNode {
    * not primary, and UNAVAILABLE if the write failed or its outcome is unknown.
    */
   write(uid: string, offsetBytes: number, text: string): Promise<void>
-  /** What is at an offset, read through the replicated device; undefined if nothing was written. */
+  /** Reads through the DRBD device; undefined if the offset was never written. */
   read(uid: string, offsetBytes: number): string | undefined
   /** The node's resources, whether or not an agent is running. */
   list(): readonly ResourceState[]
-  /** Keeps the device in use, or lets go of it. */
+  /** Simulates a process that opens or closes the device. */
   setOpen(uid: string, open: boolean): void
   /** The device of the resource with this name, if the resource is up. */
   findDevice(name: string): FakeDrbdDevice | undefined
@@ -113,8 +113,8 @@ export function createFakeReplicationNetwork(
     host(node, disk) {
       disk.replication ??= new Map()
       const records = disk.replication as FakeKernel['records']
-      const known = fabric.kernels.get(node)
-      if (known) return createNode(fabric, Object.assign(known, { disk, records }))
+      const existing = fabric.kernels.get(node)
+      if (existing) return createNode(fabric, Object.assign(existing, { disk, records }))
 
       const watchers = new Set<() => void>()
       const kernel: FakeKernel = { node, disk, powered: true, records, watchers, news: undefined }

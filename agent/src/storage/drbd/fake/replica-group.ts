@@ -52,9 +52,9 @@ export interface ReplicaGroup {
 export interface Member {
   readonly kernel: FakeKernel
   config: ResourceConfig
-  /** The attached backing device; undefined without data. */
+  /** The attached backing device; undefined if diskless. */
   volume: FakeVolume | undefined
-  /** Of a replica without data. */
+  /** The device size, used while the replica is diskless. */
   sizeBytes: number
   primary: boolean
   /** Resyncs to and from this replica are paused until resumed. */
@@ -80,23 +80,23 @@ export interface Member {
   readonly missed: Set<string>
 }
 
-/** Writes are held back until it ends. */
+/** A time-limited suspension of writes. */
 export interface Lease {
   readonly timer: Timer
-  /** Called once nothing is on its way any more. */
+  /** Called when no write is in flight any more. */
   readonly drained: () => void
 }
 
 /** A connection between two nodes for one volume. */
 export interface Link {
   readonly ends: readonly [Member, Member]
-  /** One way; the same for all messages, so that they arrive in order. */
+  /** One-way latency; the same for all messages, so that they arrive in order. */
   readonly travelMs: number
-  /** Whether they have shaken hands. */
+  /** Whether the handshake has completed. */
   up: boolean
   timer: Timer | undefined
   sync: FakeResync | undefined
-  /** A comparison under way, until when. */
+  /** Fires when the running online verify ends. */
   verify: Timer | undefined
 }
 
@@ -104,24 +104,24 @@ export interface Link {
 export interface FakeResync {
   readonly source: Member
   readonly target: Member
-  /** Present while it is not waiting. */
+  /** Undefined while the resync is paused or queued. */
   running: { readonly since: number; readonly timer: Timer } | undefined
 }
 
 /** A write that is not acknowledged yet. */
 export interface PendingWrite {
   readonly id: number
-  /** Where, in bytes; what differs between replicas is noted by this. */
+  /** In bytes. Also identifies the block in the out-of-sync bitmaps. */
   readonly offset: number
   readonly text: string
   readonly primary: Member
-  /** Whom it was sent to, the primary included; undefined while it is held back. */
+  /** The recipients, including the primary; undefined while the write is suspended. */
   sent: ReadonlySet<Member> | undefined
-  /** Of these, who has not answered. */
+  /** The recipients that have not acknowledged the write. */
   readonly waiting: Set<Member>
-  /** Who has it for certain. */
+  /** The replicas that have acknowledged the write. */
   readonly done: Set<Member>
-  /** Who has it, but the primary may not know. */
+  /** The replicas that have stored the write, whether or not the primary knows. */
   readonly applied: Set<Member>
   readonly settle: (error?: Error) => void
 }
@@ -164,7 +164,7 @@ export function connectedTo(group: ReplicaGroup, member: Member): Member[] {
   return activeLinks(group, member).map((link) => peerOf(link, member))
 }
 
-/** Everybody this member reaches, also by way of others, without itself. */
+/** All other members that this member reaches, directly or indirectly. */
 export function reachableFrom(group: ReplicaGroup, member: Member): Set<Member> {
   const found = new Set([member])
   for (const next of found) {
@@ -184,12 +184,12 @@ export function reachesData(group: ReplicaGroup, member: Member): boolean {
   return isUpToDate(member) || connectedTo(group, member).some(isUpToDate)
 }
 
-/** Whether both may be primary at a time. */
+/** Whether all these members currently allow dual-primary mode. */
 export function allowsDualPrimary(now: number, ...members: readonly Member[]): boolean {
   return members.every(({ config }) => (config.replication.twoPrimariesUntil ?? 0) > now)
 }
 
-/** Why writes are held back, in DRBD's words. */
+/** The reasons for which I/O is suspended, as DRBD names them. */
 export function ioSuspendReasons(group: ReplicaGroup, member: Member): string[] {
   const { quorum, onNoQuorum } = member.config.replication
   const reasons: string[] = []

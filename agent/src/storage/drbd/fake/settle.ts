@@ -30,19 +30,19 @@ import { advanceWrites, failWrites, outdateOthers } from './writes.ts'
 const HANDSHAKE_MS = 200
 const RETRY_MS = 1_000
 const EVENT_MS = 5
-/** One way over the network, at most. */
+/** The random part of a link's one-way latency is at most this. */
 const TRAVEL_MS = 2
 
 export const nodePairKey = (a: string, b: string): string => [a, b].sort().join('|')
 
 /** Derives everything that follows from the present state of a volume. */
 export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
-  const again = () => settleReplicaGroup(fabric, group)
-  const lost = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
-  for (const link of lost) dropLink(fabric, group, link)
+  const resettle = () => settleReplicaGroup(fabric, group)
+  const lostLinks = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
+  for (const link of lostLinks) dropLink(fabric, group, link)
 
   // A replica that loses the primary asks the others, and outdates itself if they still reach it.
-  for (const end of lost.flatMap(({ ends, up }) => (up ? ends : []))) {
+  for (const end of lostLinks.flatMap(({ ends, up }) => (up ? ends : []))) {
     if (end.primary && reachesData(group, end)) {
       outdateOthers(group, end, new Set(connectedTo(group, end)))
     }
@@ -62,13 +62,13 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
   }
 
   updateQuorum(group)
-  while (advanceResyncs(fabric, group, again) || advanceWrites(fabric, group, again));
+  while (advanceResyncs(fabric, group, resettle) || advanceWrites(fabric, group, resettle));
   noteRecovered(group)
-  for (const { kernel } of members) tell(fabric, kernel)
+  for (const { kernel } of members) notifyWatchers(fabric, kernel)
   if (members.length === 0) fabric.groups.delete(group.uid)
 }
 
-/** The same after a write. Most writes change no state, and DRBD has no event for them. */
+/** Settles the volume after a write. Most writes change no state, and cause no DRBD event. */
 export function settleWrites(fabric: Fabric, group: ReplicaGroup): void {
   const dataStates = (): string =>
     [...group.members.values()]
@@ -100,7 +100,7 @@ function outdateOlderPeers(group: ReplicaGroup, member: Member): void {
 }
 
 /** Events reach the agent a moment later, several at once. */
-function tell({ clock }: Fabric, kernel: FakeKernel): void {
+function notifyWatchers({ clock }: Fabric, kernel: FakeKernel): void {
   if (kernel.watchers.size === 0) return
 
   kernel.news ??= clock.after(EVENT_MS, () => {
@@ -110,7 +110,8 @@ function tell({ clock }: Fabric, kernel: FakeKernel): void {
 }
 
 function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): boolean {
-  const [toB, toA] = [peerConfig(a, b), peerConfig(b, a)]
+  const toB = peerConfig(a, b)
+  const toA = peerConfig(b, a)
   if (!toA || !toB || a.config.replication.secret !== b.config.replication.secret) return false
 
   // Two diskless nodes need no connection.
@@ -123,7 +124,7 @@ function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): 
   if (!a.primary || !b.primary || allowsDualPrimary(fabric.clock.now(), a, b)) return true
   if (isStalePrimary(group, a, b) || isStalePrimary(group, b, a)) return true
 
-  // Two that were allowed to share stay connected; others do not get that far.
+  // Two primaries keep an established connection, but cannot make a new one.
   return linkBetween(group, a, nodeOf(b))?.up ?? false
 }
 
@@ -132,12 +133,13 @@ function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): bool
   if (!member.primary || !ioSuspendReasons(group, member).includes('quorum')) return false
 
   // Any failed handshake demotes it, whether or not the peer has quorum.
-  const [own, other] = [attachedMetadataOf(member), attachedMetadataOf(peer)]
+  const own = attachedMetadataOf(member)
+  const other = attachedMetadataOf(peer)
   if (own && other && ['older', 'apart'].includes(compareGenerations(own, other))) return true
   if (!peer.quorum) return false
 
   const isReplaced = [peer, ...connectedTo(group, peer)].some(
-    (one) => one !== member && one.primary,
+    (replica) => replica !== member && replica.primary,
   )
 
   return isReplaced && member.config.replication.twoPrimariesUntil === undefined
@@ -151,7 +153,7 @@ export function forceSecondary(group: ReplicaGroup, member: Member): void {
   member.missed.clear()
 }
 
-/** How `member` knows `other`; undefined if the two do not mean the same. */
+/** The entry for `other` among the peers of `member`; undefined if the configurations disagree. */
 function peerConfig(member: Member, other: Member) {
   const { nodeId, port, replication } = other.config
   return member.config.replication.peers.find(
@@ -222,22 +224,22 @@ function joinsDistantPrimaries(group: ReplicaGroup, a: Member, b: Member): boole
   return [a, b].every((end) => [end, ...reachableFrom(group, end)].some(({ primary }) => primary))
 }
 
-/** A new replica takes the size of one in use; new ones begin with what both have. */
+/** A new replica adopts an existing replica's size. Two new replicas use the smaller size. */
 function agreeOnSize({ ends }: Link): void {
-  const [one, other] = ends.map(attachedMetadataOf)
-  if (!one || !other) return
+  const [first, second] = ends.map(attachedMetadataOf)
+  if (!first || !second) return
 
-  const isNew = [one, other].map(({ generation }) => generation === '')
+  const isNew = [first, second].map(({ generation }) => generation === '')
   if (isNew[0] && isNew[1]) {
-    one.sizeBytes = other.sizeBytes = Math.min(one.sizeBytes, other.sizeBytes)
+    first.sizeBytes = second.sizeBytes = Math.min(first.sizeBytes, second.sizeBytes)
   } else if (isNew[0]) {
-    one.sizeBytes = other.sizeBytes
+    first.sizeBytes = second.sizeBytes
   } else if (isNew[1]) {
-    other.sizeBytes = one.sizeBytes
+    second.sizeBytes = first.sizeBytes
   }
 }
 
-/** Who is connected to a primary now may have missed what its other peers have. */
+/** Repeats the handshake on the other links of both ends, whose data may now differ. */
 function compareNeighbours(group: ReplicaGroup, link: Link): void {
   for (const end of link.ends) {
     for (const other of activeLinks(group, end)) {
@@ -246,7 +248,7 @@ function compareNeighbours(group: ReplicaGroup, link: Link): void {
   }
 }
 
-/** Ends a connection; what was on its way over it stays noted as different. */
+/** Drops a connection. Its in-flight writes stay marked as out of sync. */
 export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void {
   stopSync(fabric, link)
   link.timer?.cancel()
@@ -267,7 +269,7 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
   for (const end of link.ends) {
     if (!end.primary) continue
 
-    // The others may have got different parts of what it wrote last.
+    // The primary's peers may each have received different parts of its last writes.
     const cutOff = peerOf(link, end)
     for (const other of activeLinks(group, cutOff)) {
       // A second primary must not become the source for a peer that still gets those writes.
@@ -280,9 +282,9 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
 /** A peer that is seen up to date again regains its vote. */
 function noteRecovered(group: ReplicaGroup): void {
   for (const { ends, up } of group.links) {
-    for (const [one, other] of [ends, [...ends].reverse()] as const) {
-      if (up && one && other && isUpToDate(other)) {
-        attachedMetadataOf(one)?.outdated.delete(nodeOf(other))
+    for (const [replica, other] of [ends, [...ends].reverse()] as const) {
+      if (up && replica && other && isUpToDate(other)) {
+        attachedMetadataOf(replica)?.outdated.delete(nodeOf(other))
       }
     }
   }
@@ -295,16 +297,16 @@ export function removeMember(
   fabric: Fabric,
   group: ReplicaGroup,
   member: Member,
-  orderly: boolean,
+  isCleanShutdown: boolean,
 ): void {
   const data = attachedMetadataOf(member)
   const others = connectedTo(group, member)
 
   // DRBD outdates only with quorum turned on, and never the last data that a primary can reach.
-  const writesOn = (peer: Member): boolean =>
+  const keepsWriting = (peer: Member): boolean =>
     peer.primary &&
-    [peer, ...connectedTo(group, peer)].some((one) => one !== member && isUpToDate(one))
-  if (orderly && member.config.replication.quorum && data && others.some(writesOn)) {
+    [peer, ...connectedTo(group, peer)].some((replica) => replica !== member && isUpToDate(replica))
+  if (isCleanShutdown && member.config.replication.quorum && data && others.some(keepsWriting)) {
     if (data.state === 'UpToDate') data.state = 'Outdated'
 
     for (const other of others) attachedMetadataOf(other)?.outdated.add(nodeOf(member))

@@ -51,13 +51,13 @@ export interface FakeResourceContext {
 }
 
 /** Does one step; false when it had no effect and is to be tried again later. */
-export type FakeStep = (place: FakeResourceContext) => boolean | undefined
+export type FakeStep = (resource: FakeResourceContext) => boolean | undefined
 
 /** Every step by name. */
 export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
-  takeDown(place) {
-    takeDown(place, memberOf(place))
-    place.remember({ configHash: '' })
+  takeDown(resource) {
+    takeDown(resource, memberOf(resource))
+    resource.remember({ configHash: '' })
     return true
   },
   makeMetadata: createMetadata,
@@ -67,30 +67,30 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
     remember(findRecordUpdates(situation) ?? {})
     return true
   },
-  demote: (place) => setPrimary(place, false),
-  tryDemote: giveWay,
-  yield: giveWay,
-  promote: (place) => setPrimary(place, true),
-  discard: (place) => reconnect(place, true),
-  connect: (place) =>
-    reconnect(place, canAutoResolveSplitBrain(place.situation) && isUnwritten(place)),
+  demote: (resource) => setPrimary(resource, false),
+  tryDemote: demoteIfClosed,
+  yield: demoteIfClosed,
+  promote: (resource) => setPrimary(resource, true),
+  discard: (resource) => reconnect(resource, true),
+  connect: (resource) =>
+    reconnect(resource, canAutoResolveSplitBrain(resource.situation) && isUnwritten(resource)),
   disconnect: () => true,
   restartSync,
   firstSync,
   confirmFirstSync: repeatHandshake,
   resolveDispute: repeatHandshake,
   resize,
-  pauseSync: (place) => setPaused(place, true),
-  resumeSync: (place) => setPaused(place, false),
+  pauseSync: (resource) => setPaused(resource, true),
+  resumeSync: (resource) => setPaused(resource, false),
   verify,
 }
 
 /** Removes a resource from its kernel. Throws `in-use` while the device is open. */
 export function takeDown(
-  place: Pick<FakeResourceContext, 'fabric' | 'group'>,
+  resource: Pick<FakeResourceContext, 'fabric' | 'group'>,
   member: Member,
 ): void {
-  const { fabric, group } = place
+  const { fabric, group } = resource
   // As the real driver does, because suspended writes would keep the device open for ever.
   if (
     fabric.profile.canForceSecondary &&
@@ -118,9 +118,12 @@ function checkClosed(group: ReplicaGroup, member: Member): void {
 
 function createMetadata({ fabric, kernel, config, remember }: FakeResourceContext): boolean {
   const volume = findDevice(kernel, config)
-  const room = dataBytes(fabric.profile.kind, volume.sizeBytes)
-  if (room < config.sizeBytes) {
-    throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} has room for ${room} bytes`)
+  const usableBytes = dataBytes(fabric.profile.kind, volume.sizeBytes)
+  if (usableBytes < config.sizeBytes) {
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `${config.disk} has room for ${usableBytes} bytes`,
+    )
   }
 
   if (config.provisioned) checkMetadata(config, volume)
@@ -145,14 +148,14 @@ function findDevice({ disk }: FakeKernel, config: ResourceConfig): FakeVolume {
   throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} is not there`)
 }
 
-function configure(place: FakeResourceContext): boolean {
-  const { fabric, group, kernel, config, situation, remember } = place
+function configure(resource: FakeResourceContext): boolean {
+  const { fabric, group, kernel, config, situation, remember } = resource
   const volume = config.disk === undefined ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
 
   let member = group.members.get(kernel.node)
   if (member && member.config.nodeId !== config.nodeId) {
-    takeDown(place, member)
+    takeDown(resource, member)
     member = undefined
   }
 
@@ -179,8 +182,8 @@ function configure(place: FakeResourceContext): boolean {
     group.members.set(kernel.node, member)
   }
 
-  const isShared = member.primary && connectedTo(group, member).some((other) => other.primary)
-  if (isShared && !situation.twoPrimaries) {
+  const isDualPrimary = member.primary && connectedTo(group, member).some((other) => other.primary)
+  if (isDualPrimary && !situation.twoPrimaries) {
     throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
   }
 
@@ -196,7 +199,7 @@ function configure(place: FakeResourceContext): boolean {
   member.config = config
   forgetPeers(member)
   trackNewPeers(member)
-  if (fabric.profile.kind !== 'Full') partFromFormerPeer(place, member)
+  if (fabric.profile.kind !== 'Full') forceResyncOnPeerChange(resource, member)
 
   settleReplicaGroup(fabric, group)
 
@@ -223,9 +226,9 @@ function forgetPeers(member: Member): void {
     if (data && !nodes.has(node)) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
   }
 
-  for (const known of [data?.seen, data?.outdated, member.missed, member.standAlone]) {
-    for (const node of [...(known ?? [])]) {
-      if (!nodes.has(node)) known?.delete(node)
+  for (const nodeSet of [data?.seen, data?.outdated, member.missed, member.standAlone]) {
+    for (const node of [...(nodeSet ?? [])]) {
+      if (!nodes.has(node)) nodeSet?.delete(node)
     }
   }
 }
@@ -248,37 +251,37 @@ function trackNewPeers(member: Member): void {
 }
 
 /** The driver starts a data generation when the one peer of 8.4 changes, for a full resync. */
-function partFromFormerPeer({ fabric, situation }: FakeResourceContext, member: Member): void {
+function forceResyncOnPeerChange({ fabric, situation }: FakeResourceContext, member: Member): void {
   const { peers } = member.config.replication
   const data = attachedMetadataOf(member)
-  const hasParted = situation.record?.peers.some((old) =>
+  const hasPeerChanged = situation.record?.peers.some((old) =>
     peers.every(({ node }) => node !== old.node),
   )
-  if (!hasParted || data?.state !== 'UpToDate') return
+  if (!hasPeerChanged || data?.state !== 'UpToDate') return
 
   beginGeneration(data, `${nodeOf(member)} at ${fabric.clock.now()}`)
   for (const { node } of peers) dirtyBlocksFor(data, node).wholeBytes = data.sizeBytes
 }
 
-function setPrimary(place: FakeResourceContext, primary: boolean): boolean {
-  const { fabric, group } = place
-  const member = memberOf(place)
-  if (!primary && needsForcedDemotion(place.situation)) forceSecondary(group, member)
+function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
+  const { fabric, group } = resource
+  const member = memberOf(resource)
+  if (!primary && needsForcedDemotion(resource.situation)) forceSecondary(group, member)
   else if (!primary || member.failsIo) checkClosed(group, member)
 
   const others = [...reachableFrom(group, member)].filter((other) => other.primary)
-  // All who can be reached are asked, also by way of others.
+  // DRBD asks every reachable node before a promotion, including indirectly connected nodes.
   if (primary && others.length > 0 && !allowsDualPrimary(fabric.clock.now(), member, ...others)) {
     return false
   }
 
   const data = attachedMetadataOf(member)
-  if (primary && data && acceptsOutdatedData(place.situation)) {
+  if (primary && data && acceptsOutdatedData(resource.situation)) {
     beginGeneration(data, fabric.rng.hex(8))
     data.state = 'UpToDate'
   }
 
-  if (primary && !member.quorum && overridesQuorum(place.situation)) {
+  if (primary && !member.quorum && overridesQuorum(resource.situation)) {
     for (const { node } of member.config.replication.peers) {
       if (!member.reachable.has(node)) data?.outdated.add(node)
     }
@@ -300,18 +303,20 @@ function setPrimary(place: FakeResourceContext, primary: boolean): boolean {
   return true
 }
 
-function giveWay(place: FakeResourceContext): boolean {
-  return !memberOf(place).open && setPrimary(place, false)
+function demoteIfClosed(resource: FakeResourceContext): boolean {
+  return !memberOf(resource).open && setPrimary(resource, false)
 }
 
-function isUnwritten(place: FakeResourceContext): boolean {
-  const dirt = attachedMetadataOf(memberOf(place))?.dirt
-  return dirt !== undefined && [...dirt.values()].every((one) => dirtyBlockBytes(one) === 0)
+function isUnwritten(resource: FakeResourceContext): boolean {
+  const bitmaps = attachedMetadataOf(memberOf(resource))?.dirt
+  return (
+    bitmaps !== undefined && [...bitmaps.values()].every((bitmap) => dirtyBlockBytes(bitmap) === 0)
+  )
 }
 
-function reconnect(place: FakeResourceContext, discards: boolean): boolean {
-  const { fabric, group } = place
-  const member = memberOf(place)
+function reconnect(resource: FakeResourceContext, discards: boolean): boolean {
+  const { fabric, group } = resource
+  const member = memberOf(resource)
   if (discards && member.primary) checkClosed(group, Object.assign(member, { open: true }))
 
   for (const { node } of member.config.replication.peers) {
@@ -325,24 +330,24 @@ function reconnect(place: FakeResourceContext, discards: boolean): boolean {
 }
 
 /** Simulated replicas have no bitmap UUIDs, so the order of the connections does not matter. */
-function restartSync(place: FakeResourceContext): boolean {
-  const { fabric, group, kernel, config, remember } = place
-  const member = memberOf(place)
+function restartSync(resource: FakeResourceContext): boolean {
+  const { fabric, group, kernel, config, remember } = resource
+  const member = memberOf(resource)
   for (const link of activeLinks(group, member)) dropLink(fabric, group, link)
   findDevice(kernel, config).replication = makeMetadata(member.sizeBytes)
   remember({ origin: 'Reset' })
-  return reconnect(place, false)
+  return reconnect(resource, false)
 }
 
 /** Makes this node the initial sync source; the plan has checked that no replica has data. */
-function firstSync(place: FakeResourceContext): boolean {
-  const { fabric, group, config } = place
-  const member = memberOf(place)
+function firstSync(resource: FakeResourceContext): boolean {
+  const { fabric, group, config } = resource
+  const member = memberOf(resource)
   const skips = config.replication.firstSync === 'Skip' && fabric.profile.canSkipFirstSync
   const others = connectedTo(group, member).filter(({ volume }) => volume)
   const generation = fabric.rng.hex(8)
-  for (const equal of skips ? [member, ...others] : [member]) {
-    const data = attachedMetadataOf(equal)!
+  for (const replica of skips ? [member, ...others] : [member]) {
+    const data = attachedMetadataOf(replica)!
     beginGeneration(data, generation)
     data.state = 'UpToDate'
     data.dirt.clear()
@@ -354,9 +359,9 @@ function firstSync(place: FakeResourceContext): boolean {
 }
 
 /** Simulated peers share one state, so comparing their data is all that a handshake adds. */
-function repeatHandshake(place: FakeResourceContext): boolean {
-  const { fabric, group } = place
-  for (const link of activeLinks(group, memberOf(place))) {
+function repeatHandshake(resource: FakeResourceContext): boolean {
+  const { fabric, group } = resource
+  for (const link of activeLinks(group, memberOf(resource))) {
     if (link.up) runSyncHandshake(group, link, false)
   }
 
@@ -365,21 +370,21 @@ function repeatHandshake(place: FakeResourceContext): boolean {
 }
 
 /** The device grows on all nodes at once, after the backing disks have grown. */
-function resize(place: FakeResourceContext): boolean {
-  const { fabric, group, config } = place
-  const member = memberOf(place)
-  const all = [member, ...connectedTo(group, member)]
-  const diskful = all.filter(({ volume }) => volume)
-  const lowest = Math.min(...diskful.map((one) => one.config.nodeId))
-  if (!all.some(({ primary }) => primary) && lowest !== config.nodeId) return false
+function resize(resource: FakeResourceContext): boolean {
+  const { fabric, group, config } = resource
+  const member = memberOf(resource)
+  const replicas = [member, ...connectedTo(group, member)]
+  const diskful = replicas.filter(({ volume }) => volume)
+  const lowestNodeId = Math.min(...diskful.map((replica) => replica.config.nodeId))
+  if (!replicas.some(({ primary }) => primary) && lowestNodeId !== config.nodeId) return false
 
-  const roomFor = ({ volume }: Member) =>
+  const usableBytesOf = ({ volume }: Member) =>
     volume ? dataBytes(fabric.profile.kind, volume.sizeBytes) : Number.POSITIVE_INFINITY
-  if (all.some((one) => roomFor(one) < config.sizeBytes)) return false
+  if (replicas.some((replica) => usableBytesOf(replica) < config.sizeBytes)) return false
 
-  for (const one of all) {
-    one.sizeBytes = config.sizeBytes
-    const data = attachedMetadataOf(one)
+  for (const replica of replicas) {
+    replica.sizeBytes = config.sizeBytes
+    const data = attachedMetadataOf(replica)
     if (data) data.sizeBytes = config.sizeBytes
   }
 
@@ -387,15 +392,15 @@ function resize(place: FakeResourceContext): boolean {
   return true
 }
 
-function setPaused(place: FakeResourceContext, paused: boolean): boolean {
-  memberOf(place).syncPaused = paused
-  settleReplicaGroup(place.fabric, place.group)
+function setPaused(resource: FakeResourceContext, paused: boolean): boolean {
+  memberOf(resource).syncPaused = paused
+  settleReplicaGroup(resource.fabric, resource.group)
   return true
 }
 
-function verify(place: FakeResourceContext): boolean {
-  const { fabric, group, config, remember } = place
-  const member = memberOf(place)
+function verify(resource: FakeResourceContext): boolean {
+  const { fabric, group, config, remember } = resource
+  const member = memberOf(resource)
   for (const link of activeLinks(group, member)) {
     if (peerOf(link, member).volume && !link.sync && !link.verify) {
       beginVerify(fabric, link, () => settleReplicaGroup(fabric, group))

@@ -35,7 +35,8 @@ export type HandshakeResult = 'connected' | 'refused'
  */
 export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean): HandshakeResult {
   const [a, b] = link.ends
-  const [dataA, dataB] = [attachedMetadataOf(a), attachedMetadataOf(b)]
+  const dataA = attachedMetadataOf(a)
+  const dataB = attachedMetadataOf(b)
   if (!dataA || !dataB || link.sync?.running) return 'connected'
 
   link.sync = undefined
@@ -63,36 +64,39 @@ export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean
   return 'connected'
 }
 
-/** What differs on a link that is up, without writes that are on their way to both. */
+/** Out-of-sync bytes on a link, without writes in flight to both ends; 1 if disk states differ. */
 function differences(group: ReplicaGroup, { ends: [a, b] }: Link): number {
-  const [dataA, dataB] = [attachedMetadataOf(a)!, attachedMetadataOf(b)!]
+  const dataA = attachedMetadataOf(a)!
+  const dataB = attachedMetadataOf(b)!
   if (dataA.state !== dataB.state) return 1
 
-  const dirt = unite(dataA, a, dataB, b)
+  const bitmap = mergeBitmaps(dataA, a, dataB, b)
   for (const write of group.writes) {
-    if (reaches(write, a) && reaches(write, b)) dirt.blocks.delete(write.offset)
+    if (reaches(write, a) && reaches(write, b)) bitmap.blocks.delete(write.offset)
   }
 
-  return dirtyBlockBytes(dirt)
+  return dirtyBlockBytes(bitmap)
 }
 
-function unite(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Member): DirtyBlocks {
-  const dirt: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
-  addDirtyBlocks(dirt, dataA.dirt.get(nodeOf(b)))
-  addDirtyBlocks(dirt, dataB.dirt.get(nodeOf(a)))
-  return dirt
+function mergeBitmaps(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Member): DirtyBlocks {
+  const bitmap: DirtyBlocks = { wholeBytes: 0, blocks: new Set() }
+  addDirtyBlocks(bitmap, dataA.dirt.get(nodeOf(b)))
+  addDirtyBlocks(bitmap, dataB.dirt.get(nodeOf(a)))
+  return bitmap
 }
 
-/** Like DRBD, prefers data that is whole to data that is newer but was being overwritten. */
+/** Like DRBD, prefers consistent data to newer data that is Inconsistent. */
 function chooseSource(
   a: Member,
   b: Member,
   relation: 'newer' | 'older' | undefined,
 ): Member | undefined {
-  const [dataA, dataB] = [attachedMetadataOf(a)!, attachedMetadataOf(b)!]
-  const [wholeA, wholeB] = [dataA, dataB].map(({ state }) => state !== 'Inconsistent')
-  if (!wholeA && !wholeB) return undefined
-  if (wholeA !== wholeB) return wholeA ? a : b
+  const dataA = attachedMetadataOf(a)!
+  const dataB = attachedMetadataOf(b)!
+  const isConsistentA = dataA.state !== 'Inconsistent'
+  const isConsistentB = dataB.state !== 'Inconsistent'
+  if (!isConsistentA && !isConsistentB) return undefined
+  if (isConsistentA !== isConsistentB) return isConsistentA ? a : b
   if (relation) return relation === 'newer' ? a : b
   if (isUpToDate(a) !== isUpToDate(b)) return isUpToDate(a) ? a : b
   if (a.primary !== b.primary) return a.primary ? a : b
@@ -102,19 +106,20 @@ function chooseSource(
 }
 
 function beginSync(link: Link, source: Member, target: Member): void {
-  const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
-  const dirt = unite(from, source, to, target)
-  if (to.generation === '') dirt.wholeBytes = from.sizeBytes
+  const from = attachedMetadataOf(source)!
+  const to = attachedMetadataOf(target)!
+  const bitmap = mergeBitmaps(from, source, to, target)
+  if (to.generation === '') bitmap.wholeBytes = from.sizeBytes
 
-  from.dirt.set(nodeOf(target), dirt)
-  to.dirt.set(nodeOf(source), { wholeBytes: dirt.wholeBytes, blocks: new Set(dirt.blocks) })
-  if (dirtyBlockBytes(dirt) > 0) to.state = 'Inconsistent'
+  from.dirt.set(nodeOf(target), bitmap)
+  to.dirt.set(nodeOf(source), { wholeBytes: bitmap.wholeBytes, blocks: new Set(bitmap.blocks) })
+  if (dirtyBlockBytes(bitmap) > 0) to.state = 'Inconsistent'
 
   link.sync = { source, target, running: undefined }
 }
 
 /** Starts, pauses and completes resyncs. Returns whether any ended. */
-export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, changed: () => void): boolean {
+export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, onChange: () => void): boolean {
   let ended = false
   for (const link of group.links) {
     const { sync } = link
@@ -130,11 +135,11 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, changed: () 
       sync.running = {
         since: fabric.clock.now(),
         timer: fabric.clock.after((bytes / fabric.syncBytesPerSecond) * 1000, () => {
-          const dirt = dirtyBlocksFor(attachedMetadataOf(sync.source)!, nodeOf(sync.target))
-          copy(group, sync, dirt)
-          spread(group, sync.source, sync.target, dirt)
+          const bitmap = dirtyBlocksFor(attachedMetadataOf(sync.source)!, nodeOf(sync.target))
+          copy(group, sync, bitmap)
+          updateThirdReplicaBitmaps(group, sync.source, sync.target, bitmap)
           finishSync(group, link)
-          changed()
+          onChange()
         }),
       }
     }
@@ -143,8 +148,8 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, changed: () 
   return ended
 }
 
-function copy(group: ReplicaGroup, { source, target }: FakeResync, dirt: DirtyBlocks): void {
-  const content = new Map(copyContent(source.volume!.content, target.volume!.content, dirt))
+function copy(group: ReplicaGroup, { source, target }: FakeResync, bitmap: DirtyBlocks): void {
+  const content = new Map(copyContent(source.volume!.content, target.volume!.content, bitmap))
 
   for (const write of group.writes) {
     const { applied, done, offset, primary, text } = write
@@ -184,25 +189,25 @@ function missesWrites(group: ReplicaGroup, target: Member): boolean {
   )
 }
 
-/** Interrupts copying; what was copied of a whole device need not be copied again. */
+/** Interrupts a resync. A full resync keeps its progress. */
 export function stopSync(fabric: Fabric, link: Link): void {
   const { sync } = link
   if (!sync?.running) return
 
-  const left = outOfSyncBytes(fabric, link)
+  const remainingBytes = outOfSyncBytes(fabric, link)
   sync.running.timer.cancel()
   sync.running = undefined
 
-  for (const [one, other] of [
+  for (const [replica, other] of [
     [sync.source, sync.target],
     [sync.target, sync.source],
   ] as const) {
-    const dirt = attachedMetadataOf(one)?.dirt.get(nodeOf(other))
-    if (dirt && dirt.wholeBytes > 0) dirt.wholeBytes = Math.max(BLOCK_BYTES, left)
+    const bitmap = attachedMetadataOf(replica)?.dirt.get(nodeOf(other))
+    if (bitmap && bitmap.wholeBytes > 0) bitmap.wholeBytes = Math.max(BLOCK_BYTES, remainingBytes)
   }
 }
 
-/** What is left to copy over a link at this moment. */
+/** The bytes that are currently left to resync over a link. */
 export function outOfSyncBytes({ clock, syncBytesPerSecond }: Fabric, link: Link): number {
   const [a, b] = link.ends
   const bytes = dirtyBlockBytes(
@@ -214,33 +219,42 @@ export function outOfSyncBytes({ clock, syncBytesPerSecond }: Fabric, link: Link
   return Math.max(0, Math.round(bytes - seconds * syncBytesPerSecond))
 }
 
-/** A third replica may differ from the target in whatever was copied, and as the source does. */
-function spread(group: ReplicaGroup, source: Member, target: Member, copied: DirtyBlocks): void {
-  const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
+/** A third replica may differ from the target in the copied blocks, and where the source does. */
+function updateThirdReplicaBitmaps(
+  group: ReplicaGroup,
+  source: Member,
+  target: Member,
+  copied: DirtyBlocks,
+): void {
+  const from = attachedMetadataOf(source)!
+  const to = attachedMetadataOf(target)!
   for (const { node, role } of target.config.replication.peers) {
     if (role !== 'Diskful' || node === nodeOf(source)) continue
 
-    const dirt = dirtyBlocksFor(to, node)
+    const bitmap = dirtyBlocksFor(to, node)
     const other = linkBetween(group, source, node)
     const third = other && peerOf(other, source)
     if (third && other.up && !other.sync && isUpToDate(third) && isUpToDate(source)) {
       // The third is equal to the source, and so to the target from now on.
-      for (const known of [dirt, dirtyBlocksFor(attachedMetadataOf(third)!, nodeOf(target))]) {
-        known.wholeBytes = 0
-        known.blocks.clear()
+      for (const staleBitmap of [
+        bitmap,
+        dirtyBlocksFor(attachedMetadataOf(third)!, nodeOf(target)),
+      ]) {
+        staleBitmap.wholeBytes = 0
+        staleBitmap.blocks.clear()
 
         for (const { offset, sent } of group.writes) {
-          if (sent) known.blocks.add(offset)
+          if (sent) staleBitmap.blocks.add(offset)
         }
       }
     } else {
-      addDirtyBlocks(dirt, copied)
+      addDirtyBlocks(bitmap, copied)
     }
 
-    addDirtyBlocks(dirt, from.dirt.get(node))
+    addDirtyBlocks(bitmap, from.dirt.get(node))
 
-    // What passed the source by, the target misses from now on.
-    if (third) addDirtyBlocks(dirt, attachedMetadataOf(third)?.dirt.get(nodeOf(source)))
+    // The target now also lacks the writes that the source has missed.
+    if (third) addDirtyBlocks(bitmap, attachedMetadataOf(third)?.dirt.get(nodeOf(source)))
   }
 }
 
@@ -249,7 +263,8 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   // Writes can clear the last dirty blocks before the copy is due.
   running?.timer.cancel()
 
-  const [from, to] = [attachedMetadataOf(source)!, attachedMetadataOf(target)!]
+  const from = attachedMetadataOf(source)!
+  const to = attachedMetadataOf(target)!
   to.ancestors.clear()
   for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
   to.generation = from.generation
@@ -261,7 +276,7 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   link.sync = undefined
 
   for (const write of group.writes) {
-    if (reaches(write, source) && reaches(write, target)) noteWrite(write, source, target)
+    if (reaches(write, source) && reaches(write, target)) markOutOfSync(write, source, target)
   }
 
   for (const other of activeLinks(group, target)) {
@@ -269,8 +284,8 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   }
 }
 
-/** What one end has and the other may still lack stays noted until it is acknowledged. */
-function noteWrite({ offset }: PendingWrite, source: Member, target: Member): void {
+/** Keeps the block of an in-flight write marked out of sync until the write is acknowledged. */
+function markOutOfSync({ offset }: PendingWrite, source: Member, target: Member): void {
   dirtyBlocksFor(attachedMetadataOf(source)!, nodeOf(target)).blocks.add(offset)
   dirtyBlocksFor(attachedMetadataOf(target)!, nodeOf(source)).blocks.add(offset)
 }
@@ -279,20 +294,21 @@ function noteWrite({ offset }: PendingWrite, source: Member, target: Member): vo
 const reaches = ({ applied, waiting }: PendingWrite, member: Member): boolean =>
   applied.has(member) || waiting.has(member)
 
-/** Reads both ends of a link and notes what differs; a later connection copies it. */
-export function beginVerify(fabric: Fabric, link: Link, changed: () => void): void {
+/** Starts an online verify, which marks differing blocks. The next connection resyncs them. */
+export function beginVerify(fabric: Fabric, link: Link, onChange: () => void): void {
   const [a, b] = link.ends
   const { sizeBytes } = attachedMetadataOf(a)!
   link.verify = fabric.clock.after((sizeBytes / fabric.syncBytesPerSecond) * 1000, () => {
     link.verify = undefined
-    const [one, other] = [a.volume!.content, b.volume!.content]
-    for (const offset of new Set([...one.keys(), ...other.keys()])) {
-      if (one.get(offset) !== other.get(offset)) {
+    const contentA = a.volume!.content
+    const contentB = b.volume!.content
+    for (const offset of new Set([...contentA.keys(), ...contentB.keys()])) {
+      if (contentA.get(offset) !== contentB.get(offset)) {
         dirtyBlocksFor(attachedMetadataOf(a)!, nodeOf(b)).blocks.add(offset)
         dirtyBlocksFor(attachedMetadataOf(b)!, nodeOf(a)).blocks.add(offset)
       }
     }
 
-    changed()
+    onChange()
   })
 }

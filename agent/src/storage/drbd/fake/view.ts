@@ -22,7 +22,7 @@ export function toKernelResource(
   member: Member,
 ): KernelResource {
   const { config, quorum } = member
-  const isFull = fabric.profile.kind === 'Full'
+  const isDrbd9 = fabric.profile.kind === 'Full'
   return {
     name: config.name,
     role: member.primary ? 'Primary' : 'Secondary',
@@ -32,7 +32,7 @@ export function toKernelResource(
       minor: config.minor,
       disk: attachedMetadataOf(member)?.state ?? 'Diskless',
       sizeBytes: attachedMetadataOf(member)?.sizeBytes ?? member.sizeBytes,
-      quorum: isFull ? quorum : undefined,
+      quorum: isDrbd9 ? quorum : undefined,
       lowerPending: 0,
       upperPending: 0,
     },
@@ -49,10 +49,10 @@ function viewPeer(
   const { node } = desired
   const isClient = desired.role !== 'Diskful'
 
-  // The one peer of 8.4 has neither a name nor a number.
-  const isFull = fabric.profile.kind === 'Full'
-  const nodeId = isFull ? desired.nodeId : 0
-  const name = isFull ? node : 'peer'
+  // The single peer of DRBD 8.4 has neither a name nor a node ID.
+  const isDrbd9 = fabric.profile.kind === 'Full'
+  const nodeId = isDrbd9 ? desired.nodeId : 0
+  const name = isDrbd9 ? node : 'peer'
   const link = linkBetween(group, member, node)
   if (!link?.up) {
     return {

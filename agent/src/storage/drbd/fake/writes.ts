@@ -24,11 +24,11 @@ export function write(
   fabric: Fabric,
   group: ReplicaGroup,
   { primary, offset, text }: Pick<PendingWrite, 'primary' | 'offset' | 'text'>,
-  again: () => void,
+  resettle: () => void,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const id = ++fabric.writes
-    const item: PendingWrite = {
+    const pending: PendingWrite = {
       id,
       primary,
       offset,
@@ -38,65 +38,74 @@ export function write(
       done: new Set(),
       applied: new Set(),
       settle(error) {
-        group.writes.delete(item)
+        group.writes.delete(pending)
         if (error) reject(error)
         else resolve()
       },
     }
 
-    group.writes.add(item)
-    again()
+    group.writes.add(pending)
+    resettle()
   })
 }
 
 /** Fails the pending writes of a node that is down or no longer primary. */
 export function failWrites(group: ReplicaGroup, primary: Member, error: Error): void {
-  for (const item of [...group.writes]) {
-    if (item.primary !== primary) continue
+  for (const pending of [...group.writes]) {
+    if (pending.primary !== primary) continue
 
-    evenOut(group, item)
-    item.settle(error)
+    reconcileSurvivors(group, pending)
+    pending.settle(error)
   }
 }
 
 /**
- * A write whose writer is gone may be there or not, but not on one of two connected replicas alone:
- * DRBD copies what was under way between those that stay.
+ * A write whose primary is gone may or may not survive, but connected replicas must agree on it:
+ * DRBD resyncs the in-flight writes between the remaining replicas.
  */
-function evenOut(group: ReplicaGroup, item: PendingWrite): void {
-  const holder = [...item.applied].find((member) => member !== item.primary && isUpToDate(member))
+function reconcileSurvivors(group: ReplicaGroup, pending: PendingWrite): void {
+  const holder = [...pending.applied].find(
+    (member) => member !== pending.primary && isUpToDate(member),
+  )
   if (holder === undefined) return
 
-  const others = connectedTo(group, holder).filter((one) => one !== item.primary && isUpToDate(one))
+  const others = connectedTo(group, holder).filter(
+    (peer) => peer !== pending.primary && isUpToDate(peer),
+  )
+
   for (const other of others) {
-    if (!item.applied.has(other)) apply(item, other)
+    if (!pending.applied.has(other)) apply(pending, other)
   }
 
-  clearDirt([holder, ...others], item.offset)
+  markInSync([holder, ...others], pending.offset)
 }
 
-/** Lets every write go as far as it can. Whether any has ended. */
-export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => void): boolean {
-  const before = group.writes.size
-  for (const item of [...group.writes]) {
-    const { primary } = item
+/** Advances every pending write as far as possible. Returns whether any has ended. */
+export function advanceWrites(fabric: Fabric, group: ReplicaGroup, resettle: () => void): boolean {
+  const pendingBefore = group.writes.size
+  for (const pending of [...group.writes]) {
+    const { primary } = pending
     const { onNoQuorum } = primary.config.replication
     const suspended = ioSuspendReasons(group, primary)
     if (onNoQuorum === 'IOError' && !primary.quorum) {
-      evenOut(group, item)
-      item.settle(new KeelsonError('UNAVAILABLE', 'input/output error: no quorum'))
+      reconcileSurvivors(group, pending)
+      pending.settle(new KeelsonError('UNAVAILABLE', 'input/output error: no quorum'))
       continue
     }
 
-    if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
+    if (!pending.sent && suspended.length === 0) send(fabric, group, pending, resettle)
 
     // Writes sent before the suspension still complete.
-    if (item.sent && item.waiting.size === 0 && suspended.every((reason) => reason === 'user')) {
-      finish(group, item)
+    if (
+      pending.sent &&
+      pending.waiting.size === 0 &&
+      suspended.every((reason) => reason === 'user')
+    ) {
+      finish(group, pending)
     }
 
     // No further event would resend a write that was lost with its link.
-    if (!item.sent && suspended.length === 0) send(fabric, group, item, again)
+    if (!pending.sent && suspended.length === 0) send(fabric, group, pending, resettle)
   }
 
   for (const member of group.members.values()) {
@@ -105,24 +114,29 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, again: () => 
     }
   }
 
-  return group.writes.size < before
+  return group.writes.size < pendingBefore
 }
 
-function send(fabric: Fabric, group: ReplicaGroup, item: PendingWrite, again: () => void): void {
-  const { primary } = item
-  noteAbsent(fabric, group, primary)
+function send(
+  fabric: Fabric,
+  group: ReplicaGroup,
+  pending: PendingWrite,
+  resettle: () => void,
+): void {
+  const { primary } = pending
+  beginGenerationIfMissed(fabric, group, primary)
 
   const targets = activeLinks(group, primary).filter((link) => takesWrites(peerOf(link, primary)))
   const sent = new Set([primary, ...targets.map((link) => peerOf(link, primary))])
-  item.sent = sent
+  pending.sent = sent
   outdateOthers(group, primary, sent)
-  if (primary.volume) item.done.add(primary)
+  if (primary.volume) pending.done.add(primary)
 
-  apply(item, primary)
+  apply(pending, primary)
 
   for (const link of targets) {
     const peer = peerOf(link, primary)
-    item.waiting.add(peer)
+    pending.waiting.add(peer)
 
     // Every message is lost with its connection.
     const travel = (from: Member, to: Member, arrive: () => void): void => {
@@ -132,12 +146,12 @@ function send(fabric: Fabric, group: ReplicaGroup, item: PendingWrite, again: ()
     }
 
     travel(primary, peer, () => {
-      apply(item, peer)
+      apply(pending, peer)
       travel(peer, primary, () => {
-        if (!item.waiting.delete(peer)) return
+        if (!pending.waiting.delete(peer)) return
 
-        item.done.add(peer)
-        again()
+        pending.done.add(peer)
+        resettle()
       })
     })
   }
@@ -159,8 +173,8 @@ export function outdateOthers(
 
     data.state = 'Outdated'
 
-    for (const witness of [primary, ...reachable]) {
-      attachedMetadataOf(witness)?.outdated.add(nodeOf(member))
+    for (const observer of [primary, ...reachable]) {
+      attachedMetadataOf(observer)?.outdated.add(nodeOf(member))
     }
   }
 }
@@ -169,7 +183,7 @@ const takesWrites = (peer: Member): boolean =>
   (attachedMetadataOf(peer)?.state ?? 'Outdated') !== 'Outdated'
 
 /** A write that some replica will miss begins a generation, so that it is known to be behind. */
-function noteAbsent(fabric: Fabric, group: ReplicaGroup, primary: Member): void {
+function beginGenerationIfMissed(fabric: Fabric, group: ReplicaGroup, primary: Member): void {
   const connected = connectedTo(group, primary)
   const present = new Set(connected.filter(takesWrites).map(nodeOf))
   const absent = primary.config.replication.peers
@@ -186,42 +200,42 @@ function noteAbsent(fabric: Fabric, group: ReplicaGroup, primary: Member): void 
   }
 }
 
-function apply(item: PendingWrite, member: Member): void {
+function apply(pending: PendingWrite, member: Member): void {
   const data = attachedMetadataOf(member)
   if (!data || !member.volume) return
 
-  member.volume.content = new Map(member.volume.content).set(item.offset, item.text)
-  data.newestWrite = Math.max(data.newestWrite, item.id)
-  item.applied.add(member)
+  member.volume.content = new Map(member.volume.content).set(pending.offset, pending.text)
+  data.newestWrite = Math.max(data.newestWrite, pending.id)
+  pending.applied.add(member)
 
   for (const { node, role } of member.config.replication.peers) {
-    if (role === 'Diskful') dirtyBlocksFor(data, node).blocks.add(item.offset)
+    if (role === 'Diskful') dirtyBlocksFor(data, node).blocks.add(pending.offset)
   }
 }
 
-function finish(group: ReplicaGroup, item: PendingWrite): void {
-  const { done, offset, primary } = item
+function finish(group: ReplicaGroup, pending: PendingWrite): void {
+  const { done, offset, primary } = pending
   const reachable = [primary, ...connectedTo(group, primary)]
   if (!reachable.some((member) => done.has(member) && isUpToDate(member))) {
     // All replicas that had the write are gone, so it is resent to those that now have the data.
-    item.sent = undefined
+    pending.sent = undefined
     return
   }
 
   // A diskless primary cannot resync a returning peer, so it resends what was lost with the link.
   const hasMissed = (peer: Member): boolean =>
-    isUpToDate(peer) && item.sent!.has(peer) && !item.applied.has(peer)
+    isUpToDate(peer) && pending.sent!.has(peer) && !pending.applied.has(peer)
   if (!primary.volume && reachable.some(hasMissed)) {
-    item.sent = undefined
+    pending.sent = undefined
     return
   }
 
-  clearDirt([...done], offset)
-  item.settle()
+  markInSync([...done], offset)
+  pending.settle()
 }
 
-/** These have the same at this offset. */
-function clearDirt(members: readonly Member[], offset: number): void {
+/** Marks the block at `offset` as in sync between all these members. */
+function markInSync(members: readonly Member[], offset: number): void {
   for (const member of members) {
     for (const other of members) {
       if (member !== other) {

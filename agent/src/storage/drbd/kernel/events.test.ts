@@ -35,8 +35,8 @@ function follow(text: string) {
   return state
 }
 
-describe('events of DRBD', () => {
-  it('add up to the state of the resource with 8.4', () => {
+describe('DRBD events', () => {
+  it('build the state of a resource on DRBD 8.4', () => {
     const first = follow(OLD.split('exists -')[0] ?? '')
     expect(first.isComplete()).toBe(false)
     const state = follow(OLD)
@@ -50,7 +50,7 @@ describe('events of DRBD', () => {
       ],
     })
   })
-  it('add up to the state of the resource with 9', () => {
+  it('build the state of a resource on DRBD 9', () => {
     expect(follow(NEW).find('data')).toMatchObject({
       suspended: ['user', 'quorum'],
       forcesIoFailures: true,
@@ -58,7 +58,7 @@ describe('events of DRBD', () => {
       peers: [{ nodeId: 2, name: 'n3', inFlight: 6, syncSuspended: ['peer', 'dependency'] }],
     })
   })
-  it('forget what is gone', () => {
+  it('remove destroyed peers and resources from the state', () => {
     const state = follow(`${NEW}destroy peer-device name:data peer-node-id:2 conn-name:n3 volume:0
 destroy connection name:data peer-node-id:2 conn-name:n3`)
 
@@ -67,7 +67,7 @@ destroy connection name:data peer-node-id:2 conn-name:n3`)
     expect(state.names()).toEqual([])
   })
   it.each(['', 'exists', 'something new', 'change device size', 'change resource role:Primary'])(
-    'are not guessed at: %j',
+    'are not parsed from the malformed line %j',
     (line) => {
       expect(parseEvent(line)).toBe(undefined)
     },

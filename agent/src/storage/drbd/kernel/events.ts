@@ -3,12 +3,12 @@
  * 8.4 and 9 share the grammar; 9 has more fields. Pure.
  */
 
-/** Things a line can be about; others are left out. */
+/** The object types that are tracked. Events about other types are ignored. */
 export type EventObject = 'resource' | 'device' | 'connection' | 'peer-device'
 
-/** One line. */
+/** One parsed line of `drbdsetup events2`. */
 export type DrbdEvent =
-  /** The state at the beginning is complete. */
+  /** The end of the initial state dump. */
   | { readonly kind: 'complete' }
   | {
       readonly kind: 'exists' | 'create' | 'change' | 'destroy'
@@ -21,10 +21,10 @@ export type DrbdEvent =
   | { readonly kind: 'call'; readonly resource: string; readonly helper: string }
   /** A jump in the kernel's sequence numbers; negative when a late event arrives. */
   | { readonly kind: 'skipped'; readonly count: number }
-  /** Known, and of no interest here. */
+  /** A valid event that the driver does not need. */
   | { readonly kind: 'other' }
 
-/** Values by name; a change names only what it may have changed. */
+/** An event's values by name. A `change` event has only the fields that may have changed. */
 export type Fields = Readonly<Record<string, string>>
 
 const TIMESTAMP = /^\d{4}-\d\d-\d\dT\S+ /

@@ -27,7 +27,7 @@ const resource = (
   ...change,
 })
 
-/** Looks once a minute; the state of each minute. */
+/** Runs one health check per minute, each on the next of the given states. */
 function remediesAfter(minutes: readonly (readonly KernelResource[])[]) {
   let history: HealthHistory = new Map()
   let last: (string | undefined)[] = []
@@ -43,7 +43,7 @@ function remediesAfter(minutes: readonly (readonly KernelResource[])[]) {
 const lasting = (state: KernelResource, minutes: number) =>
   Array.from({ length: minutes + 1 }, () => [state])
 
-describe('states that should not last', () => {
+describe('detection of stuck DRBD states', () => {
   const copying = { replication: 'SyncTarget', outOfSyncBytes: 4096 }
   const device = {
     minor: 1000,
@@ -56,23 +56,38 @@ describe('states that should not last', () => {
 
   const waiting = { replication: 'PausedSyncT', syncSuspended: ['dependency'] }
   it.each<[string, KernelResource, number, string | undefined]>([
-    ['a healthy one', resource({}), 0, undefined],
-    ['a host that is away', resource({ connection: 'Connecting' }), 0, undefined],
-    ['apart', resource({ connection: 'StandAlone' }), 0, undefined],
-    ['half connected', resource({ connection: 'NetworkFailure' }), 1, 'reconnect'],
-    ['copying without progress', resource(copying), 5, 'reconnect'],
-    ['a bitmap exchange that never ends', resource({ replication: 'WFBitMapS' }), 1, 'reconnect'],
+    ['ignores a healthy resource', resource({}), 0, undefined],
+    ['ignores an unreachable peer', resource({ connection: 'Connecting' }), 0, undefined],
+    ['ignores a StandAlone connection', resource({ connection: 'StandAlone' }), 0, undefined],
     [
-      'stale out-of-sync blocks',
+      'reconnects if stuck in NetworkFailure',
+      resource({ connection: 'NetworkFailure' }),
+      1,
+      'reconnect',
+    ],
+    ['reconnects if a resync makes no progress', resource(copying), 5, 'reconnect'],
+    [
+      'reconnects if a bitmap exchange never ends',
+      resource({ replication: 'WFBitMapS' }),
+      1,
+      'reconnect',
+    ],
+    [
+      'reconnects to clear stale out-of-sync blocks',
       resource({ outOfSyncBytes: 4096, isUnverified: true }, { device }),
       1,
       'reconnect',
     ],
-    ['waiting for nobody', resource(waiting), 2, 'reconnect'],
-    ['paused by hand', resource({ ...waiting, syncSuspended: ['user'] }), 0, undefined],
-    ['forced errors', resource({}, { forcesIoFailures: true }), 1, 'restart'],
+    ['reconnects if a resync is queued but none runs', resource(waiting), 2, 'reconnect'],
+    ['ignores a paused resync', resource({ ...waiting, syncSuspended: ['user'] }), 0, undefined],
     [
-      'forced errors in use',
+      'restarts a Secondary with forced I/O errors',
+      resource({}, { forcesIoFailures: true }),
+      1,
+      'restart',
+    ],
+    [
+      'ignores forced I/O errors on a Primary',
       resource({}, { forcesIoFailures: true, role: 'Primary' }),
       0,
       undefined,
@@ -99,7 +114,7 @@ describe('states that should not last', () => {
     const state = resource(written, { device, role: 'Primary' })
     expect(remediesAfter(lasting(state, 1))).toEqual(['reconnect'])
   })
-  describe('an Inconsistent replica beside two UpToDate peers', () => {
+  describe('an Inconsistent replica with two UpToDate peers', () => {
     const primary = { ...PEER, nodeId: 2, name: 'n3', role: 'Primary' }
     const stuck = resource(
       {},
@@ -124,7 +139,7 @@ describe('states that should not last', () => {
       expect(remediesAfter(lasting(serving, 1))).toEqual([undefined])
     })
   })
-  it('progress, or another one that is copied first, is no problem', () => {
+  it('ignores a slow resync that makes progress, and a resync queued behind it', () => {
     const slow = Array.from({ length: 60 }, (_, minute) => [
       resource({ ...copying, outOfSyncBytes: 4096 * (100 - minute) }),
     ])
@@ -133,7 +148,7 @@ describe('states that should not last', () => {
     const queued = slow.map(([first]) => [first as KernelResource, resource(waiting)])
     expect(remediesAfter(queued)).toEqual([])
   })
-  it('lost quorum is told, and left to others', () => {
+  it('reports lost quorum without a remedy, and ignores I/O suspended on request', () => {
     const state = resource({}, { suspended: ['quorum'] })
     expect(remediesAfter(lasting(state, 1))).toEqual([undefined])
     expect(remediesAfter(lasting(resource({}, { suspended: ['user'] }), 60))).toEqual([])

@@ -9,13 +9,13 @@ import {
 } from './agreement.ts'
 import type { KernelPeer, KernelResource } from './state.ts'
 
-/** What helps: a new connection, or a resource that is taken down and brought up. */
+/** How to recover: reconnect to the peer, or take the resource down and bring it up again. */
 export type Remedy = 'reconnect' | 'restart'
 
-/** Something that should not last. */
+/** A state that should be transient, but has lasted too long. */
 export interface HealthProblem {
   readonly resource: string
-  /** In words that follow the resource's name. */
+  /** A description to append to the resource's name. */
   readonly text: string
   /** Absent if only other nodes or an administrator can fix the problem. */
   readonly remedy?: Remedy
@@ -23,19 +23,20 @@ export interface HealthProblem {
   readonly nodeId?: number
 }
 
-/** Since when each suspicion has been true without a change, by its text; epoch milliseconds. */
+/** When each symptom was first seen, in epoch milliseconds, by resource, text and progress. */
 export type HealthHistory = ReadonlyMap<string, number>
 
-interface Suspicion extends HealthProblem {
-  /** How long it is normal. */
+/** A state that becomes a problem if it persists. */
+interface Symptom extends HealthProblem {
+  /** How long the state may last before it counts as stuck. */
   readonly patienceMs: number
-  /** While this number changes there is progress. */
+  /** A counter whose change shows progress, and restarts the wait. */
   readonly progress?: number
 }
 
 const MINUTE_MS = 60_000
 const BEFORE_RESYNC = /^(WFBitMap[ST]|WFSyncUUID|StartingSync[ST])$/
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT_CONNECTION_STATES: ReadonlySet<string> = new Set([
   'BrokenPipe',
   'Disconnecting',
   'NetworkFailure',
@@ -48,17 +49,17 @@ const PASSING: ReadonlySet<string> = new Set([
 /** Checks all resources on a node; pass the returned history to the next call. */
 export function findHealthProblems(
   resources: readonly KernelResource[],
-  before: HealthHistory,
+  previousHistory: HealthHistory,
   now: number,
 ): { readonly problems: readonly HealthProblem[]; readonly history: HealthHistory } {
-  const isSomethingCopied = resources.some(({ peers }) => peers.some(isCopying))
+  const isAnyResyncRunning = resources.some(({ peers }) => peers.some(isResyncing))
   const history = new Map<string, number>()
   const problems: HealthProblem[] = []
   for (const resource of resources) {
-    for (const suspicion of suspicionsOf(resource, isSomethingCopied)) {
-      const { patienceMs, progress = '', ...problem } = suspicion
+    for (const symptom of findSymptoms(resource, isAnyResyncRunning)) {
+      const { patienceMs, progress = '', ...problem } = symptom
       const key = `${resource.name} ${problem.text} ${progress}`
-      const since = before.get(key) ?? now
+      const since = previousHistory.get(key) ?? now
       history.set(key, since)
       if (now - since >= patienceMs) problems.push(problem)
     }
@@ -67,18 +68,18 @@ export function findHealthProblems(
   return { problems, history }
 }
 
-function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Suspicion[] {
+function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Symptom[] {
   const { name, role, suspended, forcesIoFailures, peers } = resource
-  const found = peers.map((peer) => suspicionOf(resource, peer, isSomethingCopied))
+  const symptoms = peers.map((peer) => findPeerSymptom(resource, peer, isAnyResyncRunning))
   const reasons = suspended.filter((reason) => reason !== 'user')
   if (reasons.length > 0) {
     const text = `has suspended I/O (${reasons.join(', ')})`
-    found.push({ resource: name, text, patienceMs: MINUTE_MS })
+    symptoms.push({ resource: name, text, patienceMs: MINUTE_MS })
   }
 
   // The I/O errors were meant for the process that had the device open when it was demoted.
   if (forcesIoFailures && role === 'Secondary') {
-    found.push({
+    symptoms.push({
       resource: name,
       text: 'still returns I/O errors after a forced demotion',
       remedy: 'restart',
@@ -86,59 +87,60 @@ function suspicionsOf(resource: KernelResource, isSomethingCopied: boolean): Sus
     })
   }
 
-  return found.filter((suspicion) => suspicion !== undefined)
+  return symptoms.filter((symptom) => symptom !== undefined)
 }
 
-function suspicionOf(
+function findPeerSymptom(
   kernel: KernelResource,
   peer: KernelPeer,
-  isSomethingCopied: boolean,
-): Suspicion | undefined {
+  isAnyResyncRunning: boolean,
+): Symptom | undefined {
   const { name: resource, device } = kernel
   const { name, nodeId, connection, outOfSyncBytes, replication, syncSuspended } = peer
 
   // Disconnecting two primaries would cause a split brain.
   const isDualPrimary = kernel.role === 'Primary' && peer.role === 'Primary'
-  const toHelp = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
-  if (PASSING.has(connection)) {
+  const recovery = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
+
+  if (TRANSIENT_CONNECTION_STATES.has(connection)) {
     const text = `has a stalled connection to ${name}: ${connection}`
-    return { resource, text, ...toHelp, patienceMs: MINUTE_MS }
+    return { resource, text, ...recovery, patienceMs: MINUTE_MS }
   }
 
   if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
     const text = `has blocks marked out of sync with ${name}, but no resync is running`
     if (canClearOutOfSyncBlocks(kernel, peer)) {
-      return { resource, text, ...toHelp, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
+      return { resource, text, ...recovery, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
     }
 
     const advice = 'it needs a manual repair, because a resync could overwrite the only good copy'
     return { resource, text: `${text}: ${advice}`, patienceMs: MINUTE_MS }
   }
 
-  if (syncSuspended.includes('dependency') && !isSomethingCopied) {
+  if (syncSuspended.includes('dependency') && !isAnyResyncRunning) {
     const text = `has a resync with ${name} queued, but no other resync is running`
-    return { resource, text, ...toHelp, patienceMs: 2 * MINUTE_MS }
+    return { resource, text, ...recovery, patienceMs: 2 * MINUTE_MS }
   }
 
   if (peer === findIdleSyncSource(kernel)) {
     const text = `is Inconsistent, but no resync from ${name} is running`
     // An Inconsistent primary reads its data through this connection.
-    return { resource, text, ...(kernel.role === 'Primary' ? {} : toHelp), patienceMs: MINUTE_MS }
+    return { resource, text, ...(kernel.role === 'Primary' ? {} : recovery), patienceMs: MINUTE_MS }
   }
 
   if (BEFORE_RESYNC.test(replication)) {
     const text = `is stuck in ${replication} with ${name}`
     // The bitmap that is exchanged grows with the volume.
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
-    return { resource, text, ...toHelp, patienceMs: (1 + tebibytes) * MINUTE_MS }
+    return { resource, text, ...recovery, patienceMs: (1 + tebibytes) * MINUTE_MS }
   }
 
-  if (!isCopying(peer)) return undefined
+  if (!isResyncing(peer)) return undefined
 
   const text = `has a stalled resync with ${name}`
-  return { resource, text, ...toHelp, patienceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
+  return { resource, text, ...recovery, patienceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
 }
 
-function isCopying({ replication }: KernelPeer): boolean {
+function isResyncing({ replication }: KernelPeer): boolean {
   return replication === 'SyncSource' || replication === 'SyncTarget'
 }

@@ -5,12 +5,12 @@
  */
 import type { DrbdEvent, EventObject, Fields } from './events.ts'
 
-/** One resource in the kernel; all of ours have one volume. */
+/** One resource in the kernel. Every Keelson resource has exactly one volume. */
 export interface KernelResource {
   readonly name: string
   /** `Primary` or `Secondary`. */
   readonly role: string
-  /** Why writes are held back; empty if they are not. */
+  /** The reasons for which I/O is suspended; empty if it is not. */
   readonly suspended: readonly string[]
   /** The device fails all reads and writes until its last opener closes it. */
   readonly forcesIoFailures: boolean
@@ -24,7 +24,7 @@ export interface KernelDevice {
   readonly disk: string
   readonly sizeBytes: number
   readonly quorum: boolean | undefined
-  /** Requests to the backing device under way. */
+  /** Requests in flight to the backing device. */
   readonly lowerPending: number
   /** Application requests that DRBD has accepted and not completed. */
   readonly upperPending: number
@@ -32,7 +32,7 @@ export interface KernelDevice {
 
 /** The known state of a peer node. */
 export interface KernelPeer {
-  /** 0 for the one peer of 8.4, which has no numbers. */
+  /** 0 on DRBD 8.4, which has a single peer and no node IDs. */
   readonly nodeId: number
   /** The name in the configuration, or `ONLY_PEER`. */
   readonly name: string
@@ -40,10 +40,10 @@ export interface KernelPeer {
   readonly role: string
   readonly disk: string
   readonly replication: string
-  /** Why copying waits: `user`, `peer`, `dependency`; empty if it does not. */
+  /** Why resync is paused: `user`, `peer`, `dependency`; empty if it is not. */
   readonly syncSuspended: readonly string[]
   readonly outOfSyncBytes: number
-  /** Writes on their way there, or not yet written there. */
+  /** Writes that are in flight to the peer, or not yet on its disk. */
   readonly inFlight: number
   /** The peer is intentionally diskless: a client or a tiebreaker. */
   readonly isClient?: boolean
@@ -53,25 +53,24 @@ export interface KernelPeer {
   readonly mayLackLocalWrites?: boolean
 }
 
-/** What 8.4 calls its one peer, if anything; it forgets the peer when it gives up a connection. */
+/** The name of DRBD 8.4's single peer. 8.4 stops listing the peer when it drops the connection. */
 export const ONLY_PEER = 'peer'
 
 /** Kernel state by resource name. */
 export interface KernelState {
-  /** Takes in one event. */
   apply(event: DrbdEvent): void
   /**
    * Applies only the counters of an event read outside the stream, because its states may be older
    * than the stream's.
    */
   applyNumbers(event: DrbdEvent): void
-  /** False until the first complete account. */
+  /** False until the kernel's initial state dump has ended. */
   isComplete(): boolean
   find(name: string): KernelResource | undefined
   names(): readonly string[]
 }
 
-const NUMBERS: ReadonlySet<string> = new Set([
+const COUNTER_FIELDS: ReadonlySet<string> = new Set([
   'ap-in-flight',
   'lower-pending',
   'out-of-sync',
@@ -86,8 +85,9 @@ type Objects = Map<string, Fields>
 /** An empty state that waits for events. */
 export function createKernelState(): KernelState {
   const resources = new Map<string, Objects>()
-  const built = new Map<string, KernelResource>()
+  const resourceCache = new Map<string, KernelResource>()
   let complete = false
+
   return {
     apply(event) {
       if (event.kind === 'complete') complete = true
@@ -97,33 +97,35 @@ export function createKernelState(): KernelState {
         if (objects) resources.set(event.newName, objects)
 
         resources.delete(event.resource)
-        built.delete(event.resource)
+        resourceCache.delete(event.resource)
       }
 
       if (!('object' in event)) return
 
-      built.delete(event.resource)
-      applyTo(resources, event)
+      resourceCache.delete(event.resource)
+      applyStateEvent(resources, event)
     },
     applyNumbers(event) {
       if (!('object' in event)) return
 
       const key = keyOf(event)
-      const known = resources.get(event.resource)?.get(key)
-      // The numbers of a resync that has ended since would look like unsent writes.
-      if (known === undefined || known.replication !== event.fields.replication) return
+      const currentFields = resources.get(event.resource)?.get(key)
+      // The counters of a resync that has since ended would look like unsent writes.
+      if (currentFields === undefined || currentFields.replication !== event.fields.replication) {
+        return
+      }
 
-      const numbers = Object.entries(event.fields).filter(([name]) => NUMBERS.has(name))
-      resources.get(event.resource)?.set(key, { ...known, ...Object.fromEntries(numbers) })
-      built.delete(event.resource)
+      const counters = Object.entries(event.fields).filter(([name]) => COUNTER_FIELDS.has(name))
+      resources.get(event.resource)?.set(key, { ...currentFields, ...Object.fromEntries(counters) })
+      resourceCache.delete(event.resource)
     },
     isComplete: () => complete,
     find(name) {
       const objects = resources.get(name)
       if (objects === undefined || !objects.has('resource ')) return undefined
 
-      const resource = built.get(name) ?? build(name, objects)
-      built.set(name, resource)
+      const resource = resourceCache.get(name) ?? buildResource(name, objects)
+      resourceCache.set(name, resource)
       return resource
     },
     names: () => [...resources.keys()],
@@ -136,7 +138,7 @@ function keyOf({ object, fields }: StateEvent): string {
   return `${object} ${fields['peer-node-id'] ?? ''}`
 }
 
-function applyTo(resources: Map<string, Objects>, event: StateEvent): void {
+function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): void {
   const { kind, object, resource, fields } = event
   const objects = resources.get(resource) ?? new Map<string, Fields>()
   const key = keyOf(event)
@@ -186,14 +188,14 @@ function trackLocalWrites(objects: Objects, event: StateEvent): void {
   }
 }
 
-function build(name: string, objects: Objects): KernelResource {
+function buildResource(name: string, objects: Objects): KernelResource {
   const resource = objects.get('resource ') ?? {}
   const device = objects.get('device ')
   const connections = [...objects].filter(([key]) => key.startsWith('connection '))
   return {
     name,
     role: resource.role ?? 'Unknown',
-    suspended: reasons(resource.suspended),
+    suspended: parseReasons(resource.suspended),
     forcesIoFailures: resource['force-io-failures'] === 'yes',
     device: device && buildDevice(device),
     peers: connections.map(([key, connection]) =>
@@ -204,38 +206,41 @@ function build(name: string, objects: Objects): KernelResource {
 
 function buildDevice(device: Fields): KernelDevice {
   return {
-    minor: count(device.minor),
+    minor: parseCount(device.minor),
     disk: device.disk ?? 'Diskless',
-    sizeBytes: count(device.size) * 1024,
+    sizeBytes: parseCount(device.size) * 1024,
     quorum: device.quorum === undefined ? undefined : device.quorum === 'yes',
-    lowerPending: count(device['lower-pending']),
-    upperPending: count(device['upper-pending']),
+    lowerPending: parseCount(device['lower-pending']),
+    upperPending: parseCount(device['upper-pending']),
   }
 }
 
 function buildPeer(connection: Fields, device: Fields): KernelPeer {
   return {
-    nodeId: count(connection['peer-node-id']),
+    nodeId: parseCount(connection['peer-node-id']),
     // The name of the single peer in 8.4, which is unnamed while disconnected.
     name: connection['conn-name'] ?? ONLY_PEER,
     connection: connection.connection ?? 'StandAlone',
     role: connection.role ?? 'Unknown',
     disk: device['peer-disk'] ?? 'DUnknown',
     replication: device.replication ?? 'Off',
-    syncSuspended: reasons(device['resync-suspended']),
-    outOfSyncBytes: count(device['out-of-sync']) * 1024,
-    inFlight: count(device.pending) + count(device.unacked) + count(connection['ap-in-flight']),
+    syncSuspended: parseReasons(device['resync-suspended']),
+    outOfSyncBytes: parseCount(device['out-of-sync']) * 1024,
+    inFlight:
+      parseCount(device.pending) +
+      parseCount(device.unacked) +
+      parseCount(connection['ap-in-flight']),
     isClient: device['peer-client'] === 'yes',
     isUnverified: device.unverified === 'yes',
     mayLackLocalWrites: device['local-writes'] !== 'no',
   }
 }
 
-/** `no`, or reasons with commas between them. */
-function reasons(value: string | undefined): readonly string[] {
+/** Parses a field that is either `no` or a comma-separated list of reasons. */
+function parseReasons(value: string | undefined): readonly string[] {
   return value === undefined || value === 'no' ? [] : value.split(',')
 }
 
-function count(value: string | undefined): number {
+function parseCount(value: string | undefined): number {
   return Number(value ?? 0) || 0
 }

@@ -18,11 +18,11 @@ import {
 export interface KernelWatch {
   isComplete(): boolean
   find(name: string): KernelResource | undefined
-  /** What the kernel says of a resource now, whatever events are still on their way. */
+  /** Reads a resource directly from the kernel, bypassing the event stream, which may lag. */
   read(name: string): Promise<KernelResource | undefined>
-  /** Reads the numbers that have no events, such as bytes still to be copied. */
+  /** Polls the counters that have no events, such as out-of-sync bytes. */
   refresh(): Promise<void>
-  /** Waits until something is true, looking after every event; false when it took too long. */
+  /** Waits for a condition, which is rechecked after every event. Returns false on timeout. */
   until(isTrue: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>
   stop(): Promise<void>
 }
@@ -41,13 +41,13 @@ export interface WatchOptions {
 }
 
 /** Events within this interval cause a single notification. */
-const NEWS_MS = 50
+const NOTIFY_DELAY_MS = 50
 /** While events keep coming, the pause after each `onChange` is this many times its duration. */
 const PAUSE_FACTOR = 10
 const LONGEST_PAUSE_MS = 500
 const RESTART_MS = 1_000
 const REFRESH_MS = 2_000
-/** Events of helpers overtake others. One that has not arrived after this time is lost. */
+/** Helper events can overtake others. An event that is still missing after this time is lost. */
 const REORDER_MS = 1_000
 
 async function readResource(tools: DrbdTools, name: string): Promise<KernelResource | undefined> {
@@ -61,52 +61,53 @@ function eventsIn(output: string): readonly DrbdEvent[] {
   return output.split('\n').flatMap((line) => (line === '' ? [] : (parseEvent(line) ?? [])))
 }
 
-/** Begins to follow. */
+/** Starts following the kernel's events, and restarts the stream whenever it ends. */
 export function watchKernel(options: WatchOptions): KernelWatch {
   const { clock, tools, warn } = options
-  const waiting = new Set<() => void>()
+  const waiters = new Set<() => void>()
   let state: KernelState = createKernelState()
   let stream: LineStream | undefined
-  let restart: Timer | undefined
+  let restartTimer: Timer | undefined
   let stopped = false
 
-  let news: Timer | undefined
+  let notifyTimer: Timer | undefined
   let pauseUntil = 0
 
   const notify = () => {
     // A booting node has bursts of events, and each notification replans all volumes.
     const pauseMs = Math.min(LONGEST_PAUSE_MS, pauseUntil - clock.now())
-    news ??= clock.after(Math.max(NEWS_MS, pauseMs), () => {
-      news = undefined
-      const began = clock.now()
+    notifyTimer ??= clock.after(Math.max(NOTIFY_DELAY_MS, pauseMs), () => {
+      notifyTimer = undefined
+      const startedAt = clock.now()
       options.onChange()
-      pauseUntil = clock.now() + PAUSE_FACTOR * (clock.now() - began)
+      pauseUntil = clock.now() + PAUSE_FACTOR * (clock.now() - startedAt)
     })
-    for (const look of [...waiting]) look()
+
+    for (const checkCondition of [...waiters]) checkCondition()
   }
 
-  const startOver = (why: string) => {
-    warn(`reading the state of DRBD again: ${why}`)
+  const reloadState = (reason: string) => {
+    warn(`reading the state of DRBD again: ${reason}`)
     state = createKernelState()
     stream?.stop()
   }
 
   let missingEvents = 0
-  let gap: Timer | undefined
+  let gapTimer: Timer | undefined
 
   const noteSkipped = (count: number) => {
     missingEvents += count
-    gap?.cancel()
-    if (missingEvents > 0) gap = clock.after(REORDER_MS, () => startOver('events were lost'))
+    gapTimer?.cancel()
+    if (missingEvents > 0) gapTimer = clock.after(REORDER_MS, () => reloadState('events were lost'))
   }
 
   let areCountersStale = false
 
-  const onLine = (own: KernelState) => (line: string) => {
-    if (own !== state || stopped) return
+  const onLine = (streamState: KernelState) => (line: string) => {
+    if (streamState !== state || stopped) return
 
     const event = parseEvent(line)
-    if (event === undefined) return startOver(`drbdsetup printed an unknown line: ${line}`)
+    if (event === undefined) return reloadState(`drbdsetup printed an unknown line: ${line}`)
     if (event.kind === 'skipped') return noteSkipped(event.count)
     if (event.kind === 'change' && event.object === 'peer-device') areCountersStale = true
 
@@ -116,18 +117,18 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     else if (event.kind !== 'other' && state.isComplete()) notify()
   }
 
-  const begin = async () => {
-    const own = createKernelState()
-    state = own
+  const followEvents = async () => {
+    const streamState = createKernelState()
+    state = streamState
     missingEvents = 0
-    gap?.cancel()
+    gapTimer?.cancel()
 
     try {
-      stream = await options.follow(onLine(own))
+      stream = await options.follow(onLine(streamState))
       if (stopped) stream.stop()
 
-      const end: KeelsonError = await stream.ended
-      if (!stopped) warn(`the DRBD event stream ended: ${end.message}`)
+      const endReason: KeelsonError = await stream.ended
+      if (!stopped) warn(`the DRBD event stream ended: ${endReason.message}`)
     } catch (error) {
       warn(`cannot follow DRBD events: ${errorChain(error)}`)
     }
@@ -135,19 +136,19 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     if (stopped) return
 
     state = createKernelState()
-    restart = clock.after(RESTART_MS, () => {
-      running = begin()
+    restartTimer = clock.after(RESTART_MS, () => {
+      running = followEvents()
     })
   }
 
-  let running = begin()
+  let running = followEvents()
 
   const refresh = async () => {
-    const own = state
+    const streamState = state
     const output = await tools.setup(['events2', '--now', '--statistics'])
-    if (own !== state || !own.isComplete()) return
+    if (streamState !== state || !streamState.isComplete()) return
 
-    for (const event of eventsIn(output)) own.applyNumbers(event)
+    for (const event of eventsIn(output)) streamState.applyNumbers(event)
     notify()
   }
 
@@ -155,20 +156,22 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     state.names().some((name) => state.find(name)?.peers.some(hasMovingCounters))
 
   let refreshing = Promise.resolve()
-  let timer: Timer
+  let refreshTimer: Timer
 
-  const tick = () => {
-    timer = clock.after(REFRESH_MS, () => {
+  const scheduleRefresh = () => {
+    refreshTimer = clock.after(REFRESH_MS, () => {
       if (areCountersStale || areCountersMoving()) {
         refreshing = refresh().catch((error) => warn(errorChain(error)))
       }
 
       areCountersStale = false
-      refreshing = refreshing.then(() => void (stopped || tick()))
+      refreshing = refreshing.then(() => {
+        if (!stopped) scheduleRefresh()
+      })
     })
   }
 
-  tick()
+  scheduleRefresh()
 
   return {
     isComplete: () => state.isComplete(),
@@ -177,32 +180,33 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     refresh,
     until(isTrue, timeoutMs, signal) {
       return new Promise((resolve, reject) => {
-        const end = (settle: () => void) => {
-          waiting.delete(look)
-          late.cancel()
+        const finish = (settle: () => void) => {
+          waiters.delete(checkCondition)
+          timeout.cancel()
           signal?.removeEventListener('abort', onAbort)
           settle()
         }
 
-        const look = () => {
-          if (isTrue()) end(() => resolve(true))
+        const checkCondition = () => {
+          if (isTrue()) finish(() => resolve(true))
         }
 
-        const onAbort = () => end(() => reject(signal?.reason))
-        const late = clock.after(timeoutMs, () => end(() => resolve(isTrue())))
-        waiting.add(look)
+        const onAbort = () => finish(() => reject(signal?.reason))
+        const timeout = clock.after(timeoutMs, () => finish(() => resolve(isTrue())))
+
+        waiters.add(checkCondition)
         if (signal?.aborted) onAbort()
-        else look()
+        else checkCondition()
 
         signal?.addEventListener('abort', onAbort, { once: true })
       })
     },
     async stop() {
       stopped = true
-      restart?.cancel()
-      timer.cancel()
-      news?.cancel()
-      gap?.cancel()
+      restartTimer?.cancel()
+      refreshTimer.cancel()
+      notifyTimer?.cancel()
+      gapTimer?.cancel()
       stream?.stop()
       await Promise.all([running, refreshing])
     },
