@@ -14,7 +14,7 @@ export function layerFile(index: number): string {
   return `${index}.qcow2`
 }
 
-/** A layer needs all layers below it, and a manifest the top layer of each disk. */
+/** A layer is tagged as needing all layers below it, and a manifest each disk's top layer. */
 export function tagsFor(backup: string, needs: readonly BackupLayer[]): string[] {
   return [`backup=${backup}`, ...needs.map(({ id }) => `needs=${id}`)]
 }
@@ -29,19 +29,21 @@ export function committedBackups(snapshots: readonly ResticSnapshot[]): Set<stri
   return new Set(snapshots.filter(({ file }) => file === MANIFEST_FILE).map(backupOf))
 }
 
-/** The defect of each backup that has a manifest, given those of single snapshots by their ID. */
+/** The defect, if any, of each backup that has a manifest. `defects` is by restic snapshot ID. */
 export function defectsOfBackups(
   snapshots: readonly ResticSnapshot[],
   defects: ReadonlyMap<string, Defect>,
 ): Map<string, Defect | undefined> {
-  const stored = new Set(snapshots.map(({ id }) => id))
+  const storedIds = new Set(snapshots.map(({ id }) => id))
 
   function defectOf(manifest: ResticSnapshot): Defect | undefined {
-    const found = [...withNeeded(snapshots, new Set([manifest]))]
-      .flatMap((one) => [one.id, ...tagValues(one, 'needs=')])
-      .map((id) => (stored.has(id) ? defects.get(id) : 'Missing'))
+    const chainDefects = [...withDependencies(snapshots, new Set([manifest]))]
+      .flatMap((snapshot) => [snapshot.id, ...tagValues(snapshot, 'needs=')])
+      .map((id) => (storedIds.has(id) ? defects.get(id) : 'Missing'))
 
-    return (['Invalid', 'Corrupt', 'Missing'] as const).find((defect) => found.includes(defect))
+    return (['Invalid', 'Corrupt', 'Missing'] as const).find((defect) =>
+      chainDefects.includes(defect),
+    )
   }
 
   // The newest manifest of a backup decides, because an earlier one may be truncated.
@@ -57,24 +59,30 @@ export function planDeletion(
   snapshots: readonly ResticSnapshot[],
   backups: readonly string[],
 ): string[][] {
-  const own = new Set(snapshots.filter((one) => backups.includes(backupOf(one))))
-  const candidates = withNeeded(snapshots, own)
-  const kept = withNeeded(snapshots, new Set(snapshots.filter((one) => !candidates.has(one))))
-  const unused = [...candidates].filter((one) => !kept.has(one))
+  const requested = new Set(snapshots.filter((snapshot) => backups.includes(backupOf(snapshot))))
+  const candidates = withDependencies(snapshots, requested)
+  const stillNeeded = withDependencies(
+    snapshots,
+    new Set(snapshots.filter((snapshot) => !candidates.has(snapshot))),
+  )
+
+  const unused = [...candidates].filter((snapshot) => !stillNeeded.has(snapshot))
+
   const stages = [
-    unused.filter((one) => one.file === MANIFEST_FILE),
-    unused.filter((one) => !own.has(one)),
-    unused.filter((one) => own.has(one) && one.file !== MANIFEST_FILE),
+    unused.filter((snapshot) => snapshot.file === MANIFEST_FILE),
+    unused.filter((snapshot) => !requested.has(snapshot)),
+    unused.filter((snapshot) => requested.has(snapshot) && snapshot.file !== MANIFEST_FILE),
   ]
 
   return stages.map((stage) => stage.map(({ id }) => id))
 }
 
-function withNeeded(
+/** The roots, and every snapshot that they need directly or indirectly. */
+function withDependencies(
   snapshots: readonly ResticSnapshot[],
   roots: ReadonlySet<ResticSnapshot>,
 ): Set<ResticSnapshot> {
-  const byId = new Map(snapshots.map((one) => [one.id, one]))
+  const byId = new Map(snapshots.map((snapshot) => [snapshot.id, snapshot]))
   const reached = new Set(roots)
   for (const snapshot of reached) {
     for (const id of tagValues(snapshot, 'needs=')) {

@@ -7,7 +7,7 @@ import type { ItemStatus } from '@keelson/shared/node-items'
 import { BackupError } from '@keelson/shared/restic'
 import type { Environment, NodeStorage } from '../../reconcile/index.ts'
 
-/** What a running job can use. */
+/** The dependencies of a running job. */
 export interface JobContext {
   readonly signal: AbortSignal
   readonly storage: NodeStorage

@@ -25,7 +25,7 @@ export class LayerError extends BackupError {
 
 /** The length of all layers of the disks. */
 export function downloadBytes(disks: readonly ManifestDisk[]): number {
-  return disks.flatMap(({ layers }) => layers).reduce((sum, one) => sum + one.lengthBytes, 0)
+  return disks.flatMap(({ layers }) => layers).reduce((sum, layer) => sum + layer.lengthBytes, 0)
 }
 
 /** Yields one layer, and throws at its end if the checksum differs. */
@@ -33,14 +33,14 @@ export async function* downloadLayer(
   repository: Repository,
   disk: ManifestDisk,
   index: number,
-  advance: (bytes: number) => void,
+  addProgress: (bytes: number) => void,
 ): AsyncGenerator<Buffer> {
   const { id, sha256 } = disk.layers[index]!
   const hash = createHash('sha256')
   try {
     for await (const chunk of repository.read(id, layerFile(index))) {
       hash.update(chunk)
-      advance(chunk.length)
+      addProgress(chunk.length)
       yield chunk
     }
   } catch (error) {
@@ -66,10 +66,11 @@ export async function verifyBackup(
 ): Promise<void> {
   const { disks } = await readManifest(repository, await listSnapshots(repository), backup)
   await requireLayers(repository, disks)
-  const advance = startProgress(context, 'verifying', downloadBytes(disks))
+
+  const addProgress = startProgress(context, 'verifying', downloadBytes(disks))
   for (const disk of disks) {
     for (const index of disk.layers.keys()) {
-      const chunks = downloadLayer(repository, disk, index, advance)
+      const chunks = downloadLayer(repository, disk, index, addProgress)
       await readQcow2(chunks, disk.sizeBytes, async () => undefined)
     }
   }

@@ -20,7 +20,7 @@ interface RunningJob {
 }
 
 const DEFAULT_MAX_JOBS = 2
-/** Each report is a transaction in the coordinator's store. */
+/** Limits progress reports, each of which is a transaction in the coordinator's store. */
 const PROGRESS_MS = 2_000
 const QUEUE_POLL_MS = 1_000
 /** Only these tasks count toward the limit, so that the short ones do not wait for hours. */
@@ -50,15 +50,16 @@ export function createBackupDriver(
     if (task.type === 'Upload' && !storage?.snapshot(task.snapshotUid)) return 'the snapshot'
     if (task.type === 'Restore' && !storage?.writableDevice(task.volumeUid)) return 'the volume'
 
-    const others = [...running.values()]
+    const sameTargetJobs = [...running.values()]
       .map(({ spec }) => spec)
       .filter((spec) => spec.target.location === target.location)
 
-    const bulk = others.filter((spec) => BULK_TASKS.has(spec.task.type))
-    const isFull = BULK_TASKS.has(task.type) && bulk.length >= (target.maxJobs || DEFAULT_MAX_JOBS)
-    return isFull || others.some((spec) => conflicts(spec.task, task))
-      ? 'other backup jobs on the node'
-      : undefined
+    const bulkJobs = sameTargetJobs.filter((spec) => BULK_TASKS.has(spec.task.type))
+    const isAtJobLimit =
+      BULK_TASKS.has(task.type) && bulkJobs.length >= (target.maxJobs || DEFAULT_MAX_JOBS)
+
+    const mustWait = isAtJobLimit || sameTargetJobs.some((spec) => conflicts(spec.task, task))
+    return mustWait ? 'other backup jobs on the node' : undefined
   }
 
   async function execute(uid: string, spec: JobSpec, signal: AbortSignal): Promise<JobReport> {
@@ -88,8 +89,8 @@ export function createBackupDriver(
     return { phase: 'Ready', message: '', status: { ...progress, ...result } }
   }
 
-  async function run(uid: string, spec: JobSpec, signal: AbortSignal): Promise<void> {
-    const report = await execute(uid, spec, signal).catch(failed)
+  async function runAndRecord(uid: string, spec: JobSpec, signal: AbortSignal): Promise<void> {
+    const report = await execute(uid, spec, signal).catch(failureReport)
     if (signal.aborted) return
 
     await results.write(uid, report)
@@ -101,9 +102,9 @@ export function createBackupDriver(
   }
 
   /** Starts a job unless it has ended or must wait, and returns its report. */
-  async function advance({ spec: encoded, uid }: DesiredItem): Promise<JobReport> {
-    const known = reports.get(uid) ?? (await results.read(uid))
-    if (known && known.phase !== 'Pending') return known
+  async function startIfReady({ spec: encoded, uid }: DesiredItem): Promise<JobReport> {
+    const lastReport = reports.get(uid) ?? (await results.read(uid))
+    if (lastReport && lastReport.phase !== 'Pending') return lastReport
 
     const spec = decodeItem('backupJob', 'spec', encoded)
     const obstacle = wanted?.has(uid) ? waitingFor(spec) : 'cancellation'
@@ -113,8 +114,8 @@ export function createBackupDriver(
     }
 
     const abort = new AbortController()
-    const ended = run(uid, spec, AbortSignal.any([abort.signal, context.signal]))
-      .catch((error) => void reports.set(uid, failed(error)))
+    const ended = runAndRecord(uid, spec, AbortSignal.any([abort.signal, context.signal]))
+      .catch((error) => void reports.set(uid, failureReport(error)))
       .finally(() => {
         running.delete(uid)
         wake()
@@ -153,7 +154,7 @@ export function createBackupDriver(
       await results.retain([...wanted.keys()])
 
       for (const [uid, item] of wanted) {
-        if (!running.has(uid)) reports.set(uid, await advance(item).catch(failed))
+        if (!running.has(uid)) reports.set(uid, await startIfReady(item).catch(failureReport))
       }
     },
     report({ intent, uid }) {
@@ -167,13 +168,16 @@ export function createBackupDriver(
   }
 }
 
-/** A cancelled job holds its lock for a moment, and the deletion of its data must wait for that. */
+/**
+ * A deletion must not overlap another job on the same repository. Even a cancelled job holds its
+ * restic lock for a moment.
+ */
 function conflicts(a: JobSpec['task'], b: JobSpec['task']): boolean {
   if (a.type === 'Scan' || b.type === 'Scan') return false
   return a.repository.name === b.repository.name && (a.type === 'Delete' || b.type === 'Delete')
 }
 
-function failed(error: unknown): JobReport {
+function failureReport(error: unknown): JobReport {
   const failure = error instanceof BackupError ? error.failure : 'Other'
   const result = error instanceof JobError ? error.result : {}
   return { phase: 'Failed', message: describeError(error), status: { ...result, failure } }

@@ -41,7 +41,10 @@ export function healthOf(
   }
 }
 
-/** Throws the error of a job that read a backup, with the other backups that share its damage. */
+/**
+ * Rethrows the error of a job that read a backup. If data is damaged, the error also carries the
+ * repository's health, because other backups may share that data.
+ */
 export async function throwWithHealth(repository: Repository, error: unknown): Promise<never> {
   if (!isFailure(error, 'Damaged', 'WrongKey', 'Other')) throw error
 

@@ -27,11 +27,11 @@ export async function commitBackup(
   await requireLayers(repository, manifest.disks)
   await repository.ensure()
 
-  const tops = manifest.disks.flatMap(({ layers }) => layers.slice(-1))
+  const topLayers = manifest.disks.flatMap(({ layers }) => layers.slice(-1))
   const tags = [
     `name=${manifest.name}`,
     `source=${manifest.source}`,
-    ...tagsFor(manifest.uid, tops),
+    ...tagsFor(manifest.uid, topLayers),
   ]
 
   const json = `${JSON.stringify(manifest, undefined, 2)}\n`
@@ -43,9 +43,9 @@ export async function requireLayers(
   repository: Repository,
   disks: readonly ManifestDisk[],
 ): Promise<void> {
-  const stored = await repository.snapshotIds()
+  const storedIds = await repository.snapshotIds()
   for (const { layers, name } of disks) {
-    const index = layers.findIndex(({ id }) => !stored.has(id))
+    const index = layers.findIndex(({ id }) => !storedIds.has(id))
     if (index >= 0) {
       throw new BackupError(
         'Damaged',
@@ -55,7 +55,7 @@ export async function requireLayers(
   }
 }
 
-/** The snapshots of a repository, which may not exist. */
+/** The snapshots of a repository; empty if the repository does not exist. */
 export async function listSnapshots(repository: Repository): Promise<ResticSnapshot[]> {
   return (await repository.snapshotIds()).size === 0 ? [] : repository.snapshots()
 }
@@ -66,7 +66,10 @@ export async function readManifest(
   snapshots: readonly ResticSnapshot[],
   backup: string,
 ): Promise<BackupManifest> {
-  const copies = snapshots.filter((one) => one.file === MANIFEST_FILE && backupOf(one) === backup)
+  const copies = snapshots.filter(
+    (snapshot) => snapshot.file === MANIFEST_FILE && backupOf(snapshot) === backup,
+  )
+
   let failure = new BackupError('Damaged', "the backup's manifest is missing from the target")
   for (const { id } of copies.toReversed()) {
     try {
@@ -91,21 +94,21 @@ export async function deleteBackups(
   const snapshots = await listSnapshots(repository)
 
   // restic skips a snapshot that it cannot read, whose layers would then look unused.
-  const read = new Set(snapshots.map(({ id }) => id))
-  const findUnread = async (): Promise<string | undefined> =>
-    [...(await repository.snapshotIds())].find((id) => !read.has(id))
-  if (await findUnread()) await repairRepository(repository, 'Sample')
+  const readableIds = new Set(snapshots.map(({ id }) => id))
+  const findUnreadable = async (): Promise<string | undefined> =>
+    [...(await repository.snapshotIds())].find((id) => !readableIds.has(id))
+  if (await findUnreadable()) await repairRepository(repository, 'Sample')
 
-  const unread = await findUnread()
-  if (unread !== undefined) {
+  const unreadableId = await findUnreadable()
+  if (unreadableId !== undefined) {
     throw new BackupError(
       'Other',
-      `nothing was deleted, because restic snapshot ${unread.slice(0, 8)} is unreadable; run "restic check"`,
+      `nothing was deleted, because restic snapshot ${unreadableId.slice(0, 8)} is unreadable; run "restic check"`,
     )
   }
 
-  const kept = partialOnly ? committedBackups(snapshots) : new Set<string>()
-  const deleted = backups.filter((backup) => !kept.has(backup))
-  for (const ids of planDeletion(snapshots, deleted)) await repository.forget(ids)
+  const backupsToKeep = partialOnly ? committedBackups(snapshots) : new Set<string>()
+  const backupsToDelete = backups.filter((backup) => !backupsToKeep.has(backup))
+  for (const ids of planDeletion(snapshots, backupsToDelete)) await repository.forget(ids)
   await pruneDespiteDamage(repository)
 }

@@ -38,7 +38,7 @@ export async function readMarkers(
   return files.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length))
 }
 
-/** Adds the markers that are true and removes those that are false, in order. */
+/** Creates or removes each marker according to its `isSet`, in the given order. */
 export async function setMarkers(
   target: BackupTargetAccess,
   prefix: Prefix,
@@ -77,9 +77,12 @@ export async function claimTarget(
 ): Promise<void> {
   if (!takeOver) await requireWriter(target, context)
 
-  const previous = takeOver ? await readMarkers(target, 'writer-', context) : []
-  const replaced = previous.filter((one) => one !== writer).map((one) => [one, false] as const)
-  await setMarkers(target, 'writer-', [[writer, true], ...replaced], context)
+  const previousWriters = takeOver ? await readMarkers(target, 'writer-', context) : []
+  const removals = previousWriters
+    .filter((clusterId) => clusterId !== writer)
+    .map((clusterId) => [clusterId, false] as const)
+
+  await setMarkers(target, 'writer-', [[writer, true], ...removals], context)
 }
 
 /** Throws for a directory that would be lost with the agent's container. */
@@ -99,6 +102,7 @@ export async function testWrite(target: BackupTargetAccess, { signal }: JobConte
   const shareBytes = Math.floor((await targetBytes(target, signal)) * RESERVE_SHARE)
   const wantedBytes = Math.min(RESERVE_BYTES, shareBytes)
   const reservedBytes = (await listFiles(target, MARKER_REPOSITORY, signal)).get(RESERVE) ?? 0
+
   // Zeros would take no space on a file system that compresses.
   if (reservedBytes < wantedBytes) {
     await writeFile(target, pathOf(RESERVE), randomBytes(wantedBytes), signal)
@@ -108,7 +112,7 @@ export async function testWrite(target: BackupTargetAccess, { signal }: JobConte
   await deleteFile(target, pathOf(PROBE), signal)
 }
 
-/** Runs a deletion. On a full target, the reserve makes room for restic's lock and index files. */
+/** Runs a deletion. On a full target, frees the reserve for restic's lock and index files. */
 export async function withReserve(
   target: BackupTargetAccess,
   context: JobContext,

@@ -49,11 +49,11 @@ export async function restoreDisk(
     throw new KeelsonError('OUT_OF_RANGE', `the new volume is smaller than disk "${disk.name}"`)
   }
 
-  const whole = createClusterMap(disk.sizeBytes, BATCH_BYTES)
-  whole.mark('Data', 0, disk.sizeBytes)
+  const allClusters = createClusterMap(disk.sizeBytes, BATCH_BYTES)
+  allClusters.mark('Data', 0, disk.sizeBytes)
 
   if (!task.erasesFirst) {
-    const compared = task.isZeroed ? createClusterMap(disk.sizeBytes) : whole
+    const compared = task.isZeroed ? createClusterMap(disk.sizeBytes) : allClusters
     if (await writeAndCompare(repository, disk, device, compared, context)) return
 
     // A pool that does not zero new blocks leaves old data where nothing was written.
@@ -64,27 +64,33 @@ export async function restoreDisk(
   }
 
   await erase(device, context)
-  if (await writeAndCompare(repository, disk, device, whole, context)) return
+  if (await writeAndCompare(repository, disk, device, allClusters, context)) return
   throw new KeelsonError(
     'DATA_LOSS',
     `disk "${disk.name}" does not read back as it was written; check the disks of the pool`,
   )
 }
 
-/** Erases all of it: a device that has grown since the backup ends in a new partition table. */
+/**
+ * Zeroes the whole device, even beyond the backup's size: a device that has grown since the backup
+ * can have a newer partition table at its end.
+ */
 async function erase(device: BlockDevice, context: JobContext): Promise<void> {
   const sizeBytes = await device.sizeBytes()
-  const whole = createClusterMap(sizeBytes, BATCH_BYTES)
-  whole.mark('Data', 0, sizeBytes)
+  const allClusters = createClusterMap(sizeBytes, BATCH_BYTES)
+  allClusters.mark('Data', 0, sizeBytes)
 
-  for await (const extent of readDevice(device, whole, 'erasing', context)) {
+  for await (const extent of readDevice(device, allClusters, 'erasing', context)) {
     for (const { data, offsetBytes } of withoutHoles(extent)) {
       await device.write(data.fill(0), offsetBytes)
     }
   }
 }
 
-/** Reads back the ranges in `compared`, to which it adds those that it writes. */
+/**
+ * Writes the backup, and returns whether it reads back correctly. The check covers the ranges in
+ * `compared`, to which all written ranges are added.
+ */
 async function writeAndCompare(
   repository: Repository,
   disk: ManifestDisk,
@@ -94,6 +100,7 @@ async function writeAndCompare(
 ): Promise<boolean> {
   const expected = await writeLayers(repository, disk, device, compared, context)
   await device.flush()
+
   let actual = 0
   for await (const extent of readDevice(device, compared, 'reading back', context)) {
     actual = addChecksum(actual, extent)
@@ -110,12 +117,15 @@ async function writeLayers(
   written: ClusterMap,
   context: JobContext,
 ): Promise<number> {
-  const advance = startProgress(context, 'restoring', downloadBytes([disk]))
+  const addProgress = startProgress(context, 'restoring', downloadBytes([disk]))
   const covered = createBitmap(disk.sizeBytes / BLOCK_BYTES)
   let checksum = 0
 
   async function write(extents: readonly Extent[]): Promise<void> {
-    const visible = extents.flatMap((extent) => uncovered(extent, covered)).flatMap(withoutHoles)
+    const visible = extents
+      .flatMap((extent) => uncoveredParts(extent, covered))
+      .flatMap(withoutHoles)
+
     const writes = visible.map(({ data, offsetBytes }) => device.write(data, offsetBytes))
     for (const { data, offsetBytes } of visible) written.mark('Data', offsetBytes, data.length)
     checksum = visible.reduce(addChecksum, checksum)
@@ -123,13 +133,15 @@ async function writeLayers(
   }
 
   for (let index = disk.layers.length - 1; index >= 0; index--) {
-    const chunks = downloadLayer(repository, disk, index, advance)
+    const chunks = downloadLayer(repository, disk, index, addProgress)
     const { clusterBytes, data, zero } = await readQcow2(chunks, disk.sizeBytes, write)
     if (index === 0) break
 
-    const blocks = clusterBytes / BLOCK_BYTES
+    const blocksPerCluster = clusterBytes / BLOCK_BYTES
     for (const clusters of [data, zero]) {
-      for (const [start, end] of clusters.runs()) covered.add(start * blocks, end * blocks)
+      for (const [start, end] of clusters.runs()) {
+        covered.add(start * blocksPerCluster, end * blocksPerCluster)
+      }
     }
   }
 
@@ -144,24 +156,25 @@ async function* readDevice(
 ): AsyncGenerator<Extent> {
   let clusters = 0
   for (const [start, end] of map.data.runs()) clusters += end - start
+
   const totalBytes = Math.min(map.sizeBytes, clusters * map.clusterBytes)
-  const advance = startProgress(context, activity, totalBytes)
+  const addProgress = startProgress(context, activity, totalBytes)
   for await (const { extents } of readBatches(map, device)) {
     context.signal.throwIfAborted()
 
     for (const extent of extents) {
       yield extent
-      advance(extent.data.length)
+      addProgress(extent.data.length)
     }
   }
 }
 
-/** The parts that no newer layer has replaced. */
-function uncovered(extent: Extent, covered: Bitmap): Extent[] {
-  const first = extent.offsetBytes / BLOCK_BYTES
-  const runs = covered.runs(false, first, first + extent.data.length / BLOCK_BYTES)
+/** The parts of an extent that no newer layer has replaced. */
+function uncoveredParts(extent: Extent, covered: Bitmap): Extent[] {
+  const firstBlock = extent.offsetBytes / BLOCK_BYTES
+  const runs = covered.runs(false, firstBlock, firstBlock + extent.data.length / BLOCK_BYTES)
   return Array.from(runs, ([start, end]) =>
-    slice(extent, (start - first) * BLOCK_BYTES, (end - first) * BLOCK_BYTES),
+    slice(extent, (start - firstBlock) * BLOCK_BYTES, (end - firstBlock) * BLOCK_BYTES),
   )
 }
 

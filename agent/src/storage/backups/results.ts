@@ -31,9 +31,9 @@ export function openResultStore(directory: string): ResultStore {
       await writeFileDurably(join(directory, fileName(uid)), JSON.stringify(report))
     },
     async retain(uids) {
-      const kept = new Set(uids.map(fileName))
+      const retainedFiles = new Set(uids.map(fileName))
       for (const name of (await ifExists(readdir(directory))) ?? []) {
-        if (name.endsWith('.json') && !kept.has(name)) await rm(join(directory, name))
+        if (name.endsWith('.json') && !retainedFiles.has(name)) await rm(join(directory, name))
       }
     },
   }

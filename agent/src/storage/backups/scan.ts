@@ -41,14 +41,14 @@ export async function checkTarget(
   task: BackupTask<'Check'>,
   context: JobContext,
 ): Promise<JobResult> {
-  const marker = openRepository(target, task.repository, context)
+  const markerRepository = openRepository(target, task.repository, context)
   if (task.create && !(await isTarget(target, context.signal))) {
     await requireDurable(target, context)
-    await marker.ensure()
+    await markerRepository.ensure()
   }
 
   await requireTarget(target, context.signal)
-  await marker.snapshots()
+  await markerRepository.snapshots()
 
   const repositories = (await listRepositories(target, context)).length
   if (!target.writer) return { repositories }
@@ -74,17 +74,20 @@ export async function scanTarget(
   context: JobContext,
 ): Promise<JobResult> {
   const [lastRepository = '', lastBackup = ''] = task.after?.split('/') ?? []
-  const known = new Set(task.known)
+  const knownBackups = new Set(task.known)
   const found: { repository: string; manifest: BackupManifest }[] = []
   const problems: string[] = []
   const health: RepositoryHealth[] = []
-  const deleted = new Set(await readMarkers(target, 'deleted-', context))
-  const isFull = (): boolean =>
+  const deletedSources = new Set(await readMarkers(target, 'deleted-', context))
+  const isPageFull = (): boolean =>
     found.length >= PAGE_BACKUPS || JSON.stringify([found, health]).length >= PAGE_BYTES
 
   let lastError = ''
 
-  async function tolerate<T>(subject: string, read: () => Promise<T>): Promise<T | undefined> {
+  async function readOrRecordProblem<T>(
+    subject: string,
+    read: () => Promise<T>,
+  ): Promise<T | undefined> {
     try {
       return await read()
     } catch (error) {
@@ -102,25 +105,29 @@ export async function scanTarget(
     if (name < lastRepository || task.after === `${name}/${REPOSITORY_END}`) continue
 
     const repository = openRepository(target, sourceAccess(task.dataKey, name), context)
-    const survey = await tolerate(name, () => surveyAndReindex(repository, task, context))
+    const survey = await readOrRecordProblem(name, () =>
+      surveyAndReindex(repository, task, context),
+    )
+
     const unreadable = { repository: name, intact: [], damaged: [], error: lastError }
     const state = survey ? healthOf(repository, survey) : unreadable
-    health.push({ ...state, isSourceDeleted: deleted.has(name) })
+    health.push({ ...state, isSourceDeleted: deletedSources.has(name) })
 
-    const snapshots = survey?.snapshots.filter(({ id }) => !survey.defects.has(id)) ?? []
+    const intactSnapshots = survey?.snapshots.filter(({ id }) => !survey.defects.has(id)) ?? []
     for (const backup of [...committedBackups(survey?.snapshots ?? [])].sort()) {
-      if (known.has(backup) || (name === lastRepository && backup <= lastBackup)) continue
+      const isOnEarlierPage = name === lastRepository && backup <= lastBackup
+      if (knownBackups.has(backup) || isOnEarlierPage) continue
 
-      await tolerate(`${name}/${backup}`, async () => {
-        const manifest = await readManifest(repository, snapshots, backup)
+      await readOrRecordProblem(`${name}/${backup}`, async () => {
+        const manifest = await readManifest(repository, intactSnapshots, backup)
         await requireLayers(repository, manifest.disks)
         found.push({ repository: name, manifest })
       })
 
-      if (isFull()) return { found, health, problems, next: `${name}/${backup}` }
+      if (isPageFull()) return { found, health, problems, next: `${name}/${backup}` }
     }
 
-    if (isFull() || health.length >= PAGE_REPOSITORIES) {
+    if (isPageFull() || health.length >= PAGE_REPOSITORIES) {
       return { found, health, problems, next: `${name}/${REPOSITORY_END}` }
     }
   }
@@ -129,7 +136,7 @@ export async function scanTarget(
   return { found, health, problems }
 }
 
-/** A new index brings back the backups whose packs exist, as after the loss of an index file. */
+/** Reindexing recovers backups whose pack files still exist, as after the loss of an index file. */
 async function surveyAndReindex(
   repository: Repository,
   { readData = false }: BackupTask<'Scan'>,
@@ -138,7 +145,7 @@ async function surveyAndReindex(
   const readsAll = typeof readData === 'boolean' ? readData : readData.includes(repository.name)
   const depth = readsAll ? 'All' : 'Sample'
 
-  // One killed restic must not make every backup of the repository count as unreadable.
+  // Retry once: a killed restic process must not make all the repository's backups unreadable.
   const survey = await surveyRepository(repository, depth).catch((error) => {
     if (!isFailure(error, 'Other')) throw error
     return surveyRepository(repository, depth)

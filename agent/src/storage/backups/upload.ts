@@ -16,12 +16,12 @@ type Upload = BackupTask<'Upload'>
 
 interface LayerPlan {
   readonly map: ClusterMap
-  /** Empty for a full layer. */
+  /** The chain that the new layer builds on; empty for a full layer. */
   readonly below: readonly BackupLayer[]
   readonly canBeBase: boolean
 }
 
-/** The layer is part of a backup only once a manifest names it. */
+/** Uploads one layer, which becomes part of a backup only once a manifest names it. */
 export async function uploadLayer(
   repository: Repository,
   task: Upload,
@@ -34,11 +34,12 @@ export async function uploadLayer(
   context.onProgress('checking the target', 0, 0)
 
   const hasDamage = await repairRepository(repository, task.readData ? 'All' : 'Sample')
-  const stored = hasDamage ? await intactSnapshots(repository) : await repository.snapshotIds()
+  const storedIds = hasDamage ? await intactSnapshots(repository) : await repository.snapshotIds()
+
   let result: JobResult = {}
   await snapshot.read(async (path) => {
     const plan =
-      (await planIncremental(snapshot, task, stored, context)) ??
+      (await planIncremental(snapshot, task, storedIds, context)) ??
       (await planFull(snapshot, task, context))
 
     const layer = await storeLayer(repository, task.backup, path, plan, context)
@@ -47,10 +48,10 @@ export async function uploadLayer(
 
   if (!hasDamage && !task.readData && result.layers!.length > 1) return result
 
-  // Earlier backups may be gone, or whole again now that their lost chunks were uploaded.
+  // Report the health of earlier backups: they may be lost, or repaired by the chunks just stored.
   const survey = hasDamage
     ? await surveyRepository(repository, 'Sample')
-    : { snapshots: stored.size > 0 ? await listSnapshots(repository) : [], defects: new Map() }
+    : { snapshots: storedIds.size > 0 ? await listSnapshots(repository) : [], defects: new Map() }
 
   return { ...result, health: [healthOf(repository, survey)] }
 }
@@ -63,11 +64,11 @@ async function intactSnapshots(repository: Repository): Promise<ReadonlySet<stri
 async function planIncremental(
   snapshot: SnapshotSource,
   { base, sizeBytes }: Upload,
-  stored: ReadonlySet<string>,
+  storedIds: ReadonlySet<string>,
   context: JobContext,
 ): Promise<LayerPlan | undefined> {
   if (!base || base.sizeBytes > sizeBytes || base.layers.length >= MAX_LAYERS) return undefined
-  if (!base.layers.every(({ id }) => stored.has(id))) return undefined
+  if (!base.layers.every(({ id }) => storedIds.has(id))) return undefined
 
   const { signal } = context
   const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, 4096))
@@ -84,7 +85,7 @@ async function planIncremental(
     if (sizeBytes > base.sizeBytes) await snapshot.scan({ onRange: markGrowth, signal })
     return { map, below: base.layers, canBeBase: true }
   } catch (error) {
-    noteFallback(error, 'cannot find the changed ranges; storing a full layer', context)
+    logFallback(error, 'cannot find the changed ranges; storing a full layer', context)
     return undefined
   }
 }
@@ -99,13 +100,13 @@ async function planFull(
     const { tracksChanges } = await snapshot.scan({ onRange: map.mark, signal: context.signal })
     return { map, below: [], canBeBase: tracksChanges }
   } catch (error) {
-    noteFallback(error, 'cannot find the allocated ranges; reading the whole snapshot', context)
+    logFallback(error, 'cannot find the allocated ranges; reading the whole snapshot', context)
     map.mark('Data', 0, sizeBytes)
     return { map, below: [], canBeBase: false }
   }
 }
 
-function noteFallback(error: unknown, message: string, { log, signal }: JobContext): void {
+function logFallback(error: unknown, message: string, { log, signal }: JobContext): void {
   signal.throwIfAborted()
   const isExpected = isCode(error, 'UNIMPLEMENTED') || isCode(error, 'NOT_FOUND')
   log[isExpected ? 'debug' : 'warn']({ err: error }, message)
@@ -126,14 +127,14 @@ async function storeLayer(
 
   const backingFile = below.length === 0 ? undefined : layerFile(below.length - 1)
   const { chunks, lengthBytes } = writeQcow2(map, device, backingFile)
-  const advance = startProgress(context, 'uploading', lengthBytes)
+  const addProgress = startProgress(context, 'uploading', lengthBytes)
   const hash = createHash('sha256')
 
   async function* hashed(): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
       hash.update(chunk)
       yield chunk
-      advance(chunk.length)
+      addProgress(chunk.length)
     }
   }
 

@@ -17,7 +17,7 @@ export interface CopyOptions {
 
 const CHUNK_BYTES = 2 ** 20
 
-/** Raises FAILED_PRECONDITION if a copy would cut off data, or change the size of the disk. */
+/** Throws FAILED_PRECONDITION if a copy would truncate data, or change the size of the disk. */
 export function requireEqualSize(sourceBytes: number, targetBytes: number): void {
   if (sourceBytes === targetBytes) return
   throw new KeelsonError(
@@ -52,8 +52,8 @@ export async function copyDevice(
 
     const writtenBytes = await writer.write(chunk, offset)
 
-    const allowedMs = bytesPerSecond > 0 ? (1_000 * writtenBytes) / bytesPerSecond : 0
-    const pauseMs = allowedMs - Math.max(0, clock.now() - startedAt)
+    const minimumMs = bytesPerSecond > 0 ? (1_000 * writtenBytes) / bytesPerSecond : 0
+    const pauseMs = minimumMs - Math.max(0, clock.now() - startedAt)
     if (pauseMs > 0) await sleep(clock, pauseMs, signal)
   }
 

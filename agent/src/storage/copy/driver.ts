@@ -80,8 +80,11 @@ export function createCopyDriver({
         spec,
       )
 
-      const [source, target] = [sourceUid, targetUid].map((one) => storage?.writableDevice(one))
-      // After a restart, the stored order may be for a target that is the volume by now.
+      const source = storage?.writableDevice(sourceUid)
+      const target = storage?.writableDevice(targetUid)
+
+      // Start only while connected to a coordinator. After a restart, the stored desired state may
+      // name a finished copy, whose target is now the live volume and must not be overwritten.
       if (!runs.has(uid) && source && target && cluster?.isCoordinatorConnected()) {
         return { step: { type: 'Copy', uid, source, target, bytesPerSecond, limitBytes } }
       }

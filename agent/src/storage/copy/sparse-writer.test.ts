@@ -39,7 +39,7 @@ const request = fc.record({
   value: fc.constantFrom(0, 1, 2, 'zero', 'retry'),
 })
 
-it('leaves what was last written, and allocates only blocks that ever had data', () =>
+it('leaves the last written data on the device, and allocates only blocks that ever had data', () =>
   fc.assert(
     fc.asyncProperty(fc.array(request), async (requests) => {
       const device = createDevice()
@@ -66,7 +66,7 @@ it('leaves what was last written, and allocates only blocks that ever had data',
     }),
   ))
 
-it('stops at its limit, which rewrites and zeros do not count toward', async () => {
+it('fails at the allocation limit, and counts neither rewrites nor zeros toward it', async () => {
   const device = createDevice()
   const writer = createSparseWriter(device, { isBlank: true, sizeBytes, limitBytes: MIB })
 

@@ -14,7 +14,7 @@ export interface SparseWriterOptions {
   readonly sizeBytes: number
   /** The device is known to read as zeros, which saves reading it. */
   readonly isBlank: boolean
-  /** A write that would allocate more than this in total raises RESOURCE_EXHAUSTED. */
+  /** A write that would allocate more than this in total throws RESOURCE_EXHAUSTED. */
   readonly limitBytes?: number | undefined
 }
 
@@ -42,7 +42,8 @@ export function createSparseWriter(
   /** Counts each block once, however often it is rewritten. */
   function allocate(offsetBytes: number): void {
     const block = Math.floor(offsetBytes / BLOCK_BYTES)
-    const [index, bit] = [Math.floor(block / 8), 1 << (block % 8)]
+    const index = Math.floor(block / 8)
+    const bit = 1 << (block % 8)
     if (allocatedBlocks[index]! & bit) return
 
     if (allocatedBytes + BLOCK_BYTES > limitBytes) {
@@ -57,11 +58,12 @@ export function createSparseWriter(
   }
 
   /** Allocates the blocks that differ, and returns them as merged ranges of the buffers. */
-  function allocateChanges(wanted: Buffer, found: Buffer, offsetBytes: number): readonly Range[] {
+  function allocateChanges(wanted: Buffer, current: Buffer, offsetBytes: number): readonly Range[] {
     const changes: Range[] = []
-    for (const block of split(offsetBytes, wanted.length, BLOCK_BYTES)) {
-      const [start, end] = [block.start - offsetBytes, block.end - offsetBytes]
-      if (wanted.compare(found, start, end, start, end) === 0) continue
+    for (const block of splitRange(offsetBytes, wanted.length, BLOCK_BYTES)) {
+      const start = block.start - offsetBytes
+      const end = block.end - offsetBytes
+      if (wanted.compare(current, start, end, start, end) === 0) continue
 
       allocate(block.start)
       const last = changes.at(-1)
@@ -77,14 +79,14 @@ export function createSparseWriter(
     const buffer = spareBuffers.pop() ?? alignedBuffer(REGION_BYTES)
 
     // Zeros may be skipped only where the device has zeros: a guest can erase what was copied.
-    let found: Buffer = zeros
+    let current: Buffer = zeros
     if (mayHoldData[region]) {
-      found = buffer.subarray(0, wanted.length)
-      await device.read(found, offsetBytes)
+      current = buffer.subarray(0, wanted.length)
+      await device.read(current, offsetBytes)
     }
 
     let writtenBytes = 0
-    for (const { end, start } of allocateChanges(wanted, found, offsetBytes)) {
+    for (const { end, start } of allocateChanges(wanted, current, offsetBytes)) {
       // Set first, because a write that fails may have changed the device.
       mayHoldData[region] = 1
       writtenBytes += wanted.copy(buffer, start, start, end)
@@ -98,7 +100,7 @@ export function createSparseWriter(
   return {
     async write(data, offsetBytes) {
       let writtenBytes = 0
-      for (const { end, start } of split(offsetBytes, data.length, REGION_BYTES)) {
+      for (const { end, start } of splitRange(offsetBytes, data.length, REGION_BYTES)) {
         const part = data.subarray(start - offsetBytes, end - offsetBytes)
         writtenBytes += await writeInRegion(part, start)
       }
@@ -107,7 +109,7 @@ export function createSparseWriter(
     },
 
     async zero(offsetBytes, lengthBytes) {
-      for (const { end, start } of split(offsetBytes, lengthBytes, REGION_BYTES)) {
+      for (const { end, start } of splitRange(offsetBytes, lengthBytes, REGION_BYTES)) {
         const region = Math.floor(start / REGION_BYTES)
         if (!mayHoldData[region]) continue
 
@@ -119,7 +121,11 @@ export function createSparseWriter(
 }
 
 /** Splits a range at every multiple of `unitBytes`. */
-function* split(offsetBytes: number, lengthBytes: number, unitBytes: number): Generator<Range> {
+function* splitRange(
+  offsetBytes: number,
+  lengthBytes: number,
+  unitBytes: number,
+): Generator<Range> {
   const limit = offsetBytes + lengthBytes
   for (let start = offsetBytes; start < limit; ) {
     const end = Math.min(limit, start - (start % unitBytes) + unitBytes)

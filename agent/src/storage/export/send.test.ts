@@ -31,7 +31,7 @@ async function receive(start: Buffer): Promise<Buffer> {
   return file
 }
 
-it("leaves out zeros and DRBD's metadata, and resumes at any byte", async () => {
+it('exports a snapshot without zeros or DRBD metadata, and resumes at any byte', async () => {
   const whole = await receive(Buffer.alloc(0))
   expect(whole.length).toBeLessThan(4 * MIB)
   expect(whole.subarray(-DATA.length).equals(DATA)).toBe(true)
@@ -41,7 +41,7 @@ it("leaves out zeros and DRBD's metadata, and resumes at any byte", async () => 
   }
 })
 
-it('starts again if the receiver has lost its part', async () => {
+it('starts the export over if the receiver has lost its partial file', async () => {
   await expect(sendSnapshot(snapshot, 8 * MIB, async () => 0, context)).rejects.toMatchObject({
     code: 'UNAVAILABLE',
   })

@@ -14,7 +14,7 @@ import {
 } from '../qcow2/index.ts'
 import { openBlockDevice } from '../transfer/index.ts'
 
-/** Each progress report is stored by the coordinator. */
+/** Progress is coarse, because the coordinator stores each report. */
 const STEP_PERCENT = 5
 
 /** Sends the file in order. `write` returns how many bytes of it the receiver has. */
@@ -33,15 +33,13 @@ export function sendSnapshot(
       .scan({ onRange: allocated.mark, signal: context.signal })
       .catch(() => allocated.mark('Data', 0, sizeBytes))
 
-    const { chunks, lengthBytes } = writeQcow2(
-      await withoutZeros(allocated, device, context),
-      device,
-    )
+    const nonZero = await withoutZeros(allocated, device, context)
+    const { chunks, lengthBytes } = writeQcow2(nonZero, device)
 
     let offsetBytes = 0
     let receivedBytes = 0
     for await (const chunk of chunks) {
-      advance(context, 'copying', offsetBytes / lengthBytes)
+      reportProgress(context, 'copying', offsetBytes / lengthBytes)
       const endBytes = offsetBytes + chunk.length
       while (receivedBytes < endBytes) {
         const sentFrom = receivedBytes
@@ -67,7 +65,7 @@ async function withoutZeros(
   const map = createClusterMap(sizeBytes, clusterBytes)
   const zeros = Buffer.alloc(clusterBytes)
   for (const { data, offsetBytes } of extentsOf(allocated)) {
-    advance(context, 'scanning', offsetBytes / sizeBytes)
+    reportProgress(context, 'scanning', offsetBytes / sizeBytes)
     await device.read(data, offsetBytes)
 
     for (let start = 0; start < data.length; start += clusterBytes) {
@@ -85,9 +83,13 @@ function* extentsOf(map: ClusterMap): Generator<Extent> {
   for (const { extents } of batchStoredClusters(map)) yield* extents
 }
 
-function advance({ onProgress, signal }: StepContext, activity: string, fraction: number): void {
+function reportProgress(
+  { onProgress, signal }: StepContext,
+  activity: string,
+  fraction: number,
+): void {
   signal.throwIfAborted()
-  onProgress(
-    `${activity} the volume: ${Math.floor((100 * fraction) / STEP_PERCENT) * STEP_PERCENT} %`,
-  )
+
+  const percent = Math.floor((100 * fraction) / STEP_PERCENT) * STEP_PERCENT
+  onProgress(`${activity} the volume: ${percent} %`)
 }

@@ -10,36 +10,35 @@ import type { ImageFacts } from './inspect.ts'
 /** The record of an inspected image. */
 export interface CachedImageRecord {
   readonly checksum: string
-  /** Uids of volumes that have all of it. */
+  /** The UIDs of the volumes to which the image has been completely written. */
   readonly written: readonly string[]
-  /** Absent until it was found to be one. */
+  /** Absent until the file has been verified as a valid image. */
   readonly facts?: ImageFacts
-  /** Why the file that was got last is not the image, and when that was. */
+  /** Why and when the last downloaded file was rejected. */
   readonly refusal?: { readonly message: string; readonly at: number }
 }
 
-/** The directory of images. */
+/** A node's cached image files and their records, by image UID. */
 export interface ImageFileCache {
-  /** Where its file is, or is to be. */
+  /** The path of the image's file, which may not exist yet. */
   pathOf(uid: string): string
-  /** Whether the file is there. */
   hasFile(uid: string): Promise<boolean>
   read(): Promise<ReadonlyMap<string, CachedImageRecord>>
-  write(uid: string, notes: CachedImageRecord): Promise<void>
+  write(uid: string, record: CachedImageRecord): Promise<void>
   remove(uid: string): Promise<void>
-  /** Frees space: removes the files of all images but `kept`. Their notes stay. */
-  evict(kept: ReadonlySet<string>): Promise<void>
-  /** Removes entries unused since that time, in epoch milliseconds, except those in `kept`. */
-  sweep(before: number, kept: ReadonlySet<string>): Promise<void>
+  /** Frees space by removing the files of all images except `keepUids`. Their records stay. */
+  evict(keepUids: ReadonlySet<string>): Promise<void>
+  /** Removes files last modified before `cutoff` (epoch milliseconds), except for `keepUids`. */
+  sweep(cutoff: number, keepUids: ReadonlySet<string>): Promise<void>
 }
 
-const NOTES = '.json'
+const RECORD_SUFFIX = '.json'
 
 /** Opens the cache in a directory, which is created with the first image. */
 export function openImageFileCache(directory: string): ImageFileCache {
   const pathOf = (uid: string) => join(directory, uid)
-  const names = () => readdir(directory).catch((): string[] => [])
-  const drop = (path: string) =>
+  const listFiles = () => readdir(directory).catch((): string[] => [])
+  const removeIfExists = (path: string) =>
     unlink(path).catch((error) => {
       if (error.code !== 'ENOENT') throw error
     })
@@ -52,34 +51,42 @@ export function openImageFileCache(directory: string): ImageFileCache {
         () => false,
       ),
     async read() {
-      const all = (await names()).filter((name) => name.endsWith(NOTES) && !name.startsWith('.'))
-      const entries = all.map(async (name) => {
-        const notes = JSON.parse(await readFile(join(directory, name), 'utf8')) as CachedImageRecord
-        return [name.slice(0, -NOTES.length), notes] as const
+      const recordFiles = (await listFiles()).filter(
+        (name) => name.endsWith(RECORD_SUFFIX) && !name.startsWith('.'),
+      )
+
+      const entries = recordFiles.map(async (name) => {
+        const record = JSON.parse(
+          await readFile(join(directory, name), 'utf8'),
+        ) as CachedImageRecord
+
+        return [name.slice(0, -RECORD_SUFFIX.length), record] as const
       })
 
       return new Map(await Promise.all(entries))
     },
-    async write(uid, notes) {
+    async write(uid, record) {
       await mkdir(directory, { recursive: true, mode: 0o700 })
-      await writeFileDurably(pathOf(uid) + NOTES, JSON.stringify(notes))
+      await writeFileDurably(pathOf(uid) + RECORD_SUFFIX, JSON.stringify(record))
     },
     async remove(uid) {
-      // The notes last: they say that there is something to remove.
-      for (const suffix of ['.part', '.original', '', NOTES]) await drop(pathOf(uid) + suffix)
+      // The record is removed last, so that an interrupted removal is retried.
+      for (const suffix of ['.part', '.original', '', RECORD_SUFFIX]) {
+        await removeIfExists(pathOf(uid) + suffix)
+      }
     },
-    async evict(kept) {
-      for (const name of await names()) {
-        if (!name.includes(NOTES) && !kept.has(name.split('.')[0]!)) {
-          await drop(join(directory, name))
+    async evict(keepUids) {
+      for (const name of await listFiles()) {
+        if (!name.includes(RECORD_SUFFIX) && !keepUids.has(name.split('.')[0]!)) {
+          await removeIfExists(join(directory, name))
         }
       }
     },
-    async sweep(before, kept) {
-      for (const name of await names()) {
+    async sweep(cutoff, keepUids) {
+      for (const name of await listFiles()) {
         const path = join(directory, name)
-        if (kept.has(name.split('.')[0]!)) continue
-        if ((await stat(path)).mtimeMs < before) await drop(path)
+        if (keepUids.has(name.split('.')[0]!)) continue
+        if ((await stat(path)).mtimeMs < cutoff) await removeIfExists(path)
       }
     },
   }

@@ -22,12 +22,12 @@ export interface Decompression {
 const OVERHEAD_FACTOR = 1.02
 const OVERHEAD_BYTES = 64 * 2 ** 20
 /** The time limit allows for this compression ratio. */
-const RATIO = 10
+const ASSUMED_RATIO = 10
 const PROGRESS_MS = 5_000
 const ZEROS = Buffer.alloc(2 ** 20)
 
 /**
- * Raises INVALID_ARGUMENT as soon as the output exceeds the limit, DATA_LOSS for damaged input,
+ * Throws INVALID_ARGUMENT as soon as the output exceeds the limit, DATA_LOSS for damaged input,
  * RESOURCE_EXHAUSTED without disk space, and DEADLINE_EXCEEDED after the time limit.
  */
 export async function decompress(
@@ -40,7 +40,7 @@ export async function decompress(
     await sandboxCommand(compression, ['--decompress', '--stdout']),
   )
 
-  const ended = describeProcessExit(child)
+  const exited = describeProcessExit(child)
   let stderr = ''
   child.stderr.on('data', (text) => (stderr = `${stderr}${text}`.slice(-300)))
 
@@ -49,23 +49,24 @@ export async function decompress(
   // The exit code shows whether the tool received all of its input.
   pipeline(input, child.stdin).catch(() => undefined)
 
-  const report = (): void =>
+  const reportProgress = (): void =>
     onProgress(`being decompressed: ${Math.floor((100 * input.bytesRead) / size)} %`)
 
-  const progress = setInterval(report, PROGRESS_MS)
-  const timeoutMs = timeLimitMs(size * RATIO)
+  const progressTimer = setInterval(reportProgress, PROGRESS_MS)
+
+  const timeoutMs = timeLimitMs(size * ASSUMED_RATIO)
   const timeout = AbortSignal.timeout(timeoutMs)
   const stop = AbortSignal.any([signal, timeout])
   const kill = (): void => void child.kill('SIGKILL')
   stop.addEventListener('abort', kill)
 
   try {
-    report()
+    reportProgress()
 
     // Node discards the output of a child that exits before it has a reader.
     await writeSparse(child.stdout.pipe(new PassThrough()), job)
 
-    const end = await ended
+    const exitDescription = await exited
     signal.throwIfAborted()
 
     if (timeout.aborted) {
@@ -78,11 +79,11 @@ export async function decompress(
     if (child.exitCode !== 0) {
       throw new KeelsonError(
         'DATA_LOSS',
-        `the image is damaged or truncated: ${stderr.trim() || `${compression} ${end}`}`,
+        `the image is damaged or truncated: ${stderr.trim() || `${compression} ${exitDescription}`}`,
       )
     }
   } finally {
-    clearInterval(progress)
+    clearInterval(progressTimer)
     stop.removeEventListener('abort', kill)
     kill()
     child.stdout.destroy()
@@ -93,8 +94,9 @@ async function writeSparse(
   output: AsyncIterable<Buffer>,
   { limit, to }: Decompression,
 ): Promise<void> {
-  const roomBytes = await freeBytesAt(to)
+  const freeBytes = await freeBytesAt(to)
   await using file = await open(to, 'w', 0o600)
+
   let offsetBytes = 0
   let storedBytes = 0
   for await (const chunk of output) {
@@ -104,11 +106,11 @@ async function writeSparse(
 
     if (!chunk.equals(ZEROS.subarray(0, chunk.length))) {
       storedBytes += chunk.length
-      requireFreeSpace(storedBytes, roomBytes)
+      requireFreeSpace(storedBytes, freeBytes)
 
       for (let done = 0; done < chunk.length; ) {
-        done += (await file.write(chunk, done, chunk.length - done, offsetBytes + done))
-          .bytesWritten
+        const result = await file.write(chunk, done, chunk.length - done, offsetBytes + done)
+        done += result.bytesWritten
       }
     }
 

@@ -8,45 +8,47 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize } from '@keelson/shared/model'
 import type { NodeDriverDeps } from '../../reconcile/index.ts'
 
-/** What is to be got. */
+/** An image file to download. */
 export interface Download {
-  /** Empty for a file that the coordinator has. */
+  /** Empty for a file that was uploaded to the coordinator. */
   readonly url: string
   readonly readUpload: NodeDriverDeps['readUpload']
   /** SHA-256 or SHA-512 in lower-case hexadecimal. */
   readonly checksum: string
   readonly path: string
   readonly signal: AbortSignal
-  /** Part of the file that is there, in percent; called when it has grown by some. */
+  /** Called at the start, and then at most once per `STEP_PERCENT` downloaded. */
   readonly onProgress: (percent: number) => void
 }
 
-/** A server that sends nothing for so long is given up. */
+/** The download fails if the server sends nothing for this long. */
 const STALL_MS = 60_000
-/** Digits of a SHA-256. */
-const SHORT_SUM = 64
+const SHA256_HEX_LENGTH = 64
 /** Free space reserved for other programs on the node. */
-const KEPT_BYTES = 2 ** 30
-/** Each step of progress is written down by the coordinator. */
+const RESERVE_BYTES = 2 ** 30
+/** Progress is coarse, because the coordinator stores each report. */
 const STEP_PERCENT = 10
 
 /**
  * Downloads the file to a path. Throws the errors of `openUrl`, UNAVAILABLE for an interrupted
  * transfer, DATA_LOSS for a checksum mismatch, and RESOURCE_EXHAUSTED if space runs out.
  */
-export async function download(wanted: Download): Promise<void> {
-  const { checksum, onProgress, path, signal } = wanted
-  const url = wanted.url ? displayUrl(wanted.url) : 'the uploaded file'
+export async function download(request: Download): Promise<void> {
+  const { checksum, onProgress, path, signal } = request
+  const url = request.url ? displayUrl(request.url) : 'the uploaded file'
+
   const stall = new AbortController()
-  const watch = setTimeout(() => stall.abort(), STALL_MS)
-  const either = AbortSignal.any([signal, stall.signal])
-  const room = await freeBytesAt(path)
-  const hash = createHash(checksum.length > SHORT_SUM ? 'sha512' : 'sha256')
-  let bytes = 0
-  let told = 0
+  const stallTimer = setTimeout(() => stall.abort(), STALL_MS)
+  const abortOrStall = AbortSignal.any([signal, stall.signal])
+
+  const freeBytes = await freeBytesAt(path)
+  const hash = createHash(checksum.length > SHA256_HEX_LENGTH ? 'sha512' : 'sha256')
+  let receivedBytes = 0
+  let reportedPercent = 0
+
   try {
-    const { parts, totalBytes: total } = await begin(wanted, either)
-    requireFreeSpace(total, room)
+    const { parts, totalBytes } = await openSource(request, abortOrStall)
+    requireFreeSpace(totalBytes, freeBytes)
 
     // Until the server answers, the error of the last attempt stays the image's message.
     onProgress(0)
@@ -54,16 +56,16 @@ export async function download(wanted: Download): Promise<void> {
     await using file = await open(path, 'w', 0o600)
 
     for await (const part of parts) {
-      watch.refresh()
+      stallTimer.refresh()
       hash.update(part)
       await file.writeFile(part)
-      bytes += part.length
-      requireFreeSpace(bytes, room)
+      receivedBytes += part.length
+      requireFreeSpace(receivedBytes, freeBytes)
 
-      const percent = total > 0 ? Math.floor((100 * bytes) / total) : 0
-      if (percent < told + STEP_PERCENT) continue
+      const percent = totalBytes > 0 ? Math.floor((100 * receivedBytes) / totalBytes) : 0
+      if (percent < reportedPercent + STEP_PERCENT) continue
 
-      told = percent
+      reportedPercent = percent
       onProgress(percent)
     }
 
@@ -74,21 +76,21 @@ export async function download(wanted: Download): Promise<void> {
 
     const isStalled = stall.signal.aborted
     const why = isStalled ? `no data received for ${STALL_MS / 1_000} s` : (error as Error).message
-    const got = bytes > 0 ? ` after ${formatSize(bytes)}` : ''
-    throw new KeelsonError('UNAVAILABLE', `${url} cannot be read${got}: ${why}`)
+    const progress = receivedBytes > 0 ? ` after ${formatSize(receivedBytes)}` : ''
+    throw new KeelsonError('UNAVAILABLE', `${url} cannot be read${progress}: ${why}`)
   } finally {
-    clearTimeout(watch)
+    clearTimeout(stallTimer)
   }
 
-  const found = hash.digest('hex')
-  if (found === checksum) return
-  throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${url} has ${found}`, {
-    details: [`expected ${checksum}`, `${bytes} bytes were read`],
+  const actualChecksum = hash.digest('hex')
+  if (actualChecksum === checksum) return
+  throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${url} has ${actualChecksum}`, {
+    details: [`expected ${checksum}`, `${receivedBytes} bytes were read`],
   })
 }
 
-/** The file's chunks in order; its size is 0 if unknown. */
-async function begin(
+/** Returns the file's chunks in order, and its size, which is 0 if unknown. */
+async function openSource(
   { checksum, readUpload, url }: Download,
   signal: AbortSignal,
 ): Promise<{ readonly totalBytes: number; readonly parts: AsyncIterable<Uint8Array> }> {
@@ -101,32 +103,31 @@ async function begin(
 
   async function* parts() {
     let offsetBytes = 0
-    for (
-      let { data } = first;
-      data.length > 0;
-      { data } = await readUpload(checksum, offsetBytes, signal)
-    ) {
+    let { data } = first
+    while (data.length > 0) {
       offsetBytes += data.length
       yield data
+
+      data = (await readUpload(checksum, offsetBytes, signal)).data
     }
   }
 
   return { totalBytes: first.sizeBytes, parts: parts() }
 }
 
-/** Bytes that can be written next to a path. */
+/** The free space on the file system of a path, minus the reserve. */
 export async function freeBytesAt(path: string): Promise<number> {
   const { bavail, bsize } = await statfs(dirname(path))
-  return bavail * bsize - KEPT_BYTES
+  return bavail * bsize - RESERVE_BYTES
 }
 
-/** Raises RESOURCE_EXHAUSTED if the bytes do not fit. */
-export function requireFreeSpace(bytes: number, room: number): void {
-  if (bytes <= room) return
+/** Throws RESOURCE_EXHAUSTED if the bytes do not fit. */
+export function requireFreeSpace(bytes: number, freeBytes: number): void {
+  if (bytes <= freeBytes) return
 
-  const left = `only ${formatSize(Math.max(0, room))} free above its reserve of ${formatSize(KEPT_BYTES)}`
+  const available = `only ${formatSize(Math.max(0, freeBytes))} free above its reserve of ${formatSize(RESERVE_BYTES)}`
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
-    `the image needs at least ${formatSize(bytes)}, but the node has ${left}`,
+    `the image needs at least ${formatSize(bytes)}, but the node has ${available}`,
   )
 }

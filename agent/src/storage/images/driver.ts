@@ -28,10 +28,10 @@ type ImageStep =
   | { readonly type: 'Write'; readonly uid: string; readonly volume: ImageVolume }
   | { readonly type: 'Remove'; readonly uid: string }
 
-/** How long a file stays cached after the desired state has dropped it. */
-const KEPT_MS = 3_600_000
-/** How long a refused file is not downloaded again; it can have gigabytes. */
-const REFUSED_MS = 3_600_000
+/** The age at which a cached file is removed, unless the desired state still names its image. */
+const CACHE_TTL_MS = 3_600_000
+/** The delay before a rejected file, which can be gigabytes, is downloaded again. */
+const REJECTED_RETRY_MS = 3_600_000
 /** How often to look for expired files and for qemu-img. */
 const SWEEP_MS = 60_000
 
@@ -40,12 +40,13 @@ export function createImageDriver(
   node: Pick<NodeDriverDeps, 'dataDirectory' | 'deviceDirectory' | 'readUpload' | 'runner'>,
   { clock, log }: Environment,
 ): ItemDriver<'image', ImageStep> {
-  const shelf = openImageFileCache(join(node.dataDirectory, 'images'))
-  const host: ImageStepDeps = { ...node, clock, shelf }
+  const cache = openImageFileCache(join(node.dataDirectory, 'images'))
+  const deps: ImageStepDeps = { ...node, clock, shelf: cache }
   let hasQemuImg = false
   let desiredUids: ReadonlySet<string> = new Set()
   const running = new Map<string, AbortController>()
   let sweptAt = Number.NEGATIVE_INFINITY
+
   return {
     mode: 'Item',
     kind: 'image',
@@ -53,7 +54,7 @@ export function createImageDriver(
     accept(items) {
       desiredUids = new Set(items.keys())
 
-      // A deleted image must not keep the others waiting.
+      // Abort the work on a deleted image, so that it does not delay other images.
       for (const [uid, step] of running) {
         if (!items.has(uid)) step.abort()
       }
@@ -63,12 +64,12 @@ export function createImageDriver(
 
       sweptAt = clock.now()
       hasQemuImg = (await findTool('qemu-img')) !== undefined
-      await shelf
-        .sweep(clock.now() - KEPT_MS, desiredUids)
+      await cache
+        .sweep(clock.now() - CACHE_TTL_MS, desiredUids)
         .catch((err) => log.warn({ err }, 'old images cannot be removed'))
     },
     async plan(item) {
-      const cached = await findCached(host, item.uid)
+      const cached = await findCached(deps, item.uid)
       return stepOrReport<'image', ImageStep>(
         item,
         cached ?? { status: {} },
@@ -76,16 +77,16 @@ export function createImageDriver(
       )
     },
     async perform(step, context) {
-      if (step.type === 'Remove') return shelf.remove(step.uid)
+      if (step.type === 'Remove') return cache.remove(step.uid)
 
-      const dropped = new AbortController()
-      running.set(step.uid, dropped)
-      const call = { ...context, signal: AbortSignal.any([context.signal, dropped.signal]) }
+      const cancel = new AbortController()
+      running.set(step.uid, cancel)
+      const stepContext = { ...context, signal: AbortSignal.any([context.signal, cancel.signal]) }
       try {
-        if (step.type === 'Fetch') await fetchImage(host, step.uid, step.source, call)
-        else await writeImage(host, step.uid, step.volume, call)
+        if (step.type === 'Fetch') await fetchImage(deps, step.uid, step.source, stepContext)
+        else await writeImage(deps, step.uid, step.volume, stepContext)
       } catch (error) {
-        if (isCode(error, 'RESOURCE_EXHAUSTED')) await shelf.evict(desiredUids)
+        if (isCode(error, 'RESOURCE_EXHAUSTED')) await cache.evict(desiredUids)
         throw error
       } finally {
         running.delete(step.uid)
@@ -95,17 +96,17 @@ export function createImageDriver(
 }
 
 async function findCached(
-  { clock, shelf }: ImageStepDeps,
+  { clock, shelf: cache }: ImageStepDeps,
   uid: string,
 ): Promise<CachedImage | undefined> {
-  const notes = (await shelf.read()).get(uid)
-  if (!notes) return undefined
+  const record = (await cache.read()).get(uid)
+  if (!record) return undefined
 
-  const { facts, refusal, written } = notes
-  const isRefused = refusal && clock.now() < refusal.at + REFUSED_MS
+  const { facts, refusal, written } = record
+  const isRefused = refusal && clock.now() < refusal.at + REJECTED_RETRY_MS
   return {
-    notes,
-    hasFile: await shelf.hasFile(uid),
+    notes: record,
+    hasFile: await cache.hasFile(uid),
     status: { format: '', sizeBytes: 0, ...facts, written },
     ...(isRefused && { finding: { phase: 'Failed', message: refusal.message } }),
   }
@@ -128,11 +129,14 @@ function nextStep(
 
   const checksum = sha512 || sha256
   const limit = sizeLimit(maxSizeBytes, quotaBytes)
-  const fetch: ImageStep = { type: 'Fetch', uid, source: { url, checksum, limit } }
-  if (cached?.notes.checksum !== checksum) return fetch
+  const fetchStep: ImageStep = { type: 'Fetch', uid, source: { url, checksum, limit } }
+  if (cached?.notes.checksum !== checksum) return fetchStep
 
-  const volume = volumes.find((one) => !cached.notes.written.includes(one.uid))
-  // The same file would be refused again.
-  if (!cached.notes.facts || (volume && !cached.hasFile)) return cached.finding ? undefined : fetch
-  return volume && { type: 'Write', uid, volume }
+  const { facts, written } = cached.notes
+  const unwritten = volumes.find((candidate) => !written.includes(candidate.uid))
+  const needsDownload = !facts || (unwritten && !cached.hasFile)
+
+  // A recently rejected file is not fetched, because it would be rejected again.
+  if (needsDownload) return cached.finding ? undefined : fetchStep
+  return unwritten && { type: 'Write', uid, volume: unwritten }
 }

@@ -42,7 +42,7 @@ async function killAgent(): Promise<void> {
   agent = undefined
 }
 
-/** What an item says otherwise. */
+/** Overrides for an image's spec. */
 interface Change {
   readonly path?: string
   readonly sha256?: string
@@ -76,7 +76,7 @@ beforeAll(async () => {
 
   const raw = Buffer.alloc(64 * MIB)
 
-  // Zeros in between, which a volume that had something else must have as well.
+  // The image contains zeros, which must overwrite a volume's old data.
   raw
     .fill('keelson', 0, 20 * MIB)
     .fill('disk', 40 * MIB, 50 * MIB)
@@ -109,7 +109,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true })
 })
 
-it('are got, checked and written as a whole, also if the agent is killed in between', async () => {
+it('downloads, verifies and fully writes an image, even if the agent is killed midway', async () => {
   const uid = want(1, 'disk.qcow2')
   const facts = { sizeBytes: 64 * MIB, format: 'qcow2' }
   const known = { phase: 'Ready', status: { ...facts, written: [] } }
@@ -127,7 +127,7 @@ it('are got, checked and written as a whole, also if the agent is killed in betw
   expect(readFileSync(loop).equals(files.get('disk.raw')!)).toBe(true)
   expect(served).toBe(1)
 
-  // What has it all is never written to again, whatever an old document says.
+  // A fully written volume is never written again, even if a stale desired state asks for it.
   writeFileSync(loop, 'cloned')
   await killAgent()
   want(1, 'disk.qcow2', { volumes: [VOLUME] })
@@ -135,7 +135,7 @@ it('are got, checked and written as a whole, also if the agent is killed in betw
   expect(readFileSync(loop).subarray(0, 6).toString()).toBe('cloned')
 })
 
-it('may be raw, and known by a longer checksum', async () => {
+it('accepts a raw image with a SHA-512 checksum', async () => {
   const sha512 = createHash('sha512').update(files.get('disk.raw')!).digest('hex')
   const uid = want(9, 'disk.raw', { sha256: '', sha512 })
   const status = { sizeBytes: 64 * MIB, format: 'raw', written: [] }
@@ -150,15 +150,18 @@ it.each<[number, string, Change, string]>([
   [8, 'disk.raw', { path: 'moved' }, 'checksum mismatch'],
   [6, 'disk.raw', { url: 'file:///etc/shadow' }, 'image refused'],
   [7, 'disk.raw', { volumes: [{ ...VOLUME, name: 'data' }] }, 'image refused'],
-])('are refused with the cause: %s %s', async (number, file, change, message) => {
-  const uid = want(number, file, change)
-  await expect.poll(() => told(uid)?.message).toContain(message)
-  expect(told(uid)?.phase).toBe('Failed')
+])(
+  'rejects an invalid image and reports the cause (case %s, %s)',
+  async (number, file, change, message) => {
+    const uid = want(number, file, change)
+    await expect.poll(() => told(uid)?.message).toContain(message)
+    expect(told(uid)?.phase).toBe('Failed')
 
-  // What is not the image is not got again and again.
-  const before = served
-  await killAgent()
-  want(number, file, change)
-  await expect.poll(() => told(uid)?.message).toContain(message)
-  expect(served > before).toBe(message.includes('answers'))
-})
+    // A rejected file is not downloaded again.
+    const before = served
+    await killAgent()
+    want(number, file, change)
+    await expect.poll(() => told(uid)?.message).toContain(message)
+    expect(served > before).toBe(message.includes('answers'))
+  },
+)

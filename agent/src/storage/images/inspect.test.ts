@@ -3,7 +3,7 @@ import { inspectImage } from './inspect.ts'
 
 const MIB = 2 ** 20
 
-/** The header of a qcow2 of 64 MiB, with numbers at other offsets. */
+/** The header of a 64 MiB qcow2 image, with field overrides by byte offset. */
 function qcow2(numbers: Readonly<Record<number, bigint>> = {}): Buffer {
   const head = Buffer.alloc(1024)
   head.write('QFI\xfb', 'latin1')
@@ -26,8 +26,8 @@ function disk(hex: string, offset: number, length = 1024): Buffer {
 it.each([
   ['qcow2', qcow2(), { format: 'qcow2', sizeBytes: 64 * MIB }],
   ['a raw disk', disk('55aa', 510), { format: 'raw', sizeBytes: 8 * MIB }],
-  ['a disc', disk('4344303031', 32_769, 40_000), { format: 'raw', sizeBytes: 8 * MIB }],
-])('knows %s', (_, head, facts) => {
+  ['an ISO image', disk('4344303031', 32_769, 40_000), { format: 'raw', sizeBytes: 8 * MIB }],
+])('detects the format and size of %s', (_, head, facts) => {
   expect(inspectImage(head, 8 * MIB)).toEqual(facts)
 })
 
@@ -44,6 +44,6 @@ it.each([
   ['begins with "<html>', Buffer.from('<html>Not found</html>')],
   ['begins with ""', Buffer.alloc(0)],
   ['it is truncated: 8388609 bytes', disk('55aa', 510), 8 * MIB + 1],
-])('says that %s', (message, head, fileBytes = 8 * MIB) => {
+])('rejects an invalid image with the error: %s', (message, head, fileBytes = 8 * MIB) => {
   expect(() => inspectImage(head, fileBytes)).toThrow(message)
 })

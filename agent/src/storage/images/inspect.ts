@@ -18,10 +18,10 @@ export interface SizeLimit {
   readonly text: string
 }
 
-/** A disk in a file. */
+/** The format and size of a disk image. */
 export interface ImageFacts {
   readonly format: ImageFormat
-  /** As a guest sees it. */
+  /** The virtual size. */
   readonly sizeBytes: number
   readonly compression?: Compression | undefined
 }
@@ -29,13 +29,13 @@ export interface ImageFacts {
 /** VMDK and VHDX can keep their size anywhere in the file, so the header does not give it. */
 export type ImageHeader = Pick<ImageFacts, 'format'> & Partial<Pick<ImageFacts, 'sizeBytes'>>
 
-/** So much of a file is looked at. */
+/** The number of bytes to inspect at the start of a file. */
 export const HEAD_BYTES = 64 * 1024
 
 const SECTOR_BYTES = 512
-/** Larger ones are no images of systems, but a way to fill pools. */
-const LARGEST_BYTES = 16 * 2 ** 40
-/** Of qcow2, in bits of what a reader has to know. */
+/** No OS image is larger than this, and a larger image could be used to fill up pools. */
+const MAX_SIZE_BYTES = 16 * 2 ** 40
+/** Bits in the "incompatible features" field of a qcow2 header. */
 const EXTERNAL_DATA = 4n
 const CORRUPT = 2n
 
@@ -49,8 +49,13 @@ const COMPRESSIONS: readonly (readonly [hex: string, compression: Compression])[
 
 const CONVERT = 'convert it with qemu-img convert -O qcow2'
 
-/** Beginnings of files that people take for images, at their offsets. */
-const OTHERS: readonly (readonly [offset: number, hex: string, what: string, cure: string])[] = [
+/** The magic bytes of file types that are often mistaken for usable images. */
+const UNSUPPORTED: readonly (readonly [
+  offset: number,
+  hex: string,
+  fileType: string,
+  remedy: string,
+])[] = [
   [0, 'fd377a585a', 'compressed with xz', 'unpack it first'],
   [0, '1f8b', 'compressed with gzip', 'unpack it first'],
   [0, '28b52ffd', 'compressed with zstd', 'unpack it first'],
@@ -69,15 +74,15 @@ export function detectCompression(head: Buffer): Compression | undefined {
 
 /** The lowest of the requested limit, the quota and the general limit. */
 export function sizeLimit(
-  maxSizeBytes = LARGEST_BYTES,
+  maxSizeBytes = MAX_SIZE_BYTES,
   quotaBytes = Number.POSITIVE_INFINITY,
 ): SizeLimit {
-  const bytes = Math.min(maxSizeBytes, quotaBytes, LARGEST_BYTES)
+  const bytes = Math.min(maxSizeBytes, quotaBytes, MAX_SIZE_BYTES)
   const source = bytes === quotaBytes ? ' (the remaining storage quota)' : ''
   return { bytes, text: formatSize(bytes) + source }
 }
 
-/** Raises INVALID_ARGUMENT for a disk that is empty or too large. */
+/** Throws INVALID_ARGUMENT for a disk that is empty or too large. */
 export function checkSize(sizeBytes: number, limit: SizeLimit): void {
   if (!(sizeBytes > 0)) throw invalidImageError('its disk is empty')
 
@@ -88,15 +93,15 @@ export function checkSize(sizeBytes: number, limit: SizeLimit): void {
   }
 }
 
-/** Reads the begin of a file of so many bytes; raises INVALID_ARGUMENT for what is no image. */
+/** Identifies an image from its first bytes. Throws INVALID_ARGUMENT if it is not usable. */
 export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
-  const start = head.toString('latin1', 0, SECTOR_BYTES)
-  if (start.startsWith('KDMV')) return vmdk(head, fileBytes)
+  const firstSector = head.toString('latin1', 0, SECTOR_BYTES)
+  if (firstSector.startsWith('KDMV')) return inspectVmdk(head, fileBytes)
 
   // QEMU has no support for the parents of differencing VHDX images.
-  if (start.startsWith('vhdxfile')) return { format: 'vhdx' }
+  if (firstSector.startsWith('vhdxfile')) return { format: 'vhdx' }
 
-  if (start.includes('# Disk DescriptorFile')) {
+  if (firstSector.includes('# Disk DescriptorFile')) {
     throw invalidImageError(
       'it is a VMDK descriptor, and its data is in other files',
       'use its -flat.vmdk file',
@@ -104,12 +109,12 @@ export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
     )
   }
 
-  const facts = start.startsWith('QFI\xfb') ? qcow2(head) : raw(head, fileBytes)
+  const facts = firstSector.startsWith('QFI\xfb') ? inspectQcow2(head) : inspectRaw(head, fileBytes)
   checkSize(facts.sizeBytes, sizeLimit())
   return facts
 }
 
-function vmdk(head: Buffer, fileBytes: number): ImageHeader {
+function inspectVmdk(head: Buffer, fileBytes: number): ImageHeader {
   if (head.length < SECTOR_BYTES) throw invalidImageError(`it has ${head.length} bytes only`)
 
   const bytesAt = (offset: number): number => Number(head.readBigUInt64LE(offset)) * SECTOR_BYTES
@@ -128,7 +133,9 @@ function vmdk(head: Buffer, fileBytes: number): ImageHeader {
   }
 
   // QEMU would read the missing part of the last grain as zeros.
-  const [capacityBytes, grainBytes, dataStart] = [bytesAt(12), bytesAt(20), bytesAt(64)]
+  const capacityBytes = bytesAt(12)
+  const grainBytes = bytesAt(20)
+  const dataStart = bytesAt(64)
   const isCompressed = head.readUInt16LE(77) !== 0
   const partialBytes = (fileBytes - dataStart) % grainBytes
   if (!isCompressed && partialBytes !== 0 && partialBytes !== capacityBytes % grainBytes) {
@@ -138,7 +145,7 @@ function vmdk(head: Buffer, fileBytes: number): ImageHeader {
   return { format: 'vmdk' }
 }
 
-function qcow2(head: Buffer): ImageFacts {
+function inspectQcow2(head: Buffer): ImageFacts {
   if (head.length < 104) throw invalidImageError(`it has ${head.length} bytes only`)
 
   const version = head.readUInt32BE(4)
@@ -147,7 +154,8 @@ function qcow2(head: Buffer): ImageFacts {
   }
 
   const features = version === 3 ? head.readBigUInt64BE(72) : 0n
-  if (head.readBigUInt64BE(8) !== 0n) {
+  const backingFileOffset = head.readBigUInt64BE(8)
+  if (backingFileOffset !== 0n) {
     throw invalidImageError('it has a backing file', 'flatten it with qemu-img convert -O qcow2')
   }
 
@@ -157,20 +165,20 @@ function qcow2(head: Buffer): ImageFacts {
   return { format: 'qcow2', sizeBytes: Number(head.readBigUInt64BE(24)) }
 }
 
-/** Everything could be a raw image; what can be booted from has marks. */
-function raw(head: Buffer, fileBytes: number): ImageFacts {
-  for (const [offset, hex, what, cure] of OTHERS) {
+/** Any file could be a raw image, so an MBR boot signature or an ISO 9660 header is required. */
+function inspectRaw(head: Buffer, fileBytes: number): ImageFacts {
+  for (const [offset, hex, fileType, remedy] of UNSUPPORTED) {
     if (head.subarray(offset, offset + hex.length / 2).toString('hex') === hex) {
-      throw invalidImageError(`it is ${what}`, cure)
+      throw invalidImageError(`it is ${fileType}`, remedy)
     }
   }
 
-  const isDisk = head.subarray(510, 512).toString('hex') === '55aa'
-  const isDisc = head.subarray(32_769, 32_774).toString('latin1') === 'CD001'
-  if (!isDisk && !isDisc) {
-    const begin = JSON.stringify(head.subarray(0, 24).toString('latin1'))
+  const hasBootSignature = head.subarray(510, 512).toString('hex') === '55aa'
+  const isIso = head.subarray(32_769, 32_774).toString('latin1') === 'CD001'
+  if (!hasBootSignature && !isIso) {
+    const firstBytes = JSON.stringify(head.subarray(0, 24).toString('latin1'))
     throw invalidImageError(
-      `it is neither qcow2 nor a raw disk, and begins with ${begin}`,
+      `it is neither qcow2 nor a raw disk, and begins with ${firstBytes}`,
       'VMDK, VHDX and ISO images are also supported',
     )
   }

@@ -18,17 +18,17 @@ export interface ImageInput {
 const CORRUPT = 2
 const LEAKS = 3
 
-/** The virtual size. Raises DATA_LOSS if the image cannot be opened. */
+/** The virtual size. Throws DATA_LOSS if the image cannot be opened. */
 export async function readVirtualSize(input: ImageInput): Promise<number> {
-  const result = await run(input, ['info', '--output=json', sourceOf(input)], 0)
+  const result = await runQemuImg(input, ['info', '--output=json', sourceOf(input)], 0)
   if (result.exitCode !== 0) throw damaged(causeOf(result))
   return Number(JSON.parse(result.stdout)['virtual-size'])
 }
 
-/** Checks the metadata and reads all data. Raises DATA_LOSS if either is damaged. */
+/** Checks the metadata and reads all data. Throws DATA_LOSS if either is damaged. */
 export async function verifyImage(input: ImageInput, sizeBytes: number): Promise<void> {
   // A conversion alone would turn the missing end of a truncated file into zeros.
-  const check = await run(input, ['check', '--output=json', sourceOf(input)], 0)
+  const check = await runQemuImg(input, ['check', '--output=json', sourceOf(input)], 0)
   if (check.exitCode === CORRUPT) {
     throw damaged(`${JSON.parse(check.stdout).corruptions} of its parts are missing`)
   }
@@ -36,11 +36,11 @@ export async function verifyImage(input: ImageInput, sizeBytes: number): Promise
   if (check.exitCode !== 0 && check.exitCode !== LEAKS) throw damaged(causeOf(check))
 
   const discard = ['--target-is-zero', '--target-image-opts', `driver=null-co,size=${sizeBytes}`]
-  const read = await run(input, ['convert', '-n', sourceOf(input), ...discard], sizeBytes)
+  const read = await runQemuImg(input, ['convert', '-n', sourceOf(input), ...discard], sizeBytes)
   if (read.exitCode !== 0) throw damaged(causeOf(read))
 }
 
-/** Writes the disk to a block device. Raises UNAVAILABLE if that fails. */
+/** Writes the disk to a block device. Throws UNAVAILABLE if that fails. */
 export async function convertImage(
   input: ImageInput,
   sizeBytes: number,
@@ -48,7 +48,7 @@ export async function convertImage(
 ): Promise<void> {
   await using target = await openForSandbox(input.runner, device)
   const args = ['convert', '-n', '-t', 'none', '-O', 'raw', sourceOf(input), '/proc/self/fd/4']
-  const result = await run(input, args, sizeBytes, [target.fd])
+  const result = await runQemuImg(input, args, sizeBytes, [target.fd])
   if (result.exitCode !== 0) {
     throw new KeelsonError('UNAVAILABLE', `cannot write the image: ${causeOf(result)}`)
   }
@@ -58,19 +58,21 @@ export async function convertImage(
 
 function sourceOf({ format }: ImageInput): string {
   const file = { driver: 'file', filename: '/proc/self/fd/3' }
+  // An explicit null stops QEMU from opening a backing file that the image names.
   const backing = format === 'qcow2' || format === 'vmdk' ? null : undefined
   return `json:${JSON.stringify({ driver: format, file, backing })}`
 }
 
-async function run(
+async function runQemuImg(
   { path, runner, signal }: ImageInput,
   args: readonly string[],
   sizeBytes: number,
   outputs: readonly number[] = [],
 ): Promise<CommandResult> {
   await using file = await open(path)
-  // qemu-img reopens the descriptor. The private directory keeps everyone else out.
+  // The sandbox user must be able to reopen the descriptor. The private directory keeps others out.
   await file.chmod(0o644)
+
   const result = await runner.run({
     ...(await sandboxCommand('qemu-img', args)),
     descriptors: [file.fd, ...outputs],

@@ -12,7 +12,7 @@ const BASE_TIMEOUT_MS = 600_000
 const TIMEOUT_PER_GIB_MS = 120_000
 const MAX_TIMEOUT_MS = 24 * 3_600_000
 
-/** The command that runs a tool confined. Raises FAILED_PRECONDITION if it is not installed. */
+/** The command that runs a tool confined. Throws FAILED_PRECONDITION if it is not installed. */
 export async function sandboxCommand(tool: string, args: readonly string[]): Promise<Companion> {
   // A file size limit does not apply to pipes and block devices.
   const limits = [`--as=${MEMORY_BYTES}`, '--fsize=0', '--core=0', '--']

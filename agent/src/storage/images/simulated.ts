@@ -4,7 +4,7 @@
 import { specField } from '@keelson/shared/node-items'
 import type { BatchDriver } from '../../reconcile/index.ts'
 
-/** The virtual size of every image without a lower limit. */
+/** The virtual size of every simulated image, unless its size limit is smaller. */
 const SIZE_BYTES = 2 * 2 ** 30
 
 /** Reports every image as verified and written at once. */

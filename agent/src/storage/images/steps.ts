@@ -46,69 +46,83 @@ export async function fetchImage(
   node: ImageStepDeps,
   uid: string,
   source: ImageSource,
-  call: StepContext,
+  context: StepContext,
 ): Promise<void> {
-  const { clock, shelf } = node
+  const { clock, shelf: cache } = node
   const { checksum } = source
-  const path = `${shelf.pathOf(uid)}.part`
-  const original = `${shelf.pathOf(uid)}.original`
-  const known = (await shelf.read()).get(uid)
-  const { refusal: _, ...before } = known?.checksum === checksum ? known : { checksum, written: [] }
-  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  const partPath = `${cache.pathOf(uid)}.part`
+  const originalPath = `${cache.pathOf(uid)}.original`
 
-  let isDownloaded = await stat(original).then(Boolean, () => false)
+  const cached = (await cache.read()).get(uid)
+  const { refusal: _, ...record } =
+    cached?.checksum === checksum ? cached : { checksum, written: [] }
+
+  await mkdir(dirname(partPath), { recursive: true, mode: 0o700 })
+
+  let isDownloaded = await stat(originalPath).then(Boolean, () => false)
   try {
     if (!isDownloaded) {
       const onProgress = (percent: number): void =>
-        call.onProgress(`being downloaded: ${percent} %`)
+        context.onProgress(`being downloaded: ${percent} %`)
 
       await download({
         ...source,
         readUpload: node.readUpload,
-        path,
-        signal: call.signal,
+        path: partPath,
+        signal: context.signal,
         onProgress,
       })
-      await rename(path, original)
+      await rename(partPath, originalPath)
       isDownloaded = true
     }
 
-    const compression = detectCompression(await readHead(original))
+    const compression = detectCompression(await readHead(originalPath))
     if (compression) {
-      await decompress({ compression, from: original, to: path, limit: source.limit }, call)
+      await decompress(
+        { compression, from: originalPath, to: partPath, limit: source.limit },
+        context,
+      )
     }
 
-    const plain = compression ? path : original
-    const facts = { ...(await examine(node, plain, source.limit, call)), compression }
-    await rename(plain, shelf.pathOf(uid))
-    await rm(original, { force: true })
-    await shelf.write(uid, { ...before, facts })
-  } catch (error) {
-    await rm(path, { force: true })
-    const isTooSlow = isDownloaded && isCode(error, 'DEADLINE_EXCEEDED')
-    // After a missing tool or a full disk, the retry reuses the download.
-    if (!isTooSlow && !PERMANENT.some((code) => isCode(error, code))) throw error
+    const uncompressedPath = compression ? partPath : originalPath
+    const facts = {
+      ...(await validateImage(node, uncompressedPath, source.limit, context)),
+      compression,
+    }
 
-    await rm(original, { force: true })
-    await shelf.write(uid, {
-      ...before,
+    await rename(uncompressedPath, cache.pathOf(uid))
+    await rm(originalPath, { force: true })
+    await cache.write(uid, { ...record, facts })
+  } catch (error) {
+    await rm(partPath, { force: true })
+
+    const isTooSlow = isDownloaded && isCode(error, 'DEADLINE_EXCEEDED')
+    const isPermanent = isTooSlow || PERMANENT.some((code) => isCode(error, code))
+    // After a missing tool or a full disk, the retry reuses the download.
+    if (!isPermanent) throw error
+
+    await rm(originalPath, { force: true })
+    await cache.write(uid, {
+      ...record,
       refusal: { message: describeError(error), at: clock.now() },
     })
   }
 }
 
-/** Raises DATA_LOSS or INVALID_ARGUMENT unless the uncompressed file is a usable image. */
-async function examine(
+/** Throws DATA_LOSS or INVALID_ARGUMENT unless the uncompressed file is a usable image. */
+async function validateImage(
   { runner }: ImageStepDeps,
   path: string,
   limit: SizeLimit,
   { onProgress, signal }: StepContext,
 ): Promise<ImageFacts> {
   onProgress('being checked')
+
   const header = inspectImage(await readHead(path), (await stat(path)).size)
   const { format } = header
   const input = { runner, path, format, signal }
   const sizeBytes = header.sizeBytes ?? (await readVirtualSize(input))
+
   checkSize(sizeBytes, limit)
   if (format !== 'raw') await verifyImage(input, sizeBytes)
   return { format, sizeBytes }
@@ -122,12 +136,12 @@ async function readHead(path: string): Promise<Buffer> {
 
 /** Writes a verified image to a cache volume. */
 export async function writeImage(
-  { deviceDirectory, runner, shelf }: ImageStepDeps,
+  { deviceDirectory, runner, shelf: cache }: ImageStepDeps,
   uid: string,
   volume: ImageVolume,
   { onProgress, signal }: StepContext,
 ): Promise<void> {
-  const notes = (await shelf.read()).get(uid)!
+  const record = (await cache.read()).get(uid)!
   const device = join(deviceDirectory, volume.name)
   const target = await realpath(device).catch(() => '')
   if (target === '') throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume.name}`)
@@ -143,7 +157,7 @@ export async function writeImage(
 
   onProgress(`being written to ${volume.name}`)
 
-  const { format, sizeBytes } = notes.facts!
-  await convertImage({ runner, path: shelf.pathOf(uid), format, signal }, sizeBytes, target)
-  await shelf.write(uid, { ...notes, written: [...notes.written, volume.uid] })
+  const { format, sizeBytes } = record.facts!
+  await convertImage({ runner, path: cache.pathOf(uid), format, signal }, sizeBytes, target)
+  await cache.write(uid, { ...record, written: [...record.written, volume.uid] })
 }

@@ -30,18 +30,22 @@ export function createImportDriver(
   poll: NodeDriverDeps['pollImport'],
   { clock, log, signal: stopped, storage, wake }: DriverContext,
 ): ItemDriver<'volumeImport'> {
-  const open = new Map<string, OpenVolume>()
-  let writable: ReadonlySet<string> = new Set()
+  const openVolumes = new Map<string, OpenVolume>()
+  let writableUids: ReadonlySet<string> = new Set()
   let polling: AbortController | undefined
   let workers: Promise<unknown> = Promise.resolve()
 
   async function write(chunk: ImportedChunk, buffer: Buffer): Promise<ImportedChunkResult> {
     const { id, volumeUid } = chunk
-    const path = writable.has(volumeUid) && storage?.writableDevice(volumeUid)
+    const path = writableUids.has(volumeUid) && storage?.writableDevice(volumeUid)
     if (!path) return { id, written: false, error: '' }
 
-    const volume = open.get(volumeUid) ?? { device: openBlockDevice(path, 'write'), writers: 0 }
-    open.set(volumeUid, volume)
+    const volume = openVolumes.get(volumeUid) ?? {
+      device: openBlockDevice(path, 'write'),
+      writers: 0,
+    }
+
+    openVolumes.set(volumeUid, volume)
     volume.writers++
 
     try {
@@ -52,14 +56,14 @@ export function createImportDriver(
       return { id, written: false, error: errorChain(error) }
     } finally {
       if (--volume.writers === 0) {
-        open.delete(volumeUid)
+        openVolumes.delete(volumeUid)
         await volume.device.then((device) => device[Symbol.asyncDispose]()).catch(() => undefined)
-        if (!writable.has(volumeUid)) wake(volumeUid)
+        if (!writableUids.has(volumeUid)) wake(volumeUid)
       }
     }
   }
 
-  async function work(signal: AbortSignal): Promise<void> {
+  async function pollAndWrite(signal: AbortSignal): Promise<void> {
     const buffer = alignedBuffer(IMPORT_CHUNK.maxDataBytes)
     let result: ImportedChunkResult | undefined
     while (!signal.aborted) {
@@ -80,21 +84,24 @@ export function createImportDriver(
     capabilities: () => ['volumeImport'],
     accept(items) {
       const present = [...items.values()].filter(({ desired }) => desired.intent === 'Present')
-      writable = new Set(present.map(({ desired }) => desired.uid))
+      writableUids = new Set(present.map(({ desired }) => desired.uid))
 
-      if (writable.size === 0) {
+      if (writableUids.size === 0) {
         polling?.abort()
         polling = undefined
       } else if (!polling) {
         polling = new AbortController()
         const signal = AbortSignal.any([stopped, polling.signal])
-        workers = Promise.all([workers, ...Array.from({ length: WORKERS }, () => work(signal))])
+        workers = Promise.all([
+          workers,
+          ...Array.from({ length: WORKERS }, () => pollAndWrite(signal)),
+        ])
       }
     },
     async plan({ intent, uid }) {
-      const closing = open.has(uid) ? 'Pending' : 'Absent'
+      const removalPhase = openVolumes.has(uid) ? 'Pending' : 'Absent'
       return {
-        report: { phase: intent === 'Present' ? 'Ready' : closing, message: '', status: {} },
+        report: { phase: intent === 'Present' ? 'Ready' : removalPhase, message: '', status: {} },
       }
     },
     // No plan has a step.

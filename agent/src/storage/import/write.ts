@@ -9,25 +9,26 @@ const ZEROS = Buffer.alloc(IMPORT_CHUNK.maxDataBytes)
 type Extent = ImportedChunk['extents'][number]
 
 /**
- * Resolves once the range is durable and reads as the chunk. `buffer` is aligned, and holds the
- * most data that a chunk can have.
+ * Resolves once the chunk is durable and reads back correctly. `buffer` must be aligned for direct
+ * I/O, and large enough for any chunk's data.
  */
 export async function writeChunk(
   device: BlockDevice,
   chunk: ImportedChunk,
   buffer: Buffer,
 ): Promise<void> {
-  async function readsAs({ data, offsetBytes }: Extent): Promise<boolean> {
-    const found = buffer.subarray(0, data.length)
-    await device.read(found, offsetBytes)
-    return found.equals(data)
+  async function matchesDevice({ data, offsetBytes }: Extent): Promise<boolean> {
+    const actual = buffer.subarray(0, data.length)
+    await device.read(actual, offsetBytes)
+    return actual.equals(data)
   }
 
   const extents = [...chunk.extents]
 
-  // A hole has data if the source has changed since an earlier attempt. Others stay unallocated.
+  // A hole can have data from an earlier attempt, if the source has changed since. Only such holes
+  // are zeroed, so that the others stay unallocated.
   for (const hole of holesOf(chunk)) {
-    if (!(await readsAs(hole))) extents.push(hole)
+    if (!(await matchesDevice(hole))) extents.push(hole)
   }
 
   for (const { data, offsetBytes } of extents) {
@@ -38,7 +39,7 @@ export async function writeChunk(
   await device.flush()
 
   for (const extent of extents) {
-    if (!(await readsAs(extent))) {
+    if (!(await matchesDevice(extent))) {
       throw new KeelsonError(
         'DATA_LOSS',
         `the data at offset ${extent.offsetBytes} does not read back as it was written`,

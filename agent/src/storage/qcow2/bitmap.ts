@@ -4,7 +4,7 @@
 export interface Bitmap {
   has(index: number): boolean
   add(start: number, end: number): void
-  /** The maximal ranges of members, or of non-members, in order. */
+  /** The maximal runs of bits that equal `value` (default: set), in order. */
   runs(value?: boolean, start?: number, end?: number): Generator<readonly [number, number]>
 }
 
@@ -19,11 +19,12 @@ export function createBitmap(length: number): Bitmap {
     bytes[Math.floor(index / 8)]! |= 1 << (index % 8)
   }
 
-  function find(value: boolean, start: number, end: number): number {
-    const without = value ? 0 : 0xff
+  function findNext(value: boolean, start: number, end: number): number {
+    const nonMatchingByte = value ? 0 : 0xff
     let index = start
     while (index < end && has(index) !== value) {
-      index += index % 8 === 0 && bytes[index / 8] === without ? 8 : 1
+      const canSkipByte = index % 8 === 0 && bytes[index / 8] === nonMatchingByte
+      index += canSkipByte ? 8 : 1
     }
 
     return Math.min(index, end)
@@ -39,10 +40,10 @@ export function createBitmap(length: number): Bitmap {
       if (first < after) bytes.fill(0xff, first / 8, after / 8)
     },
     *runs(value = true, start = 0, end = length) {
-      for (let first = find(value, start, end); first < end; ) {
-        const after = find(!value, first, end)
+      for (let first = findNext(value, start, end); first < end; ) {
+        const after = findNext(!value, first, end)
         yield [first, after]
-        first = find(value, after, end)
+        first = findNext(value, after, end)
       }
     },
   }

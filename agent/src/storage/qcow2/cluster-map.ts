@@ -5,7 +5,7 @@
 import { alignedBuffer } from '../transfer/index.ts'
 import { type Bitmap, createBitmap } from './bitmap.ts'
 
-/** A cluster in both bitmaps is stored. */
+/** The clusters that an image stores as data or marks as zero. If both apply, data wins. */
 export interface ClusterMap {
   readonly sizeBytes: number
   readonly clusterBytes: number

@@ -36,17 +36,18 @@ export async function readQcow2(
 ): Promise<ClusterMap> {
   await using input = createByteReader(chunks)
   const map = await readMetadata(input, maxSizeBytes)
-  let ready: readonly Extent[] = []
+
+  let previousBatch: readonly Extent[] = []
   for (const { buffer, extents } of batchStoredClusters(map)) {
-    for (const result of await Promise.allSettled([sink(ready), input.fill(buffer)])) {
+    for (const result of await Promise.allSettled([sink(previousBatch), input.fill(buffer)])) {
       if (result.status === 'rejected') throw result.reason
     }
 
-    ready = extents
+    previousBatch = extents
   }
 
   check(await input.isAtEnd(), 'it has trailing data')
-  await sink(ready)
+  await sink(previousBatch)
   return map
 }
 
@@ -68,9 +69,10 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
   const l1Offset = Number(header.readBigUInt64BE(HEADER_OFFSETS.l1Offset))
   await input.fill(cluster.subarray(HEADER_BYTES))
   while (input.position() < l1Offset) await input.fill(cluster)
-  const perTable = clusterBytes / ENTRY_BYTES
-  const l1Entries = Math.ceil(sizeBytes / clusterBytes / perTable)
-  const l1 = await input.fill(Buffer.alloc(Math.ceil(l1Entries / perTable) * clusterBytes))
+
+  const entriesPerTable = clusterBytes / ENTRY_BYTES
+  const l1Entries = Math.ceil(sizeBytes / clusterBytes / entriesPerTable)
+  const l1 = await input.fill(Buffer.alloc(Math.ceil(l1Entries / entriesPerTable) * clusterBytes))
 
   let nextOffset = input.position()
 
@@ -79,14 +81,15 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
     nextOffset += clusterBytes
   }
 
-  const tables = [...entriesOf(l1)]
-  for (const [, entry] of tables) expectNext(entry)
+  const l2Tables = [...nonEmptyEntries(l1)]
+  for (const [, entry] of l2Tables) expectNext(entry)
+
   const map = createClusterMap(sizeBytes, clusterBytes)
-  for (const [table] of tables) {
-    for (const [index, entry] of entriesOf(await input.fill(cluster))) {
+  for (const [table] of l2Tables) {
+    for (const [index, entry] of nonEmptyEntries(await input.fill(cluster))) {
       if (entry !== ZERO_ENTRY) expectNext(entry)
 
-      const offsetBytes = (table * perTable + index) * clusterBytes
+      const offsetBytes = (table * entriesPerTable + index) * clusterBytes
       map.mark(entry === ZERO_ENTRY ? 'Zero' : 'Data', offsetBytes, clusterBytes)
     }
   }
@@ -94,7 +97,7 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
   return map
 }
 
-function* entriesOf(table: Buffer): Generator<readonly [index: number, entry: bigint]> {
+function* nonEmptyEntries(table: Buffer): Generator<readonly [index: number, entry: bigint]> {
   for (let offset = 0; offset < table.length; offset += ENTRY_BYTES) {
     const entry = table.readBigUInt64BE(offset)
     if (entry !== 0n) yield [offset / ENTRY_BYTES, entry]

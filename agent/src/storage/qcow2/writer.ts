@@ -49,9 +49,9 @@ export function writeQcow2(
   const layout = layoutOf(map)
 
   async function* chunks(): AsyncGenerator<Buffer> {
-    yield header(map, layout, backingFile)
-    yield* refcounts(map, layout)
-    yield* mappingTables(map, layout)
+    yield encodeHeader(map, layout, backingFile)
+    yield* encodeRefcounts(map, layout)
+    yield* encodeMappingTables(map, layout)
     for await (const { buffer } of readBatches(map, source)) yield buffer
   }
 
@@ -59,30 +59,31 @@ export function writeQcow2(
 }
 
 function layoutOf({ clusterBytes, data, sizeBytes, zero }: ClusterMap): Layout {
-  const perTable = clusterBytes / ENTRY_BYTES
-  const l1Entries = Math.ceil(sizeBytes / clusterBytes / perTable)
+  const entriesPerTable = clusterBytes / ENTRY_BYTES
+  const l1Entries = Math.ceil(sizeBytes / clusterBytes / entriesPerTable)
   const isUsed = (table: number): boolean =>
     [data, zero].some(
-      (bits) => !bits.runs(true, table * perTable, (table + 1) * perTable).next().done,
+      (bits) =>
+        !bits.runs(true, table * entriesPerTable, (table + 1) * entriesPerTable).next().done,
     )
 
   const tables = Array.from({ length: l1Entries }, (_, table) => table).filter(isUsed)
-  let stored = 0
-  for (const [start, end] of data.runs()) stored += end - start
+  let dataClusters = 0
+  for (const [start, end] of data.runs()) dataClusters += end - start
 
   // The refcount blocks also count themselves.
   for (let blocks = 1; ; blocks++) {
-    const refcountBlocks = 1 + Math.ceil(blocks / perTable)
+    const refcountBlocks = 1 + Math.ceil(blocks / entriesPerTable)
     const l1 = refcountBlocks + blocks
-    const l2 = l1 + Math.ceil(l1Entries / perTable)
-    const end = l2 + tables.length + stored
+    const l2 = l1 + Math.ceil(l1Entries / entriesPerTable)
+    const end = l2 + tables.length + dataClusters
     if (end * REFCOUNT_ONE.length <= blocks * clusterBytes) {
       return { l1Entries, tables, refcountBlocks, l1, l2, data: l2 + tables.length, end }
     }
   }
 }
 
-function header(
+function encodeHeader(
   { clusterBytes, sizeBytes }: ClusterMap,
   layout: Layout,
   backingFile?: string,
@@ -110,7 +111,7 @@ function header(
   return buffer
 }
 
-function* refcounts(
+function* encodeRefcounts(
   { clusterBytes }: ClusterMap,
   { end, l1, refcountBlocks }: Layout,
 ): Generator<Buffer> {
@@ -129,7 +130,7 @@ function* refcounts(
   }
 }
 
-function* mappingTables(
+function* encodeMappingTables(
   { clusterBytes, data, zero }: ClusterMap,
   layout: Layout,
 ): Generator<Buffer> {
@@ -143,16 +144,16 @@ function* mappingTables(
 
   yield l1
 
-  const perTable = clusterBytes / ENTRY_BYTES
+  const entriesPerTable = clusterBytes / ENTRY_BYTES
   const l2 = Buffer.alloc(clusterBytes)
-  let next = layout.data
+  let nextDataCluster = layout.data
   for (const table of layout.tables) {
     l2.fill(0)
 
-    for (let index = 0; index < perTable; index++) {
-      const cluster = table * perTable + index
+    for (let index = 0; index < entriesPerTable; index++) {
+      const cluster = table * entriesPerTable + index
       if (data.has(cluster)) {
-        l2.writeBigUInt64BE(encodeTableEntry(next++ * clusterBytes), index * ENTRY_BYTES)
+        l2.writeBigUInt64BE(encodeTableEntry(nextDataCluster++ * clusterBytes), index * ENTRY_BYTES)
       } else if (zero.has(cluster)) {
         l2.writeBigUInt64BE(ZERO_ENTRY, index * ENTRY_BYTES)
       }
@@ -167,19 +168,19 @@ export async function* readBatches(
   map: ClusterMap,
   source: ImageSource,
 ): AsyncGenerator<ClusterBatch> {
-  let ready: ClusterBatch | undefined
+  let previousBatch: ClusterBatch | undefined
   for (const { buffer, extents } of batchStoredClusters(map)) {
     const reads = Promise.allSettled(
       extents.map(({ data, offsetBytes }) => source.read(data, offsetBytes)),
     )
-    if (ready) yield ready
+    if (previousBatch) yield previousBatch
 
     for (const read of await reads) {
       if (read.status === 'rejected') throw read.reason
     }
 
-    ready = { buffer, extents }
+    previousBatch = { buffer, extents }
   }
 
-  if (ready) yield ready
+  if (previousBatch) yield previousBatch
 }
