@@ -41,13 +41,13 @@ const absent = (uid: string): DesiredItem => ({
   spec: {},
 })
 
-describe('machines', () => {
+describe('the VM driver', () => {
   let node: TestNode
   const state = (uid: string) => node.told(uid)?.status
   const counted = () => Number.parseInt(node.readVolume('data'), 10) || 0
   const goesOn = (after = counted()) => expect.poll(counted).toBeGreaterThan(after)
 
-  /** Asks a guest that is up, and waits for its answer. */
+  /** Runs a shell command in a booted guest, and returns its output. */
   const run = (command: string, uid = web) => node.ask(uid, command, 300_000)
 
   const port = { name: 'eth0', macAddress: '02:00:00:00:00:01', bridge: 'br0', port: 'web-eth0' }
@@ -63,7 +63,7 @@ describe('machines', () => {
   })
   afterAll(() => node.stop())
 
-  it('wait for their volumes and bridges, then start, answer and write', async () => {
+  it('waits for volumes and bridges, then boots the VM and reports its IP addresses', async () => {
     node.want(vm(web, linked))
     const waiting = { phase: 'Pending', message: 'waits for volume data' }
     await expect.poll(() => node.told(web)).toMatchObject(waiting)
@@ -83,12 +83,12 @@ describe('machines', () => {
     expect(told).toMatch(/iface-id=web-eth0.*: 1\n.*: 1442/s)
   })
 
-  it('run as libvirt-qemu', () => {
+  it('runs QEMU as the user libvirt-qemu', () => {
     const owner = node.libvirt.run('stat', '--format=%U', `/proc/${node.libvirt.pidOf(web)}`)
     expect(owner.trim()).toBe('libvirt-qemu')
   })
 
-  it('can be inspected while QEMU hangs', async () => {
+  it('reads the power state of a VM while its QEMU hangs', async () => {
     const libvirt = openLibvirt(node.libvirt.uri, tmpdir(), systemClock)
     const send = (signal: string) =>
       node.libvirt.run('sh', '-c', `kill -${signal} ${node.libvirt.pidOf(web)}`)
@@ -102,7 +102,7 @@ describe('machines', () => {
     expect(observed?.power).toEqual({ is: 'Running' })
   })
 
-  it('outlive the agent and libvirtd', async () => {
+  it('keeps a VM running when the agent and libvirtd are killed', async () => {
     const before = state(web)
     await node.killAgent()
     node.libvirt.killDaemon()
@@ -118,7 +118,7 @@ describe('machines', () => {
     await goesOn()
   })
 
-  it('see disks come, grow and go', async () => {
+  it('hotplugs, resizes and unplugs disks, and pauses the VM while a pool is full', async () => {
     const extra: DiskSpec = { name: 'extra', volume: 'extra', bus: 'Virtio', isReadOnly: false }
     node.makeThinVolume('extra', 8 * MIB, MIB / 2)
     node.want(vm(web, { ...linked, disks: [boot, data, extra] }))
@@ -130,7 +130,7 @@ describe('machines', () => {
     node.growVolume('data', 2 * MIB)
     await size('data').toBe(String(2 * MIB))
 
-    // Some of the kernel: what is all zeros would need no room.
+    // Copies part of the kernel, because zeros would not allocate space.
     const write = 'dd if=$(disk boot) skip=8 bs=1M count=1 conv=fsync of=$(disk extra) 2>&1'
     const written = run(write)
     const message = 'disk extra is full: paused until this is fixed'
@@ -146,7 +146,7 @@ describe('machines', () => {
     expect(await run('disk extra; echo none')).toBe('none')
   })
 
-  it('get processors and network cards while they run, and lose cards', async () => {
+  it('hotplugs vCPUs and NICs, and unplugs NICs, without restarting the VM', async () => {
     const second = { ...port, name: 'eth1', macAddress: '02:00:00:00:00:02', mtuBytes: 0 }
     const cards = () => expect.poll(() => node.ask(web, 'echo $(cat /sys/class/net/eth*/address)'))
     const ports = () => node.vswitch.vsctl('list-ports', 'br0').trim().split('\n')
@@ -162,7 +162,7 @@ describe('machines', () => {
     expect(node.told(web)?.message).not.toContain('at the next start')
   })
 
-  it('write what they have for a snapshot, and go on whatever becomes of the agent', async () => {
+  it('freezes guest file systems for a snapshot, and thaws them even after an agent crash', async () => {
     const files: DiskSpec = { name: 'files', volume: 'files', bus: 'Virtio', isReadOnly: false }
     node.makeVolume('files', { sizeBytes: 4 * MIB })
     node.want(vm(web, { ...linked, disks: [boot, data, files] }))
@@ -189,7 +189,7 @@ describe('machines', () => {
     await run('umount /files')
   })
 
-  it('are paused for a snapshot until it ends, the agent restarts or the lease expires', async () => {
+  it('pauses a VM for a snapshot until it ends, the agent restarts or the lease expires', async () => {
     for (const end of [() => undefined, node.killAgent]) {
       node.tell({ still: ['data'], pauseMs: 600_000 })
       await expect.poll(() => node.told(web)).toBeDefined()
@@ -207,7 +207,7 @@ describe('machines', () => {
     await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Ready' })
   })
 
-  it('are left paused by who paused them', async () => {
+  it('does not resume a VM that was paused outside Keelson', async () => {
     node.libvirt.virsh('suspend', web)
     const paused = { phase: 'Pending', message: 'paused outside Keelson' }
     await expect.poll(() => node.told(web)).toMatchObject(paused)
@@ -216,7 +216,7 @@ describe('machines', () => {
     await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Ready' })
   })
 
-  it('shut down when they are asked, and are switched off when they do not hear', async () => {
+  it('shuts a VM down gracefully, and powers it off if the guest ignores the request', async () => {
     const deaf = { disks: [], stopSeconds: 1 }
     node.want(vm(web, linked), vm(empty, deaf))
     await expect.poll(() => node.told(empty)).toMatchObject({ phase: 'Ready' })
@@ -226,12 +226,12 @@ describe('machines', () => {
     await expect.poll(() => node.told(empty)).toMatchObject(off)
     await expect.poll(() => node.told(web)).toMatchObject(off)
 
-    // A guest that was switched off would not have said goodbye.
+    // libvirt's reason distinguishes a graceful shutdown from a forced power-off.
     expect(node.libvirt.virsh('domstate', '--reason', web)).toContain('(shutdown)')
     expect(node.libvirt.virsh('domstate', '--reason', empty)).toContain('(destroyed)')
   })
 
-  it('may have all that machines can have', async () => {
+  it('defines a VM with CPU pinning, huge pages and PCI passthrough, and rejects 0 vCPUs', async () => {
     const kinds = { bus: 'Scsi', isReadOnly: false } as const
     node.want(
       vm(empty, {
@@ -256,13 +256,13 @@ describe('machines', () => {
     expect(xml).toContain('<title>&lt;web&gt; &amp; &quot;2&quot;</title>')
   })
 
-  it('are back after a crash, unless they should not be', async () => {
+  it('restarts a crashed VM unless its restart policy is Never', async () => {
     const never = { disks: [], restarts: 'Never' } as const
     node.want(vm(web, { ...linked, stopSeconds: 1 }), vm(empty, never))
     await expect.poll(() => node.told(empty)).toMatchObject({ phase: 'Ready' })
     await expect.poll(() => node.told(web)).toMatchObject({ phase: 'Ready' })
 
-    // What cannot be understood changes nothing.
+    // An invalid spec leaves the VM running.
     node.want(vm(web, { vcpus: 0 }), vm(empty, never))
 
     const refused = { phase: 'Failed', status: { state: 'Running' } }
@@ -282,7 +282,7 @@ describe('machines', () => {
     expect(node.libvirt.virsh('domstate', web)).toContain('running')
   })
 
-  it('start by priority after a boot, and only with the consent of others', async () => {
+  it('starts VMs by priority after a boot without a coordinator, once DRBD peers allow it', async () => {
     const [first, last] = [uidOf(5), uidOf(6)]
     const wanted = [
       vm(last, { disks: [], stopSeconds: 0 }),
@@ -315,7 +315,7 @@ describe('machines', () => {
     }
   })
 
-  it('get memory while they run, and find in their TPM what they left there', async () => {
+  it('hotplugs memory, and restores TPM state from the firmware volume', async () => {
     const sealed = uidOf(7)
     const tpm = { ...data, volume: 'tpm', bus: 'Firmware' as never }
     const own = { memoryBytes: 1_024 * MIB, hasTpm: true, disks: [boot, tpm] }
@@ -336,7 +336,7 @@ describe('machines', () => {
 
     expect(await ask('tpm define && tpm write && tpm read')).toContain('keel')
 
-    // Nothing of it is left on the host, as on another one.
+    // Removing the VM deletes its local TPM state, so the next start is like one on another node.
     node.want(absent(sealed))
     await expect.poll(() => node.told(sealed)).toMatchObject({ phase: 'Absent' })
     expect(node.libvirt.run('ls', '/var/lib/libvirt/swtpm')).toBe('')
@@ -346,7 +346,7 @@ describe('machines', () => {
     await expect.poll(() => node.told(sealed)).toMatchObject({ phase: 'Absent' })
   })
 
-  it('go when they should, and those of others stay', async () => {
+  it('removes deleted VMs, and leaves unmanaged libvirt domains alone', async () => {
     const foreign = uidOf(3)
     const xml = node.libvirt.virsh('dumpxml', empty).replaceAll(empty, foreign)
     node.libvirt.define(xml.replace(/<metadata>.*<.metadata>/s, ''))

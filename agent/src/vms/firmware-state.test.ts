@@ -43,7 +43,7 @@ async function tear(place: number): Promise<void> {
   await file.write('torn', place * 2 ** 21 + 100)
 }
 
-it('is what the last host wrote, or what this one has if that was the last', async () => {
+it('restores firmware state from the volume, but keeps local files if this node saved last', async () => {
   const [n1, n2] = [nodeOf('n1'), nodeOf('n2')]
   expect(await n1.start()).toBe('nothing')
   await n1.save('one')
@@ -54,7 +54,7 @@ it('is what the last host wrote, or what this one has if that was the last', asy
   expect(await n1.start()).toBe('two')
 })
 
-it('is the one before after a torn write, and never made anew once it was whole', async () => {
+it('uses the previous firmware state after a torn write, and fails if both slots are damaged', async () => {
   const [n1, n2] = [nodeOf('n1'), nodeOf('n2')]
   await n1.save('first')
   await tear(0)

@@ -167,7 +167,7 @@ it('puts every SCSI disk on the virtio controller', async () => {
   ])
 })
 
-it('pins and binds a VM, and keeps other VMs off its CPU until it is gone', async () => {
+it('applies CPU pinning and NUMA binding, and keeps other VMs off the CPU until it is freed', async () => {
   const cpu = allowedCpus('/proc/self').at(-1)!
   await apply({ isHeadless: true })
 
@@ -180,7 +180,7 @@ it('pins and binds a VM, and keeps other VMs off its CPU until it is gone', asyn
   await expect.poll(() => cpusOf(WEB)).toContain(cpu)
 })
 
-it('shows a spread VM its NUMA nodes', async () => {
+it('splits the vCPUs and memory of a multi-NUMA VM into guest NUMA nodes', async () => {
   await apply({ vcpus: 4, memoryBytes: 129 * 2 ** 20, numaNodes: [0, 0] })
   expect(monitor('info numa')).toMatch(
     /0 cpus: 0 1\s+node 0 size: 65 MB.*1 cpus: 2 3\s+node 1 size: 64 MB/s,

@@ -39,7 +39,7 @@ function probeOf(type: 'kvm' | 'qemu', run = vi.fn()): () => Promise<NodeHypervi
   )
 }
 
-it('runs the test guest to its end in QEMU, and leaves no file', async () => {
+it('runs the KVM test guest to completion in QEMU, and leaves no file', async () => {
   await runTestGuest('tcg', join(root, 'run'), createLocalRunner(), signal)
   expect(readdirSync(join(root, 'run'))).toEqual([])
 })
@@ -65,18 +65,18 @@ it.each([
   ['fpu hypervisor', 'enable nested virtualization'],
   ['fpu vmx', 'modprobe kvm_intel'],
   ['svm hypervisor', 'modprobe kvm_amd'],
-])('names what a node with the CPU flags "%s" lacks', async (flags, remedy) => {
+])('suggests how to enable KVM on a node with the CPU flags "%s"', async (flags, remedy) => {
   writeFileSync(join(root, 'proc/cpuinfo'), `flags\t\t: ${flags}\n`)
   writeFileSync(join(root, 'dev/kvm'), '')
   expect((await probeOf('qemu')()).problem).toContain(remedy)
 })
 
-it('points to the permissions of a device that libvirt does not use', async () => {
+it('suggests fixing permissions if /dev/kvm exists but libvirt does not use it', async () => {
   symlinkSync('/dev/null', join(root, 'dev/kvm'))
   expect((await probeOf('qemu')()).problem).toContain('group kvm')
 })
 
-it('does not switch to emulation when the test fails for another reason', async () => {
+it('does not switch to emulation if the test guest fails without a KVM fault', async () => {
   const probe = probeOf('kvm', vi.fn().mockRejectedValueOnce(new Error('ENOMEM')))
   const report = await probe()
   expect([report.accelerator, domainTypeOf(report)]).toEqual(['', 'kvm'])

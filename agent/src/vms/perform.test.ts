@@ -43,7 +43,7 @@ it('remembers that a guest is frozen when its start is recorded', async () => {
   expect(await notesAfter({ type: 'NoteStart' })).toMatchObject({ isFrozen: true })
 })
 
-it('keeps thawing a guest whose agent does not answer', async () => {
+it('retries the thaw if the guest agent does not answer', async () => {
   await expect(notesAfter({ type: 'Thaw' }, 'Guest agent is not responding')).rejects.toThrow(
     'not responding',
   )
@@ -52,6 +52,6 @@ it('keeps thawing a guest whose agent does not answer', async () => {
 it.each([
   'Command guest-fsfreeze-thaw has been disabled',
   'The command guest-fsfreeze-thaw has not been found',
-])('stops thawing after "%s"', async (error) => {
+])('gives up the thaw after the error "%s"', async (error) => {
   expect(await notesAfter({ type: 'Thaw' }, error)).toEqual({ isFrozen: false })
 })

@@ -35,7 +35,7 @@ const node = {
 
 const NOW = 1_000_000
 
-/** The plan for a machine that libvirt has as it should be. */
+/** The plan for a VM whose libvirt definition is up to date. */
 function plan(
   power: DomainPowerState,
   record: VmRunRecord,
@@ -81,33 +81,33 @@ const ended = (why: string, isFailure: boolean, ends = 1): VmRunRecord => ({
   ended: { at: NOW - 3_000, why, isFailure },
 })
 
-describe('a machine that has ended', () => {
+describe('a VM that has exited', () => {
   it.each([
     ['Always', false, { step: { type: 'Start' } }],
     ['OnFailure', false, { phase: 'Ready', state: 'Stopped', message: 'why' }],
     ['OnFailure', true, { step: { type: 'Start' } }],
     ['Never', false, { phase: 'Ready', state: 'Stopped', message: 'why' }],
     ['Never', true, { phase: 'Failed', state: 'Failed', message: 'why' }],
-  ] as const)('with restarts %s, and a failure: %s', (restarts, isFailure, expected) => {
+  ] as const)('follows restart policy %s (failed: %s)', (restarts, isFailure, expected) => {
     const { step, ...fate } = plan(off('Unknown'), ended('why', isFailure), { restarts })
     expect({ ...fate, step }).toMatchObject(expected)
     expect(step === undefined).toBe(!('step' in expected))
   })
 
-  it('starts again after pauses that grow', () => {
+  it('restarts with exponential backoff', () => {
     const message = 'crashed, 4 times in a row: starts again after a pause of 8 s'
     const expected = { phase: 'Pending', state: 'Starting', message, nextAt: NOW + 5_000 }
     expect(plan(off('Crashed'), ended('crashed', true, 4))).toEqual(expected)
     expect(plan(off('Crashed'), ended('crashed', true, 99)).nextAt).toBe(NOW + 297_000)
   })
 
-  it('has its end written down first', () => {
+  it('has its exit recorded before any restart', () => {
     const record = { bootId: 'boot-2', startedAt: 1 }
     const step = { type: 'NoteEnd', why: 'shut down by the guest', isFailure: false }
     expect(plan(off('ShutDown'), record).step).toEqual(step)
   })
 
-  it('starts at once if it ended with its host, or was asked to', () => {
+  it('starts at once after a node reboot or a requested stop, even with policy Never', () => {
     const never = { restarts: 'Never' } as const
     const before = { ...ended('shut down by the guest', false), bootId: 'boot-1' }
     const asked = { bootId: 'boot-2', startedAt: 1, asked: { firstAt: 2, lastAt: 2 } }
@@ -117,7 +117,7 @@ describe('a machine that has ended', () => {
   })
 })
 
-it('asks a guest to shut down until its time is over', () => {
+it('repeats the shutdown request, and powers the VM off after the grace period', () => {
   const stop = (firstAt: number, lastAt: number) =>
     plan({ is: 'Running' }, { asked: { firstAt, lastAt } }, { isRunning: false })
 
@@ -129,7 +129,7 @@ it('asks a guest to shut down until its time is over', () => {
 const ON: DomainPowerState = { is: 'Running' }
 const STARTED: VmRunRecord = { bootId: 'boot-2', startedAt: 1, starts: 2 }
 
-it('makes way for a start that was asked for since, also where it would stay off', () => {
+it('restarts a VM when its start counter increases, even with restart policy Never', () => {
   const steps = (starts: number) => [
     plan(ON, STARTED, { starts }).step?.type,
     plan(off('Unknown'), { ...ended('why', false), starts: 2 }, { starts, restarts: 'Never' }).step
@@ -138,7 +138,7 @@ it('makes way for a start that was asked for since, also where it would stay off
 
   expect(steps(3)).toEqual(['AskToStop', 'Start'])
 
-  // The second is what a coordinator says that knows of no starts.
+  // A coordinator without a start counter sends 0.
   for (const starts of [2, 0]) expect(steps(starts)).toEqual([undefined, undefined])
 })
 
@@ -149,12 +149,12 @@ it.each([
   [{ memoryBytes: 2 ** 27 + 2 ** 20 }, undefined],
   [{ memoryBytes: 2 ** 30 }, undefined],
   [{ memoryBytes: 2 ** 26 }, undefined],
-])('gets %j while it runs by the step %s', (change, type) => {
+])('plans the change %j of a running VM as the hotplug step %s', (change, type) => {
   const { message, step } = plan(ON, STARTED, change)
   expect([step?.type, message.includes('at the next start')]).toEqual([type, type === undefined])
 })
 
-describe('the right to a machine', () => {
+describe('the permission to run a VM', () => {
   const alone = { isCoordinatorConnected: false, peerVerdict: 'Unknown', volume: 'root' } as const
   const refused = { ...alone, peerVerdict: 'Refused' } as const
 
@@ -170,7 +170,7 @@ describe('the right to a machine', () => {
       'boot-2',
       'waiting for volume root to have quorum',
     ],
-  ] as const)('%j, last run in %s: waits with "%s"', (permission, bootId, why) => {
+  ] as const)('given %j and a last run in %s, waits with "%s"', (permission, bootId, why) => {
     const { message, step } = plan(off('Unknown'), { bootId }, {}, { permission })
     expect([message.slice(0, why.length), step?.type]).toEqual([why, why ? undefined : 'Start'])
   })
@@ -180,17 +180,17 @@ describe('the right to a machine', () => {
     [refused, false, undefined],
     [{ ...refused, isCoordinatorConnected: true }, true, undefined],
     [alone, true, undefined],
-  ] as const)('%j, fenced: %s, does this to its guest: %s', (permission, isFenced, type) => {
+  ] as const)('given %j and isFenced %s, plans the step %s', (permission, isFenced, type) => {
     expect(plan(ON, STARTED, {}, { isFenced, permission }).step?.type).toBe(type)
   })
 
-  it('does not wait for a guest to shut down that cannot write', () => {
+  it('skips the graceful shutdown of a VM whose volume has no quorum', () => {
     const permission = { ...refused, isCoordinatorConnected: true }
     expect(plan(ON, STARTED, { isRunning: false }, { permission }).step?.type).toBe('SwitchOff')
   })
 })
 
-it('lets a guest go on that nobody holds still any more', () => {
+it('thaws a frozen guest once no snapshot needs the freeze', () => {
   const frozen = { ...STARTED, isFrozen: true }
   const steps = [true, false].map((isHeld) => plan(ON, frozen, {}, { isHeld }).step?.type)
   expect(steps).toEqual([undefined, 'Thaw'])
@@ -217,14 +217,14 @@ it('shortens the grace period of a VM that is removed with a limit', () => {
   )
 })
 
-it('has the lowest priority killed first, and every guest before the agent', () => {
+it('gives lower-priority VMs higher OOM scores, all above that of the agent', () => {
   expect([...oomScoresByPriority([0, 1_000_000, -3, 0])].flat()).toEqual([
     1_000_000, 100, 0, 550, -3, 1_000,
   ])
   expect([...oomScoresByPriority([0])]).toEqual([[0, 100]])
 })
 
-it('knows from the log of the kernel who was killed for memory', () => {
+it('detects the OOM kill of a QEMU process in the kernel log', () => {
   const log = '[ 9.1] Out of memory: Killed process 41 (qemu-system-x86) total-vm:1kB, UID:0'
   expect([logShowsOomKill(log, 41), logShowsOomKill(log, 4)]).toEqual([true, false])
   expect(logShowsOomKill(log.replace('Out', 'Memory cgroup out'), 41)).toBe(true)
@@ -235,18 +235,18 @@ it.each([
   [{ devices: ["0000:3b:00.1'/>"] }, 'devices[0] "0000:3b:00.1\'/>"'],
   [{ restarts: 'Sometimes' }, 'restarts "Sometimes"'],
   [{ name: undefined }, 'name is missing'],
-])('refuses %j', (change, problem) => {
+])('rejects a VM spec with %j', (change, problem) => {
   expect(() => readVmSpec({ ...spec, ...change })).toThrow(problem)
 })
 
-it('records a KVM internal error as a failure before the power-off, but waits for a disk', () => {
+it('records a KVM internal error and then powers off, but resumes after a disk error', () => {
   const stopped: DomainPowerState = { is: 'Paused', by: 'Kvm' }
   expect(plan(stopped, STARTED).step).toMatchObject({ type: 'NoteEnd', isFailure: true })
   expect(plan(stopped, ended('crashed', true)).step).toEqual({ type: 'SwitchOff' })
   expect(plan({ is: 'Paused', by: 'Disk' }, STARTED).step).toEqual({ type: 'Resume' })
 })
 
-it('unplugs no disk of a guest that a restore has found with other devices', () => {
+it('does not unplug a disk that a restored spec lacks while keepsDevices is set', () => {
   const disk = { device: '/run/volumes/newer', target: 'vda', bus: 'virtio' } as ObservedVmDisk
   const stepOf = (keepsDevices: boolean) =>
     plan(ON, STARTED, { keepsDevices }, {}, [disk]).step?.type

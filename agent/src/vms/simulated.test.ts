@@ -36,7 +36,7 @@ it('starts a VM only when its volume is Primary and has quorum', () => {
   expect(runner.observed()).toMatchObject([{ status: { state: 'Running' } }])
 })
 
-it('has machines run at once or arrive a moment later, and refuses the same as real hosts', async () => {
+it('simulates immediate starts and delayed migrations, and validates specs like a real node', async () => {
   const clock = createFakeClock({ now: 7_000 })
   const log = createLogger({ process: 'agent', level: 'silent' })
   const node = startRunner([simulateVms], {

@@ -14,7 +14,7 @@ const UID = '0b5c4f6e-0d8e-4c36-9d35-6a4f2f7a1c11'
 const DISK = join(directory, 'disk')
 let node: LibvirtNode
 
-/** A guest without a system: its firmware looks for one on the disk. */
+/** A VM without an OS, whose firmware reads the disk in search of one. */
 const vm = (name: string) => `<domain type='qemu'><name>${name}</name>
   <memory unit='MiB'>64</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='q35'>hvm</type></os>
   <devices><disk type='file' device='disk'><driver name='qemu' type='raw'/><source file='${DISK}'/>
@@ -31,7 +31,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true })
 })
 
-it('tells of machines of ours that run', async () => {
+it('reports the usage of running VMs that Keelson manages', async () => {
   const use = createVmUsageSource(node.uri, systemClock)
   onTestFinished(use.probe.close!)
   await use.probe.ask()
@@ -49,7 +49,7 @@ it('tells of machines of ours that run', async () => {
   expect(observed!.cpuSeconds).toBeGreaterThan(0)
   expect(observed!.memoryBytes).toBeGreaterThan(2 ** 20)
 
-  // No driver in the guest tells what it does with its memory.
+  // Without a balloon driver, the guest reports no memory statistics.
   expect(observed!.guestMemoryBytes).toBeUndefined()
 
   const collector = createCollector({
@@ -69,7 +69,7 @@ it('tells of machines of ours that run', async () => {
   expect(use.problem()).toMatch(/connect|socket|end of file/i)
 })
 
-it('adds up disks and interfaces, and leaves caches out', () => {
+it('sums counters over disks and interfaces, and excludes caches from guest memory usage', () => {
   const lines = [
     'state.state=1',
     'cpu.time=90500000000',

@@ -8,7 +8,7 @@ import { whyDiskUnusable } from './volumes.ts'
 
 const DISK = { name: 'root', volume: 'web-root', bus: 'Virtio', isReadOnly: false } as const
 
-it('a volume that somebody else has open is not given to a machine that writes', async () => {
+it('refuses a volume as a writable disk while another process has it open', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-volumes-'))
   const device = join(directory.path, DISK.volume)
   expect(await whyDiskUnusable(DISK, directory.path)).toBe('ENOENT')

@@ -29,7 +29,7 @@ beforeEach(async () => {
   said = []
   sockets = []
 
-  // As a guest that repeats what it is typed.
+  // Simulates a guest that echoes its input.
   guest = createServer(
     (socket) => void sockets.push(socket.on('data', (data) => socket.write(data))),
   )
@@ -42,14 +42,14 @@ afterEach(() => {
   rmSync(directory, { recursive: true })
 })
 
-it('what is typed reaches the machine, and what it prints comes back whole', async () => {
+it('relays console input to the VM, and all of its output to the client', async () => {
   const long = 'x'.repeat(100_000)
   type(1, long)
   await expect.poll(() => textOf(1)).toBe(long)
   expect(said.every(({ data }) => data.length <= 16_384)).toBe(true)
 })
 
-it('who opens a console ends whoever had it', async () => {
+it('disconnects the current client when another client opens the console', async () => {
   type(1, 'one')
   await expect.poll(() => textOf(1)).toBe('one')
   type(2, 'two')
@@ -60,7 +60,7 @@ it('who opens a console ends whoever had it', async () => {
   })
 })
 
-it('what was still typed into a console that is over opens no other', async () => {
+it('does not reopen a closed console when late input arrives', async () => {
   type(1, 'one')
   type(2, 'two')
   await expect.poll(() => textOf(2)).toBe('two')
@@ -71,16 +71,16 @@ it('what was still typed into a console that is over opens no other', async () =
 })
 
 it.each([
-  ['that stops', () => sockets[0]!.destroy(), 'stopped'],
-  ['that somebody closes', () => type(1, '', true), 'closed'],
-])('a console of a machine %s is over', async (_, end, why) => {
+  ['the VM stops', () => sockets[0]!.destroy(), 'stopped'],
+  ['the client closes it', () => type(1, '', true), 'closed'],
+])('ends a console session when %s', async (_, end, why) => {
   type(1, 'hello')
   await expect.poll(() => textOf(1)).toBe('hello')
   end()
   await expect.poll(() => said.at(-1)?.ended).toContain(why)
 })
 
-it('a machine without a console says so', async () => {
+it('reports an error if the VM has no console socket', async () => {
   consoles.take({ id: 1, machineUid: 'gone', data: new Uint8Array(), closes: false }, tell)
   await expect.poll(() => said.at(-1)?.ended).toContain('check that it is running')
 })

@@ -5,7 +5,7 @@ import { encodePng, isPng, readPpm } from './png.ts'
 const pixels = Buffer.from([255, 0, 0, 255, 0, 9, 0, 0, 0, 1, 2, 3])
 const ppm = (head: string) => Buffer.concat([Buffer.from(head), pixels])
 
-it('a picture of PPM is read, with comments, and one that is cut off is none', () => {
+it('parses a PPM file with comments, and rejects a truncated file', () => {
   const picture = { width: 2, height: 2, pixels }
   expect(readPpm(ppm('P6\n2 2\n255\n'))).toEqual(picture)
   expect(readPpm(ppm('P6\n# by hand\n2 2\n255\n'))).toEqual(picture)
@@ -13,7 +13,7 @@ it('a picture of PPM is read, with comments, and one that is cut off is none', (
   expect(readPpm(ppm('P5\n2 2\n255\n'))).toBeUndefined()
 })
 
-it('a picture becomes a PNG with the same pixels', () => {
+it('encodes a picture as a PNG with the same pixels', () => {
   const png = Buffer.from(encodePng({ width: 2, height: 2, pixels }))
   expect(isPng(png)).toBe(true)
   expect(isPng(pixels)).toBe(false)
@@ -22,6 +22,6 @@ it('a picture becomes a PNG with the same pixels', () => {
   const at = png.indexOf('IDAT')
   const rows = inflateSync(png.subarray(at + 4, at + 4 + png.readUInt32BE(at - 4)))
 
-  // Each row says what is subtracted, then has the first pixel, and how much the next one differs.
+  // Each row has the filter type, the first pixel, and the second pixel's difference from it.
   expect([...rows]).toEqual([1, 255, 0, 0, 0, 0, 9, 1, 0, 0, 0, 1, 2, 3])
 })

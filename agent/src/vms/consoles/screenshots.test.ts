@@ -12,7 +12,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(directory, { recursive: true }))
 
-/** Takes pictures by a virsh that writes `file`, or says `stderr`. */
+/** Takes screenshots with a fake virsh that writes `file`, or fails with `stderr`. */
 function screensOf(file: Uint8Array | undefined, stderr = '') {
   const started: (readonly string[])[] = []
 
@@ -29,7 +29,7 @@ function screensOf(file: Uint8Array | undefined, stderr = '') {
   }
 }
 
-it('an old libvirt writes PPM, which becomes a PNG; no file stays', async () => {
+it('converts a PPM screenshot from an old libvirt to PNG, and leaves no temporary file', async () => {
   const { capture, started } = screensOf(Buffer.from('P6\n1 1\n255\nabc'))
   const [one, other] = await Promise.all([capture('m1'), capture('m1')])
   expect(isPng(one)).toBe(true)
@@ -38,7 +38,7 @@ it('an old libvirt writes PPM, which becomes a PNG; no file stays', async () => 
   expect(readdirSync(join(directory, 'run'))).toEqual([])
 })
 
-it('whatever is wrong is said in the words of libvirt, or with numbers', async () => {
+it('explains a failed screenshot: a libvirt error, an oversized image or an unknown format', async () => {
   const absent = screensOf(undefined, "error: failed to get domain 'm1'\n")
   await expect(absent.capture('m1')).rejects.toThrow('is not running on its node')
 

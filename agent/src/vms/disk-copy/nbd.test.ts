@@ -37,14 +37,14 @@ async function runClient(
   return { requests, serverError, hasClientFailed: code !== 0 }
 }
 
-it('passes on writes, zeros and flushes, also at large offsets', async () => {
+it('forwards NBD write, zero and flush requests to the disk, also at large offsets', async () => {
   const result = await runClient(['write -P 7 1T 2M', 'write -z 512 4k', 'flush'])
 
   expect(result.requests.slice(0, 3)).toEqual([`write ${TIB} 2097152 7`, 'zero 512 4096', 'flush'])
   expect(result).toMatchObject({ serverError: undefined, hasClientFailed: false })
 })
 
-it('keeps the data of concurrent writes apart, although it reuses buffers', async () => {
+it('does not mix up the data of concurrent writes when it reuses buffers', async () => {
   const values = Array.from({ length: 60 }, (_, index) => index + 1)
   const writes = values.map((value) => `aio_write -P ${value} ${value}M ${1 + (value % 7) * 99}k`)
   const intact = new Set<number>()
@@ -61,7 +61,7 @@ it('keeps the data of concurrent writes apart, although it reuses buffers', asyn
   expect(intact).toEqual(new Set(values))
 })
 
-it('fails if the client dies', async () => {
+it('fails the copy if the NBD client dies', async () => {
   const { serverError } = await runClient(['write 0 4k', 'sigraise 9'])
 
   expect(serverError).toBe('the connection to QEMU was closed')

@@ -72,6 +72,6 @@ it.each([
   expect(outcomeOf(desired, qemu, record)).toBe(expected)
 })
 
-it('does not pause the guest without a coordinator', () => {
+it('does not pause the guest for the disk switch while no coordinator is connected', () => {
   expect(outcomeOf('switch', 'mirrored', STARTED, false)).toBe('hold Mirrored')
 })

@@ -45,7 +45,7 @@ it.each<[string, (xml: string) => string]>([
     "a disk in another tool's metadata",
     (xml) => xml.replace('<metadata>', `$&<backup xmlns='urn:backup'>${OTHER_DISK}</backup>`),
   ],
-])('reads the same with %s', (_, edit) => {
+])('parses the same state from domain XML with %s', (_, edit) => {
   expect(edit(live)).not.toBe(live)
   expect(read(edit)).toEqual(read())
 })
@@ -57,7 +57,7 @@ it.each([
   ['that all vCPUs are online', " current='2'", '', { size: { vcpus: 8 } }],
   ['a generated alias', 'ua-be19513423056279', 'net0', { cards: [{ alias: '' }, {}] }],
   ['an unmanaged VM', /<metadata>.*<\/metadata>/s, '', { metadata: undefined }],
-])('detects %s', (_, from, to, expected) => {
+])('detects %s in the domain XML', (_, from, to, expected) => {
   expect(read((xml) => xml.replace(from, to))).toMatchObject(expected)
 })
 

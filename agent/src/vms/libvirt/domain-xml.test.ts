@@ -33,7 +33,7 @@ const render = (change: object) => {
   return { metadata, os: /<os.*<\/os>/.exec(xml)?.[0], xml }
 }
 
-it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system', () => {
+it('renders the firmware for BIOS, UEFI, and UEFI with Secure Boot', () => {
   const type = "<type arch='x86_64' machine='pc-q35-7.2'>hvm</type>"
   const features = (enabled: string) =>
     `<firmware><feature enabled='${enabled}' name='secure-boot'/>` +
@@ -45,7 +45,7 @@ it('starts from BIOS, from UEFI, or from UEFI that knows who signed the system',
   expect(() => render({ firmware: 'Coreboot' })).toThrow('firmware "Coreboot" is invalid')
 })
 
-it('has its seed as a CD, which is no reason to define it anew', () => {
+it('attaches the cloud-init seed as a CD-ROM, whose content does not change the definition', () => {
   const seed = { name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', isReadOnly: true }
   const withSeed = (text: string) =>
     render({ disks: [...vm.disks, { ...seed, files: { 'user-data': text } }] })
@@ -57,7 +57,7 @@ it('has its seed as a CD, which is no reason to define it anew', () => {
   expect(() => withSeed(5 as never)).toThrow('disks[1].files')
 })
 
-it('pins the emulator to the CPU that follows those of the vCPUs', () => {
+it('pins the emulator threads to the dedicated CPU that no vCPU uses', () => {
   const { xml } = render({ vcpus: 2, cpuIds: [4, 5, 6] })
   expect(xml).toContain("<vcpupin vcpu='1' cpuset='5'/><emulatorpin cpuset='6'/>")
 })

@@ -1,4 +1,4 @@
-/** The real virsh, with the driver that libvirt has for tests. */
+/** Tests the real virsh against libvirt's test driver. */
 import { execFileSync } from 'node:child_process'
 import { systemClock } from '@keelson/shared/runtime'
 import { expect, it, onTestFinished } from 'vitest'
@@ -10,17 +10,17 @@ function open(uri = 'test:///default') {
   return (...commands: VirshCommand[]) => virsh.run(commands, 60_000)
 }
 
-it('answers one command after the other in one process, also after a refusal', async () => {
+it('reuses one virsh process for successive commands, even after an error', async () => {
   const run = open()
   await run(['suspend', 'test'])
   await expect(run(['dominfo', 'none'])).rejects.toMatchObject({ code: 'NOT_FOUND' })
   await expect(run(['dominfo', '--none'])).rejects.toThrow("doesn't support option --none")
 
-  // That driver forgets everything with its process.
+  // The test driver's state lasts only as long as the virsh process.
   expect(await run(['domstate', 'test'], ['domid', 'test'])).toBe('paused\n1\n')
 })
 
-it('takes words as words', async () => {
+it('passes arguments to virsh literally, and rejects control characters', async () => {
   const run = open()
   for (const word of ["it's; destroy test", '"a" \\ #b', 'größe', 'x'.repeat(500)]) {
     expect(await run(['echo', word])).toBe(word)
@@ -47,7 +47,7 @@ it('reports a lost connection when virsh dies without a message', async () => {
   })
 })
 
-it('says that libvirt is away', async () => {
+it('throws UNAVAILABLE if libvirt is unreachable', async () => {
   const run = open('qemu+unix:///system?socket=/nonexistent/libvirt-sock')
   const away = { code: 'UNAVAILABLE', message: expect.stringContaining('failed to connect') }
   await expect(run(['list'])).rejects.toMatchObject(away)

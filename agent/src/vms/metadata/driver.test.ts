@@ -22,7 +22,7 @@ const FILES = {
   'user-data': '#cloud-config\n{}\n',
 }
 
-describe('guests ask who they are', () => {
+describe('the instance metadata service', () => {
   let world: TestNodes
   let service: Runner
   let [first, second]: readonly Guest[] = []
@@ -57,7 +57,7 @@ describe('guests ask who they are', () => {
 
     const local = createLocalRunner()
 
-    // The test is not in the network of the host.
+    // The test runs outside the node's network namespace.
     const runner: CommandRunner = {
       ...local,
       run: ({ args = [], file, ...rest }) =>
@@ -97,7 +97,7 @@ describe('guests ask who they are', () => {
       .run('timeout', '2', 'busybox', 'wget', '-qO-', ...more, `http://169.254.169.254/${path}`)
       .catch(() => 'nothing')
 
-  it('each is told about itself, though both have one address', async () => {
+  it('serves each guest its own metadata, even if two tenants use the same IP address', async () => {
     await expect.poll(() => ask(first!, 'latest/meta-data/hostname')).toBe('red-11')
     await expect.poll(() => ask(second!, 'latest/meta-data/hostname')).toBe('blue-11')
     expect(await ask(first!, 'latest/meta-data/public-keys/0/openssh-key')).toBe(KEY)
@@ -105,17 +105,17 @@ describe('guests ask who they are', () => {
     expect(await ask(second!, 'user-data')).toBe('nothing')
   })
 
-  it('who asks for somebody else is told nothing', async () => {
+  it('refuses a request with an X-Forwarded-For header', async () => {
     const forwarded = ['--header', 'X-Forwarded-For: 10.1.0.9']
     expect(await ask(first!, 'user-data', ...forwarded)).toBe('nothing')
   })
 
-  it('nothing is left when nobody may ask any more', async () => {
+  it('removes its network namespaces when no guest uses the service any more', async () => {
     service.offer([])
     await expect.poll(() => first!.run('ip', 'netns', 'list')).not.toContain('keelson-')
   })
 
-  it('who is told its address is told the way, too', async () => {
+  it('announces the route to the metadata address over DHCP', async () => {
     const { staticroutes } = await first!.askDhcp()
     expect(staticroutes).toContain('169.254.169.254/32 0.0.0.0')
   })

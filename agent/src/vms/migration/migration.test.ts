@@ -1,4 +1,4 @@
-/** Guests that change hosts while they run, and what is killed meanwhile: real libvirt and QEMU. */
+/** Live migration with real libvirt and QEMU, including processes that are killed during it. */
 
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -63,7 +63,7 @@ const stateOf = (node: MigrationTestNode) =>
   decodeItem('machine', 'status', node.told()?.status ?? {}).state
 
 const goesOn = (after = two.counted()) =>
-  // One that starts anew counts on only after its boot.
+  // A restarted guest continues counting only after it has booted.
   expect.poll(two.counted).toBeGreaterThan(after)
 
 const leaves = (to: MigrationTestNode): object => ({
@@ -75,20 +75,20 @@ const arrives = (from: MigrationTestNode, to: MigrationTestNode): object => ({
   move: { role: 'Arrives', peer: from.place, address: to.place.address },
 })
 
-/** What a coordinator tells both hosts. */
+/** Sends both nodes the desired state for a migration, as a coordinator does. */
 function send(from: MigrationTestNode, to: MigrationTestNode): void {
   to.want(present(arrives(from, to)))
   from.want(present(leaves(to)))
 }
 
-/** Where the guest is by what both say; undefined while it is on its way. */
+/** The node that has the VM according to both reports; undefined during the migration. */
 function whereIs(from: MigrationTestNode, to: MigrationTestNode): MigrationTestNode | undefined {
   const state = stateOf(from)
   if (stateOf(to) === 'Running' || state === 'Stopped') return to
   return state === 'Running' && from.told()?.message !== '' ? from : undefined
 }
 
-/** Follows a move to its end, as a coordinator does; returns the host that has the guest. */
+/** Completes a migration as a coordinator does, and returns the node that has the VM. */
 async function follow(from: MigrationTestNode, to: MigrationTestNode): Promise<MigrationTestNode> {
   await expect.poll(() => whereIs(from, to)).toBeDefined()
   const on = whereIs(from, to)!
@@ -102,7 +102,7 @@ async function follow(from: MigrationTestNode, to: MigrationTestNode): Promise<M
   await expect.poll(() => on.told()).toMatchObject(running)
   expect([on.state(), off.state()]).toEqual([expect.stringMatching(/^running/), ''])
 
-  // Its network card is plugged in where it is, and nowhere else.
+  // Only the node that runs the VM has a switch port for its NIC.
   const ports = [on, off].map(({ vswitch }) => vswitch.vsctl('list-ports', 'br0').trim())
   expect(ports).toEqual(['vm020000000001', ''])
 
@@ -117,7 +117,7 @@ function limitSpeed(from: MigrationTestNode, mibPerSecond: number): void {
   from.libvirt.virsh('migrate-setspeed', uid, String(mibPerSecond))
 }
 
-/** Sends the guest, and returns what it does while a part of it has been copied. */
+/** Starts a migration, and returns the VM's state while its memory is partly transferred. */
 async function stateOnTheWay(from: MigrationTestNode, to: MigrationTestNode): Promise<string> {
   await sendSlowly(from, to)
   const state = from.state()
@@ -178,13 +178,13 @@ async function expectToStay(
   limitSpeed(from, 10_000)
 }
 
-describe('a guest', () => {
-  it('gets to another host while it runs', async () => {
+describe('a live migration', () => {
+  it('moves a running VM to the target node without restarting it', async () => {
     const [from, to] = two.hosts
     from.want(present())
     await expect.poll(two.counted).toBeGreaterThan(3)
 
-    // The hosts share this directory, which real nodes do not.
+    // The test nodes share this directory, which real nodes do not.
     rmSync(seedPath(join(directory, 'devices'), seed.volume))
     expect(await stateOnTheWay(from, to)).toMatch(/^running/)
     await expect.poll(() => stateOf(to)).toBe('Running')
@@ -195,11 +195,11 @@ describe('a guest', () => {
     expect(disks).toContain(seed.volume)
     expect(disks).toContain('iops=5000')
 
-    // It was moved, not started: a guest that starts takes seconds to count.
+    // libvirt's reason shows that the VM was migrated, not restarted.
     expect(to.state()).toMatch(/^running \((unpaused|migrated)\)/)
   })
 
-  it('stays when it is called back', async () => {
+  it('leaves the VM running on the source if the migration is cancelled', async () => {
     const [to, from] = two.hosts
     // At full speed, the migration could finish before it is cancelled.
     limitSpeed(from, 1)
@@ -208,7 +208,7 @@ describe('a guest', () => {
 
     const before = from.state()
 
-    // It is announced once more while it is on its way, as when its lease is made longer.
+    // The target gets the request again during the migration, as when its lease is extended.
     const again = { role: 'Arrives', peer: from.place, address: to.place.address, until: 2 ** 50 }
     to.want(present({ isRunning: false, move: again }))
     to.want(absent)
@@ -222,7 +222,7 @@ describe('a guest', () => {
     expect(two.setbacks).toEqual([])
   })
 
-  it('stays when what it writes does not reach the other host', async () => {
+  it('leaves the VM on the source if a volume does not replicate to the target', async () => {
     const [to, from] = two.hosts
     const before = from.state()
     from.tell({ apart: ['data'] })
@@ -235,7 +235,7 @@ describe('a guest', () => {
     expect(from.state()).toBe(before)
   })
 
-  it('does not go on where its last writes have not arrived', async () => {
+  it('does not resume the VM on a target that may lack its last writes', async () => {
     const [to, from] = two.hosts
     from.tell({ apartOnceGone: ['data'] })
     send(from, to)
@@ -248,37 +248,37 @@ describe('a guest', () => {
     expect(two.setbacks).toEqual([])
   })
 
-  it('stands still on its way where an emulator would lose what it writes', async () => {
+  it('pauses the VM during the transfer if the emulator could miss memory writes', async () => {
     const [to, from] = two.hosts
     await from.killAgent({ isEmulatorSound: false })
     expect(await stateOnTheWay(from, to)).toMatch(/^paused/)
     expect(await follow(from, to)).toBe(to)
   })
 
-  // From here on it stands still in one direction, and runs in the other.
+  // From here on, the VM migrates paused in one direction and live in the other.
   const faults: readonly (readonly [
     string,
     (from: MigrationTestNode, to: MigrationTestNode) => unknown,
   ])[] = [
-    ['the old agent', (from) => from.killAgent()],
-    ['the libvirt that it gets to', (_, to) => to.libvirt.killDaemon()],
-    ['the guest itself', (from) => from.libvirt.killVm(uid)],
-    ['the new agent', (_, to) => to.killAgent()],
-    ['the libvirt that it comes from', (from) => from.libvirt.killDaemon()],
-    ['its copy', (_, to) => to.libvirt.killVm(uid)],
+    ["the source's agent", (from) => from.killAgent()],
+    ["the target's libvirtd", (_, to) => to.libvirt.killDaemon()],
+    ["the source's QEMU", (from) => from.libvirt.killVm(uid)],
+    ["the target's agent", (_, to) => to.killAgent()],
+    ["the source's libvirtd", (from) => from.libvirt.killDaemon()],
+    ["the target's QEMU", (_, to) => to.libvirt.killVm(uid)],
   ]
 
-  // Each costs some 10 s of a processor.
+  // Each case takes about 10 s of CPU time.
   const rounds = Number(process.env.MOVE_ROUNDS ?? 0)
   const chosen = rounds > 0 ? Array(rounds).fill(faults).flat() : faults.slice(0, 1)
 
-  it.each(chosen)('is on one host when %s is killed', async (_, kill) => {
+  it.each(chosen)('leaves the VM on exactly one node if %s is killed', async (_, kill) => {
     const [from, to] = sourceAndTarget()
     send(from, to)
     await expect.poll(() => to.state(), { interval: 20 }).not.toBe('')
     await new Promise((resolve) => setTimeout(resolve, rounds * Math.random() * 5_000))
 
-    // What is to be killed may have got away by now.
+    // The process to kill may have exited already.
     await Promise.resolve([from, to] as const)
       .then((nodes) => kill(...nodes))
       .catch(() => undefined)
@@ -417,7 +417,7 @@ describe('a direct migration', () => {
     await expectToStay(from, to, pid)
   })
 
-  it('does not wait for TCP if the target goes silent during the switchover', async () => {
+  it('does not wait for a TCP timeout if the target is unreachable during the switchover', async () => {
     const [from, to] = sourceAndTarget()
     const pid = from.libvirt.pidOf(uid)
     await sendUntilSwitchover(from, to)
@@ -428,5 +428,6 @@ describe('a direct migration', () => {
     await expectToStay(from, to, pid)
   })
 
-  it('succeeds after all those failures', () => expectDirect(...sourceAndTarget()))
+  it('still succeeds after earlier migrations have failed', () =>
+    expectDirect(...sourceAndTarget()))
 })

@@ -31,7 +31,7 @@ type Case = [
   does: string | undefined,
 ]
 
-/** The step that is next, or how the machine fares if there is none. */
+/** The next step, or the VM's state if there is no step. */
 function plan(power: DomainPowerState | undefined, rest: Partial<VmPlanInput>) {
   const links = { disks: [], faults: new Map(), links: [], hasAgent: false, isEmulated: false }
   const observed = power && { power, metadata, compute: 'c', ...links }
@@ -40,35 +40,65 @@ function plan(power: DomainPowerState | undefined, rest: Partial<VmPlanInput>) {
   return next?.step?.type ?? next?.state
 }
 
-describe('the old host', () => {
+describe('the source node', () => {
   it.each<Case>([
-    ['sends its guest', on, { order: leaves }, 'Depart'],
-    ['says how far it is', on, { order: leaves, ...outgoing('UnderWay') }, 'Migrating'],
-    ['says why it stays', on, { order: leaves, ...outgoing('GivenUp') }, 'Running'],
-    ['starts none', undefined, { order: leaves }, 'Stopped'],
-    ['starts none that has ended', crashed, { order: leaves }, 'Stopped'],
-    ['gives its word', undefined, { order: leaves, record: left }, 'Depart'],
-    ['gives it for one that libvirt keeps', moved, { order: leaves, record: left }, 'Depart'],
-    ['gives it when called back too late', undefined, { order: waits, record: left }, 'Depart'],
+    ['starts migrating a running VM', on, { order: leaves }, 'Depart'],
     [
-      'gives it for one whose end libvirt has missed',
+      'reports a migration in progress',
+      on,
+      { order: leaves, ...outgoing('UnderWay') },
+      'Migrating',
+    ],
+    [
+      'reports Running after a failed migration',
+      on,
+      { order: leaves, ...outgoing('GivenUp') },
+      'Running',
+    ],
+    ['does not start a VM that has no domain', undefined, { order: leaves }, 'Stopped'],
+    ['does not restart a crashed VM', crashed, { order: leaves }, 'Stopped'],
+    ['hands over a VM that has left', undefined, { order: leaves, record: left }, 'Depart'],
+    [
+      'hands over a migrated VM that libvirt still lists',
+      moved,
+      { order: leaves, record: left },
+      'Depart',
+    ],
+    [
+      'hands over a VM that left before the cancellation',
+      undefined,
+      { order: waits, record: left },
+      'Depart',
+    ],
+    [
+      'hands over a VM that has left although libvirt reports a crash',
       crashed,
       { order: leaves, record: { ...left, hasLeft: true } },
       'Depart',
     ],
-    ['gives none for one that crashed', crashed, { order: leaves, record: left }, 'Stopped'],
-    ['waits for the other host', crashed, { order: waits }, 'Starting'],
-    ['waits for one that it never had', undefined, { order: waits }, 'Starting'],
+    ['does not hand over a VM that crashed', crashed, { order: leaves, record: left }, 'Stopped'],
+    ['waits for the target to release a crashed VM', crashed, { order: waits }, 'Starting'],
     [
-      'waits for it also if that says to have nothing',
+      'waits for the target to release a VM with no domain',
+      undefined,
+      { order: waits },
+      'Starting',
+    ],
+    [
+      'waits for the release even if the target denies having the VM',
       undefined,
       { order: waits, record: left, ...outgoing('Lost') },
       'Starting',
     ],
-    ['keeps one that was called back', on, { order: waits }, undefined],
-    ['starts again once it may', undefined, { record: left }, 'Forget'],
+    ['keeps the VM running after a cancellation', on, { order: waits }, undefined],
     [
-      'has it run on if libvirt did not',
+      'clears the record of a failed migration, so the VM can start',
+      undefined,
+      { record: left },
+      'Forget',
+    ],
+    [
+      'resumes a VM that libvirt left paused after a failed migration',
       { is: 'Paused', by: 'Libvirt' },
       { record: left },
       'Resume',
@@ -78,26 +108,46 @@ describe('the old host', () => {
   })
 })
 
-describe('the new host', () => {
+describe('the target node', () => {
   it.each<Case>([
-    ['starts none', undefined, { order: arrives }, 'Arriving'],
-    ['leaves a copy alone', paused, { order: arrives, record: copy }, 'Arriving'],
+    ['does not start an expected VM itself', undefined, { order: arrives }, 'Arriving'],
     [
-      'drops a copy in time',
+      'keeps the VM paused until the handover',
+      paused,
+      { order: arrives, record: copy },
+      'Arriving',
+    ],
+    [
+      "destroys the paused copy at the migration's deadline",
       paused,
       { order: { ...arrives, until: NOW }, record: copy },
       'SwitchOff',
     ],
-    ['has its guest go on', paused, { order: arrives, record: taken }, 'TakeOver'],
-    ['says that it runs', on, { order: arrives, record: taken }, 'Running'],
-    ['never runs a copy', paused, { record: copy }, 'SwitchOff'],
-    ['takes nothing that runs for a copy', on, { record: copy }, undefined],
-    ['drops a copy', paused, { wanted: undefined, record: copy }, 'SwitchOff'],
-    ['lets a word come', paused, { wanted: undefined, record: copy, isIncoming: true }, 'Arriving'],
-    ['keeps one that came too late', on, { wanted: undefined, record: taken }, 'Running'],
-    ['forgets how it came', on, { record: taken }, 'NoteStart'],
+    ['resumes the VM after the handover', paused, { order: arrives, record: taken }, 'TakeOver'],
+    ['reports Running after the handover', on, { order: arrives, record: taken }, 'Running'],
+    ['never resumes a copy without a handover', paused, { record: copy }, 'SwitchOff'],
+    ['does not mistake a running VM for a migration copy', on, { record: copy }, undefined],
     [
-      'ends the takeover at an I/O error',
+      'destroys the copy after a cancellation',
+      paused,
+      { wanted: undefined, record: copy },
+      'SwitchOff',
+    ],
+    [
+      'keeps a cancelled copy while the source may still hand it over',
+      paused,
+      { wanted: undefined, record: copy, isIncoming: true },
+      'Arriving',
+    ],
+    [
+      'keeps a VM that was handed over despite a cancellation',
+      on,
+      { wanted: undefined, record: taken },
+      'Running',
+    ],
+    ['records a normal start once the migration is over', on, { record: taken }, 'NoteStart'],
+    [
+      'does not repeat the takeover of a VM paused by an I/O error',
       { is: 'Paused', by: 'Disk' },
       { record: taken },
       'NoteStart',
@@ -107,7 +157,7 @@ describe('the new host', () => {
   })
 })
 
-it('leaves machines alone that stay where they are', () => {
+it('plans no migration step for a VM that is not migrating', () => {
   expect([plan(on, {}), plan(crashed, {}), plan(undefined, {})]).toEqual([
     undefined,
     undefined,
@@ -115,7 +165,7 @@ it('leaves machines alone that stay where they are', () => {
   ])
 })
 
-it('refuses orders that it cannot read', () => {
+it('rejects a VM spec with a malformed migration request', () => {
   const readMoveOrder = (fields: object) => readVmSpec({ ...MINIMAL_VM, ...fields }).move
   expect(readMoveOrder({})).toBe(undefined)
   expect(readMoveOrder({ move: leaves })).toEqual(leaves)

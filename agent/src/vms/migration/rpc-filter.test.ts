@@ -10,7 +10,7 @@ function message(program: number, procedure: number, body = '', type = 0, status
   return Buffer.concat([head, Buffer.from(body)])
 }
 
-it.each([1, 7, 28, 1_000])('lets only a machine through, in pieces of %i bytes', (pieceBytes) => {
+it.each([1, 7, 28, 1_000])('allows only migration calls, in %i-byte chunks', (pieceBytes) => {
   const gate = createRpcFilter()
 
   const pass = (...messages: readonly Buffer[]) => {
@@ -20,7 +20,7 @@ it.each([1, 7, 28, 1_000])('lets only a machine through, in pieces of %i bytes',
 
   const other = message(LIBVIRT, 10)
 
-  // What looks like a call within the memory of a guest is none.
+  // Guest memory that looks like an RPC header is not treated as a call.
   pass(message(LIBVIRT, 66), message(LIBVIRT, 304, other.toString('ascii')), message(0x6b656570, 1))
   expect(() => pass(message(LIBVIRT, 304, 'memory'), other)).toThrow(
     'libvirt call 10 of program 20008086 is not part of a migration',
@@ -28,17 +28,17 @@ it.each([1, 7, 28, 1_000])('lets only a machine through, in pieces of %i bytes',
 })
 
 it.each([
-  ['another program', message(0x20008087, 1), /is not part of a migration/],
-  ['no message', Buffer.alloc(28), /invalid libvirt message length: 0 bytes/],
-])('stops %s', (_, wrong, why) => {
+  ['a call to another RPC program', message(0x20008087, 1), /is not part of a migration/],
+  ['a message with an invalid length', Buffer.alloc(28), /invalid libvirt message length: 0 bytes/],
+])('rejects %s', (_, wrong, why) => {
   expect(() => createRpcFilter()(wrong)).toThrow(why)
 })
 
 it.each([
-  ['that it has the guest', message(LIBVIRT, 306, 'domain', 1), 1],
-  ['that it has not', message(LIBVIRT, 306, 'error', 1, 1), 0],
-  ['that it is ready for one', message(LIBVIRT, 304, '', 1), 0],
-])('hears the other libvirt say %s', (_, reply, times) => {
+  ['a successful Finish', message(LIBVIRT, 306, 'domain', 1), 1],
+  ['a failed Finish', message(LIBVIRT, 306, 'error', 1, 1), 0],
+  ['a successful Prepare', message(LIBVIRT, 304, '', 1), 0],
+])('detects whether the migration has finished from the reply to %s', (_, reply, times) => {
   let heard = 0
   detectMigrationFinish(() => heard++)(reply)
   expect(heard).toBe(times)

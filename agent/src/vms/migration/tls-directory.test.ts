@@ -29,7 +29,7 @@ beforeEach(() => {
   return () => rmSync(root, { recursive: true })
 })
 
-it('serves one migration at a time, and ignores a repeated release', async () => {
+it('leases the TLS directory to one migration at a time, and ignores a repeated release', async () => {
   const directory = openTlsDirectory(root)
   const first = directory.lease()
   await first.install('server', server)

@@ -20,53 +20,57 @@ flushCompileCache()
 const node = JSON.parse(process.argv[2]!) as Omit<VmDriverDeps, 'runner'>
 const level = process.env.KEELSON_LOG_LEVEL === 'debug' ? 'debug' : 'silent'
 const log = createLogger({ process: 'agent', level })
-let document: TestAgentInput | undefined
+let input: TestAgentInput | undefined
 /** Number of the latest desired state in effect. */
-let number = 0
-let said: TestAgentReport | undefined
+let appliedNumber = 0
+let lastReport: TestAgentReport | undefined
 let pause: PauseLease | undefined
-let release: (() => void) | undefined
+let thaw: (() => void) | undefined
 
 const cluster: ClusterView = {
-  isCoordinatorConnected: () => document?.isCoordinatorConnected ?? false,
+  isCoordinatorConnected: () => input?.isCoordinatorConnected ?? false,
   async findApart(volumes) {
-    const { apart = [], apartOnceGone = [], items = [] } = document ?? {}
+    const { apart = [], apartOnceGone = [], items = [] } = input ?? {}
     const uid = items[0]?.uid ?? ''
     const { pid } = await openVmRecordStore(node.notesDirectory).read(uid)
     const isGone = pid !== undefined && !(await isVmProcess(uid, pid, node.sysroot))
     return volumes.find((name) => apart.includes(name) || (isGone && apartOnceGone.includes(name)))
   },
   standings() {
-    const usual = { peerVerdict: 'Given', isUsable: true, sizeBytes: 0 } as const
-    const all = Object.entries(document?.standings ?? {})
-    return new Map(all.map(([name, standing]) => [name, { ...usual, ...standing }]))
+    const defaults = { peerVerdict: 'Given', isUsable: true, sizeBytes: 0 } as const
+    const overrides = Object.entries(input?.standings ?? {})
+    return new Map(overrides.map(([name, access]) => [name, { ...defaults, ...access }]))
   },
 }
 
 const runner = startRunner(
   [(context) => createVmDriver({ ...node, runner: createLocalRunner() }, context)],
-  { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(tell) },
+  { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(sendReport) },
 )
 
-function tell(): void {
-  const told = { document: number, observed: runner.observed(), kinds: runner.capabilities() }
-  if (said && sameData(said, told)) return
+function sendReport(): void {
+  const report = {
+    document: appliedNumber,
+    observed: runner.observed(),
+    kinds: runner.capabilities(),
+  }
+  if (lastReport && sameData(lastReport, report)) return
 
-  said = told
-  log.debug({ ...told }, 'told')
-  process.send?.(told)
+  lastReport = report
+  log.debug({ ...report }, 'told')
+  process.send?.(report)
 }
 
-setInterval(tell, 200)
+setInterval(sendReport, 200)
 process.on('message', async (message: TestAgentInput) => {
-  document = message
+  input = message
   runner.offer(message.items)
   runner.volumesChanged()
   await pause?.resume()
-  release?.()
-  release = message.still.length > 0 ? await runner.quiesce(message.still) : undefined
+  thaw?.()
+  thaw = message.still.length > 0 ? await runner.quiesce(message.still) : undefined
   pause = message.pauseMs ? await runner.pause(message.still, message.pauseMs) : undefined
-  number = Math.max(number, message.number)
-  tell()
+  appliedNumber = Math.max(appliedNumber, message.number)
+  sendReport()
 })
 process.on('disconnect', () => process.exit())

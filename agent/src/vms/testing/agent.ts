@@ -12,11 +12,11 @@ export interface TestAgentInput {
   readonly number: number
   readonly items: readonly DesiredItem[]
   readonly isCoordinatorConnected: boolean
-  /** By volume; those that are not in it have nothing against anything. */
+  /** The access to each volume, by name. Unlisted volumes have no restrictions. */
   readonly standings: Readonly<Record<string, Partial<LocalVolumeAccess>>>
   /** Volumes whose writes reach no other node. */
   readonly apart?: readonly string[]
-  /** The same, from when a guest that leaves has ended here. */
+  /** Volumes that stop replicating once the migrating VM's QEMU has exited on this node. */
   readonly apartOnceGone?: readonly string[]
   /** Volumes of which a snapshot is being taken. */
   readonly still: readonly string[]
@@ -33,62 +33,64 @@ export interface TestAgentReport {
 
 /** An agent that starts when it is given a desired state. */
 export interface TestAgent {
-  /** Gives it these items. */
+  /** Replaces the desired items. */
   want(...items: readonly DesiredItem[]): void
   /** Updates part of the desired state, and keeps the rest. */
   tell(change: Partial<Omit<TestAgentInput, 'number'>>): void
   /** The status reported for a VM since the latest desired state. */
   told(uid: string): ObservedItem | undefined
-  /** Undefined while it is not running. */
+  /** Undefined while the agent is not running. */
   pid(): number | undefined
   kinds(): readonly string[]
-  /** As `kill -9`; the next one is started with `change`. */
+  /** Like `kill -9`. The next agent process starts with `change` applied to its settings. */
   killAgent(change?: Partial<VmDriverDeps>): Promise<void>
 }
 
 /** The agent of a node, in the network namespace of the process `networkPid`. */
 export function createTestAgent(
-  first: Omit<VmDriverDeps, 'runner'>,
+  initialDeps: Omit<VmDriverDeps, 'runner'>,
   networkPid = process.pid,
 ): TestAgent {
-  let node = first
+  let node = initialDeps
   let agent: ChildProcess | undefined
-  let document: TestAgentInput = {
+  let input: TestAgentInput = {
     number: 0,
     items: [],
     isCoordinatorConnected: true,
     standings: {},
     still: [],
   }
-  let said: TestAgentReport | undefined
+  let report: TestAgentReport | undefined
 
-  const tell: TestAgent['tell'] = (change) => {
-    const standings = { ...document.standings, ...change.standings }
-    document = { ...document, ...change, standings, number: document.number + 1 }
+  const sendInput: TestAgent['tell'] = (change) => {
+    const standings = { ...input.standings, ...change.standings }
+    input = { ...input, ...change, standings, number: input.number + 1 }
     agent ??= fork(join(import.meta.dirname, 'agent-main.ts'), [JSON.stringify(node)], {
       execPath: 'nsenter',
       execArgv: ['--net', `--target=${networkPid}`, process.execPath],
       env: { ...process.env, PATH: toolPath() },
     }).on('message', (message) => {
-      said = message as TestAgentReport
+      report = message as TestAgentReport
     })
-    agent.send(document)
+    agent.send(input)
   }
 
   return {
-    tell,
-    want: (...items) => tell({ items }),
+    tell: sendInput,
+    want: (...items) => sendInput({ items }),
     told: (uid) =>
-      said?.document === document.number ? said.observed.find((one) => one.uid === uid) : undefined,
+      report?.document === input.number
+        ? report.observed.find((item) => item.uid === uid)
+        : undefined,
     pid: () => agent?.pid,
-    kinds: () => said?.kinds ?? [],
+    kinds: () => report?.kinds ?? [],
     async killAgent(change) {
       node = { ...node, ...change }
       const ended = agent && once(agent, 'exit')
       agent?.kill('SIGKILL')
       await ended
       agent = undefined
-      said = undefined
+      report = undefined
     },
   }
 }

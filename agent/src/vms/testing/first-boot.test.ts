@@ -80,7 +80,7 @@ function vm(userData: string) {
   return { kind: 'machine', uid, intent: 'Present', spec } as const
 }
 
-it('a guest begins as an image from a web server, and does what it is told first', async () => {
+it('boots a VM from a downloaded image, and runs its cloud-init user data', async () => {
   host.makeVolume(copy.name, { sizeBytes: 32 * MIB })
   const sha256 = createHash('sha256').update(content).digest('hex')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/guest.qcow2`
@@ -103,7 +103,7 @@ it('a guest begins as an image from a web server, and does what it is told first
 
   const before = readFileSync(path)
 
-  // Told something else, the guest goes on with what it has until it starts again.
+  // Changed user data does not replace the seed until the next start.
   host.want(vm('#!/bin/sh\n'))
   await expect.poll(() => host.told(uid)).toMatchObject({ phase: 'Ready' })
   expect(host.told(uid)?.message).not.toContain('at the next start')

@@ -59,7 +59,7 @@ const DISK = `#!/bin/sh
 for d in /sys/block/vd*; do [ "$(cat $d/serial)" != "$1" ] || echo /dev/\${d##*/}; done
 `
 
-/** Keeps the word "keel" at a place in the TPM; by messages of TPM 2.0 in hexadecimal. */
+/** Defines, writes or reads a TPM NV index that holds "keel", with raw TPM 2.0 commands. */
 const TPM = `#!/bin/sh
 owner=40000001 place=01500016 password=00000009400000090000000000
 case $1 in
@@ -76,7 +76,7 @@ const POWER_OFF = '#!/bin/sh\nsync; poweroff -f\n'
 const BOOT = 'DEFAULT linux\nLABEL linux\nKERNEL vmlinuz\nINITRD initrd\nAPPEND '
 const ARGUMENTS = 'console=ttyS0 quiet no_timer_check tsc=unstable memhp_default_state=online\n'
 
-/** Debian has a busybox that needs libraries, and one that does not. */
+/** Copies shared libraries as needed: Debian has both a dynamic and a static busybox. */
 const UNPACK = `
 unpack() { package=$1; shift; dpkg-deb --fsys-tarfile $package | tar -x --wildcards "$@"; }
 unpack linux-image-*.deb './boot/vmlinuz*' ${MODULES.map((name) => `'*/${name}.ko'`).join(' ')}
@@ -115,7 +115,7 @@ export function makeGuestImage(directory: string): string {
     [join(root, 'bin/disk'), DISK],
     [join(root, 'bin/tpm'), TPM],
     [join(button, '00000080'), POWER_OFF],
-    // As the guest agent calls it.
+    // The guest agent runs this command to shut down.
     [join(root, 'sbin/shutdown'), POWER_OFF],
   ] as const) {
     writeFileSync(path, text)

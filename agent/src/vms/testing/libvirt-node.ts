@@ -12,15 +12,15 @@ import { toolPath } from '@keelson/shared/exec'
 
 /** A test node with libvirt. */
 export interface LibvirtNode {
-  /** Where virsh finds its daemon. */
+  /** The libvirt connection URI. */
   readonly uri: string
-  /** A process in its namespaces. */
+  /** The PID of a process in the node's namespaces. */
   readonly pid: number
   /** Runs a tool on the node and returns its output. */
   run(file: string, ...args: readonly string[]): string
-  /** Runs virsh; returns what it prints. */
+  /** Runs virsh and returns its output. */
   virsh(...args: readonly string[]): string
-  /** Puts a file among the settings of libvirt. */
+  /** Writes a file in the node's /etc/libvirt. */
   write(name: string, text: string): void
   /** Defines a VM in libvirt. */
   define(xml: string): void
@@ -32,23 +32,23 @@ export interface LibvirtNode {
   killVm(name: string): void
   /** The PID of a VM's QEMU, as seen by `run`. */
   pidOf(name: string): string
-  /** How soon the kernel kills it when memory is short. */
+  /** The oom_score_adj of a VM's QEMU. */
   scoreOf(name: string): number
   stop(): Promise<void>
 }
 
 /** Otherwise Debian's defaults, so QEMU runs as libvirt-qemu. AppArmor is tested in the lab. */
-const QEMU = `security_driver = "none"
+const QEMU_CONF = `security_driver = "none"
 stdio_handler = "file"
 # The default list without /dev/kvm, which is masked here.
 cgroup_device_acl = ["/dev/null", "/dev/full", "/dev/zero", "/dev/random", "/dev/urandom", "/dev/ptmx"]
 `
 
 /**
- * Without KVM, QEMU before 9.0 misses writes of a guest that is being copied, but only in memory
+ * Without KVM, QEMU before 9.0 misses guest writes during a live migration, but only in memory
  * whose size is a multiple of 256 KiB. Guests of 128, 384 or 1408 MiB get 8 KiB less.
  */
-const SOUND_EMULATOR = `#!/bin/bash
+const QEMU_WRAPPER = `#!/bin/bash
 args=()
 for arg; do
   for mib in 128 384 1408; do
@@ -66,7 +66,7 @@ exec /usr/bin/qemu-system-x86_64 "\${args[@]}"
  * The node's init process. Inherited mounts would keep other tests' disks in use. Some clouds have
  * a /dev/kvm on which guests fail early; libvirt ignores it if it is not writable.
  */
-const FIRST = `
+const INIT_SCRIPT = `
 awk '$1 ~ "^/dev/" && $2 != "/" { print $2 }' /proc/mounts | xargs -r umount -l 2>/dev/null
 mkdir -p /etc/pki /etc/libvirt /var/lib/libvirt /var/log/libvirt /var/cache/libvirt
 mount --bind etc /etc/libvirt
@@ -85,11 +85,11 @@ sleep infinity & wait
 
 /**
  * Creates a node with a running libvirtd and its own `directory`, in the network namespace of the
- * process with PID `neighbour`.
+ * process with PID `networkPid`.
  */
 export async function createLibvirtNode(
   directory: string,
-  neighbour: number,
+  networkPid: number,
 ): Promise<LibvirtNode> {
   for (const path of ['run', 'etc', 'lib', 'log', 'cache']) {
     mkdirSync(join(directory, path), { recursive: true })
@@ -102,8 +102,8 @@ export async function createLibvirtNode(
 
   const write = (name: string, text: string) => writeFileSync(join(directory, 'etc', name), text)
   write('libvirtd.conf', `host_uuid = "${randomUUID()}"\nauth_unix_rw = "none"\n`)
-  write('qemu.conf', QEMU)
-  writeFileSync(join(directory, 'etc/qemu-system-x86_64'), SOUND_EMULATOR, { mode: 0o755 })
+  write('qemu.conf', QEMU_CONF)
+  writeFileSync(join(directory, 'etc/qemu-system-x86_64'), QEMU_WRAPPER, { mode: 0o755 })
 
   // The package that creates this user would also start a system-wide libvirtd.
   for (const [file, rest] of [
@@ -116,11 +116,11 @@ export async function createLibvirtNode(
   }
 
   const env = { ...process.env, PATH: toolPath(), LC_ALL: 'C' }
-  const links = ['nsenter', '--net', `--target=${neighbour}`]
-  const spaces = ['unshare', '--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child']
+  const enterNetwork = ['nsenter', '--net', `--target=${networkPid}`]
+  const unshare = ['unshare', '--mount', '--uts', '--ipc', '--pid', '--fork', '--kill-child']
   const holder = spawn(
     'setpriv',
-    ['--pdeathsig', 'KILL', ...links, ...spaces, 'bash', '-c', FIRST],
+    ['--pdeathsig', 'KILL', ...enterNetwork, ...unshare, 'bash', '-c', INIT_SCRIPT],
     {
       cwd: directory,
       env,
@@ -130,9 +130,9 @@ export async function createLibvirtNode(
 
   await once(holder.stdout!, 'data')
 
-  const first = readFileSync(`/proc/${holder.pid}/task/${holder.pid}/children`, 'utf8').trim()
+  const initPid = readFileSync(`/proc/${holder.pid}/task/${holder.pid}/children`, 'utf8').trim()
   const run = (file: string, ...args: readonly string[]) =>
-    execFileSync('nsenter', ['--all', `--target=${first}`, file, ...args], {
+    execFileSync('nsenter', ['--all', `--target=${initPid}`, file, ...args], {
       env,
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -151,7 +151,7 @@ export async function createLibvirtNode(
 
   const node: LibvirtNode = {
     uri,
-    pid: Number(first),
+    pid: Number(initPid),
     run,
     virsh,
     write,
@@ -170,8 +170,8 @@ export async function createLibvirtNode(
       holder.kill('SIGKILL')
       await ended
 
-      // The kernel ends the others a moment later.
-      while (existsSync(`/proc/${first}`)) await new Promise((resolve) => setTimeout(resolve, 10))
+      // The kernel kills the other processes of the PID namespace a moment later.
+      while (existsSync(`/proc/${initPid}`)) await new Promise((resolve) => setTimeout(resolve, 10))
     },
   }
 

@@ -51,20 +51,20 @@ export interface MigrationTestNode {
   state(): string
 }
 
-/** Both, and what the guest does. */
+/** Both nodes, and a monitor of the guest's counter. */
 export interface TwoNodes {
   readonly hosts: readonly [MigrationTestNode, MigrationTestNode]
-  /** How far the guest has counted. */
+  /** The counter's current value on disk. */
   counted(): number
   /** The longest time without a new number since the last call, in milliseconds. */
   longestGapMs(): number
-  /** Numbers that came after a higher one: two guests write, or one that is old. */
+  /** Each decrease of the counter, which shows that a second or an outdated guest has written. */
   readonly setbacks: readonly string[]
   stop(): Promise<void>
 }
 
 const CLUSTER = 'cluster-1'
-const LOOK_MS = 4
+const POLL_MS = 4
 
 /** Gives both nodes certificates from a new cluster CA, which is then the only one they trust. */
 export async function issueIdentities(directory: string): Promise<void> {
@@ -88,26 +88,26 @@ export async function issueIdentities(directory: string): Promise<void> {
   }
 }
 
-/** Makes both; `directory` is theirs. */
+/** Creates both nodes in `directory`, which `stop` deletes. */
 export async function createTwoNodes(directory: string, uid: string): Promise<TwoNodes> {
-  const place = (...names: string[]) => join(directory, ...names)
+  const pathOf = (...names: string[]) => join(directory, ...names)
   const env = { ...process.env, PATH: toolPath() }
-  for (const name of ['image', 'devices', 'n1', 'n2']) mkdirSync(place(name), { recursive: true })
-  copyFileSync(makeGuestImage(place('image')), place('boot'))
-  writeFileSync(place('data'), '')
-  truncateSync(place('data'), 2 ** 20)
+  for (const name of ['image', 'devices', 'n1', 'n2']) mkdirSync(pathOf(name), { recursive: true })
+  copyFileSync(makeGuestImage(pathOf('image')), pathOf('boot'))
+  writeFileSync(pathOf('data'), '')
+  truncateSync(pathOf('data'), 2 ** 20)
 
   const loops = ['boot', 'data'].map((name) => {
-    const args = ['--find', '--show', place(name)]
+    const args = ['--find', '--show', pathOf(name)]
     const device = execFileSync('losetup', args, { env, encoding: 'utf8' }).trim()
-    symlinkSync(device, place('devices', name))
+    symlinkSync(device, pathOf('devices', name))
     return device
   })
 
   await issueIdentities(directory)
 
   async function createNode(node: string, number: number): Promise<MigrationTestNode> {
-    const root = place(node)
+    const root = pathOf(node)
     const vswitch = await createTestSwitch()
     await vswitch.start('server')
     vswitch.vsctl('--no-wait', 'init')
@@ -122,7 +122,7 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
         libvirtRoot: `/proc/${libvirt.pid}/root`,
         sysroot: '/',
         libvirtUri: libvirt.uri,
-        deviceDirectory: place('devices'),
+        deviceDirectory: pathOf('devices'),
         notesDirectory: join(root, 'notes'),
         runDirectory: join(root, 'run'),
         switchSocket: vswitch.socket,
@@ -160,37 +160,40 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
     }
   }
 
-  const hosts = [await createNode('n1', 1), await createNode('n2', 2)] as const
-  const [left, permission] = hosts.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
-  execFileSync('ip', `link add ${left} type veth peer ${permission}`.split(' '), { env })
+  const nodes = [await createNode('n1', 1), await createNode('n2', 2)] as const
+  const [firstEnd, secondEnd] = nodes.map(({ vswitch }) => `name cluster netns ${vswitch.pid}`)
+  execFileSync('ip', `link add ${firstEnd} type veth peer ${secondEnd}`.split(' '), { env })
 
-  for (const node of hosts) {
+  for (const node of nodes) {
     node.libvirt.run('ip', 'address', 'add', `${node.place.address}/24`, 'dev', 'cluster')
     node.libvirt.run('ip', 'link', 'set', 'cluster', 'up')
   }
 
-  const [data, line] = [openSync(place('data'), 'r'), Buffer.alloc(32)]
+  const data = openSync(pathOf('data'), 'r')
+  const line = Buffer.alloc(32)
 
-  const counted = () => {
+  const readCounter = () => {
     readSync(data, line, { position: 0 })
     return Number(line.toString().split('\n', 1)[0]!.replaceAll('\0', ''))
   }
 
   const setbacks: string[] = []
-  let [last, since, gapMs] = [0, Date.now(), 0]
-  const watch = setInterval(() => {
-    const now = counted()
-    if (now < last) setbacks.push(`${now} after ${last}`)
-    if (now === last) return
+  let lastCount = 0
+  let changedAt = Date.now()
+  let gapMs = 0
+  const pollTimer = setInterval(() => {
+    const count = readCounter()
+    if (count < lastCount) setbacks.push(`${count} after ${lastCount}`)
+    if (count === lastCount) return
 
-    gapMs = Math.max(gapMs, Date.now() - since)
-    last = now
-    since = Date.now()
-  }, LOOK_MS)
+    gapMs = Math.max(gapMs, Date.now() - changedAt)
+    lastCount = count
+    changedAt = Date.now()
+  }, POLL_MS)
 
   return {
-    counted,
-    hosts,
+    counted: readCounter,
+    hosts: nodes,
     setbacks,
     longestGapMs() {
       const longest = gapMs
@@ -198,10 +201,10 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
       return longest
     },
     async stop() {
-      clearInterval(watch)
+      clearInterval(pollTimer)
       closeSync(data)
 
-      for (const node of hosts) {
+      for (const node of nodes) {
         await node.killAgent()
         await node.libvirt.stop()
         await node.vswitch.stop()

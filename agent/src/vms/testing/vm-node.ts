@@ -26,12 +26,12 @@ export interface TestNode extends TestAgent {
   makeVolume(name: string, content: string | { readonly sizeBytes: number }): void
   growVolume(name: string, sizeBytes: number): void
   /** Creates a volume in a pool with limited capacity, or increases that capacity. */
-  makeThinVolume(name: string, sizeBytes: number, roomBytes: number): void
-  giveRoom(name: string, roomBytes: number): void
-  /** All that is on a volume. */
+  makeThinVolume(name: string, sizeBytes: number, capacityBytes: number): void
+  giveRoom(name: string, capacityBytes: number): void
+  /** The whole content of a volume. */
   readVolume(name: string): string
   /** Runs a command on a VM's serial console and returns its output. */
-  ask(uid: string, command: string, patienceMs?: number): Promise<string>
+  ask(uid: string, command: string, timeoutMs?: number): Promise<string>
   stop(): Promise<void>
 }
 
@@ -39,22 +39,22 @@ const ANSWER_MS = 2_000
 
 /** Creates a node without VMs, with its own `directory`. */
 export async function createVmTestNode(directory: string): Promise<TestNode> {
-  const place = (...names: string[]) => join(directory, ...names)
-  for (const name of ['libvirt', 'devices', 'volumes']) mkdirSync(place(name), { recursive: true })
+  const pathOf = (...names: string[]) => join(directory, ...names)
+  for (const name of ['libvirt', 'devices', 'volumes']) mkdirSync(pathOf(name), { recursive: true })
   const vswitch = await createTestSwitch()
   await vswitch.start('server')
   vswitch.vsctl('--no-wait', 'init')
   await vswitch.start('daemon')
 
-  const libvirt = await createLibvirtNode(place('libvirt'), vswitch.pid)
+  const libvirt = await createLibvirtNode(pathOf('libvirt'), vswitch.pid)
   const agent = createTestAgent({
     node: 'n1',
-    libvirtDirectory: place('libvirt/lib'),
+    libvirtDirectory: pathOf('libvirt/lib'),
     sysroot: '/',
     libvirtUri: libvirt.uri,
-    deviceDirectory: place('devices'),
-    notesDirectory: place('notes'),
-    runDirectory: place('run'),
+    deviceDirectory: pathOf('devices'),
+    notesDirectory: pathOf('notes'),
+    runDirectory: pathOf('run'),
     switchSocket: vswitch.socket,
   })
 
@@ -64,16 +64,16 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
 
   const loops = new Map<string, string>()
   const pools: string[] = []
-  let questions = 0
+  let commandCount = 0
   const mount = (...args: string[]) => void execFileSync('mount', args, { env })
-  const tellOf = (name: string, file: string) =>
+  const reportVolumeSize = (name: string, file: string) =>
     agent.tell({ standings: { [name]: { sizeBytes: statSync(file).size } } })
 
   function attach(name: string, file: string): void {
     const device = losetup('--find', '--show', file)
     loops.set(name, device)
-    symlinkSync(device, place('devices', name))
-    tellOf(name, file)
+    symlinkSync(device, pathOf('devices', name))
+    reportVolumeSize(name, file)
   }
 
   return {
@@ -81,52 +81,52 @@ export async function createVmTestNode(directory: string): Promise<TestNode> {
     libvirt,
     vswitch,
     makeVolume(name, content) {
-      const file = place('volumes', name)
+      const file = pathOf('volumes', name)
       if (typeof content === 'string') copyFileSync(content, file)
       else writeFileSync(file, '')
       if (typeof content === 'object') truncateSync(file, content.sizeBytes)
 
       attach(name, file)
     },
-    makeThinVolume(name, sizeBytes, roomBytes) {
-      const pool = place('volumes', `${name}.pool`)
+    makeThinVolume(name, sizeBytes, capacityBytes) {
+      const pool = pathOf('volumes', `${name}.pool`)
       mkdirSync(pool)
-      mount('-t', 'tmpfs', '-o', `size=${roomBytes}`, 'keelson', pool)
+      mount('-t', 'tmpfs', '-o', `size=${capacityBytes}`, 'keelson', pool)
       pools.push(pool)
       writeFileSync(join(pool, name), '')
       truncateSync(join(pool, name), sizeBytes)
       attach(name, join(pool, name))
     },
-    giveRoom: (name, roomBytes) =>
-      mount('-o', `remount,size=${roomBytes}`, place('volumes', `${name}.pool`)),
+    giveRoom: (name, capacityBytes) =>
+      mount('-o', `remount,size=${capacityBytes}`, pathOf('volumes', `${name}.pool`)),
     growVolume(name, sizeBytes) {
-      truncateSync(place('volumes', name), sizeBytes)
+      truncateSync(pathOf('volumes', name), sizeBytes)
       losetup('--set-capacity', loops.get(name)!)
-      tellOf(name, place('volumes', name))
+      reportVolumeSize(name, pathOf('volumes', name))
     },
-    readVolume: (name) => readFileSync(place('volumes', name), 'latin1'),
-    async ask(uid, command, patienceMs = ANSWER_MS) {
-      const socket = createConnection(place('run', `${uid}.console`)).setEncoding('utf8')
-      socket.setTimeout(patienceMs, () => socket.destroy())
+    readVolume: (name) => readFileSync(pathOf('volumes', name), 'latin1'),
+    async ask(uid, command, timeoutMs = ANSWER_MS) {
+      const socket = createConnection(pathOf('run', `${uid}.console`)).setEncoding('utf8')
+      socket.setTimeout(timeoutMs, () => socket.destroy())
 
       let text = ''
 
-      // A guest also answers what was asked before and given up, so each question has its marks.
-      // The console shows the command as well, where they are in two pieces.
-      const metadata = `${questions++}.`
-      socket.write(`echo BE''GIN${metadata}; ${command}; echo EN''D${metadata}\n`)
+      // Output of an abandoned command can still arrive, so each command has its own markers.
+      // The empty quotes keep the console's echo of the command from matching them.
+      const marker = `${commandCount++}.`
+      socket.write(`echo BE''GIN${marker}; ${command}; echo EN''D${marker}\n`)
 
       try {
         for await (const part of socket) {
           text += part
-          if (text.includes(`\nEND${metadata}`)) break
+          if (text.includes(`\nEND${marker}`)) break
         }
       } catch {
         // The socket is not listening yet.
       }
 
-      const [, answer = ''] = text.split(`\nBEGIN${metadata}`)
-      return answer.slice(0, Math.max(0, answer.indexOf(`\nEND${metadata}`))).trim()
+      const [, answer = ''] = text.split(`\nBEGIN${marker}`)
+      return answer.slice(0, Math.max(0, answer.indexOf(`\nEND${marker}`))).trim()
     },
     async stop() {
       await agent.killAgent()
