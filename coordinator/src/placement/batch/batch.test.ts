@@ -33,7 +33,7 @@ function placedOf({ requests }: Case, { choices, order }: BatchPlacement) {
   return order.map((index) => ({ request: requests[index]!, choice: choices[index]! }))
 }
 
-/** What placing one by one in the given order reaches. */
+/** The result of placing the requests one by one in the given order. */
 function oneByOne({ fleet: original, requests }: Case): number {
   const fleet = original.clone()
   const chooser = createChooser(fleet)
@@ -44,7 +44,7 @@ function oneByOne({ fleet: original, requests }: Case): number {
   }).length
 }
 
-test('no rule is broken, and the order names exactly what has a place', () => {
+test('a batch violates no rule, and its order lists exactly the placed requests', () => {
   for (const seed of SEEDS) {
     const one = randomCase(seed)
     const placement = placeBatch(one.fleet, one.requests, { seed })
@@ -59,7 +59,7 @@ test('no rule is broken, and the order names exactly what has a place', () => {
   }
 })
 
-test('never fewer are placed than in the given order, and in sum more', () => {
+test('a batch never places fewer VMs than one-by-one placement, and more over all seeds', () => {
   let together = 0
   let single = 0
   for (const seed of SEEDS) {
@@ -73,7 +73,7 @@ test('never fewer are placed than in the given order, and in sum more', () => {
   expect(together).toBeGreaterThan(single * 1.02)
 })
 
-test('a request that fits nowhere takes nothing from the others', () => {
+test('a request that fits nowhere takes no capacity from the rest of the batch', () => {
   for (const seed of SEEDS) {
     const one = randomCase(seed)
     const before = placeBatch(one.fleet, one.requests, { seed })
@@ -88,7 +88,7 @@ test('a request that fits nowhere takes nothing from the others', () => {
   }
 })
 
-test('what would fit alone is not left out while nothing else is placed', () => {
+test('a batch places at least one VM exactly when some VM would fit alone', () => {
   for (const seed of SEEDS) {
     const { fleet, requests } = randomCase(seed)
     const { choices, order } = placeBatch(fleet, requests, { seed })
@@ -102,7 +102,7 @@ test('what would fit alone is not left out while nothing else is placed', () => 
   }
 })
 
-test('equal seeds give equal answers, and the fleet stays as it is', () => {
+test('equal seeds give equal batch placements, and the fleet is not modified', () => {
   for (const seed of SEEDS.slice(0, 50)) {
     const { fleet, requests } = randomCase(seed)
     const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])
@@ -112,7 +112,7 @@ test('equal seeds give equal answers, and the fleet stays as it is', () => {
   }
 })
 
-/** Hosts with so much memory each, and a machine that wants some of it. */
+/** Nodes with the given memory, and a VM that requests some of it. */
 function memoryFleet(...sizes: readonly number[]): Fleet {
   const nodes = sizes.map((memory, row) => ({ name: `h${row}`, labels: {}, capacity: { memory } }))
   return createFleet({ nodes, pools: [], failoverColumns: [], lossLabel: '' })

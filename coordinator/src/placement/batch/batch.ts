@@ -8,30 +8,28 @@ import { hardestFirst } from './order.ts'
 import { repairBatch } from './repair.ts'
 import { type BatchWorkspace, createBatchWorkspace } from './workspace.ts'
 
-/** How a batch is placed. */
 export interface BatchOptions {
   /** Equal seeds give equal answers. */
   readonly seed: number
   readonly weights?: ChooseWeights | undefined
-  /** What is tried for requests that find no place at first; 1 if not given, 0 for nothing. */
+  /** Scales the search for requests that do not fit at first. Default: 1; 0 disables it. */
   readonly effort?: number
 }
 
-/** Where a batch goes. */
 export interface BatchPlacement {
-  /** For each request, in the order given, its place, or null. */
+  /** The placement of each request, in the order given; null if it does not fit. */
   readonly choices: readonly (PlacementChoice | null)[]
-  /** Indexes of the placed requests; applied in this order, each choice keeps the rules. */
+  /** Indexes of the placed requests. Applied in this order, each choice satisfies the rules. */
   readonly order: readonly number[]
 }
 
-/** Attempts of the repair for each homeless request, and most of them. */
-const ATTEMPTS_EACH = 20
-const MOST_ATTEMPTS = 200
-/** Batches up to this size are searched by branching in the end. */
+/** Repair attempts per unplaced request, and their overall limit. */
+const ATTEMPTS_PER_REQUEST = 20
+const MAX_ATTEMPTS = 200
+/** Batches up to this size get a backtracking search as a last resort. */
 const SMALL_BATCH = 10
-const NODES = 1000
-const BRANCHES = 4
+const BACKTRACKING_STEPS = 1000
+const BRANCHES_PER_REQUEST = 4
 
 /**
  * Places requests together, one by one, hardest first. If some do not fit, easiest first and the
@@ -48,16 +46,16 @@ export function placeBatch(
 ): BatchPlacement {
   const hardest = hardestFirst(fleet, requests)
 
-  const inOrder = (order: readonly number[]): Attempt => {
-    const board = createBatchWorkspace(fleet, requests, { weights })
-    for (const index of order) board.place(index)
-    return { board, order }
+  const placeInOrder = (order: readonly number[]): Attempt => {
+    const workspace = createBatchWorkspace(fleet, requests, { weights })
+    for (const index of order) workspace.place(index)
+    return { board: workspace, order }
   }
 
-  let best = inOrder(hardest)
+  let best = placeInOrder(hardest)
   if (best.board.count < requests.length && effort > 0) {
     for (const order of [hardest.toReversed(), [...requests.keys()]]) {
-      const other = inOrder(order)
+      const other = placeInOrder(order)
       if (isBetter(other.board, best.board)) best = other
     }
 
@@ -68,67 +66,80 @@ export function placeBatch(
   return { choices: [...choices], order: best.order.filter((index) => choices[index]) }
 }
 
-/** A batch placed in an order. */
+/** The result of placing a batch in one particular order. */
 interface Attempt {
   readonly board: BatchWorkspace
   readonly order: readonly number[]
 }
 
+/** More placed requests win. On a tie, the result that places the earlier request wins. */
 function isBetter({ choices, count }: BatchWorkspace, other: BatchWorkspace): boolean {
   if (count !== other.count) return count > other.count
 
-  const first = choices.findIndex((choice, index) => !choice !== !other.choices[index])
-  return first >= 0 && choices[first] !== null
+  const firstDifference = choices.findIndex((choice, index) => !choice !== !other.choices[index])
+  return firstDifference >= 0 && choices[firstDifference] !== null
 }
 
-/** Those that would not fit even if nothing else of the batch were placed. */
-function impossible(
+/** Finds the requests that would not fit even if nothing else of the batch were placed. */
+function findInfeasible(
   fleet: Fleet,
   requests: readonly VmRequest[],
   indexes: readonly number[],
   weights: ChooseWeights | undefined,
 ): Set<number> {
-  const empty = createBatchWorkspace(fleet, requests, { weights })
+  const emptyWorkspace = createBatchWorkspace(fleet, requests, { weights })
   return new Set(
     indexes.filter((index) => {
-      if (!empty.place(index)) return true
+      if (!emptyWorkspace.place(index)) return true
 
-      empty.take(index)
+      emptyWorkspace.take(index)
       return false
     }),
   )
 }
 
-/** Places more, or others that come earlier. */
+/** Tries to place more requests, or earlier ones: by local search, then by backtracking. */
 function improve(
   fleet: Fleet,
-  { board, order }: Attempt,
+  { board: workspace, order }: Attempt,
   effort: number,
   { seed, weights }: BatchOptions,
 ): void {
-  const homeless = order.filter((index) => !board.choices[index])
-  const hopeless = impossible(fleet, board.requests, homeless, weights)
-  const movable = order.filter((index) => !hopeless.has(index))
-  const hopeful = movable.length - board.count
-  const attempts = Math.ceil(effort * Math.min(MOST_ATTEMPTS, ATTEMPTS_EACH * hopeful))
-  repairBatch(board, { attempts, random: createSeededRandom(seed).next, hopeless, alike: false })
-  if (movable.length > SMALL_BATCH || board.count === movable.length) return
+  const unplaced = order.filter((index) => !workspace.choices[index])
+  const infeasible = findInfeasible(fleet, workspace.requests, unplaced, weights)
+  const feasible = order.filter((index) => !infeasible.has(index))
 
-  const before = [...board.choices]
-  const { count } = board
-  takeAll(board, movable)
-  placeByBranching(board, movable, { nodes: Math.ceil(effort * NODES), branches: BRANCHES })
-  if (board.count > count) return
+  const retryCount = feasible.length - workspace.count
+  const attempts = Math.ceil(effort * Math.min(MAX_ATTEMPTS, ATTEMPTS_PER_REQUEST * retryCount))
+  repairBatch(workspace, {
+    attempts,
+    random: createSeededRandom(seed).next,
+    hopeless: infeasible,
+    alike: false,
+  })
 
-  takeAll(board, movable)
+  if (feasible.length > SMALL_BATCH || workspace.count === feasible.length) return
 
-  for (const index of movable) {
-    if (before[index]) board.put(index, before[index])
+  const previousChoices = [...workspace.choices]
+  const { count } = workspace
+  removePlacements(workspace, feasible)
+  placeByBranching(workspace, feasible, {
+    nodes: Math.ceil(effort * BACKTRACKING_STEPS),
+    branches: BRANCHES_PER_REQUEST,
+  })
+
+  if (workspace.count > count) return
+
+  // Backtracking placed no more requests, so restore the previous placements.
+  removePlacements(workspace, feasible)
+
+  for (const index of feasible) {
+    if (previousChoices[index]) workspace.put(index, previousChoices[index])
   }
 }
 
-function takeAll(board: BatchWorkspace, indexes: readonly number[]): void {
+function removePlacements(workspace: BatchWorkspace, indexes: readonly number[]): void {
   for (const index of indexes) {
-    if (board.choices[index]) board.take(index)
+    if (workspace.choices[index]) workspace.take(index)
   }
 }

@@ -3,68 +3,69 @@ import type { PlacementChoice } from '../fleet/index.ts'
 import type { BatchWorkspace } from './workspace.ts'
 
 /** The extra cost of a node that was already tried. */
-const AVERSION = 1e4
+const TRIED_NODE_PENALTY = 1e4
 
-/** A branching search. */
+/** The limits of the backtracking search. */
 export interface BranchOptions {
-  /** Choices that may be tried. */
+  /** Maximum placements tried in total (nodes of the search tree, not of the cluster). */
   readonly nodes: number
   /** Alternative nodes tried for each request before it is skipped. */
   readonly branches: number
 }
 
 /**
- * Places as many of `indexes` as possible, none of which has a place now. Each request tries its
- * best nodes in turn, and then none, and the requests after it all that follows from that. Stops at
- * once when all are placed.
+ * Places as many as possible of the requests in `indexes`, which must all be unplaced. Searches
+ * depth first: each request is tried on its best nodes in turn, and then skipped. Stops as soon as
+ * all requests are placed.
  */
 export function placeByBranching(
-  board: BatchWorkspace,
+  workspace: BatchWorkspace,
   indexes: readonly number[],
-  { branches, nodes }: BranchOptions,
+  { branches, nodes: maxSteps }: BranchOptions,
 ): void {
-  let left = nodes
+  let stepsLeft = maxSteps
   let best: (PlacementChoice | null)[] = indexes.map(() => null)
   let bestCount = -1
 
-  function search(depth: number, count: number): void {
-    if (count + indexes.length - depth <= bestCount) return
+  function search(depth: number, placedCount: number): void {
+    const reachableCount = placedCount + indexes.length - depth
+    if (reachableCount <= bestCount) return
 
     const index = indexes[depth]
     if (index === undefined) {
-      bestCount = count
-      best = indexes.map((placed) => board.choices[placed] ?? null)
+      bestCount = placedCount
+      best = indexes.map((placed) => workspace.choices[placed] ?? null)
       return
     }
 
-    let taste: Float64Array | undefined
-    const tried = new Set<number>()
-    for (let branch = 0; branch < branches && left > 0; branch++) {
-      left--
-      if (!board.place(index, taste)) break
+    let nodeBias: Float64Array | undefined
+    const triedNodes = new Set<number>()
+    for (let branch = 0; branch < branches && stepsLeft > 0; branch++) {
+      stepsLeft--
+      if (!workspace.place(index, nodeBias)) break
 
-      const { node } = board.choices[index]!
-      if (tried.has(node)) {
-        board.take(index)
+      const { node } = workspace.choices[index]!
+      if (triedNodes.has(node)) {
+        workspace.take(index)
         break
       }
 
-      tried.add(node)
-      search(depth + 1, count + 1)
-      board.take(index)
+      triedNodes.add(node)
+      search(depth + 1, placedCount + 1)
+      workspace.take(index)
       if (bestCount === indexes.length) return
 
       // The node is penalized, not forbidden, so that another is chosen if there is one.
-      taste = taste?.slice() ?? new Float64Array(board.fleet.nodeCount)
-      taste[node] = -AVERSION
+      nodeBias = nodeBias?.slice() ?? new Float64Array(workspace.fleet.nodeCount)
+      nodeBias[node] = -TRIED_NODE_PENALTY
     }
 
-    search(depth + 1, count)
+    search(depth + 1, placedCount)
   }
 
   search(0, 0)
 
   for (const [depth, index] of indexes.entries()) {
-    if (best[depth]) board.put(index, best[depth])
+    if (best[depth]) workspace.put(index, best[depth])
   }
 }

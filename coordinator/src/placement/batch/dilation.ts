@@ -3,49 +3,50 @@
  * the search directions of subgradient descent so that it converges faster.
  */
 
-/** Stretches directions; at first it stretches none. */
+/** A linear transformation of the search space, which starts as the identity. */
 export interface Dilation {
   /**
-   * Sets `direction` to where a slope points in the stretched space, of length 1 there; false if
-   * the slope is flat.
+   * Writes to `direction` the search direction for the subgradient `slope`, with unit length in the
+   * transformed space. Returns false if the transformed subgradient is almost zero.
    */
   direct(slope: Float64Array, direction: Float64Array): boolean
-  /** Shortens the space along a vector, for good. */
+  /** Permanently contracts the space along a vector. */
   shorten(vector: Float64Array): void
 }
 
-/** What is left of the length along a vector that is shortened. */
-const REMAINING = 0.4
-const FLAT = 1e-9
+/** `shorten` multiplies lengths along its vector by this factor. */
+const CONTRACTION_FACTOR = 0.4
+const MIN_SLOPE_LENGTH = 1e-9
 
-/** A dilation of a space with so many dimensions. */
+/** Creates the identity transformation in `size` dimensions. */
 export function createDilation(size: number): Dilation {
   const matrix = new Float64Array(size * size)
   for (let row = 0; row < size; row++) matrix[row * (size + 1)] = 1
-  const inner = new Float64Array(size)
-  const outer = new Float64Array(size)
+
+  const transformed = new Float64Array(size)
+  const contractionAxis = new Float64Array(size)
 
   function direct(slope: Float64Array, direction: Float64Array): boolean {
-    inner.fill(0)
+    transformed.fill(0)
 
     for (let row = 0; row < size; row++) {
       const value = slope[row]!
       if (value === 0) continue
 
       for (let column = 0; column < size; column++) {
-        inner[column]! += matrix[row * size + column]! * value
+        transformed[column]! += matrix[row * size + column]! * value
       }
     }
 
-    const length = Math.hypot(...inner)
-    if (length < FLAT) return false
+    const length = Math.hypot(...transformed)
+    if (length < MIN_SLOPE_LENGTH) return false
 
-    for (let column = 0; column < size; column++) inner[column]! /= length
+    for (let column = 0; column < size; column++) transformed[column]! /= length
 
     for (let row = 0; row < size; row++) {
       let sum = 0
       for (let column = 0; column < size; column++) {
-        sum += matrix[row * size + column]! * inner[column]!
+        sum += matrix[row * size + column]! * transformed[column]!
       }
 
       direction[row] = sum
@@ -57,12 +58,12 @@ export function createDilation(size: number): Dilation {
   return {
     direct,
     shorten(vector) {
-      if (!direct(vector, outer)) return
+      if (!direct(vector, contractionAxis)) return
 
       for (let row = 0; row < size; row++) {
-        const share = (1 - REMAINING) * outer[row]!
+        const share = (1 - CONTRACTION_FACTOR) * contractionAxis[row]!
         for (let column = 0; column < size; column++) {
-          matrix[row * size + column]! -= share * inner[column]!
+          matrix[row * size + column]! -= share * transformed[column]!
         }
       }
     },

@@ -9,11 +9,11 @@ export type FailoverFlow = (plan: PairPlan) => void
 
 /** Creates the solver for the plans of one problem. */
 export function createFailoverFlow(problem: PairProblem): FailoverFlow {
-  const chain = createChain(problem)
+  const augment = createAugmenter(problem)
 
   return (plan) => {
-    coverPlainly(problem, plan)
-    while (chain(plan));
+    assignGreedily(problem, plan)
+    while (augment(plan));
   }
 }
 
@@ -21,38 +21,39 @@ export function createFailoverFlow(problem: PairProblem): FailoverFlow {
  * Assigns the failover slots that fit directly, spread thinly to keep options open for all groups
  * and nodes.
  */
-function coverPlainly(problem: PairProblem, plan: PairPlan): void {
+function assignGreedily(problem: PairProblem, plan: PairPlan): void {
   const { covered, wanted } = plan
-  for (let more = true; more; ) {
-    more = false
+  for (let madeProgress = true; madeProgress; ) {
+    madeProgress = false
 
     for (let group = 0; group < problem.groupCount; group++) {
       if (covered[group]! >= wanted[group]!) continue
 
-      const node = emptiest(problem, plan, group)
+      const node = emptiestNode(problem, plan, group)
       if (node < 0) continue
 
       plan.back(node, group, 1)
-      more = true
+      madeProgress = true
     }
   }
 }
 
-/** Of the nodes that can cover one more VM, the one with most spare replicas; -1 if none. */
-function emptiest(problem: PairProblem, plan: PairPlan, group: number): number {
-  const { groupCount, nodeCount, replicas, room } = problem
+/** Of the nodes that can cover one more VM, the one with most spare replica slots; -1 if none. */
+function emptiestNode(problem: PairProblem, plan: PairPlan, group: number): number {
+  const { groupCount, nodeCount, replicas, room: vmSlots } = problem
   const { backups, held, running } = plan
+
   let best = -1
-  let most = 0
+  let mostSpare = 0
   for (let node = 0; node < nodeCount; node++) {
     const spare = replicas[node]! - running[node]! - held[node]!
-    if (spare <= most) continue
+    if (spare <= mostSpare) continue
 
     const cell = node * groupCount + group
-    if (backups[cell]! + running[node]! >= room[cell]!) continue
+    if (backups[cell]! + running[node]! >= vmSlots[cell]!) continue
 
     best = node
-    most = spare
+    mostSpare = spare
   }
 
   return best
@@ -62,35 +63,41 @@ const UNSEEN = -2
 const START = -1
 
 /**
- * Covers one more VM by moving other failover slots along a shortest chain; false if there is none.
+ * Returns a function that gives one more VM a failover slot, by moving other slots along a shortest
+ * augmenting path. The function returns false if there is no such path.
  */
-function createChain({ groupCount, nodeCount, replicas, room }: PairProblem): Improve {
+function createAugmenter({
+  groupCount,
+  nodeCount,
+  replicas,
+  room: vmSlots,
+}: PairProblem): Augmenter {
   const nodeFrom = new Int32Array(nodeCount)
   const groupFrom = new Int32Array(groupCount)
   const queue = new Int32Array(groupCount)
 
   /**
-   * Walks from groups that lack failover slots to those they could displace, up to a node with
-   * capacity.
+   * Searches breadth first, from the groups that lack failover slots through the groups whose slots
+   * they could take. Returns the first node with a spare replica slot, or -1.
    */
   function search({ backups, covered, held, running, wanted }: PairPlan): number {
     nodeFrom.fill(UNSEEN)
     groupFrom.fill(UNSEEN)
 
-    let length = 0
+    let queueLength = 0
     for (let group = 0; group < groupCount; group++) {
       if (covered[group]! >= wanted[group]!) continue
 
       groupFrom[group] = START
-      queue[length++] = group
+      queue[queueLength++] = group
     }
 
-    for (let next = 0; next < length; next++) {
+    for (let next = 0; next < queueLength; next++) {
       const group = queue[next]!
       for (let node = 0; node < nodeCount; node++) {
         const row = node * groupCount
         if (nodeFrom[node]! !== UNSEEN) continue
-        if (backups[row + group]! + running[node]! >= room[row + group]!) continue
+        if (backups[row + group]! + running[node]! >= vmSlots[row + group]!) continue
 
         nodeFrom[node] = group
         if (held[node]! + running[node]! < replicas[node]!) return node
@@ -99,7 +106,7 @@ function createChain({ groupCount, nodeCount, replicas, room }: PairProblem): Im
           if (groupFrom[other]! !== UNSEEN || backups[row + other] === 0) continue
 
           groupFrom[other] = node
-          queue[length++] = other
+          queue[queueLength++] = other
         }
       }
     }
@@ -122,4 +129,4 @@ function createChain({ groupCount, nodeCount, replicas, room }: PairProblem): Im
   }
 }
 
-type Improve = (plan: PairPlan) => boolean
+type Augmenter = (plan: PairPlan) => boolean

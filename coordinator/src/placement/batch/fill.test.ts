@@ -23,7 +23,7 @@ function rulesOf(fleet: Fleet, request: VmRequest, limit?: number): string[] {
   )
 }
 
-/** What placing one by one reaches. */
+/** The result of placing the copies one by one. */
 function oneByOne(original: Fleet, request: VmRequest): number {
   const fleet = original.clone()
   const chooser = createChooser(fleet)
@@ -40,7 +40,7 @@ for (const [kind, draw] of [
   ['pairs', randomPair],
   ['any request', randomRequest],
 ] as const) {
-  test(`${kind}: no rule is broken, and never fewer are placed than one by one`, () => {
+  test(`${kind}: filling violates no rule, and never places fewer VMs than one by one`, () => {
     for (const seed of SEEDS) {
       const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 8, 12)
@@ -53,7 +53,7 @@ for (const [kind, draw] of [
   })
 }
 
-test('pairs: as many are placed on tiny fleets as any search finds, and the bound holds', () => {
+test('on tiny fleets, the pair search matches exhaustive search and its upper bound holds', () => {
   let compared = 0
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
@@ -72,7 +72,7 @@ test('pairs: as many are placed on tiny fleets as any search finds, and the boun
   expect(compared).toBeGreaterThan(40)
 })
 
-test('a limit is kept, and so are the rules below it', () => {
+test('filling stops at the limit and violates no rule', () => {
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 10)
@@ -85,7 +85,7 @@ test('a limit is kept, and so are the rules below it', () => {
   }
 })
 
-test('machines run within the hosts that are asked for, and standbys may be elsewhere', () => {
+test('VMs run only on the requested nodes, while their failover nodes may be elsewhere', () => {
   let elsewhere = 0
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
@@ -104,7 +104,7 @@ test('machines run within the hosts that are asked for, and standbys may be else
   expect(elsewhere).toBeGreaterThan(20)
 })
 
-test('equal seeds give equal answers, and the fleet stays as it is', () => {
+test('equal seeds give equal fills, and the fleet is not modified', () => {
   for (const seed of SEEDS.slice(0, 40)) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)
@@ -116,7 +116,7 @@ test('equal seeds give equal answers, and the fleet stays as it is', () => {
   }
 })
 
-test('copies that take nothing need a limit', () => {
+test('filling with VMs that use no resources requires a limit', () => {
   const fleet = randomFleet(createTestRandom(1), 6, 10)
   const request = { ...randomRequest(createTestRandom(1), fleet, 'new'), amounts: [], volumes: [] }
   const free: VmRequest = { ...request, nodes: undefined, failoverMode: 'None' }
@@ -124,7 +124,7 @@ test('copies that take nothing need a limit', () => {
   expect(fillIdentical(fleet, free, { seed: 1, limit: 3 })).toHaveLength(3)
 })
 
-test('what is a pair problem, and what is not', () => {
+test('only requests that occupy exactly two nodes convert to a pair problem', () => {
   const fleet = randomFleet(createTestRandom(1), 6, 10)
   const pair = { ...randomPair(createTestRandom(1), fleet, 'new'), nodes: undefined }
   const [volume] = pair.volumes.map((one) => ({ ...one, spread: [] }))
@@ -145,7 +145,7 @@ test('what is a pair problem, and what is not', () => {
   }
 })
 
-test('in blocks as many fit as one by one, or nearly, whether they are few or millions', () => {
+test('counting in blocks fits about as many VMs as one by one, for a few or for millions', () => {
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)
@@ -153,7 +153,7 @@ test('in blocks as many fit as one by one, or nearly, whether they are few or mi
     const few = countInBlocks(fleet, request, 1_000, { seed })
     expect(few, `seed ${seed}`).toBeGreaterThanOrEqual(oneByOne(fleet, request))
 
-    // Amounts that are a million times smaller fit at least as many times more often.
+    // A VM that is a million times smaller fits at least a million times as often.
     const part = 2 ** -20
     const tiny = {
       ...request,

@@ -9,37 +9,35 @@ import type { PairProblem } from './pairs.ts'
 import { repairBatch } from './repair.ts'
 import { type BatchWorkspace, createBatchWorkspace } from './workspace.ts'
 
-/** How a fleet is filled. */
 export interface FillOptions {
-  /** Most copies; needed for a request that takes nothing, of which there is no most. */
+  /** Maximum copies. Required for a request that uses no resources, which would fit endlessly. */
   readonly limit?: number
   /** Equal seeds give equal answers. */
   readonly seed: number
   /** 1 for nodes that VMs may run on; failover capacity may also be reserved on others. */
   readonly within?: Uint8Array | undefined
   readonly weights?: ChooseWeights | undefined
-  /** Part of the usual effort, for one of many fillings; left out: 1. */
+  /** Fraction of the usual search effort, for callers that fill many times. Default: 1. */
   readonly effort?: number
 }
 
 /** The result of filling a fleet. */
 export interface FillResult {
   readonly choices: readonly PlacementChoice[]
-  /** No more than this many fit, if that is known; the limit is not part of it. */
+  /** Upper bound on the copies that fit, regardless of `limit`; undefined if not computed. */
   readonly bound: number | undefined
 }
 
 /** Maximum of nodes times groups for a global pair search. */
-const MOST_CELLS = 2e5
+const MAX_CELLS = 2e5
 /** Repair attempts per copy, and the maximum of attempts times nodes. */
-const ATTEMPTS_EACH = 10
-const MOST_WORK = 1e5
-const MOST_ATTEMPTS = 1000
+const ATTEMPTS_PER_COPY = 10
+const MAX_WORK = 1e5
+const MAX_ATTEMPTS = 1000
 
 /**
- * As many copies of a request as are found to fit, up to a limit; each choice keeps the rules after
- * those before it. The fleet stays as it is: the work is done on a clone, and what stands on it
- * does not move.
+ * Places as many copies of a request as the search can fit, up to the limit. Applied in order, each
+ * choice satisfies the rules. Existing workloads do not move, and the fleet is not modified.
  */
 export function fillIdentical(
   fleet: Fleet,
@@ -50,40 +48,45 @@ export function fillIdentical(
 }
 
 /**
- * `fillIdentical` with what is known about the most that fit. If a limit is within reach, copies
- * stand as they would if they came one by one, with capacity left for others; otherwise they stand
- * as densely as possible.
+ * Like `fillIdentical`, but also returns the upper bound, if known. If placing the copies one by
+ * one reaches the limit, that result is used, because it leaves capacity for other VMs. Otherwise
+ * the copies are packed as densely as possible.
  */
 export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOptions): FillResult {
   const { effort = 1, limit = Infinity, seed, within } = options
-  assert(limit < Infinity || takesSomething(request), 'copies that take nothing need a limit')
+  assert(limit < Infinity || usesResources(request), 'copies that take nothing need a limit')
 
   const random = createSeededRandom(seed).next
-  const problem = toPairProblem(fleet, request, within, effort * MOST_CELLS)
-  let found =
+  const problem = toPairProblem(fleet, request, within, effort * MAX_CELLS)
+  let pairResult =
     problem && options.limit === undefined ? searchPairs(problem, random, { effort }) : undefined
-  if (problem && found && found.plan.total >= found.bound) return fillingOf(problem, found)
-
-  const board = createBatchWorkspace(fleet, [], options)
-  while (board.count < limit && board.place(board.add(request)));
-  if (!problem && board.count < limit) makeRoom(board, request, { limit, effort, random })
-
-  const placed = board.choices.filter((choice) => choice !== null)
-  if (!problem || placed.length >= limit) return { choices: placed, bound: undefined }
-
-  found ??= searchPairs(problem, random, { effort })
-
-  if (found.plan.total < placed.length) {
-    found = searchPairs(problem, random, { effort, start: runningOf(placed) })
+  if (problem && pairResult && pairResult.plan.total >= pairResult.bound) {
+    return toFillResult(problem, pairResult)
   }
 
-  return fillingOf(problem, found)
+  const workspace = createBatchWorkspace(fleet, [], options)
+  while (workspace.count < limit && workspace.place(workspace.add(request)));
 
-  function fillingOf(pairs: PairProblem, { bound, plan }: PairSearchResult): FillResult {
+  if (!problem && workspace.count < limit) {
+    fillByRepair(workspace, request, { limit, effort, random })
+  }
+
+  const placed = workspace.choices.filter((choice) => choice !== null)
+  if (!problem || placed.length >= limit) return { choices: placed, bound: undefined }
+
+  pairResult ??= searchPairs(problem, random, { effort })
+
+  if (pairResult.plan.total < placed.length) {
+    pairResult = searchPairs(problem, random, { effort, start: vmCountsByNode(placed) })
+  }
+
+  return toFillResult(problem, pairResult)
+
+  function toFillResult(pairs: PairProblem, { bound, plan }: PairSearchResult): FillResult {
     return { choices: pairPlanToChoices(fleet, request, pairs, plan).slice(0, limit), bound }
   }
 
-  function runningOf(choices: readonly PlacementChoice[]): Int32Array {
+  function vmCountsByNode(choices: readonly PlacementChoice[]): Int32Array {
     const running = new Int32Array(fleet.nodeCount)
     for (const { node } of choices) running[node]!++
     return running
@@ -96,38 +99,38 @@ const FEW_BLOCKS = 16
 const FEW_NODES = 100
 
 /**
- * How many copies of a request were found to fit, up to `most`, where they are too many to be
- * placed one by one: blocks of many copies are placed as one that takes as much, then ever smaller
- * ones into what is left. Copies of a block share their nodes, which breaks no rule.
+ * Counts the copies of a request that fit, up to `limit`, when there are too many to place one by
+ * one. A block of copies is placed as one large VM, and ever smaller blocks fill the remaining
+ * capacity. The copies in a block share their nodes, which breaks no rule.
  */
 export function countInBlocks(
   fleet: Fleet,
   request: VmRequest,
-  most: number,
+  limit: number,
   options: FillOptions,
 ): number {
-  const tries = fleet.nodeCount > FEW_NODES ? [MANY_BLOCKS] : [MANY_BLOCKS, FEW_BLOCKS]
-  const counts = tries.map((blocks) => {
-    const first = 2 ** Math.max(0, Math.ceil(Math.log2(most / blocks)))
-    return countFrom(fleet, request, first, most, options)
+  const blockCounts = fleet.nodeCount > FEW_NODES ? [MANY_BLOCKS] : [MANY_BLOCKS, FEW_BLOCKS]
+  const counts = blockCounts.map((blocks) => {
+    const firstBlockSize = 2 ** Math.max(0, Math.ceil(Math.log2(limit / blocks)))
+    return countWithHalvingBlocks(fleet, request, firstBlockSize, limit, options)
   })
 
   return Math.max(...counts)
 }
 
-/** How many are placed in blocks that begin with a size. */
-function countFrom(
+/** Counts the copies placed in blocks, halving the block size whenever no more blocks fit. */
+function countWithHalvingBlocks(
   fleet: Fleet,
   request: VmRequest,
-  first: number,
-  most: number,
+  firstBlockSize: number,
+  limit: number,
   options: FillOptions,
 ): number {
-  const board = createBatchWorkspace(fleet, [], options)
+  const workspace = createBatchWorkspace(fleet, [], options)
   let count = 0
-  for (let size = first; size >= 1; size /= 2) {
+  for (let size = firstBlockSize; size >= 1; size /= 2) {
     const block = blockOf(request, size)
-    while (count + size <= most && board.place(board.add(block))) count += size
+    while (count + size <= limit && workspace.place(workspace.add(block))) count += size
   }
 
   return count
@@ -136,8 +139,8 @@ function countFrom(
 function blockOf(request: VmRequest, size: number): VmRequest {
   return {
     ...request,
-    amounts: request.amounts.map((one) => ({ ...one, amount: one.amount * size })),
-    volumes: request.volumes.map((one) => ({ ...one, sizeBytes: one.sizeBytes * size })),
+    amounts: request.amounts.map((demand) => ({ ...demand, amount: demand.amount * size })),
+    volumes: request.volumes.map((volume) => ({ ...volume, sizeBytes: volume.sizeBytes * size })),
     numa: request.numa && {
       ...request.numa,
       cpuMillis: request.numa.cpuMillis * size,
@@ -146,25 +149,28 @@ function blockOf(request: VmRequest, size: number): VmRequest {
   }
 }
 
-function takesSomething({ amounts, volumes }: VmRequest): boolean {
+function usesResources({ amounts, volumes }: VmRequest): boolean {
   return (
     amounts.some(({ amount }) => amount > 0) ||
     volumes.some(({ replicas, sizeBytes }) => replicas * sizeBytes > 0)
   )
 }
 
-/** Goes on where the choices one by one ended. The last request of the board has no place. */
-function makeRoom(
-  board: BatchWorkspace,
+/**
+ * Fits more copies by local search, after one-by-one placement has failed. The last request in the
+ * workspace is the unplaced copy.
+ */
+function fillByRepair(
+  workspace: BatchWorkspace,
   request: VmRequest,
   { effort, limit, random }: { limit: number; effort: number; random: () => number },
 ): void {
-  const most = effort * Math.min(MOST_ATTEMPTS, MOST_WORK / board.fleet.nodeCount)
-  for (let count = -1; count < board.count && board.count < limit; ) {
-    count = board.count
-    if (board.choices.every((choice) => choice !== null)) board.add(request)
+  const maxAttempts = effort * Math.min(MAX_ATTEMPTS, MAX_WORK / workspace.fleet.nodeCount)
+  for (let previousCount = -1; previousCount < workspace.count && workspace.count < limit; ) {
+    previousCount = workspace.count
+    if (workspace.choices.every((choice) => choice !== null)) workspace.add(request)
 
-    const attempts = Math.ceil(Math.min(most, ATTEMPTS_EACH * (count + 1)))
-    repairBatch(board, { attempts, random, alike: true })
+    const attempts = Math.ceil(Math.min(maxAttempts, ATTEMPTS_PER_COPY * (previousCount + 1)))
+    repairBatch(workspace, { attempts, random, alike: true })
   }
 }

@@ -15,11 +15,11 @@ import {
 } from '../fleet/index.ts'
 import { createSeededRandom } from '../seeded-random.ts'
 
-/** Draws from a seed. */
+/** A seeded random generator. */
 export interface TestRandom {
   /** A whole number from 0 to below `end`. */
   below(end: number): number
-  /** True so many times in a hundred. */
+  /** True with a probability of `share` percent. */
   percent(share: number): boolean
   of<Value>(values: readonly Value[]): Value
 }
@@ -34,23 +34,23 @@ export function createTestRandom(seed: number): TestRandom {
   }
 }
 
-/** A fleet of a few nodes, racks and pools, with a little on it. */
-export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: number): Fleet {
-  const racks = chance.below(2) === 0 ? '' : 'rack'
+/** A fleet of a few nodes, racks and pools, with up to two VMs already placed. */
+export function randomFleet(random: TestRandom, maxNodes: number, maxUnits: number): Fleet {
+  const racks = random.below(2) === 0 ? '' : 'rack'
   const nodes = Array.from(
-    { length: 2 + chance.below(mostNodes - 1) },
+    { length: 2 + random.below(maxNodes - 1) },
     (_, row): NodeInput => ({
       name: `h${row}`,
-      labels: chance.percent(95) ? { rack: `r${chance.below(4)}`, row: `w${chance.below(2)}` } : {},
-      capacity: { memory: 1 + chance.below(mostUnits), cpu: 2 + chance.below(mostUnits), slots: 4 },
+      labels: random.percent(95) ? { rack: `r${random.below(4)}`, row: `w${random.below(2)}` } : {},
+      capacity: { memory: 1 + random.below(maxUnits), cpu: 2 + random.below(maxUnits), slots: 4 },
     }),
   )
 
   const pools = nodes.flatMap((_, node) =>
-    Array.from({ length: chance.of([1, 1, 1, 2, 0]) }, (_, row) => ({
+    Array.from({ length: random.of([1, 1, 1, 2, 0]) }, (_, row) => ({
       name: `p${node}-${row}`,
       node,
-      capacityBytes: 1 + chance.below(mostUnits),
+      capacityBytes: 1 + random.below(maxUnits),
     })),
   )
 
@@ -58,13 +58,13 @@ export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: nu
     nodes,
     pools,
     columns: ['slots'],
-    failoverColumns: chance.percent(80) ? ['memory'] : [],
+    failoverColumns: random.percent(80) ? ['memory'] : [],
     lossLabel: racks,
   })
 
   const chooser = createChooser(fleet)
-  for (let count = chance.below(3); count > 0; count--) {
-    const request = randomRequest(chance, fleet, `old-${count}`)
+  for (let count = random.below(3); count > 0; count--) {
+    const request = randomRequest(random, fleet, `old-${count}`)
     const choice = chooser.choose(request)
     if (choice) applyChoice(fleet, request, choice)
   }
@@ -72,87 +72,86 @@ export function randomFleet(chance: TestRandom, mostNodes: number, mostUnits: nu
   return fleet
 }
 
-/** A pair: one volume with two replicas, on the node and on its standby. */
-export function randomPair(chance: TestRandom, fleet: Fleet, name: string): VmRequest {
-  const request = randomRequest(chance, fleet, name)
-  const volume = { ...randomVolume(chance, fleet, `${name}-data`), replicas: 2 }
+/** A VM with one volume, whose two replicas are on the VM's node and its failover node. */
+export function randomPair(random: TestRandom, fleet: Fleet, name: string): VmRequest {
+  const request = randomRequest(random, fleet, name)
+  const volume = { ...randomVolume(random, fleet, `${name}-data`), replicas: 2 }
   return { ...request, volumes: [volume], locality: 'Required', failoverMode: 'Replica' }
 }
 
-export function randomRequest(chance: TestRandom, fleet: Fleet, name: string): VmRequest {
-  const volumes = Array.from({ length: chance.of([0, 1, 1, 1, 2]) }, (_, row) =>
-    randomVolume(chance, fleet, `${name}-${row}`),
+export function randomRequest(random: TestRandom, fleet: Fleet, name: string): VmRequest {
+  const volumes = Array.from({ length: random.of([0, 1, 1, 1, 2]) }, (_, row) =>
+    randomVolume(random, fleet, `${name}-${row}`),
   )
 
   const amounts = [
-    { column: 0, amount: 1 + chance.below(2) },
+    { column: 0, amount: 1 + random.below(2) },
     { column: 1, amount: 1 },
   ]
-  if (chance.percent(20)) amounts.push({ column: 2, amount: 1 })
+  if (random.percent(20)) amounts.push({ column: 2, amount: 1 })
   return {
     name,
     amounts,
-    nodes: chance.percent(20) ? mask(chance, fleet.nodeCount) : undefined,
+    nodes: random.percent(20) ? mask(random, fleet.nodeCount) : undefined,
     volumes,
     attached: [],
-    locality: chance.of(['Required', 'Required', 'Preferred', 'Ignored']),
-    failoverMode: chance.of(['None', 'Replica', 'Replica', 'Any']),
+    locality: random.of(['Required', 'Required', 'Preferred', 'Ignored']),
+    failoverMode: random.of(['None', 'Replica', 'Replica', 'Any']),
     numa: undefined,
     preference: undefined,
-    seed: chance.below(1000),
+    seed: random.below(1000),
   }
 }
 
-function randomVolume(chance: TestRandom, fleet: Fleet, name: string): VolumeRequest {
+function randomVolume(random: TestRandom, fleet: Fleet, name: string): VolumeRequest {
   const rule = (): DomainRule => ({
-    domains: fleet.domainsOf(chance.of(['rack', 'row', ''])),
-    mode: chance.of(['Different', 'PreferDifferent', 'Same']),
-    maximumPerDomain: 1 + chance.below(2),
+    domains: fleet.domainsOf(random.of(['rack', 'row', ''])),
+    mode: random.of(['Different', 'PreferDifferent', 'Same']),
+    maximumPerDomain: 1 + random.below(2),
   })
 
   return {
     name,
-    sizeBytes: 1 + chance.below(2),
-    replicas: 1 + chance.below(3),
-    pools: chance.percent(15) ? mask(chance, fleet.poolCount) : undefined,
-    spread: chance.percent(30) ? [rule()] : [],
+    sizeBytes: 1 + random.below(2),
+    replicas: 1 + random.below(3),
+    pools: random.percent(15) ? mask(random, fleet.poolCount) : undefined,
+    spread: random.percent(30) ? [rule()] : [],
     preference: undefined,
   }
 }
 
-function mask(chance: TestRandom, length: number): Uint8Array {
-  return Uint8Array.from({ length }, () => Number(chance.percent(70)))
+function mask(random: TestRandom, length: number): Uint8Array {
+  return Uint8Array.from({ length }, () => Number(random.percent(70)))
 }
 
-/** A request under a name of its own. */
+/** Copies a request, with unique names for the VM and its volumes. */
 export function copyRequest(request: VmRequest, index: number): VmRequest {
   const name = `copy-${index}`
   const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}-${row}` }))
   return { ...request, name, volumes }
 }
 
-/** One request with its place. */
 export interface PlacedRequest {
   readonly request: VmRequest
   readonly choice: PlacementChoice
 }
 
-/** Rules that are broken when these stand on the fleet besides what stands there, in words. */
+/** Describes the rules that would be violated if these placements were added to the fleet. */
 export function brokenRules(fleet: Fleet, placed: readonly PlacedRequest[]): string[] {
   return [
-    ...placed.flatMap(({ choice, request }) => brokenByOne(fleet, request, choice)),
+    ...placed.flatMap(({ choice, request }) => brokenByRequest(fleet, request, choice)),
     ...overfullNodes(fleet, placed),
     ...overfullPools(fleet, placed),
   ]
 }
 
-function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice): string[] {
+function brokenByRequest(fleet: Fleet, request: VmRequest, choice: PlacementChoice): string[] {
   const { node, pools, failoverNode } = choice
   const { attached, nodes, locality, name, volumes } = request
   const broken: string[] = []
 
-  const must = (kept: boolean, rule: string) => {
-    if (!kept) broken.push(`${name}: ${rule}`)
+  const must = (holds: boolean, rule: string) => {
+    if (!holds) broken.push(`${name}: ${rule}`)
   }
 
   must(nodes?.[node] !== 0, 'host is masked')
@@ -194,17 +193,27 @@ function brokenByOne(fleet: Fleet, request: VmRequest, choice: PlacementChoice):
     for (const { domains, maximumPerDomain, mode } of volume.spread) {
       if (mode === 'PreferDifferent' || volume.replicas < 2) continue
 
-      const found = replicas[row]!.map((replica) => domains[replica]!)
-      const alike = Math.max(...found.map((one) => found.filter((two) => two === one).length))
-      must(!found.includes(-1), 'replica in an unknown domain')
-      must(mode === 'Same' ? alike === found.length : alike <= maximumPerDomain, mode)
+      const replicaDomains = replicas[row]!.map((replica) => domains[replica]!)
+      const maxInOneDomain = Math.max(
+        ...replicaDomains.map(
+          (domain) => replicaDomains.filter((other) => other === domain).length,
+        ),
+      )
+
+      must(!replicaDomains.includes(-1), 'replica in an unknown domain')
+      must(
+        mode === 'Same'
+          ? maxInOneDomain === replicaDomains.length
+          : maxInOneDomain <= maximumPerDomain,
+        mode,
+      )
     }
   }
 
   return broken
 }
 
-/** Recounts everything from the VMs. */
+/** Finds the nodes that are over capacity, recomputing usage and reserves from the VMs. */
 function overfullNodes(fleet: Fleet, placed: readonly PlacedRequest[]): string[] {
   const vms = [
     ...fleet.vms.values(),
@@ -214,40 +223,40 @@ function overfullNodes(fleet: Fleet, placed: readonly PlacedRequest[]): string[]
   return fleet.columns.flatMap(({ capacity, name, reserve }, column) =>
     fleet.nodes.flatMap((_, node) => {
       let used = 0
-      const brought = new Map<number, number>()
+      const failoverLoad = new Map<number, number>()
       for (const vm of vms) {
         const wanted = vm.amounts.find((amount) => amount.column === column)?.amount ?? 0
         if (vm.node === node) used += wanted
         if (vm.failoverNode !== node || !reserve) continue
 
         const domain = fleet.lossDomains[vm.node]!
-        brought.set(domain, (brought.get(domain) ?? 0) + wanted)
+        failoverLoad.set(domain, (failoverLoad.get(domain) ?? 0) + wanted)
       }
 
-      const needed = used + Math.max(0, ...brought.values())
+      const needed = used + Math.max(0, ...failoverLoad.values())
       return needed > capacity[node]! ? [`host ${node}: ${name} ${needed}`] : []
     }),
   )
 }
 
 function overfullPools(fleet: Fleet, placed: readonly PlacedRequest[]): string[] {
-  const promised = new Float64Array(fleet.poolCount)
+  const provisioned = new Float64Array(fleet.poolCount)
   for (const { pools, sizeBytes } of fleet.volumes.values()) {
-    for (const pool of pools) promised[pool]! += sizeBytes
+    for (const pool of pools) provisioned[pool]! += sizeBytes
   }
 
   for (const { choice, request } of placed) {
     for (const [row, pools] of choice.pools.entries()) {
-      for (const pool of pools) promised[pool]! += request.volumes[row]!.sizeBytes
+      for (const pool of pools) provisioned[pool]! += request.volumes[row]!.sizeBytes
     }
   }
 
   return fleet.pools.flatMap((_, pool) =>
-    promised[pool]! > fleet.poolCapacity[pool]! ? [`pool ${pool}: ${promised[pool]}`] : [],
+    provisioned[pool]! > fleet.poolCapacity[pool]! ? [`pool ${pool}: ${provisioned[pool]}`] : [],
   )
 }
 
-/** Every place a request could have, by its own rules. */
+/** Every placement that the request's own rules allow, ignoring capacity. */
 export function allowedPlacements(fleet: Fleet, request: VmRequest): PlacementChoice[] {
   const rows = [...fleet.nodes.keys()]
   const failoverNodes = request.failoverMode === 'None' ? [-1] : rows
@@ -263,7 +272,7 @@ export function allowedPlacements(fleet: Fleet, request: VmRequest): PlacementCh
         sets.map((pools) => ({ node, failoverNode, pools, cost: 0 })),
       ),
     )
-    .filter((choice) => brokenByOne(fleet, request, choice).length === 0)
+    .filter((choice) => brokenByRequest(fleet, request, choice).length === 0)
 }
 
 function subsets(values: readonly number[], size: number): number[][] {
@@ -273,7 +282,7 @@ function subsets(values: readonly number[], size: number): number[][] {
   )
 }
 
-/** The most copies that fit, by trying everything; undefined if that takes too long. */
+/** The maximum copies that fit, by exhaustive search; undefined if the budget runs out. */
 export function bruteForceMaximum(
   fleet: Fleet,
   request: VmRequest,
@@ -281,15 +290,15 @@ export function bruteForceMaximum(
 ): number | undefined {
   const places = allowedPlacements(fleet, request)
   const placed: PlacedRequest[] = []
-  let most = 0
-  let left = budget
+  let maxCopies = 0
+  let stepsLeft = budget
 
-  // Copies are alike, so places are tried in one order only.
+  // The copies are identical, so placements are tried in one order only.
   function search(first: number): void {
-    most = Math.max(most, placed.length)
+    maxCopies = Math.max(maxCopies, placed.length)
 
-    for (let next = first; next < places.length && left > 0; next++) {
-      left--
+    for (let next = first; next < places.length && stepsLeft > 0; next++) {
+      stepsLeft--
       placed.push({ request, choice: places[next]! })
       if (brokenRules(fleet, placed).length === 0) search(next)
 
@@ -298,5 +307,5 @@ export function bruteForceMaximum(
   }
 
   search(0)
-  return left > 0 ? most : undefined
+  return stepsLeft > 0 ? maxCopies : undefined
 }

@@ -4,7 +4,7 @@
  */
 import type { PairProblem } from './pairs.ts'
 
-/** Earnings that count as equal. */
+/** Earnings that differ by less than this count as equal. */
 const TOLERANCE = 1e-9
 
 /** The optimal choice of each node at given prices. */
@@ -14,7 +14,7 @@ export interface NodeSubproblems {
   readonly running: Int32Array
   /** Covered VMs minus running VMs, by group: the slope of the bound. */
   readonly excess: Float64Array
-  /** Lets each node decide; returns an upper bound on their total earnings. */
+  /** Solves the subproblem of each node, and returns an upper bound on their total earnings. */
   open(): number
 }
 
@@ -25,36 +25,36 @@ export function createNodeSubproblems({
   nodeCount,
   primaries,
   replicas,
-  room,
+  room: vmSlots,
 }: PairProblem): NodeSubproblems {
   const prices = new Float64Array(groupCount)
   const running = new Int32Array(nodeCount)
   const excess = new Float64Array(groupCount)
-  const order = Int32Array.from(prices.keys())
-  const largest = new Float64Array(groupCount)
+  const groupsByPrice = Int32Array.from(prices.keys())
+  const maxVmsByGroup = new Float64Array(groupCount)
 
   /** For each VM, a node may have forgone earnings below the tolerance. */
-  const missed = TOLERANCE * primaries.reduce((sum, count) => sum + count, 0)
-  for (let node = 0; node < nodeCount; node++) largest[groupOf[node]!]! += primaries[node]!
+  const toleranceMargin = TOLERANCE * primaries.reduce((sum, count) => sum + count, 0)
+  for (let node = 0; node < nodeCount; node++) maxVmsByGroup[groupOf[node]!]! += primaries[node]!
 
   /**
    * A node's earnings if it runs `count` VMs and covers the highest-priced groups it has capacity
-   * for.
+   * for. If `tally` is 1, the covered VMs are also added to `excess`.
    */
-  function earned(node: number, count: number, tally: 0 | 1): number {
-    let left = replicas[node]! - count
+  function earnings(node: number, count: number, tally: 0 | 1): number {
+    let spareReplicas = replicas[node]! - count
     let sum = (1 - prices[groupOf[node]!]!) * count
     const row = node * groupCount
-    for (let next = 0; next < groupCount && left > 0; next++) {
-      const group = order[next]!
+    for (let next = 0; next < groupCount && spareReplicas > 0; next++) {
+      const group = groupsByPrice[next]!
       if (prices[group]! <= 0) break
 
-      const taken = Math.min(left, largest[group]!, room[row + group]! - count)
-      if (taken <= 0) continue
+      const covered = Math.min(spareReplicas, maxVmsByGroup[group]!, vmSlots[row + group]! - count)
+      if (covered <= 0) continue
 
-      sum += prices[group]! * taken
-      excess[group]! += tally * taken
-      left -= taken
+      sum += prices[group]! * covered
+      excess[group]! += tally * covered
+      spareReplicas -= covered
     }
 
     return sum
@@ -63,12 +63,12 @@ export function createNodeSubproblems({
   /**
    * The first count that one more VM does not improve. A node's earnings are concave in the count.
    */
-  function decide(node: number): number {
+  function bestVmCount(node: number): number {
     let low = 0
     let high = primaries[node]!
     while (low < high) {
       const middle = (low + high) >> 1
-      if (earned(node, middle + 1, 0) > earned(node, middle, 0) + TOLERANCE) low = middle + 1
+      if (earnings(node, middle + 1, 0) > earnings(node, middle, 0) + TOLERANCE) low = middle + 1
       else high = middle
     }
 
@@ -80,13 +80,13 @@ export function createNodeSubproblems({
     running,
     excess,
     open() {
-      order.sort((one, other) => prices[other]! - prices[one]!)
+      groupsByPrice.sort((a, b) => prices[b]! - prices[a]!)
       excess.fill(0)
-      let sum = missed
+      let sum = toleranceMargin
       for (let node = 0; node < nodeCount; node++) {
-        const count = decide(node)
+        const count = bestVmCount(node)
         running[node] = count
-        sum += earned(node, count, 1)
+        sum += earnings(node, count, 1)
         excess[groupOf[node]!]! -= count
       }
 

@@ -2,15 +2,15 @@
 import type { Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 
 /**
- * Indexes of requests, the hardest first: those that want the largest share of what their own nodes
- * and pools have free. Large ones and ones with few nodes are both hard by this measure.
+ * Request indexes, sorted by the share that each request needs of the free capacity on its allowed
+ * nodes and pools, largest first. Large requests and those with few allowed nodes come first.
  */
 export function hardestFirst(fleet: Fleet, requests: readonly VmRequest[]): number[] {
   const shares = requests.map((request) => dominantShare(fleet, request))
-  return [...requests.keys()].sort((one, other) => shares[other]! - shares[one]! || one - other)
+  return [...requests.keys()].sort((a, b) => shares[b]! - shares[a]! || a - b)
 }
 
-/** Largest share, over all resources, of what is free where a request may go. */
+/** The largest share that a request needs of any free resource on its allowed nodes and pools. */
 function dominantShare(fleet: Fleet, { amounts, nodes, volumes }: VmRequest): number {
   const { columns, nodeCount } = fleet
   let largest = 0

@@ -7,32 +7,30 @@ import { createFailoverFlow, type FailoverFlow } from './failover-flow.ts'
 import { createPairPlan, type PairPlan, type PairProblem } from './pairs.ts'
 import { createLagrangianPrices } from './prices.ts'
 
-/** What was found. */
 export interface PairSearchResult {
   readonly plan: PairPlan
   /** Upper bound on the VMs in any plan. */
   readonly bound: number
 }
 
-/** How often prices are refined before the search begins, and evaluations each time. */
-const ROUNDINGS = 8
-const REFINEMENTS = 25
-/** Trials of the search between two refinements, at most, and what they may cost in cells. */
-const TRIALS_BETWEEN = 200
-const MOST_TRIALS = 20_000
-const MOST_CELLS = 2e8
+/** Rounds of price refinement before the local search, and evaluations per round. */
+const PRICING_ROUNDS = 8
+const EVALUATIONS_PER_ROUND = 25
+/** Local search trials between refinements, the trial limit, and the limit on trials × cells. */
+const TRIALS_PER_REFINEMENT = 200
+const MAX_TRIALS = 20_000
+const MAX_CELLS = 2e8
 /** Maximum nodes that a trial changes. */
-const MOST_CHANGES = 3
+const MAX_CHANGES = 3
 
-/** How pairs are searched. */
 export interface PairSearch {
   /** VMs to run on each node, as a baseline that the result must reach; none by default. */
   readonly start?: ArrayLike<number>
-  /** Part of the usual effort. */
+  /** Fraction of the usual search effort. */
   readonly effort: number
 }
 
-/** Looks for the fullest plan until it is as full as the bound, or the effort is spent. */
+/** Searches for the plan with the most VMs, until it reaches the bound or the effort is spent. */
 export function searchPairs(
   problem: PairProblem,
   random: () => number,
@@ -41,30 +39,30 @@ export function searchPairs(
   const prices = createLagrangianPrices(problem, random)
   prices.level()
 
-  const cover = createFailoverFlow(problem)
+  const assignFailover = createFailoverFlow(problem)
   const plan = createPairPlan(problem)
   const trial = createPairPlan(problem)
 
-  const tryRunning = (running: ArrayLike<number>) => {
+  const tryVmCounts = (running: ArrayLike<number>) => {
     for (let node = 0; node < problem.nodeCount; node++) trial.run(node, running[node]!)
-    adopt(plan, trial, cover)
+    adoptUnlessWorse(plan, trial, assignFailover)
   }
 
-  if (start) tryRunning(start)
+  if (start) tryVmCounts(start)
 
-  tryRunning(prices.best)
+  tryVmCounts(prices.best)
 
-  for (let round = 0; round < effort * ROUNDINGS && plan.total < prices.bound; round++) {
-    prices.refine(REFINEMENTS, plan.total + 1)
-    tryRunning(prices.average.map((count) => Math.floor(count + random())))
+  for (let round = 0; round < effort * PRICING_ROUNDS && plan.total < prices.bound; round++) {
+    prices.refine(EVALUATIONS_PER_ROUND, plan.total + 1)
+    tryVmCounts(prices.average.map((count) => Math.floor(count + random())))
   }
 
-  const trials = effort * Math.min(MOST_TRIALS, Math.ceil(MOST_CELLS / plan.backups.length))
+  const trials = effort * Math.min(MAX_TRIALS, Math.ceil(MAX_CELLS / plan.backups.length))
   for (let count = 1; count <= trials && plan.total < prices.bound; count++) {
     trial.copyFrom(plan)
-    changeSome(problem, trial, random)
-    adopt(plan, trial, cover)
-    if (count % TRIALS_BETWEEN === 0) prices.refine(REFINEMENTS, plan.total + 1)
+    perturb(problem, trial, random)
+    adoptUnlessWorse(plan, trial, assignFailover)
+    if (count % TRIALS_PER_REFINEMENT === 0) prices.refine(EVALUATIONS_PER_ROUND, plan.total + 1)
   }
 
   return { plan, bound: prices.bound }
@@ -75,19 +73,19 @@ export function searchPairs(
  * full plans. The flow reassigns failover slots that lost their capacity; VMs left without one are
  * dropped.
  */
-function adopt(plan: PairPlan, trial: PairPlan, cover: FailoverFlow): void {
-  cover(trial)
+function adoptUnlessWorse(plan: PairPlan, trial: PairPlan, assignFailover: FailoverFlow): void {
+  assignFailover(trial)
   trial.trim()
   if (trial.total >= plan.total) plan.copyFrom(trial)
 }
 
 /** Runs one more VM on some node, and perhaps one more or fewer on others. */
-function changeSome(problem: PairProblem, trial: PairPlan, random: () => number): void {
+function perturb(problem: PairProblem, trial: PairPlan, random: () => number): void {
   const { nodeCount, primaries } = problem
-  for (let changes = 1 + Math.floor(random() * MOST_CHANGES); changes > 0; changes--) {
+  for (let changes = 1 + Math.floor(random() * MAX_CHANGES); changes > 0; changes--) {
     const node = Math.floor(random() * nodeCount)
-    const more = changes === 1 || random() < 0.5 ? 1 : -1
-    const running = trial.running[node]! + more
+    const delta = changes === 1 || random() < 0.5 ? 1 : -1
+    const running = trial.running[node]! + delta
     if (running >= 0 && running <= primaries[node]!) trial.run(node, running)
   }
 }

@@ -8,20 +8,18 @@ import type { PairPlan, PairProblem } from './pairs.ts'
 /** More than any node can hold. */
 const UNLIMITED = 2 ** 30
 /** Maximum of nodes times groups that is treated as one problem. */
-const MOST_CELLS = 4e6
+const MAX_CELLS = 4e6
 
 /**
- * The problem of copies of a request; undefined if they are not pairs. Pairs are VMs with one
- * volume of two replicas that run on the one and reserve capacity on the other or nowhere, and VMs
- * without volumes that reserve capacity somewhere. What is only preferred is not looked at.
- * `within` has 1 for the nodes that VMs may run on, while capacity may be kept on others too.
- * `mostCells` is the largest product of nodes and groups.
+ * Models copies of a request as a pair problem, ignoring preferences. Returns undefined if the
+ * request does not fit that model (see `isPairRequest`), or if nodes × groups exceeds `maxCells`.
+ * `within` has 1 for the nodes that VMs may run on; failover capacity may also be on others.
  */
 export function toPairProblem(
   fleet: Fleet,
   request: VmRequest,
   within?: Uint8Array,
-  mostCells = MOST_CELLS,
+  maxCells = MAX_CELLS,
 ): PairProblem | undefined {
   if (!isPairRequest(request) || request.amounts.some(({ amount }) => amount <= 0)) return undefined
 
@@ -30,18 +28,18 @@ export function toPairProblem(
   if (!groupOf) return undefined
 
   const { nodeCount } = fleet
-  const groupCount = groupOf.reduce((most, group) => Math.max(most, group), -1) + 1
-  if (nodeCount * groupCount > mostCells) return undefined
+  const groupCount = groupOf.reduce((highest, group) => Math.max(highest, group), -1) + 1
+  if (nodeCount * groupCount > maxCells) return undefined
 
-  const may = createMay(fleet, request, volume)
+  const may = createPairChecks(fleet, request, volume)
   const primaries = new Int32Array(nodeCount)
   const replicas = new Int32Array(nodeCount)
-  const room = new Int32Array(nodeCount * groupCount)
-  const members = membersOf(groupOf, groupCount)
+  const vmSlots = new Int32Array(nodeCount * groupCount)
+  const members = representativesOf(groupOf, groupCount)
   for (let node = 0; node < nodeCount; node++) {
-    const space = volume ? spaceOn(fleet, volume, node) : UNLIMITED
+    const replicaSlots = volume ? replicaSlotsOnNode(fleet, volume, node) : UNLIMITED
     if (request.nodes?.[node] !== 0 && within?.[node] !== 0) {
-      primaries[node] = mostOn(fleet, request.amounts, node, space)
+      primaries[node] = maxRunningVms(fleet, request.amounts, node, replicaSlots)
     }
 
     if (!may.keep(node)) {
@@ -49,23 +47,27 @@ export function toPairProblem(
       continue
     }
 
-    replicas[node] = space
+    replicas[node] = replicaSlots
 
     for (let group = 0; group < groupCount; group++) {
       const member = members[group]!
       if (!may.pair(member, node)) continue
 
-      const most =
-        request.failoverMode === 'None' ? UNLIMITED : roomFor(fleet, request, node, member)
-
-      room[node * groupCount + group] = most
+      vmSlots[node * groupCount + group] =
+        request.failoverMode === 'None'
+          ? UNLIMITED
+          : maxVmsAfterFailover(fleet, request, node, member)
     }
   }
 
-  return { nodeCount, groupCount, groupOf, primaries, replicas, room }
+  return { nodeCount, groupCount, groupOf, primaries, replicas, room: vmSlots }
 }
 
-/** Whether copies of a request are pairs, wherever they stand. */
+/**
+ * Whether each copy of a request occupies exactly two nodes. Either the VM has one volume with two
+ * replicas, runs on one of them and fails over to the other or nowhere, or it has no volumes and
+ * may fail over to any node.
+ */
 export function isPairRequest({
   amounts,
   attached,
@@ -102,36 +104,40 @@ function groupsOf(
 
   const groupOf = fleet.lossDomains
   for (const { domains, mode, maximumPerDomain } of strictRules(volume)) {
-    const known = new Map<number, number>()
+    const domainByGroup = new Map<number, number>()
     for (const [node, group] of groupOf.entries()) {
       const domain = domains[node]!
-      if ((known.get(group) ?? domain) !== domain) {
-        const harmless = mode === 'Different' && maximumPerDomain > 1
-        if (!harmless || domain < 0 || known.get(group)! < 0) return undefined
+      const groupSpansDomains = (domainByGroup.get(group) ?? domain) !== domain
+      if (groupSpansDomains) {
+        const allowsAnyPair = mode === 'Different' && maximumPerDomain > 1
+        if (!allowsAnyPair || domain < 0 || domainByGroup.get(group)! < 0) return undefined
       }
 
-      known.set(group, domain)
+      domainByGroup.set(group, domain)
     }
   }
 
   return groupOf
 }
 
-/** One node of each group: its members are equivalent to their failover nodes. */
-function membersOf(groupOf: Int32Array, groupCount: number): Int32Array {
+/** One representative node per group. To a failover node, all nodes of a group are equivalent. */
+function representativesOf(groupOf: Int32Array, groupCount: number): Int32Array {
   const members = new Int32Array(groupCount)
   for (let node = groupOf.length - 1; node >= 0; node--) members[groupOf[node]!] = node
   return members
 }
 
-/** Evaluates the rules for single nodes and pairs of nodes. */
-function createMay(
+/**
+ * `keep` tells whether a node may be the second node of a pair, and `pair` whether two nodes may
+ * form a pair.
+ */
+function createPairChecks(
   { columns, nodeCount, lossDomains }: Fleet,
   { amounts, nodes, failoverMode }: VmRequest,
   volume: VolumeRequest | undefined,
 ): { keep(node: number): boolean; pair(node: number, other: number): boolean } {
   const rules = strictRules(volume)
-  const kept = new Uint8Array(nodeCount)
+  const eligible = new Uint8Array(nodeCount)
   for (let node = 0; node < nodeCount; node++) {
     if (failoverMode !== 'None' && nodes?.[node] === 0) continue
 
@@ -139,32 +145,37 @@ function createMay(
       const { capacity, reserve, used } = columns[column]!
       return reserve && used[node]! + reserve.byNode[node]! > capacity[node]!
     })
-    if (failoverMode === 'None' || !overfull) kept[node] = 1
+    if (failoverMode === 'None' || !overfull) eligible[node] = 1
   }
 
   return {
-    keep: (node) => kept[node] === 1,
+    keep: (node) => eligible[node] === 1,
     pair(node, other) {
       if (node === other) return false
       if (failoverMode !== 'None' && lossDomains[node] === lossDomains[other]) return false
       return rules.every(({ domains, maximumPerDomain, mode }) => {
-        const [one, two] = [domains[node]!, domains[other]!]
-        if (one < 0 || two < 0) return false
-        if (mode === 'Same') return one === two
-        return maximumPerDomain > 1 || (maximumPerDomain === 1 && one !== two)
+        const domain = domains[node]!
+        const otherDomain = domains[other]!
+        if (domain < 0 || otherDomain < 0) return false
+        if (mode === 'Same') return domain === otherDomain
+        return maximumPerDomain > 1 || (maximumPerDomain === 1 && domain !== otherDomain)
       })
     },
   }
 }
 
 /** The number of replicas that a node's pools can hold. */
-function spaceOn(fleet: Fleet, volume: VolumeRequest, node: number): number {
+function replicaSlotsOnNode(fleet: Fleet, volume: VolumeRequest, node: number): number {
   let count = 0
-  for (const pool of fleet.poolsOf(node)) count += spaceIn(fleet, volume, pool)
+  for (const pool of fleet.poolsOf(node)) count += replicaSlotsInPool(fleet, volume, pool)
   return Math.min(UNLIMITED, count)
 }
 
-function spaceIn(fleet: Fleet, { pools, sizeBytes }: VolumeRequest, pool: number): number {
+function replicaSlotsInPool(
+  fleet: Fleet,
+  { pools, sizeBytes }: VolumeRequest,
+  pool: number,
+): number {
   if (pools?.[pool] === 0) return 0
 
   const free = fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!
@@ -172,43 +183,43 @@ function spaceIn(fleet: Fleet, { pools, sizeBytes }: VolumeRequest, pool: number
   return sizeBytes > 0 ? Math.min(UNLIMITED, Math.floor(free / sizeBytes)) : UNLIMITED
 }
 
-/** The number of VMs that a node can run, according to its columns. */
-function mostOn(
+/** The number of VMs that a node can run, limited by its free resources and replica slots. */
+function maxRunningVms(
   { columns }: Fleet,
   amounts: readonly Amount[],
   node: number,
-  space: number,
+  replicaSlots: number,
 ): number {
-  let most = space
+  let maxVms = replicaSlots
   for (const { amount, column } of amounts) {
     const { capacity, reserve, used } = columns[column]!
     const free = capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0)
-    most = Math.min(most, Math.floor(free / amount))
+    maxVms = Math.min(maxVms, Math.floor(free / amount))
   }
 
-  return Math.max(0, most)
+  return Math.max(0, maxVms)
 }
 
 /** The number of VMs that fit on a node: its own plus those from the domain of `member`. */
-function roomFor(
+function maxVmsAfterFailover(
   { columns, lossDomains }: Fleet,
   { amounts }: VmRequest,
   node: number,
   member: number,
 ): number {
-  let most = UNLIMITED
+  let maxVms = UNLIMITED
   for (const { amount, column } of amounts) {
     const { capacity, reserve, used } = columns[column]!
     if (!reserve) continue
 
     const free = capacity[node]! - used[node]! - reserve.inbound(node, lossDomains[member]!)
-    most = Math.min(most, Math.floor(free / amount))
+    maxVms = Math.min(maxVms, Math.floor(free / amount))
   }
 
-  return Math.max(0, most)
+  return Math.max(0, maxVms)
 }
 
-/** A plan as choices for the same fleet, in an order in which each keeps the rules. */
+/** Converts a plan to placements. Applied in order, each placement satisfies the rules. */
 export function pairPlanToChoices(
   fleet: Fleet,
   request: VmRequest,
@@ -217,17 +228,20 @@ export function pairPlanToChoices(
 ): PlacementChoice[] {
   const [volume] = request.volumes
   const running = plan.running.slice()
-  const space = Float64Array.from(fleet.poolCapacity, (_, pool) =>
-    volume ? spaceIn(fleet, volume, pool) : 0,
+  const replicaSlots = Float64Array.from(fleet.poolCapacity, (_, pool) =>
+    volume ? replicaSlotsInPool(fleet, volume, pool) : 0,
   )
 
   const members: number[][] = Array.from({ length: groupCount }, () => [])
   for (const [node, group] of groupOf.entries()) members[group]!.push(node)
 
-  function takePool(node: number): number {
+  function takeEmptiestPool(node: number): number {
     const pools = fleet.poolsOf(node)
-    const pool = pools.reduce((one, other) => (space[other]! > space[one]! ? other : one))
-    space[pool]!--
+    const pool = pools.reduce((best, other) =>
+      replicaSlots[other]! > replicaSlots[best]! ? other : best,
+    )
+
+    replicaSlots[pool]!--
     return pool
   }
 
@@ -240,7 +254,7 @@ export function pairPlanToChoices(
       choices.push({
         node,
         failoverNode: request.failoverMode === 'None' ? -1 : failoverNode,
-        pools: volume ? [[takePool(node), takePool(failoverNode)]] : [],
+        pools: volume ? [[takeEmptiestPool(node), takeEmptiestPool(failoverNode)]] : [],
         cost: 0,
       })
     }

@@ -6,13 +6,12 @@
  * failure group needs capacity for x + k VMs, and for x + y replicas if it backs up y in all.
  */
 
-/** How many pairs nodes can take, in whole VMs. */
+/** The capacity of each node, in whole VMs. */
 export interface PairProblem {
   readonly nodeCount: number
   readonly groupCount: number
   /**
-   * Each node's group. A group's nodes fail together, so they are equivalent to their failover
-   * nodes.
+   * Each node's group. A group's nodes fail together, so a failover node need not tell them apart.
    */
   readonly groupOf: Int32Array
   /** Maximum VMs that may run on a node. */
@@ -21,16 +20,16 @@ export interface PairProblem {
   readonly replicas: Int32Array
   /**
    * Maximum of a node's running VMs plus its failover slots for one group; at least `primaries`, or
-   * 0 if the group may not fail over there. By `host * groupCount + group`.
+   * 0 if the group may not fail over there. Indexed by `node * groupCount + group`.
    */
   readonly room: Int32Array
 }
 
-/** Pairs that obey a problem, and changes to them. */
+/** A mutable solution to a pair problem. */
 export interface PairPlan {
   /** VMs running on each node, with or without a failover slot. */
   readonly running: Int32Array
-  /** Failover slots, by `host * groupCount + group`. */
+  /** Failover slots, indexed by `node * groupCount + group`. */
   readonly backups: Int32Array
   /** VMs with a failover slot, by the group of the node they run on. */
   readonly covered: Int32Array
@@ -41,12 +40,12 @@ export interface PairPlan {
   /** VMs with a failover slot. */
   readonly total: number
   /** Adds or removes a node's failover slots for a group, without checking capacity. */
-  back(node: number, group: number, more: number): void
+  back(node: number, group: number, delta: number): void
   /** Sets the number of VMs on a node; failover slots that no longer fit are dropped. */
   run(node: number, count: number): void
   /** Drops running VMs that have no failover slot. */
   trim(): void
-  /** Becomes equal to a plan of the same problem. */
+  /** Overwrites this plan with another plan for the same problem. */
   copyFrom(plan: PairPlan): void
 }
 
@@ -59,6 +58,7 @@ export function createPairPlan(problem: PairProblem): PairPlan {
   const held = new Int32Array(nodeCount)
   const wanted = new Int32Array(groupCount)
   let total = 0
+
   const plan: PairPlan = {
     running,
     backups,
@@ -68,17 +68,17 @@ export function createPairPlan(problem: PairProblem): PairPlan {
     get total() {
       return total
     },
-    back(node, group, more) {
-      backups[node * groupCount + group]! += more
-      covered[group]! += more
-      held[node]! += more
-      total += more
+    back(node, group, delta) {
+      backups[node * groupCount + group]! += delta
+      covered[group]! += delta
+      held[node]! += delta
+      total += delta
     },
     run(node, count) {
       wanted[groupOf[node]!]! += count - running[node]!
       running[node] = count
-      dropFrom(problem, plan, node)
-      dropOf(problem, plan, groupOf[node]!)
+      dropSlotsOverCapacity(problem, plan, node)
+      dropUnneededSlots(problem, plan, groupOf[node]!)
     },
     trim() {
       for (let node = 0; node < nodeCount; node++) {
@@ -102,11 +102,15 @@ export function createPairPlan(problem: PairProblem): PairPlan {
 }
 
 /** Drops the failover slots that exceed a node's capacity. */
-function dropFrom({ groupCount, replicas, room }: PairProblem, plan: PairPlan, node: number): void {
+function dropSlotsOverCapacity(
+  { groupCount, replicas, room: vmSlots }: PairProblem,
+  plan: PairPlan,
+  node: number,
+): void {
   const { backups, held, running } = plan
   const row = node * groupCount
   for (let group = 0; group < groupCount; group++) {
-    const excess = backups[row + group]! - Math.max(0, room[row + group]! - running[node]!)
+    const excess = backups[row + group]! - Math.max(0, vmSlots[row + group]! - running[node]!)
     if (excess > 0) plan.back(node, group, -excess)
   }
 
@@ -119,7 +123,11 @@ function dropFrom({ groupCount, replicas, room }: PairProblem, plan: PairPlan, n
 }
 
 /** Drops the failover slots of a group's VMs that no longer run. */
-function dropOf({ groupCount, nodeCount }: PairProblem, plan: PairPlan, group: number): void {
+function dropUnneededSlots(
+  { groupCount, nodeCount }: PairProblem,
+  plan: PairPlan,
+  group: number,
+): void {
   const { backups, covered, wanted } = plan
   for (let node = 0; node < nodeCount; node++) {
     const excess = covered[group]! - wanted[group]!

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { createTestRandom } from './fixture.ts'
 import { createLagrangianPrices } from './prices.ts'
 
-test('the bound is what fits, and not one less', () => {
+test('the Lagrangian bound equals the number of VMs that fit, and is not one too low', () => {
   for (let seed = 0; seed < 300; seed++) {
     const chance = createTestRandom(seed)
-    // Three racks, and a host that is in none of them.
+    // Three racks, and a node that is in none of them.
     const groupOf = Int32Array.from([...Array(24).keys()].map((node) => node % 3).concat(3))
     const primaries = groupOf.map((group) => (group === 3 ? 2 : 40 + chance.below(80)))
     const [nodeCount, groupCount] = [groupOf.length, 4]
@@ -20,7 +20,7 @@ test('the bound is what fits, and not one less', () => {
     prices.level()
     prices.refine(100, 0)
 
-    // Whichever group is lost, the others run all machines.
+    // Whichever group is lost, the others run all VMs.
     const left = [0, 1, 2, 3].map((lost) =>
       primaries.reduce((sum, most, node) => sum + (groupOf[node] === lost ? 0 : most), 0),
     )

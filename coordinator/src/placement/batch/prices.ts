@@ -12,7 +12,7 @@ import { createDilation, type Dilation } from './dilation.ts'
 import { createNodeSubproblems } from './node-subproblems.ts'
 import type { PairProblem } from './pairs.ts'
 
-/** Prices of a problem. */
+/** The price (Lagrange multiplier) of each failure group, and the resulting bound. */
 export interface LagrangianPrices {
   /**
    * Upper bound on the number of VMs: the lowest bound seen, rounded down, with a margin for
@@ -21,67 +21,73 @@ export interface LagrangianPrices {
   readonly bound: number
   /** The VMs that nodes would run at the prices of the lowest bound. */
   readonly best: Int32Array
-  /** The same on average over the last evaluations. */
+  /** A moving average of the VMs that each node would run, over recent evaluations. */
   readonly average: Float64Array
   /** Finds the best price that is the same for all groups. */
   level(): void
-  /** Moves prices apart, for so many evaluations, as long as the bound is at least `target`. */
+  /**
+   * Optimizes the price of each group for about `evaluations` steps, or until the bound falls below
+   * `target`.
+   */
   refine(evaluations: number, target: number): void
 }
 
 /** Bisection steps to find the uniform price; more would not change the count of whole VMs. */
-const LEVELS = 24
-/** What the last evaluation counts in the average. */
-const FORGET = 0.05
+const BISECTION_STEPS = 24
+/** Weight of the newest evaluation in the moving average. */
+const SMOOTHING = 0.05
 const MARGIN = 1e-6
-/** Strides on the way down: how they begin, and how they adapt to the ground. */
-const FIRST_STRIDE = 0.1
-const SHORTER = 0.9
-const LONGER = 1.2
-const MOST_STEPS = 8
+/** Line search: the initial step size, the factors that adapt it, and the step limit. */
+const INITIAL_STEP_SIZE = 0.1
+const STEP_SHRINK = 0.9
+const STEP_GROWTH = 1.2
+const MAX_STEPS = 8
 
-/** Prices of a problem, none set yet. */
+/** The bound is infinite until the prices are first evaluated, which `level` does. */
 export function createLagrangianPrices(
   problem: PairProblem,
   random: () => number,
 ): LagrangianPrices {
   const { groupCount, nodeCount } = problem
-  const market = createNodeSubproblems(problem)
-  const { excess, prices, running } = market
+  const subproblems = createNodeSubproblems(problem)
+  const { excess, prices, running } = subproblems
   const best = new Int32Array(nodeCount)
   const average = new Float64Array(nodeCount)
   const direction = new Float64Array(groupCount)
-  const change = new Float64Array(groupCount)
+  const slopeChange = new Float64Array(groupCount)
   let dilation: Dilation | undefined
-  let least = Number.POSITIVE_INFINITY
-  let stride = FIRST_STRIDE
+  let lowestBound = Number.POSITIVE_INFINITY
+  let stepSize = INITIAL_STEP_SIZE
 
   function evaluate(): void {
-    const sum = market.open()
+    const totalEarnings = subproblems.open()
     for (let node = 0; node < nodeCount; node++) {
-      average[node]! += (running[node]! - average[node]!) * FORGET
+      average[node]! += (running[node]! - average[node]!) * SMOOTHING
     }
 
-    if (sum >= least) return
+    if (totalEarnings >= lowestBound) return
 
-    least = sum
+    lowestBound = totalEarnings
     best.set(running)
   }
 
-  const bound = () => Math.floor(least + MARGIN)
+  const bound = () => Math.floor(lowestBound + MARGIN)
 
-  /** Walks downhill until the ground rises; the number of evaluations. */
+  /** Line search: steps until the bound stops falling, and returns the number of evaluations. */
   function descend(): number {
     for (let steps = 1; ; steps++) {
-      for (let group = 0; group < groupCount; group++) prices[group]! -= stride * direction[group]!
+      for (let group = 0; group < groupCount; group++) {
+        prices[group]! -= stepSize * direction[group]!
+      }
+
       evaluate()
-      const level = excess.reduce((sum, slope, group) => sum + slope * direction[group]!, 0)
-      if (level <= 0 || steps === MOST_STEPS) {
-        if (steps === 1) stride *= SHORTER
+      const descentRate = excess.reduce((sum, slope, group) => sum + slope * direction[group]!, 0)
+      if (descentRate <= 0 || steps === MAX_STEPS) {
+        if (steps === 1) stepSize *= STEP_SHRINK
         return steps
       }
 
-      if (steps > 2) stride *= LONGER
+      if (steps > 2) stepSize *= STEP_GROWTH
     }
   }
 
@@ -94,7 +100,7 @@ export function createLagrangianPrices(
     level() {
       let low = 0
       let high = 1
-      for (let round = 0; round < LEVELS; round++) {
+      for (let round = 0; round < BISECTION_STEPS; round++) {
         const middle = (low + high) / 2
         prices.fill(middle)
         evaluate()
@@ -105,7 +111,7 @@ export function createLagrangianPrices(
       average.set(best)
     },
     refine(evaluations, target) {
-      // Equal prices are the corner of many slopes; a little unequal, the slope is one of them.
+      // At equal prices the bound has many subgradients. A tiny perturbation selects one.
       if (!dilation) {
         for (let group = 0; group < groupCount; group++) prices[group]! += random() * MARGIN
       }
@@ -115,10 +121,10 @@ export function createLagrangianPrices(
       for (let used = 0; used < evaluations && bound() >= target; ) {
         if (!dilation.direct(excess, direction)) return
 
-        change.set(excess)
+        slopeChange.set(excess)
         used += descend()
-        for (let group = 0; group < groupCount; group++) change[group]! -= excess[group]!
-        dilation.shorten(change)
+        for (let group = 0; group < groupCount; group++) slopeChange[group]! -= excess[group]!
+        dilation.shorten(slopeChange)
       }
     },
   }

@@ -5,59 +5,64 @@
 import type { PlacementChoice } from '../fleet/index.ts'
 import type { BatchWorkspace } from './workspace.ts'
 
-/** Most requests that are taken away at once. */
-const MOST_TAKEN = 4
-/** How many are looked at to find one that stands close. */
-const LOOKS = 8
+/** Maximum placements that one attempt removes. */
+const MAX_REMOVED = 4
+/** Random draws spent on finding a placement that shares a node, before any is accepted. */
+const DRAWS_PER_SAMPLE = 8
 
-/** How much is tried, and for whom. */
 export interface RepairOptions {
   readonly attempts: number
   readonly random: () => number
-  /** Indexes of requests that are given up. */
+  /** Indexes of requests that cannot fit and are not retried. */
   readonly hopeless?: ReadonlySet<number>
-  /** All requests are the same: it does not matter which of them have a place. */
+  /** Whether all requests are identical, so that only the number of placed ones matters. */
   readonly alike: boolean
 }
 
 /**
- * Tries to place those that have no place, until all have one or the attempts are used up. As many
- * are placed as before or more; unless they are alike, none is given up for a later one.
+ * Tries to place the unplaced requests until all fit or the attempts run out. The number of placed
+ * requests never falls. Unless they are identical, no request is traded for a later one.
  */
-export function repairBatch(board: BatchWorkspace, options: RepairOptions): void {
-  const { attempts, hopeless, random } = options
+export function repairBatch(workspace: BatchWorkspace, options: RepairOptions): void {
+  const { attempts, hopeless: infeasible, random } = options
   for (let attempt = 0; attempt < attempts; attempt++) {
     const placed: number[] = []
-    const waiting: number[] = []
-    for (const [index, choice] of board.choices.entries()) {
+    const unplaced: number[] = []
+    for (const [index, choice] of workspace.choices.entries()) {
       if (choice) placed.push(index)
-      else if (!hopeless?.has(index)) waiting.push(index)
+      else if (!infeasible?.has(index)) unplaced.push(index)
     }
 
-    if (waiting.length === 0 || placed.length === 0) return
+    if (unplaced.length === 0 || placed.length === 0) return
 
-    const wanted = waiting[Math.floor(random() ** 2 * waiting.length)]!
-    tryOther(board, [wanted, ...neighbours(board, placed, random)], options)
+    // Squaring the random number favors the earlier, more important requests.
+    const target = unplaced[Math.floor(random() ** 2 * unplaced.length)]!
+    tryRearranging(workspace, [target, ...sampleNeighbors(workspace, placed, random)], options)
   }
 }
 
-/** A few placed requests that share nodes, as far as a quick search finds any. */
-function neighbours(
-  board: BatchWorkspace,
+/** Samples a few placed requests, preferring those that share a node with the first sample. */
+function sampleNeighbors(
+  workspace: BatchWorkspace,
   placed: readonly number[],
   random: () => number,
 ): number[] {
   const draw = () => placed[Math.floor(random() * placed.length)]!
-  const taken = new Set([draw()])
-  const nodes = new Set(nodesOf(board, board.choices[[...taken][0]!]!))
-  const wanted = Math.min(placed.length, 1 + Math.floor(random() * MOST_TAKEN))
-  for (let look = 0; look < wanted * LOOKS && taken.size < wanted; look++) {
+  const sampled = new Set([draw()])
+  const nodes = new Set(nodesOf(workspace, workspace.choices[[...sampled][0]!]!))
+  const sampleSize = Math.min(placed.length, 1 + Math.floor(random() * MAX_REMOVED))
+  for (
+    let attempt = 0;
+    attempt < sampleSize * DRAWS_PER_SAMPLE && sampled.size < sampleSize;
+    attempt++
+  ) {
     const other = draw()
-    const close = nodesOf(board, board.choices[other]!).some((node) => nodes.has(node))
-    if (close || look % LOOKS === LOOKS - 1) taken.add(other)
+    const sharesNode = nodesOf(workspace, workspace.choices[other]!).some((node) => nodes.has(node))
+    const isLastDraw = attempt % DRAWS_PER_SAMPLE === DRAWS_PER_SAMPLE - 1
+    if (sharesNode || isLastDraw) sampled.add(other)
   }
 
-  return [...taken].sort((one, other) => one - other)
+  return [...sampled].sort((a, b) => a - b)
 }
 
 function nodesOf(
@@ -68,43 +73,46 @@ function nodesOf(
 }
 
 /** Places `indexes` again with a random bias; reverts if the result is worse. */
-function tryOther(
-  board: BatchWorkspace,
+function tryRearranging(
+  workspace: BatchWorkspace,
   indexes: readonly number[],
-  { alike, random }: RepairOptions,
+  { alike: identical, random }: RepairOptions,
 ): void {
-  const before = indexes.map((index) => board.choices[index] ?? null)
-  const count = board.count
-  const taste = new Float64Array(board.fleet.nodeCount).map(random)
+  const before = indexes.map((index) => workspace.choices[index] ?? null)
+  const countBefore = workspace.count
+  const nodeBias = new Float64Array(workspace.fleet.nodeCount).map(random)
   for (const index of indexes) {
-    if (board.choices[index]) board.take(index)
+    if (workspace.choices[index]) workspace.take(index)
   }
 
-  for (const index of indexes) board.place(index, taste)
-  if (board.count > count) return
-  if (board.count === count && (alike || !losesEarlier(board, indexes, before))) return
+  for (const index of indexes) workspace.place(index, nodeBias)
+  if (workspace.count > countBefore) return
+
+  if (workspace.count === countBefore && (identical || !losesEarlier(workspace, indexes, before))) {
+    return
+  }
 
   for (const index of indexes) {
-    if (board.choices[index]) board.take(index)
+    if (workspace.choices[index]) workspace.take(index)
   }
 
   for (const [row, index] of indexes.entries()) {
-    if (before[row]) board.put(index, before[row])
+    if (before[row]) workspace.put(index, before[row])
   }
 }
 
-/** Whether the first request that differs in having a place had one before. */
+/** Whether, of the requests that gained or lost a placement, the earliest one lost it. */
 function losesEarlier(
-  board: BatchWorkspace,
+  workspace: BatchWorkspace,
   indexes: readonly number[],
   before: readonly (PlacementChoice | null)[],
 ): boolean {
-  let first = Infinity
+  let earliest = Infinity
   let lost = false
   for (const [row, index] of indexes.entries()) {
-    if ((board.choices[index] !== null) === (before[row] !== null) || index > first) continue
+    if ((workspace.choices[index] !== null) === (before[row] !== null) || index > earliest) continue
 
-    first = index
+    earliest = index
     lost = before[row] !== null
   }
 

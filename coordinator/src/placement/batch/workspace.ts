@@ -5,24 +5,25 @@
 import { applyChoice, type Chooser, type ChooseWeights, createChooser } from '../choose/index.ts'
 import type { Fleet, PlacementChoice, VmRequest } from '../fleet/index.ts'
 
-/** Requests that are placed on a fleet of their own, and taken off it again. */
+/** A batch of requests and their tentative placements on a clone of the fleet. */
 export interface BatchWorkspace {
   /** The fleet with everything placed so far. */
   readonly fleet: Fleet
   readonly requests: readonly VmRequest[]
-  /** Where each request is, null if nowhere. */
+  /** The placement of each request; null if it is unplaced. */
   readonly choices: readonly (PlacementChoice | null)[]
-  /** Requests that have a place. */
+  /** The number of placed requests. */
   readonly count: number
-  /** Adds a request without a place; its index. */
+  /** Adds an unplaced request and returns its index. */
   add(request: VmRequest): number
   /**
-   * Places an unplaced request. `taste` biases this choice for or against nodes, on top of the
-   * request's preferences.
+   * Places an unplaced request, and returns false if it does not fit. `nodeBias` is added to the
+   * request's preference for each node.
    */
-  place(index: number, taste?: Float64Array): boolean
-  /** Puts a request where it is known to fit. */
+  place(index: number, nodeBias?: Float64Array): boolean
+  /** Applies a placement without checking that it fits. */
   put(index: number, choice: PlacementChoice): void
+  /** Undoes the placement of a request. */
   take(index: number): void
 }
 
@@ -34,12 +35,12 @@ export interface BatchWorkspaceOptions {
 }
 
 /** Keeps VMs off a node as long as any other is available. */
-const REPELLENT = 1e6
+const EXCLUDED_NODE_PENALTY = 1e6
 
 /** Creates a workspace on a clone of the fleet. */
 export function createBatchWorkspace(
   original: Fleet,
-  wanted: readonly VmRequest[],
+  initialRequests: readonly VmRequest[],
   { weights, within }: BatchWorkspaceOptions = {},
 ): BatchWorkspace {
   const fleet = original.clone()
@@ -49,8 +50,8 @@ export function createBatchWorkspace(
   const preferences = new Map<Float64Array | undefined, Float64Array>()
   let count = 0
 
-  /** These names cannot collide with the fleet's: none of those has this form. */
-  function renamed(request: VmRequest, index: number): VmRequest {
+  /** Gives the VM and its volumes names that start with "/", which no name in the fleet does. */
+  function toWorkspaceRequest(request: VmRequest, index: number): VmRequest {
     const name = `/${index}`
     const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}/${row}` }))
     return { ...request, name, volumes, preference: preferenceOf(request) }
@@ -59,13 +60,13 @@ export function createBatchWorkspace(
   function preferenceOf({ preference }: VmRequest): Float64Array | undefined {
     if (!within) return preference
 
-    let known = preferences.get(preference)
-    known ??= Float64Array.from(
+    let penalized = preferences.get(preference)
+    penalized ??= Float64Array.from(
       within,
-      (allowed, node) => (preference?.[node] ?? 0) - (allowed ? 0 : REPELLENT),
+      (allowed, node) => (preference?.[node] ?? 0) - (allowed ? 0 : EXCLUDED_NODE_PENALTY),
     )
-    preferences.set(preference, known)
-    return known
+    preferences.set(preference, penalized)
+    return penalized
   }
 
   function put(index: number, choice: PlacementChoice): void {
@@ -76,12 +77,12 @@ export function createBatchWorkspace(
 
   function add(request: VmRequest): number {
     const index = requests.length
-    requests.push(renamed(request, index))
+    requests.push(toWorkspaceRequest(request, index))
     choices.push(null)
     return index
   }
 
-  for (const request of wanted) add(request)
+  for (const request of initialRequests) add(request)
   return {
     fleet,
     requests,
@@ -91,8 +92,8 @@ export function createBatchWorkspace(
     },
     add,
     put,
-    place(index, taste) {
-      const choice = chooser.choose(tasted(requests[index]!, taste))
+    place(index, nodeBias) {
+      const choice = chooser.choose(withNodeBias(requests[index]!, nodeBias))
       if (!choice || within?.[choice.node] === 0) return false
 
       put(index, choice)
@@ -108,16 +109,16 @@ export function createBatchWorkspace(
   }
 }
 
-function tasted(request: VmRequest, taste: Float64Array | undefined): VmRequest {
-  if (!taste) return request
+function withNodeBias(request: VmRequest, nodeBias: Float64Array | undefined): VmRequest {
+  if (!nodeBias) return request
 
-  const add = (preference: Float64Array | undefined) =>
-    preference ? taste.map((value, node) => value + preference[node]!) : taste
+  const addBias = (preference: Float64Array | undefined) =>
+    preference ? nodeBias.map((value, node) => value + preference[node]!) : nodeBias
 
   const volumes = request.volumes.map((volume) => ({
     ...volume,
-    preference: add(volume.preference),
+    preference: addBias(volume.preference),
   }))
 
-  return { ...request, volumes, preference: add(request.preference) }
+  return { ...request, volumes, preference: addBias(request.preference) }
 }

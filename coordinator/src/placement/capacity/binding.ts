@@ -2,23 +2,23 @@
 import type { Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import { upperBound } from './bound.ts'
 
-/** Something that limits how many copies fit. */
+/** A resource or constraint that limits how many copies of a request fit. */
 export interface BindingResource {
   /**
    * A column name; "storage"; "standby" for failover capacity; "domains" for the spread of replicas
    * over failure domains; "rules" for all node and pool filters.
    */
   readonly name: string
-  /** Bound of the copies if only this limited them; Infinity where that says nothing. */
+  /** Upper bound on the copies if only this resource limited them; Infinity for a constraint. */
   readonly alone: number
-  /** Bound of the copies if each took half as much of it, or if it did not have to be obeyed. */
+  /** Upper bound if each copy used half as much of the resource, or ignored the constraint. */
   readonly relieved: number
 }
 
 /**
- * What limits a request, that first whose relief would raise `bound` most. If several would raise
- * it as much, or none does because they run out together, the one that allows least by itself
- * comes first.
+ * Lists the resources and constraints that limit a request, sorted by how much relaxing each would
+ * raise `bound`. On a tie, as when several run out together, the one that alone allows the fewest
+ * copies comes first.
  */
 export function bindingResources(
   fleet: Fleet,
@@ -27,7 +27,7 @@ export function bindingResources(
   effort = 1,
 ): BindingResource[] {
   const variants = variantsOf(fleet, request)
-  // Two bounds for each; they are compared, so rough ones do.
+  // Each variant needs two bounds. They are only compared, so rough ones suffice.
   const rough = { effort: effort / (2 * variants.length) }
   const resources = variants.map(({ name, only, relieved }) => ({
     name,
@@ -35,17 +35,15 @@ export function bindingResources(
     relieved: Math.max(bound, upperBound(fleet, relieved, rough)),
   }))
 
-  return resources.sort(
-    (one, other) => compare(other.relieved, one.relieved) || compare(one.alone, other.alone),
-  )
+  return resources.sort((a, b) => compare(b.relieved, a.relieved) || compare(a.alone, b.alone))
 }
 
-/** As a difference, but infinities are equal to each other. */
-function compare(one: number, other: number): number {
-  return one === other ? 0 : one - other
+/** Like subtraction, but two infinities compare as equal instead of giving NaN. */
+function compare(a: number, b: number): number {
+  return a === b ? 0 : a - b
 }
 
-/** A request with one resource only, and one that takes less of it. */
+/** Two versions of a request: one needs only this resource, the other needs less of it. */
 interface Variant {
   readonly name: string
   readonly only: VmRequest | undefined

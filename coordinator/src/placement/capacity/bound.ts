@@ -5,7 +5,7 @@
  *
  * - nodes: a VM runs on one node and uses all its resource columns there;
  * - space: a volume has r replicas on r nodes, so K copies put at most K on one node, and at most K
- *   times the allowed number in one domain: r K <= sum of min(places, K);
+ *   times the allowed number in one domain: r K <= sum of min(replica slots, K);
  * - bytes: the replicas of all volumes cannot exceed the total space;
  * - pairs: only the replicas on the VM's node and its failover node count, or no volume at all;
  *   `batch/prices.ts` explains the price bound for the resulting pairs.
@@ -15,36 +15,37 @@ import { createLagrangianPrices, isPairRequest, toPairProblem } from '../batch/i
 import type { DomainRule, Fleet, VmRequest, VolumeRequest } from '../fleet/index.ts'
 import { createSeededRandom } from '../seeded-random.ts'
 
-/** What a bound is about. */
 export interface BoundOptions {
   /** 1 for nodes that VMs may run on; failover capacity may also be reserved on others. */
   readonly within?: Uint8Array | undefined
-  /** Part of the usual effort, for one of many bounds; left out: 1. Less is no less true. */
+  /**
+   * Fraction of the usual effort (default: 1). Less effort may loosen the bound, which stays valid.
+   */
   readonly effort?: number
 }
 
-/** Evaluations of prices that make the bound of pairs tighter, and what they may cost in cells. */
-const MOST_REFINEMENTS = 100
-const MOST_CELLS = 2e6
-/** Largest problem of pairs that is looked at. */
+/** Limits on tightening the pair bound: price evaluations, and evaluations × cells. */
+const MAX_REFINEMENTS = 100
+const MAX_CELLS = 2e6
+/** Maximum nodes × groups for which the pair bound is computed. */
 const LARGEST_PROBLEM = 2.5e5
 
-/** No more copies than this fit; Infinity for a request that takes nothing. */
+/** An upper bound on the copies that fit; Infinity for a request that uses no resources. */
 export function upperBound(
   fleet: Fleet,
   request: VmRequest,
   { effort = 1, within }: BoundOptions = {},
 ): number {
-  let least = Math.min(nodeBound(fleet, request, within), byteBound(fleet, request.volumes))
-  for (const volume of request.volumes) least = Math.min(least, spaceBound(fleet, volume))
+  let bound = Math.min(nodeBound(fleet, request, within), byteBound(fleet, request.volumes))
+  for (const volume of request.volumes) bound = Math.min(bound, spaceBound(fleet, volume))
 
-  for (const pairs of relaxedToPairs(fleet, request)) {
-    if (least === 0) return 0
+  for (const pairRequest of relaxedToPairs(fleet, request)) {
+    if (bound === 0) return 0
 
-    least = Math.min(least, pairBound(fleet, pairs, within, effort))
+    bound = Math.min(bound, pairBound(fleet, pairRequest, within, effort))
   }
 
-  return least
+  return bound
 }
 
 /** The number of VMs that fit when each node is considered separately. */
@@ -58,82 +59,94 @@ function nodeBound(
     if (nodes?.[node] === 0 || within?.[node] === 0) continue
     if (locality === 'Required' && attached.some((rows) => !rows.includes(node))) continue
 
-    let most = Infinity
+    let maxVms = Infinity
     for (const { amount, column } of amounts) {
       const { capacity, reserve, used } = fleet.columns[column]!
       const free = capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0)
-      if (amount > 0) most = Math.min(most, Math.max(0, Math.floor(free / amount)))
-      else if (free < amount) most = 0
+      if (amount > 0) maxVms = Math.min(maxVms, Math.max(0, Math.floor(free / amount)))
+      else if (free < amount) maxVms = 0
     }
 
-    sum += most
+    sum += maxVms
   }
 
   return sum
 }
 
-/** Copies of a volume, by the places its replicas find. */
+/**
+ * An upper bound on the copies of a volume, from the replica slots of nodes and failure domains.
+ */
 export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
   const { replicas, spread } = volume
-  const places = placesOf(fleet, volume)
-  let least = mostCopies(places, replicas, 1)
+  const slots = replicaSlotsByNode(fleet, volume)
+  let bound = maxCopies(slots, replicas, 1)
 
-  // Rules are about how replicas stand to each other: to one replica they say nothing.
+  // Spread rules relate replicas to each other, so they do not constrain a single replica.
   for (const { domains, maximumPerDomain, mode } of replicas > 1 ? spread : []) {
     if (mode === 'PreferDifferent') continue
 
-    const byDomain = Map.groupBy([...places.keys()], (node) => domains[node]!)
+    const byDomain = Map.groupBy([...slots.keys()], (node) => domains[node]!)
     byDomain.delete(-1)
-    const parts = [...byDomain.values()].map((nodes) => nodes.map((node) => places[node]!))
-    least = Math.min(
-      least,
+    const slotsByDomain = [...byDomain.values()].map((nodes) => nodes.map((node) => slots[node]!))
+    bound = Math.min(
+      bound,
       mode === 'Same'
-        ? parts.reduce((sum, part) => sum + mostCopies(part, replicas, 1), 0)
-        : mostCopies(parts.map(sumOf), replicas, maximumPerDomain),
+        ? slotsByDomain.reduce((sum, domainSlots) => sum + maxCopies(domainSlots, replicas, 1), 0)
+        : maxCopies(slotsByDomain.map(sumOf), replicas, maximumPerDomain),
     )
   }
 
-  return least
+  return bound
 }
 
 /** More than any capacity. */
 const HUGE = 2 ** 40
 
 /** The number of replicas that each node can hold. */
-function placesOf(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): number[] {
-  const places = new Array<number>(fleet.nodeCount).fill(0)
+function replicaSlotsByNode(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): number[] {
+  const slots = new Array<number>(fleet.nodeCount).fill(0)
   for (let pool = 0; pool < fleet.poolCount; pool++) {
     const free = fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!
     if (pools?.[pool] === 0 || free < 0) continue
 
-    places[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
+    slots[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
   }
 
-  return places
+  return slots
 }
 
-/** The most K with replicas * K <= sum over parts of min(places, each * K). */
-function mostCopies(parts: readonly number[], replicas: number, each: number): number {
+/** The largest K with replicas * K <= sum over domains of min(slots, maxPerDomain * K). */
+function maxCopies(
+  slotsByDomain: readonly number[],
+  replicas: number,
+  maxPerDomain: number,
+): number {
   let low = 0
-  let high = Math.floor(sumOf(parts) / replicas)
+  let high = Math.floor(sumOf(slotsByDomain) / replicas)
   while (low < high) {
     const middle = Math.ceil((low + high) / 2)
-    const found = parts.reduce((sum, places) => sum + Math.min(places, each * middle), 0)
-    if (found >= replicas * middle) low = middle
+    const usableSlots = slotsByDomain.reduce(
+      (sum, slots) => sum + Math.min(slots, maxPerDomain * middle),
+      0,
+    )
+    if (usableSlots >= replicas * middle) low = middle
     else high = middle - 1
   }
 
   return low < HUGE ? low : Infinity
 }
 
-function sumOf(parts: readonly number[]): number {
-  return parts.reduce((sum, part) => sum + part, 0)
+function sumOf(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0)
 }
 
-/** Copies of all volumes by the bytes of all pools that at least one of them may use. */
+/** An upper bound from the total free bytes of the pools that any of the volumes may use. */
 function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
-  const each = volumes.reduce((sum, { replicas, sizeBytes }) => sum + replicas * sizeBytes, 0)
-  if (each === 0) return Infinity
+  const bytesPerCopy = volumes.reduce(
+    (sum, { replicas, sizeBytes }) => sum + replicas * sizeBytes,
+    0,
+  )
+  if (bytesPerCopy === 0) return Infinity
 
   let free = 0
   for (let pool = 0; pool < fleet.poolCount; pool++) {
@@ -142,25 +155,27 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
     }
   }
 
-  return Math.floor(free / each)
+  return Math.floor(free / bytesPerCopy)
 }
 
-/** Requests that are pairs and fit at least as often. */
+/**
+ * Relaxations of a request that fit the pair model. Each fits at least as often as the original.
+ */
 function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
   const { locality, failoverMode, volumes } = request
   if (isPairRequest(request)) return yield request
 
-  const rest: VmRequest = { ...request, attached: [], numa: undefined }
+  const relaxed: VmRequest = { ...request, attached: [], numa: undefined }
   if (failoverMode !== 'None') {
-    yield { ...rest, volumes: [], failoverMode: 'Any', locality: 'Ignored' }
+    yield { ...relaxed, volumes: [], failoverMode: 'Any', locality: 'Ignored' }
   }
 
   if (locality !== 'Required' || failoverMode === 'Any') return
 
-  const paired = volumes.filter(({ replicas }) => replicas >= 2)
-  for (const volume of paired) yield { ...rest, volumes: [{ ...volume, replicas: 2 }] }
-  const merged = paired.length > 1 && mergedVolume(fleet, paired)
-  if (merged) yield { ...rest, volumes: [merged] }
+  const replicated = volumes.filter(({ replicas }) => replicas >= 2)
+  for (const volume of replicated) yield { ...relaxed, volumes: [{ ...volume, replicas: 2 }] }
+  const merged = replicated.length > 1 && mergedVolume(fleet, replicated)
+  if (merged) yield { ...relaxed, volumes: [merged] }
 }
 
 /** Merges volumes that share the same two nodes into one, if no node has several pools. */
@@ -190,9 +205,9 @@ function pairBound(
   prices.level()
 
   const cells = problem.nodeCount * problem.groupCount
-  prices.refine(Math.min(MOST_REFINEMENTS, Math.floor((effort * MOST_CELLS) / cells)), 0)
+  prices.refine(Math.min(MAX_REFINEMENTS, Math.floor((effort * MAX_CELLS) / cells)), 0)
   return prices.bound < UNLIMITED ? prices.bound : Infinity
 }
 
-/** What a pair problem says for "as many as you like". */
+/** The value that stands for unlimited capacity in a pair problem. */
 const UNLIMITED = 2 ** 30

@@ -17,7 +17,7 @@ import { countByDomain, countCapacity, upperBound } from './index.ts'
 
 const SEEDS = Array.from({ length: 80 }, (_, seed) => seed)
 
-/** The most that fit, by an exact solver, and what they run out of. */
+/** The maximum VM counts from an exact solver, and the resource that runs out. */
 const KNOWN: readonly (readonly [
   ClusterKind,
   nodes: number,
@@ -45,7 +45,7 @@ const KNOWN: readonly (readonly [
 ]
 
 for (const [kind, count, seed, most, bindingResource] of KNOWN) {
-  test(`${kind}, ${count} hosts, seed ${seed}: exactly ${most} fit, proven`, () => {
+  test(`${kind}, ${count} nodes, seed ${seed}: exactly ${most} VMs fit, proven`, () => {
     const filled = kind === 'hetero' || kind === 'skewed' ? 0.3 : 0
     const fleet = createCluster({ kind, count, seed, filled })
     const capacity = countCapacity(fleet, replicatedVmRequest(STANDARD_VM_SIZES[kind]), { seed: 1 })
@@ -57,7 +57,7 @@ for (const [kind, draw, leastExact] of [
   ['pairs', randomPair, 1],
   ['any request', randomRequest, 0.97],
 ] as const) {
-  test(`${kind}: the count is between what any search finds and the bound`, () => {
+  test(`${kind}: the exhaustive maximum lies between the count and the upper bound`, () => {
     let compared = 0
     let exact = 0
     for (const seed of SEEDS) {
@@ -82,7 +82,7 @@ for (const [kind, draw, leastExact] of [
   })
 }
 
-test('the bound holds for domains too, and what fits into one fits into the fleet', () => {
+test('the count for a domain exceeds neither its own upper bound nor that of the fleet', () => {
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 8)
@@ -95,7 +95,7 @@ test('the bound holds for domains too, and what fits into one fits into the flee
   }
 })
 
-test('racks: less fits if whole racks may be lost, and more into one that is filled alone', () => {
+test('rack failover lowers the capacity, and a rack filled alone fits more than its share', () => {
   const kind = 'hetero'
   const nodes = createCluster({ kind, count: 20, filled: 0 })
   const racks = createCluster({ kind, count: 20, filled: 0, racks: 4 })
@@ -109,7 +109,7 @@ test('racks: less fits if whole racks may be lost, and more into one that is fil
   for (const { count } of rooms) expect(count).toBeGreaterThan(rack / 4)
 })
 
-/** A fleet of equal hosts in two rows, and what a machine wants of it. */
+/** A fleet of identical nodes in two rows. */
 function plainFleet(memory: number, cpu: number, bytes: number): Fleet {
   const rows = [0, 1, 2, 3]
   return createFleet({
@@ -151,13 +151,13 @@ const binding: readonly (readonly [string, Fleet, Partial<VmRequest>, string, nu
 ]
 
 for (const [name, fleet, change, bindingResource, count] of binding) {
-  test(`what binds: ${name}`, () => {
+  test(`finds the limiting resource: ${name}`, () => {
     const capacity = countCapacity(fleet, vm(fleet, change), { seed: 1 })
     expect(capacity).toMatchObject({ bindingResource, count, upperBound: count })
   })
 }
 
-test('what binds: domains, if replicas must stand in three of two rows', () => {
+test('failure domains are the limit if three replicas need separate rows and two exist', () => {
   const fleet = plainFleet(9, 9, 9)
   const request = vm(fleet)
   const volumes = [{ ...request.volumes[0]!, replicas: 3 }]
@@ -174,7 +174,7 @@ test('what binds: domains, if replicas must stand in three of two rows', () => {
   })
 })
 
-test('a machine that takes nothing fits without end, where it fits at all', () => {
+test('a VM that uses no resources fits infinitely often, if it fits at all', () => {
   const fleet = plainFleet(1, 1, 1)
   const request = vm(fleet, { amounts: [], volumes: [] })
   const capacity = countCapacity(fleet, request, { seed: 1 })
@@ -189,7 +189,7 @@ test('a machine that takes nothing fits without end, where it fits at all', () =
   expect(countCapacity(fleet, nowhere, { seed: 1 })).toMatchObject({ count: 0, upperBound: 0 })
 })
 
-test('a fleet without hosts has room for nothing', () => {
+test('a fleet without nodes has no capacity', () => {
   const fleet = createFleet({ nodes: [], pools: [], failoverColumns: ['memory'], lossLabel: '' })
   const capacity = countCapacity(fleet, vm(fleet, { failoverMode: 'Replica' }), { seed: 1 })
   expect(capacity).toMatchObject({ count: 0, upperBound: 0 })

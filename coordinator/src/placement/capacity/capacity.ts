@@ -5,34 +5,32 @@ import type { Fleet, VmRequest } from '../fleet/index.ts'
 import { type BindingResource, bindingResources } from './binding.ts'
 import { upperBound } from './bound.ts'
 
-/** How capacity is counted. */
 export interface CapacityOptions {
   /** Equal seeds give equal answers. */
   readonly seed: number
   readonly weights?: ChooseWeights | undefined
-  /** Part of the usual effort, for one of many counts; left out: 1, which is a second or two. */
+  /** Fraction of the usual search effort. Default: 1, which takes a second or two. */
   readonly effort?: number
 }
 
 /** The remaining capacity of a fleet. */
 export interface Capacity {
   /**
-   * Copies that were found to fit, with everything that stands left where it is; Infinity if one
-   * fits that takes nothing.
+   * Copies that were found to fit without moving existing workloads; Infinity if the request fits
+   * and uses no resources.
    */
   readonly count: number
-  /** No more than this fit, whatever one does. */
+  /** No arrangement of the new copies fits more than this. */
   readonly upperBound: number
-  /** What they run out of first; undefined if nothing limits them. */
+  /** The resource that runs out first; undefined if nothing limits the copies. */
   readonly bindingResource: string | undefined
-  /** Everything that limits the request, what binds most first. */
+  /** All resources and constraints that limit the request, the most limiting first. */
   readonly resources: readonly BindingResource[]
 }
 
 /**
- * How many more copies of a request fit. What has to be kept free is a matter of the fleet and of
- * the request: without standby columns, or with standby 'None', nothing is. The fleet stays as it
- * is.
+ * Counts how many more copies of a request fit, without modifying the fleet. The copies reserve
+ * failover capacity unless the fleet has no failover columns or their failover mode is 'None'.
  */
 export function countCapacity(
   fleet: Fleet,
@@ -41,18 +39,18 @@ export function countCapacity(
 ): Capacity {
   const { effort = 1 } = options
   const bound = upperBound(fleet, request, { effort })
-  const counted = countWithin(fleet, request, options, bound)
+  const counted = countUpToBound(fleet, request, options, bound)
   const resources = bindingResources(fleet, request, counted.upperBound, effort)
   return { ...counted, bindingResource: resources[0]?.name, resources }
 }
 
-/** Most copies that are placed one by one, and as pairs; more are placed in blocks. */
-const MOST_SINGLES = 4_000
-const MOST_PAIRS = 20_000
-/** So many are always placed one by one. */
-const FEW = 200
+/** Maximum copies placed one by one, and by the pair search. More are placed in blocks. */
+const MAX_SINGLES = 4_000
+const MAX_PAIRS = 20_000
+/** Up to this many copies are never placed in blocks, however low the effort. */
+const MIN_BLOCK_THRESHOLD = 200
 
-function countWithin(
+function countUpToBound(
   fleet: Fleet,
   request: VmRequest,
   options: FillOptions,
@@ -66,13 +64,14 @@ function countWithin(
   }
 
   const { effort = 1 } = options
-  if (bound > Math.max(FEW, effort * (isPairRequest(request) ? MOST_PAIRS : MOST_SINGLES))) {
+  const blockThreshold = effort * (isPairRequest(request) ? MAX_PAIRS : MAX_SINGLES)
+  if (bound > Math.max(MIN_BLOCK_THRESHOLD, blockThreshold)) {
     return { count: countInBlocks(fleet, request, bound, options), upperBound: bound }
   }
 
   // The pair search computes its own bound; a one-by-one fill is given a limit.
-  const limited = isPairRequest(request) ? options : { ...options, limit: bound }
-  const filling = fillWithBound(fleet, request, limited)
+  const fillOptions = isPairRequest(request) ? options : { ...options, limit: bound }
+  const filling = fillWithBound(fleet, request, fillOptions)
   return {
     count: filling.choices.length,
     upperBound: Math.min(bound, filling.bound ?? Infinity),
@@ -83,14 +82,14 @@ function countWithin(
 export interface DomainCapacity {
   /** Value of the label. */
   readonly domain: string
-  /** Copies that fit if all of them run there. They may be backed up elsewhere. */
+  /** Copies that fit if all run in this domain. Their failover nodes may be in other domains. */
   readonly count: number
   readonly upperBound: number
 }
 
 /**
- * How many more copies fit into each domain of a node label, each domain by itself, in the order of
- * nodes. Nodes without the label are left out.
+ * Counts how many more copies fit in each domain of a node label, if only that domain is filled.
+ * Domains are listed in node order. Nodes without the label are left out.
  */
 export function countByDomain(
   fleet: Fleet,
@@ -106,9 +105,9 @@ export function countByDomain(
   }
 
   const effort = (options.effort ?? 1) / names.size
-  return [...names].map(([number, domain]) => {
-    const within = Uint8Array.from(domains, (other) => Number(other === number))
+  return [...names].map(([domainId, domain]) => {
+    const within = Uint8Array.from(domains, (other) => Number(other === domainId))
     const bound = upperBound(fleet, request, { within, effort })
-    return { domain, ...countWithin(fleet, request, { ...options, within, effort }, bound) }
+    return { domain, ...countUpToBound(fleet, request, { ...options, within, effort }, bound) }
   })
 }

@@ -51,7 +51,7 @@ const FLAVOURS: readonly (readonly [...VmSize, weight: number])[] = [
 ]
 
 /** The mulberry32 generator. */
-function numbers(seed: number): () => number {
+function createRandom(seed: number): () => number {
   let state = seed >>> 0
 
   return () => {
@@ -62,18 +62,17 @@ function numbers(seed: number): () => number {
   }
 }
 
-/** How a cluster is made. */
 export interface ClusterOptions {
   readonly kind: ClusterKind
   readonly count: number
   readonly seed?: number
-  /** Share of all memory that is taken at random before; 0 if not given. */
+  /** Share of all memory that randomly placed VMs already use. Default: 0. */
   readonly filled?: number
   /** Number of racks that fail as a unit; without it, nodes fail individually. */
   readonly racks?: number
 }
 
-/** A cluster of so many nodes with one pool each. */
+/** A cluster of `count` nodes with one pool each. */
 export function createCluster(options: ClusterOptions): Fleet {
   const { count, filled = 0, kind, racks, seed = 1 } = options
   const shapes: readonly Shape[] = SHAPES[kind]
@@ -98,26 +97,26 @@ export function createCluster(options: ClusterOptions): Fleet {
   })
 
   const memory = rows.reduce((sum, row) => sum + shapeOf(row)[0], 0)
-  scatter(fleet, numbers(seed * 1000003 + count), filled * memory * MIB)
+  placeRandomVms(fleet, createRandom(seed * 1000003 + count), filled * memory * MIB)
   return fleet
 }
 
 /** Places VMs of mixed sizes on random node pairs until they use this many bytes. */
-function scatter(fleet: Fleet, random: () => number, bytes: number): void {
+function placeRandomVms(fleet: Fleet, random: () => number, bytes: number): void {
   const [memory, cpu] = fleet.columns
   const { byNode: reserve } = memory!.reserve!
-  let taken = 0
-  while (taken < bytes) {
-    const request = replicatedVmRequest(draw(random), `old-${fleet.vms.size}`)
+  let usedBytes = 0
+  while (usedBytes < bytes) {
+    const request = replicatedVmRequest(randomVmSize(random), `old-${fleet.vms.size}`)
     const node = Math.floor(random() * fleet.nodeCount)
     const failoverNode = Math.floor(random() * fleet.nodeCount)
     const needs = request.amounts[0]!.amount
     const { name, sizeBytes } = request.volumes[0]!
-    const after = memory!.reserve!.inbound(failoverNode, fleet.lossDomains[node]!) + needs
+    const failoverLoad = memory!.reserve!.inbound(failoverNode, fleet.lossDomains[node]!) + needs
     const fits =
       fleet.lossDomains[node] !== fleet.lossDomains[failoverNode] &&
       memory!.used[node]! + reserve[node]! + needs <= memory!.capacity[node]! &&
-      memory!.used[failoverNode]! + Math.max(reserve[failoverNode]!, after) <=
+      memory!.used[failoverNode]! + Math.max(reserve[failoverNode]!, failoverLoad) <=
         memory!.capacity[failoverNode]! &&
       cpu!.used[node]! + request.amounts[1]!.amount <= cpu!.capacity[node]! &&
       [node, failoverNode].every(
@@ -127,11 +126,11 @@ function scatter(fleet: Fleet, random: () => number, bytes: number): void {
 
     fleet.putVolume({ name, sizeBytes, pools: [node, failoverNode], pinned: false })
     fleet.putVm({ ...request, node, failoverNode, volumes: [name], pinned: false })
-    taken += needs
+    usedBytes += needs
   }
 }
 
-function draw(random: () => number): VmSize {
+function randomVmSize(random: () => number): VmSize {
   let left = random() * FLAVOURS.reduce((sum, flavour) => sum + flavour[3], 0)
   for (const [memory, disk, cores, weight] of FLAVOURS) {
     left -= weight
@@ -141,7 +140,7 @@ function draw(random: () => number): VmSize {
   return [32768, 327680, 8]
 }
 
-/** A VM of this size with its disk on two nodes, the other of which reserves capacity for it. */
+/** A VM of this size with a disk of two replicas: on its own node and on its failover node. */
 export function replicatedVmRequest([memory, disk, cores]: VmSize, name = 'new'): VmRequest {
   const sizeBytes = disk * MIB
   return {

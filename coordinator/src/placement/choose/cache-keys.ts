@@ -2,49 +2,49 @@
 import type { VmRequest, VolumeRequest } from '../fleet/index.ts'
 
 /**
- * Texts that are equal for what is priced alike. Arrays are the same if they are the same object:
- * callers hand over masks, domains and preferences that they do not change afterwards.
+ * Builds the cache keys. Arrays are compared by identity, so callers must not modify masks, domains
+ * or preferences after passing them in.
  */
 export interface ShapeKeys {
   vm(request: VmRequest): string
-  /** Without spread rules and number of replicas, which do not matter for prices. */
+  /** Omits the spread rules and replica count, which do not affect the cost of one replica. */
   volume(request: VolumeRequest): string
   spread(request: VolumeRequest): string
-  /** All of them. */
+  /** Combines the keys of the VM, its volumes and their spread rules. */
   whole(request: VmRequest): string
 }
 
 /** Keys for the requests of one fleet. */
 export function createShapeKeys(): ShapeKeys {
-  const numbers = new WeakMap<object, number>()
-  let last = 0
+  const ids = new WeakMap<object, number>()
+  let lastId = 0
 
-  function numberOf(array: object | undefined): number {
+  function idOf(array: object | undefined): number {
     if (array === undefined) return 0
 
-    let number = numbers.get(array)
-    if (number === undefined) {
-      number = ++last
-      numbers.set(array, number)
+    let id = ids.get(array)
+    if (id === undefined) {
+      id = ++lastId
+      ids.set(array, id)
     }
 
-    return number
+    return id
   }
 
   function vm({ amounts, nodes, preference, failoverMode }: VmRequest): string {
-    let key = `${failoverMode},${numberOf(nodes)},${numberOf(preference)}`
+    let key = `${failoverMode},${idOf(nodes)},${idOf(preference)}`
     for (const { amount, column } of amounts) key += `,${column}:${amount}`
     return key
   }
 
   function volume({ pools, preference, sizeBytes }: VolumeRequest): string {
-    return `${sizeBytes},${numberOf(pools)},${numberOf(preference)}`
+    return `${sizeBytes},${idOf(pools)},${idOf(preference)}`
   }
 
   function spread({ replicas, spread: rules }: VolumeRequest): string {
     let key = `${replicas}`
     for (const { domains, maximumPerDomain, mode } of rules) {
-      key += `,${mode}${maximumPerDomain}@${numberOf(domains)}`
+      key += `,${mode}${maximumPerDomain}@${idOf(domains)}`
     }
 
     return key
@@ -52,7 +52,10 @@ export function createShapeKeys(): ShapeKeys {
 
   function whole(request: VmRequest): string {
     let key = vm(request)
-    for (const one of request.volumes) key += `;${volume(one)}x${spread(one)}`
+    for (const volumeRequest of request.volumes) {
+      key += `;${volume(volumeRequest)}x${spread(volumeRequest)}`
+    }
+
     return key
   }
 

@@ -1,40 +1,44 @@
 /** Caching helpers for placement costs: incremental updates for changed nodes, and an LRU cache. */
 import type { Fleet } from '../fleet/index.ts'
 
-/** A function that brings something up to date: `update` gets the nodes that changed meanwhile. */
+/**
+ * Returns a function that calls `update` with the nodes that changed since its previous call, and
+ * with all nodes on its first call.
+ */
 export function createIncrementalUpdater({ changes }: Fleet, update: (nodes: Int32Array) => void) {
-  let seen = -1
+  let lastChangeCount = -1
 
   return (): void => {
-    if (seen === changes.count) return
+    if (lastChangeCount === changes.count) return
 
-    update(changes.since(seen))
-    seen = changes.count
+    update(changes.since(lastChangeCount))
+    lastChangeCount = changes.count
   }
 }
 
 /** A cache of the most recently used entries. */
 export interface LruCache<T> {
-  /** The thing of this key, made if there is none. */
-  get(key: string, make: () => T): T
+  /** Returns the cached value for the key, or creates and caches it. */
+  get(key: string, create: () => T): T
 }
 
-/** Keeps up to `capacity` things; none at 0. */
+/** Keeps up to `capacity` entries; 0 disables caching. */
 export function createLruCache<T>(capacity: number): LruCache<T> {
-  const things = new Map<string, T>()
+  const entries = new Map<string, T>()
   let newest: { readonly key: string; readonly thing: T } | undefined
   return {
-    get(key, make) {
+    get(key, create) {
       if (newest?.key === key) return newest.thing
 
-      const thing = things.get(key) ?? make()
-      if (capacity === 0) return thing
+      const value = entries.get(key) ?? create()
+      if (capacity === 0) return value
 
-      things.delete(key)
-      things.set(key, thing)
-      newest = { key, thing }
-      if (things.size > capacity) things.delete(things.keys().next().value!)
-      return thing
+      // A Map iterates in insertion order, so reinserting marks the key as most recently used.
+      entries.delete(key)
+      entries.set(key, value)
+      newest = { key, thing: value }
+      if (entries.size > capacity) entries.delete(entries.keys().next().value!)
+      return value
     },
   }
 }

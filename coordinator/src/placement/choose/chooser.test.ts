@@ -57,8 +57,8 @@ function* history(
   }
 }
 
-describe('a choice', () => {
-  it('keeps every rule and costs the least of all choices that do', () => {
+describe('the chosen VM placement', () => {
+  it('is the cheapest one that satisfies every rule', () => {
     let placed = 0
     let refused = 0
     for (let seed = 1; seed <= 400; seed++) {
@@ -83,7 +83,7 @@ describe('a choice', () => {
     expect(refused).toBeGreaterThan(500)
   })
 
-  it('is the same whether costs are kept from decision to decision or made anew', () => {
+  it('is the same with and without the cost cache', () => {
     let compared = 0
     for (let seed = 1; seed <= 100; seed++) {
       const both = (fleet: Fleet) => {
@@ -105,8 +105,8 @@ describe('a choice', () => {
   })
 })
 
-describe('pools of a volume alone', () => {
-  it('are the cheapest that keep the rules', () => {
+describe('the pools chosen for a volume without a VM', () => {
+  it('are the cheapest that satisfy the rules', () => {
     for (let seed = 1; seed <= 500; seed++) {
       const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 8)
@@ -137,7 +137,7 @@ describe('pools of a volume alone', () => {
     }
   })
 
-  it('spread over hosts, however small the volumes and unlike the hosts are', () => {
+  it('are spread over the nodes, even for small volumes and dissimilar nodes', () => {
     const memory = Array.from({ length: 20 }, (_, node) => 64 + 32 * (node % 5))
     const fleet = createFleet({
       nodes: memory.map((gib, node) => ({

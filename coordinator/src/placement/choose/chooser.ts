@@ -23,13 +23,11 @@ export interface Chooser {
   chooseVolume(request: VolumeRequest, seed: number): readonly number[] | null
 }
 
-/** How a chooser works. */
 export interface ChooserOptions {
   /** Number of request shapes whose costs are cached; 0 reprices every node for every decision. */
   readonly shapes: number
 }
 
-/** A chooser for a fleet. */
 export function createChooser(
   fleet: Fleet,
   weights?: ChooseWeights,
@@ -38,7 +36,7 @@ export function createChooser(
   const costs = createCosts(fleet, weights)
   const context = createSearchContext(fleet, costs)
   const cache = createShapeCache(fleet, costs, shapes)
-  const cacheAlone = createShapeCache(
+  const volumeOnlyCache = createShapeCache(
     fleet,
     createCosts(fleet, standaloneVolumeWeights(weights)),
     shapes,
@@ -46,11 +44,11 @@ export function createChooser(
 
   return {
     choose(request) {
-      const found = searchCheapestChoice(context, request, cache.get(request))
-      return found && { ...found, cost: costFromSteps(found.cost) }
+      const choice = searchCheapestChoice(context, request, cache.get(request))
+      return choice && { ...choice, cost: costFromSteps(choice.cost) }
     },
     chooseVolume(request, seed) {
-      const [view] = cacheAlone.get(alone(request, seed)).volumes
+      const [view] = volumeOnlyCache.get(volumeOnlyRequest(request, seed)).volumes
       view!.begin(seed)
       if (view!.complete([], Infinity) === Infinity) return null
       return poolsFound(view!)
@@ -59,7 +57,7 @@ export function createChooser(
 }
 
 /** Wraps a volume in a VM request that needs no other resources. */
-function alone(volume: VolumeRequest, seed: number): VmRequest {
+function volumeOnlyRequest(volume: VolumeRequest, seed: number): VmRequest {
   return {
     name: volume.name,
     amounts: [],

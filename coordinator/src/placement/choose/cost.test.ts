@@ -27,7 +27,7 @@ const VM: VmRequest = {
 
 const OLD = { name: 'old', failoverNode: -1, volumes: [], pinned: false }
 
-/** Hosts with this much memory, of which some has a GPU. */
+/** Nodes with this much memory, some with a GPU. */
 function fleetOf(memory: readonly number[], gpus: readonly number[] = []): Fleet {
   const nodes = memory.map((amount, row) => ({
     name: `host-${row}`,
@@ -39,8 +39,8 @@ function fleetOf(memory: readonly number[], gpus: readonly number[] = []): Fleet
   return createFleet({ nodes, pools: [], columns, failoverColumns: ['memory'], lossLabel: '' })
 }
 
-describe('the parts of a score', () => {
-  it('add up to minus the cost, but for a constant that preferences bring', () => {
+describe('score components', () => {
+  it('sum to the negated cost, plus a constant from the preferences', () => {
     for (let seed = 1; seed <= 100; seed++) {
       const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 12)
@@ -72,7 +72,7 @@ describe('the parts of a score', () => {
     }
   })
 
-  it('are never negative costs and never not a number', () => {
+  it('never give a negative or NaN cost', () => {
     const fleet = fleetOf([64, 0, 64])
     fleet.setCapacity(2, 0, 0)
     const costs = createCosts(fleet)
@@ -86,7 +86,7 @@ describe('the parts of a score', () => {
   })
 })
 
-describe('holes', () => {
+describe('memory fragmentation cost', () => {
   it.each([
     [128, 0, 8, 128 + 64 + 32 + 16 + 8, 16],
     [128, 28, 8, 32 + 16 + 8, 0],
@@ -95,15 +95,18 @@ describe('holes', () => {
     [128, 28, 40, 64, 128 + 64],
     [128, 64, 8, 64 + 32 + 16 + 8, 16],
     [128, 100, 16, 16, 32],
-  ])('of a host of %i with %i in use, %i more break %i and, between, of %i', (...row) => {
-    const [capacity, used, amount, halves, between] = row
-    const fleet = fleetOf([capacity])
-    fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: used }] })
-    const broken = fragmentationCost(getResourceScales(fleet)[0]!, 0, amount) * capacity
-    expect(broken).toBeCloseTo(halves + between * Math.SQRT1_2, 9)
-  })
+  ])(
+    'capacity %i, %i used: adding %i loses %i in halving holes, %i in intermediate ones',
+    (...row) => {
+      const [capacity, used, amount, halves, between] = row
+      const fleet = fleetOf([capacity])
+      fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: used }] })
+      const broken = fragmentationCost(getResourceScales(fleet)[0]!, 0, amount) * capacity
+      expect(broken).toBeCloseTo(halves + between * Math.SQRT1_2, 9)
+    },
+  )
 
-  it('are kept: a small machine goes where no room for a large one is lost', () => {
+  it('sends a small VM to the node where it takes no slot from a large VM', () => {
     const fleet = fleetOf([128, 128])
     fleet.putVm({ ...OLD, node: 1, amounts: [{ column: 0, amount: 24 }] })
     expect(createChooser(fleet).choose(VM)?.node).toBe(1)
@@ -111,7 +114,7 @@ describe('holes', () => {
   })
 })
 
-it('a machine leaves hosts with what few have to those that want it', () => {
+it('a VM avoids nodes with a rare resource that it does not need', () => {
   const fleet = fleetOf([64, 64, 64, 64], [4, 0, 0, 0])
   for (let seed = 0; seed < 400; seed++) {
     expect(createChooser(fleet).choose({ ...VM, seed })?.node).not.toBe(0)
@@ -121,7 +124,7 @@ it('a machine leaves hosts with what few have to those that want it', () => {
   expect(createChooser(fleet).choose(withGpu)?.node).toBe(0)
 })
 
-/** Hosts of 64 with a pool each, of these names and sizes; none where the name is empty. */
+/** Nodes with 64 units of memory and one pool of this name and size; none if the name is empty. */
 function fleetWithPools(pools: readonly (readonly [name: string, capacityBytes: number])[]): Fleet {
   const nodes = pools.map((_, row) => ({
     name: `host-${row}`,
@@ -152,7 +155,7 @@ const poolsPart = (fleet: Fleet, node: number) =>
   0 - vmScoreParts(fleet, VM, node).find(({ name }) => name === 'pools')!.value
 
 describe('pools', () => {
-  it('that few hosts have are left to those that want them, as long as they are free', () => {
+  it('of a rare type repel VMs that do not need them, while they have free space', () => {
     const fleet = fleetWithPools([
       ['fast', 100],
       ['slow', 100],
@@ -171,7 +174,7 @@ describe('pools', () => {
     expect(poolsPart(fleet, 0)).toBe(0)
   })
 
-  it('of names of their own are one sort, so that none is rare where each host has one', () => {
+  it('with unique names count as one type, so none is rare if each node has one', () => {
     const own = fleetWithPools([
       ['a', 100],
       ['b', 100],
@@ -183,7 +186,7 @@ describe('pools', () => {
 })
 
 describe('a replica', () => {
-  it('goes where space lasts as long as memory, if a machine comes with it', () => {
+  it('prefers nodes with little free memory per free space, but only if placed with a VM', () => {
     const fleet = fleetWithPools([
       ['p', 100],
       ['p', 100],
@@ -202,12 +205,12 @@ describe('a replica', () => {
   })
 
   it.each([
-    ['of an empty host', 0, 0, 0.1],
-    ['beside half the memory', 32, 0, 0.05],
-    ['beside no memory', 64, 0, 0],
-    ['in half the space', 0, 50, 0.2],
-    ['in the last space, where the price ends', 0, 90, 0.4],
-  ])('binds memory: %s', (_, memory, promised, bound) => {
+    ['on an empty node', 0, 0, 0.1],
+    ['with half the memory free', 32, 0, 0.05],
+    ['with no memory free', 64, 0, 0],
+    ['with half the space free', 0, 50, 0.2],
+    ['capped when it takes the last free space', 0, 90, 0.4],
+  ])('has a cost for stranded memory: %s', (_, memory, promised, bound) => {
     const fleet = fleetWithPools([['p', 100]])
     fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: memory }] })
     fleet.putVolume({ name: 'old', sizeBytes: promised, pools: [0], pinned: false })
@@ -216,7 +219,7 @@ describe('a replica', () => {
   })
 })
 
-it('a preference moves a machine, and its weight says how far', () => {
+it('a node preference changes where a VM is placed, depending on its weight', () => {
   const fleet = fleetOf([64, 64])
   const preference = Float64Array.of(0, 1)
   const preferring = { ...VM, preference }

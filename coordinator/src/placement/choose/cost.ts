@@ -23,7 +23,7 @@ import {
 } from './resource-scale.ts'
 import { type ChooseWeights, type CostTerm, completeWeights } from './weights.ts'
 
-/** Costs are whole multiples of this part of 1, so that sums do not depend on their order. */
+/** Costs are integers in steps of 1 / STEPS, so that sums do not depend on their order. */
 const STEPS = 2 ** 24
 
 function toSteps(cost: number): number {
@@ -35,51 +35,52 @@ export function costFromSteps(steps: number): number {
   return steps / STEPS
 }
 
-/** The costs of a fleet in steps, never negative; Infinity where a rule forbids the place. */
+/** The costs of a fleet in steps, never negative; Infinity where a rule forbids the placement. */
 export interface Costs {
   vm(request: VmRequest, node: number): number
   replica(request: VolumeRequest, pool: number): number
   /**
-   * Cost of reserving failover capacity on `standby` for a VM in `domain`; -1 is a domain with no
+   * Cost of reserving capacity on `failoverNode` for a VM in `domain`; -1 is a domain with no
    * failover load.
    */
   failoverCost(amounts: readonly Amount[], failoverNode: number, domain: number): number
   /** Cost of one volume without a replica on the VM's node. */
   readonly locality: number
-  /** Of one replica too many in a domain. */
+  /** Cost of each replica beyond the preferred maximum in a failure domain. */
   readonly spread: number
 }
 
 /** The costs of a fleet under these weights. */
-export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
-  const weights = completeWeights(chosen)
-  const stock = getResourceScales(fleet)
-  const pools = getPoolScale(fleet)
+export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Costs {
+  const weights = completeWeights(weightOverrides)
+  const scales = getResourceScales(fleet)
+  const poolScale = getPoolScale(fleet)
   const { poolCapacity, poolNode, poolPromised } = fleet
-  const disfavour = createDisfavour(weights.preference)
+  const preferenceCost = createPreferenceCost(weights.preference)
+
   return {
     vm(request, node) {
       const { amounts, nodes, preference } = request
       if (nodes?.[node] === 0 || firstShortage(fleet, amounts, node) >= 0) return Infinity
 
       const cost =
-        weights.headroom * headroom(stock, amounts, node) +
-        weights.scarcity * scarcity(stock, amounts, node) +
-        weights.holes * holes(stock, amounts, node) +
-        weights.rare * rare(stock, amounts, node) +
-        weights.pools * blockedPools(fleet, pools, stock, amounts, node)
+        weights.headroom * headroomCost(scales, amounts, node) +
+        weights.scarcity * scarcityCost(scales, amounts, node) +
+        weights.holes * totalFragmentationCost(scales, amounts, node) +
+        weights.rare * rareResourceCost(scales, amounts, node) +
+        weights.pools * strandedPoolCost(fleet, poolScale, scales, amounts, node)
 
-      return toSteps(cost + disfavour(preference, node))
+      return toSteps(cost + preferenceCost(preference, node))
     },
     replica({ pools: usable, preference, sizeBytes }, pool) {
       if (usable?.[pool] === 0) return Infinity
       if (poolPromised[pool]! + sizeBytes > poolCapacity[pool]!) return Infinity
 
       const cost =
-        weights.space * space(fleet, pools, sizeBytes, pool) +
-        weights.bind * bind(fleet, pools, stock[MEMORY]!, sizeBytes, pool)
+        weights.space * spaceCost(fleet, poolScale, sizeBytes, pool) +
+        weights.bind * strandedMemoryCost(fleet, poolScale, scales[MEMORY]!, sizeBytes, pool)
 
-      return toSteps(cost + disfavour(preference, poolNode[pool]!))
+      return toSteps(cost + preferenceCost(preference, poolNode[pool]!))
     },
     failoverCost(amounts, failoverNode, domain) {
       if (!canReserveFailover(fleet, amounts, failoverNode, domain)) return Infinity
@@ -89,13 +90,13 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
         const added = addedReserve(fleet, column, failoverNode, domain, amount)
         if (added === 0) continue
 
-        const kept = stock[column]!
-        const full = utilizationAfterAdding(kept, failoverNode, added)
-        const share = added / kept.usual
+        const scale = scales[column]!
+        const utilization = utilizationAfterAdding(scale, failoverNode, added)
+        const share = added / scale.usual
         cost +=
           weights.reserve * share +
-          weights.standby * weights.scarcity * share * full +
-          weights.standby * weights.holes * fragmentationCost(kept, failoverNode, added)
+          weights.standby * weights.scarcity * share * utilization +
+          weights.standby * weights.holes * fragmentationCost(scale, failoverNode, added)
       }
 
       return toSteps(cost)
@@ -109,7 +110,7 @@ export function createCosts(fleet: Fleet, chosen?: ChooseWeights): Costs {
  * The cost of not choosing the most preferred node. Measuring from that node instead of zero keeps
  * every cost positive, which the search relies on to prune branches.
  */
-function createDisfavour(
+function createPreferenceCost(
   weight: number,
 ): (preference: Float64Array | undefined, node: number) => number {
   const peaks = new WeakMap<Float64Array, number>()
@@ -117,61 +118,71 @@ function createDisfavour(
   return (preference, node) => {
     if (!preference) return 0
 
-    let peak = peaks.get(preference)
-    if (peak === undefined) {
-      peak = preference.reduce((highest, value) => Math.max(highest, value), -Infinity)
-      peaks.set(preference, peak)
+    let highestPreference = peaks.get(preference)
+    if (highestPreference === undefined) {
+      highestPreference = preference.reduce((highest, value) => Math.max(highest, value), -Infinity)
+      peaks.set(preference, highestPreference)
     }
 
-    return weight * (peak - preference[node]!)
+    return weight * (highestPreference - preference[node]!)
   }
 }
 
-function headroom(
-  stock: readonly ResourceScale[],
+/** The node's utilization after adding the VM, summed over the resources that the VM needs. */
+function headroomCost(
+  scales: readonly ResourceScale[],
   amounts: readonly Amount[],
   node: number,
 ): number {
   let sum = 0
   for (let i = 0; i < amounts.length; i++) {
-    sum += utilizationAfterAdding(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
+    sum += utilizationAfterAdding(scales[amounts[i]!.column]!, node, amounts[i]!.amount)
   }
 
   return sum
 }
 
-function scarcity(
-  stock: readonly ResourceScale[],
+/** Sums each demand, as a share of a typical node, times the node's resulting utilization. */
+function scarcityCost(
+  scales: readonly ResourceScale[],
   amounts: readonly Amount[],
   node: number,
 ): number {
   let sum = 0
   for (let i = 0; i < amounts.length; i++) {
     const { amount, column } = amounts[i]!
-    sum += (amount / stock[column]!.usual) * utilizationAfterAdding(stock[column]!, node, amount)
+    sum += (amount / scales[column]!.usual) * utilizationAfterAdding(scales[column]!, node, amount)
   }
 
   return sum
 }
 
-function holes(stock: readonly ResourceScale[], amounts: readonly Amount[], node: number): number {
+function totalFragmentationCost(
+  scales: readonly ResourceScale[],
+  amounts: readonly Amount[],
+  node: number,
+): number {
   let sum = 0
   for (let i = 0; i < amounts.length; i++) {
-    sum += fragmentationCost(stock[amounts[i]!.column]!, node, amounts[i]!.amount)
+    sum += fragmentationCost(scales[amounts[i]!.column]!, node, amounts[i]!.amount)
   }
 
   return sum
 }
 
 /** Free shares of the resources that the VM does not need and few nodes have. */
-function rare(stock: readonly ResourceScale[], amounts: readonly Amount[], node: number): number {
+function rareResourceCost(
+  scales: readonly ResourceScale[],
+  amounts: readonly Amount[],
+  node: number,
+): number {
   let sum = 0
-  for (let column = 0; column < stock.length; column++) {
-    const { capacity, rarity } = stock[column]!
+  for (let column = 0; column < scales.length; column++) {
+    const { capacity, rarity } = scales[column]!
     if (rarity === 0 || !(capacity[node]! > 0)) continue
-    if (amounts.some((one) => one.column === column)) continue
+    if (amounts.some((demand) => demand.column === column)) continue
 
-    sum += rarity * Math.max(0, 1 - utilizationAfterAdding(stock[column]!, node, 0))
+    sum += rarity * Math.max(0, 1 - utilizationAfterAdding(scales[column]!, node, 0))
   }
 
   return sum
@@ -182,17 +193,17 @@ function rare(stock: readonly ResourceScale[], amounts: readonly Amount[], node:
  * Filling a node with VMs that do not need its pools strands them, because most volumes want their
  * VM on the same node. Pools lose value as they fill.
  */
-function blockedPools(
+function strandedPoolCost(
   fleet: Fleet,
   { rarity }: PoolScale,
-  stock: readonly ResourceScale[],
+  scales: readonly ResourceScale[],
   amounts: readonly Amount[],
   node: number,
 ): number {
   const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
   let blocked = 0
-  for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++) {
-    const pool = poolRows[at]!
+  for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
+    const pool = poolRows[offset]!
     if (rarity[pool] === 0 || !(poolCapacity[pool]! > 0)) continue
 
     blocked += rarity[pool]! * Math.max(0, 1 - poolPromised[pool]! / poolCapacity[pool]!)
@@ -202,34 +213,34 @@ function blockedPools(
 
   let share = 0
   for (let i = 0; i < amounts.length; i++) {
-    share += amounts[i]!.amount / stock[amounts[i]!.column]!.usual
+    share += amounts[i]!.amount / scales[amounts[i]!.column]!.usual
   }
 
   return share * blocked
 }
 
-/** What a replica takes, as a share of a usual pool, at the price of the pool. */
-function space(
+/** A replica's share of a typical pool, at a price that rises with the pool's utilization. */
+function spaceCost(
   { poolCapacity, poolPromised }: Fleet,
-  { usual }: PoolScale,
+  { usual: typicalBytes }: PoolScale,
   sizeBytes: number,
   pool: number,
 ): number {
-  const full = (poolPromised[pool]! + sizeBytes) / poolCapacity[pool]!
-  return (sizeBytes / usual) * Math.sqrt(full)
+  const utilization = (poolPromised[pool]! + sizeBytes) / poolCapacity[pool]!
+  return (sizeBytes / typicalBytes) * Math.sqrt(utilization)
 }
 
-/** The most that memory counts for, however little space is left beside it. */
-const MOST_BOUND = 4
+/** Caps the ratio of free memory to free space, which is huge on a node with almost no space. */
+const MAX_MEMORY_TO_SPACE_RATIO = 4
 
 /**
  * A replica's size times its node's free memory per byte of free space: if space runs out first,
  * the remaining memory is unusable for VMs with volumes. Memory is measured in typical nodes, space
  * in typical pools.
  */
-function bind(
+function strandedMemoryCost(
   fleet: Fleet,
-  { usual }: PoolScale,
+  { usual: typicalBytes }: PoolScale,
   memory: ResourceScale,
   sizeBytes: number,
   pool: number,
@@ -238,17 +249,21 @@ function bind(
 
   const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
   const node = fleet.poolNode[pool]!
-  let left = 0
-  for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++) {
-    left += poolCapacity[poolRows[at]!]! - poolPromised[poolRows[at]!]!
+
+  let freeBytes = 0
+  for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
+    freeBytes += poolCapacity[poolRows[offset]!]! - poolPromised[poolRows[offset]!]!
   }
 
-  const share = sizeBytes / usual
-  const idle = Math.max(0, freeCapacity(memory, node)) / memory.usual
-  return share * Math.min(MOST_BOUND, idle / Math.max(share, left / usual))
+  const share = sizeBytes / typicalBytes
+  const freeMemoryShare = Math.max(0, freeCapacity(memory, node)) / memory.usual
+  return (
+    share *
+    Math.min(MAX_MEMORY_TO_SPACE_RATIO, freeMemoryShare / Math.max(share, freeBytes / typicalBytes))
+  )
 }
 
-/** How much more a standby has to keep. */
+/** How much a failover node's reserve grows if `amount` is added to the load from `domain`. */
 function addedReserve(
   { columns }: Fleet,
   column: number,
@@ -262,8 +277,8 @@ function addedReserve(
 }
 
 /**
- * What speaks for a node, as the search sees it. Parts are the higher the better: their sum is
- * minus the cost of the node, but for a constant that is the same for all nodes.
+ * The components of a node's score, where higher is better. Their weighted sum is the node's
+ * negated cost, plus a constant that is the same for all nodes.
  */
 export function vmScoreParts(
   fleet: Fleet,
@@ -271,28 +286,28 @@ export function vmScoreParts(
   node: number,
   weights?: ChooseWeights,
 ): ScorePart[] {
-  const stock = getResourceScales(fleet)
+  const scales = getResourceScales(fleet)
   return scoreParts(weights, {
-    headroom: -headroom(stock, amounts, node),
-    scarcity: -scarcity(stock, amounts, node),
-    holes: -holes(stock, amounts, node),
-    rare: -rare(stock, amounts, node),
-    pools: -blockedPools(fleet, getPoolScale(fleet), stock, amounts, node),
+    headroom: -headroomCost(scales, amounts, node),
+    scarcity: -scarcityCost(scales, amounts, node),
+    holes: -totalFragmentationCost(scales, amounts, node),
+    rare: -rareResourceCost(scales, amounts, node),
+    pools: -strandedPoolCost(fleet, getPoolScale(fleet), scales, amounts, node),
     preference: preference?.[node] ?? 0,
   })
 }
 
-/** What speaks for a pool, as for a node. */
+/** The components of a pool's score; see `vmScoreParts`. */
 export function volumeScoreParts(
   fleet: Fleet,
   { preference, sizeBytes }: VolumeRequest,
   pool: number,
   weights?: ChooseWeights,
 ): ScorePart[] {
-  const pools = getPoolScale(fleet)
+  const poolScale = getPoolScale(fleet)
   return scoreParts(weights, {
-    space: -space(fleet, pools, sizeBytes, pool),
-    bind: -bind(fleet, pools, getResourceScales(fleet)[MEMORY]!, sizeBytes, pool),
+    space: -spaceCost(fleet, poolScale, sizeBytes, pool),
+    bind: -strandedMemoryCost(fleet, poolScale, getResourceScales(fleet)[MEMORY]!, sizeBytes, pool),
     preference: preference?.[fleet.poolNode[pool]!] ?? 0,
   })
 }
@@ -301,13 +316,13 @@ function scoreParts(
   weights: ChooseWeights | undefined,
   values: Partial<Record<CostTerm, number>>,
 ): ScorePart[] {
-  const complete = completeWeights(weights)
+  const allWeights = completeWeights(weights)
   const parts = Object.entries(values).map(([name, value]) => ({
     name,
     value: value === 0 ? 0 : value,
-    weight: complete[name as CostTerm],
+    weight: allWeights[name as CostTerm],
   }))
 
-  // A part that is switched off says nothing.
+  // A weight of 0 disables a component.
   return parts.filter(({ weight }) => weight !== 0)
 }

@@ -27,27 +27,27 @@ export function createTestRandom(seed: number): TestRandom {
   }
 }
 
-const below = (chance: TestRandom, limit: number) => Math.floor(chance() * limit)
-const pick = <T>(chance: TestRandom, from: readonly T[]): T => from[below(chance, from.length)]!
+const below = (random: TestRandom, limit: number) => Math.floor(random() * limit)
+const pick = <T>(random: TestRandom, from: readonly T[]): T => from[below(random, from.length)]!
 
 /** A fleet of a few nodes in racks and zones, some without labels or pools, some with several. */
-export function randomFleet(chance: TestRandom, mostNodes: number): Fleet {
-  const nodeCount = 2 + below(chance, mostNodes - 1)
-  const racks = 1 + below(chance, 4)
+export function randomFleet(random: TestRandom, maxNodes: number): Fleet {
+  const nodeCount = 2 + below(random, maxNodes - 1)
+  const racks = 1 + below(random, 4)
   const nodes = Array.from({ length: nodeCount }, (_, row) => ({
     name: `host-${row}`,
     labels: {
-      ...(chance() < 0.9 && { rack: `r${row % racks}` }),
-      ...(chance() < 0.9 && { zone: `z${(row % racks) % 2}` }),
+      ...(random() < 0.9 && { rack: `r${row % racks}` }),
+      ...(random() < 0.9 && { zone: `z${(row % racks) % 2}` }),
     },
-    capacity: { memory: 8 + below(chance, 40), cpu: 8 + below(chance, 30), gpu: below(chance, 3) },
+    capacity: { memory: 8 + below(random, 40), cpu: 8 + below(random, 30), gpu: below(random, 3) },
   }))
 
   const pools = nodes.flatMap((_, node) =>
-    Array.from({ length: pick(chance, [0, 1, 1, 1, 2]) }, (_, index) => ({
+    Array.from({ length: pick(random, [0, 1, 1, 1, 2]) }, (_, index) => ({
       name: `pool-${index}`,
       node,
-      capacityBytes: 20 + below(chance, 80),
+      capacityBytes: 20 + below(random, 80),
     })),
   )
 
@@ -55,57 +55,55 @@ export function randomFleet(chance: TestRandom, mostNodes: number): Fleet {
     nodes,
     pools,
     columns: ['gpu'],
-    failoverColumns: pick(chance, [['memory'], ['memory', 'cpu'], []]),
-    lossLabel: pick(chance, ['', 'rack']),
+    failoverColumns: pick(random, [['memory'], ['memory', 'cpu'], []]),
+    lossLabel: pick(random, ['', 'rack']),
   })
 }
 
-function randomRule(chance: TestRandom, fleet: Fleet): DomainRule {
+function randomRule(random: TestRandom, fleet: Fleet): DomainRule {
   return {
-    domains: fleet.domainsOf(pick(chance, ['rack', 'zone'])),
-    mode: pick(chance, ['Different', 'Different', 'PreferDifferent', 'Same'] as const),
-    maximumPerDomain: pick(chance, [1, 1, 2]),
+    domains: fleet.domainsOf(pick(random, ['rack', 'zone'])),
+    mode: pick(random, ['Different', 'Different', 'PreferDifferent', 'Same'] as const),
+    maximumPerDomain: pick(random, [1, 1, 2]),
   }
 }
 
-function randomMask(chance: TestRandom, count: number): Uint8Array | undefined {
-  if (chance() < 0.7) return undefined
-  return Uint8Array.from({ length: count }, () => Number(chance() < 0.8))
+function randomMask(random: TestRandom, count: number): Uint8Array | undefined {
+  if (random() < 0.7) return undefined
+  return Uint8Array.from({ length: count }, () => Number(random() < 0.8))
 }
 
-/** A volume for the fleet. */
-export function randomVolume(chance: TestRandom, fleet: Fleet, name: string): VolumeRequest {
+export function randomVolume(random: TestRandom, fleet: Fleet, name: string): VolumeRequest {
   return {
     name,
-    sizeBytes: 1 + below(chance, 12),
-    replicas: 1 + below(chance, 3),
-    pools: randomMask(chance, fleet.poolCount),
-    spread: Array.from({ length: pick(chance, [0, 1, 1, 2]) }, () => randomRule(chance, fleet)),
+    sizeBytes: 1 + below(random, 12),
+    replicas: 1 + below(random, 3),
+    pools: randomMask(random, fleet.poolCount),
+    spread: Array.from({ length: pick(random, [0, 1, 1, 2]) }, () => randomRule(random, fleet)),
     preference:
-      chance() < 0.2 ? Float64Array.from(fleet.nodes, () => below(chance, 3) / 4) : undefined,
+      random() < 0.2 ? Float64Array.from(fleet.nodes, () => below(random, 3) / 4) : undefined,
   }
 }
 
-/** A VM for the fleet. */
-export function randomVm(chance: TestRandom, fleet: Fleet, name: string): VmRequest {
-  const count = pick(chance, [0, 1, 1, 2])
+export function randomVm(random: TestRandom, fleet: Fleet, name: string): VmRequest {
+  const count = pick(random, [0, 1, 1, 2])
   const rows = Array.from({ length: fleet.nodeCount }, (_, row) => row)
   return {
     name,
     amounts: [
-      { column: 0, amount: 1 + below(chance, 5) },
-      { column: 1, amount: 1 + below(chance, 4) },
-      ...(chance() < 0.2 ? [{ column: 2, amount: 1 }] : []),
+      { column: 0, amount: 1 + below(random, 5) },
+      { column: 1, amount: 1 + below(random, 4) },
+      ...(random() < 0.2 ? [{ column: 2, amount: 1 }] : []),
     ],
-    nodes: randomMask(chance, fleet.nodeCount),
-    volumes: Array.from({ length: count }, (_, i) => randomVolume(chance, fleet, `${name}-${i}`)),
-    attached: chance() < 0.2 ? [rows.filter(() => chance() < 0.6)] : [],
-    locality: pick(chance, ['Required', 'Required', 'Preferred', 'Ignored'] as const),
-    failoverMode: pick(chance, ['None', 'Replica', 'Any'] as const),
+    nodes: randomMask(random, fleet.nodeCount),
+    volumes: Array.from({ length: count }, (_, i) => randomVolume(random, fleet, `${name}-${i}`)),
+    attached: random() < 0.2 ? [rows.filter(() => random() < 0.6)] : [],
+    locality: pick(random, ['Required', 'Required', 'Preferred', 'Ignored'] as const),
+    failoverMode: pick(random, ['None', 'Replica', 'Any'] as const),
     numa: undefined,
     preference:
-      chance() < 0.2 ? Float64Array.from(fleet.nodes, () => below(chance, 3) / 4) : undefined,
-    seed: below(chance, 1_000_000),
+      random() < 0.2 ? Float64Array.from(fleet.nodes, () => below(random, 3) / 4) : undefined,
+    seed: below(random, 1_000_000),
   }
 }
 
@@ -122,7 +120,7 @@ function* poolSets(fleet: Fleet, replicas: number, from = 0): Generator<readonly
   }
 }
 
-/** What is wrong with a choice, in words; undefined if it keeps every rule. Uses no other code. */
+/** Describes a rule that the choice violates, if any. Shares no code with the scheduler. */
 export function whyChoiceInvalid(
   fleet: Fleet,
   request: VmRequest,
@@ -139,13 +137,14 @@ export function whyChoiceInvalid(
   }
 
   const replicaNodes = pools.map((rows) => rows.map((pool) => fleet.poolNode[pool]!))
-  const near = [...replicaNodes, ...request.attached]
-  if (request.locality === 'Required' && near.some((rows) => !rows.includes(node))) {
+  const dataNodes = [...replicaNodes, ...request.attached]
+  if (request.locality === 'Required' && dataNodes.some((rows) => !rows.includes(node))) {
     return 'a volume is far'
   }
 
   return (
-    brokenPools(fleet, request, pools) ?? brokenStandby(fleet, request, node, failoverNode, near)
+    brokenPools(fleet, request, pools) ??
+    brokenFailoverNode(fleet, request, node, failoverNode, dataNodes)
   )
 }
 
@@ -154,7 +153,7 @@ function brokenPools(
   request: Pick<VmRequest, 'volumes'>,
   pools: readonly (readonly number[])[],
 ): string | undefined {
-  const promised = fleet.poolPromised.slice()
+  const provisioned = fleet.poolPromised.slice()
   for (const [index, volume] of request.volumes.entries()) {
     const rows = pools[index]!
     const nodes = rows.map((pool) => fleet.poolNode[pool]!)
@@ -164,34 +163,37 @@ function brokenPools(
     for (const pool of rows) {
       if (volume.pools?.[pool] === 0) return 'a pool is masked'
 
-      promised[pool]! += volume.sizeBytes
+      provisioned[pool]! += volume.sizeBytes
     }
 
     for (const rule of rows.length > 1 ? volume.spread : []) {
       const domains = nodes.map((node) => rule.domains[node]!)
-      const most = Math.max(
-        ...domains.map((one) => domains.filter((other) => other === one).length),
+      const maxInOneDomain = Math.max(
+        ...domains.map((domain) => domains.filter((other) => other === domain).length),
       )
       if (rule.mode === 'PreferDifferent') continue
       if (domains.includes(-1)) return 'a domain is unknown'
       if (rule.mode === 'Same' && new Set(domains).size > 1) return 'domains differ'
-      if (rule.mode === 'Different' && most > rule.maximumPerDomain) return 'a domain is too full'
+
+      if (rule.mode === 'Different' && maxInOneDomain > rule.maximumPerDomain) {
+        return 'a domain is too full'
+      }
     }
   }
 
-  if (pools.flat().some((pool) => promised[pool]! > fleet.poolCapacity[pool]!)) {
+  if (pools.flat().some((pool) => provisioned[pool]! > fleet.poolCapacity[pool]!)) {
     return 'a pool is overfull'
   }
 
   return undefined
 }
 
-function brokenStandby(
+function brokenFailoverNode(
   fleet: Fleet,
   request: VmRequest,
   node: number,
   failoverNode: number,
-  near: readonly (readonly number[])[],
+  dataNodes: readonly (readonly number[])[],
 ): string | undefined {
   if (request.failoverMode === 'None') {
     return failoverNode === -1 ? undefined : 'a standby nobody wants'
@@ -205,7 +207,10 @@ function brokenStandby(
 
   if (request.nodes?.[failoverNode] === 0) return 'the standby is masked'
 
-  if (request.failoverMode === 'Replica' && near.some((rows) => !rows.includes(failoverNode))) {
+  if (
+    request.failoverMode === 'Replica' &&
+    dataNodes.some((rows) => !rows.includes(failoverNode))
+  ) {
     return 'the standby lacks data'
   }
 
@@ -213,9 +218,9 @@ function brokenStandby(
     const { capacity, reserve, used } = fleet.columns[column]!
     if (!reserve) continue
 
-    const brought = reserve.inbound(failoverNode, fleet.lossDomains[node]!) + amount
+    const failoverLoad = reserve.inbound(failoverNode, fleet.lossDomains[node]!) + amount
     if (
-      used[failoverNode]! + Math.max(reserve.byNode[failoverNode]!, brought) >
+      used[failoverNode]! + Math.max(reserve.byNode[failoverNode]!, failoverLoad) >
       capacity[failoverNode]!
     ) {
       return 'the standby has too little room'
@@ -225,7 +230,7 @@ function brokenStandby(
   return undefined
 }
 
-/** What a choice costs, added up from the prices of its parts. */
+/** The cost of a choice, summed from the costs of its parts. */
 export function totalChoiceCost(
   fleet: Fleet,
   costs: Costs,
@@ -265,7 +270,7 @@ export function totalChoiceCost(
   return costFromSteps(sum)
 }
 
-/** The least cost of any choice that keeps the rules, by trying all; Infinity if none does. */
+/** The lowest cost of any valid choice, by exhaustive search; Infinity if there is none. */
 export function leastCost(fleet: Fleet, costs: Costs, request: VmRequest): number {
   const sets = request.volumes.map((volume) =>
     [...poolSets(fleet, volume.replicas)].filter(

@@ -3,7 +3,7 @@ import { createFleet, type Fleet, type VmRequest } from '../fleet/index.ts'
 import { createChooser } from './chooser.ts'
 import { vmObstacle, volumeObstacle } from './obstacle.ts'
 
-/** Two hosts with 10 of everything and a third that is small; a pool of 100 on the first two. */
+/** Two nodes with 10 of everything and a third that is small; a pool of 100 on the first two. */
 function threeNodes(): Fleet {
   const capacity = { memory: 10, cpu: 10, gpu: 1 }
   return createFleet({
@@ -47,64 +47,74 @@ const VOLUME = {
   preference: undefined,
 } as const
 
-/** Something of a size on a host, with a standby if there is one. */
+/** Puts a VM of this size on a node, with an optional failover node. */
 function put(fleet: Fleet, node: number, amount: number, failoverNode = -1): void {
   const name = `old-${fleet.vms.size}`
   const amounts = [{ column: 0, amount }]
   fleet.putVm({ name, node, failoverNode, amounts, volumes: [], pinned: false })
 }
 
-describe('what keeps a machine from a host', () => {
+describe('capacity checks for a VM on a node', () => {
   const cases: readonly [string, (fleet: Fleet) => void, Partial<VmRequest>, object | null][] = [
-    ['nothing', () => {}, {}, null],
-    ['exactly enough', (fleet) => put(fleet, 0, 6), {}, null],
-    ['memory in use', (fleet) => put(fleet, 0, 7), {}, { rule: 'memory', needs: 4, has: 3 }],
+    ['pass on an empty node', () => {}, {}, null],
+    ['pass with exactly enough memory', (fleet) => put(fleet, 0, 6), {}, null],
     [
-      'memory kept for the loss of another host',
+      'fail if the memory is in use',
+      (fleet) => put(fleet, 0, 7),
+      {},
+      { rule: 'memory', needs: 4, has: 3 },
+    ],
+    [
+      'fail if the memory is reserved for failover from another node',
       (fleet) => put(fleet, 1, 7, 0),
       {},
       { rule: 'memory', needs: 4, has: 3 },
     ],
     [
-      'cpu',
+      'fail with too little CPU',
       () => {},
       { amounts: [{ column: 1, amount: 11 }] },
       { rule: 'cpu', needs: 11, has: 10 },
     ],
     [
-      'another column',
+      'fail with too few GPUs',
       () => {},
       { amounts: [{ column: 2, amount: 2 }] },
       { rule: 'gpu', needs: 2, has: 1 },
     ],
     [
-      'data that is elsewhere',
+      'fail if a volume that must be local is remote',
       () => {},
       { attached: [[0], [1]] },
       { rule: 'locality', needs: 2, has: 1 },
     ],
-    ['data that may be elsewhere', () => {}, { attached: [[1]], locality: 'Preferred' }, null],
     [
-      'a pool too full for a new volume',
+      'pass with a remote volume if locality is only preferred',
+      () => {},
+      { attached: [[1]], locality: 'Preferred' },
+      null,
+    ],
+    [
+      'fail if the pool is too full for a new volume',
       (fleet) => fleet.setPoolCapacity(0, 50),
       { volumes: [VOLUME] },
       { rule: 'space', needs: 60, has: 50, volume: 'disk' },
     ],
-    ['a standby with room', () => {}, { failoverMode: 'Any' }, null],
+    ['pass if a failover node has capacity', () => {}, { failoverMode: 'Any' }, null],
     [
-      'no standby with room',
+      'fail if no failover node has capacity',
       (fleet) => put(fleet, 1, 7),
       { failoverMode: 'Any' },
       { rule: 'standby', needs: 4, has: 3 },
     ],
     [
-      'a standby that keeps room for this host already',
+      'pass if the VM exactly fills the node and its failover node',
       (fleet) => put(fleet, 0, 5, 1),
       { failoverMode: 'Any', amounts: [{ column: 0, amount: 5 }] },
       null,
     ],
     [
-      'a standby that keeps too much room for this host',
+      'report memory first if both the node and its failover node lack it',
       (fleet) => put(fleet, 0, 5, 1),
       { failoverMode: 'Any', amounts: [{ column: 0, amount: 5.5 }] },
       { rule: 'memory', needs: 5.5, has: 5 },
@@ -117,14 +127,14 @@ describe('what keeps a machine from a host', () => {
     expect(vmObstacle(fleet, { ...VM, ...request }, 0)).toEqual(expected)
   })
 
-  it('a host without the resource has none of it', () => {
+  it('treat a resource that the node lacks as zero capacity', () => {
     const wanted = { ...VM, amounts: [{ column: 2, amount: 1 }] }
     expect(vmObstacle(threeNodes(), wanted, 2)).toEqual({ rule: 'gpu', needs: 1, has: 0 })
   })
 })
 
-describe('what keeps a replica from a pool', () => {
-  it('is its room, the promised part not counting', () => {
+describe('the capacity check for a replica in a pool', () => {
+  it('counts only the space that is not yet provisioned', () => {
     const fleet = threeNodes()
     expect(volumeObstacle(fleet, VOLUME, 0)).toBe(null)
     fleet.putVolume({ name: 'old', sizeBytes: 41, pools: [0], pinned: false })
@@ -132,7 +142,7 @@ describe('what keeps a replica from a pool', () => {
   })
 })
 
-describe('a choice among few', () => {
+describe('the chooser in a small cluster', () => {
   it('keeps two volumes off a pool that holds only one of them', () => {
     const fleet = threeNodes()
     const volumes = [VOLUME, { ...VOLUME, name: 'second' }]
@@ -141,7 +151,7 @@ describe('a choice among few', () => {
     expect(createChooser(fleet).choose({ ...far, locality: 'Required' })).toBe(null)
   })
 
-  it('lets machines of different hosts share the room that one standby keeps', () => {
+  it('lets VMs on different nodes share the reserve of one failover node', () => {
     const fleet = threeNodes()
     fleet.setCapacity(2, 0, 4)
 
@@ -153,7 +163,7 @@ describe('a choice among few', () => {
     expect(createChooser(fleet).choose(request)).toMatchObject({ node: 1, failoverNode: 2 })
   })
 
-  it('does not give all equals to the first host', () => {
+  it('does not place all identical requests on the first node', () => {
     const nodes = Array.from({ length: 100 }, (_, row) => ({
       name: `host-${row}`,
       labels: {},

@@ -11,11 +11,11 @@ import {
 export interface CapacityObstacle {
   /** Name of the column, "space", "locality" or "standby". */
   readonly rule: string
-  /** What is needed, in the unit of the column, in bytes, or as a count of volumes. */
+  /** The required amount: in the unit of the column, in bytes, or as a count of volumes. */
   readonly needs: number
-  /** What there is. */
+  /** The available amount, in the same unit. */
   readonly has: number
-  /** Volume it is about, for "space". */
+  /** For "space", the name of the volume that does not fit. */
   readonly volume?: string
   /** For "standby", the column of which no other node can reserve enough; absent for memory. */
   readonly column?: string
@@ -37,8 +37,8 @@ export function firstShortage(fleet: Fleet, amounts: readonly Amount[], node: nu
 }
 
 /**
- * What `standby` has left of a column if it also has to be ready for the VMs that the loss of
- * `domain` brings, not counting the one in question.
+ * The capacity left in a column of `failoverNode` after its own VMs and its existing failover load
+ * from `domain`.
  */
 export function remainingForFailover(
   { columns }: Fleet,
@@ -54,34 +54,38 @@ export function remainingForFailover(
   )
 }
 
-/** Whether a node can reserve capacity for a VM that stands in `domain`. */
+/** Whether a node can reserve failover capacity for a VM that runs in `domain`. */
 export function canReserveFailover(
   fleet: Fleet,
   amounts: readonly Amount[],
   failoverNode: number,
   domain: number,
 ): boolean {
+  // A node in the VM's own failure domain would be lost together with the VM.
   if (fleet.lossDomains[failoverNode] === domain) return false
 
   for (const { amount, column } of amounts) {
     const { capacity, reserve, used } = fleet.columns[column]!
     if (!reserve) continue
     if (remainingForFailover(fleet, failoverNode, domain, column) < amount) return false
-    if (used[failoverNode]! + reserve.byNode[failoverNode]! > capacity[failoverNode]!) return false
+
+    const overcommitted =
+      used[failoverNode]! + reserve.byNode[failoverNode]! > capacity[failoverNode]!
+    if (overcommitted) return false
   }
 
   return true
 }
 
-/** The first number that keeps a VM from a node; null if nothing does. */
+/** The first capacity, locality or failover check that a VM fails on a node; null if it fits. */
 export function vmObstacle(
   fleet: Fleet,
   request: VmRequest,
   node: number,
 ): CapacityObstacle | null {
-  const short = firstShortage(fleet, request.amounts, node)
-  if (short >= 0) {
-    const { amount, column } = request.amounts[short]!
+  const shortIndex = firstShortage(fleet, request.amounts, node)
+  if (shortIndex >= 0) {
+    const { amount, column } = request.amounts[shortIndex]!
     const { name } = fleet.columns[column]!
     return { rule: name, needs: amount, has: remainingCapacity(fleet, node, column) }
   }
@@ -93,8 +97,10 @@ function localityObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
   if (request.locality !== 'Required') return null
 
   const { attached } = request
-  const near = attached.filter((rows) => rows.includes(node)).length
-  if (near < attached.length) return { rule: 'locality', needs: attached.length, has: near }
+  const localCount = attached.filter((replicaNodes) => replicaNodes.includes(node)).length
+  if (localCount < attached.length) {
+    return { rule: 'locality', needs: attached.length, has: localCount }
+  }
 
   for (const volume of request.volumes) {
     const obstacles = fleet.poolsOf(node).map((pool) => volumeObstacle(fleet, volume, pool))
@@ -129,11 +135,13 @@ function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
   const shortIndex = amounts.findIndex(({ amount }, index) => largestRemaining[index]! < amount)
   const { amount: needs = 0, column = MEMORY } = amounts[Math.max(0, shortIndex)] ?? {}
   const has = largestRemaining[Math.max(0, shortIndex)] ?? 0
-  const other = column === MEMORY ? {} : { column: fleet.columns[column]!.name }
-  return { rule: 'standby', needs, has, ...other }
+  const columnDetail = column === MEMORY ? {} : { column: fleet.columns[column]!.name }
+  return { rule: 'standby', needs, has, ...columnDetail }
 }
 
-/** What keeps a replica from a pool; null if nothing does. */
+/**
+ * The space shortage that rules out a pool, or null. A disallowed pool counts as having no space.
+ */
 export function volumeObstacle(
   { poolCapacity, poolPromised }: Fleet,
   request: VolumeRequest,

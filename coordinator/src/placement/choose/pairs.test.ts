@@ -3,7 +3,7 @@ import { createFleet, type VmRequest } from '../fleet/index.ts'
 import { applyChoice, createChooser } from './chooser.ts'
 import { createTestRandom } from './fixture.ts'
 
-/** A host of a cluster of mirrored pairs, counted as its rules are usually written. */
+/** A node in a cluster of mirrored pairs, with the conventional N+1 accounting. */
 interface PairNode {
   readonly disk: number
   readonly memory: number
@@ -11,13 +11,13 @@ interface PairNode {
   usedDisk: number
   usedMemory: number
   usedCpu: number
-  /** Memory of machines by the host they run on, if their mirror is here. */
+  /** Memory of the VMs that are mirrored here, by the node they run on. */
   readonly mirrors: Map<number, number>
 }
 
 const kept = ({ mirrors }: PairNode) => Math.max(0, ...mirrors.values())
 
-/** Strict inequalities throughout: a host is never used up to the last unit. */
+/** Strict inequalities throughout: a node is never used up to the last unit. */
 function allowed(
   nodes: readonly PairNode[],
   [primary, mirror]: readonly [number, number],

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { createTestRandom } from './fixture.ts'
 import { createRanking } from './ranking.ts'
 
-/** Every row that is possible, in the order the ranking gives. */
+/** Every eligible row, in ranking order. */
 function orderOf(ranking: ReturnType<typeof createRanking>, seed: number): number[] {
   ranking.begin(seed)
   const rows: number[] = []
@@ -11,7 +11,7 @@ function orderOf(ranking: ReturnType<typeof createRanking>, seed: number): numbe
 }
 
 describe('a ranking', () => {
-  it('gives every possible row once, by cost, after any changes', () => {
+  it('yields every eligible row once, cheapest first, after any cost changes', () => {
     for (let seed = 1; seed <= 200; seed++) {
       const chance = createTestRandom(seed)
       const count = Math.floor(chance() * 300)
@@ -34,7 +34,7 @@ describe('a ranking', () => {
     }
   })
 
-  it('lets the seed decide which of equal rows comes first', () => {
+  it('breaks ties between rows by the seed', () => {
     const ranking = createRanking(200)
     ranking.fill(() => 1)
     const firsts = new Set(Array.from({ length: 400 }, (_, seed) => orderOf(ranking, seed)[0]))

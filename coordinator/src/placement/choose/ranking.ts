@@ -4,96 +4,96 @@
  * block whose minimum rises is rescanned only when it might be next.
  */
 
-/** Costs of all rows and the order they give. */
+/** The costs of all rows, and their order by cost. */
 export interface Ranking {
-  /** Cost by row, Infinity for rows that are out of question. Only the ranking writes it. */
+  /** Cost by row; Infinity for ineligible rows. Callers must not write to it. */
   readonly costs: Float64Array
   set(row: number, cost: number): void
   /** Sets every row. */
   fill(costOf: (row: number) => number): void
-  /** Sets some rows to the sum of these costs. */
+  /** Sets the cost of each of `rows` to the sum of its values in `terms`. */
   setSums(terms: readonly Float64Array[], rows: Int32Array): void
-  /** Begins to go through the rows; the seed says which of equal rows come first. */
+  /** Restarts the iteration. The seed breaks ties between rows of equal cost. */
   begin(seed: number): void
-  /** Row at a place of the order, 0 being the cheapest; -1 beyond the last that is possible. */
-  at(place: number): number
+  /** The row at this rank, where 0 is the cheapest; -1 after the last eligible row. */
+  at(rank: number): number
 }
 
-const BLOCK = 64
+const BLOCK_SIZE = 64
 
-/** A ranking of `count` rows that are all out of question. */
+/** Creates a ranking of `count` rows, all initially ineligible. */
 export function createRanking(count: number): Ranking {
-  const blocks = Math.ceil(count / BLOCK)
-  const costs = new Float64Array(blocks * BLOCK).fill(Infinity)
-  const least = new Float64Array(blocks).fill(Infinity)
+  const blockCount = Math.ceil(count / BLOCK_SIZE)
+  const costs = new Float64Array(blockCount * BLOCK_SIZE).fill(Infinity)
+  const minCosts = new Float64Array(blockCount).fill(Infinity)
 
-  /** 1 where no row may be as cheap as `least` any more. */
-  const doubts = new Uint8Array(blocks)
+  /** 1 for each block whose true minimum may have risen above `minCosts`. */
+  const stale = new Uint8Array(blockCount)
 
-  /** Cost of the next row that each block gives, and its turn within the block. */
-  const coming = new Float64Array(blocks)
-  const turns = new Int32Array(blocks)
+  /** The cost of the next row that each block yields, and its offset within the block. */
+  const nextCosts = new Float64Array(blockCount)
+  const nextOffsets = new Int32Array(blockCount)
   const order: number[] = []
   let firstBlock = 0
-  let firstTurn = 0
+  let rotation = 0
 
-  function leastOf(block: number): number {
+  function minCostOf(block: number): number {
     let smallest = Infinity
-    for (let row = block * BLOCK, end = row + BLOCK; row < end; row++) {
+    for (let row = block * BLOCK_SIZE, end = row + BLOCK_SIZE; row < end; row++) {
       if (costs[row]! < smallest) smallest = costs[row]!
     }
 
     return smallest
   }
 
-  function rowAt(block: number, turn: number): number {
-    return block * BLOCK + ((turn + firstTurn) % BLOCK)
+  function rowAt(block: number, offset: number): number {
+    return block * BLOCK_SIZE + ((offset + rotation) % BLOCK_SIZE)
   }
 
-  /** The first turn of a block that has its least cost. */
-  function opening(block: number): number {
-    let turn = 0
-    while (costs[rowAt(block, turn)] !== coming[block]) turn++
-    return turn
+  /** The offset of the first row in a block that has the block's minimum cost. */
+  function firstCheapestOffset(block: number): number {
+    let offset = 0
+    while (costs[rowAt(block, offset)] !== nextCosts[block]) offset++
+    return offset
   }
 
-  /** Moves a block on from the row it has given. */
-  function advance(block: number, given: number): void {
-    const cost = coming[block]!
-    let next = Infinity
-    let nextTurn = -1
-    for (let turn = 0; turn < BLOCK; turn++) {
-      const other = costs[rowAt(block, turn)]!
-      if (other === cost && turn > given) {
-        turns[block] = turn
+  /** Advances a block to its next cheapest row, after the row at `yieldedOffset`. */
+  function advance(block: number, yieldedOffset: number): void {
+    const cost = nextCosts[block]!
+    let nextCost = Infinity
+    let nextOffset = -1
+    for (let offset = 0; offset < BLOCK_SIZE; offset++) {
+      const rowCost = costs[rowAt(block, offset)]!
+      if (rowCost === cost && offset > yieldedOffset) {
+        nextOffsets[block] = offset
         return
       }
 
-      if (other > cost && other < next) {
-        next = other
-        nextTurn = turn
+      if (rowCost > cost && rowCost < nextCost) {
+        nextCost = rowCost
+        nextOffset = offset
       }
     }
 
-    coming[block] = next
-    turns[block] = nextTurn
+    nextCosts[block] = nextCost
+    nextOffsets[block] = nextOffset
   }
 
   function cheapestBlock(): number {
     let cheapest = -1
     let cost = Infinity
-    for (let turn = 0, block = firstBlock; turn < blocks; turn++, block++) {
-      if (block === blocks) block = 0
-      if (!(coming[block]! < cost)) continue
+    for (let scanned = 0, block = firstBlock; scanned < blockCount; scanned++, block++) {
+      if (block === blockCount) block = 0
+      if (!(nextCosts[block]! < cost)) continue
 
-      if (doubts[block] === 1) {
-        doubts[block] = 0
-        least[block] = leastOf(block)
-        coming[block] = least[block]!
+      if (stale[block] === 1) {
+        stale[block] = 0
+        minCosts[block] = minCostOf(block)
+        nextCosts[block] = minCosts[block]!
       }
 
-      if (coming[block]! < cost) {
-        cost = coming[block]!
+      if (nextCosts[block]! < cost) {
+        cost = nextCosts[block]!
         cheapest = block
       }
     }
@@ -102,9 +102,9 @@ export function createRanking(count: number): Ranking {
   }
 
   function set(row: number, cost: number): void {
-    const block = (row / BLOCK) | 0
-    if (cost < least[block]!) least[block] = cost
-    else if (costs[row] === least[block]) doubts[block] = 1
+    const block = (row / BLOCK_SIZE) | 0
+    if (cost < minCosts[block]!) minCosts[block] = cost
+    else if (costs[row] === minCosts[block]) stale[block] = 1
 
     costs[row] = cost
   }
@@ -113,7 +113,7 @@ export function createRanking(count: number): Ranking {
     costs,
     set,
     fill(costOf) {
-      least.fill(Infinity)
+      minCosts.fill(Infinity)
       for (let row = 0; row < count; row++) set(row, costOf(row))
     },
     setSums(terms, rows) {
@@ -125,23 +125,23 @@ export function createRanking(count: number): Ranking {
       }
     },
     begin(seed) {
-      coming.set(least)
-      turns.fill(-1)
+      nextCosts.set(minCosts)
+      nextOffsets.fill(-1)
       order.length = 0
-      firstTurn = seed % BLOCK
-      firstBlock = blocks > 0 ? Math.floor(seed / BLOCK) % blocks : 0
+      rotation = seed % BLOCK_SIZE
+      firstBlock = blockCount > 0 ? Math.floor(seed / BLOCK_SIZE) % blockCount : 0
     },
-    at(place) {
-      while (order.length <= place) {
+    at(rank) {
+      while (order.length <= rank) {
         const block = cheapestBlock()
         if (block < 0) return -1
 
-        const turn = turns[block]! < 0 ? opening(block) : turns[block]!
-        order.push(rowAt(block, turn))
-        advance(block, turn)
+        const offset = nextOffsets[block]! < 0 ? firstCheapestOffset(block) : nextOffsets[block]!
+        order.push(rowAt(block, offset))
+        advance(block, offset)
       }
 
-      return order[place]!
+      return order[rank]!
     },
   }
 }

@@ -7,21 +7,21 @@ import type { DomainRule, VolumeRequest } from '../fleet/index.ts'
 import { createRanking, type Ranking } from './ranking.ts'
 import type { SpreadRules } from './spread.ts'
 
-/** What one volume would cost, node by node. */
+/** The per-node replica costs of one volume, and the search for its cheapest replica set. */
 export interface VolumeView {
   readonly request: VolumeRequest
   readonly spread: SpreadRules
   /** Cost of a replica on each node, in its cheapest pool. */
   readonly nodes: Ranking
-  /** That pool. */
+  /** The row of each node's cheapest pool. */
   readonly pools: Int32Array
   /** Pools left out, because they cannot hold this and other volumes of the request together. */
   readonly without: ReadonlySet<number> | undefined
-  /** A view of its own that begins with the costs of this one. */
+  /** An independent copy with the same costs and a different set of excluded pools. */
   copy(without: ReadonlySet<number>): VolumeView
-  /** Begins a decision. */
+  /** Resets the search state for a new placement decision. */
   begin(seed: number): void
-  /** The least that so many replicas could cost. */
+  /** A lower bound on the cost of this many replicas. */
   floor(replicas: number): number
   /**
    * Finds the cheapest nodes for all replicas, including the forced ones, and stores them in
@@ -31,19 +31,19 @@ export interface VolumeView {
   readonly found: Int32Array
 }
 
-/** The pools of the nodes that a view has found last. */
+/** The pool rows of the replica set that `complete` found last. */
 export function poolsFound({ found, pools }: VolumeView): number[] {
   const rows: number[] = []
   for (let i = 0; i < found.length; i++) rows.push(pools[found[i]!]!)
   return rows
 }
 
-/** Cost of one replica too many in a domain that should have been another. */
+/** The cost of each replica beyond the preferred maximum in a failure domain. */
 export interface SoftCosts {
   readonly spread: number
 }
 
-/** A view of a volume whose nodes are priced by others. */
+/** Creates a view on per-node costs that the caller keeps up to date. */
 export function createVolumeView(
   request: VolumeRequest,
   spread: SpreadRules,
@@ -63,7 +63,7 @@ interface ViewContents {
 }
 
 /** The best partners for forced nodes, valid for any nodes of the same classes. */
-interface Company {
+interface Partners {
   /** Excludes the forced nodes; includes penalties. */
   readonly cost: number
   readonly rows: readonly number[]
@@ -72,46 +72,50 @@ interface Company {
 function viewOf(contents: ViewContents): VolumeView {
   const { nodes, pools, request, soft, spread } = contents
   const { replicas } = request
-  const { rules, sortCount, sorts } = spread
+  const { rules, sortCount: classCount, sorts: classOf } = spread
   const shortlist = createShortlist(nodes, spread, replicas)
   const chosen = new Int32Array(replicas)
   const found = new Int32Array(replicas)
-  const companies = new Map<number, Company>()
-  let best = Infinity
+  const partnersByKey = new Map<number, Partners>()
+  let bestCost = Infinity
 
-  /** Fills up `chosen` from the shortlist; `apart` is how many of them may not come again. */
-  function search(place: number, count: number, cost: number, apart: number): void {
+  /**
+   * Extends the first `count` nodes in `chosen` to a full replica set, from the shortlist at
+   * `startRank` onward. The first `forcedCount` nodes in `chosen` cannot be picked again.
+   */
+  function search(startRank: number, count: number, cost: number, forcedCount: number): void {
     if (count === replicas) {
-      best = cost
+      bestCost = cost
       found.set(chosen)
       return
     }
 
-    for (let next = place; ; next++) {
-      const row = shortlist.at(next)
-      if (row < 0 || cost + (replicas - count) * nodes.costs[row]! >= best) return
-      if (chosen.lastIndexOf(row, apart - 1) >= 0 && apart > 0) continue
+    for (let rank = startRank; ; rank++) {
+      const row = shortlist.at(rank)
+      if (row < 0 || cost + (replicas - count) * nodes.costs[row]! >= bestCost) return
+      if (chosen.lastIndexOf(row, forcedCount - 1) >= 0 && forcedCount > 0) continue
 
-      const added = nodes.costs[row]! + joining(rules, chosen, count, row, soft.spread)
-      if (cost + added >= best) continue
+      const added = nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, soft.spread)
+      if (cost + added >= bestCost) continue
 
       chosen[count] = row
-      search(next + 1, count + 1, cost + added, apart)
+      search(rank + 1, count + 1, cost + added, forcedCount)
     }
   }
 
-  function companyOf(forced: readonly number[], key: number): Company {
-    const known = companies.get(key)
-    if (known) return known
+  function bestPartners(forced: readonly number[], key: number): Partners {
+    const cached = partnersByKey.get(key)
+    if (cached) return cached
 
-    best = Infinity
+    bestCost = Infinity
     search(0, forced.length, 0, 0)
 
     const rows: number[] = []
-    for (let i = forced.length; best < Infinity && i < replicas; i++) rows.push(found[i]!)
-    const company = { cost: best, rows }
-    companies.set(key, company)
-    return company
+    for (let i = forced.length; bestCost < Infinity && i < replicas; i++) rows.push(found[i]!)
+
+    const partners = { cost: bestCost, rows }
+    partnersByKey.set(key, partners)
+    return partners
   }
 
   return {
@@ -125,12 +129,12 @@ function viewOf(contents: ViewContents): VolumeView {
     begin(seed) {
       nodes.begin(seed)
       shortlist.begin()
-      companies.clear()
+      partnersByKey.clear()
     },
     floor(count) {
       let sum = 0
-      for (let place = 0; place < count; place++) {
-        const row = shortlist.at(place)
+      for (let rank = 0; rank < count; rank++) {
+        const row = shortlist.at(rank)
         sum += row < 0 ? Infinity : nodes.costs[row]!
       }
 
@@ -143,40 +147,41 @@ function viewOf(contents: ViewContents): VolumeView {
       let key = 0
       for (let count = 0; count < forced.length; count++) {
         const row = forced[count]!
-        if (sorts[row]! < 0 || (count > 0 && row === forced[0])) return Infinity
+        if (classOf[row]! < 0 || (count > 0 && row === forced[0])) return Infinity
 
-        cost += nodes.costs[row]! + joining(rules, chosen, count, row, soft.spread)
-        key = key * (sortCount + 1) + sorts[row]! + 1
+        cost += nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, soft.spread)
+        key = key * (classCount + 1) + classOf[row]! + 1
         chosen[count] = row
       }
 
       if (cost >= limit) return Infinity
 
-      const company = companyOf(forced, key)
-      if (cost + company.cost >= limit) return Infinity
+      const partners = bestPartners(forced, key)
+      if (cost + partners.cost >= limit) return Infinity
 
       for (let count = 0; count < forced.length; count++) chosen[count] = forced[count]!
 
-      if (!company.rows.some((row) => forced.includes(row))) {
+      if (!partners.rows.some((row) => forced.includes(row))) {
         found.set(chosen)
-        found.set(company.rows, forced.length)
-        return cost + company.cost
+        found.set(partners.rows, forced.length)
+        return cost + partners.cost
       }
 
-      best = limit
+      // The cached partners include a forced node, so search again without the forced nodes.
+      bestCost = limit
       search(0, forced.length, cost, forced.length)
-      return best < limit ? best : Infinity
+      return bestCost < limit ? bestCost : Infinity
     },
   }
 }
 
 /** The rule penalty for adding a node to those chosen; Infinity if a rule excludes it. */
-function joining(
+function spreadPenalty(
   rules: readonly DomainRule[],
   chosen: Int32Array,
   count: number,
   row: number,
-  excess: number,
+  excessCost: number,
 ): number {
   let cost = 0
   for (let r = 0; r < rules.length; r++) {
@@ -187,54 +192,58 @@ function joining(
       continue
     }
 
-    let there = 0
+    let replicasInDomain = 0
     for (let i = 0; i < count; i++) {
-      if (domains[chosen[i]!] === domain) there++
+      if (domains[chosen[i]!] === domain) replicasInDomain++
     }
 
     if (mode === 'Different') {
-      if (there >= maximumPerDomain) return Infinity
+      if (replicasInDomain >= maximumPerDomain) return Infinity
     } else if (domain < 0) {
-      cost += excess / 2
-    } else if (there >= maximumPerDomain) {
-      cost += excess
+      cost += excessCost / 2
+    } else if (replicasInDomain >= maximumPerDomain) {
+      cost += excessCost
     }
   }
 
   return cost
 }
 
-/** The rows worth looking at, cheapest first, found as they are asked for. */
+/**
+ * Lazily lists the candidate nodes, cheapest first, with no more per class than a replica set can
+ * use.
+ */
 function createShortlist(
   nodes: Ranking,
-  { quota, sortCount, sorts }: SpreadRules,
+  { quota, sortCount: classCount, sorts: classOf }: SpreadRules,
   replicas: number,
-): { begin(): void; at(place: number): number } {
+): { begin(): void; at(nextRank: number): number } {
   const rows: number[] = []
-  const most = Math.min(quota, replicas)
-  const taken = new Uint8Array(sortCount)
-  let place = 0
-  let open = sortCount
+  const maxPerClass = Math.min(quota, replicas)
+  const countByClass = new Uint8Array(classCount)
+  let nextRank = 0
+  let openClasses = classCount
+
   return {
     begin() {
-      for (const row of rows) taken[sorts[row]!] = 0
+      for (const row of rows) countByClass[classOf[row]!] = 0
       rows.length = 0
-      place = 0
-      open = sortCount
+      nextRank = 0
+      openClasses = classCount
     },
-    at(wanted) {
-      while (rows.length <= wanted) {
-        const row = open === 0 ? -1 : nodes.at(place++)
+    at(rank) {
+      while (rows.length <= rank) {
+        const row = openClasses === 0 ? -1 : nodes.at(nextRank++)
         if (row < 0) return -1
 
-        const sort = sorts[row]!
-        if (sort < 0 || taken[sort] === most) continue
-        if (++taken[sort]! === most) open--
+        const nodeClass = classOf[row]!
+        if (nodeClass < 0 || countByClass[nodeClass] === maxPerClass) continue
+        if (++countByClass[nodeClass]! === maxPerClass) openClasses--
 
         rows.push(row)
       }
 
-      return rows[wanted]!
+      return rows[rank]!
     },
   }
 }

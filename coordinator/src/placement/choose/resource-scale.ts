@@ -18,20 +18,23 @@ export interface ResourceScale {
   readonly rarity: number
 }
 
-const stocks = new WeakMap<Fleet, readonly ResourceScale[]>()
+const scalesByFleet = new WeakMap<Fleet, readonly ResourceScale[]>()
 
-/** The columns of a fleet, the same ones each time: what is in use is read where it is counted. */
+/**
+ * The scale of each column, cached per fleet. The scales share the fleet's arrays, so they always
+ * show current usage.
+ */
 export function getResourceScales(fleet: Fleet): readonly ResourceScale[] {
-  let stock = stocks.get(fleet)
-  if (stock === undefined) {
-    stock = createStock(fleet)
-    stocks.set(fleet, stock)
+  let scales = scalesByFleet.get(fleet)
+  if (scales === undefined) {
+    scales = createResourceScales(fleet)
+    scalesByFleet.set(fleet, scales)
   }
 
-  return stock
+  return scales
 }
 
-function createStock(fleet: Fleet): readonly ResourceScale[] {
+function createResourceScales(fleet: Fleet): readonly ResourceScale[] {
   const scales = scalesOf(fleet)
   return fleet.columns.map(({ capacity, reserve: failover, used }, column) => {
     const reserve = failover?.byNode ?? new Float64Array(fleet.nodeCount)
@@ -42,56 +45,58 @@ function createStock(fleet: Fleet): readonly ResourceScale[] {
 
 type Scale = Pick<ResourceScale, 'usual' | 'largest' | 'rarity'>
 
-const knownScales = new WeakMap<Fleet['nodes'], Map<string, Scale>>()
+const declaredScales = new WeakMap<Fleet['nodes'], Map<string, Scale>>()
 
 /**
  * Scales come from the nodes' declared capacities, and are computed once for a fleet and its
  * clones: a failure or cordon temporarily zeroes capacities, which must not change prices.
  */
 function scalesOf({ columns, nodes }: Fleet): readonly Scale[] {
-  const known = knownScales.get(nodes) ?? new Map<string, Scale>()
-  knownScales.set(nodes, known)
+  const scaleByColumn = declaredScales.get(nodes) ?? new Map<string, Scale>()
+  declaredScales.set(nodes, scaleByColumn)
   return columns.map(({ name }, column) => {
-    const scale = known.get(name) ?? scaleOf(nodes, name, column === MEMORY)
-    known.set(name, scale)
+    const scale = scaleByColumn.get(name) ?? scaleOf(nodes, name, column === MEMORY)
+    scaleByColumn.set(name, scale)
     return scale
   })
 }
 
-function scaleOf(nodes: Fleet['nodes'], name: string, hasHoles: boolean): Scale {
-  const amounts = nodes
+function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boolean): Scale {
+  const capacities = nodes
     .map((node) => node.capacity[name] ?? 0)
-    .filter((one) => one > 0 && one < UNLIMITED)
+    .filter((capacity) => capacity > 0 && capacity < UNLIMITED)
 
   // Every node has a link: an unreported speed does not change the node's value.
-  const isRare = nodes.length > 0 && !name.startsWith(LINK_COLUMN)
+  const canBeRare = nodes.length > 0 && !name.startsWith(LINK_COLUMN)
   return {
-    usual: meanOf(amounts),
-    largest: hasHoles ? amounts.reduce((most, one) => Math.max(most, one), 0) : 0,
-    rarity: isRare ? 1 - amounts.length / nodes.length : 0,
+    usual: meanOf(capacities),
+    largest: countsFragmentation
+      ? capacities.reduce((largest, capacity) => Math.max(largest, capacity), 0)
+      : 0,
+    rarity: canBeRare ? 1 - capacities.length / nodes.length : 0,
   }
 }
 
 /** The pools of a fleet, ready for pricing. */
 export interface PoolScale {
-  /** Capacity of a usual pool, bytes. */
+  /** The mean capacity of a pool, in bytes. */
   readonly usual: number
   /** Fraction of nodes without a pool of the same type, by pool row. */
   readonly rarity: Float64Array
 }
 
-const poolStocks = new WeakMap<Fleet['pools'], PoolScale>()
+const poolScales = new WeakMap<Fleet['pools'], PoolScale>()
 
-/** The pools as they were described; counted once for a fleet and its clones. */
+/** Computed from the pools' declared capacities, once for a fleet and its clones. */
 export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
-  let stock = poolStocks.get(pools)
-  if (stock === undefined) {
-    const bytes = pools.map(({ capacityBytes }) => capacityBytes).filter((one) => one > 0)
-    stock = { usual: meanOf(bytes), rarity: poolRarity(pools, nodeCount) }
-    poolStocks.set(pools, stock)
+  let scale = poolScales.get(pools)
+  if (scale === undefined) {
+    const bytes = pools.map(({ capacityBytes }) => capacityBytes).filter((capacity) => capacity > 0)
+    scale = { usual: meanOf(bytes), rarity: poolRarity(pools, nodeCount) }
+    poolScales.set(pools, scale)
   }
 
-  return stock
+  return scale
 }
 
 /**
@@ -99,23 +104,23 @@ export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
  * none is rare in clusters that name pools after their nodes.
  */
 function poolRarity(pools: Fleet['pools'], nodeCount: number): Float64Array {
-  const named = new Map<string, Set<number>>()
+  const nodesByPoolName = new Map<string, Set<number>>()
   for (const { node, name } of pools) {
-    const nodes = named.get(name)
+    const nodes = nodesByPoolName.get(name)
     if (nodes) nodes.add(node)
-    else named.set(name, new Set([node]))
+    else nodesByPoolName.set(name, new Set([node]))
   }
 
-  const alone = new Set<number>()
-  for (const nodes of named.values()) {
+  const nodesWithUniquePool = new Set<number>()
+  for (const nodes of nodesByPoolName.values()) {
     if (nodes.size === 1) {
-      for (const node of nodes) alone.add(node)
+      for (const node of nodes) nodesWithUniquePool.add(node)
     }
   }
 
   return Float64Array.from(pools, ({ name }) => {
-    const { size } = named.get(name)!
-    return 1 - (size > 1 ? size : alone.size) / nodeCount
+    const { size } = nodesByPoolName.get(name)!
+    return 1 - (size > 1 ? size : nodesWithUniquePool.size) / nodeCount
   })
 }
 
@@ -147,23 +152,29 @@ export function freeCapacity({ capacity, reserve, used }: ResourceScale, node: n
  * 90.5 GiB, one of 64 GiB, two of 45 GiB, three of 32 GiB; taking 12 GiB breaks the first, one of
  * 45 GiB, one of 32 GiB and so on. With halves alone, nodes that differ much would look alike.
  */
-export function fragmentationCost(stock: ResourceScale, node: number, amount: number): number {
-  const { largest } = stock
+export function fragmentationCost(scale: ResourceScale, node: number, amount: number): number {
+  const { largest } = scale
   if (amount <= 0 || largest === 0) return 0
 
-  const before = freeCapacity(stock, node)
+  const before = freeCapacity(scale, node)
   const after = before - amount
-  const between = largest * Math.SQRT1_2
-  const halves = brokenOf(before / largest, after / largest, amount / largest)
-  return halves + Math.SQRT1_2 * brokenOf(before / between, after / between, amount / between)
+  const intermediate = largest * Math.SQRT1_2
+  const halves = lostHoles(before / largest, after / largest, amount / largest)
+  return (
+    halves +
+    Math.SQRT1_2 * lostHoles(before / intermediate, after / intermediate, amount / intermediate)
+  )
 }
 
-/** Of the holes 1, ½, ¼, … down to the amount; all in the size of the largest. */
-function brokenOf(before: number, after: number, amount: number): number {
-  let broken = 0
+/**
+ * The total size of the holes lost when free capacity falls from `before` to `after`, over the hole
+ * sizes 1, ½, ¼, … down to `amount`. All values are fractions of the largest hole size.
+ */
+function lostHoles(before: number, after: number, amount: number): number {
+  let lost = 0
   for (let hole = 1, count = 1; hole >= amount; hole *= 0.5, count *= 2) {
-    broken += (Math.floor(before * count) - Math.floor(after * count)) * hole
+    lost += (Math.floor(before * count) - Math.floor(after * count)) * hole
   }
 
-  return broken
+  return lost
 }

@@ -8,15 +8,13 @@ import { createRanking, type Ranking } from './ranking.ts'
 import { poolsFound, type VolumeView } from './replicas.ts'
 import { type PricedShape, viewWithout } from './shape-cache.ts'
 
-/** What a search works on. */
 export interface SearchContext {
   readonly fleet: Fleet
   readonly costs: Costs
-  /** Rankings for orders that hold for one request only. */
+  /** Reusable rankings for orders that depend on the individual request and are not cached. */
   readonly scratch: { readonly nodes: Ranking; readonly failoverNodes: Ranking }
 }
 
-/** The means of searching a fleet. */
 export function createSearchContext(fleet: Fleet, costs: Costs): SearchContext {
   const scratch = {
     nodes: createRanking(fleet.nodeCount),
@@ -27,12 +25,12 @@ export function createSearchContext(fleet: Fleet, costs: Costs): SearchContext {
 }
 
 /**
- * How often a decision may branch because volumes do not fit a pool together. Beyond, places where
- * they do not are passed over.
+ * How often one search may branch because volumes do not fit in a pool together. After that,
+ * placements with such a conflict are skipped.
  */
-const MOST_SPLITS = 1000
+const MAX_SPLITS = 1000
 
-/** One search under way. */
+/** The state of one search. */
 interface Search {
   readonly context: SearchContext
   readonly request: VmRequest
@@ -54,21 +52,27 @@ export function searchCheapestChoice(
   shape: PricedShape,
 ): PlacementChoice | null {
   for (const view of shape.volumes) view.begin(request.seed)
-  const near = Number(request.locality === 'Required')
-  const kept = Number(request.failoverMode === 'Replica')
-  if (shape.volumes.some((view) => view.request.replicas < near + kept)) return null
+
+  const localReplicas = Number(request.locality === 'Required')
+  const failoverReplicas = Number(request.failoverMode === 'Replica')
+  if (shape.volumes.some((view) => view.request.replicas < localReplicas + failoverReplicas)) {
+    return null
+  }
 
   let floor = 0
-  for (const view of shape.volumes) floor += view.floor(view.request.replicas - near - kept)
+  for (const view of shape.volumes) {
+    floor += view.floor(view.request.replicas - localReplicas - failoverReplicas)
+  }
+
   if (floor === Infinity) return null
 
   const nodes = nodeOrder(context, request, shape)
-  const failoverNodes = standbyOrder(context, request, shape)
+  const failoverNodes = failoverNodeOrder(context, request, shape)
   nodes.begin(request.seed)
   failoverNodes.begin(request.seed)
 
-  const budget = { splits: MOST_SPLITS }
-  return bestNode({
+  const budget = { splits: MAX_SPLITS }
+  return bestChoice({
     context,
     request,
     shape,
@@ -88,27 +92,27 @@ function nodeOrder(
 ): Ranking {
   if (locality === 'Required' && attached.length === 0) return together
 
-  const kept = Number(failoverMode === 'Replica')
-  const margins = volumes.map(({ floor, request: { replicas } }) => ({
-    all: floor(Math.max(0, replicas - kept)),
+  const failoverReplicas = Number(failoverMode === 'Replica')
+  const replicaBounds = volumes.map(({ floor, request: { replicas } }) => ({
+    all: floor(Math.max(0, replicas - failoverReplicas)),
     // The failover node's replica may be the only one, leaving none for the VM's node.
-    others: replicas > kept ? floor(replicas - kept - 1) : Infinity,
+    others: replicas > failoverReplicas ? floor(replicas - failoverReplicas - 1) : Infinity,
   }))
 
   scratch.nodes.fill((node) => {
-    let far = 0
+    let remoteVolumes = 0
     for (const rows of attached) {
-      if (!rows.includes(node)) far++
+      if (!rows.includes(node)) remoteVolumes++
     }
 
-    if (locality === 'Required') return far > 0 ? Infinity : together.costs[node]!
+    if (locality === 'Required') return remoteVolumes > 0 ? Infinity : together.costs[node]!
     if (locality === 'Ignored') return vm[node]!
 
-    let cost = vm[node]! + far * costs.locality
+    let cost = vm[node]! + remoteVolumes * costs.locality
     for (let i = 0; i < volumes.length; i++) {
-      const { all, others } = margins[i]!
-      const near = volumes[i]!.nodes.costs[node]! + others - all
-      cost += Math.max(0, Math.min(costs.locality, near))
+      const { all, others } = replicaBounds[i]!
+      const extraLocalCost = volumes[i]!.nodes.costs[node]! + others - all
+      cost += Math.max(0, Math.min(costs.locality, extraLocalCost))
     }
 
     return cost
@@ -117,8 +121,8 @@ function nodeOrder(
   return scratch.nodes
 }
 
-/** Standbys in the order of their floors. */
-function standbyOrder(
+/** Failover nodes ordered by their lower bounds. */
+function failoverNodeOrder(
   { scratch }: SearchContext,
   { attached, failoverMode }: VmRequest,
   { failoverNodes }: PricedShape,
@@ -132,88 +136,95 @@ function standbyOrder(
   return scratch.failoverNodes
 }
 
-function bestNode(search: Search): PlacementChoice | null {
+/** Tries nodes in the order of their lower bounds, until none can beat the best choice. */
+function bestChoice(search: Search): PlacementChoice | null {
   const { floor, nodes, request, failoverNodes } = search
-  const first = request.failoverMode === 'None' ? -1 : failoverNodes.at(0)
-  if (request.failoverMode !== 'None' && first < 0) return null
+  const cheapestFailover = request.failoverMode === 'None' ? -1 : failoverNodes.at(0)
+  if (request.failoverMode !== 'None' && cheapestFailover < 0) return null
 
-  const least = floor + (first < 0 ? 0 : failoverNodes.costs[first]!)
+  const minOtherCosts = floor + (cheapestFailover < 0 ? 0 : failoverNodes.costs[cheapestFailover]!)
   let best: PlacementChoice | null = null
-  for (let place = 0; ; place++) {
-    const node = nodes.at(place)
+  for (let rank = 0; ; rank++) {
+    const node = nodes.at(rank)
     const limit: number = best?.cost ?? Infinity
-    if (node < 0 || nodes.costs[node]! + least >= limit) return best
+    if (node < 0 || nodes.costs[node]! + minOtherCosts >= limit) return best
 
-    best = withNode(search, node, limit) ?? best
-    if (place === 0 && !best && search.shape.volumes.some(hasNoPlace)) return null
+    best = bestChoiceOnNode(search, node, limit) ?? best
+    if (rank === 0 && !best && search.shape.volumes.some(isUnplaceable)) return null
   }
 }
 
 /** Whether a volume cannot be placed, regardless of the VM's node. */
-function hasNoPlace(view: VolumeView): boolean {
+function isUnplaceable(view: VolumeView): boolean {
   return view.complete([], Infinity) === Infinity
 }
 
 /** The cheapest choice on a node, if it costs less than `limit`. */
-function withNode(search: Search, node: number, limit: number): PlacementChoice | null {
+function bestChoiceOnNode(search: Search, node: number, limit: number): PlacementChoice | null {
   const { context, floor, nodes, request, shape, failoverNodes } = search
   const { costs, fleet } = context
-  const far = request.attached.filter((rows) => !rows.includes(node)).length
-  const own = shape.vm[node]! + (request.locality === 'Preferred' ? far * costs.locality : 0)
-  if (request.failoverMode === 'None') return withPlaces(search, node, -1, own, limit)
+  const remoteVolumes = request.attached.filter((rows) => !rows.includes(node)).length
+  const baseCost =
+    shape.vm[node]! + (request.locality === 'Preferred' ? remoteVolumes * costs.locality : 0)
+  if (request.failoverMode === 'None') return withReplicas(search, node, -1, baseCost, limit)
 
   if (request.failoverMode === 'Any') {
-    const failoverNode = standbyAnywhere(search, node)
+    const failoverNode = cheapestFailoverNode(search, node)
     return (
-      failoverNode && withPlaces(search, node, failoverNode.row, own + failoverNode.cost, limit)
+      failoverNode &&
+      withReplicas(search, node, failoverNode.row, baseCost + failoverNode.cost, limit)
     )
   }
 
-  const near = nearCost(search, node, own)
-  if (near === Infinity) return null
+  const minCost = minCostOnNode(search, node, baseCost)
+  if (minCost === Infinity) return null
 
   const domain = fleet.lossDomains[node]!
-  const likes = `${domain},${shape.volumes.map(({ spread }) => spread.sorts[node])}`
-  if (search.hopeless.has(likes)) return null
+  const equivalenceKey = `${domain},${shape.volumes.map(({ spread }) => spread.sorts[node])}`
+  if (search.hopeless.has(equivalenceKey)) return null
 
-  const { splits } = search.budget
+  const { splits: splitsBefore } = search.budget
   let best: PlacementChoice | null = null
-  for (let place = 0; ; place++) {
-    const failoverNode = failoverNodes.at(place)
+  for (let rank = 0; ; rank++) {
+    const failoverNode = failoverNodes.at(rank)
     const bound: number = best?.cost ?? limit
     if (failoverNode < 0) {
-      if (bound === Infinity && search.budget.splits === splits) search.hopeless.add(likes)
+      // Equivalent nodes fail too, unless a cost limit or a pool conflict caused this failure.
+      if (bound === Infinity && search.budget.splits === splitsBefore) {
+        search.hopeless.add(equivalenceKey)
+      }
+
       return best
     }
 
     if (nodes.costs[node]! + floor + failoverNodes.costs[failoverNode]! >= bound) return best
     if (fleet.lossDomains[failoverNode] === domain) continue
 
-    const kept = costs.failoverCost(request.amounts, failoverNode, domain)
-    if (near + kept >= bound) continue
+    const failoverCost = costs.failoverCost(request.amounts, failoverNode, domain)
+    if (minCost + failoverCost >= bound) continue
 
-    best = withPlaces(search, node, failoverNode, own + kept, bound) ?? best
+    best = withReplicas(search, node, failoverNode, baseCost + failoverCost, bound) ?? best
   }
 }
 
 /** Lower bound on the cost of the VM on its node and all volumes, for any failover node. */
-function nearCost({ request, shape }: Search, node: number, own: number): number {
-  let sum = own
+function minCostOnNode({ request, shape }: Search, node: number, baseCost: number): number {
+  let sum = baseCost
   const forced = request.locality === 'Required' ? [node] : []
   for (const view of shape.volumes) sum += view.complete(forced, Infinity)
   return sum
 }
 
-/** The cheapest standby that needs no data. */
-function standbyAnywhere(
+/** The cheapest failover node for a VM that needs no replicas there. */
+function cheapestFailoverNode(
   { context, request, failoverNodes }: Search,
   node: number,
 ): { readonly row: number; readonly cost: number } | null {
   const { costs, fleet } = context
   const domain = fleet.lossDomains[node]!
   let best: { readonly row: number; readonly cost: number } | null = null
-  for (let place = 0; ; place++) {
-    const row = failoverNodes.at(place)
+  for (let rank = 0; ; rank++) {
+    const row = failoverNodes.at(rank)
     const bound: number = best?.cost ?? Infinity
     if (row < 0 || failoverNodes.costs[row]! >= bound) return best
 
@@ -222,19 +233,24 @@ function standbyAnywhere(
   }
 }
 
-/** The cheapest replicas for a VM on `host` with this failover node. */
-function withPlaces(
+/**
+ * Completes a choice of node and failover node with the cheapest replicas; null unless the total is
+ * below `limit`.
+ */
+function withReplicas(
   search: Search,
   node: number,
   failoverNode: number,
-  own: number,
+  baseCost: number,
   limit: number,
 ): PlacementChoice | null {
   const { volumes } = search.shape
-  if (volumes.length === 0) return own < limit ? { node, failoverNode, pools: [], cost: own } : null
+  if (volumes.length === 0) {
+    return baseCost < limit ? { node, failoverNode, pools: [], cost: baseCost } : null
+  }
 
-  const found = placeVolumes(search, volumes, node, failoverNode, limit - own)
-  return found && { node, failoverNode, pools: found.pools, cost: own + found.cost }
+  const replicas = placeVolumes(search, volumes, node, failoverNode, limit - baseCost)
+  return replicas && { node, failoverNode, pools: replicas.pools, cost: baseCost + replicas.cost }
 }
 
 interface Replicas {
@@ -242,7 +258,7 @@ interface Replicas {
   readonly cost: number
 }
 
-/** The cheapest replicas of all volumes; each volume by itself unless they do not fit together. */
+/** The cheapest replicas of all volumes. Each is placed independently unless a pool overflows. */
 function placeVolumes(
   search: Search,
   views: readonly VolumeView[],
@@ -275,37 +291,37 @@ function placeVolume(
   const forced = request.failoverMode === 'Replica' ? [failoverNode] : []
   if (request.locality === 'Ignored') return view.complete(forced, limit)
 
-  const near = view.complete([node, ...forced], limit)
-  if (request.locality === 'Required') return near
+  const localCost = view.complete([node, ...forced], limit)
+  if (request.locality === 'Required') return localCost
 
   const { locality } = context.costs
-  const nodes = near < Infinity ? view.found.slice() : undefined
-  const far = view.complete(forced, Math.min(near, limit) - locality) + locality
-  if (far < near) return far
-  if (nodes) view.found.set(nodes)
-  return near
+  const localReplicaSet = localCost < Infinity ? view.found.slice() : undefined
+  const remoteCost = view.complete(forced, Math.min(localCost, limit) - locality) + locality
+  if (remoteCost < localCost) return remoteCost
+  if (localReplicaSet) view.found.set(localReplicaSet)
+  return localCost
 }
 
-/** A pool that cannot hold what several volumes want of it; -1 if there is none. */
+/** A pool that cannot hold all the replicas assigned to it; -1 if there is none. */
 function overfullPool(
   { poolCapacity, poolPromised }: Fleet,
   views: readonly VolumeView[],
   pools: readonly (readonly number[])[],
 ): number {
-  const wanted = new Map<number, number>()
+  const bytesByPool = new Map<number, number>()
   for (const [index, rows] of pools.entries()) {
     for (const pool of rows) {
-      const sum = (wanted.get(pool) ?? poolPromised[pool]!) + views[index]!.request.sizeBytes
+      const sum = (bytesByPool.get(pool) ?? poolPromised[pool]!) + views[index]!.request.sizeBytes
       if (sum > poolCapacity[pool]!) return pool
 
-      wanted.set(pool, sum)
+      bytesByPool.set(pool, sum)
     }
   }
 
   return -1
 }
 
-/** One of the volumes that share an overfull pool has to leave it: tries each. */
+/** Resolves an overfull pool by excluding it for each of its volumes in turn; the cheapest wins. */
 function splitVolumes(
   search: Search,
   views: readonly VolumeView[],
@@ -317,17 +333,17 @@ function splitVolumes(
   const { budget, context, request } = search
   const sharing = views.flatMap((_, index) => (pools[index]!.includes(overfull) ? [index] : []))
   let best: Replicas | null = null
-  for (const leaver of sharing) {
+  for (const excluded of sharing) {
     if (budget.splits-- <= 0) return best
 
-    const others = views.map((view, index) =>
-      index === leaver
+    const trialViews = views.map((view, index) =>
+      index === excluded
         ? viewWithout(context.fleet, context.costs, view, overfull, request.seed)
         : view,
     )
 
     const bound: number = best?.cost ?? limit
-    best = placeVolumes(search, others, node, failoverNode, bound) ?? best
+    best = placeVolumes(search, trialViews, node, failoverNode, bound) ?? best
   }
 
   return best

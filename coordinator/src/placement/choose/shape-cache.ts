@@ -10,7 +10,7 @@ import { createRanking, type Ranking } from './ranking.ts'
 import { createVolumeView, type VolumeView } from './replicas.ts'
 import { createSpreadRules, type SpreadRules } from './spread.ts'
 
-/** The priced nodes of one shape of request. */
+/** The per-node costs of one request shape. */
 export interface PricedShape {
   /** Cost of running the VM, by node. */
   readonly vm: Float64Array
@@ -22,7 +22,7 @@ export interface PricedShape {
    * required.
    */
   readonly failoverNodes: Ranking
-  /** Brings it up to date. */
+  /** Recomputes the costs of the nodes that changed. */
   refresh(): void
 }
 
@@ -42,22 +42,23 @@ interface VolumePart {
 }
 
 function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
-  const running = new Float64Array(fleet.nodeCount)
+  const runningCosts = new Float64Array(fleet.nodeCount)
   const { amounts, nodes, failoverMode } = request
-  const kept = failoverMode !== 'None'
-  const keeping = new Float64Array(kept ? fleet.nodeCount : 0)
+  const needsFailover = failoverMode !== 'None'
+  const failoverCosts = new Float64Array(needsFailover ? fleet.nodeCount : 0)
+
   const refresh = createIncrementalUpdater(fleet, (changed) => {
     for (let i = 0; i < changed.length; i++) {
       const node = changed[i]!
-      running[node] = costs.vm(request, node)
+      runningCosts[node] = costs.vm(request, node)
 
-      if (kept) {
-        keeping[node] = nodes?.[node] === 0 ? Infinity : costs.failoverCost(amounts, node, -1)
+      if (needsFailover) {
+        failoverCosts[node] = nodes?.[node] === 0 ? Infinity : costs.failoverCost(amounts, node, -1)
       }
     }
   })
 
-  return { running, keeping, refresh }
+  return { running: runningCosts, keeping: failoverCosts, refresh }
 }
 
 function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): VolumePart {
@@ -82,9 +83,10 @@ function priceReplica(
 ): number {
   let cheapest = Infinity
   view.pools[node] = -1
+
   const { poolRows, poolStarts } = fleet
-  for (let at = poolStarts[node]!; at < poolStarts[node + 1]!; at++) {
-    const pool = poolRows[at]!
+  for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
+    const pool = poolRows[offset]!
     const cost = view.without?.has(pool) ? Infinity : costs.replica(view.request, pool)
     if (cost >= cheapest) continue
 
@@ -104,13 +106,13 @@ export function viewWithout(
   seed: number,
 ): VolumeView {
   const node = fleet.poolNode[pool]!
-  const other = view.copy(new Set([...(view.without ?? []), pool]))
-  other.nodes.set(node, priceReplica(fleet, costs, other, node))
-  other.begin(seed)
-  return other
+  const copy = view.copy(new Set([...(view.without ?? []), pool]))
+  copy.nodes.set(node, priceReplica(fleet, costs, copy, node))
+  copy.begin(seed)
+  return copy
 }
 
-/** Puts the parts of a shape together. */
+/** Sums the cached costs of a VM and its volumes into rankings of nodes and failover nodes. */
 function createShape(
   fleet: Fleet,
   request: VmRequest,
@@ -119,10 +121,10 @@ function createShape(
 ): PricedShape {
   const { nodeCount } = fleet
   const together = createRanking(nodeCount)
-  const kept = request.failoverMode !== 'None'
-  const failoverNodes = createRanking(kept ? nodeCount : 0)
-  const near = request.failoverMode === 'Replica'
-  const replicas = volumes.map(({ nodes }) => nodes.costs)
+  const needsFailover = request.failoverMode !== 'None'
+  const failoverNodes = createRanking(needsFailover ? nodeCount : 0)
+  const failoverNeedsReplicas = request.failoverMode === 'Replica'
+  const replicaCosts = volumes.map(({ nodes }) => nodes.costs)
 
   function update(ranking: Ranking, terms: readonly Float64Array[], changed: Int32Array): void {
     ranking.setSums(terms, changed)
@@ -131,39 +133,38 @@ function createShape(
     if (terms.length < 3) return
 
     for (const node of changed) {
-      if (!holdsAll(fleet, request.volumes, node)) ranking.set(node, Infinity)
+      if (!hasSpaceForAll(fleet, request.volumes, node)) ranking.set(node, Infinity)
     }
   }
 
-  const running = [vm.running, ...replicas]
-  const keeping = near ? [vm.keeping, ...replicas] : [vm.keeping]
+  const primaryTerms = [vm.running, ...replicaCosts]
+  const failoverTerms = failoverNeedsReplicas ? [vm.keeping, ...replicaCosts] : [vm.keeping]
   const refresh = createIncrementalUpdater(fleet, (changed) => {
-    update(together, running, changed)
-    if (kept) update(failoverNodes, keeping, changed)
+    update(together, primaryTerms, changed)
+    if (needsFailover) update(failoverNodes, failoverTerms, changed)
   })
 
   return { vm: vm.running, volumes, together, failoverNodes, refresh }
 }
 
 /** Whether a node's pools have enough total space for one replica of every volume. */
-function holdsAll(fleet: Fleet, volumes: readonly VolumeRequest[], node: number): boolean {
-  let free = 0
+function hasSpaceForAll(fleet: Fleet, volumes: readonly VolumeRequest[], node: number): boolean {
+  let freeBytes = 0
   for (const pool of fleet.poolsOf(node)) {
-    free += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!)
+    freeBytes += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!)
   }
 
-  let wanted = 0
-  for (const { sizeBytes } of volumes) wanted += sizeBytes
-  return wanted <= free
+  let neededBytes = 0
+  for (const { sizeBytes } of volumes) neededBytes += sizeBytes
+  return neededBytes <= freeBytes
 }
 
-/** The shapes of requests. */
 export interface ShapeCache {
-  /** The shape of a request, up to date. */
+  /** The current costs for the request's shape. */
   get(request: VmRequest): PricedShape
 }
 
-/** Keeps up to `capacity` shapes and twice as many of their parts; none at 0. */
+/** Keeps up to `capacity` shapes and twice as many of each part; 0 disables caching. */
 export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): ShapeCache {
   const keys = createShapeKeys()
   const shapes = createLruCache<PricedShape>(capacity)
@@ -180,7 +181,7 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
     return { part, view: createVolumeView(request, spread, part, costs) }
   }
 
-  function make(request: VmRequest): PricedShape {
+  function priceShape(request: VmRequest): PricedShape {
     const vm = vms.get(keys.vm(request), () => createVmPart(fleet, costs, request))
     const views = request.volumes.map(viewOf)
     const shape = createShape(
@@ -202,7 +203,7 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
 
   return {
     get(request) {
-      const shape = shapes.get(keys.whole(request), () => make(request))
+      const shape = shapes.get(keys.whole(request), () => priceShape(request))
       shape.refresh()
       return shape
     },

@@ -12,29 +12,39 @@ function rule(domains: Int32Array, mode: DomainRule['mode'], maximumPerDomain = 
 
 describe('spread rules', () => {
   it.each([
-    ['none', [], [0, 0, 0, 0, 0, 0], 0],
-    ['one', [rule(zone, 'Different')], [0, 0, 0, 0, 1, 1], 1],
-    ['hosts without the label are out', [rule(rack, 'Different')], [0, 0, 1, 1, 2, -1], 1],
-    ['unless it is only preferred', [rule(rack, 'PreferDifferent')], [0, 0, 1, 1, 2, 3], 1],
+    ['no rules give one node class', [], [0, 0, 0, 0, 0, 0], 0],
+    ['one rule gives a class per domain', [rule(zone, 'Different')], [0, 0, 0, 0, 1, 1], 1],
+    ['a required rule excludes unlabeled nodes', [rule(rack, 'Different')], [0, 0, 1, 1, 2, -1], 1],
     [
-      'one per zone is one per rack',
+      'a preferred rule allows unlabeled nodes',
+      [rule(rack, 'PreferDifferent')],
+      [0, 0, 1, 1, 2, 3],
+      1,
+    ],
+    [
+      'one replica per zone makes one per rack redundant',
       [rule(rack, 'Different'), rule(zone, 'Different')],
       [0, 0, 0, 0, 1, -1],
       1,
     ],
     [
-      'two per zone is not one per rack',
+      'two replicas per zone do not make one per rack redundant',
       [rule(rack, 'Different'), rule(zone, 'Different', 2)],
       [0, 0, 1, 1, 2, -1],
       2,
     ],
     [
-      'what crosses stays',
+      'rules whose domains cut across each other are both kept',
       [rule(zone, 'Different'), rule(crossing, 'Different')],
       [0, 1, 0, 1, 2, 3],
       2,
     ],
-    ['the same twice', [rule(zone, 'Different'), rule(zone, 'Different')], [0, 0, 0, 0, 1, 1], 1],
+    [
+      'a duplicate rule is dropped',
+      [rule(zone, 'Different'), rule(zone, 'Different')],
+      [0, 0, 0, 0, 1, 1],
+      1,
+    ],
   ] as const)('%s', (_, rules, sorts, kept) => {
     const prepared = createSpreadRules(rules, 3, 6)
     expect([...prepared.sorts]).toEqual(sorts)
@@ -42,7 +52,7 @@ describe('spread rules', () => {
     expect(prepared.sortCount).toBe(new Set(sorts.filter((sort) => sort >= 0)).size)
   })
 
-  it('say nothing about a single replica', () => {
+  it('do not constrain a single replica', () => {
     const prepared = createSpreadRules([rule(rack, 'Different')], 1, 6)
     expect(prepared.rules).toEqual([])
     expect([...prepared.sorts]).toEqual([0, 0, 0, 0, 0, 0])

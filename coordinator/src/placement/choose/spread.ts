@@ -4,7 +4,7 @@
  */
 import type { DomainRule } from '../fleet/index.ts'
 
-/** The rules of one volume that say something. */
+/** The spread rules of one volume, without those that another rule implies. */
 export interface SpreadRules {
   readonly rules: readonly DomainRule[]
   /**
@@ -17,51 +17,55 @@ export interface SpreadRules {
   readonly quota: number
 }
 
-/** Prepares the rules for a volume with so many replicas. */
+/** Drops the redundant rules, and groups the nodes into classes under the remaining ones. */
 export function createSpreadRules(
   spread: readonly DomainRule[],
   replicas: number,
   nodeCount: number,
 ): SpreadRules {
-  const wanted = replicas > 1 ? spread : []
-  const sorts = new Int32Array(nodeCount)
-  let sortCount = nodeCount > 0 ? 1 : 0
-  for (const rule of wanted) sortCount = refine(sorts, rule)
-  const rules = wanted.filter((rule, index) => !isImplied(wanted, rule, index, sorts))
+  const applicable = replicas > 1 ? spread : []
+  const classOf = new Int32Array(nodeCount)
+  let classCount = nodeCount > 0 ? 1 : 0
+  for (const rule of applicable) classCount = splitClasses(classOf, rule)
+
+  const rules = applicable.filter((rule, index) => !isImplied(applicable, rule, index, classOf))
   let quota = 255
   for (const { maximumPerDomain, mode } of rules) {
     if (mode === 'Different') quota = Math.min(quota, maximumPerDomain)
   }
 
-  if (rules.length === wanted.length) return { rules, sorts, sortCount, quota }
+  if (rules.length === applicable.length) {
+    return { rules, sorts: classOf, sortCount: classCount, quota }
+  }
 
-  const coarse = sorts.map((sort) => Math.min(sort, 0))
-  for (const rule of rules) sortCount = refine(coarse, rule)
-  return { rules, sorts: coarse, sortCount, quota }
+  // Fewer rules give coarser classes. Nodes that a dropped rule excluded stay excluded.
+  const coarse = classOf.map((nodeClass) => Math.min(nodeClass, 0))
+  for (const rule of rules) classCount = splitClasses(coarse, rule)
+  return { rules, sorts: coarse, sortCount: classCount, quota }
 }
 
-/** Splits sorts by a further label; the new number of sorts. */
-function refine(sorts: Int32Array, { domains, mode }: DomainRule): number {
-  const numbers = new Map<number, number>()
-  for (let row = 0; row < sorts.length; row++) {
-    if (sorts[row]! < 0) continue
+/** Splits the node classes in place by the domains of one more rule; returns the class count. */
+function splitClasses(classOf: Int32Array, { domains, mode }: DomainRule): number {
+  const classByKey = new Map<number, number>()
+  for (let row = 0; row < classOf.length; row++) {
+    if (classOf[row]! < 0) continue
 
     if (mode !== 'PreferDifferent' && domains[row]! < 0) {
-      sorts[row] = -1
+      classOf[row] = -1
       continue
     }
 
-    const key = sorts[row]! * (sorts.length + 1) + domains[row]! + 1
-    let number = numbers.get(key)
-    if (number === undefined) {
-      number = numbers.size
-      numbers.set(key, number)
+    const key = classOf[row]! * (classOf.length + 1) + domains[row]! + 1
+    let nodeClass = classByKey.get(key)
+    if (nodeClass === undefined) {
+      nodeClass = classByKey.size
+      classByKey.set(key, nodeClass)
     }
 
-    sorts[row] = number
+    classOf[row] = nodeClass
   }
 
-  return numbers.size
+  return classByKey.size
 }
 
 /** One replica per zone is also one per rack if racks lie in zones: the rack rule adds nothing. */
@@ -69,27 +73,27 @@ function isImplied(
   rules: readonly DomainRule[],
   rule: DomainRule,
   index: number,
-  sorts: Int32Array,
+  classOf: Int32Array,
 ): boolean {
   return rules.some(
     (other, otherIndex) =>
       otherIndex !== index &&
-      implies(other, rule, sorts) &&
-      (!implies(rule, other, sorts) || otherIndex < index),
+      implies(other, rule, classOf) &&
+      (!implies(rule, other, classOf) || otherIndex < index),
   )
 }
 
-function implies(coarse: DomainRule, fine: DomainRule, sorts: Int32Array): boolean {
+function implies(coarse: DomainRule, fine: DomainRule, classOf: Int32Array): boolean {
   if (coarse.mode !== 'Different' || fine.mode !== 'Different') return false
   if (coarse.maximumPerDomain > fine.maximumPerDomain) return false
 
-  const within = new Map<number, number>()
+  const outerByDomain = new Map<number, number>()
   return fine.domains.every((domain, row) => {
-    if (sorts[row]! < 0) return true
+    if (classOf[row]! < 0) return true
 
     const outer = coarse.domains[row]!
-    const known = within.get(domain) ?? outer
-    within.set(domain, known)
-    return known === outer
+    const firstOuter = outerByDomain.get(domain) ?? outer
+    outerByDomain.set(domain, firstOuter)
+    return firstOuter === outer
   })
 }

@@ -52,8 +52,8 @@ export const DEFAULT_WEIGHTS: Readonly<Record<CostTerm, number>> = {
 }
 
 /**
- * The weights for a volume by itself. It comes with no VM whose memory it would have to lie beside;
- * small volumes would all go to the nodes with the least memory for their space.
+ * The weights for a volume that is placed without a VM. Stranded memory (`bind`) is ignored: it
+ * would send all small volumes to the nodes with the least memory relative to their space.
  */
 export function standaloneVolumeWeights(weights: ChooseWeights | undefined): ChooseWeights {
   return { ...weights, bind: 0 }
