@@ -23,9 +23,9 @@ import type { RawScores } from './scores.ts'
 /** Evaluates the candidates of one demand; rows are nodes or pools. */
 export interface CandidateEvaluator {
   readonly rowCount: number
-  /** Names of the rules and then of the numbers that can fail, in the order they are checked. */
+  /** Names of the rules and then of the capacity checks, in the order they are applied. */
   readonly steps: readonly string[]
-  /** How many of them are rules. */
+  /** How many of the steps are rules. */
   readonly ruleCount: number
   /** A candidate's node row. */
   nodeOf(row: number): number
@@ -34,15 +34,17 @@ export interface CandidateEvaluator {
   pool(row: number): string
   /** For each candidate the index of the step it fails first; -1 if it passes all. */
   stages(): Int32Array
-  /** What a candidate that passes all rules lacks; null if nothing. */
+  /** The first capacity check that a candidate fails; null if it fits. */
   obstacle(row: number): CapacityObstacle | null
-  /** How much of it is missing, in its unit; more than is needed where too much is promised. */
+  /**
+   * The shortfall in that check's unit. It exceeds the demand if the candidate is overcommitted.
+   */
   missing(row: number): number
   /** Why a step rejects the candidate, with numbers; null if it does not. */
   reason(row: number, step: number): string | null
-  /** What a candidate costs, as the search sees it; the lower, the better. */
+  /** A candidate's cost in the search; lower is better. */
   cost(row: number): number
-  /** What speaks for a candidate. */
+  /** A candidate's score components, before normalization. */
   scores(row: number): RawScores
 }
 
@@ -53,6 +55,7 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
   const unmasked = { ...request, pools: undefined }
   let costs: Costs | undefined
   const steps = [...rules.map(({ name }) => name), 'space']
+
   return {
     rowCount: fleet.poolCount,
     steps,
@@ -100,9 +103,10 @@ function spaceReason({ has, needs }: CapacityObstacle): string {
 export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEvaluator {
   const { mask, policy, preferences, request, rules } = vm
   const { weights } = policy
-  const numbers = numbersOf(fleet, request)
-  const steps = [...rules.map(({ name }) => name), ...numbers.map(stepOf)]
+  const capacityChecks = capacityCheckNames(fleet, request)
+  const steps = [...rules.map(({ name }) => name), ...capacityChecks.map(stepName)]
   let costs: Costs | undefined
+
   return {
     rowCount: fleet.nodeCount,
     steps,
@@ -112,14 +116,15 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
     pool: () => '',
     stages() {
       const stages = new Int32Array(fleet.nodeCount)
-      const alone: VmRequest = { ...request, failoverMode: 'None' }
-      const covered = coverage(fleet, request)
+      const withoutFailover: VmRequest = { ...request, failoverMode: 'None' }
+      const hasFailoverNode = createFailoverCheck(fleet, request)
       for (let row = 0; row < stages.length; row++) {
         stages[row] = mask.failed[row]! - 1
         if (stages[row]! >= 0) continue
 
-        const rule = vmObstacle(fleet, alone, row)?.rule ?? (covered(row) ? '' : 'standby')
-        if (rule !== '') stages[row] = rules.length + numbers.indexOf(rule)
+        const obstacle = vmObstacle(fleet, withoutFailover, row)
+        const rule = obstacle?.rule ?? (hasFailoverNode(row) ? '' : 'standby')
+        if (rule !== '') stages[row] = rules.length + capacityChecks.indexOf(rule)
       }
 
       return stages
@@ -132,13 +137,16 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
     reason(row, step) {
       if (step < rules.length) return rules[step]!.check(row)
 
-      const obstacle = numberObstacle(fleet, request, row, numbers[step - rules.length]!)
+      const obstacle = obstacleOfCheck(fleet, request, row, capacityChecks[step - rules.length]!)
       return obstacle && (linkReason(fleet, row, obstacle) ?? vmReason(obstacle))
     },
     cost(row) {
       costs ??= createCosts(fleet, weights)
-      const far = request.attached.filter((rows) => !rows.includes(row)).length
-      return costs.vm(request, row) + far * costs.locality
+      const remoteVolumes = request.attached.filter(
+        (replicaNodes) => !replicaNodes.includes(row),
+      ).length
+
+      return costs.vm(request, row) + remoteVolumes * costs.locality
     },
     scores: (row) => ({
       costs: withoutPreference(vmScoreParts(fleet, request, row, weights)),
@@ -150,13 +158,13 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
   }
 }
 
-/** People need not know which networks share a link: it is one step for all. */
-function stepOf(number: string): string {
-  return number.startsWith(LINK_COLUMN) ? 'link' : number
+/** All link columns are reported as one step: users need not know which networks share a link. */
+function stepName(checkName: string): string {
+  return checkName.startsWith(LINK_COLUMN) ? 'link' : checkName
 }
 
 /** Names of the quantities that can exclude a node for a VM, in the order they are checked. */
-function numbersOf({ columns }: Fleet, request: VmRequest): string[] {
+function capacityCheckNames({ columns }: Fleet, request: VmRequest): string[] {
   const { amounts, locality, failoverMode, volumes } = request
   return [
     ...amounts.map(({ column }) => columns[column]!.name),
@@ -170,34 +178,36 @@ function numbersOf({ columns }: Fleet, request: VmRequest): string[] {
  * Whether the VM would have a failover node if placed on a given node. Called for every node, so
  * nodes that could never be its failover node are filtered out first.
  */
-function coverage(fleet: Fleet, request: VmRequest): (node: number) => boolean {
+function createFailoverCheck(fleet: Fleet, request: VmRequest): (node: number) => boolean {
   const { amounts, nodes, failoverMode } = request
   if (failoverMode === 'None') return () => true
 
   const { lossDomains } = fleet
-  const able: number[] = []
+  const candidates: number[] = []
   for (let row = 0; row < fleet.nodeCount; row++) {
-    if (nodes?.[row] !== 0 && canReserveFailover(fleet, amounts, row, NO_DOMAIN)) able.push(row)
+    if (nodes?.[row] !== 0 && canReserveFailover(fleet, amounts, row, NO_DOMAIN)) {
+      candidates.push(row)
+    }
   }
 
   return (node) => {
     const domain = lossDomains[node]!
-    return able.some((row) => canReserveFailover(fleet, amounts, row, domain))
+    return candidates.some((row) => canReserveFailover(fleet, amounts, row, domain))
   }
 }
 
-/** A failure domain that brings nothing. */
+/** A failure domain with no failover load. */
 const NO_DOMAIN = -1
 
-/** What one number says, whatever those before it say. */
-function numberObstacle(
+/** Runs only the named capacity check, whether or not the node passes the earlier ones. */
+function obstacleOfCheck(
   fleet: Fleet,
   request: VmRequest,
   node: number,
   name: string,
 ): CapacityObstacle | null {
   const column = fleet.columnRow(name)
-  const only: VmRequest = {
+  const reducedRequest: VmRequest = {
     ...request,
     amounts: request.amounts.filter((amount) => name === 'standby' || amount.column === column),
     locality: name === 'locality' || name === 'space' ? request.locality : 'Ignored',
@@ -206,21 +216,24 @@ function numberObstacle(
     attached: name === 'locality' ? request.attached : [],
   }
 
-  const obstacle = vmObstacle(fleet, only, node)
+  const obstacle = vmObstacle(fleet, reducedRequest, node)
   return obstacle?.rule === name ? obstacle : null
 }
 
 function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObstacle): string {
-  if (rule === 'cpu') return `needs ${cpus(needs)} of CPU, ${cpus(Math.max(0, has))} are left`
+  if (rule === 'cpu') {
+    return `needs ${formatCpus(needs)} of CPU, ${formatCpus(Math.max(0, has))} are left`
+  }
+
   if (rule === 'locality') return `has local replicas of ${has} of the VM's ${needs} volumes`
 
   if (rule === 'standby') {
-    const told = (amount: number) =>
+    const format = (amount: number) =>
       column === 'memory' ? formatSize(amount) : formatColumnAmount(column, amount)
 
     return (
-      `a guarantee requires reserving ${told(needs)} in another failure domain; at most ` +
-      `${told(has)} is available`
+      `a guarantee requires reserving ${format(needs)} in another failure domain; at most ` +
+      `${format(has)} is available`
     )
   }
 
@@ -232,11 +245,10 @@ function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObsta
     return `needs ${needs} of ${rule.slice('device/'.length)}, ${Math.max(0, has)} are left`
   }
 
-  const what = rule === 'memory' ? 'memory' : rule
-  return `needs ${formatSize(needs)} of ${what}, ${formatSize(Math.max(0, has))} are left`
+  return `needs ${formatSize(needs)} of ${rule}, ${formatSize(Math.max(0, has))} are left`
 }
 
-/** What a link has left; undefined if it is about something else. */
+/** Describes a bandwidth shortage; undefined if the obstacle is not a network link. */
 function linkReason(
   fleet: Fleet,
   node: number,
@@ -250,15 +262,18 @@ function linkReason(
   if (capacity === 0) return `link ${link} of ${name} is down`
 
   const { numbers, unit } = inOneUnit(Math.max(0, has), capacity, needs)
-  const [left, all, asked] = numbers
-  return `link ${link} of ${name} has ${left} of ${all} ${unit} left, ${asked} ${asked === 1 ? 'is' : 'are'} requested`
+  const [left, total, requested] = numbers
+  const demand = `${requested} ${requested === 1 ? 'is' : 'are'} requested`
+  return `link ${link} of ${name} has ${left} of ${total} ${unit} left, ${demand}`
 }
 
-function cpus(millis: number): string {
+function formatCpus(millis: number): string {
   return `${(millis / 1000).toFixed(millis % 1000 === 0 ? 0 : 2)}`
 }
 
-/** Preferred rules are reported by how many are satisfied. */
+/**
+ * Drops disabled parts and the preference cost: reports count the satisfied preferences instead.
+ */
 function withoutPreference(parts: readonly ScorePart[]): ScorePart[] {
   return parts.filter(({ name, weight }) => name !== 'preference' && weight > 0)
 }
@@ -270,7 +285,7 @@ function localityPart(
 ): ScorePart[] {
   if (locality !== 'Preferred' || attached.length === 0) return []
 
-  const near = attached.filter((rows) => rows.includes(node)).length
+  const localVolumes = attached.filter((replicaNodes) => replicaNodes.includes(node)).length
   const weight = (weights.locality ?? 1) * attached.length
-  return [{ name: 'locality', value: near / attached.length, weight }]
+  return [{ name: 'locality', value: localVolumes / attached.length, weight }]
 }

@@ -22,7 +22,7 @@ function nodes(count: number, racks = 2): PlacementFixture {
   return scene
 }
 
-describe('a suggested fix is true when tried', () => {
+describe('a suggested fix works when applied', () => {
   const refused = (scene: PlacementFixture, demand = volumeDemand()): PlacementReport => {
     const { places, report } = placeVolume(scene.state, subject, demand, BRIEF)
     expect(places).toEqual([])
@@ -32,7 +32,7 @@ describe('a suggested fix is true when tried', () => {
   const fits = (scene: PlacementFixture, demand = volumeDemand()) =>
     placeVolume(scene.state, subject, demand, BRIEF).places.length > 0
 
-  it('moving a volume away', () => {
+  it('moving another volume out of a full pool', () => {
     const scene = nodes(2)
     scene.volume('old', 30, ['n0'])
     scene.volume('older', 50, ['n0'])
@@ -48,7 +48,7 @@ describe('a suggested fix is true when tried', () => {
     expect(fits(scene, demand)).toBe(true)
   })
 
-  it('more room, where nothing can move', () => {
+  it('growing the pool, if no volume can move', () => {
     const scene = nodes(1)
     scene.volume('old', 95, ['n0'], { pinned: true })
     expect(refused(scene).suggestedFix).toBe('add 5 GiB to pool n0/p')
@@ -56,7 +56,7 @@ describe('a suggested fix is true when tried', () => {
     expect(fits(scene)).toBe(true)
   })
 
-  it('an uncordoned host', () => {
+  it('uncordoning a node', () => {
     const scene = nodes(1)
     scene.node('n0', 'r0', { spec: { schedulable: false } })
     expect(refused(scene).suggestedFix).toBe('keelson node uncordon n0')
@@ -64,7 +64,7 @@ describe('a suggested fix is true when tried', () => {
     expect(fits(scene)).toBe(true)
   })
 
-  it('a label', () => {
+  it('adding a missing node label', () => {
     const scene = nodes(1)
     scene.node('x', '')
 
@@ -75,13 +75,13 @@ describe('a suggested fix is true when tried', () => {
     expect(fits(scene, demand)).toBe(true)
   })
 
-  it('fewer replicas', () => {
+  it('requesting fewer replicas', () => {
     const scene = nodes(2)
     expect(refused(scene, volumeDemand({ replicas: 4 })).suggestedFix).toBe('2 replicas would fit')
     expect(fits(scene, volumeDemand({ replicas: 2 }))).toBe(true)
   })
 
-  it('moving a machine away', () => {
+  it('moving another VM off a full node', () => {
     const scene = nodes(2)
     scene.vm('large', 'n0', { memoryBytes: 36 * GIB })
     scene.vm('small', 'n0', { memoryBytes: 8 * GIB })
@@ -97,8 +97,8 @@ describe('a suggested fix is true when tried', () => {
   })
 })
 
-describe('an explanation', () => {
-  it('of a volume that exists leaves its own room out of account', () => {
+describe('a placement explanation', () => {
+  it('counts the space of the explained volume as free', () => {
     const scene = nodes(3)
     scene.volume('data', 80, ['n1'])
 
@@ -118,7 +118,7 @@ describe('an explanation', () => {
     )
   })
 
-  it('of a machine that exists leaves its own room out of account, and nothing behind', () => {
+  it('counts the capacity of the explained VM as free, and leaves the fleet unchanged', () => {
     const scene = nodes(2)
     scene.vm('web', 'n1', { memoryBytes: 50 * GIB })
 
@@ -134,7 +134,7 @@ describe('an explanation', () => {
     expect(placeVm(scene.state, subject, demand, [], BRIEF).node).toBe('n0')
   })
 
-  it('says why a host was not chosen: what it lacks, all of it', () => {
+  it('lists every check that a rejected node fails', () => {
     const scene = nodes(2)
     scene.node('n1', 'r1', { spec: { schedulable: false } })
     scene.volume('old', 95, ['n1'])
@@ -156,7 +156,7 @@ describe('an explanation', () => {
     ])
   })
 
-  it('says why a host was not chosen: by how much it scored less', () => {
+  it('says how much lower a node scored than the chosen one', () => {
     const scene = nodes(2)
     scene.volume('old', 60, ['n1'])
 
@@ -175,7 +175,7 @@ describe('an explanation', () => {
     expect(whyNot!.verdict.totalScore).toBe(other)
   })
 
-  it('knows hosts without pools, and refuses hosts that do not exist', () => {
+  it('handles a node without pools, and rejects a node that does not exist', () => {
     const scene = nodes(1)
     scene.write({ kind: 'pool', id: 'n0/p', value: undefined })
     const explain = (whyNotNode: string) =>
@@ -185,7 +185,7 @@ describe('an explanation', () => {
     expect(() => explain('n9')).toThrow('node "n9" does not exist')
   })
 
-  it('has numbers that add up, whatever is asked for', () => {
+  it('has consistent numbers for any request', () => {
     const demand = fc.record({
       replicas: fc.integer({ min: 1, max: 3 }),
       sizeBytes: fc.constantFrom(GIB, 20 * GIB, 60 * GIB, 300 * GIB),
@@ -227,13 +227,13 @@ describe('an explanation', () => {
   })
 })
 
-describe('a report about 10,000 hosts', () => {
+describe('a report about 10,000 nodes', () => {
   const scene = nodes(10_000, 400)
   scene.storageClass('wide', { replicas: 8, failureDomainMode: 'Different' })
   const serialised = (report: PlacementReport) => Buffer.byteLength(JSON.stringify(report))
   const full = { explain: true, full: true }
 
-  it('stays below 64 kB unless all of it is asked for', () => {
+  it('stays below 64 kB unless the full report is requested', () => {
     const wanted = volumeDemand({ storageClass: 'wide', replicas: 0 })
     const placed = placeVolume(scene.state, subject, wanted, { explain: true }).report
     expect(placed.nodes.filter(({ chosen }) => chosen).length).toBe(8)

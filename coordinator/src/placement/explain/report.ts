@@ -13,35 +13,35 @@ import { normalizeScores, weightedTotal } from './scores.ts'
 /** The limit for a short report, which must fit in a gRPC error trailer. */
 export const MAX_VERDICTS = 50
 /** Maximum nodes listed in a group of verdicts. */
-const MOST_NODES_OF_A_GROUP = 10
-/** Candidates in which a suggestion is looked for. */
-const MOST_NEARBY = 4
+const MAX_NODES_PER_GROUP = 10
+/** Maximum rejected candidates for which a fix is tried. */
+const MAX_FIX_CANDIDATES = 4
 /** Longest reason in a report; longer ones are cut. */
-const LONGEST_REASON = 300
+const MAX_REASON_LENGTH = 300
 
-/** A report that may have fewer verdicts has no groups either. */
-const FEWEST_FOR_GROUPS = 5
+/** A report that is limited to fewer verdicts than this omits the verdict groups. */
+const MIN_VERDICTS_FOR_GROUPS = 5
 
-/** What a report says besides its candidates. */
+/** The contents of a report other than the verdicts on its candidates. */
 export interface ReportFrame {
   readonly subject: string
-  /** What is wanted: "3 × 1 GiB", "4 vCPUs and 16 GiB". */
+  /** The demand as text: "3 × 1 GiB", "4 vCPUs, 16 GiB". */
   readonly want: string
   /** "nodes with pools" or "nodes". */
   readonly candidates: string
   readonly replicasRequested: number
   readonly resourceVersion: number
-  /** Rows that were chosen; empty if it does not fit. */
+  /** The chosen rows; empty if the subject does not fit. */
   readonly chosen: readonly number[]
   /** Additional rows whose verdicts are reported. */
   readonly also?: readonly number[] | undefined
-  /** Verdicts it may have if it is not full; a report with many parts shares them out. */
+  /** Maximum verdicts, unless a full report is requested. A report's parts split the limit. */
   readonly most?: number | undefined
   /** A sentence after the summary; absent for none. */
   readonly remark?: string | undefined
   readonly contradictions: readonly string[]
   readonly warnings: readonly string[]
-  /** Why it does not fit although candidates pass; empty if nothing more is to say. */
+  /** Why the subject does not fit although some candidates pass; may be empty. */
   readonly shortage: string
   readonly suggestedFix: string
   readonly parts?: readonly PlacementReport[]
@@ -49,39 +49,50 @@ export interface ReportFrame {
 
 /** The report of one decision. */
 export function buildPlacementReport(
-  judge: CandidateEvaluator,
+  evaluator: CandidateEvaluator,
   frame: ReportFrame,
   options: PlaceOptions,
 ): PlacementReport {
   const { chosen, parts } = frame
   const placeable = chosen.length > 0
   const detailed = options.explain || !placeable
-  const stages = judge.stages()
-  const near = detailed ? closestRejected(judge, stages) : -1
+  const failedSteps = evaluator.stages()
+  const closest = detailed ? closestRejected(evaluator, failedSteps) : -1
+
   return {
     subject: frame.subject,
     placeable,
-    summary: [summaryOf(judge, stages, frame), frame.remark ?? ''].filter(Boolean).join('; '),
+    summary: [summaryOf(evaluator, failedSteps, frame), frame.remark ?? '']
+      .filter(Boolean)
+      .join('; '),
     replicasRequested: frame.replicasRequested,
-    nodes: verdictsOf(judge, stages, chosen, shownRows(judge, stages, frame, options)),
-    funnel: funnelOf(judge, stages),
-    closestMiss: near >= 0 ? missOf(judge, near, stages[near]!) : '',
+    nodes: verdictsOf(
+      evaluator,
+      failedSteps,
+      chosen,
+      shownRows(evaluator, failedSteps, frame, options),
+    ),
+    funnel: funnelOf(evaluator, failedSteps),
+    closestMiss: closest >= 0 ? describeClosestMiss(evaluator, closest, failedSteps[closest]!) : '',
     suggestedFix: placeable ? '' : frame.suggestedFix,
     resourceVersion: frame.resourceVersion,
     ...(parts && parts.length > 0 && { parts }),
-    ...(detailed && mostOf(frame) >= FEWEST_FOR_GROUPS && { groups: groupsOf(judge, stages) }),
+    ...(detailed &&
+      maxVerdictsOf(frame) >= MIN_VERDICTS_FOR_GROUPS && {
+        groups: groupsOf(evaluator, failedSteps),
+      }),
   }
 }
 
-function mostOf({ most = MAX_VERDICTS }: ReportFrame): number {
-  return most
+function maxVerdictsOf({ most: maxVerdicts = MAX_VERDICTS }: ReportFrame): number {
+  return maxVerdicts
 }
 
 /** How many candidates are left after each step; steps of one name count together. */
-function funnelOf({ rowCount, steps }: CandidateEvaluator, stages: Int32Array): FunnelStep[] {
+function funnelOf({ rowCount, steps }: CandidateEvaluator, failedSteps: Int32Array): FunnelStep[] {
   const rejected = new Int32Array(steps.length)
-  for (const stage of stages) {
-    if (stage >= 0) rejected[stage]!++
+  for (const failedStep of failedSteps) {
+    if (failedStep >= 0) rejected[failedStep]!++
   }
 
   const funnel: FunnelStep[] = [{ filter: 'candidates', remaining: rowCount }]
@@ -96,114 +107,133 @@ function funnelOf({ rowCount, steps }: CandidateEvaluator, stages: Int32Array): 
   return funnel
 }
 
-/** How far a candidate is from passing beside others of its step: the missing part of the need. */
-function lackOf(judge: CandidateEvaluator, row: number, stage: number): number {
-  // What a standby lacks is lacking everywhere, and dear to find out.
-  if (judge.steps[stage] === 'standby') return 0
+/** A candidate's shortfall as a fraction of the demand, to rank those that fail the same step. */
+function relativeShortfall(evaluator: CandidateEvaluator, row: number, failedStep: number): number {
+  // A shortage of failover capacity is cluster-wide, and expensive to compute.
+  if (evaluator.steps[failedStep] === 'standby') return 0
 
-  const obstacle = isNumber(judge, stage) ? judge.obstacle(row) : null
-  return obstacle && obstacle.needs > 0 ? judge.missing(row) / obstacle.needs : 0
+  const obstacle = isCapacityStep(evaluator, failedStep) ? evaluator.obstacle(row) : null
+  return obstacle && obstacle.needs > 0 ? evaluator.missing(row) / obstacle.needs : 0
 }
 
-/** The rejected candidate that came furthest; -1 if none was rejected. */
-export function closestRejected(judge: CandidateEvaluator, stages: Int32Array): number {
+/**
+ * The rejected candidate that passed the most steps, with ties broken by the smallest shortfall; -1
+ * if none was rejected.
+ */
+export function closestRejected(evaluator: CandidateEvaluator, failedSteps: Int32Array): number {
   let best = -1
-  let bestLack = 0
-  for (let row = 0; row < stages.length; row++) {
-    const stage = stages[row]!
-    if (stage < 0 || (best >= 0 && stage < stages[best]!)) continue
+  let bestShortfall = 0
+  for (let row = 0; row < failedSteps.length; row++) {
+    const failedStep = failedSteps[row]!
+    if (failedStep < 0 || (best >= 0 && failedStep < failedSteps[best]!)) continue
 
-    const numeric = isNumber(judge, stage)
-    const lack = numeric ? lackOf(judge, row, stage) : 0
-    if (best >= 0 && stage === stages[best]! && lack >= bestLack) continue
+    const lacksCapacity = isCapacityStep(evaluator, failedStep)
+    const shortfall = lacksCapacity ? relativeShortfall(evaluator, row, failedStep) : 0
+    if (best >= 0 && failedStep === failedSteps[best]! && shortfall >= bestShortfall) continue
 
     best = row
-    bestLack = lack
+    bestShortfall = shortfall
   }
 
   return best
 }
 
-/** Candidates that fail the step of `row` too, those that lack least first; few of them. */
+/** A few candidates that fail the same step as `row`, smallest shortfall first. */
 export function similarlyRejected(
-  judge: CandidateEvaluator,
-  stages: Int32Array,
+  evaluator: CandidateEvaluator,
+  failedSteps: Int32Array,
   row: number,
 ): number[] {
-  const rows = Array.from(stages.keys()).filter((other) => stages[other] === stages[row])
-  const lacks = new Map(rows.map((other) => [other, lackOf(judge, other, stages[other]!)]))
-  return rows.sort((a, b) => lacks.get(a)! - lacks.get(b)! || a - b).slice(0, MOST_NEARBY)
+  const rows = Array.from(failedSteps.keys()).filter(
+    (other) => failedSteps[other] === failedSteps[row],
+  )
+
+  const shortfalls = new Map(
+    rows.map((other) => [other, relativeShortfall(evaluator, other, failedSteps[other]!)]),
+  )
+
+  return rows
+    .sort((a, b) => shortfalls.get(a)! - shortfalls.get(b)! || a - b)
+    .slice(0, MAX_FIX_CANDIDATES)
 }
 
-/** Steps about numbers come last, and each of them is the first that a candidate fails. */
-function isNumber(judge: CandidateEvaluator, step: number): boolean {
-  return step >= judge.ruleCount
+/** Capacity checks follow the rules in the list of steps. */
+function isCapacityStep(evaluator: CandidateEvaluator, step: number): boolean {
+  return step >= evaluator.ruleCount
 }
 
-function missOf(judge: CandidateEvaluator, row: number, stage: number): string {
-  const obstacle = isNumber(judge, stage) ? judge.obstacle(row) : null
-  const pool = judge.pool(row)
+function describeClosestMiss(
+  evaluator: CandidateEvaluator,
+  row: number,
+  failedStep: number,
+): string {
+  const obstacle = isCapacityStep(evaluator, failedStep) ? evaluator.obstacle(row) : null
+  const pool = evaluator.pool(row)
   if (obstacle?.rule === 'space' && pool !== '') {
-    return `${judge.node(row)} lacks ${formatSize(judge.missing(row))} in pool ${pool}`
+    return `${evaluator.node(row)} lacks ${formatSize(evaluator.missing(row))} in pool ${pool}`
   }
 
   if (obstacle?.rule === 'memory') {
-    return `${judge.node(row)} lacks ${formatSize(judge.missing(row))} of memory`
+    return `${evaluator.node(row)} lacks ${formatSize(evaluator.missing(row))} of memory`
   }
 
-  const where = pool === '' ? judge.node(row) : `${judge.node(row)}/${pool}`
-  return `${where}: ${cut(judge.reason(row, stage) ?? '')}`
+  const where = pool === '' ? evaluator.node(row) : `${evaluator.node(row)}/${pool}`
+  return `${where}: ${truncate(evaluator.reason(row, failedStep) ?? '')}`
 }
 
 const NO_SCORES = { costs: [], merits: [] }
 
 function verdictsOf(
-  judge: CandidateEvaluator,
-  stages: Int32Array,
+  evaluator: CandidateEvaluator,
+  failedSteps: Int32Array,
   chosen: readonly number[],
   rows: readonly number[],
 ): NodeVerdict[] {
   const scores = normalizeScores(
-    rows.map((row) => (stages[row]! < 0 ? judge.scores(row) : NO_SCORES)),
+    rows.map((row) => (failedSteps[row]! < 0 ? evaluator.scores(row) : NO_SCORES)),
   )
 
   return rows.map((row, index) => {
-    const stage = stages[row]!
+    const failedStep = failedSteps[row]!
     return {
-      node: judge.node(row),
-      pool: judge.pool(row),
+      node: evaluator.node(row),
+      pool: evaluator.pool(row),
       chosen: chosen.includes(row),
-      rejectedBy: stage < 0 ? '' : judge.steps[stage]!,
-      reason: stage < 0 ? '' : cut(judge.reason(row, stage) ?? ''),
+      rejectedBy: failedStep < 0 ? '' : evaluator.steps[failedStep]!,
+      reason: failedStep < 0 ? '' : truncate(evaluator.reason(row, failedStep) ?? ''),
       scores: scores[index]!,
       totalScore: weightedTotal(scores[index]!),
     }
   })
 }
 
-function cut(reason: string): string {
-  return reason.length > LONGEST_REASON ? `${reason.slice(0, LONGEST_REASON - 1)}…` : reason
+function truncate(reason: string): string {
+  return reason.length > MAX_REASON_LENGTH ? `${reason.slice(0, MAX_REASON_LENGTH - 1)}…` : reason
 }
 
 /**
  * Rows whose verdicts are reported; if not all are, those that passed the most checks come first.
  */
 function shownRows(
-  judge: CandidateEvaluator,
-  stages: Int32Array,
+  evaluator: CandidateEvaluator,
+  failedSteps: Int32Array,
   frame: ReportFrame,
   { explain, full }: PlaceOptions,
 ): readonly number[] {
-  const { also, chosen } = frame
-  const most = mostOf(frame)
+  const { also: extraRows, chosen } = frame
+  const maxVerdicts = maxVerdictsOf(frame)
   if (chosen.length > 0 && !explain) return chosen
-  if (full || (explain && stages.length <= most)) return Array.from(stages.keys())
+  if (full || (explain && failedSteps.length <= maxVerdicts)) return Array.from(failedSteps.keys())
 
-  const shown = new Set([...chosen, ...(also ?? [])])
+  const shown = new Set([...chosen, ...(extraRows ?? [])])
 
-  const rowsAt = (stage: number) => {
+  const rowsAt = (failedStep: number) => {
     const rows: number[] = []
-    for (let row = stages.indexOf(stage); row >= 0; row = stages.indexOf(stage, row + 1)) {
+    for (
+      let row = failedSteps.indexOf(failedStep);
+      row >= 0;
+      row = failedSteps.indexOf(failedStep, row + 1)
+    ) {
       rows.push(row)
     }
 
@@ -211,84 +241,105 @@ function shownRows(
   }
 
   const show = (rows: readonly number[]) => {
-    for (let at = 0; at < rows.length && shown.size < most; at++) shown.add(rows[at]!)
+    for (let index = 0; index < rows.length && shown.size < maxVerdicts; index++) {
+      shown.add(rows[index]!)
+    }
   }
 
-  const passed = rowsAt(-1).map((row) => ({ row, cost: judge.cost(row) }))
+  const passed = rowsAt(-1).map((row) => ({ row, cost: evaluator.cost(row) }))
   show(passed.sort((a, b) => a.cost - b.cost || a.row - b.row).map(({ row }) => row))
 
-  for (let stage = judge.steps.length - 1; stage >= 0 && shown.size < most; stage--) {
-    show(rowsAt(stage))
+  for (
+    let failedStep = evaluator.steps.length - 1;
+    failedStep >= 0 && shown.size < maxVerdicts;
+    failedStep--
+  ) {
+    show(rowsAt(failedStep))
   }
 
   return [...shown]
 }
 
-function groupsOf(judge: CandidateEvaluator, stages: Int32Array): VerdictGroup[] {
-  const rowsOf = new Map<string, number[]>()
-  for (const [row, stage] of stages.entries()) {
-    if (stage < 0) continue
+/** Groups the rejected candidates by the step that they fail, largest group first. */
+function groupsOf(evaluator: CandidateEvaluator, failedSteps: Int32Array): VerdictGroup[] {
+  const rowsByStep = new Map<string, number[]>()
+  for (const [row, failedStep] of failedSteps.entries()) {
+    if (failedStep < 0) continue
 
-    const name = judge.steps[stage]!
-    const rows = rowsOf.get(name)
+    const name = evaluator.steps[failedStep]!
+    const rows = rowsByStep.get(name)
     if (rows) rows.push(row)
-    else rowsOf.set(name, [row])
+    else rowsByStep.set(name, [row])
   }
 
-  const groups = [...rowsOf].map(([filter, rows]): VerdictGroup => {
-    const example = isNumber(judge, stages[rows[0]!]!) ? leastLack(judge, rows, stages) : rows[0]!
+  const groups = [...rowsByStep].map(([filter, rows]): VerdictGroup => {
+    const example = isCapacityStep(evaluator, failedSteps[rows[0]!]!)
+      ? rowWithLeastShortfall(evaluator, rows, failedSteps)
+      : rows[0]!
+
     const nodes = new Set<string>()
     for (const row of rows) {
-      if (nodes.size === MOST_NODES_OF_A_GROUP) break
+      if (nodes.size === MAX_NODES_PER_GROUP) break
 
-      nodes.add(judge.node(row))
+      nodes.add(evaluator.node(row))
     }
 
-    const reason = cut(judge.reason(example, stages[example]!) ?? '')
+    const reason = truncate(evaluator.reason(example, failedSteps[example]!) ?? '')
     return { filter, count: rows.length, example: reason, nodes: [...nodes] }
   })
 
   return groups.sort((a, b) => b.count - a.count)
 }
 
-function leastLack(judge: CandidateEvaluator, rows: readonly number[], stages: Int32Array): number {
+function rowWithLeastShortfall(
+  evaluator: CandidateEvaluator,
+  rows: readonly number[],
+  failedSteps: Int32Array,
+): number {
   let best = rows[0]!
   let least = Infinity
   for (const row of rows) {
-    const lack = lackOf(judge, row, stages[row]!)
-    if (lack >= least) continue
+    const shortfall = relativeShortfall(evaluator, row, failedSteps[row]!)
+    if (shortfall >= least) continue
 
-    least = lack
+    least = shortfall
     best = row
   }
 
   return best
 }
 
-function summaryOf(judge: CandidateEvaluator, stages: Int32Array, frame: ReportFrame): string {
-  const { candidates, chosen, contradictions, shortage, want, warnings } = frame
+function summaryOf(
+  evaluator: CandidateEvaluator,
+  failedSteps: Int32Array,
+  frame: ReportFrame,
+): string {
+  const { candidates, chosen, contradictions, shortage, want: demand, warnings } = frame
   if (chosen.length > 0) {
     const where = chosen.map((row) =>
-      judge.pool(row) === '' ? judge.node(row) : `${judge.node(row)}/${judge.pool(row)}`,
+      evaluator.pool(row) === ''
+        ? evaluator.node(row)
+        : `${evaluator.node(row)}/${evaluator.pool(row)}`,
     )
 
-    return [`${want} on ${where.join(', ')}`, ...warnings].join('; ')
+    return [`${demand} on ${where.join(', ')}`, ...warnings].join('; ')
   }
 
-  if (judge.rowCount === 0) {
-    const none = candidates === 'nodes' ? 'nodes' : 'storage pools'
-    return `${want} cannot be placed: there are no ${none}`
+  if (evaluator.rowCount === 0) {
+    const missingKind = candidates === 'nodes' ? 'nodes' : 'storage pools'
+    return `${demand} cannot be placed: there are no ${missingKind}`
   }
 
-  if (contradictions.length > 0) return `${want} cannot be placed: ${contradictions.join('; ')}`
+  if (contradictions.length > 0) return `${demand} cannot be placed: ${contradictions.join('; ')}`
 
-  const fitting = new Set<number>()
-  const every = new Set<number>()
-  for (let row = 0; row < stages.length; row++) {
-    every.add(judge.nodeOf(row))
-    if (stages[row]! < 0) fitting.add(judge.nodeOf(row))
+  const fittingNodes = new Set<number>()
+  const allNodes = new Set<number>()
+  for (let row = 0; row < failedSteps.length; row++) {
+    allNodes.add(evaluator.nodeOf(row))
+    if (failedSteps[row]! < 0) fittingNodes.add(evaluator.nodeOf(row))
   }
 
-  const rule = shortage === '' || fitting.size === 0 ? '' : `, ${shortage}`
-  return `${want} cannot be placed: ${fitting.size} of ${every.size} ${candidates} fit${rule}`
+  const detail = shortage === '' || fittingNodes.size === 0 ? '' : `, ${shortage}`
+  const share = `${fittingNodes.size} of ${allNodes.size} ${candidates}`
+  return `${demand} cannot be placed: ${share} fit${detail}`
 }

@@ -13,34 +13,35 @@ import { type CompiledVm, type CompiledVolume, compileVm, compileVolume } from '
 import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
 import type { CandidateEvaluator } from './evaluate.ts'
 
-/** How many things are moved away on trial before giving up. */
-const MOST_TRIALS = 8
+/** Maximum VMs or volumes for which a move is simulated. */
+const MAX_TRIALS = 8
 
-/** A fleet whose choosers keep nothing: a trial is made once. */
-function chooserOf(fleet: Fleet, weights: CompiledVolume['policy']['weights']) {
+/** Each trial runs only once, so caching its costs would not pay off. */
+function uncachedChooser(fleet: Fleet, weights: CompiledVolume['policy']['weights']) {
   return createChooser(fleet, weights, { shapes: 0 })
 }
 
-/** Whether a volume would find a place. */
 export function volumeFits(fleet: Fleet, volume: CompiledVolume, request: VolumeRequest): boolean {
-  return chooserOf(fleet, volume.policy.weights).chooseVolume(request, volume.seed) !== null
+  return uncachedChooser(fleet, volume.policy.weights).chooseVolume(request, volume.seed) !== null
 }
 
-/** Whether a VM would find a place on nodes that are open. */
+/** Whether a VM can be placed on the nodes that the mask allows. */
 export function vmFits(fleet: Fleet, vm: CompiledVm, nodes: Uint8Array): boolean {
   const { policy, request } = vm
-  return chooserOf(fleet, policy.weights).choose({ ...request, nodes }) !== null
+  return uncachedChooser(fleet, policy.weights).choose({ ...request, nodes }) !== null
 }
 
-/** A mask with one row opened if that row breaks no other rule; undefined if it does. */
+/**
+ * A copy of the mask that also allows `row`; undefined if the row fails any rule besides `step`.
+ */
 export function maskWithRowAllowed(
   mask: Uint8Array,
-  judge: CandidateEvaluator,
+  evaluator: CandidateEvaluator,
   row: number,
   step: string,
 ) {
-  for (let i = 0; i < judge.ruleCount; i++) {
-    if (judge.steps[i] !== step && judge.reason(row, i) !== null) return undefined
+  for (let i = 0; i < evaluator.ruleCount; i++) {
+    if (evaluator.steps[i] !== step && evaluator.reason(row, i) !== null) return undefined
   }
 
   const open = mask.slice()
@@ -65,11 +66,14 @@ export function volumeToMove(
   if (movable.length === 0) return ''
 
   const trial = fleet.clone()
-  for (const placed of movable.slice(0, MOST_TRIALS)) {
-    const other = otherPool(view, trial, placed, pool)
-    if (other < 0) continue
+  for (const placed of movable.slice(0, MAX_TRIALS)) {
+    const targetPool = findOtherPool(view, trial, placed, pool)
+    if (targetPool < 0) continue
 
-    trial.putVolume({ ...placed, pools: placed.pools.map((row) => (row === pool ? other : row)) })
+    trial.putVolume({
+      ...placed,
+      pools: placed.pools.map((row) => (row === pool ? targetPool : row)),
+    })
 
     const fits = volumeFits(trial, volume, volume.request)
     trial.putVolume(placed)
@@ -83,24 +87,25 @@ export function volumeToMove(
 }
 
 /** Another pool for one replica of a volume, under all its rules; -1 if there is none. */
-function otherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool: number): number {
+function findOtherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool: number): number {
   const record = view.state.volumes.get(placed.name)
   if (!record) return -1
 
   const { request } = compileVolume(view, record.meta, demandOfVolume(record))
   const { poolCapacity, poolNode, poolPromised } = fleet
-  const stay = placed.pools.filter((row) => row !== pool).map((row) => poolNode[row]!)
+  const otherReplicaNodes = placed.pools.filter((row) => row !== pool).map((row) => poolNode[row]!)
+
   for (let row = 0; row < fleet.poolCount; row++) {
     const node = poolNode[row]!
-    if (row === pool || request.pools?.[row] === 0 || stay.includes(node)) continue
+    if (row === pool || request.pools?.[row] === 0 || otherReplicaNodes.includes(node)) continue
     if (poolPromised[row]! + placed.sizeBytes > poolCapacity[row]!) continue
-    if (keepsSpread(request, [...stay, node])) return row
+    if (satisfiesSpread(request, [...otherReplicaNodes, node])) return row
   }
 
   return -1
 }
 
-function keepsSpread({ spread }: VolumeRequest, nodes: readonly number[]): boolean {
+function satisfiesSpread({ spread }: VolumeRequest, nodes: readonly number[]): boolean {
   return spread.every(({ domains, maximumPerDomain, mode }) => {
     if (mode === 'PreferDifferent' || nodes.length < 2) return true
 
@@ -122,20 +127,19 @@ export function vmToMove(
   column: number,
   missing: number,
 ): string {
-  const takes = ({ amounts }: PlacedVm) =>
+  const usageOf = ({ amounts }: PlacedVm) =>
     amounts.find((amount) => amount.column === column)?.amount ?? 0
 
   const movable = fleet.vms
-    .byName((placed) => placed.node === node && !placed.pinned && takes(placed) >= missing)
-    .sort((a, b) => takes(a) - takes(b))
+    .byName((placed) => placed.node === node && !placed.pinned && usageOf(placed) >= missing)
+    .sort((a, b) => usageOf(a) - usageOf(b))
   if (movable.length === 0) return ''
 
   const trial = fleet.clone()
-  for (const placed of movable.slice(0, MOST_TRIALS)) {
-    const other = otherNode(view, trial, vm, placed)
-    if (!other) continue
+  for (const placed of movable.slice(0, MAX_TRIALS)) {
+    if (!fitsAfterDisplacement(view, trial, vm, placed)) continue
 
-    const amount = amountText(fleet.columns[column]!.name, takes(placed))
+    const amount = amountText(fleet.columns[column]!.name, usageOf(placed))
     return `moving vm/${placed.name} away from ${fleet.nodes[node]!.name} frees ${amount}`
   }
 
@@ -149,32 +153,38 @@ function amountText(column: string, amount: number): string {
 }
 
 /** Whether a VM fits on another node once the new VM has displaced it. */
-function otherNode(view: FleetView, trial: Fleet, vm: CompiledVm, placed: PlacedVm): boolean {
+function fitsAfterDisplacement(
+  view: FleetView,
+  trial: Fleet,
+  vm: CompiledVm,
+  placed: PlacedVm,
+): boolean {
   const record = view.state.virtualMachines.get(placed.name)
   if (!record) return false
 
   trial.removeVm(placed.name)
 
-  const chooser = chooserOf(trial, vm.policy.weights)
+  const chooser = uncachedChooser(trial, vm.policy.weights)
   const choice = chooser.choose(vm.request)
-  let moved = false
+  let fitsElsewhere = false
   if (choice) {
     const { amounts, name, volumes } = vm.request
     for (const [index, { name: volume, sizeBytes }] of volumes.entries()) {
       trial.putVolume({ name: volume, sizeBytes, pools: choice.pools[index]!, pinned: false })
     }
 
-    const own = { name, amounts, volumes: [], pinned: false }
-    trial.putVm({ ...own, node: choice.node, failoverNode: choice.failoverNode })
+    const { node, failoverNode } = choice
+    trial.putVm({ name, amounts, volumes: [], pinned: false, node, failoverNode })
 
-    const again = compileVm(view, record.meta, demandOfVm(record), [])
-    const nodes = again.mask.open.slice()
+    const displaced = compileVm(view, record.meta, demandOfVm(record), [])
+    const nodes = displaced.mask.open.slice()
     nodes[placed.node] = 0
-    moved = chooser.choose({ ...again.request, nodes }) !== null
+    fitsElsewhere = chooser.choose({ ...displaced.request, nodes }) !== null
+
     trial.removeVm(name)
     for (const volume of volumes) trial.removeVolume(volume.name)
   }
 
   trial.putVm(placed)
-  return moved
+  return fitsElsewhere
 }

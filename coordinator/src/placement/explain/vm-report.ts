@@ -16,19 +16,19 @@ import {
 import { maskWithRowAllowed, vmFits, vmToMove } from './trial.ts'
 import { volumeReport } from './volume-report.ts'
 
-/** What a VM asks for, in words: "4 vCPUs, 16 GiB". */
+/** The VM size that the summary prints, as in "4 vCPUs, 16 GiB". */
 export interface VmDemandText {
   readonly vcpus: number
   readonly memoryBytes: number
 }
 
-/** What the report of a VM says besides. */
+/** Optional additions to a VM's report. */
 export interface VmReportExtras extends Pick<ReportFrame, 'also' | 'remark'> {
-  /** For each new volume a sentence after its summary. */
+  /** A remark to append to the summary of each new volume. */
   readonly ofVolumes?: readonly string[]
 }
 
-/** The report of a VM with its new volumes that went to these places, or nowhere. */
+/** Builds the report for a VM and its new volumes. `choice` is null if they do not fit. */
 export function vmReport(
   view: FleetView,
   fleet: Fleet,
@@ -36,19 +36,19 @@ export function vmReport(
   { memoryBytes, vcpus }: VmDemandText,
   choice: PlacementChoice | null,
   options: PlaceOptions,
-  { ofVolumes = [], ...extra }: VmReportExtras = {},
+  { ofVolumes: volumeRemarks = [], ...extra }: VmReportExtras = {},
 ): PlacementReport {
-  const judge = createNodeEvaluator(fleet, vm)
+  const evaluator = createNodeEvaluator(fleet, vm)
   const { contradictions, subject, volumes, warnings } = vm
-  const most = Math.floor(MAX_VERDICTS / (1 + volumes.length))
+  const maxVerdicts = Math.floor(MAX_VERDICTS / (1 + volumes.length))
   const parts = volumes.map((volume, index) => {
     // For an unplaced VM, report where each volume would go on its own.
     const rows = choice
       ? choice.pools[index]!
       : createChooser(fleet, volume.policy.weights).chooseVolume(volume.request, volume.seed)
 
-    const remark = choice ? ofVolumes[index] : undefined
-    return volumeReport(view, fleet, volume, rows ?? [], options, { most, remark })
+    const remark = choice ? volumeRemarks[index] : undefined
+    return volumeReport(view, fleet, volume, rows ?? [], options, { most: maxVerdicts, remark })
   })
 
   const frame: ReportFrame = {
@@ -59,48 +59,57 @@ export function vmReport(
     replicasRequested: 0,
     resourceVersion: view.state.revision,
     chosen: choice ? [choice.node] : [],
-    contradictions: [...contradictions, ...homelessOf(parts)],
+    contradictions: [...contradictions, ...describeUnplaceableVolumes(parts)],
     warnings,
     shortage:
       volumes.length > 0
         ? 'but not together with its volumes'
         : 'but none with failover capacity elsewhere',
-    suggestedFix: choice || contradictions.length > 0 ? '' : fixOf(view, fleet, vm, judge),
+    suggestedFix: choice || contradictions.length > 0 ? '' : suggestFix(view, fleet, vm, evaluator),
     parts,
   }
 
-  return buildPlacementReport(judge, frame, options)
+  return buildPlacementReport(evaluator, frame, options)
 }
 
-/** New volumes for which there is no place even alone, few of them in sentences. */
-function homelessOf(parts: readonly PlacementReport[]): string[] {
-  const homeless = parts.filter(({ placeable }) => !placeable)
-  const told = homeless.slice(0, 3).map(({ subject, summary }) => `${subject}: ${summary}`)
-  const more = homeless.length - told.length
-  return more > 0 ? [...told, `and ${more} more volumes`] : told
+/** Describes up to three new volumes that do not fit even on their own, and counts the rest. */
+function describeUnplaceableVolumes(parts: readonly PlacementReport[]): string[] {
+  const unplaceable = parts.filter(({ placeable }) => !placeable)
+  const descriptions = unplaceable
+    .slice(0, 3)
+    .map(({ subject, summary }) => `${subject}: ${summary}`)
+
+  const omitted = unplaceable.length - descriptions.length
+  return omitted > 0 ? [...descriptions, `and ${omitted} more volumes`] : descriptions
 }
 
-/** A simple change that helps when tried; empty if there is none. */
-function fixOf(view: FleetView, fleet: Fleet, vm: CompiledVm, judge: CandidateEvaluator): string {
-  const stages = judge.stages()
-  const row = closestRejected(judge, stages)
+/** Suggests a simple change that makes the VM fit in a simulation; empty if none is found. */
+function suggestFix(
+  view: FleetView,
+  fleet: Fleet,
+  vm: CompiledVm,
+  evaluator: CandidateEvaluator,
+): string {
+  const failedSteps = evaluator.stages()
+  const row = closestRejected(evaluator, failedSteps)
   if (row < 0) return ''
 
-  const step = judge.steps[stages[row]!]!
-  const node = judge.node(row)
-  const short = stages[row]! < judge.ruleCount ? null : judge.obstacle(row)
-  const column = short ? fleet.columnRow(short.rule) : -1
+  const step = evaluator.steps[failedSteps[row]!]!
+  const node = evaluator.node(row)
+  const failedRule = failedSteps[row]! < evaluator.ruleCount
+  const obstacle = failedRule ? null : evaluator.obstacle(row)
+  const column = obstacle ? fleet.columnRow(obstacle.rule) : -1
   if (column >= 0) {
-    for (const near of similarlyRejected(judge, stages, row)) {
-      const move = vmToMove(view, fleet, vm, near, column, judge.missing(near))
+    for (const candidate of similarlyRejected(evaluator, failedSteps, row)) {
+      const move = vmToMove(view, fleet, vm, candidate, column, evaluator.missing(candidate))
       if (move !== '') return move
     }
 
     return ''
   }
 
-  const open = maskWithRowAllowed(vm.mask.open, judge, row, step)
-  if (!open || !vmFits(fleet, vm, open)) return ''
+  const relaxedMask = maskWithRowAllowed(vm.mask.open, evaluator, row, step)
+  if (!relaxedMask || !vmFits(fleet, vm, relaxedMask)) return ''
   if (step === 'node-schedulable') return `keelson node uncordon ${node}`
   if (step === 'selected-node' || step === 'excluded-node') return `allow node ${node}`
   return step === 'taint' ? `tolerate the taint of node ${node}` : ''

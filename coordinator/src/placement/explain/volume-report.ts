@@ -13,7 +13,7 @@ import {
 } from './report.ts'
 import { maskWithRowAllowed, volumeFits, volumeToMove } from './trial.ts'
 
-/** The report of a volume that went to these pool rows of the fleet, or nowhere. */
+/** Builds the report for a volume. `chosen` has its pool rows, and is empty if it does not fit. */
 export function volumeReport(
   view: FleetView,
   fleet: Fleet,
@@ -22,11 +22,12 @@ export function volumeReport(
   options: PlaceOptions,
   extra: Pick<ReportFrame, 'also' | 'most' | 'remark'> = {},
 ): PlacementReport {
-  const judge = createPoolEvaluator(fleet, volume)
+  const evaluator = createPoolEvaluator(fleet, volume)
   const { replicas, request, subject, warnings } = volume
   const refused = chosen.length === 0
   const impossible = refused ? volumeContradictions(view, volume) : []
   const contradictions = [...volume.contradictions, ...impossible]
+
   const frame: ReportFrame = {
     ...extra,
     subject,
@@ -37,17 +38,23 @@ export function volumeReport(
     chosen,
     contradictions,
     warnings,
-    shortage: refused ? shortageOf(view, fleet, volume) : '',
+    shortage: refused ? describeShortage(view, fleet, volume) : '',
     suggestedFix:
-      refused && volume.contradictions.length === 0 ? fixOf(view, fleet, volume, judge) : '',
+      refused && volume.contradictions.length === 0
+        ? suggestFix(view, fleet, volume, evaluator)
+        : '',
     ...(refused && volume.guaranteed.length > 0 && { remark: guaranteeText(volume) }),
   }
 
-  return buildPlacementReport(judge, frame, options)
+  return buildPlacementReport(evaluator, frame, options)
 }
 
 /** Describes the requirement for which too few nodes fit. */
-function shortageOf(view: FleetView, fleet: Fleet, { replicas, request }: CompiledVolume): string {
+function describeShortage(
+  view: FleetView,
+  fleet: Fleet,
+  { replicas, request }: CompiledVolume,
+): string {
   if (replicas < 2) return ''
 
   const nodes = new Set<number>()
@@ -61,6 +68,7 @@ function shortageOf(view: FleetView, fleet: Fleet, { replicas, request }: Compil
 
     const counts = new Map<number, number>()
     for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
+
     const label = labelOf(view, domains)
     if (mode === 'Different') {
       return `in ${counts.size} of the ${replicas} domains of ${label} that are needed`
@@ -72,6 +80,7 @@ function shortageOf(view: FleetView, fleet: Fleet, { replicas, request }: Compil
   return nodes.size < replicas ? `${replicas} are needed` : ''
 }
 
+/** Names the node label that a domain array was built from, recognizing the array by identity. */
 function labelOf(view: FleetView, domains: Int32Array): string {
   if (domains === view.modules()) return 'DRBD, whose versions 8 and 9 do not mix'
 
@@ -85,66 +94,66 @@ function labelOf(view: FleetView, domains: Int32Array): string {
   return 'the label'
 }
 
-/** What a guarantee asks for that a volume without a place may fail. */
+/** Describes the replica spread that enforced guarantees require, a possible cause of rejection. */
 function guaranteeText({ guaranteed, replicas }: CompiledVolume): string {
-  const asked = guaranteed.map(({ failureDomain: label, maximumPerDomain: most }) => {
+  const limits = guaranteed.map(({ failureDomain: label, maximumPerDomain }) => {
     const domain = label.slice(label.lastIndexOf('/') + 1)
-    return `at most ${most} of ${replicas} replicas in one ${domain} (label ${label})`
+    return `at most ${maximumPerDomain} of ${replicas} replicas in one ${domain} (label ${label})`
   })
 
-  return `an enforced guarantee allows ${asked.join(' and ')}`
+  return `an enforced guarantee allows ${limits.join(' and ')}`
 }
 
-/** The first simple change that helps when tried; empty if none does. */
-function fixOf(
+/** Suggests a simple change that makes the volume fit in a simulation; empty if none is found. */
+function suggestFix(
   view: FleetView,
   fleet: Fleet,
   volume: CompiledVolume,
-  judge: CandidateEvaluator,
+  evaluator: CandidateEvaluator,
 ): string {
-  if (judge.rowCount === 0) return 'create a pool: keelson pool create NAME --node NODE …'
+  if (evaluator.rowCount === 0) return 'create a pool: keelson pool create NAME --node NODE …'
 
-  const stages = judge.stages()
-  const row = closestRejected(judge, stages)
-  return (
-    (row >= 0 && fixOfPool(view, fleet, volume, judge, row, stages[row]!)) ||
-    fewerReplicas(fleet, volume)
-  )
+  const failedSteps = evaluator.stages()
+  const row = closestRejected(evaluator, failedSteps)
+  const poolFix =
+    row >= 0 ? suggestPoolFix(view, fleet, volume, evaluator, row, failedSteps[row]!) : ''
+
+  return poolFix || suggestFewerReplicas(fleet, volume)
 }
 
-function fixOfPool(
+function suggestPoolFix(
   view: FleetView,
   fleet: Fleet,
   volume: CompiledVolume,
-  judge: CandidateEvaluator,
+  evaluator: CandidateEvaluator,
   row: number,
-  stage: number,
+  failedStep: number,
 ): string {
   const { mask, request } = volume
-  const node = judge.node(row)
-  const step = judge.steps[stage]!
-  if (step === 'space') return roomFix(view, fleet, volume, judge, row)
+  const node = evaluator.node(row)
+  const step = evaluator.steps[failedStep]!
+  if (step === 'space') return suggestSpaceFix(view, fleet, volume, evaluator, row)
 
-  const open = maskWithRowAllowed(mask.open, judge, row, step)
-  if (!open) return ''
-  if (step === 'failure-domain') return labelFix(fleet, volume, open, judge, row)
-  if (!volumeFits(fleet, volume, { ...request, pools: open })) return ''
+  const relaxedMask = maskWithRowAllowed(mask.open, evaluator, row, step)
+  if (!relaxedMask) return ''
+  if (step === 'failure-domain') return suggestLabelFix(fleet, volume, relaxedMask, evaluator, row)
+  if (!volumeFits(fleet, volume, { ...request, pools: relaxedMask })) return ''
   if (step === 'node-schedulable') return `keelson node uncordon ${node}`
   if (step === 'pool-kind') return `allow ${view.pools[row]!.pool.spec.kind} in the class`
   if (step === 'selected-node' || step === 'excluded-node') return `allow node ${node}`
   return step === 'taint' ? `tolerate the taint of node ${node}` : ''
 }
 
-/** A fix that frees space in one of the pools with the smallest shortfall. */
-function roomFix(
+/** Suggests moving a volume out of a pool that almost fits, or else growing the pool at `row`. */
+function suggestSpaceFix(
   view: FleetView,
   fleet: Fleet,
   volume: CompiledVolume,
-  judge: CandidateEvaluator,
+  evaluator: CandidateEvaluator,
   row: number,
 ): string {
-  for (const near of similarlyRejected(judge, judge.stages(), row)) {
-    const move = volumeToMove(view, fleet, volume, near, judge.missing(near))
+  for (const candidate of similarlyRejected(evaluator, evaluator.stages(), row)) {
+    const move = volumeToMove(view, fleet, volume, candidate, evaluator.missing(candidate))
     if (move !== '') return move
   }
 
@@ -152,16 +161,16 @@ function roomFix(
   trial.setPoolCapacity(row, fleet.poolPromised[row]! + volume.request.sizeBytes)
   if (!volumeFits(trial, volume, volume.request)) return ''
 
-  const missing = formatSize(judge.missing(row))
-  return `add ${missing} to pool ${judge.node(row)}/${judge.pool(row)}`
+  const missing = formatSize(evaluator.missing(row))
+  return `add ${missing} to pool ${evaluator.node(row)}/${evaluator.pool(row)}`
 }
 
-/** A label that puts the node in its own failure domain. */
-function labelFix(
+/** Suggests labeling the node, if the volume would fit with that node in a new failure domain. */
+function suggestLabelFix(
   fleet: Fleet,
   volume: CompiledVolume,
-  open: Uint8Array,
-  judge: CandidateEvaluator,
+  relaxedMask: Uint8Array,
+  evaluator: CandidateEvaluator,
   row: number,
 ): string {
   const { request, rules } = volume
@@ -174,14 +183,15 @@ function labelFix(
     return { ...rule, domains }
   })
 
-  const labelled: VolumeRequest = { ...request, pools: open, spread }
+  const labelled: VolumeRequest = { ...request, pools: relaxedMask, spread }
   if (!volumeFits(fleet, volume, labelled)) return ''
 
   const reason = rules.find(({ name }) => name === 'failure-domain')?.check(row) ?? ''
-  return `keelson node label ${judge.node(row)} ${reason.slice(reason.lastIndexOf(' ') + 1)}=…`
+  const missingLabel = reason.slice(reason.lastIndexOf(' ') + 1)
+  return `keelson node label ${evaluator.node(row)} ${missingLabel}=…`
 }
 
-function fewerReplicas(fleet: Fleet, volume: CompiledVolume): string {
+function suggestFewerReplicas(fleet: Fleet, volume: CompiledVolume): string {
   for (let replicas = volume.replicas - 1; replicas > 0; replicas--) {
     if (volumeFits(fleet, volume, { ...volume.request, replicas })) {
       return `${replicas} replica${replicas > 1 ? 's' : ''} would fit`

@@ -2,18 +2,18 @@
 import type { NodeVerdict, PlacementReport, ScorePart } from '@keelson/shared/model'
 import type { CandidateEvaluator } from './evaluate.ts'
 
-/** What one filter says of one node. */
+/** The result of one filter for one node. */
 export interface FilterResult {
   readonly filter: string
   readonly passed: boolean
-  /** Why not, with numbers; empty if it passed. */
+  /** Why the node failed the filter, with numbers; empty if it passed. */
   readonly reason: string
 }
 
-/** Everything about one node. */
+/** The detailed explanation for one node. */
 export interface WhyNot {
   readonly verdict: NodeVerdict
-  /** Every filter, also those after the first that rejected it. */
+  /** The result of every filter, including those after the first rejection. */
   readonly filters: readonly FilterResult[]
   /** The answer in one sentence. */
   readonly summary: string
@@ -24,28 +24,34 @@ export interface WhyNot {
  * that passed the most checks is reported. The report must include all their verdicts.
  */
 export function whyNot(
-  judge: CandidateEvaluator,
+  evaluator: CandidateEvaluator,
   report: PlacementReport,
   node: string,
   rows: readonly number[],
 ): WhyNot {
-  const told = rows.flatMap((row) => {
-    const verdict = report.nodes.find((one) => one.node === node && one.pool === judge.pool(row))
+  const candidates = rows.flatMap((row) => {
+    const verdict = report.nodes.find(
+      (candidate) => candidate.node === node && candidate.pool === evaluator.pool(row),
+    )
+
     return verdict ? [{ row, verdict }] : []
   })
 
-  const came = ({ chosen, rejectedBy }: NodeVerdict) =>
-    chosen ? Infinity : rejectedBy === '' ? judge.steps.length : judge.steps.indexOf(rejectedBy)
+  const progress = ({ chosen, rejectedBy }: NodeVerdict) => {
+    if (chosen) return Infinity
+    return rejectedBy === '' ? evaluator.steps.length : evaluator.steps.indexOf(rejectedBy)
+  }
 
-  told.sort(
-    (a, b) => came(b.verdict) - came(a.verdict) || b.verdict.totalScore - a.verdict.totalScore,
+  candidates.sort(
+    (a, b) =>
+      progress(b.verdict) - progress(a.verdict) || b.verdict.totalScore - a.verdict.totalScore,
   )
 
-  const best = told[0]
+  const best = candidates[0]
   if (!best) return withoutPools(node)
 
-  const filters = judge.steps.map((filter, step) => {
-    const reason = judge.reason(best.row, step)
+  const filters = evaluator.steps.map((filter, step) => {
+    const reason = evaluator.reason(best.row, step)
     return { filter, passed: reason === null, reason: reason ?? '' }
   })
 
@@ -76,35 +82,38 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
   if (chosen) return `${where} was chosen`
   if (!placeable) return `${where} fits by itself`
 
-  const last = nodes
-    .filter((one) => one.chosen && one.rejectedBy === '')
+  const worstChosen = nodes
+    .filter((candidate) => candidate.chosen && candidate.rejectedBy === '')
     .sort((a, b) => a.totalScore - b.totalScore)[0]
-  if (!last) return `${where} fits`
+  if (!worstChosen) return `${where} fits`
 
-  const behind = last.totalScore - totalScore
-  const other = last.pool === '' ? last.node : `${last.node}/${last.pool}`
-  if (behind > 0) {
-    return `${where} fits and scores ${shown(totalScore)}, ${shown(behind)} less than ${other}${partsOf(last.scores, verdict.scores)}`
+  const gap = worstChosen.totalScore - totalScore
+  const other =
+    worstChosen.pool === '' ? worstChosen.node : `${worstChosen.node}/${worstChosen.pool}`
+  if (gap > 0) {
+    const breakdown = describeScoreGap(worstChosen.scores, verdict.scores)
+    const score = formatScore(totalScore)
+    return `${where} fits and scores ${score}, ${formatScore(gap)} less than ${other}${breakdown}`
   }
 
-  if (behind === 0) {
+  if (gap === 0) {
     return `${where} fits and scores as much as ${other}; the tie was broken at random`
   }
 
-  const more = `${where} fits and scores ${shown(-behind)} more than ${other}`
+  const scoresHigher = `${where} fits and scores ${formatScore(-gap)} more than ${other}`
 
   // Pools are chosen as a set; a node may have become the better choice since the placement.
   return pool === ''
-    ? `${more} by itself, as things are now`
-    : `${more}, but not together with the other chosen nodes`
+    ? `${scoresHigher} by itself, as things are now`
+    : `${scoresHigher}, but not together with the other chosen nodes`
 }
 
-function shown(score: number): string {
+function formatScore(score: number): string {
   return Math.abs(score) >= 0.01 ? score.toFixed(2) : score.toPrecision(2)
 }
 
-/** Where the difference comes from, the largest part first. */
-function partsOf(better: readonly ScorePart[], worse: readonly ScorePart[]): string {
+/** Lists up to three score components that contribute most to the difference, largest first. */
+function describeScoreGap(better: readonly ScorePart[], worse: readonly ScorePart[]): string {
   const parts = better.flatMap(({ name, value, weight }) => {
     const other = worse.find((part) => part.name === name)
     const lost = value * weight - (other ? other.value * other.weight : 0)
@@ -112,6 +121,6 @@ function partsOf(better: readonly ScorePart[], worse: readonly ScorePart[]): str
   })
 
   parts.sort((a, b) => b.lost - a.lost)
-  const named = parts.slice(0, 3).map(({ lost, name }) => `${name} ${shown(lost)}`)
+  const named = parts.slice(0, 3).map(({ lost, name }) => `${name} ${formatScore(lost)}`)
   return named.length > 0 ? ` (${named.join(', ')})` : ''
 }

@@ -5,24 +5,25 @@
 
 /** Rows whose values changed, for per-node caches. */
 export interface NodeChanges {
-  /** Changes so far. */
+  /** The number of changes so far. */
   readonly count: number
   /**
-   * Rows that changed after there were so many changes, each once; all rows for -1, and for who is
-   * too far behind. They hold until the next call.
+   * The distinct rows that changed since the counter was at `count`. Returns all rows for -1, or if
+   * the log no longer reaches back that far. The result is valid until the next call.
    */
   since(count: number): Int32Array
 }
 
-/** Changes that are kept. */
-const KEPT_CHANGES = 4096
+/** The number of changes that the ring buffer holds. */
+const LOG_SIZE = 4096
 
-/** Changes of a fleet that nothing has happened to; its owner adds to them. */
+/** Creates an empty change log. The fleet calls `add` whenever a node changes. */
 export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: number): void } {
-  const kept = new Int32Array(KEPT_CHANGES)
-  /** Where the last change of each row is kept. */
-  const places = new Uint16Array(nodeCount)
+  const log = new Int32Array(LOG_SIZE)
+  /** The slot in the ring buffer of each row's latest change. */
+  const latestSlots = new Uint16Array(nodeCount)
   let rows: { readonly all: Int32Array; readonly some: Int32Array } | undefined
+
   const changes = {
     count: 0,
     since(first: number): Int32Array {
@@ -32,21 +33,22 @@ export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: 
       }
 
       const { count } = changes
-      if (first < 0 || count - first > KEPT_CHANGES) return rows.all
+      if (first < 0 || count - first > LOG_SIZE) return rows.all
 
-      const { some } = rows
+      const { some: changedRows } = rows
       let length = 0
       for (let change = first; change < count; change++) {
-        const place = change % KEPT_CHANGES
-        if (places[kept[place]!] === place) some[length++] = kept[place]!
+        const slot = change % LOG_SIZE
+        const node = log[slot]!
+        if (latestSlots[node] === slot) changedRows[length++] = node
       }
 
-      return some.subarray(0, length)
+      return changedRows.subarray(0, length)
     },
     add(node: number): void {
-      const place = changes.count++ % KEPT_CHANGES
-      kept[place] = node
-      places[node] = place
+      const slot = changes.count++ % LOG_SIZE
+      log[slot] = node
+      latestSlots[node] = slot
     },
   }
 

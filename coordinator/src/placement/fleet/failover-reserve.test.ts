@@ -9,7 +9,7 @@ const entry = fc.record({
   amount: fc.integer({ min: 1, max: 9 }),
 })
 
-it('a host keeps the largest sum that one domain would bring, after any additions and removals', () => {
+it('a node reserves the largest failover load of any domain, after additions and removals', () => {
   fc.assert(
     fc.property(fc.array(entry), fc.array(fc.nat()), (entries, removals) => {
       const reserve = createFailoverReserve(NODES)

@@ -1,26 +1,26 @@
 /**
- * N+1 accounting: every covered VM has a standby, a node in another failure domain that reserves
+ * N+1 accounting: every covered VM has a failover node in another failure domain, which reserves
  * capacity for it. Only one domain fails at a time, so a node reserves the maximum over domains,
- * not their sum. This is Ganeti's N+1 rule when domains are single nodes and the standby has the
- * second replica.
+ * not their sum. This is Ganeti's N+1 rule when domains are single nodes and the failover node has
+ * the second replica.
  */
 
 /** The failover capacity reserved in one column. */
 export interface FailoverReserve {
   /** The largest failover load from any one domain, by node row. */
   readonly byNode: Float64Array
-  /** The failover load on `host` if `domain` is lost. */
+  /** The failover load on `node` if `domain` is lost. */
   inbound(node: number, domain: number): number
   /** The failover load if `domain` is lost, by node row. */
   fromDomain(domain: number): ReadonlyMap<number, number>
-  /** The failover load on `host`, by lost domain. */
+  /** The failover load on `node`, by lost domain. */
   toNode(node: number): ReadonlyMap<number, number>
-  /** Adds `amount`, which may be negative, for VMs of `domain` whose failover node is `host`. */
+  /** Adds `amount`, which may be negative, for VMs of `domain` that fail over to `node`. */
   add(node: number, domain: number, amount: number): void
   clone(): FailoverReserve
 }
 
-const NOTHING: ReadonlyMap<number, number> = new Map()
+const NO_LOAD: ReadonlyMap<number, number> = new Map()
 
 /** Starts with nothing reserved on any node. */
 export function createFailoverReserve(nodeCount: number): FailoverReserve {
@@ -34,6 +34,7 @@ function reserveOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): Failove
     const row = sums.get(outer) ?? new Map<number, number>()
     if (amount === 0) row.delete(inner)
     else row.set(inner, amount)
+
     if (row.size === 0) sums.delete(outer)
     else sums.set(outer, row)
   }
@@ -41,8 +42,8 @@ function reserveOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): Failove
   return {
     byNode: reserve,
     inbound: (node, domain) => byDomain.get(domain)?.get(node) ?? 0,
-    fromDomain: (domain) => byDomain.get(domain) ?? NOTHING,
-    toNode: (node) => byNode.get(node) ?? NOTHING,
+    fromDomain: (domain) => byDomain.get(domain) ?? NO_LOAD,
+    toNode: (node) => byNode.get(node) ?? NO_LOAD,
     add(node, domain, amount) {
       const before = byDomain.get(domain)?.get(node) ?? 0
       const after = before + amount
@@ -52,6 +53,7 @@ function reserveOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): Failove
       if (after >= reserve[node]!) {
         reserve[node] = after
       } else if (before === reserve[node]) {
+        // The largest load shrank, so another domain may now determine the reserve.
         let largest = 0
         for (const sum of byNode.get(node)?.values() ?? []) {
           if (sum > largest) largest = sum

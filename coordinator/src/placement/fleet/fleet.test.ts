@@ -33,7 +33,7 @@ function put(fleet: Fleet, name: string, node: number, failoverNode: number, amo
 }
 
 describe('a fleet', () => {
-  it('numbers hosts, pools, columns and domains', () => {
+  it('assigns indexes to nodes, pools, columns and domains', () => {
     const fleet = createFleet(OPTIONS)
     expect([fleet.nodeRow('c'), fleet.nodeRow('z')]).toEqual([2, -1])
     expect([fleet.columnRow('cpu'), fleet.columnRow('gpu'), fleet.columnRow('z')]).toEqual([
@@ -46,7 +46,7 @@ describe('a fleet', () => {
     expect([...fleet.lossDomains]).toEqual([0, 1, 0, 2])
   })
 
-  it('counts nothing once everything is removed, whatever came before', () => {
+  it('has zero usage after all VMs and volumes are removed', () => {
     const fleet = createFleet(OPTIONS)
     const empty = countsOf(fleet)
     put(fleet, 'm1', 0, 1, 10)
@@ -61,7 +61,7 @@ describe('a fleet', () => {
     expect(countsOf(fleet)).toEqual(empty)
   })
 
-  it('is not changed by what happens to its clone, nor the clone by it', () => {
+  it('and its clone can be modified independently', () => {
     const fleet = createFleet(OPTIONS)
     put(fleet, 'm1', 0, 1, 10)
 
@@ -80,8 +80,8 @@ describe('a fleet', () => {
   })
 
   it.each<[string, (fleet: Fleet) => void, number[]]>([
-    ['a machine with a standby', (fleet) => put(fleet, 'm', 0, 1, 1), [0, 1]],
-    ['a machine without', (fleet) => put(fleet, 'm', 2, -1, 1), [2]],
+    ['a VM with a failover node', (fleet) => put(fleet, 'm', 0, 1, 1), [0, 1]],
+    ['a VM without a failover node', (fleet) => put(fleet, 'm', 2, -1, 1), [2]],
     [
       'a volume',
       (fleet) => fleet.putVolume({ name: 'v', sizeBytes: 1, pools: [0, 2], pinned: false }),
@@ -89,7 +89,7 @@ describe('a fleet', () => {
     ],
     ['a capacity', (fleet) => fleet.setCapacity(3, 0, 1), [3]],
     ['a capacity of a pool', (fleet) => fleet.setPoolCapacity(2, 1), [2]],
-  ])('tells which rows %s changes', (_, change, rows) => {
+  ])('logs the node rows that %s changes', (_, change, rows) => {
     const fleet = createFleet(OPTIONS)
     change(fleet)
     const { changes, nodeVersion } = fleet
@@ -97,7 +97,7 @@ describe('a fleet', () => {
     expect([...nodeVersion.keys()].filter((row) => nodeVersion[row]! > 0)).toEqual(rows)
   })
 
-  it('tells of a row once, and of all rows to who is far behind', () => {
+  it('lists each changed row once, and all rows if the change log has overflowed', () => {
     const fleet = createFleet(OPTIONS)
     for (let i = 0; i < 5_000; i++) fleet.setCapacity(i % 2, 0, i)
     expect([...fleet.changes.since(4_999)]).toEqual([1])

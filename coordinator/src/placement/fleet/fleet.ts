@@ -21,26 +21,25 @@ export interface Column {
   readonly reserve: FailoverReserve | undefined
 }
 
-/** A node, described. */
+/** The description of a node from which a fleet is built. */
 export interface NodeInput {
   readonly name: string
   readonly labels: Readonly<Record<string, string>>
   /** Capacity by column name; columns left out have none. */
   readonly capacity: Readonly<Record<string, number>>
-  /** Name of the link behind each column of links, for people. */
+  /** The name of the network link behind each link column, for messages. */
   readonly links?: Readonly<Record<string, string>>
 }
 
-/** A storage pool, described. */
+/** The description of a storage pool from which a fleet is built. */
 export interface PoolInput {
   readonly name: string
   /** Its node's row. */
   readonly node: number
-  /** Most bytes it may promise; what is promised already is included. */
+  /** Maximum provisioned bytes, including those already provisioned. */
   readonly capacityBytes: number
 }
 
-/** A VM that has a place. */
 export interface PlacedVm {
   readonly name: string
   readonly node: number
@@ -49,21 +48,19 @@ export interface PlacedVm {
   readonly amounts: readonly Amount[]
   /** Names of the volumes it uses. */
   readonly volumes: readonly string[]
-  /** It stays where it is. */
+  /** Whether the VM must not be moved. */
   readonly pinned: boolean
 }
 
-/** A volume that has a place. */
 export interface PlacedVolume {
   readonly name: string
   readonly sizeBytes: number
   /** Pool rows of its diskful replicas; with DRBD numbers in the same order. */
   readonly pools: readonly number[]
-  /** It stays where it is. */
+  /** Whether the replicas must not be moved. */
   readonly pinned: boolean
 }
 
-/** How a fleet is made. */
 export interface FleetOptions {
   readonly nodes: readonly NodeInput[]
   readonly pools: readonly PoolInput[]
@@ -75,15 +72,15 @@ export interface FleetOptions {
   readonly lossLabel: string
 }
 
-/** The row in another fleet of each row of one; -1 for those that are gone. */
+/** Maps the rows of an old fleet to those of a new one; -1 for removed nodes and pools. */
 export interface RowMapping {
   readonly nodes: readonly number[]
   readonly pools: readonly number[]
 }
 
-/** What the names of columns of links begin with. */
+/** The name prefix of link bandwidth columns. */
 export const LINK_COLUMN = 'link/'
-/** Capacity in such a column of a node that has no link of the kind: more than any link carries. */
+/** A node's capacity in a link column if it has no such link: more than any link carries. */
 export const UNLIMITED = 1e15
 
 /** Index of the column "memory", which every fleet has. */
@@ -107,9 +104,9 @@ export interface Fleet {
   readonly pools: readonly PoolInput[]
   /** The node of each pool row. */
   readonly poolNode: Int32Array
-  /** Most bytes each pool may promise. */
+  /** Maximum provisioned bytes, by pool row. */
   readonly poolCapacity: Float64Array
-  /** Bytes it has promised. */
+  /** Currently provisioned bytes, by pool row. */
   readonly poolPromised: Float64Array
   /** The rows of a node's pools. */
   poolsOf(node: number): readonly number[]
@@ -142,11 +139,11 @@ export interface Fleet {
   setCapacity(node: number, column: number, capacity: number): void
   setPoolCapacity(pool: number, capacityBytes: number): void
   /**
-   * Puts all that is placed in a fleet with the same columns into this one, which is empty. What
-   * stands on rows that are gone is left out.
+   * Copies all placements into this empty fleet from a fleet with the same columns. VMs and
+   * replicas on removed rows are dropped.
    */
   adopt(from: Fleet, rows: RowMapping): void
-  /** A fleet of its own that begins as this one is. */
+  /** Returns an independent copy. */
   clone(): Fleet
   /**
    * A fleet that replaces this one, with the same placements, rows and labels but different
@@ -199,32 +196,33 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
   const { domains, nodeRows, lossDomains, poolNode, poolRows, poolsByNode, poolStarts } = layout
   const changes = createNodeChanges(nodes.length)
 
-  function touch(node: number): void {
+  function markChanged(node: number): void {
     nodeVersion[node]!++
     changes.add(node)
   }
 
-  function countVm(vm: PlacedVm, sign: 1 | -1): void {
+  /** Adds a VM's usage and failover reservation, or subtracts them if `sign` is -1. */
+  function accountVm(vm: PlacedVm, sign: 1 | -1): void {
     const { amounts, node, failoverNode } = vm
     for (const { amount, column } of amounts) {
-      const counted = columns[column]
-      assert(counted !== undefined, `machine ${vm.name} takes from column ${column}`)
-      counted.used[node]! += sign * amount
-      if (failoverNode >= 0) counted.reserve?.add(failoverNode, lossDomains[node]!, sign * amount)
+      const resource = columns[column]
+      assert(resource !== undefined, `machine ${vm.name} takes from column ${column}`)
+      resource.used[node]! += sign * amount
+      if (failoverNode >= 0) resource.reserve?.add(failoverNode, lossDomains[node]!, sign * amount)
     }
 
-    touch(node)
-    if (failoverNode >= 0) touch(failoverNode)
+    markChanged(node)
+    if (failoverNode >= 0) markChanged(failoverNode)
   }
 
-  function countVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
+  function accountVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
     for (const row of rows) {
       poolPromised[row]! += sign * sizeBytes
-      touch(poolNode[row]!)
+      markChanged(poolNode[row]!)
     }
   }
 
-  // No getters: V8 would keep the fleet as a dictionary, and every price reads it.
+  // No getters: V8 would put the object in slow dictionary mode, and every cost function reads it.
   const fleet: Fleet = {
     nodeCount: nodes.length,
     nodes,
@@ -247,41 +245,41 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
     nodeVersion,
     changes,
     putVm(vm) {
-      const before = vms.put(vm)
-      if (before) countVm(before, -1)
+      const previous = vms.put(vm)
+      if (previous) accountVm(previous, -1)
 
-      countVm(vm, 1)
+      accountVm(vm, 1)
     },
     removeVm(name) {
-      const before = vms.remove(name)
-      if (before) countVm(before, -1)
+      const previous = vms.remove(name)
+      if (previous) accountVm(previous, -1)
     },
     putVolume(volume) {
-      const before = volumes.put(volume)
-      if (before) countVolume(before, -1)
+      const previous = volumes.put(volume)
+      if (previous) accountVolume(previous, -1)
 
-      countVolume(volume, 1)
+      accountVolume(volume, 1)
     },
     removeVolume(name) {
-      const before = volumes.remove(name)
-      if (before) countVolume(before, -1)
+      const previous = volumes.remove(name)
+      if (previous) accountVolume(previous, -1)
     },
     setCapacity(node, column, capacity) {
       columns[column]!.capacity[node] = capacity
-      touch(node)
+      markChanged(node)
     },
     setPoolCapacity(pool, capacityBytes) {
       poolCapacity[pool] = capacityBytes
-      touch(poolNode[pool]!)
+      markChanged(poolNode[pool]!)
     },
     adopt(from, rows) {
-      vms = from.vms.copy((vm) => movedVm(vm, rows))
-      volumes = from.volumes.copy((volume) => movedVolume(volume, rows))
+      vms = from.vms.copy((vm) => remapVm(vm, rows))
+      volumes = from.volumes.copy((volume) => remapVolume(volume, rows))
       Object.assign(fleet, { vms, volumes })
-      moveNumbers(from.poolPromised, poolPromised, rows.pools)
+      copyRemapped(from.poolPromised, poolPromised, rows.pools)
 
       for (const [column, { used }] of columns.entries()) {
-        moveNumbers(from.columns[column]!.used, used, rows.nodes)
+        copyRemapped(from.columns[column]!.used, used, rows.nodes)
       }
 
       if (options.failoverColumns.length === 0) return
@@ -317,7 +315,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
   return fleet
 }
 
-function movedVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
+function remapVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
   const { amounts, name, pinned, volumes } = vm
   const node = nodes[vm.node]!
   const failoverNode = vm.failoverNode < 0 ? -1 : nodes[vm.failoverNode]!
@@ -325,7 +323,7 @@ function movedVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
   return node < 0 ? undefined : { name, node, failoverNode, amounts, volumes, pinned }
 }
 
-function movedVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
+function remapVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
   const { name, pinned, sizeBytes } = volume
   if (volume.pools.every((row) => rows.pools[row] === row)) return volume
 
@@ -338,7 +336,7 @@ function movedVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
   }
 }
 
-function moveNumbers(from: Float64Array, to: Float64Array, rows: readonly number[]): void {
+function copyRemapped(from: Float64Array, to: Float64Array, rows: readonly number[]): void {
   for (let row = 0; row < from.length; row++) {
     if (rows[row]! >= 0) to[rows[row]!] = from[row]!
   }

@@ -9,19 +9,20 @@ interface LabeledNode {
   readonly labels: Readonly<Record<string, string>>
 }
 
-/** What is read of a fleet. */
-interface Described {
+/** The fleet options that the layout reads. */
+interface LayoutInput {
   readonly nodes: readonly LabeledNode[]
   readonly pools: readonly { readonly node: number }[]
   readonly lossLabel: string
 }
 
-/** Rows by name, pools by node, and domains; `Fleet` says what each is. */
-export function buildFleetLayout({ nodes, lossLabel, pools }: Described) {
+/** Builds the lookup tables. See `Fleet` for the meaning of each. */
+export function buildFleetLayout({ nodes, lossLabel, pools }: LayoutInput) {
   const nodeRows = new Map(nodes.map(({ name }, row) => [name, row]))
   const poolNode = new Int32Array(pools.map(({ node }) => node))
   const poolsByNode: number[][] = nodes.map(() => [])
   for (const [row, { node }] of pools.entries()) poolsByNode[node]!.push(row)
+
   const poolStarts = new Int32Array(nodes.length + 1)
   for (const [node, rows] of poolsByNode.entries()) {
     poolStarts[node + 1] = poolStarts[node]! + rows.length
@@ -35,23 +36,24 @@ export function buildFleetLayout({ nodes, lossLabel, pools }: Described) {
 
 /** Numbers a label's values in node order, once per label. */
 function createDomains(nodes: readonly LabeledNode[]): (label: string) => Int32Array {
-  const known = new Map<string, Int32Array>()
+  const domainsByLabel = new Map<string, Int32Array>()
 
   return (label) => {
-    let rows = known.get(label)
-    if (rows) return rows
+    let domains = domainsByLabel.get(label)
+    if (domains) return domains
 
-    const numbers = new Map<string, number>()
-    rows = Int32Array.from(nodes, ({ labels }, row) => {
+    const domainByValue = new Map<string, number>()
+    domains = Int32Array.from(nodes, ({ labels }, row) => {
       if (label === '') return row
 
       const value = labels[label]
       if (value === undefined) return -1
-      if (!numbers.has(value)) numbers.set(value, numbers.size)
-      return numbers.get(value)!
+      if (!domainByValue.has(value)) domainByValue.set(value, domainByValue.size)
+      return domainByValue.get(value)!
     })
-    known.set(label, rows)
-    return rows
+
+    domainsByLabel.set(label, domains)
+    return domains
   }
 }
 
@@ -59,6 +61,6 @@ function createDomains(nodes: readonly LabeledNode[]): (label: string) => Int32A
  * The failure domain of nodes without the label is unknown, so they are assumed to fail together.
  */
 function lossDomainsOf(domains: Int32Array): Int32Array {
-  const unknown = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
-  return domains.map((domain) => (domain < 0 ? unknown : domain))
+  const unlabeledDomain = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
+  return domains.map((domain) => (domain < 0 ? unlabeledDomain : domain))
 }

@@ -7,7 +7,7 @@ interface Thing {
   readonly step: number
 }
 
-/** Runs of names, long enough that gaps are closed and names are shared anew. */
+/** Runs of names, long enough to trigger compaction and a new shared index. */
 const steps = fc.array(
   fc.record({
     is: fc.constantFrom('put', 'put', 'remove', 'copy', 'thin'),
@@ -18,7 +18,7 @@ const steps = fc.array(
   { maxLength: 25, size: 'max' },
 )
 
-it('a roster and its copies are what Maps would be, whatever happens to the others', () => {
+it('a name map and its copies behave like independent Maps', () => {
   const isAsMaps = fc.property(steps, (all) => {
     const pairs: [NameMap<Thing>, Map<string, Thing>][] = [[createNameMap(), new Map()]]
     for (const [step, { count, first, is, which }] of all.entries()) {

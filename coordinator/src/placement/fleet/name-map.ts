@@ -3,7 +3,6 @@
  * 40 ms; these clones share the names and copy only a list.
  */
 
-/** What has a name. */
 interface Named {
   readonly name: string
 }
@@ -13,100 +12,108 @@ export interface ReadonlyNameMap<T extends Named> {
   readonly size: number
   get(name: string): T | undefined
   has(name: string): boolean
-  /** As they are now: later changes do not show in the list. */
+  /** A snapshot of the entries, which later changes do not affect. */
   values(): T[]
-  /** All, or those that pass a test, in the order of their names: the same however they came. */
-  byName(test?: (thing: T) => boolean): T[]
-  /** A roster of its own; `change` keeps names, and leaves a thing out by undefined. */
-  copy(change?: (thing: T) => T | undefined): NameMap<T>
+  /** The entries that pass `test` (default: all), sorted by name regardless of insertion order. */
+  byName(test?: (entry: T) => boolean): T[]
+  /** An independent copy. `change` must keep an entry's name, or return undefined to drop it. */
+  copy(change?: (entry: T) => T | undefined): NameMap<T>
 }
 
 /** The writable map. */
 export interface NameMap<T extends Named> extends ReadonlyNameMap<T> {
-  /** Adds it, or replaces the one of its name where that stands; returns that one. */
-  put(thing: T): T | undefined
-  /** Returns what it has removed. */
+  /** Adds an entry, or replaces the one with the same name in place. Returns the replaced entry. */
+  put(entry: T): T | undefined
+  /** Returns the removed entry. */
   remove(name: string): T | undefined
 }
 
-/** Places in the list, by name. */
-type Places = Map<string, number>
+/** Indexes into the list of entries, by name. */
+type NameIndex = Map<string, number>
 
-/** Gaps and names of its own that a roster may have, however small it is. */
+/** Gaps and unshared names that a map of any size tolerates before it is compacted. */
 const SLACK = 1_024
 
 /** Creates an empty map. */
 export function createNameMap<T extends Named>(): NameMap<T> {
-  return rosterOf<T>([], 0, new Map(), new Map())
+  return nameMapOf<T>([], 0, new Map(), new Map())
 }
 
-/** `shared` is never changed. `own` has what came since, and goes first. */
-function rosterOf<T extends Named>(
-  things: (T | undefined)[],
+/**
+ * `shared` is the name index that copies have in common, and is never modified. `own` indexes the
+ * names added since, and takes precedence. Removed entries leave gaps in `entries`.
+ */
+function nameMapOf<T extends Named>(
+  entries: (T | undefined)[],
   count: number,
-  shared: Places,
-  own: Places,
+  shared: NameIndex,
+  own: NameIndex,
 ): NameMap<T> {
-  const placeOf = (name: string) => own.get(name) ?? shared.get(name) ?? -1
-  const at = (place: number) => (place < 0 ? undefined : things[place])
-  const values = () => things.filter((thing) => thing !== undefined)
+  const indexOf = (name: string) => own.get(name) ?? shared.get(name) ?? -1
+  const entryAt = (index: number) => (index < 0 ? undefined : entries[index])
+  const values = () => entries.filter((entry) => entry !== undefined)
 
-  function closeGaps(): void {
+  function compact(): void {
     const all = values()
-    things = all
+    entries = all
     shared = new Map()
     own = new Map()
-    for (let place = 0; place < all.length; place++) own.set(all[place]!.name, place)
+    for (let index = 0; index < all.length; index++) own.set(all[index]!.name, index)
   }
 
-  const roster: NameMap<T> & { size: number } = {
+  const map: NameMap<T> & { size: number } = {
     size: count,
     values,
     byName: (test = () => true) =>
-      (things.filter((thing) => thing !== undefined && test(thing)) as T[]).sort((a, b) =>
+      (entries.filter((entry) => entry !== undefined && test(entry)) as T[]).sort((a, b) =>
         a.name < b.name ? -1 : 1,
       ),
-    get: (name) => at(placeOf(name)),
-    has: (name) => at(placeOf(name)) !== undefined,
-    put(thing) {
-      const place = placeOf(thing.name)
-      const before = at(place)
-      if (before) {
-        things[place] = thing
+    get: (name) => entryAt(indexOf(name)),
+    has: (name) => entryAt(indexOf(name)) !== undefined,
+    put(entry) {
+      const index = indexOf(entry.name)
+      const previous = entryAt(index)
+      if (previous) {
+        entries[index] = entry
       } else {
-        if (things.length > 2 * roster.size + SLACK) closeGaps()
+        if (entries.length > 2 * map.size + SLACK) compact()
 
-        own.set(thing.name, things.push(thing) - 1)
-        roster.size++
+        own.set(entry.name, entries.push(entry) - 1)
+        map.size++
       }
 
-      return before
+      return previous
     },
     remove(name) {
-      const place = placeOf(name)
-      const before = at(place)
-      if (!before) return undefined
+      const index = indexOf(name)
+      const previous = entryAt(index)
+      if (!previous) return undefined
 
-      things[place] = undefined
+      entries[index] = undefined
       own.delete(name)
-      roster.size--
-      return before
+      map.size--
+      return previous
     },
     copy(change) {
-      if (shared.size > 0 && own.size > roster.size / 4 + SLACK) closeGaps()
-      if (shared.size === 0) [shared, own] = [own, new Map()]
-      if (!change) return rosterOf(things.slice(), roster.size, shared, new Map(own))
+      if (shared.size > 0 && own.size > map.size / 4 + SLACK) compact()
 
-      let left = 0
-      const changed = things.map((thing) => {
-        const next = thing && change(thing)
-        if (next) left++
+      if (shared.size === 0) {
+        shared = own
+        own = new Map()
+      }
+
+      if (!change) return nameMapOf(entries.slice(), map.size, shared, new Map(own))
+
+      let remaining = 0
+      const changed = entries.map((entry) => {
+        const next = entry && change(entry)
+        if (next) remaining++
         return next
       })
 
-      return rosterOf(changed, left, shared, new Map(own))
+      return nameMapOf(changed, remaining, shared, new Map(own))
     },
   }
 
-  return roster
+  return map
 }

@@ -3,19 +3,19 @@
  * node and pool masks, so choosing is only arithmetic.
  */
 
-/** How much of one column something takes, in the column's unit. */
+/** A demand for one resource, in the unit of its column. */
 export interface Amount {
   /** Index into `Fleet.columns`. */
   readonly column: number
   readonly amount: number
 }
 
-/** How the replicas of a volume stand to one sort of failure domain. */
+/** How the replicas of a volume must be spread over the failure domains of one label. */
 export interface DomainRule {
   /** Each node's domain; -1 for a node without the label. See `Fleet.domainsOf`. */
   readonly domains: Int32Array
   readonly mode: 'Different' | 'PreferDifferent' | 'Same'
-  /** Most replicas in one domain, for the first two modes. */
+  /** Maximum replicas in one domain, for 'Different' and 'PreferDifferent'. */
   readonly maximumPerDomain: number
 }
 
@@ -45,7 +45,7 @@ export type FailoverMode =
 /** How close a VM has to be to the data of its volumes. */
 export type Locality = 'Required' | 'Preferred' | 'Ignored'
 
-/** A NUMA cell's worth of resources wanted on one cell, or in equal parts on several. */
+/** Resources requested on one NUMA cell, or in equal parts on several. */
 export interface NumaRequest {
   readonly policy: 'Single' | 'Spread'
   readonly cpuMillis: number
@@ -55,7 +55,7 @@ export interface NumaRequest {
   readonly pageBytes: number
 }
 
-/** A VM that has no place, with the volumes to be made with it. */
+/** A VM to be placed, with the volumes to be created for it. */
 export interface VmRequest {
   /** Name, for reports. */
   readonly name: string
@@ -63,7 +63,7 @@ export interface VmRequest {
   readonly amounts: readonly Amount[]
   /** 1 for every node row it may run on; undefined allows all. */
   readonly nodes: Uint8Array | undefined
-  /** Volumes made with it, in the same decision. */
+  /** The VM's new volumes, which are placed in the same decision. */
   readonly volumes: readonly VolumeRequest[]
   /** For each existing volume it uses: rows of the nodes with an up-to-date diskful replica. */
   readonly attached: readonly (readonly number[])[]
@@ -76,7 +76,7 @@ export interface VmRequest {
   readonly seed: number
 }
 
-/** Where everything goes. */
+/** The chosen nodes and pools for a VM and its new volumes. */
 export interface PlacementChoice {
   /** Node row. */
   readonly node: number

@@ -44,7 +44,7 @@ function at(fleet: Fleet, node: string, failoverNode: string) {
   return { node: fleet.nodeRow(node), failoverNode: fleet.nodeRow(failoverNode), pools: [] }
 }
 
-describe('a choice', () => {
+describe('the guarantee check of a placement', () => {
   const fleet = createTestFleet(SIX)
   putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
   putVm(fleet, 'db', 6, 'n2', { failoverNode: 'n3' })
@@ -57,24 +57,30 @@ describe('a choice', () => {
     failoverNode: string,
     breaches: string[],
   ][] = [
-    ['in another rack with a standby in a third', 2, 'n5', 'n3', []],
-    ['whose standby is lost with it', 2, 'n3', 'n4', ['its failover node n4 would be lost']],
+    ['passes with a failover node in another rack', 2, 'n5', 'n3', []],
     [
-      'without a standby',
+      'fails with a failover node in the same rack',
+      2,
+      'n3',
+      'n4',
+      ['its failover node n4 would be lost'],
+    ],
+    [
+      'fails without a failover node',
       2,
       'n3',
       '',
       ['no node reserves failover capacity for the loss of rack=b'],
     ],
     [
-      'whose standby has insufficient capacity for all of the rack',
+      'fails if the failover node lacks capacity for its load from the whole rack',
       3,
       'n2',
       'n3',
       ['n3 has 16 GiB of memory, but failover from rack=a needs 17 GiB of memory'],
     ],
     [
-      'that takes room kept for others',
+      'fails if the VM takes capacity reserved for failover',
       3,
       'n3',
       'n5',
@@ -88,7 +94,7 @@ describe('a choice', () => {
     for (const [index, reason] of breaches.entries()) expect(found[index]!.reason).toContain(reason)
   })
 
-  it('may be right for racks and wrong for a label that cuts across them', () => {
+  it('can pass for racks and fail for a label that cuts across them', () => {
     const nodes = [
       { name: 'n1', labels: { rack: 'a', feed: '1' } },
       { name: 'n2', labels: { rack: 'b', feed: '1' } },
@@ -105,7 +111,7 @@ describe('a choice', () => {
     ])
   })
 
-  it('with volumes keeps their data and quorum, too', () => {
+  it('fails if a new volume has most of its replicas in one rack', () => {
     const request = {
       ...vm('new', 1),
       volumes: ['x', 'y'].map((name) => ({
@@ -132,8 +138,8 @@ describe('a choice', () => {
   })
 })
 
-describe('assigning standbys', () => {
-  it('protects machines that have none, and tells those nobody can stand by for', () => {
+describe('assigning failover nodes', () => {
+  it('protects VMs that have none, and lists the VMs for which no node qualifies', () => {
     const fleet = createTestFleet(SIX)
     putVm(fleet, 'big', 14, 'n1')
     putVm(fleet, 'small', 2, 'n1')
@@ -156,7 +162,7 @@ describe('assigning standbys', () => {
     expect(fleet.vms.get('big')!.failoverNode, 'the fleet is as it was').toBe(-1)
   })
 
-  it('keeps to the hosts with the data where a guarantee asks for that', () => {
+  it('uses only nodes with a replica if the guarantee requires that', () => {
     const fleet = createTestFleet(SIX)
     putVolume(fleet, 'data', 10, ['n1', 'n5', 'n2'])
     putVm(fleet, 'db', 4, 'n1', { volumes: ['data'] })
@@ -166,7 +172,7 @@ describe('assigning standbys', () => {
     expect(assignFailoverNodes(fleet, rules).assigned).toEqual([{ vm: 'db', failoverNode }])
   })
 
-  it('exchanges standbys that are of no use', () => {
+  it('replaces unusable failover nodes', () => {
     const fleet = createTestFleet(SIX)
     putVm(fleet, 'fine', 4, 'n1', { failoverNode: 'n3' })
     putVm(fleet, 'away', 4, 'n1', { failoverNode: 'n4' })
@@ -181,7 +187,7 @@ describe('assigning standbys', () => {
     ])
   })
 
-  it('moves standbys of a domain together where one by one some find no room', () => {
+  it('reassigns a whole domain if one-by-one assignment leaves VMs without capacity', () => {
     const fleet = createTestFleet([
       ['n1', 16, 'a'],
       ['n2', 16, 'b'],
@@ -208,7 +214,7 @@ const anyVms = fc.array(
 )
 
 describe('properties', () => {
-  it('whom standbys were assigned to survives the loss of any rack and any host', () => {
+  it('VMs with an assigned failover node survive the loss of any rack or node', () => {
     fc.assert(
       fc.property(anyVms, (vms) => {
         const fleet = createTestFleet(SIX)
@@ -234,7 +240,7 @@ describe('properties', () => {
     )
   })
 
-  it('what the chooser admits with a standby breaks no guarantee about racks and hosts', () => {
+  it('a placement chosen with a failover node violates no rack or node guarantee', () => {
     fc.assert(
       fc.property(anyVms, (vms) => {
         const fleet = createTestFleet(SIX)
@@ -263,7 +269,7 @@ describe('properties', () => {
   })
 })
 
-/** Machines that are too much for their hosts. */
+/** VMs that exceed the capacity of their nodes. */
 function overfull(fleet: Fleet): string[] {
   const load = new Float64Array(fleet.nodeCount)
   return fleet.vms.values().flatMap(({ amounts, node, name }) => {

@@ -12,11 +12,11 @@ export interface GuaranteeBreach {
 }
 
 /**
- * What a choice for a covered VM would break, under guarantees about the loss of one domain of each
- * of these labels; empty if nothing. The choice must not be in the fleet yet. A chooser that was
- * asked for a standby never breaks the fleet's own label, nor single nodes; other labels cut across
- * it and are counted here. It breaks nothing that is broken already, either: only the choice's own
- * nodes are looked at.
+ * Lists how placing a covered VM would violate the guarantees to survive the loss of one domain of
+ * each label. The choice must not be applied to the fleet yet. When asked for a failover node, the
+ * chooser already covers the fleet's loss label and single nodes; labels that cut across those need
+ * this check. Only the choice's own nodes are checked, so existing violations elsewhere do not
+ * count.
  */
 export function breachesOfChoice(
   fleet: Fleet,
@@ -25,13 +25,13 @@ export function breachesOfChoice(
   labels: readonly string[],
 ): GuaranteeBreach[] {
   return labels.flatMap((label) => {
-    const vm = vmBreach(fleet, request, choice, label)
-    const volumes = request.volumes.flatMap(
+    const vmReason = vmBreach(fleet, request, choice, label)
+    const volumeReasons = request.volumes.flatMap(
       ({ name }, index) =>
         volumeBreach(fleet, name, nodesOf(fleet, choice.pools[index]), label) ?? [],
     )
 
-    return [...(vm ? [vm] : []), ...volumes].map((reason) => ({ label, reason }))
+    return [...(vmReason ? [vmReason] : []), ...volumeReasons].map((reason) => ({ label, reason }))
   })
 }
 
@@ -41,23 +41,27 @@ function vmBreach(
   { node, failoverNode }: Pick<PlacementChoice, 'node' | 'failoverNode'>,
   label: string,
 ): string | null {
-  const lost = nameOf(fleet, label, node)
-  if (failoverNode < 0) return `no node reserves failover capacity for the loss of ${lost}`
+  const lostDomain = domainNameOf(fleet, label, node)
+  if (failoverNode < 0) return `no node reserves failover capacity for the loss of ${lostDomain}`
 
   const domains = fleet.domainsOf(label)
   if (domains[node] === domains[failoverNode]) {
-    return `its failover node ${fleet.nodes[failoverNode]!.name} would be lost together with ${lost}`
+    const { name } = fleet.nodes[failoverNode]!
+    return `its failover node ${name} would be lost together with ${lostDomain}`
   }
 
   const added = { amounts: request.amounts, node, failoverNode }
-  return overfull(fleet, added, node, label) ?? overfull(fleet, added, failoverNode, label)
+  return (
+    describeFailoverOverload(fleet, added, node, label) ??
+    describeFailoverOverload(fleet, added, failoverNode, label)
+  )
 }
 
 function nodesOf({ poolNode }: Fleet, pools: readonly number[] = []): number[] {
   return pools.map((pool) => poolNode[pool]!)
 }
 
-function nameOf({ nodes }: Fleet, label: string, row: number): string {
+function domainNameOf({ nodes }: Fleet, label: string, row: number): string {
   const { labels, name } = nodes[row]!
   return domainName(label, label === '' ? name : (labels[label] ?? ''))
 }
@@ -69,11 +73,11 @@ export function failoverReserveBreach(
   { node }: Pick<PlacementChoice, 'node'>,
   label: string,
 ): string | null {
-  return overfull(fleet, { amounts, node, failoverNode: -1 }, node, label)
+  return describeFailoverOverload(fleet, { amounts, node, failoverNode: -1 }, node, label)
 }
 
 /** Describes any domain's failover load that would exceed a node's capacity once a VM is added. */
-function overfull(
+function describeFailoverOverload(
   fleet: Fleet,
   added: Pick<VmRequest, 'amounts'> & Pick<PlacementChoice, 'node' | 'failoverNode'>,
   row: number,
@@ -83,45 +87,45 @@ function overfull(
   for (const [column, { capacity, name, reserve, used }] of fleet.columns.entries()) {
     if (!reserve) continue
 
-    const inbound = new Map<number, number>()
+    const loadByDomain = new Map<number, number>()
     let free = capacity[row]! - used[row]!
 
-    const count = (vm: typeof added) => {
+    const addFailoverLoad = (vm: typeof added) => {
       if (vm.failoverNode !== row) return
 
       const domain = domains[vm.node]!
-      inbound.set(domain, (inbound.get(domain) ?? 0) + amountIn(vm, column))
+      loadByDomain.set(domain, (loadByDomain.get(domain) ?? 0) + amountIn(vm, column))
     }
 
-    for (const vm of fleet.vms.values()) count(vm)
-    count(added)
+    for (const vm of fleet.vms.values()) addFailoverLoad(vm)
+    addFailoverLoad(added)
     if (added.node === row) free -= amountIn(added, column)
 
-    for (const [domain, amount] of inbound) {
+    for (const [domain, amount] of loadByDomain) {
       if (amount <= free) continue
 
-      const lost = nameOf(fleet, label, domains.indexOf(domain))
+      const lostDomain = domainNameOf(fleet, label, domains.indexOf(domain))
       const has = formatColumnAmount(name, Math.max(0, free))
       const needs = formatColumnAmount(name, amount)
-      return `${fleet.nodes[row]!.name} has ${has}, but failover from ${lost} needs ${needs}`
+      return `${fleet.nodes[row]!.name} has ${has}, but failover from ${lostDomain} needs ${needs}`
     }
   }
 
   return null
 }
 
-function amountIn({ amounts }: Pick<VmRequest, 'amounts'>, wanted: number): number {
+function amountIn({ amounts }: Pick<VmRequest, 'amounts'>, targetColumn: number): number {
   let sum = 0
   for (const { amount, column } of amounts) {
-    if (column === wanted) sum += amount
+    if (column === targetColumn) sum += amount
   }
 
   return sum
 }
 
 /**
- * Whether one domain takes the data of a volume with replicas on these node rows, or more than half
- * of them; one replica is promised nothing.
+ * Describes the violation if one domain holds more than half of the replicas on these node rows;
+ * otherwise null. No guarantee covers a volume with a single replica.
  */
 export function volumeBreach(
   fleet: Fleet,
@@ -133,10 +137,12 @@ export function volumeBreach(
 
   const domains = fleet.domainsOf(label)
   for (const node of nodes) {
-    const lost = nodes.filter((other) => domains[other] === domains[node]).length
+    const lostReplicas = nodes.filter((other) => domains[other] === domains[node]).length
     // The tiebreaker, which is placed elsewhere, decides a tie.
-    if (!isMajority(lost, nodes.length)) continue
-    return `volume/${name} has ${lost} of its ${nodes.length} replicas in ${nameOf(fleet, label, node)}`
+    if (!isMajority(lostReplicas, nodes.length)) continue
+
+    const domain = domainNameOf(fleet, label, node)
+    return `volume/${name} has ${lostReplicas} of its ${nodes.length} replicas in ${domain}`
   }
 
   return null

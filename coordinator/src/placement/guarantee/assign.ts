@@ -1,4 +1,4 @@
-/** Assigns failover nodes (standbys) to VMs that lack one, as after enabling a guarantee. */
+/** Assigns failover nodes to VMs that lack one, as after enabling a guarantee. */
 import { canReserveFailover } from '../choose/index.ts'
 import type { Fleet, PlacedVm } from '../fleet/index.ts'
 import { evaluateLoss, survivingDataNodes } from './loss.ts'
@@ -12,7 +12,6 @@ export interface FailoverAssignment {
   readonly failoverNode: number
 }
 
-/** What could be assigned and what not. */
 export interface FailoverAssignments {
   /** VMs whose failover node changes. */
   readonly assigned: readonly FailoverAssignment[]
@@ -21,32 +20,35 @@ export interface FailoverAssignments {
 }
 
 /** Maximum domains whose failover nodes are reassigned: each needs a search. */
-const MOST_REARRANGED = 16
+const MAX_REASSIGNED_DOMAINS = 16
 
 /**
- * Finds standbys for the covered VMs of a fleet that have none, or one that is of no use. The fleet
- * reserves capacity in its columns with a book, for its own loss label; it is not changed. A
- * standby in another domain of a label also covers every label whose domains lie within those,
- * single nodes above all. Only one domain is lost at a time, so the standbys of one leave those of
- * others their capacity: where some find none, those of their domain are found again, all together.
+ * Finds failover nodes for the covered VMs that lack a usable one, without modifying the fleet.
+ * Capacity is reserved in the fleet's failover columns, for its loss label. That also covers every
+ * label whose domains are nested in those, including single nodes. Only one domain is lost at a
+ * time, so VMs compete for failover capacity only within their domain: if some get none, the VMs of
+ * that domain are reassigned together.
  */
 export function assignFailoverNodes(fleet: Fleet, rules: PlacedRules): FailoverAssignments {
   const trial = fleet.clone()
   const lost = rules.gone ?? new Uint8Array(fleet.nodeCount)
-  const useless = vmsLackingFailoverNode(trial, rules)
-  for (const vm of useless) trial.putVm({ ...vm, failoverNode: -1 })
+  const lacking = vmsLackingFailoverNode(trial, rules)
+  for (const vm of lacking) trial.putVm({ ...vm, failoverNode: -1 })
 
-  for (const { name } of bySize(fleet, useless)) {
+  for (const { name } of largestFirst(fleet, lacking)) {
     const vm = trial.vms.get(name)!
     const failoverNode = bestFailoverNode(trial, rules, vm, lost)
     if (failoverNode >= 0) trial.putVm({ ...vm, failoverNode })
   }
 
-  const left = (all: Fleet) =>
-    all.vms.byName((vm) => vm.failoverNode < 0 && guaranteeCovers(rules, vm))
+  const unassignedVms = (model: Fleet) =>
+    model.vms.byName((vm) => vm.failoverNode < 0 && guaranteeCovers(rules, vm))
 
-  const domains = new Set(left(trial).map(({ node }) => fleet.lossDomains[node]!))
-  for (const domain of [...domains].slice(0, MOST_REARRANGED)) rearrange(trial, rules, domain)
+  const domains = new Set(unassignedVms(trial).map(({ node }) => fleet.lossDomains[node]!))
+  for (const domain of [...domains].slice(0, MAX_REASSIGNED_DOMAINS)) {
+    reassignDomain(trial, rules, domain)
+  }
+
   const assigned = trial.vms
     .byName(
       ({ name, failoverNode }) =>
@@ -54,10 +56,10 @@ export function assignFailoverNodes(fleet: Fleet, rules: PlacedRules): FailoverA
     )
     .map(({ name, failoverNode }) => ({ vm: name, failoverNode }))
 
-  return { assigned, impossible: left(trial).map(({ name }) => name) }
+  return { assigned, impossible: unassignedVms(trial).map(({ name }) => name) }
 }
 
-/** Whether a guarantee covers a VM: one that stays where it is starts nowhere else. */
+/** Whether a guarantee covers a VM. A pinned VM is not covered: it cannot restart elsewhere. */
 export function guaranteeCovers(
   rules: PlacedRules,
   { name, pinned }: Pick<PlacedVm, 'name' | 'pinned'>,
@@ -66,11 +68,11 @@ export function guaranteeCovers(
 }
 
 /**
- * The covered VMs whose standby would not do: there is none, it is lost with the VM, it is away,
- * may not be used, lacks the data, or has less capacity than it keeps.
+ * The covered VMs whose failover node is missing, in the VM's own failure domain, offline, excluded
+ * by rules, without a required replica, or short of the capacity that it reserves.
  */
 export function vmsLackingFailoverNode(fleet: Fleet, rules: PlacedRules): PlacedVm[] {
-  const short = new Map<string, boolean>()
+  const shortageCache = new Map<string, boolean>()
   return fleet.vms.byName((vm) => {
     if (!guaranteeCovers(rules, vm)) return false
 
@@ -79,14 +81,16 @@ export function vmsLackingFailoverNode(fleet: Fleet, rules: PlacedRules): Placed
 
     const domain = fleet.lossDomains[node]!
     const key = `${failoverNode}/${domain}`
-    const lacks = short.get(key) ?? isShort(fleet, failoverNode, domain)
-    short.set(key, lacks)
-    return lacks
+    const lacksCapacity =
+      shortageCache.get(key) ?? lacksFailoverCapacity(fleet, failoverNode, domain)
+
+    shortageCache.set(key, lacksCapacity)
+    return lacksCapacity
   })
 }
 
 /** Whether a node lacks capacity for a domain's failover load. */
-function isShort({ columns }: Fleet, node: number, domain: number): boolean {
+function lacksFailoverCapacity({ columns }: Fleet, node: number, domain: number): boolean {
   return columns.some(
     ({ capacity, reserve, used }) =>
       reserve !== undefined &&
@@ -95,7 +99,7 @@ function isShort({ columns }: Fleet, node: number, domain: number): boolean {
   )
 }
 
-/** Whether a node may stand by for a VM, its capacity aside. Data that is on its way counts. */
+/** Whether a node may be a VM's failover node, ignoring capacity. Replicas still syncing count. */
 export function isAllowedFailoverNode(
   { lossDomains, poolNode, volumes }: Fleet,
   rules: PlacedRules,
@@ -113,7 +117,7 @@ export function isAllowedFailoverNode(
 }
 
 /** Reassigns a domain's failover nodes if that leaves fewer VMs without one. */
-function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
+function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void {
   const { lossDomains } = trial
   const nodes = [...lossDomains.keys()].filter((node) => lossDomains[node] === domain)
   const vms = trial.vms.byName(
@@ -121,15 +125,15 @@ function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   )
 
   const { restarts } = evaluateLoss(trial, rules, { name: '', nodes, vms, volumes: [] })
-  const before = vms.filter(
+  const assignedBefore = vms.filter(
     ({ name, failoverNode }) => failoverNode >= 0 && restarts.has(name),
   ).length
-  if (restarts.size <= before) return
+  if (restarts.size <= assignedBefore) return
 
-  const moved = vms.filter(({ name }) => restarts.has(name))
-  for (const vm of moved) trial.putVm({ ...vm, failoverNode: -1 })
+  const restartable = vms.filter(({ name }) => restarts.has(name))
+  for (const vm of restartable) trial.putVm({ ...vm, failoverNode: -1 })
 
-  for (const { amounts, ...vm } of moved) {
+  for (const { amounts, ...vm } of restartable) {
     const failoverNode = restarts.get(vm.name)!
     if (canReserveFailover(trial, amounts, failoverNode, domain)) {
       trial.putVm({ ...vm, amounts, failoverNode })
@@ -137,17 +141,18 @@ function rearrange(trial: Fleet, rules: PlacedRules, domain: number): void {
   }
 }
 
-function bySize({ columns }: Fleet, vms: PlacedVm[]): PlacedVm[] {
+/** Sorts in place by each VM's largest resource demand, relative to the largest node. */
+function largestFirst({ columns }: Fleet, vms: PlacedVm[]): PlacedVm[] {
   const scale = columns.map(({ capacity }) => capacity.reduce((a, b) => Math.max(a, b), 1))
   const size = ({ amounts }: PlacedVm) =>
-    amounts.reduce((most, { amount, column }) => Math.max(most, amount / scale[column]!), 0)
+    amounts.reduce((largest, { amount, column }) => Math.max(largest, amount / scale[column]!), 0)
 
   const sizes = new Map(vms.map((vm) => [vm, size(vm)]))
   return vms.sort((a, b) => sizes.get(b)! - sizes.get(a)! || (a.name < b.name ? -1 : 1))
 }
 
 /** Candidate failover nodes to compare; more would barely improve the result. */
-const ENOUGH = 64
+const MAX_CANDIDATES = 64
 
 /**
  * The failover node whose reserve grows least relative to its capacity; -1 if none qualifies. The
@@ -163,32 +168,34 @@ export function bestFailoverNode(
   const { nodeCount, lossDomains } = fleet
   const { nodes: mask, failoverMode } = rules.vm(vm.name)
   const domain = lossDomains[vm.node]!
-  const find = failoverMode === 'Replica' ? withAllData : survivingDataNodes
-  const near = find(fleet, rules, vm, lost)
-  const count = near ? near.length : nodeCount
+  const findDataNodes = failoverMode === 'Replica' ? nodesWithAllData : survivingDataNodes
+  const dataNodes = findDataNodes(fleet, rules, vm, lost)
+  const count = dataNodes ? dataNodes.length : nodeCount
+
   let best = -1
-  let least = Infinity
-  let found = 0
-  for (let turn = 0; turn < count && found < ENOUGH; turn++) {
+  let leastGrowth = Infinity
+  let compared = 0
+  for (let offset = 0; offset < count && compared < MAX_CANDIDATES; offset++) {
     // Starting after the VM's own node spreads the failover nodes.
-    const node = near ? near[turn]! : (vm.node + 1 + turn) % nodeCount
+    const node = dataNodes ? dataNodes[offset]! : (vm.node + 1 + offset) % nodeCount
     if (lossDomains[node] === domain || lost[node] === 1 || !maskAllows(mask, node)) continue
     if (!canReserveFailover(fleet, vm.amounts, node, domain)) continue
 
-    found++
+    compared++
 
-    const growth = growthOf(fleet, vm, node, domain)
-    if (growth >= least) continue
+    const growth = reserveGrowth(fleet, vm, node, domain)
+    if (growth >= leastGrowth) continue
 
     best = node
-    least = growth
+    leastGrowth = growth
     if (growth === 0) break
   }
 
   return best
 }
 
-function withAllData(
+/** The surviving nodes with an up-to-date replica of each volume; undefined without volumes. */
+function nodesWithAllData(
   fleet: Fleet,
   rules: PlacedRules,
   { volumes }: PlacedVm,
@@ -201,14 +208,19 @@ function withAllData(
   return first?.filter((node) => others.every((rows) => rows.includes(node)))
 }
 
-function growthOf({ columns }: Fleet, { amounts }: PlacedVm, node: number, domain: number): number {
+function reserveGrowth(
+  { columns }: Fleet,
+  { amounts }: PlacedVm,
+  node: number,
+  domain: number,
+): number {
   let growth = 0
   for (const { amount, column } of amounts) {
     const { capacity, reserve } = columns[column]!
     if (!reserve) continue
 
-    const more = reserve.inbound(node, domain) + amount - reserve.byNode[node]!
-    if (more > 0) growth += more / Math.max(1, capacity[node]!)
+    const increase = reserve.inbound(node, domain) + amount - reserve.byNode[node]!
+    if (increase > 0) growth += increase / Math.max(1, capacity[node]!)
   }
 
   return growth

@@ -7,11 +7,11 @@ export interface Domain {
   readonly value: string
   readonly nodes: readonly number[]
   readonly vms: readonly PlacedVm[]
-  /** Those with a replica or a vote here. */
+  /** The volumes with a replica or tiebreaker in this domain. */
   readonly volumes: readonly PlacedVolume[]
 }
 
-/** The domains in order of their values, and the one of each node. */
+/** The domains of a label, sorted by value, and the domain of each node. */
 export interface Domains {
   readonly label: string
   readonly list: readonly Domain[]
@@ -26,8 +26,8 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
   )
 
   const sorted = [...new Set(values)].sort(compareNatural)
-  const numbers = new Map(sorted.map((value, index) => [value, index]))
-  const of = Int32Array.from(values, (value) => numbers.get(value)!)
+  const indexByValue = new Map(sorted.map((value, index) => [value, index]))
+  const domainByNode = Int32Array.from(values, (value) => indexByValue.get(value)!)
   const list = sorted.map((value) => ({
     value,
     nodes: [] as number[],
@@ -35,41 +35,41 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
     volumes: [] as PlacedVolume[],
   }))
 
-  for (const [node, domain] of of.entries()) list[domain]!.nodes.push(node)
-  for (const vm of fleet.vms.byName()) list[of[vm.node]!]!.vms.push(vm)
+  for (const [node, domain] of domainByNode.entries()) list[domain]!.nodes.push(node)
+  for (const vm of fleet.vms.byName()) list[domainByNode[vm.node]!]!.vms.push(vm)
 
-  const add = (volume: PlacedVolume, domain: number) => {
+  const addVolume = (volume: PlacedVolume, domain: number) => {
     const { volumes } = list[domain]!
     if (volumes.at(-1) !== volume) volumes.push(volume)
   }
 
   for (const volume of fleet.volumes.values()) {
-    for (const pool of volume.pools) add(volume, of[fleet.poolNode[pool]!]!)
+    for (const pool of volume.pools) addVolume(volume, domainByNode[fleet.poolNode[pool]!]!)
   }
 
-  for (const [node, domain] of of.entries()) {
-    for (const volume of tiebreakerVolumesOn(fleet, rules, node)) add(volume, domain)
+  for (const [node, domain] of domainByNode.entries()) {
+    for (const volume of tiebreakerVolumesOn(fleet, rules, node)) addVolume(volume, domain)
   }
 
-  return { label, list, of }
+  return { label, list, of: domainByNode }
 }
 
-/** Volumes that a node votes on without their data. */
+/** The volumes that have a tiebreaker on the node. */
 export function tiebreakerVolumesOn(
   fleet: Fleet,
   rules: PlacedRules,
   node: number,
 ): PlacedVolume[] {
-  const found: PlacedVolume[] = []
+  const volumes: PlacedVolume[] = []
   for (const name of rules.votesOn(node)) {
     const volume = fleet.volumes.get(name)
-    if (volume && rules.votes(name).tiebreakers.includes(node)) found.push(volume)
+    if (volume && rules.votes(name).tiebreakers.includes(node)) volumes.push(volume)
   }
 
-  return found
+  return volumes
 }
 
-/** "n2" before "n10". */
+/** Compares in natural order: "n2" sorts before "n10". */
 export function compareNatural(a: string, b: string): number {
   const left = a.split(/(\d+)/)
   const right = b.split(/(\d+)/)

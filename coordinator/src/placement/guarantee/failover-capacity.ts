@@ -18,63 +18,77 @@ export interface FailoverPlacement {
   readonly refit: RepackResult
   /** A node's free capacity in a counted column once all the VMs are placed. */
   free(node: number, index: number): number
-  /** All of it; absent where nothing had to be searched for. */
+  /** The remaining capacity of all nodes; undefined if every VM fits on its failover node. */
   readonly room: FreeCapacity | undefined
   /** Why no assignment can fit all the VMs; null if they fit or it is unknown. */
   readonly proof: string | null
 }
 
-/** First by the recorded standbys; if that does not do, as if there were none. */
+/**
+ * Tries the assigned failover nodes first, and packs the other VMs around them. If some VMs still
+ * do not fit, repacks all of them from scratch and returns the better result.
+ */
 export function findFailoverCapacity(
   fleet: Fleet,
-  homeless: readonly DisplacedVm[],
+  displacedVms: readonly DisplacedVm[],
   lost: Uint8Array,
 ): FailoverPlacement {
   const columns = countedColumns(fleet)
-  const quick = allByStandbys(fleet, homeless, lost, columns)
-  if (quick) return quick
+  const direct = tryFailoverNodesOnly(fleet, displacedVms, lost, columns)
+  if (direct) return direct
 
-  const room = capacityAfterLoss(fleet, lost, columns)
-  const { nodes, others } = byStandbys(room, homeless)
-  const rest = repackVms(room, others)
-  const first = { ...rest, nodes: new Map([...nodes, ...rest.nodes]) }
-  if (rest.left.length === 0) return foundIn(room, first, null)
+  const freeCapacity = capacityAfterLoss(fleet, lost, columns)
+  const { nodes, others } = placeOnFailoverNodes(freeCapacity, displacedVms)
+  const rest = repackVms(freeCapacity, others)
+  const incremental = { ...rest, nodes: new Map([...nodes, ...rest.nodes]) }
+  if (rest.left.length === 0) return toFailoverPlacement(freeCapacity, incremental, null)
 
-  const fresh = capacityAfterLoss(fleet, lost, columns)
-  const proof = whyImpossible(fleet, fresh, homeless)
-  const second = repackVms(fresh, homeless)
-  if (second.left.length === 0) return foundIn(fresh, second, null)
+  const freshCapacity = capacityAfterLoss(fleet, lost, columns)
+  const proof = whyImpossible(fleet, freshCapacity, displacedVms)
+  const repacked = repackVms(freshCapacity, displacedVms)
+  if (repacked.left.length === 0) return toFailoverPlacement(freshCapacity, repacked, null)
 
-  const proven = proof ?? (second.exhausted ? 'the search was exhaustive' : null)
-  const better = second.left.length < rest.left.length
-  return better ? foundIn(fresh, second, proven) : foundIn(room, first, proven)
+  const finalProof = proof ?? (repacked.exhausted ? 'the search was exhaustive' : null)
+  const repackIsBetter = repacked.left.length < rest.left.length
+  return repackIsBetter
+    ? toFailoverPlacement(freshCapacity, repacked, finalProof)
+    : toFailoverPlacement(freeCapacity, incremental, finalProof)
 }
 
-function foundIn(room: FreeCapacity, found: RepackResult, proof: string | null): FailoverPlacement {
-  return { refit: found, room, proof, free: (node, index) => room.free[index]![node]! }
+function toFailoverPlacement(
+  freeCapacity: FreeCapacity,
+  result: RepackResult,
+  proof: string | null,
+): FailoverPlacement {
+  return {
+    refit: result,
+    room: freeCapacity,
+    proof,
+    free: (node, index) => freeCapacity.free[index]![node]!,
+  }
 }
 
 /** The common case, which checks only failover nodes: every VM has one, and all have capacity. */
-function allByStandbys(
-  { columns: all }: Fleet,
-  homeless: readonly DisplacedVm[],
+function tryFailoverNodesOnly(
+  { columns: allColumns }: Fleet,
+  displacedVms: readonly DisplacedVm[],
   lost: Uint8Array,
   columns: readonly number[],
 ): FailoverPlacement | null {
   const nodes = new Map<string, number>()
   const inbound = new Map<number, number[]>()
-  for (const one of homeless) {
-    const { name, failoverNode } = one.vm
-    if (!mayStart(one, failoverNode) || lost[failoverNode] === 1) return null
+  for (const displaced of displacedVms) {
+    const { name, failoverNode } = displaced.vm
+    if (!mayStart(displaced, failoverNode) || lost[failoverNode] === 1) return null
 
     const sums = inbound.get(failoverNode) ?? columns.map(() => 0)
-    for (let index = 0; index < sums.length; index++) sums[index]! += one.needs[index]!
+    for (let index = 0; index < sums.length; index++) sums[index]! += displaced.needs[index]!
     inbound.set(failoverNode, sums)
     nodes.set(name, failoverNode)
   }
 
   const free = (node: number, index: number) => {
-    const { capacity, used } = all[columns[index]!]!
+    const { capacity, used } = allColumns[columns[index]!]!
     return capacity[node]! - used[node]! - (inbound.get(node)?.[index] ?? 0)
   }
 
@@ -88,25 +102,28 @@ function allByStandbys(
 }
 
 /** Whether the VM's rules let it start on a node, ignoring capacity. */
-function mayStart({ mask, near }: DisplacedVm, node: number): boolean {
-  return node >= 0 && maskAllows(mask, node) && (near?.includes(node) ?? true)
+function mayStart({ mask, near: dataNodes }: DisplacedVm, node: number): boolean {
+  return node >= 0 && maskAllows(mask, node) && (dataNodes?.includes(node) ?? true)
 }
 
 /** Places VMs on their failover nodes, highest priority first; the rest remain unplaced. */
-function byStandbys(
-  room: FreeCapacity,
-  homeless: readonly DisplacedVm[],
+function placeOnFailoverNodes(
+  freeCapacity: FreeCapacity,
+  displacedVms: readonly DisplacedVm[],
 ): { nodes: Map<string, number>; others: DisplacedVm[] } {
   const nodes = new Map<string, number>()
   const others: DisplacedVm[] = []
-  const order = [...homeless].sort((a, b) => b.priority - a.priority)
-  for (const one of order) {
-    const { failoverNode } = one.vm
-    if (mayStart(one, failoverNode) && hasCapacity(room, failoverNode, one.needs)) {
-      takeCapacity(room, failoverNode, one.needs, 1)
-      nodes.set(one.vm.name, failoverNode)
+  const byPriority = [...displacedVms].sort((a, b) => b.priority - a.priority)
+  for (const displaced of byPriority) {
+    const { failoverNode } = displaced.vm
+    if (
+      mayStart(displaced, failoverNode) &&
+      hasCapacity(freeCapacity, failoverNode, displaced.needs)
+    ) {
+      takeCapacity(freeCapacity, failoverNode, displaced.needs, 1)
+      nodes.set(displaced.vm.name, failoverNode)
     } else {
-      others.push(one)
+      others.push(displaced)
     }
   }
 

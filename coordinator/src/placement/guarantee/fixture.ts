@@ -4,7 +4,6 @@ import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from './ru
 
 export type { VmRules }
 
-/** What is said of a volume. */
 export type VolumeRules = ReplicaConstraints & VolumeVotes
 
 /** One GiB. */
@@ -13,7 +12,7 @@ export const GIB = 2 ** 30
 /** A node: its memory in GiB and its rack. */
 export type NodeLine = readonly [name: string, memoryGib: number, rack: string]
 
-/** Nodes with a pool "p" of 1 TiB each; capacity is kept in memory for the loss of `lossLabel`. */
+/** Nodes with a pool "p" of 1 TiB each. Failover memory is reserved for `lossLabel`. */
 export function createTestFleet(
   nodes: readonly NodeLine[],
   lossLabel = 'rack',
@@ -36,7 +35,7 @@ export function memory(gib: number): readonly Amount[] {
   return [{ column: MEMORY, amount: gib * GIB }]
 }
 
-/** Puts a VM on a node, with or without a standby. */
+/** Puts a VM on a node, with or without a failover node. */
 export function putVm(
   fleet: Fleet,
   name: string,
@@ -60,7 +59,7 @@ export function putVolume(fleet: Fleet, name: string, gib: number, nodes: readon
   fleet.putVolume({ name, sizeBytes: gib * GIB, pools, pinned: false })
 }
 
-/** Rules by name; those that are left out bind to nothing. */
+/** Rules by name. Unlisted VMs and volumes are unconstrained. */
 export function createTestRules({
   vms = {},
   volumes = {},

@@ -3,7 +3,7 @@ import { formatBitRate } from '@keelson/shared/bit-rate'
 import { formatSize, plural } from '@keelson/shared/model'
 import { LINK_COLUMN } from '../fleet/index.ts'
 
-/** Name of a column as shortages call it; see `Shortage.resource`. */
+/** Converts a column name to the name used in `Shortage.resource`. */
 export function columnResourceName(column: string): string {
   if (column === 'memory') return 'memory_bytes'
   if (column === 'cpu') return 'cpu_millis'

@@ -9,7 +9,7 @@ import type { PlacedRules } from './rules.ts'
 import { computeShortages } from './shortages.ts'
 import { evaluateVolumeSurvival, nodesWithData, type VolumeSurvival } from './survival.ts'
 
-/** Nodes that are lost together, with what stands on them. */
+/** Nodes that are lost together, with their VMs and volumes. */
 export interface NodeSetLoss {
   /** Such as "rack=a". */
   readonly name: string
@@ -22,11 +22,13 @@ export interface NodeSetLoss {
 /** Whether a loss is survived. */
 export interface LossVerdict {
   readonly holds: boolean
-  /** Whether no way of placing survives it; if it does not hold otherwise, none was found. */
+  /**
+   * Whether failure is proven. If neither this nor `holds` is true, the search was inconclusive.
+   */
   readonly impossible: boolean
   /** One sentence with numbers. */
   readonly summary: string
-  /** What stops for good, the worst first. */
+  /** The volumes that become unavailable, followed by the VMs that cannot restart. */
   readonly breaks: readonly Impact[]
   readonly shortages: readonly Shortage[]
   /** Where each VM would restart, by name. */
@@ -34,8 +36,8 @@ export interface LossVerdict {
 }
 
 /**
- * Judges a loss. Only the losses of volumes with more than one replica count, and only what the
- * nodes that are gone already have not stopped before. `lost` is the mask of all of them.
+ * Evaluates whether VMs and volumes survive a loss. Ignores single-replica volumes, and workloads
+ * that offline nodes have already stopped. `lost` masks both the lost and the offline nodes.
  */
 export function evaluateLoss(
   fleet: Fleet,
@@ -43,31 +45,35 @@ export function evaluateLoss(
   loss: NodeSetLoss,
   lost: Uint8Array = lostNodeMask(fleet, rules, loss.nodes),
 ): LossVerdict {
-  const volumes = judgeVolumes(fleet, rules, loss, lost)
-  const vms = sortVms(fleet, rules, loss, lost)
-  const found = findFailoverCapacity(fleet, vms.homeless, lost)
-  const stopped = found.refit.left.map(
-    (one): Impact => ({
-      subject: `vm/${one.vm.name}`,
+  const volumes = evaluateVolumes(fleet, rules, loss, lost)
+  const vms = classifyVms(fleet, rules, loss, lost)
+  const failover = findFailoverCapacity(fleet, vms.homeless, lost)
+  const stopped = failover.refit.left.map(
+    (displaced): Impact => ({
+      subject: `vm/${displaced.vm.name}`,
       kind: 'Stops',
-      reason: whyCannotRestart(fleet, rules, one, lost),
+      reason: whyCannotRestart(fleet, rules, displaced, lost),
     }),
   )
 
   const breaks = [...volumes.breaks, ...vms.cutOff, ...stopped]
-  const shortages = found.room ? computeShortages(fleet, found.room, found.refit.left, '') : []
-  const told = { fleet, loss, volumes, vms, found, breaks, shortages }
+  const shortages = failover.room
+    ? computeShortages(fleet, failover.room, failover.refit.left, '')
+    : []
+
+  const outcome = { fleet, loss, volumes, vms, found: failover, breaks, shortages }
+
   return {
     holds: breaks.length === 0,
-    impossible: found.proof !== null || volumes.breaks.length > 0,
-    summary: breaks.length === 0 ? proofText(told) : breakText(told),
+    impossible: failover.proof !== null || volumes.breaks.length > 0,
+    summary: breaks.length === 0 ? describeSurvival(outcome) : describeFailure(outcome),
     breaks,
     shortages,
-    restarts: found.refit.nodes,
+    restarts: failover.refit.nodes,
   }
 }
 
-/** A mask of these nodes and those that are gone. */
+/** A mask of these nodes and those that are already offline. */
 export function lostNodeMask(
   { nodeCount }: Fleet,
   { gone }: PlacedRules,
@@ -82,11 +88,11 @@ export function lostNodeMask(
 
 interface VolumeVerdicts {
   readonly breaks: readonly Impact[]
-  /** Volumes that go on with fewer replicas. */
+  /** The number of volumes that stay usable with fewer replicas. */
   readonly reduced: number
 }
 
-function judgeVolumes(
+function evaluateVolumes(
   fleet: Fleet,
   rules: PlacedRules,
   { volumes }: NodeSetLoss,
@@ -97,10 +103,12 @@ function judgeVolumes(
   for (const volume of volumes) {
     if (volume.pools.length < 2) continue
 
-    const rule = rules.votes(volume.name)
-    if (rules.gone && !evaluateVolumeSurvival(fleet, volume, rule, rules.gone).usable) continue
+    const votes = rules.votes(volume.name)
+    const alreadyUnusable =
+      rules.gone && !evaluateVolumeSurvival(fleet, volume, votes, rules.gone).usable
+    if (alreadyUnusable) continue
 
-    const survival = evaluateVolumeSurvival(fleet, volume, rule, lost)
+    const survival = evaluateVolumeSurvival(fleet, volume, votes, lost)
     if (survival.usable) {
       reduced += Number(survival.replicas < volume.pools.length)
     } else {
@@ -115,7 +123,7 @@ function judgeVolumes(
   return { breaks, reduced }
 }
 
-/** What is left of a volume that cannot be used. */
+/** Explains why a volume is unusable after a loss. */
 export function describeVolumeLoss({ pools }: PlacedVolume, survival: VolumeSurvival): string {
   const { allVotes, replicas, upToDate, votes } = survival
   if (replicas === 0) {
@@ -129,52 +137,61 @@ export function describeVolumeLoss({ pools }: PlacedVolume, survival: VolumeSurv
   return `${votes} of ${allVotes} votes are left, so quorum is lost`
 }
 
-interface Vms {
+interface AffectedVms {
+  /** VMs that must restart on another node. */
   readonly homeless: readonly DisplacedVm[]
   /** VMs that need a replicated volume that is also lost. */
   readonly cutOff: readonly Impact[]
-  /** How many nothing is promised to: no guarantee covers them or their only replica is lost. */
+  /** The number of VMs that no guarantee covers, or that lose a volume's only replica. */
   readonly uncovered: number
 }
 
-function sortVms(fleet: Fleet, rules: PlacedRules, { vms }: NodeSetLoss, lost: Uint8Array): Vms {
+function classifyVms(
+  fleet: Fleet,
+  rules: PlacedRules,
+  { vms }: NodeSetLoss,
+  lost: Uint8Array,
+): AffectedVms {
   const columns = countedColumns(fleet)
-  const homeless: DisplacedVm[] = []
+  const displacedVms: DisplacedVm[] = []
   const cutOff: Impact[] = []
   let uncovered = 0
   for (const vm of vms) {
     if (rules.gone?.[vm.node] === 1) continue
 
-    const rule = rules.vm(vm.name)
+    const vmRules = rules.vm(vm.name)
     const volumes = vm.volumes.flatMap((name) => fleet.volumes.get(name) ?? [])
-    const gone = volumes.filter(
+    const unusable = volumes.filter(
       (volume) => !evaluateVolumeSurvival(fleet, volume, rules.votes(volume.name), lost).usable,
     )
 
-    const free = rule.failoverMode === 'None' || vm.pinned
-    if (free || gone.some(({ pools }) => pools.length < 2)) {
+    const exempt = vmRules.failoverMode === 'None' || vm.pinned
+    if (exempt || unusable.some(({ pools }) => pools.length < 2)) {
       uncovered++
-    } else if (gone.length > 0) {
+    } else if (unusable.length > 0) {
       cutOff.push({
         subject: `vm/${vm.name}`,
         kind: 'Stops',
-        reason: `it needs volume/${gone[0]!.name}, which cannot be used`,
+        reason: `it needs volume/${unusable[0]!.name}, which cannot be used`,
       })
     } else {
-      homeless.push({
+      displacedVms.push({
         vm,
         needs: vmResourceNeeds(vm, columns),
         near: survivingDataNodes(fleet, rules, vm, lost),
-        mask: rule.nodes,
-        priority: rule.priority,
+        mask: vmRules.nodes,
+        priority: vmRules.priority,
       })
     }
   }
 
-  return { homeless, cutOff, uncovered }
+  return { homeless: displacedVms, cutOff, uncovered }
 }
 
-/** The nodes left with the data of all its volumes, if it has to be there; else undefined. */
+/**
+ * The surviving nodes with an up-to-date replica of each of a VM's volumes; undefined if the VM has
+ * no volumes or does not require local replicas.
+ */
 export function survivingDataNodes(
   fleet: Fleet,
   rules: PlacedRules,
@@ -183,33 +200,32 @@ export function survivingDataNodes(
 ): number[] | undefined {
   if (rules.vm(name).locality !== 'Required') return undefined
 
-  const known = volumes.flatMap((volume) => fleet.volumes.get(volume) ?? [])
-  if (known.length === 0) return undefined
+  const placedVolumes = volumes.flatMap((volume) => fleet.volumes.get(volume) ?? [])
+  if (placedVolumes.length === 0) return undefined
 
-  const [first, ...others] = known.map((volume) =>
+  const [first, ...others] = placedVolumes.map((volume) =>
     nodesWithData(fleet, volume, rules.votes(volume.name), lost),
   )
 
   return first!.filter((node) => others.every((rows) => rows.includes(node)))
 }
 
-interface Told {
+interface LossOutcome {
   readonly fleet: Fleet
   readonly loss: NodeSetLoss
   readonly volumes: VolumeVerdicts
-  readonly vms: Vms
+  readonly vms: AffectedVms
   readonly found: FailoverPlacement
   readonly breaks: readonly Impact[]
   readonly shortages: readonly Shortage[]
 }
 
-function proofText({ fleet, found, loss, vms, volumes }: Told): string {
+function describeSurvival({ fleet, found: failover, loss, vms, volumes }: LossOutcome): string {
   const parts: string[] = []
-  const { size } = found.refit.nodes
+  const { size } = failover.refit.nodes
   if (size > 0) {
-    parts.push(
-      `${size === 1 ? '1 VM starts' : `all ${size} VMs start`} again, ${tightest(fleet, found)}`,
-    )
+    const vmsStart = size === 1 ? '1 VM starts' : `all ${size} VMs start`
+    parts.push(`${vmsStart} again, ${describeFullestNode(fleet, failover)}`)
   }
 
   if (volumes.reduced > 0) {
@@ -221,35 +237,47 @@ function proofText({ fleet, found, loss, vms, volumes }: Told): string {
 }
 
 /** Of the nodes that receive VMs, the one with the smallest free share. */
-function tightest(fleet: Fleet, { free, refit: { nodes } }: FailoverPlacement): string {
+function describeFullestNode(fleet: Fleet, { free, refit: { nodes } }: FailoverPlacement): string {
   const columns = countedColumns(fleet)
-  let best = { node: -1, index: 0, share: Infinity }
+  let fullest = { node: -1, index: 0, share: Infinity }
   for (const node of new Set(nodes.values())) {
     for (const [index, column] of columns.entries()) {
       const capacity = fleet.columns[column]!.capacity[node]!
       const share = capacity > 0 ? free(node, index) / capacity : Infinity
-      if (share < best.share) best = { node, index, share }
+      if (share < fullest.share) fullest = { node, index, share }
     }
   }
 
-  if (best.node < 0) return 'with capacity to spare'
+  if (fullest.node < 0) return 'with capacity to spare'
 
-  const { name } = fleet.columns[columns[best.index]!]!
-  const spare = formatColumnAmount(name, Math.max(0, free(best.node, best.index)))
-  return `the fullest node ${fleet.nodes[best.node]!.name} with ${spare} to spare`
+  const { name } = fleet.columns[columns[fullest.index]!]!
+  const spare = formatColumnAmount(name, Math.max(0, free(fullest.node, fullest.index)))
+  return `the fullest node ${fleet.nodes[fullest.node]!.name} with ${spare} to spare`
 }
 
-function breakText({ breaks, found, loss, vms, shortages, volumes }: Told): string {
+function describeFailure({
+  breaks,
+  found: failover,
+  loss,
+  vms,
+  shortages,
+  volumes,
+}: LossOutcome): string {
   const parts: string[] = []
-  const { left } = found.refit
-  if (left.length > 0) {
-    const all = vms.homeless.length
-    const short = shortages.map(({ missing, resource }) => formatShortage(resource, missing))
-    const lack = short.length > 0 ? `: ${short.join(' and ')} short` : ''
-    const proof = found.proof ? `proven, ${found.proof}` : 'not proven, but no placement was found'
-    const find = all === 1 ? 'finds' : 'find'
-    const what = short.length > 0 ? 'room' : 'node'
-    parts.push(`${left.length} of ${plural(all, 'VM')} ${find} no ${what}${lack} (${proof})`)
+  const { left: unplaced } = failover.refit
+  if (unplaced.length > 0) {
+    const total = vms.homeless.length
+    const amounts = shortages.map(({ missing, resource }) => formatShortage(resource, missing))
+    const shortfall = amounts.length > 0 ? `: ${amounts.join(' and ')} short` : ''
+    const proof = failover.proof
+      ? `proven, ${failover.proof}`
+      : 'not proven, but no placement was found'
+
+    const verb = total === 1 ? 'finds' : 'find'
+    const noun = amounts.length > 0 ? 'room' : 'node'
+    parts.push(
+      `${unplaced.length} of ${plural(total, 'VM')} ${verb} no ${noun}${shortfall} (${proof})`,
+    )
   }
 
   if (vms.cutOff.length > 0) parts.push(`${plural(vms.cutOff.length, 'VM')} lose their volumes`)

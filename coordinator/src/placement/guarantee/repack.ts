@@ -5,7 +5,7 @@
 import type { Fleet, PlacedVm } from '../fleet/index.ts'
 import { allowedRows } from './rules.ts'
 
-/** What is free on each node, column by column; only the columns that count. */
+/** The free capacity of each node, in the columns that `countedColumns` selects. */
 export interface FreeCapacity {
   /** Indexes into `Fleet.columns`. */
   readonly columns: readonly number[]
@@ -18,28 +18,28 @@ export interface FreeCapacity {
 /** A VM that needs a node. */
 export interface DisplacedVm {
   readonly vm: PlacedVm
-  /** The VM's demand, by position in `Room.columns`. */
+  /** The VM's demand, by position in `FreeCapacity.columns`. */
   readonly needs: readonly number[]
-  /** The only node rows it may go to; undefined leaves it to the mask. */
+  /** The node rows with the VM's data, if it requires local replicas. The mask applies as well. */
   readonly near: readonly number[] | undefined
   readonly mask: Uint8Array | undefined
   readonly priority: number
 }
 
-/** Where VMs go. */
 export interface RepackResult {
   /** Node row by VM name. */
   readonly nodes: ReadonlyMap<string, number>
+  /** The VMs that did not fit. */
   readonly left: readonly DisplacedVm[]
-  /** Whether every way was tried, so that not all of them fit anyhow. */
+  /** Whether an exhaustive search proved that the VMs cannot all fit. */
   readonly exhausted: boolean
 }
 
-/** Columns that decide about the capacity after a loss: those with standbys, or all without any. */
+/** The columns checked after a loss: those with a failover reserve, or all if none has one. */
 export function countedColumns({ columns }: Fleet): number[] {
   const all = columns.map((_, index) => index)
-  const kept = all.filter((index) => columns[index]!.reserve !== undefined)
-  return kept.length > 0 ? kept : all
+  const reserved = all.filter((index) => columns[index]!.reserve !== undefined)
+  return reserved.length > 0 ? reserved : all
 }
 
 /** The free capacity without the nodes in `lost`. Failover reservations count as free. */
@@ -58,7 +58,7 @@ export function capacityAfterLoss(
   return { columns: counted, free, closed: lost }
 }
 
-/** What a VM needs of the columns that count. */
+/** A VM's demand in each of these columns. */
 export function vmResourceNeeds({ amounts }: PlacedVm, columns: readonly number[]): number[] {
   return columns.map((column) => {
     let sum = 0
@@ -70,7 +70,7 @@ export function vmResourceNeeds({ amounts }: PlacedVm, columns: readonly number[
   })
 }
 
-/** Takes (or with -1 gives back) what a VM needs on a node. */
+/** Subtracts a VM's demand from a node's free capacity, or adds it back if `sign` is -1. */
 export function takeCapacity(
   { free }: FreeCapacity,
   node: number,
@@ -80,7 +80,7 @@ export function takeCapacity(
   for (let i = 0; i < needs.length; i++) free[i]![node]! -= sign * needs[i]!
 }
 
-/** Whether a node has what is needed. */
+/** Whether a node accepts VMs and has enough free capacity for the demand. */
 export function hasCapacity(
   { closed, free }: FreeCapacity,
   node: number,
@@ -96,49 +96,49 @@ export function hasCapacity(
 }
 
 /** Maximum VMs for an exhaustive search, and maximum placements that it evaluates. */
-const SMALL = 24
-const MOST_LOOKS = 400_000
+const MAX_EXHAUSTIVE_VMS = 24
+const MAX_SEARCH_STEPS = 400_000
 
-/** Places as many as it can, and takes what they need from `capacity`. */
-export function repackVms(room: FreeCapacity, vms: readonly DisplacedVm[]): RepackResult {
-  const scale = room.free.map(mostOf)
+/** Places as many VMs as possible, and subtracts their demand from `freeCapacity`. */
+export function repackVms(freeCapacity: FreeCapacity, vms: readonly DisplacedVm[]): RepackResult {
+  const scale = freeCapacity.free.map(largestOf)
   const bySize = [...vms].sort((a, b) => sizeOf(b, scale) - sizeOf(a, scale))
-  const greedy = placeAll(room, bySize, scale)
+  const greedy = placeByBestFit(freeCapacity, bySize, scale)
   if (greedy.left.length === 0) return { ...greedy, exhausted: false }
 
-  withdraw(room, vms, greedy.nodes)
+  undoPlacements(freeCapacity, vms, greedy.nodes)
 
-  if (vms.length <= SMALL) {
-    const { exhausted, nodes } = tryAll(room, bySize)
+  if (vms.length <= MAX_EXHAUSTIVE_VMS) {
+    const { exhausted, nodes } = searchExhaustively(freeCapacity, bySize)
     if (nodes) return { nodes, left: [], exhausted: false }
-    return { ...placeAll(room, byPriority(bySize), scale), exhausted }
+    return { ...placeByBestFit(freeCapacity, byPriority(bySize), scale), exhausted }
   }
 
-  return { ...placeAll(room, byPriority(bySize), scale), exhausted: false }
+  return { ...placeByBestFit(freeCapacity, byPriority(bySize), scale), exhausted: false }
 }
 
-/** The greatest, at least 1. */
-function mostOf(values: Float64Array): number {
-  let most = 1
-  for (let at = 0; at < values.length; at++) {
-    if (values[at]! > most) most = values[at]!
+/** The largest value, but at least 1, so that it is a safe divisor. */
+function largestOf(values: Float64Array): number {
+  let largest = 1
+  for (let index = 0; index < values.length; index++) {
+    if (values[index]! > largest) largest = values[index]!
   }
 
-  return most
+  return largest
 }
 
-function withdraw(
-  room: FreeCapacity,
+function undoPlacements(
+  freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
   nodes: ReadonlyMap<string, number>,
 ): void {
   for (const { vm, needs } of vms) {
     const node = nodes.get(vm.name)
-    if (node !== undefined) takeCapacity(room, node, needs, -1)
+    if (node !== undefined) takeCapacity(freeCapacity, node, needs, -1)
   }
 }
 
-/** Sorting keeps the order of equals, so within one priority the biggest stay first. */
+/** The sort is stable, so within one priority the biggest VMs stay first. */
 function byPriority(vms: readonly DisplacedVm[]): DisplacedVm[] {
   return [...vms].sort((a, b) => b.priority - a.priority)
 }
@@ -149,98 +149,111 @@ function sizeOf({ needs }: DisplacedVm, scale: readonly number[]): number {
   return size
 }
 
-function placeAll(
-  room: FreeCapacity,
+function placeByBestFit(
+  freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
   scale: readonly number[],
 ): Pick<RepackResult, 'nodes' | 'left'> {
   const nodes = new Map<string, number>()
-  const left: DisplacedVm[] = []
-  let before: { homeless: DisplacedVm; node: number } | undefined
-  for (const homeless of vms) {
+  const unplaced: DisplacedVm[] = []
+  let previous: { homeless: DisplacedVm; node: number } | undefined
+  for (const displaced of vms) {
     // The best-fit node only gets tighter, so it is also the best for the next identical VM.
-    const again = before && alike(before.homeless, homeless) ? before.node : -1
-    const fits = again >= 0 && hasCapacity(room, again, homeless.needs)
-    const node = fits ? again : tightest(room, homeless, scale)
+    const previousNode =
+      previous && areInterchangeable(previous.homeless, displaced) ? previous.node : -1
+
+    const fits = previousNode >= 0 && hasCapacity(freeCapacity, previousNode, displaced.needs)
+    const node = fits ? previousNode : bestFitNode(freeCapacity, displaced, scale)
     if (node < 0) {
-      left.push(homeless)
+      unplaced.push(displaced)
     } else {
-      nodes.set(homeless.vm.name, node)
-      takeCapacity(room, node, homeless.needs, 1)
-      before = { homeless, node }
+      nodes.set(displaced.vm.name, node)
+      takeCapacity(freeCapacity, node, displaced.needs, 1)
+      previous = { homeless: displaced, node }
     }
   }
 
-  return { nodes, left }
+  return { nodes, left: unplaced }
 }
 
-function alike(a: DisplacedVm, b: DisplacedVm): boolean {
+function areInterchangeable(a: DisplacedVm, b: DisplacedVm): boolean {
   if (a.mask !== b.mask || a.near || b.near) return false
   return a.needs.every((need, index) => need === b.needs[index])
 }
 
 /** The node with the least free capacity afterward; -1 if the VM fits on none. */
-function tightest(room: FreeCapacity, homeless: DisplacedVm, scale: readonly number[]): number {
+function bestFitNode(
+  freeCapacity: FreeCapacity,
+  displaced: DisplacedVm,
+  scale: readonly number[],
+): number {
   let best = -1
-  let least = Infinity
+  let leastSpare = Infinity
 
-  const look = (node: number) => {
-    if (homeless.mask && homeless.mask[node] !== 1) return
-    if (!hasCapacity(room, node, homeless.needs)) return
+  const consider = (node: number) => {
+    if (displaced.mask && displaced.mask[node] !== 1) return
+    if (!hasCapacity(freeCapacity, node, displaced.needs)) return
 
     let spare = 0
-    for (let i = 0; i < scale.length; i++) spare += room.free[i]![node]! / scale[i]!
-    if (spare >= least) return
+    for (let i = 0; i < scale.length; i++) spare += freeCapacity.free[i]![node]! / scale[i]!
+    if (spare >= leastSpare) return
 
     best = node
-    least = spare
+    leastSpare = spare
   }
 
-  const rows = homeless.near ?? (homeless.mask && allowedRows(homeless.mask))
+  const rows = displaced.near ?? (displaced.mask && allowedRows(displaced.mask))
   if (rows) {
-    for (const node of rows) look(node)
+    for (const node of rows) consider(node)
   } else {
-    for (let node = 0; node < room.closed.length; node++) look(node)
+    for (let node = 0; node < freeCapacity.closed.length; node++) consider(node)
   }
 
   return best
 }
 
-/** Tries every way to place all of them, as long as the patience lasts. */
-function tryAll(
-  room: FreeCapacity,
+/** Backtracks to find nodes for all the VMs, and gives up after MAX_SEARCH_STEPS. */
+function searchExhaustively(
+  freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
 ): { nodes: Map<string, number> | undefined; exhausted: boolean } {
   const nodes = new Map<string, number>()
-  const bound = vms.filter(({ mask, near }) => mask !== undefined || near !== undefined)
-  const free = bound.length === 0
-  const everywhere = bound.length < vms.length ? Array.from(room.closed, (_, node) => node) : []
-  let looks = MOST_LOOKS
+  const constrained = vms.filter(
+    ({ mask, near: dataNodes }) => mask !== undefined || dataNodes !== undefined,
+  )
 
-  function next(index: number): boolean {
+  const unconstrained = constrained.length === 0
+  const allNodes =
+    constrained.length < vms.length ? Array.from(freeCapacity.closed, (_, node) => node) : []
+
+  let stepsLeft = MAX_SEARCH_STEPS
+
+  function placeFrom(index: number): boolean {
     if (index === vms.length) return true
 
-    const { vm, mask, near, needs } = vms[index]!
+    const { vm, mask, near: dataNodes, needs } = vms[index]!
     const tried = new Set<string>()
-    for (const node of near ?? (mask && allowedRows(mask)) ?? everywhere) {
-      if (--looks < 0) return false
-      if ((mask && mask[node] !== 1) || !hasCapacity(room, node, needs)) continue
+    for (const node of dataNodes ?? (mask && allowedRows(mask)) ?? allNodes) {
+      if (--stepsLeft < 0) return false
+      if ((mask && mask[node] !== 1) || !hasCapacity(freeCapacity, node, needs)) continue
 
       // If every VM may go anywhere, nodes with equal free capacity are interchangeable.
-      const sort = free ? room.free.map((row) => row[node]).join(' ') : String(node)
-      if (tried.has(sort)) continue
+      const equivalenceKey = unconstrained
+        ? freeCapacity.free.map((row) => row[node]).join(' ')
+        : String(node)
+      if (tried.has(equivalenceKey)) continue
 
-      tried.add(sort)
-      takeCapacity(room, node, needs, 1)
+      tried.add(equivalenceKey)
+      takeCapacity(freeCapacity, node, needs, 1)
       nodes.set(vm.name, node)
-      if (next(index + 1)) return true
+      if (placeFrom(index + 1)) return true
 
-      takeCapacity(room, node, needs, -1)
+      takeCapacity(freeCapacity, node, needs, -1)
     }
 
     return false
   }
 
-  const found = next(0)
-  return { nodes: found ? nodes : undefined, exhausted: !found && looks >= 0 }
+  const found = placeFrom(0)
+  return { nodes: found ? nodes : undefined, exhausted: !found && stepsLeft >= 0 }
 }

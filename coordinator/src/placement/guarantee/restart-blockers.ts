@@ -5,38 +5,41 @@ import { formatColumnAmount } from './format.ts'
 import type { DisplacedVm } from './repack.ts'
 import { allowedRows, maskAllows, type PlacedRules, rowsIn } from './rules.ts'
 
-/** One clause about a VM for which no node was found among those that are not `lost`. */
+/** Explains in one clause why none of the surviving nodes can run a VM. */
 export function whyCannotRestart(
   fleet: Fleet,
   rules: PlacedRules,
-  { vm, mask, near }: Pick<DisplacedVm, 'vm' | 'mask' | 'near'>,
+  { vm, mask, near: dataNodes }: Pick<DisplacedVm, 'vm' | 'mask' | 'near'>,
   lost: Uint8Array,
 ): string {
-  const isLeft = (node: number) => lost[node] !== 1
-  const leftCount = fleet.nodeCount - rowsIn(lost).length
-  const allowed = mask ? allowedRows(mask).filter(isLeft).length : leftCount
-  const beside = near?.filter((node) => isLeft(node) && maskAllows(mask, node)).length ?? allowed
+  const survives = (node: number) => lost[node] !== 1
+  const survivorCount = fleet.nodeCount - rowsIn(lost).length
+  const allowedCount = mask ? allowedRows(mask).filter(survives).length : survivorCount
+  const allowedWithDataCount =
+    dataNodes?.filter((node) => survives(node) && maskAllows(mask, node)).length ?? allowedCount
 
   // A forbidden node with free capacity is more informative than a full one.
-  const forbidden = mask && firstForbidden(fleet, vm, mask, lost)
+  const forbiddenNode = mask && firstForbidden(fleet, vm, mask, lost)
   const need = describeVmNeeds(fleet, vm)
-  const rule = forbidden === undefined ? null : rules.vm(vm.name).whyNot?.(forbidden)
+  const rule = forbiddenNode === undefined ? null : rules.vm(vm.name).whyNot?.(forbiddenNode)
   const because = rule ? `: ${rule}` : ''
-  if (allowed === 0 && forbidden !== undefined) {
-    return `its rules allow none of the ${plural(leftCount, 'node')} left${because}`
+
+  if (allowedCount === 0 && forbiddenNode !== undefined) {
+    return `its rules allow none of the ${plural(survivorCount, 'node')} left${because}`
   }
 
-  if (beside < allowed) {
+  if (allowedWithDataCount < allowedCount) {
     return `it requires local replicas, and no remaining node with them has capacity for its ${need}`
   }
 
-  if (forbidden !== undefined) {
+  if (forbiddenNode !== undefined) {
     return `no remaining node that its rules allow has capacity for its ${need}${because}`
   }
 
   return `no remaining node has capacity for its ${need}`
 }
 
+/** The first surviving node that has capacity for the VM but that the VM's rules exclude. */
 function firstForbidden(
   fleet: Fleet,
   vm: PlacedVm,
@@ -44,20 +47,20 @@ function firstForbidden(
   lost: Uint8Array,
 ): number | undefined {
   for (let node = 0; node < fleet.nodeCount; node++) {
-    if (lost[node] !== 1 && mask[node] !== 1 && hasRoom(fleet, vm, node)) return node
+    if (lost[node] !== 1 && mask[node] !== 1 && hasCapacity(fleet, vm, node)) return node
   }
 
   return undefined
 }
 
-function hasRoom({ columns }: Fleet, { amounts }: PlacedVm, node: number): boolean {
+function hasCapacity({ columns }: Fleet, { amounts }: PlacedVm, node: number): boolean {
   return amounts.every(({ amount, column }) => {
     const { capacity, used } = columns[column]!
     return amount === 0 || capacity[node]! - used[node]! >= amount
   })
 }
 
-/** What a VM needs, in words. */
+/** Formats a VM's resource demand, such as "4 GiB of memory and 2 CPUs". */
 export function describeVmNeeds({ columns }: Fleet, { amounts }: PlacedVm): string {
   return amounts
     .filter(({ amount }) => amount > 0)

@@ -36,38 +36,41 @@ export interface ReplicaConstraints {
   readonly spread: readonly DomainRule[]
 }
 
-/** The rules of everything that has a place, by name. */
+/** The rules of all placed VMs and volumes, by name. */
 export interface PlacedRules {
   /** 1 for every node row that is offline; undefined if none is. */
   readonly gone: Uint8Array | undefined
   vm(name: string): VmRules
   votes(name: string): VolumeVotes
-  /** Dearer to ask for than the votes. */
+  /** Where a volume's replicas may be placed. More expensive to call than `votes`. */
   room(name: string): ReplicaConstraints
   /** Volume names that include every volume with a tiebreaker on the node. */
   votesOn(node: number): Iterable<string>
 }
 
-const ROWS = new WeakMap<Uint8Array, readonly number[]>()
+const ROWS_BY_MASK = new WeakMap<Uint8Array, readonly number[]>()
 
-/** The rows that a mask lets pass, in order. Many masks have a handful among thousands. */
+/**
+ * The rows that a mask allows, in order; often a handful among thousands. The result is cached, so
+ * the mask must not change afterward.
+ */
 export function allowedRows(mask: Uint8Array): readonly number[] {
-  const known = ROWS.get(mask)
-  if (known) return known
+  const cached = ROWS_BY_MASK.get(mask)
+  if (cached) return cached
 
   const rows = rowsIn(mask)
-  ROWS.set(mask, rows)
+  ROWS_BY_MASK.set(mask, rows)
   return rows
 }
 
-/** The rows of a mask that goes on to change. */
+/** Like `allowedRows` but uncached, for masks that may still change. */
 export function rowsIn(mask: Uint8Array): number[] {
   const rows: number[] = []
   for (let row = mask.indexOf(1); row >= 0; row = mask.indexOf(1, row + 1)) rows.push(row)
   return rows
 }
 
-/** Whether a mask lets a row pass. */
+/** An undefined mask allows every row. */
 export function maskAllows(mask: Uint8Array | undefined, row: number): boolean {
   return mask === undefined || mask[row] === 1
 }

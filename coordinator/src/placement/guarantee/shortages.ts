@@ -8,31 +8,37 @@ import type { DisplacedVm, FreeCapacity } from './repack.ts'
 import { allowedRows, maskAllows } from './rules.ts'
 
 /**
- * Why not all of the VMs can have capacity, whatever is tried: one of them is bigger than every
- * node left, all together are bigger than what is left, or there are more big ones than slots for
- * them. Null if that is not certain. `capacity` is what is left before any of them is placed.
+ * Tries to prove that the VMs cannot all fit: one fits on no remaining node, their total demand
+ * exceeds the free capacity, or there are more large VMs than slots of that size. Returns the
+ * reason, or null if no proof applies. `freeCapacity` is the state before any of them is placed.
  */
 export function whyImpossible(
   fleet: Fleet,
-  room: FreeCapacity,
+  freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
 ): string | null {
-  const bigger = vms.find((one) => !someCandidate(room, one, (node) => fits(room, one, node)))
-  if (bigger) {
-    const can = someCandidate(room, bigger, () => true) ? 'can' : 'may'
-    return `no remaining node ${can} take ${bigger.vm.name}`
+  const unplaceable = vms.find(
+    (displaced) =>
+      !someCandidate(freeCapacity, displaced, (node) => fits(freeCapacity, displaced, node)),
+  )
+  if (unplaceable) {
+    const verb = someCandidate(freeCapacity, unplaceable, () => true) ? 'can' : 'may'
+    return `no remaining node ${verb} take ${unplaceable.vm.name}`
   }
 
-  for (const [index, column] of room.columns.entries()) {
+  for (const [index, column] of freeCapacity.columns.entries()) {
     const { name } = fleet.columns[column]!
-    const needs = vms.map((one) => one.needs[index]!).filter((need) => need > 0)
-    const wanted = needs.reduce((sum, need) => sum + need, 0)
-    if (wanted > sumOf(room, index, 0)) return `the remaining nodes have too little ${name}`
+    const needs = vms.map((displaced) => displaced.needs[index]!).filter((need) => need > 0)
+    const totalNeed = needs.reduce((sum, need) => sum + need, 0)
+    if (totalNeed > totalFree(freeCapacity, index, 0)) {
+      return `the remaining nodes have too little ${name}`
+    }
 
     for (const size of new Set(needs)) {
-      const big = needs.filter((need) => need >= size).length
-      if (big > sumOf(room, index, size)) {
-        return `${big} VMs each need an amount of ${name} that fits only ${times(sumOf(room, index, size))}`
+      const vmCount = needs.filter((need) => need >= size).length
+      const slots = totalFree(freeCapacity, index, size)
+      if (vmCount > slots) {
+        return `${vmCount} VMs each need an amount of ${name} that fits only ${times(slots)}`
       }
     }
   }
@@ -45,11 +51,11 @@ function times(count: number): string {
 }
 
 /** A column's free capacity across all nodes; with a size, how many times that size fits. */
-function sumOf({ closed, free }: FreeCapacity, index: number, size: number): number {
+function totalFree({ closed, free }: FreeCapacity, index: number, size: number): number {
   let sum = 0
   for (let node = 0; node < closed.length; node++) {
-    const left = closed[node] === 1 ? 0 : Math.max(0, free[index]![node]!)
-    sum += size > 0 ? Math.floor(left / size) : left
+    const available = closed[node] === 1 ? 0 : Math.max(0, free[index]![node]!)
+    sum += size > 0 ? Math.floor(available / size) : available
   }
 
   return sum
@@ -58,14 +64,14 @@ function sumOf({ closed, free }: FreeCapacity, index: number, size: number): num
 /** Whether any of a VM's candidate nodes matches. Builds no list, since there may be very many. */
 function someCandidate(
   { closed }: FreeCapacity,
-  { mask, near }: DisplacedVm,
-  isRight: (node: number) => boolean,
+  { mask, near: dataNodes }: DisplacedVm,
+  matches: (node: number) => boolean,
 ): boolean {
-  const rows = near ?? (mask && allowedRows(mask))
+  const rows = dataNodes ?? (mask && allowedRows(mask))
   const count = rows?.length ?? closed.length
-  for (let at = 0; at < count; at++) {
-    const node = rows?.[at] ?? at
-    if (closed[node] !== 1 && maskAllows(mask, node) && isRight(node)) return true
+  for (let index = 0; index < count; index++) {
+    const node = rows?.[index] ?? index
+    if (closed[node] !== 1 && maskAllows(mask, node) && matches(node)) return true
   }
 
   return false
@@ -76,26 +82,26 @@ function fits({ free }: FreeCapacity, { needs }: DisplacedVm, node: number): boo
 }
 
 /**
- * How much more there would have to be for those left over: each on the node that lacks least.
- * `capacity` is what is left after all others are placed; it is used up.
+ * Computes the extra capacity that the unplaced VMs need, assigning each to the node with the
+ * smallest shortfall. `freeCapacity` is the state after placing all other VMs, and is modified.
  */
 export function computeShortages(
   fleet: Fleet,
-  room: FreeCapacity,
-  left: readonly DisplacedVm[],
+  freeCapacity: FreeCapacity,
+  unplaced: readonly DisplacedVm[],
   where: string,
 ): Shortage[] {
   const missing = new Map<string, number>()
-  for (const homeless of left) {
-    const node = nearest(fleet, room, homeless)
+  for (const displaced of unplaced) {
+    const node = nodeWithLeastShortfall(fleet, freeCapacity, displaced)
     if (node < 0) continue
 
-    for (const [index, need] of homeless.needs.entries()) {
-      const free = Math.max(0, room.free[index]![node]!)
-      room.free[index]![node] = Math.max(0, free - need)
+    for (const [index, need] of displaced.needs.entries()) {
+      const free = Math.max(0, freeCapacity.free[index]![node]!)
+      freeCapacity.free[index]![node] = Math.max(0, free - need)
       if (need <= free) continue
 
-      const resource = columnResourceName(fleet.columns[room.columns[index]!]!.name)
+      const resource = columnResourceName(fleet.columns[freeCapacity.columns[index]!]!.name)
       missing.set(resource, (missing.get(resource) ?? 0) + need - free)
     }
   }
@@ -104,20 +110,24 @@ export function computeShortages(
 }
 
 /** The node with the smallest shortfall relative to its capacity. */
-function nearest(fleet: Fleet, room: FreeCapacity, homeless: DisplacedVm): number {
+function nodeWithLeastShortfall(
+  fleet: Fleet,
+  freeCapacity: FreeCapacity,
+  displaced: DisplacedVm,
+): number {
   let best = -1
-  let least = Infinity
-  someCandidate(room, homeless, (node) => {
-    let lacks = 0
-    for (const [index, need] of homeless.needs.entries()) {
-      const { capacity } = fleet.columns[room.columns[index]!]!
-      const short = need - Math.max(0, room.free[index]![node]!)
-      if (short > 0) lacks += short / Math.max(1, capacity[node]!)
+  let leastShortfall = Infinity
+  someCandidate(freeCapacity, displaced, (node) => {
+    let shortfall = 0
+    for (const [index, need] of displaced.needs.entries()) {
+      const { capacity } = fleet.columns[freeCapacity.columns[index]!]!
+      const missing = need - Math.max(0, freeCapacity.free[index]![node]!)
+      if (missing > 0) shortfall += missing / Math.max(1, capacity[node]!)
     }
 
-    if (lacks < least) {
+    if (shortfall < leastShortfall) {
       best = node
-      least = lacks
+      leastShortfall = shortfall
     }
 
     return false

@@ -3,19 +3,21 @@ import { enablesQuorum, isMajority } from '../../state/index.ts'
 import type { Fleet, PlacedVolume } from '../fleet/index.ts'
 import type { VolumeVotes } from './rules.ts'
 
-/** What is left of a volume. */
+/** The state of a volume after a loss of nodes. */
 export interface VolumeSurvival {
   /** Diskful replicas on the surviving nodes. */
   readonly replicas: number
-  /** Those of them with the newest data. */
+  /** Surviving replicas that are up to date. */
   readonly upToDate: number
   readonly votes: number
   readonly allVotes: number
-  /** Whether it can be used: it has its data and, where a majority is asked for, has that too. */
+  /**
+   * Whether the volume has an up-to-date replica and, if quorum is enabled, a majority of votes.
+   */
   readonly usable: boolean
 }
 
-/** Looks at a volume; `lost` has 1 for every node row that is lost. */
+/** Counts a volume's surviving replicas and votes. `lost` has 1 for every lost node row. */
 export function evaluateVolumeSurvival(
   { poolNode }: Fleet,
   volume: PlacedVolume,
@@ -37,11 +39,11 @@ export function evaluateVolumeSurvival(
   }
 
   const allVotes = volume.pools.length + tiebreakers.length
-  const majority = !enablesQuorum(quorumMode, allVotes) || isMajority(votes, allVotes)
-  return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && majority }
+  const quorumSatisfied = !enablesQuorum(quorumMode, allVotes) || isMajority(votes, allVotes)
+  return { replicas, upToDate, votes, allVotes, usable: upToDate > 0 && quorumSatisfied }
 }
 
-/** Rows of the nodes left that have the newest data of a volume. */
+/** Rows of the surviving nodes that have an up-to-date replica of a volume. */
 export function nodesWithData(
   { poolNode }: Fleet,
   { pools }: PlacedVolume,

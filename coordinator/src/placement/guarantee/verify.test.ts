@@ -22,7 +22,7 @@ const FOUR: readonly NodeLine[] = [
   ['n4', 16, 'c'],
 ]
 
-/** What a proof says, line by line. */
+/** The summary lines of a verification. */
 function told(fleet: Fleet, label = 'rack', losses = 1, rules = createTestRules()): string[] {
   return verifyLoss(fleet, rules, label, losses).checks.map(
     ({ holds, impossible, summary }) =>
@@ -31,7 +31,7 @@ function told(fleet: Fleet, label = 'rack', losses = 1, rules = createTestRules(
 }
 
 describe('the loss of each rack', () => {
-  it('is survived by recorded standbys', () => {
+  it('is survived by using the assigned failover nodes', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
     putVm(fleet, 'db', 6, 'n2', { failoverNode: 'n3' })
@@ -43,7 +43,7 @@ describe('the loss of each rack', () => {
     ])
   })
 
-  it('is survived without standbys where there is room', () => {
+  it('is survived without failover nodes if there is enough free capacity', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')
     putVm(fleet, 'db', 12, 'n2')
@@ -56,7 +56,7 @@ describe('the loss of each rack', () => {
     ])
   })
 
-  it('tells what is missing, and that it is proven', () => {
+  it('reports the missing capacity, and that the shortage is proven', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')
     putVm(fleet, 'db', 12, 'n2')
@@ -76,14 +76,14 @@ describe('the loss of each rack', () => {
     })
   })
 
-  it('tries every way for a few machines, where the biggest first does not do', () => {
+  it('searches exhaustively for a few VMs if largest-first packing fails', () => {
     const fleet = createTestFleet([
       ['n1', 64, 'a'],
       ['n2', 10, 'b'],
       ['n3', 10, 'b'],
     ])
 
-    // The biggest first makes 4+4 and 3+3+3 of them; all fit as 4+3+3 twice.
+    // Largest-first packing gives 4+4 and 3+3+3, but all VMs fit as 4+3+3 twice.
     for (const [index, gib] of [4, 4, 3, 3, 3, 3].entries()) putVm(fleet, `m${index}`, gib, 'n1')
     expect(verifyLoss(fleet, createTestRules(), 'rack').checks[0]!.holds).toBe(true)
     putVm(fleet, 'more', 1, 'n1')
@@ -102,7 +102,7 @@ describe('the loss of each rack', () => {
     expect(verifyLoss(fleet, rules, 'rack').checks[0]!.holds).toBe(holds)
   })
 
-  it('counts votes: data alone is no quorum', () => {
+  it('is not survived by a volume that keeps its data but loses quorum', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'two', 10, ['n1', 'n3'])
     putVolume(fleet, 'near', 10, ['n1', 'n2', 'n3'])
@@ -125,7 +125,7 @@ describe('the loss of each rack', () => {
     expect(b!.summary).toBe('rack=b: 2 volumes keep data and quorum with fewer replicas')
   })
 
-  it('does not take a stale replica for the data', () => {
+  it('is not survived by a volume that keeps only an outdated replica', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
     const rules = createTestRules({ volumes: { data: { stale: [2] } } })
@@ -134,7 +134,7 @@ describe('the loss of each rack', () => {
     ])
   })
 
-  it('promises nothing to machines no guarantee covers, and says so', () => {
+  it('reports the VMs that no guarantee covers, without counting them as violations', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'local', 10, ['n1'])
     putVm(fleet, 'ci', 8, 'n1', { volumes: ['local'] })
@@ -144,7 +144,7 @@ describe('the loss of each rack', () => {
     expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
   })
 
-  it('starts machines only beside their data, if they have to be there', () => {
+  it('restarts VMs that require local replicas only on nodes with their data', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
     putVm(fleet, 'db', 8, 'n1', { volumes: ['data'] })
@@ -155,7 +155,7 @@ describe('the loss of each rack', () => {
     expect(told(fleet)[0]).toContain('1 VM starts again')
   })
 
-  it('loses hosts without the label together', () => {
+  it('treats nodes without the label as one failure domain', () => {
     const fleet = createTestFleet([
       ['n1', 16, ''],
       ['n2', 16, ''],
@@ -169,7 +169,7 @@ describe('the loss of each rack', () => {
 })
 
 describe('several losses', () => {
-  it('of single hosts follow from those of racks: a standby in another rack covers both', () => {
+  it('a failover node in another rack covers both rack loss and node loss', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
     putVm(fleet, 'db', 8, 'n2', { failoverNode: 'n3' })
@@ -183,7 +183,7 @@ describe('several losses', () => {
     }
   })
 
-  it('at once are every set of domains', () => {
+  it('simultaneous losses are checked for every combination of domains', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n2' })
     putVm(fleet, 'mail', 8, 'n3')
@@ -201,7 +201,7 @@ describe('several losses', () => {
     ])
   })
 
-  it('too many to judge all: those with the most on them', () => {
+  it('only the fullest domains are checked if there are too many combinations', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n2')
     putVm(fleet, 'mail', 8, 'n4')
@@ -212,18 +212,24 @@ describe('several losses', () => {
   })
 })
 
-describe('what is left of a volume', () => {
+describe('a volume after a loss of nodes', () => {
   const cases: [name: string, replicas: string, witness: string, lost: string, usable: boolean][] =
     [
-      ['one of one', 'n1', '', 'n1', false],
-      ['one of two', 'n1 n2', '', 'n1', true],
-      ['one of two, the witness there', 'n1 n2', 'n3', 'n1', true],
-      ['one of two, the witness lost as well', 'n1 n2', 'n3', 'n1 n3', false],
-      ['the witness alone', 'n1 n2', 'n3', 'n3', true],
-      ['one of three', 'n1 n2 n3', '', 'n1', true],
-      ['two of three', 'n1 n2 n3', '', 'n1 n2', false],
-      ['half of four', 'n1 n2 n3 n4', '', 'n1 n2', false],
-      ['half of four, the witness there', 'n1 n2 n3 n4', 'n5', 'n1 n2', true],
+      ['is unusable without its only replica', 'n1', '', 'n1', false],
+      ['survives losing one of two replicas', 'n1 n2', '', 'n1', true],
+      ['survives losing one of two replicas, with a tiebreaker', 'n1 n2', 'n3', 'n1', true],
+      ['is unusable without one of two replicas and the tiebreaker', 'n1 n2', 'n3', 'n1 n3', false],
+      ['survives losing only the tiebreaker', 'n1 n2', 'n3', 'n3', true],
+      ['survives losing one of three replicas', 'n1 n2 n3', '', 'n1', true],
+      ['is unusable without two of three replicas', 'n1 n2 n3', '', 'n1 n2', false],
+      ['is unusable without two of four replicas', 'n1 n2 n3 n4', '', 'n1 n2', false],
+      [
+        'survives losing two of four replicas, with a tiebreaker',
+        'n1 n2 n3 n4',
+        'n5',
+        'n1 n2',
+        true,
+      ],
     ]
 
   it.each(cases)('%s', (_name, replicas, tiebreaker, lost, usable) => {
@@ -280,7 +286,7 @@ const anyFleet = fc
     return { fleet, rules }
   })
 
-/** Tries every way to start the machines of a rack again. */
+/** Tries every way to restart the VMs of a rack. */
 function bruteForce(fleet: Fleet, rules: PlacedRules, rack: string): boolean {
   const lost = fleet.nodes.map(({ labels }) => labels.rack === rack)
   const free = fleet.nodes.map(
@@ -321,12 +327,12 @@ describe('the loss of many domains at once', () => {
     [2 ** 32 - 1, 1, 1],
   ]
 
-  it.each(cases)('%d: judges %d of %d sets', (losses, judged, sets) => {
+  it.each(cases)('%d losses: evaluates %d of %d domain sets', (losses, judged, sets) => {
     const proof = verifyLoss(fleet, createTestRules(), 'rack', losses)
     expect([proof.checks.length, proof.sets]).toEqual([judged, sets])
   })
 
-  it('judges the fullest of too many, and all of them by themselves', () => {
+  it('limits combinations to the fullest domains, but always checks every single loss', () => {
     const few = verifyLoss(fleet, createTestRules(), 'rack', 20)
     expect(few.sets).toBe(137846528820)
     expect(few.checks.length).toBeLessThan(20_000)
@@ -334,13 +340,13 @@ describe('the loss of many domains at once', () => {
     expect(verifyLoss(fleet, createTestRules(), 'rack', 1, { share: 1e-9 }).checks).toHaveLength(40)
   })
 
-  it('says nothing of a fleet without hosts', () => {
+  it('has no checks for a fleet without nodes', () => {
     expect(verifyLoss(createTestFleet([]), createTestRules(), 'rack').checks).toEqual([])
   })
 })
 
 describe('properties', () => {
-  it('verify says exactly what trying everything says, and every restart is possible', () => {
+  it('verifyLoss agrees with exhaustive search, and every restart that it plans fits', () => {
     let broken = 0
     fc.assert(
       fc.property(anyFleet, ({ fleet, rules }) => {

@@ -17,21 +17,21 @@ export interface LossCheck extends LossVerdict {
 /** The verdicts on all losses. */
 export interface LossProof {
   readonly checks: readonly LossCheck[]
-  /** Sets of domains there are; more than `checks` if only the fullest were judged. */
+  /** The number of possible domain sets; more than `checks` if only the fullest were evaluated. */
   readonly sets: number
 }
 
-/** How far to go. */
+/** Limits on the work of a verification. */
 export interface VerifyOptions {
-  /** Most sets of domains to judge; left out: what can be judged in about a second. */
+  /** Maximum domain sets to evaluate. Default: as many as take about a second. */
   readonly mostSets?: number
-  /** Part of that second; left out: all of it. */
+  /** The fraction of that second to spend. Default: 1. */
   readonly share?: number
 }
 
 /**
- * Judges the loss of every set of `losses` domains of a label; an empty label means single nodes.
- * Where there are too many sets, those of the domains with the most on them are judged.
+ * Evaluates the loss of every set of `losses` domains of a label; an empty label means single
+ * nodes. If there are too many sets, only those among the domains with the most VMs are evaluated.
  */
 export function verifyLoss(
   fleet: Fleet,
@@ -43,38 +43,43 @@ export function verifyLoss(
   const domains = createDomains(fleet, rules, lossLabel)
   const { list } = domains
   const size = Math.min(losses, list.length)
-  const most = mostSets ?? setsWorth(domains, size, share)
-  const sets = choose(list.length, size)
-  let among = list.length
-  while (among > size && choose(among, size) > most) among--
-  const heaviest = among < list.length ? heaviestOf(list, among) : [...list.keys()]
+  const maxSets = mostSets ?? affordableSets(domains, size, share)
+  const sets = binomial(list.length, size)
+
+  let candidateCount = list.length
+  while (candidateCount > size && binomial(candidateCount, size) > maxSets) candidateCount--
+  const heaviest =
+    candidateCount < list.length ? heaviestOf(list, candidateCount) : [...list.keys()]
+
   const mask = lostNodeMask(fleet, rules, [])
-  const checks = (size > 0 ? setsOf(heaviest, size) : []).map((set) => {
+  const checks = (size > 0 ? combinations(heaviest, size) : []).map((set) => {
     const lost = set.map((index) => list[index]!)
     const loss = combinedDomainLoss(domains, lost)
+
     for (const node of loss.nodes) mask[node] = 1
     const verdict = evaluateLoss(fleet, rules, loss, mask)
     for (const node of loss.nodes) mask[node] = rules.gone?.[node] ?? 0
+
     return { ...verdict, domains: lost.map(({ value }) => value) }
   })
 
   return { checks, sets }
 }
 
-/** Most sets, however small, and what judging all of them may cost: about a second. */
-const MOST_SETS = 16_384
-const MOST_WORK = 750_000
+/** Limits on the number of sets, and on the total work of evaluating them: about a second. */
+const MAX_SETS = 16_384
+const MAX_WORK = 750_000
 /** The work of checking a node, relative to that of one VM or volume. */
 const NODE_WORK = 1 / 8
 
-/** How many sets can be judged; never less than every domain by itself. */
-function setsWorth({ list, of }: Domains, size: number, share: number): number {
-  const standing = list.reduce((sum, { vms, volumes }) => sum + vms.length + volumes.length, 0)
-  const workEach = (size * standing) / list.length + of.length * NODE_WORK
-  return Math.max(list.length, Math.min(MOST_SETS, Math.floor((share * MOST_WORK) / workEach)))
+/** How many sets fit in the work budget; at least one per domain. */
+function affordableSets({ list, of: domainByNode }: Domains, size: number, share: number): number {
+  const workloadCount = list.reduce((sum, { vms, volumes }) => sum + vms.length + volumes.length, 0)
+  const workPerSet = (size * workloadCount) / list.length + domainByNode.length * NODE_WORK
+  return Math.max(list.length, Math.min(MAX_SETS, Math.floor((share * MAX_WORK) / workPerSet)))
 }
 
-/** Domains lost together as one loss. */
+/** Combines several domains into one simultaneous loss. */
 export function combinedDomainLoss({ label }: Domains, lost: readonly Domain[]): NodeSetLoss {
   return {
     name: lost.map(({ value }) => domainName(label, value)).join(' and '),
@@ -94,18 +99,18 @@ function heaviestOf(list: readonly Domain[], count: number): number[] {
 }
 
 /** Every set of `size` of the items. */
-function setsOf(items: readonly number[], size: number): number[][] {
+function combinations(items: readonly number[], size: number): number[][] {
   if (size === 0) return [[]]
   if (size > items.length) return []
   return items.flatMap((first, index) =>
-    setsOf(items.slice(index + 1), size - 1).map((rest) => [first, ...rest]),
+    combinations(items.slice(index + 1), size - 1).map((rest) => [first, ...rest]),
   )
 }
 
-/** How many sets of `size` there are of `count` items; Infinity for very many. */
-function choose(count: number, size: number): number {
-  const few = Math.min(size, count - size)
+/** The number of ways to choose `size` of `count` items; Infinity on overflow. */
+function binomial(count: number, size: number): number {
+  const factors = Math.min(size, count - size)
   let sets = 1
-  for (let i = 0; i < few; i++) sets = (sets * (count - i)) / (i + 1)
+  for (let i = 0; i < factors; i++) sets = (sets * (count - i)) / (i + 1)
   return Math.round(sets)
 }

@@ -5,7 +5,7 @@ import type { Guarantee, GuaranteeMode, PlacementPolicy, PolicyScope } from '@ke
 import { policyId, type StateView } from '../../state/index.ts'
 import { DEFAULT_WEIGHTS } from '../choose/index.ts'
 
-/** A policy in which nothing is left open. */
+/** A policy with its defaults filled in. */
 export type EffectivePolicy = PlacementPolicy &
   Required<
     Pick<
@@ -18,23 +18,23 @@ export type EffectivePolicy = PlacementPolicy &
     >
   > & {
     /**
-     * Share of a thick pool that stays free, in hundredths: 0 unless a policy sets
-     * `minFreeDataPercent`, since a thick pool never promises more than it has.
+     * Percentage of a thick pool that stays free: 0 unless a policy sets `minFreeDataPercent`,
+     * since a thick pool is never overprovisioned.
      */
     readonly minFreeThickPercent: number
   }
 
-/** Whose policy is asked for. */
+/** Selects the policies that apply in addition to the cluster's. */
 export interface PolicySubject {
   /** Name of a class; empty or absent for none. */
   readonly storageClass?: string
-  /** Name of a tenant; empty or absent for the operator. */
+  /** Name of a tenant; empty or absent for the administrator's resources. */
   readonly tenant?: string
 }
 
 /** Four shared virtual CPUs per logical one. */
 export const DEFAULT_CPU_OVERCOMMIT_PERCENT = 400
-/** Part of a thin pool that must really be free for new volumes to be promised there. */
+/** Percentage of a thin pool that must be physically free for it to accept new volumes. */
 export const DEFAULT_MIN_FREE_DATA_PERCENT = 5
 /** Part of a thin pool's metadata space that stays free. */
 export const DEFAULT_MIN_FREE_METADATA_PERCENT = 10
@@ -50,7 +50,7 @@ export function newestPolicy(
   return state.policies.get(policyId(scope, name))?.versions.at(-1)
 }
 
-/** What holds for a volume of this class and tenant; without either, what holds for the cluster. */
+/** Merges the cluster's policy with those of the subject's storage class and tenant. */
 export function effectivePolicy(state: StateView, subject: PolicySubject = {}): EffectivePolicy {
   const { storageClass = '', tenant = '' } = subject
   return mergePolicies([
@@ -60,12 +60,12 @@ export function effectivePolicy(state: StateView, subject: PolicySubject = {}): 
   ])
 }
 
-/** Several policies as one, the widest scope first; what none of them says becomes a default. */
+/** Merges policies so that the narrowest scope wins. Fields that none of them sets get defaults. */
 export function mergePolicies(
   widestFirst: readonly (PlacementPolicy | undefined)[],
 ): EffectivePolicy {
   const policies = widestFirst.filter((policy) => policy !== undefined)
-  const said = <K extends keyof PlacementPolicy>(key: K) =>
+  const narrowestValue = <K extends keyof PlacementPolicy>(key: K) =>
     policies.findLast((policy) => policy[key] !== undefined)?.[key]
 
   const narrowest = policies.at(-1)
@@ -77,28 +77,29 @@ export function mergePolicies(
     ...(narrowest?.updatedAt !== undefined && { updatedAt: narrowest.updatedAt }),
     weights: Object.assign({ ...DEFAULT_WEIGHTS }, ...policies.map(({ weights }) => weights)),
     guarantees: strictest(policies.flatMap(({ guarantees }) => guarantees)),
-    cpuOvercommitPercent: said('cpuOvercommitPercent') ?? DEFAULT_CPU_OVERCOMMIT_PERCENT,
-    minFreeDataPercent: said('minFreeDataPercent') ?? DEFAULT_MIN_FREE_DATA_PERCENT,
-    minFreeThickPercent: said('minFreeDataPercent') ?? 0,
-    minFreeMetadataPercent: said('minFreeMetadataPercent') ?? DEFAULT_MIN_FREE_METADATA_PERCENT,
-    maxWearPercent: said('maxWearPercent') ?? DEFAULT_MAX_WEAR_PERCENT,
-    missingLabelAction: said('missingLabelAction') ?? 'Refuse',
+    cpuOvercommitPercent: narrowestValue('cpuOvercommitPercent') ?? DEFAULT_CPU_OVERCOMMIT_PERCENT,
+    minFreeDataPercent: narrowestValue('minFreeDataPercent') ?? DEFAULT_MIN_FREE_DATA_PERCENT,
+    minFreeThickPercent: narrowestValue('minFreeDataPercent') ?? 0,
+    minFreeMetadataPercent:
+      narrowestValue('minFreeMetadataPercent') ?? DEFAULT_MIN_FREE_METADATA_PERCENT,
+    maxWearPercent: narrowestValue('maxWearPercent') ?? DEFAULT_MAX_WEAR_PERCENT,
+    missingLabelAction: narrowestValue('missingLabelAction') ?? 'Refuse',
     ...(limits && { rebalanceLimits: limits }),
   }
 }
 
 const STRICTNESS: Readonly<Record<GuaranteeMode, number>> = { Off: 0, Warn: 1, Enforce: 2 }
 
-/** One guarantee per failure domain: the strictest mode and the most losses that are asked for. */
+/** Merges guarantees into one per failure domain, with the strictest mode and the most losses. */
 function strictest(guarantees: readonly Guarantee[]): Guarantee[] {
   const byDomain = new Map<string, Guarantee>()
   for (const guarantee of guarantees) {
     const { failureDomain, losses, mode } = guarantee
-    const other = byDomain.get(failureDomain)
+    const previous = byDomain.get(failureDomain)
     byDomain.set(failureDomain, {
       failureDomain,
-      losses: Math.max(losses, other?.losses ?? 0),
-      mode: other && STRICTNESS[other.mode] > STRICTNESS[mode] ? other.mode : mode,
+      losses: Math.max(losses, previous?.losses ?? 0),
+      mode: previous && STRICTNESS[previous.mode] > STRICTNESS[mode] ? previous.mode : mode,
     })
   }
 

@@ -8,8 +8,13 @@ import { type EffectivePolicy, effectivePolicy } from './effective.ts'
 type Guarantees = Pick<EffectivePolicy, 'guarantees'>
 
 /** Labels of the guarantees in this mode; empty stands for single nodes. */
-export function guaranteedLabels({ guarantees }: Guarantees, wanted: GuaranteeMode): string[] {
-  return guarantees.flatMap(({ failureDomain, mode }) => (mode === wanted ? failureDomain : []))
+export function guaranteedLabels(
+  { guarantees }: Guarantees,
+  requestedMode: GuaranteeMode,
+): string[] {
+  return guarantees.flatMap(({ failureDomain, mode }) =>
+    mode === requestedMode ? failureDomain : [],
+  )
 }
 
 /** Whether some guarantee is enforced. */
@@ -18,36 +23,36 @@ export function isEnforced({ guarantees }: Guarantees): boolean {
 }
 
 /**
- * Every guarantee that covers VMs, by tenant; the empty one stands for all VMs. Policies of classes
- * are about volumes and not among them.
+ * The guarantees that cover VMs, by tenant; the key "" has those for all VMs. Storage class
+ * policies apply only to volumes, and are left out.
  */
 export function vmGuarantees(state: StateView): ReadonlyMap<string, readonly Guarantee[]> {
-  const found = new Map([['', effectivePolicy(state).guarantees]])
+  const byTenant = new Map([['', effectivePolicy(state).guarantees]])
   for (const { versions } of state.policies.values()) {
     const policy = versions.at(-1)
-    if (policy?.scope === 'Tenant') found.set(policy.name, policy.guarantees)
+    if (policy?.scope === 'Tenant') byTenant.set(policy.name, policy.guarantees)
   }
 
-  return found
+  return byTenant
 }
 
-/** Labels of the domains whose loss some policy enforces to be survived by VMs. */
+/** The failure domain labels of all enforced guarantees that cover VMs. */
 export function enforcedForVms(state: StateView): string[] {
   const guarantees = [...vmGuarantees(state).values()].flat()
   return guaranteedLabels({ guarantees }, 'Enforce')
 }
 
 /**
- * Most replicas that one failure domain may hold so that what is left has the data and more than
- * half of the votes, whether a tiebreaker stands beside them or not.
+ * Maximum replicas in one failure domain, so that the volume keeps its data and quorum when that
+ * domain is lost, with or without a tiebreaker.
  */
 export function maxReplicasPerDomain(replicas: number): number {
   return Math.max(1, Math.floor((replicas - 1) / 2))
 }
 
 /**
- * What enforced guarantees ask of the replicas of a volume. One replica has no other to go on with:
- * no guarantee covers it. Replicas have nodes of their own anyway.
+ * The spread rules that enforced guarantees impose on a volume. No guarantee covers a single
+ * replica. A single-node guarantee needs no rule, because replicas never share a node.
  */
 export function guaranteeRules(policy: Guarantees, replicas: number): ReplicaRule[] {
   if (replicas < 2) return []

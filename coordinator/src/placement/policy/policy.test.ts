@@ -81,14 +81,14 @@ describe('a policy', () => {
     }
   })
 
-  it('may set every known part, and switch it off', () => {
+  it('may set the weight of every score component, including to zero', () => {
     const weights = Object.fromEntries(Object.keys(DEFAULT_WEIGHTS).map((name) => [name, 0]))
     expect(() => checkPolicy(policy({ weights, rebalanceLimits: limits }))).not.toThrow()
   })
 })
 
-describe('what holds', () => {
-  it('is the defaults where nobody says anything', () => {
+describe('the effective policy', () => {
+  it('has the defaults if no policy sets a value', () => {
     expect(effectivePolicy(createPlacementFixture().state)).toMatchObject({
       version: 0,
       weights: DEFAULT_WEIGHTS,
@@ -101,7 +101,7 @@ describe('what holds', () => {
     })
   })
 
-  it('is what the narrower says, part by part', () => {
+  it('takes each field from the narrowest scope that sets it', () => {
     const { policy: set, state } = createPlacementFixture()
     set({ weights: { space: 1, headroom: 2 }, cpuOvercommitPercent: 200, minFreeDataPercent: 10 })
     set({ scope: 'StorageClass', name: 'fast', weights: { space: 3 }, minFreeDataPercent: 0 })
@@ -118,7 +118,7 @@ describe('what holds', () => {
     expect(effectivePolicy(state, { tenant: 'red' }).weights.space).toBe(1)
   })
 
-  it('is the strictest of the guarantees about one failure domain', () => {
+  it('has the strictest of the guarantees for each failure domain', () => {
     const { policy: set, state } = createPlacementFixture()
     const rack = (losses: number, mode: 'Off' | 'Warn' | 'Enforce') => ({
       failureDomain: 'rack',
