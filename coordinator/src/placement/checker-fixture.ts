@@ -14,7 +14,7 @@ import type {
 import type { StateView } from '../state/index.ts'
 
 /** A placed resource, with the names of its nodes. */
-interface Standing {
+interface PlacedResource {
   readonly id: string
   readonly target: 'Volume' | 'VirtualMachine'
   readonly name: string
@@ -23,27 +23,29 @@ interface Standing {
   readonly nodes: readonly string[]
 }
 
-/** What is broken, in words. `fresh` were placed just now: to be together binds only then. */
+/** Describes all violations. Affinity is checked only for `fresh`, the resources just placed. */
 export function brokenPlacement(state: StateView, fresh: ReadonlySet<string>): string[] {
-  const all = [...standingVolumes(state), ...standingVms(state)]
+  const all = [...placedVolumes(state), ...placedVms(state)]
   return [
-    ...all.flatMap((one) => brokenSelection(state, one)),
+    ...all.flatMap((resource) => brokenSelection(state, resource)),
     ...[...state.volumes.values()].flatMap((volume) => brokenReplicas(state, volume)),
     ...[...state.virtualMachines.values()].flatMap((vm) => brokenVm(state, vm)),
     ...brokenCapacity(state),
-    ...all.flatMap((one) => brokenAffinities(state, one, all, fresh.has(one.id))),
+    ...all.flatMap((resource) => brokenAffinities(state, resource, all, fresh.has(resource.id))),
     ...brokenGroups(state, all),
   ]
 }
 
-/** Nodes that could not take what starts again on them when one domain of a guarantee is lost. */
+/** Describes failover nodes that are missing, in their VM's domain, or short of memory. */
 export function brokenFailoverNodes(state: StateView, { failureDomain }: Guarantee): string[] {
-  const kept = new Map<string, number>()
+  const reservedBytes = new Map<string, number>()
   const broken: string[] = []
   for (const { meta, spec, status } of state.virtualMachines.values()) {
     const domain = domainOf(state, status.node, failureDomain)
-    const lone = status.disks.some(({ volume }) => dataNodes(state.volumes.get(volume)!).length < 2)
-    if (lone || status.node === '') continue
+    const hasUnreplicatedDisk = status.disks.some(
+      ({ volume }) => dataNodes(state.volumes.get(volume)!).length < 2,
+    )
+    if (hasUnreplicatedDisk || status.node === '') continue
 
     if (status.standbyNode === '') {
       broken.push(`vm/${meta.name} has no standby`)
@@ -52,10 +54,10 @@ export function brokenFailoverNodes(state: StateView, { failureDomain }: Guarant
     }
 
     const key = `${status.standbyNode} ${domain}`
-    kept.set(key, (kept.get(key) ?? 0) + spec.compute.memoryBytes)
+    reservedBytes.set(key, (reservedBytes.get(key) ?? 0) + spec.compute.memoryBytes)
   }
 
-  for (const [key, bytes] of kept) {
+  for (const [key, bytes] of reservedBytes) {
     const [node = ''] = key.split(' ')
     const needed = memoryUsed(state, node) + bytes
     if (node !== '' && needed > memoryOf(state, node)) {
@@ -66,7 +68,7 @@ export function brokenFailoverNodes(state: StateView, { failureDomain }: Guarant
   return broken
 }
 
-function* standingVolumes(state: StateView): Generator<Standing> {
+function* placedVolumes(state: StateView): Generator<PlacedResource> {
   for (const volume of state.volumes.values()) {
     const { labels, name } = volume.meta
     const nodes = dataNodes(volume)
@@ -74,7 +76,7 @@ function* standingVolumes(state: StateView): Generator<Standing> {
   }
 }
 
-function* standingVms(state: StateView): Generator<Standing> {
+function* placedVms(state: StateView): Generator<PlacedResource> {
   for (const { meta, spec, status } of state.virtualMachines.values()) {
     const { labels, name } = meta
     const nodes = status.node === '' ? [] : [status.node]
@@ -96,18 +98,21 @@ function matches(selector: string, labels: Readonly<Record<string, string>>): bo
   return selector === '' || labels[key] === value
 }
 
-function brokenSelection(state: StateView, { nodes, id, rules }: Standing): string[] {
-  return nodes.flatMap((host) => {
-    const node = state.nodes.get(host)
-    const say = (problem: string) => [`${id} on ${host}: ${problem}`]
-    if (node?.status.phase !== 'Online' || !node.spec.schedulable) return say('takes nothing new')
-    if (untolerated(node, rules)) return say('has a taint')
+function brokenSelection(state: StateView, { nodes, id, rules }: PlacedResource): string[] {
+  return nodes.flatMap((nodeName) => {
+    const node = state.nodes.get(nodeName)
+    const violation = (problem: string) => [`${id} on ${nodeName}: ${problem}`]
+    if (node?.status.phase !== 'Online' || !node.spec.schedulable) {
+      return violation('takes nothing new')
+    }
+
+    if (untolerated(node, rules)) return violation('has a taint')
     if (!rules) return []
 
     const { excludedNodes, nodeSelector, nodes } = rules
-    if (nodes.length > 0 && !nodes.includes(host)) return say('is not one of its hosts')
-    if (excludedNodes.includes(host)) return say('is excluded')
-    return matches(nodeSelector, node.meta.labels) ? [] : say(`has no label ${nodeSelector}`)
+    if (nodes.length > 0 && !nodes.includes(nodeName)) return violation('is not one of its hosts')
+    if (excludedNodes.includes(nodeName)) return violation('is excluded')
+    return matches(nodeSelector, node.meta.labels) ? [] : violation(`has no label ${nodeSelector}`)
   })
 }
 
@@ -117,10 +122,10 @@ function untolerated({ spec }: Node, rules: PlacementRules | undefined): boolean
     ({ effect, key, value }) =>
       effect !== 'PreferNoSchedule' &&
       !tolerated.some(
-        (one) =>
-          (one.key === '' || one.key === key) &&
-          (one.value === undefined || one.value === value) &&
-          (one.effect === undefined || one.effect === effect),
+        (toleration) =>
+          (toleration.key === '' || toleration.key === key) &&
+          (toleration.value === undefined || toleration.value === value) &&
+          (toleration.effect === undefined || toleration.effect === effect),
       ),
   )
 }
@@ -139,10 +144,14 @@ function brokenReplicas(state: StateView, volume: Volume): string[] {
     if (mode === 'PreferDifferent' || nodes.length < 2) continue
 
     const domains = nodes.map((node) => domainOf(state, node, failureDomain))
-    const most = Math.max(...domains.map((one) => domains.filter((other) => other === one).length))
+    const maxInOneDomain = Math.max(
+      ...domains.map((domain) => domains.filter((other) => other === domain).length),
+    )
     if (domains.includes(undefined)) {
       broken.push(`a host without ${failureDomain}`)
-    } else if (mode === 'Same' ? most < nodes.length : most > maximumPerDomain) {
+    } else if (
+      mode === 'Same' ? maxInOneDomain < nodes.length : maxInOneDomain > maximumPerDomain
+    ) {
       broken.push(`${mode} ${maximumPerDomain} of ${failureDomain}: ${domains}`)
     }
   }
@@ -187,16 +196,16 @@ function brokenCapacity(state: StateView): string[] {
     if (cpuMillis > (status.capacity?.cpuMillis ?? 0)) broken.push(`${node}: ${cpuMillis} of CPU`)
   }
 
-  const promised = new Map<string, number>()
+  const provisioned = new Map<string, number>()
   for (const { status } of state.volumes.values()) {
     for (const { node, pool, role, sizeBytes } of status.replicas) {
       if (role === 'Diskful') {
-        promised.set(`${node}/${pool}`, (promised.get(`${node}/${pool}`) ?? 0) + sizeBytes)
+        provisioned.set(`${node}/${pool}`, (provisioned.get(`${node}/${pool}`) ?? 0) + sizeBytes)
       }
     }
   }
 
-  for (const [id, bytes] of promised) {
+  for (const [id, bytes] of provisioned) {
     if (bytes > (state.pools.get(id)?.status.totalBytes ?? 0)) {
       broken.push(`pool ${id} has promised ${bytes}`)
     }
@@ -207,19 +216,21 @@ function brokenCapacity(state: StateView): string[] {
 
 function brokenAffinities(
   state: StateView,
-  subject: Standing,
-  all: readonly Standing[],
+  subject: PlacedResource,
+  all: readonly PlacedResource[],
   fresh: boolean,
 ): string[] {
   return (subject.rules?.affinities ?? []).flatMap((rule) => {
     if (rule.strength !== 'Required' || subject.nodes.length === 0) return []
 
     const others = all.filter(
-      (other) => other.id !== subject.id && other.nodes.length > 0 && isMeant(rule, other),
+      (other) => other.id !== subject.id && other.nodes.length > 0 && isTargetOf(rule, other),
     )
 
-    const domains = (one: Standing) =>
-      one.nodes.map((node) => domainOf(state, node, rule.failureDomain) ?? `no label on ${node}`)
+    const domains = (resource: PlacedResource) =>
+      resource.nodes.map(
+        (node) => domainOf(state, node, rule.failureDomain) ?? `no label on ${node}`,
+      )
 
     const own = domains(subject)
     if (rule.relation === 'Apart') {
@@ -231,17 +242,22 @@ function brokenAffinities(
     if (!fresh || others.length === 0) return []
 
     const sets = rule.names.length > 0 ? others.map(domains) : [others.flatMap(domains)]
-    const beside = own.every((domain) => sets.every((set) => set.includes(domain)))
-    return beside ? [] : [`${subject.id} is not together with ${rule.names}${rule.labelSelector}`]
+    const colocated = own.every((domain) => sets.every((set) => set.includes(domain)))
+    return colocated
+      ? []
+      : [`${subject.id} is not together with ${rule.names}${rule.labelSelector}`]
   })
 }
 
-function isMeant({ labelSelector, names, target }: AffinityRule, other: Standing): boolean {
+function isTargetOf(
+  { labelSelector, names, target }: AffinityRule,
+  other: PlacedResource,
+): boolean {
   if (target !== other.target || (names.length > 0 && !names.includes(other.name))) return false
   return matches(labelSelector, other.labels)
 }
 
-function brokenGroups(state: StateView, all: readonly Standing[]): string[] {
+function brokenGroups(state: StateView, all: readonly PlacedResource[]): string[] {
   const members = Map.groupBy(
     all.flatMap(({ nodes, id, rules }) =>
       (rules?.groups ?? []).flatMap((rule) => nodes.map((node) => ({ node, id, rule }))),

@@ -1,4 +1,4 @@
-/** Clusters at the edges: nothing there, nothing usable, and less there than was promised. */
+/** Edge cases: clusters that are empty, have no usable node, or shrank below their reservations. */
 import { RACK_LABEL } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import {
@@ -24,7 +24,7 @@ import {
 const BRIEF = { explain: false }
 const SUBJECT = { name: 'new', uid: 'uid of new' }
 
-/** Three hosts in three racks. */
+/** Three nodes in three racks. */
 function three(change: (scene: PlacementFixture) => void = () => undefined): PlacementFixture {
   const scene = createPlacementFixture()
   for (const [index, name] of ['n0', 'n1', 'n2'].entries()) scene.node(name, `r${index}`)
@@ -63,10 +63,10 @@ function verify({ state }: PlacementFixture) {
   return checkGuarantee(view.fleet, placedRules(view), guarantee)
 }
 
-describe('a cluster that has no place for anything says so in every answer', () => {
+describe('a cluster without usable nodes', () => {
   const offline = { status: { phase: 'Offline' as const } }
   const cordoned = { spec: { schedulable: false } }
-  it('without hosts', () => {
+  it('rejects placements and reports zero capacity if there are no nodes', () => {
     const scene = createPlacementFixture()
     expect(place(scene)).toMatchObject({ places: [], report: { placeable: false } })
     expect(place(scene).report.summary).toMatch(/./)
@@ -82,7 +82,7 @@ describe('a cluster that has no place for anything says so in every answer', () 
   it.each([
     ['cordoned', cordoned, 'cordoned'],
     ['offline', offline, 'Offline'],
-  ])('all hosts %s', (_what, change, word) => {
+  ])('rejects placements and says why if all nodes are %s', (_what, change, word) => {
     const scene = three((s) => {
       for (const [index, name] of ['n0', 'n1', 'n2'].entries()) s.node(name, `r${index}`, change)
     })
@@ -94,8 +94,8 @@ describe('a cluster that has no place for anything says so in every answer', () 
   })
 })
 
-describe('a pool that shrinks below what it has promised', () => {
-  /** n0 has promised 80 GiB; 10 GiB are left of it. */
+describe('a pool that shrinks below its provisioned size', () => {
+  /** The pool of n0 has 80 GiB provisioned, and shrinks to 10 GiB. */
   const shrunk = () =>
     three((scene) => {
       for (let index = 0; index < 4; index++) scene.volume(`v${index}`, 20, ['n0', 'n1'])
@@ -103,7 +103,7 @@ describe('a pool that shrinks below what it has promised', () => {
       scene.pool('n0', 'p', 10)
     })
 
-  it('gets nothing more, not even what takes nothing to speak of', () => {
+  it('gets no new replica, however small', () => {
     const scene = shrunk()
     const { places } = place(scene, volumeDemand({ sizeBytes: 2 ** 20, replicas: 2 }))
     expect(places.map(({ node }) => node).sort()).toEqual(['n1', 'n2'])
@@ -114,7 +114,7 @@ describe('a pool that shrinks below what it has promised', () => {
     expect(JSON.stringify(report)).not.toMatch(/NaN|-\d+(\.\d+)? [KMGT]?iB/)
   })
 
-  it('is counted as full, verified and moved away from', () => {
+  it('counts as full, passes verification and can be drained', () => {
     const scene = shrunk()
     const [, volume] = counts(scene)
 
@@ -131,7 +131,7 @@ describe('a pool that shrinks below what it has promised', () => {
   })
 })
 
-describe('a host whose memory shrinks below what it has given away', () => {
+describe('a node whose memory shrinks below its reservations', () => {
   const shrunk = () =>
     three((scene) => {
       for (let index = 0; index < 4; index++) scene.vm(`m${index}`, 'n0', { memoryBytes: 10 * GIB })
@@ -140,7 +140,7 @@ describe('a host whose memory shrinks below what it has given away', () => {
       scene.node('n0', 'r0', { status: { capacity } })
     })
 
-  it('gets no machine, and the rest of the cluster goes on', () => {
+  it('gets no new VM, while the other nodes stay usable', () => {
     const scene = shrunk()
     expect(run(scene).node).not.toBe('n0')
 
@@ -157,7 +157,7 @@ describe('a host whose memory shrinks below what it has given away', () => {
   })
 })
 
-describe('rules between a machine and the volumes made with it', () => {
+describe('affinity rules between a VM and its new volumes', () => {
   const rule = {
     target: 'Volume' as const,
     labelSelector: '',
@@ -178,26 +178,26 @@ describe('rules between a machine and the volumes made with it', () => {
   const make = (demand: ReturnType<typeof withVolumes>) =>
     placeVm(three().state, SUBJECT, demand, ['a', 'b'], BRIEF)
 
-  it('are kept where that is possible', () => {
+  it('are satisfied where possible', () => {
     const together = make(withVolumes('Together', 'Required'))
     expect(together.volumes[0]![0]!.node).toBe(together.volumes[1]![0]!.node)
   })
 
-  it('refuse what cannot keep them, and say which', () => {
+  it('reject the VM and name the rule if they cannot be satisfied', () => {
     const { node, report } = make(withVolumes('Apart', 'Required'))
     expect(node).toBe('')
     expect(report.summary).toContain('volume/a')
   })
 })
 
-describe('many at once', () => {
+describe('batch placement', () => {
   const wanted = (name: string, demand = vmDemand()) => ({
     subject: { name, uid: name },
     demand,
     newVolumes: [],
   })
 
-  it('256 that are impossible are all refused, with words', () => {
+  it('rejects each of 256 oversized VMs with a summary', () => {
     const impossible = vmDemand({ compute: { memoryBytes: 2 ** 46 } })
     const all = Array.from({ length: 256 }, (_, index) => wanted(`m${index}`, impossible))
     for (const { node, report } of placeVms(three().state, all)) {
@@ -206,15 +206,15 @@ describe('many at once', () => {
     }
   })
 
-  it('256 of one name get no more than there is', () => {
+  it('does not exceed the capacity for 256 VMs with the same name', () => {
     const all = Array.from({ length: 256 }, () => wanted('same'))
     const placed = placeVms(three().state, all).filter(({ node }) => node !== '')
 
-    // 4 GiB each on three hosts with 64.
+    // 4 GiB each on three nodes with 64 GiB.
     expect(placed.length).toBeLessThanOrEqual(48)
   })
 
-  it('a group stated in two ways refuses the later one only', () => {
+  it('rejects only the later VM if two have conflicting rules for a group', () => {
     const group = { name: 'g', relation: 'Apart' as const, failureDomain: '' }
     const member = (name: string, maximumPerDomain: number) =>
       wanted(

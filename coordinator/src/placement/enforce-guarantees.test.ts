@@ -8,7 +8,7 @@ import { rescheduleVmOn } from './reschedule.ts'
 const RACK = 'topology.kubernetes.io/rack'
 const FEED = 'power/feed'
 
-/** Hosts in racks a, b, c; the feeds cut across them. */
+/** Nodes in racks a, b, c; the power feeds cut across the racks. */
 function createCluster(nodes: readonly (readonly [name: string, rack: string, feed: string])[]) {
   const scene = createPlacementFixture()
   for (const [name, rack, feed] of nodes) {
@@ -39,7 +39,7 @@ describe('guarantees about labels that cut across each other', () => {
     ['n4', 'b', '2'],
   ] as const
 
-  it('put a standby into another domain of each', () => {
+  it('put the failover node in a different domain of every label', () => {
     const scene = createCluster(four)
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce', '': 'Enforce' })
 
@@ -56,7 +56,7 @@ describe('guarantees about labels that cut across each other', () => {
     expect(planFailoverNodes(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
   })
 
-  it('refuse, with the reason, where no host is outside all of them', () => {
+  it('reject a VM, with the reason, if no failover node is outside all its domains', () => {
     const scene = createCluster(four.slice(0, 3))
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce' })
 
@@ -97,7 +97,7 @@ describe('a guarantee about replicas', () => {
     expect(report.summary.includes('an enforced guarantee allows at most 1 of')).toBe(!placed)
   })
 
-  it('wants a label of hosts of which nobody knows the domain', () => {
+  it('rejects a node without the failure domain label, and suggests labeling it', () => {
     const scene = createCluster(three.slice(0, 2))
     scene.node('n4', '')
     guarantee(scene, { [RACK]: 'Enforce' })

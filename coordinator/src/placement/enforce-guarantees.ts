@@ -13,14 +13,17 @@ import type { FleetView } from './view/index.ts'
 /** A placement, or the violations that prevented one. */
 export interface GuaranteedChoice {
   readonly choice: PlacementChoice | null
-  /** Why guarantees refuse it, with numbers; absent if they do not. */
+  /** The guarantee violation that prevented the placement, with numbers; absent if none did. */
   readonly refusal?: string
 }
 
 /** Maximum nodes tried for one VM. */
-const MOST_TRIES = 8
+const MAX_ATTEMPTS = 8
 
-/** The best place that breaks no enforced guarantee. */
+/**
+ * Chooses the best placement that violates no enforced guarantee. After a violation, tries other
+ * failover nodes first, and then excludes the node and searches again.
+ */
 export function chooseWithinGuarantees(
   view: FleetView,
   fleet: Fleet,
@@ -29,22 +32,22 @@ export function chooseWithinGuarantees(
 ): GuaranteedChoice {
   if (vm.contradictions.length > 0) return { choice: null }
 
-  const kept = fleet.columns.some(({ reserve }) => reserve)
-  if (!kept) return { choice: chooser.choose(vm.request) }
+  const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
+  if (!reservesFailover) return { choice: chooser.choose(vm.request) }
 
-  const breaches = createBreachCheck(view, fleet, vm)
+  const findBreaches = createBreachCheck(view, fleet, vm)
   let { request } = vm
   let refusal: string | undefined
-  for (let turn = 0; turn < MOST_TRIES; turn++) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const choice = chooser.choose(request)
-    const found = choice && breaches(choice)
-    if (!choice || !found) return { choice: null, ...(refusal !== undefined && { refusal }) }
-    if (found.length === 0) return { choice }
+    const breaches = choice && findBreaches(choice)
+    if (!choice || !breaches) return { choice: null, ...(refusal !== undefined && { refusal }) }
+    if (breaches.length === 0) return { choice }
 
-    const other = otherStandby(fleet, vm, choice, breaches)
-    if (other) return { choice: other }
+    const alternative = withOtherFailoverNode(fleet, vm, choice, findBreaches)
+    if (alternative) return { choice: alternative }
 
-    refusal ??= `a guarantee forbids ${fleet.nodes[choice.node]!.name}: ${found[0]}`
+    refusal ??= `a guarantee forbids ${fleet.nodes[choice.node]!.name}: ${breaches[0]}`
 
     const nodes = request.nodes?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
     nodes[choice.node] = 0
@@ -54,32 +57,36 @@ export function chooseWithinGuarantees(
   return { choice: null, ...(refusal !== undefined && { refusal }) }
 }
 
-/** What a choice would break that the chooser does not look at, in sentences. */
+/** Describes a choice's violations of the guarantees that the chooser itself does not check. */
 export type BreachCheck = (choice: PlacementChoice) => readonly string[]
 
-/** Looks at choices for a VM. */
+/**
+ * Checks the guarantees that cover the VM in full. For other guarantees, checks only that the VM
+ * takes none of their failover capacity.
+ */
 export function createBreachCheck(
   view: FleetView,
   fleet: Fleet,
   { policy, request }: CompiledVm,
 ): BreachCheck {
   const crossing = crossingLabels(view, fleet)
-  const asked = request.failoverMode === 'None' ? [] : guaranteedLabels(policy, 'Enforce')
-  const own = crossing.filter((label) => asked.includes(label))
-  const others = crossing.filter((label) => !own.includes(label))
+  const enforcedLabels = request.failoverMode === 'None' ? [] : guaranteedLabels(policy, 'Enforce')
+  const ownLabels = crossing.filter((label) => enforcedLabels.includes(label))
+  const otherLabels = crossing.filter((label) => !ownLabels.includes(label))
+
   return (choice) => [
-    ...breachesOfChoice(fleet, request, choice, own).map(({ reason }) => reason),
-    ...others.flatMap((label) => failoverReserveBreach(fleet, request, choice, label) ?? []),
+    ...breachesOfChoice(fleet, request, choice, ownLabels).map(({ reason }) => reason),
+    ...otherLabels.flatMap((label) => failoverReserveBreach(fleet, request, choice, label) ?? []),
   ]
 }
 
 /** Labels of enforced guarantees that cut across the loss domains. */
 export function crossingLabels({ state }: FleetView, fleet: Fleet): string[] {
-  const all = [...vmGuarantees(state).values()].flatMap((guarantees) =>
+  const enforcedLabels = [...vmGuarantees(state).values()].flatMap((guarantees) =>
     guaranteedLabels({ guarantees }, 'Enforce'),
   )
 
-  return [...new Set(all)].filter((label) => cutsAcross(fleet, label))
+  return [...new Set(enforcedLabels)].filter((label) => cutsAcross(fleet, label))
 }
 
 /** Whether the nodes of one domain of a label span several loss domains. */
@@ -87,36 +94,36 @@ function cutsAcross(fleet: Fleet, label: string): boolean {
   const { lossDomains, lossLabel } = fleet
   if (label === '' || label === lossLabel) return false
 
-  const seen = new Map<number, number>()
+  const lossDomainByDomain = new Map<number, number>()
   return fleet.domainsOf(label).some((domain, node) => {
-    const known = seen.get(domain) ?? lossDomains[node]!
-    seen.set(domain, known)
-    return known !== lossDomains[node]
+    const firstLossDomain = lossDomainByDomain.get(domain) ?? lossDomains[node]!
+    lossDomainByDomain.set(domain, firstLossDomain)
+    return firstLossDomain !== lossDomains[node]
   })
 }
 
-/** The same place with the first standby that breaks nothing. */
-function otherStandby(
+/** The same placement with the first failover node that violates no guarantee. */
+function withOtherFailoverNode(
   fleet: Fleet,
   { mask, request }: CompiledVm,
   choice: PlacementChoice,
-  breaches: BreachCheck,
+  findBreaches: BreachCheck,
 ): PlacementChoice | undefined {
   const { amounts, attached, failoverMode: mode } = request
   if (mode === 'None') return undefined
 
   const domain = fleet.lossDomains[choice.node]!
-  const beside = [
+  const replicaNodesByVolume = [
     ...attached,
     ...choice.pools.map((rows) => rows.map((row) => fleet.poolNode[row]!)),
   ]
 
   for (let row = 0; row < fleet.nodeCount; row++) {
     if (mask.open[row] === 0 || !canReserveFailover(fleet, amounts, row, domain)) continue
-    if (mode === 'Replica' && !beside.every((rows) => rows.includes(row))) continue
+    if (mode === 'Replica' && !replicaNodesByVolume.every((rows) => rows.includes(row))) continue
 
-    const other = { ...choice, failoverNode: row }
-    if (breaches(other).length === 0) return other
+    const alternative = { ...choice, failoverNode: row }
+    if (findBreaches(alternative).length === 0) return alternative
   }
 
   return undefined

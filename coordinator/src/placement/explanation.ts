@@ -22,11 +22,10 @@ import { compileVm, compileVolume } from './rules/index.ts'
 import { createTiebreakerChooser } from './tiebreaker.ts'
 import { demandOfVm, demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
-/** How much is explained. */
 export interface ExplainOptions {
   /** Node to explain in detail; empty for none. */
   readonly whyNotNode: string
-  /** The verdict of every candidate, not only of those that came furthest. */
+  /** Report every candidate, not only those that passed the most checks. */
   readonly full: boolean
 }
 
@@ -36,17 +35,17 @@ export interface Explanation {
   readonly whyNot?: WhyNot
 }
 
-/** A volume that exists, or what one would demand. */
+/** An existing volume, or the demand of a hypothetical one. */
 export type VolumeSubject = { readonly volume: Volume } | { readonly demand: VolumeDemand }
-/** A VM that exists, or what one would demand. */
+/** An existing VM, or the demand of a hypothetical one. */
 export type VmSubject = { readonly vm: VirtualMachine } | { readonly demand: VirtualMachineDemand }
 
-/** Name of what does not exist. */
-const SUPPOSED = { name: 'supposed', uid: 'supposed' }
+/** The identity given to a hypothetical VM or volume. */
+const HYPOTHETICAL_META = { name: 'supposed', uid: 'supposed' }
 
 /**
- * Why a volume is where it is, judged as if the rest of the cluster had come first, or where one
- * would go. NOT_FOUND if the node to explain does not exist.
+ * Explains an existing volume's placement as if it were placed last, or where a hypothetical volume
+ * would go. Raises NOT_FOUND if `whyNotNode` does not exist.
  */
 export function explainVolume(
   state: StateView,
@@ -54,11 +53,12 @@ export function explainVolume(
   { full, whyNotNode }: ExplainOptions,
 ): Explanation {
   const view = fleetView(state)
-  const also = rowsOf(view, whyNotNode, (node) => view.fleet.poolsOf(node))
+  const whyNotRows = candidateRows(view, whyNotNode, (node) => view.fleet.poolsOf(node))
   const existing = 'volume' in subject ? subject.volume : undefined
-  const meta = existing?.meta ?? SUPPOSED
+  const meta = existing?.meta ?? HYPOTHETICAL_META
   const demand = 'volume' in subject ? demandOfVolume(subject.volume) : subject.demand
   const { fleet } = view
+
   return withoutVolume(fleet, existing?.meta.name, () => {
     const volume = compileVolume(view, meta, demand)
     const best =
@@ -66,77 +66,95 @@ export function explainVolume(
         ? null
         : view.chooser(volume.policy.weights).chooseVolume(volume.request, volume.seed)
 
-    const rows = existing ? poolRowsOf(view, existing) : []
-    const placed = rows.length > 0 ? rows : (best ?? [])
+    const currentRows = existing ? poolRowsOf(view, existing) : []
+    const placed = currentRows.length > 0 ? currentRows : (best ?? [])
     const better = (best ?? []).filter((row) => !placed.includes(row))
-    const names = better.map((row) => poolName(fleet, row))
+    const betterPools = better.map((row) => poolName(fleet, row))
     const tiebreaker = existing
-      ? standingTiebreaker(existing)
+      ? describeTiebreaker(existing)
       : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, placed)).remark
 
-    const anew = existing && remarkOf(best !== null, names, rows.length > 0)
-    const remark = [placed.length > 0 ? tiebreaker : '', anew ?? ''].filter(Boolean).join('; ')
+    const changeRemark =
+      existing && describeIfPlacedNow(best !== null, betterPools, currentRows.length > 0)
+
+    const remark = [placed.length > 0 ? tiebreaker : '', changeRemark ?? '']
+      .filter(Boolean)
+      .join('; ')
+
     const options = { explain: true, full }
-    const report = volumeReport(view, fleet, volume, placed, options, { also, remark })
+    const report = volumeReport(view, fleet, volume, placed, options, { also: whyNotRows, remark })
     if (whyNotNode === '') return { report }
-    return { report, whyNot: whyNot(createPoolEvaluator(fleet, volume), report, whyNotNode, also) }
+    return {
+      report,
+      whyNot: whyNot(createPoolEvaluator(fleet, volume), report, whyNotNode, whyNotRows),
+    }
   })
 }
 
-/** The same for a VM; the parts of its report are its new volumes. */
+/** Like `explainVolume`, for a VM. The report has a part for each new volume. */
 export function explainVm(
   state: StateView,
   subject: VmSubject,
   { full, whyNotNode }: ExplainOptions,
 ): Explanation {
   const view = fleetView(state)
-  const also = rowsOf(view, whyNotNode, (node) => [node])
+  const whyNotRows = candidateRows(view, whyNotNode, (node) => [node])
   const existing = 'vm' in subject ? subject.vm : undefined
-  const meta = existing?.meta ?? SUPPOSED
+  const meta = existing?.meta ?? HYPOTHETICAL_META
   const demand = 'vm' in subject ? demandOfVm(subject.vm) : subject.demand
   const { fleet } = view
+
   return withoutVm(fleet, existing?.meta.name, () => {
-    const names = demand.newVolumes.map((_, index) => `${meta.name}-${index}`)
-    const vm = compileVm(view, meta, demand, names)
+    const volumeNames = demand.newVolumes.map((_, index) => `${meta.name}-${index}`)
+    const vm = compileVm(view, meta, demand, volumeNames)
     const chooser = view.chooser(vm.policy.weights)
     const { choice: best } = chooseWithinGuarantees(view, fleet, chooser, vm)
+
     const node = fleet.nodeRow(existing?.status.node ?? '')
     const placed: PlacementChoice | null =
       node < 0 ? best : { node, failoverNode: -1, pools: [], cost: 0 }
 
     const better = best && best.node !== node ? [fleet.nodes[best.node]!.name] : []
     const remark =
-      existing && (node < 0 ? 'it is not placed yet' : remarkOf(best !== null, better, true))
+      existing &&
+      (node < 0 ? 'it is not placed yet' : describeIfPlacedNow(best !== null, better, true))
 
     const options = { explain: true, full }
-    const extra = { also, remark }
+    const extra = { also: whyNotRows, remark }
     const report = vmReport(view, fleet, vm, demand.compute, placed, options, extra)
     if (whyNotNode === '') return { report }
-    return { report, whyNot: whyNot(createNodeEvaluator(fleet, vm), report, whyNotNode, also) }
+    return {
+      report,
+      whyNot: whyNot(createNodeEvaluator(fleet, vm), report, whyNotNode, whyNotRows),
+    }
   })
 }
 
-/** What would be different if it were placed today. */
-function remarkOf(fits: boolean, better: readonly string[], placed: boolean): string | undefined {
+/** Describes how the placement would differ if it were made now. */
+function describeIfPlacedNow(
+  fits: boolean,
+  better: readonly string[],
+  placed: boolean,
+): string | undefined {
   if (!placed) return undefined
   if (!fits) return 'it would not fit if placed now'
   return better.length > 0 ? `if placed now it would go to ${better.join(', ')}` : undefined
 }
 
-function rowsOf(
+function candidateRows(
   view: FleetView,
   node: string,
-  rows: (host: number) => readonly number[],
+  rowsOnNode: (nodeRow: number) => readonly number[],
 ): readonly number[] {
   if (node === '') return []
 
-  const host = view.fleet.nodeRow(node)
-  if (host < 0) throw new KeelsonError('NOT_FOUND', `node "${node}" does not exist`)
-  return rows(host)
+  const nodeRow = view.fleet.nodeRow(node)
+  if (nodeRow < 0) throw new KeelsonError('NOT_FOUND', `node "${node}" does not exist`)
+  return rowsOnNode(nodeRow)
 }
 
 /** Describes a volume's current tiebreaker for an explanation. */
-function standingTiebreaker({ status }: Volume): string {
+function describeTiebreaker({ status }: Volume): string {
   const tiebreaker = status.replicas.find(({ role }) => role === 'TieBreaker')
   return tiebreaker ? `tie-breaker on ${tiebreaker.node}` : ''
 }

@@ -1,7 +1,4 @@
-/**
- * Plans changes to the failover nodes (standbys) of placed VMs: missing, unusable or no longer
- * needed.
- */
+/** Plans changes to the failover nodes of placed VMs: missing, unusable or no longer needed. */
 import type { VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../state/index.ts'
 import { canReserveFailover } from './choose/index.ts'
@@ -29,23 +26,24 @@ export interface FailoverNodeChange {
   readonly standbyNode: string
 }
 
-const withStandby = createSelection(({ status }: VirtualMachine) => status.standbyNode !== '')
+const vmsWithFailoverNode = createSelection(
+  ({ status }: VirtualMachine) => status.standbyNode !== '',
+)
 
-/** Whether an enforced guarantee covers a VM where it is. */
+/** Whether a VM is placed and an enforced guarantee covers it. */
 export function isCovered(state: StateView, vm: VirtualMachine): boolean {
   if (vm.status.node === '') return false
   return failoverModeOf(fleetView(state), demandOfVm(vm), []) !== 'None'
 }
 
-/** Whether there are standbys to look after: some guarantee asks for them, or some are left. */
+/** Whether failover nodes need managing: a guarantee requires them, or some VM still has one. */
 export function hasFailoverNodes(state: StateView): boolean {
-  return enforcedForVms(state).length > 0 || withStandby(state.virtualMachines).length > 0
+  return enforcedForVms(state).length > 0 || vmsWithFailoverNode(state.virtualMachines).length > 0
 }
 
 /**
- * What brings the standbys in order: those no guarantee asks for go, VMs without one get one, and
- * useless ones are exchanged or, if there is no better, taken away. Empty if nothing is left to be
- * done; then a VM that is covered and has none is one for which there is no capacity.
+ * Plans to remove the failover nodes that no guarantee requires, assign missing ones, and replace
+ * unusable ones. A covered VM for which no node qualifies is listed with an empty `standbyNode`.
  */
 export function planFailoverNodes(state: StateView): readonly FailoverNodeChange[] {
   if (!hasFailoverNodes(state)) return []
@@ -54,10 +52,11 @@ export function planFailoverNodes(state: StateView): readonly FailoverNodeChange
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
   const changes: FailoverNodeChange[] = []
-  const isNeedless = ({ name, failoverNode }: PlacedVm) =>
+
+  const hasUnneededFailoverNode = ({ name, failoverNode }: PlacedVm) =>
     failoverNode >= 0 && rules.vm(name).failoverMode === 'None'
 
-  for (const vm of fleet.vms.byName(isNeedless)) {
+  for (const vm of fleet.vms.byName(hasUnneededFailoverNode)) {
     changes.push({ vm: vm.name, standbyNode: '' })
     fleet.putVm({ ...vm, failoverNode: -1 })
   }
@@ -71,7 +70,7 @@ export function planFailoverNodes(state: StateView): readonly FailoverNodeChange
   return changes
 }
 
-/** Standbys as they can be now. */
+/** Planned failover nodes, corrected for the current cluster state. */
 export interface RevalidatedFailoverNodes {
   readonly failoverNodes: readonly FailoverNodeChange[]
   /** The shortages of covered VMs without a failover node, one sentence per failure domain. */
@@ -79,8 +78,8 @@ export interface RevalidatedFailoverNodes {
 }
 
 /**
- * Changes as they still keep every rule, all at once: a node that has become useless is replaced by
- * the best there is. VMs that are not placed any more are left out.
+ * Checks planned changes together against the current state, and replaces each failover node that
+ * no longer qualifies with the best available one. VMs that are no longer placed are left out.
  */
 export function revalidateFailoverNodes(
   state: StateView,
@@ -91,92 +90,108 @@ export function revalidateFailoverNodes(
   const fleet = view.fleet.clone()
   const placed = changes.filter(({ vm }) => fleet.vms.has(vm))
   for (const { vm } of placed) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode: -1 })
-  const without: PlacedVm[] = []
+
+  const unprotected: PlacedVm[] = []
   const failoverNodes = placed.map(({ vm: name, standbyNode }): FailoverNodeChange => {
     const vm = fleet.vms.get(name)!
     if (rules.vm(name).failoverMode === 'None') return { vm: name, standbyNode: '' }
 
-    const failoverNode = settled(fleet, rules, vm, fleet.nodeRow(standbyNode))
-    if (failoverNode < 0) without.push(vm)
+    const failoverNode = confirmOrReplace(fleet, rules, vm, fleet.nodeRow(standbyNode))
+    if (failoverNode < 0) unprotected.push(vm)
     else fleet.putVm({ ...vm, failoverNode })
     return { vm: name, standbyNode: failoverNode < 0 ? '' : fleet.nodes[failoverNode]!.name }
   })
 
-  return { failoverNodes, shortages: shortagesOf(fleet, rules, without) }
+  return { failoverNodes, shortages: describeShortages(fleet, rules, unprotected) }
 }
 
 /**
- * Rules under which only what an enforced guarantee covers is promised anything, and a standby is
- * in another domain of every label that is enforced for its VM. With a label only the VMs that the
- * guarantee about that label covers.
+ * Placement rules in which only VMs under an enforced guarantee get a failover node, which must be
+ * in another domain of every label enforced for the VM. With `onlyLabel`, only the VMs covered by
+ * that label's guarantee get one.
  */
-export function enforcedRules(view: FleetView, only?: string): PlacedRules {
+export function enforcedRules(view: FleetView, onlyLabel?: string): PlacedRules {
   const { fleet, state } = view
   const rules = placedRules(view)
   const crossing = crossingLabels(view, fleet)
   return {
     ...rules,
     vm(name) {
-      const own = rules.vm(name)
+      const vmRules = rules.vm(name)
       const record = state.virtualMachines.get(name)
-      if (!record || !isCovered(state, record)) return { ...own, failoverMode: 'None' }
+      if (!record || !isCovered(state, record)) return { ...vmRules, failoverMode: 'None' }
 
       const { tenant = '' } = record.meta
       const labels = guaranteedLabels(view.policy({ tenant }), 'Enforce')
-      if (only !== undefined && !labels.includes(only)) return { ...own, failoverMode: 'None' }
+      if (onlyLabel !== undefined && !labels.includes(onlyLabel)) {
+        return { ...vmRules, failoverMode: 'None' }
+      }
 
-      const apart = crossing.filter((label) => labels.includes(label))
-      if (apart.length === 0) return own
+      const separatingLabels = crossing.filter((label) => labels.includes(label))
+      if (separatingLabels.length === 0) return vmRules
 
-      const from = fleet.nodeRow(record.status.node)
-      return { ...own, nodes: outside(fleet, own.nodes, apart, from) }
+      const vmNode = fleet.nodeRow(record.status.node)
+      return {
+        ...vmRules,
+        nodes: maskOutsideDomains(fleet, vmRules.nodes, separatingLabels, vmNode),
+      }
     },
   }
 }
 
 /** The nodes of a mask that are in a different domain from the given node under every label. */
-function outside(
+function maskOutsideDomains(
   fleet: Fleet,
   mask: Uint8Array | undefined,
   labels: readonly string[],
-  from: number,
+  vmNode: number,
 ): Uint8Array {
   const domains = labels.map((label) => fleet.domainsOf(label))
   const nodes = mask?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
   for (let row = 0; row < fleet.nodeCount; row++) {
-    if (domains.some((of) => of[row] === of[from])) nodes[row] = 0
+    if (domains.some((domainByNode) => domainByNode[row] === domainByNode[vmNode])) nodes[row] = 0
   }
 
   return nodes
 }
 
-function settled(fleet: Fleet, rules: PlacedRules, vm: PlacedVm, wanted: number): number {
+/** Returns the planned failover node if it still qualifies, or else the best one; -1 if none. */
+function confirmOrReplace(
+  fleet: Fleet,
+  rules: PlacedRules,
+  vm: PlacedVm,
+  plannedNode: number,
+): number {
   const { amounts, node } = vm
   const domain = fleet.lossDomains[node]!
   const fits =
-    wanted >= 0 &&
-    isAllowedFailoverNode(fleet, rules, vm, wanted) &&
-    canReserveFailover(fleet, amounts, wanted, domain)
+    plannedNode >= 0 &&
+    isAllowedFailoverNode(fleet, rules, vm, plannedNode) &&
+    canReserveFailover(fleet, amounts, plannedNode, domain)
 
-  return fits ? wanted : bestFailoverNode(fleet, rules, vm, rules.gone!)
+  return fits ? plannedNode : bestFailoverNode(fleet, rules, vm, rules.gone!)
 }
 
 /** Maximum domains reported. */
-const MOST_TOLD = 3
+const MAX_REPORTED_DOMAINS = 3
 
-function shortagesOf(fleet: Fleet, rules: PlacedRules, without: readonly PlacedVm[]): string[] {
-  if (without.length === 0) return []
+function describeShortages(
+  fleet: Fleet,
+  rules: PlacedRules,
+  unprotected: readonly PlacedVm[],
+): string[] {
+  if (unprotected.length === 0) return []
 
   const { lossLabel } = fleet
   const domains = createDomains(fleet, rules, lossLabel)
-  const lost = [...new Set(without.map(({ node }) => domains.of[node]!))]
-  return lost.slice(0, MOST_TOLD).map((index) => {
+  const affectedDomains = [...new Set(unprotected.map(({ node }) => domains.of[node]!))]
+  return affectedDomains.slice(0, MAX_REPORTED_DOMAINS).map((index) => {
     const domain = domains.list[index]!
     const { holds, summary } = evaluateLoss(fleet, rules, combinedDomainLoss(domains, [domain]))
     if (!holds) return summary
 
-    const one = without.find(({ node }) => domains.of[node] === index)!
-    const outside = `outside ${domainName(lossLabel, domain.value)}`
-    return `no node ${outside} can reserve ${describeVmNeeds(fleet, one)} for vm/${one.name}`
+    const vm = unprotected.find(({ node }) => domains.of[node] === index)!
+    const location = `outside ${domainName(lossLabel, domain.value)}`
+    return `no node ${location} can reserve ${describeVmNeeds(fleet, vm)} for vm/${vm.name}`
   })
 }

@@ -28,7 +28,7 @@ export interface NodeOverrides {
   readonly status?: Partial<Node['status']>
 }
 
-/** A state and short ways to write to it. */
+/** A cluster state, with helpers that write test records to it. */
 export interface PlacementFixture {
   readonly state: ClusterState
   write(...writes: readonly Write[]): void
@@ -86,7 +86,7 @@ export function vmDemand(
   }
 }
 
-/** A volume of 10 GiB in one copy unless changed. */
+/** A volume of 10 GiB with one replica unless changed. */
 export function volumeDemand(
   changes: Partial<Omit<VolumeDemand, 'rules'>> & { readonly rules?: Rules } = {},
 ): VolumeDemand {
@@ -109,12 +109,12 @@ export function volumeDemand(
 export function createPlacementFixture(): PlacementFixture {
   const state = createClusterState()
   const write = (...writes: readonly Write[]) => state.apply(writes, state.revision + 1)
-  const scene: PlacementFixture = {
+  const fixture: PlacementFixture = {
     state,
     write,
     node(name, rack, changes = {}) {
       write({ kind: 'node', id: name, value: nodeOf(name, rack, changes) })
-      scene.pool(name, 'p', 100)
+      fixture.pool(name, 'p', 100)
     },
     pool(node, name, sizeGib, changes = {}) {
       write({ kind: 'pool', id: `${node}/${name}`, value: poolOf(node, name, sizeGib, changes) })
@@ -166,12 +166,11 @@ export function createPlacementFixture(): PlacementFixture {
     },
   }
 
-  return scene
+  return fixture
 }
 
 function metaOf(name: string, labels: Readonly<Record<string, string>> = {}) {
-  const rest = { generation: 1, resourceVersion: 0, createdAt: 0 }
-  return { name, uid: `uid of ${name}`, labels, ...rest }
+  return { name, uid: `uid of ${name}`, labels, generation: 1, resourceVersion: 0, createdAt: 0 }
 }
 
 function nodeOf(name: string, rack: string, { labels, spec, status }: NodeOverrides): Node {
@@ -261,12 +260,12 @@ function vmOf(
   compute: Partial<ComputeDemand>,
   rules: Rules,
 ): VirtualMachine {
-  const wanted = computeOf(compute)
+  const demand = computeOf(compute)
   return {
     meta: metaOf(name),
     spec: {
       runPolicy: 'Always',
-      compute: wanted,
+      compute: demand,
       rules: { ...NO_RULES, ...rules },
       disks: [],
       interfaces: [],
@@ -279,7 +278,7 @@ function vmOf(
       conditions: [],
       node,
       targetNode: '',
-      reserved: reservationFor(wanted, 400),
+      reserved: reservationFor(demand, 400),
       disks: [],
       interfaces: [],
       standbyNode: '',

@@ -10,10 +10,10 @@ import { type FleetView, linkAmounts, migrationName, networkReservations } from 
 /** The VM's links on a node whose reservations exceed their current speed. */
 export function oversubscribedLinks(
   { fleet, links, state }: FleetView,
-  parts: readonly NetworkReservation[],
+  reservations: readonly NetworkReservation[],
   node: number,
 ): string[] {
-  return linkAmounts(state, fleet, links, parts).flatMap(({ column }) => {
+  return linkAmounts(state, fleet, links, reservations).flatMap(({ column }) => {
     const { capacity, name, used } = fleet.columns[column]!
     if (used[node]! <= capacity[node]!) return []
 
@@ -28,36 +28,39 @@ export function oversubscribedLinks(
 }
 
 /**
- * Checks that the bandwidth fits on the VM's node, migration target and failover node. Existing
- * reservations are kept. Raises RESOURCE_EXHAUSTED with the remainder, or names an unknown link.
+ * Checks that changed bandwidth reservations fit on the VM's node, migration target and failover
+ * node. A VM may keep the bandwidth that it already has. Raises RESOURCE_EXHAUSTED, which states
+ * the available bandwidth or names an unknown link.
  */
 export function checkBandwidthInPlace(
   view: FleetView,
   vm: string,
-  parts: readonly NetworkReservation[],
+  reservations: readonly NetworkReservation[],
 ): void {
   const { fleet, links, state } = view
   const before = networkReservations(state.virtualMachines.get(vm)?.spec.interfaces ?? [])
-  if (parts.length === 0 || sameData(parts, before)) return
+  if (reservations.length === 0 || sameData(reservations, before)) return
 
-  const wanted = linkAmounts(state, fleet, links, parts)
+  const requested = linkAmounts(state, fleet, links, reservations)
   const placed = fleet.vms.get(vm)
-  const coming = fleet.vms.get(migrationName(vm))
-  for (const one of [placed, coming]) {
-    if (!one) continue
+  const migration = fleet.vms.get(migrationName(vm))
+  for (const placement of [placed, migration]) {
+    if (!placement) continue
 
-    for (const part of parts) {
-      const problem = linkRule(view, part).check(one.node)
+    for (const reservation of reservations) {
+      const problem = linkRule(view, reservation).check(placement.node)
       if (problem !== null) refuse(problem)
     }
 
-    checkLinks(view, one, one.node, wanted, (column) => remainingCapacity(fleet, one.node, column))
+    checkLinks(view, placement, placement.node, requested, (column) =>
+      remainingCapacity(fleet, placement.node, column),
+    )
   }
 
   if (!placed || placed.failoverNode < 0) return
 
   const domain = fleet.lossDomains[placed.node]!
-  checkLinks(view, placed, placed.failoverNode, wanted, (column) =>
+  checkLinks(view, placed, placed.failoverNode, requested, (column) =>
     fleet.columns[column]!.reserve
       ? remainingForFailover(fleet, placed.failoverNode, domain, column)
       : Infinity,
@@ -68,20 +71,20 @@ function checkLinks(
   { fleet }: FleetView,
   { amounts }: PlacedVm,
   node: number,
-  wanted: readonly Amount[],
-  left: (column: number) => number,
+  requested: readonly Amount[],
+  remaining: (column: number) => number,
 ): void {
-  for (const { amount, column } of wanted) {
-    const has = amounts.find((one) => one.column === column)?.amount ?? 0
-    const free = Math.max(0, left(column) + has)
-    if (amount <= has || amount <= free) continue
+  for (const { amount, column } of requested) {
+    const alreadyReserved = amounts.find((demand) => demand.column === column)?.amount ?? 0
+    const free = Math.max(0, remaining(column) + alreadyReserved)
+    if (amount <= alreadyReserved || amount <= free) continue
 
     const { links, name } = fleet.nodes[node]!
-    const { capacity, name: row } = fleet.columns[column]!
+    const { capacity, name: columnName } = fleet.columns[column]!
     const { numbers, unit } = inOneUnit(free, capacity[node]!, amount)
-    const [most, all, asked] = numbers
+    const [available, total, needed] = numbers
     refuse(
-      `not enough bandwidth on link ${links?.[row]} of node ${name}: ${most} of ${all} ${unit} available, ${asked} ${asked === 1 ? 'is' : 'are'} requested`,
+      `not enough bandwidth on link ${links?.[columnName]} of node ${name}: ${available} of ${total} ${unit} available, ${needed} ${needed === 1 ? 'is' : 'are'} requested`,
     )
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Golden scripts about parts of links, through the decisions of the coordinator:
+ * Golden scripts for bandwidth reservations, run through the coordinator's decisions:
  *
  *     node n1 eth0=25 eth1=0          links in Gbit/s, 0 for one that is down; all of them are one
  *                                     bond below the bridge "lan"
@@ -7,7 +7,7 @@
  *     batch 5 web db app              several as one problem
  *     update web 10 | move web n2     it asks for more, or goes elsewhere
  *     enforce                         the loss of any one node is to be survived
- *     show web                        where it is, its standby, whether its place keeps its rules
+ *     show web                        its node, failover node and rule violations
  */
 import { fileURLToPath } from 'node:url'
 import type { HardwareSection, NetworkLink, VirtualMachineSpec } from '@keelson/shared/model'
@@ -145,7 +145,7 @@ function createHandler(): ScriptHandler {
   }
 }
 
-describe('golden scripts of links', () => {
+describe('golden scripts for bandwidth reservations', () => {
   it.each(listScripts(TESTDATA))('%s', async (name) => {
     const { actual, expected } = await playScript(TESTDATA, name, createHandler())
     expect(actual).toBe(expected)

@@ -1,4 +1,4 @@
-/** Parts of links: nobody gets what somebody else has, and every refusal has numbers. */
+/** Bandwidth reservations: no link is oversubscribed, and every rejection gives numbers. */
 import type {
   BondMode,
   BridgeMapping,
@@ -114,7 +114,7 @@ const reasonOf = (scene: PlacementFixture, demand: ReturnType<typeof demandOf>) 
   return node === '' ? report.nodes.map(({ reason }) => reason).join('; ') : `on ${node}`
 }
 
-/** Puts a machine on a host, whether it fits or not. */
+/** Puts a VM on a node, whether it fits or not. */
 function stand(
   scene: PlacementFixture,
   name: string,
@@ -143,35 +143,35 @@ function stand(
   scene.write({ kind: 'virtualMachine', id: name, value })
 }
 
-describe('the links of a host', () => {
+describe('the link capacity of a node', () => {
   const cases: [what: string, links: readonly NetworkLink[], asked: number, said: string][] = [
-    ['a bond that balances is the sum', BONDED('802.3ad'), 50, 'on n1'],
+    ['a load-balancing bond offers the sum of its links', BONDED('802.3ad'), 50, 'on n1'],
     [
-      'and no more',
+      'a load-balancing bond rejects more than the sum of its links',
       BONDED('802.3ad'),
       51,
       'link bond0 of n1 has 50 of 50 Gbit/s left, 51 are requested',
     ],
     [
-      'of a bond that balances only links that are up',
+      'a load-balancing bond counts only links that are up',
       BONDED('balance-xor', DOWN),
       26,
       'link bond0 of n1 has 25 of 25 Gbit/s left, 26 are requested',
     ],
     [
-      'of active-backup one',
+      'an active-backup bond counts one link',
       BONDED('active-backup'),
       26,
       'link bond0 of n1 has 25 of 25 Gbit/s left, 26 are requested',
     ],
     [
-      'a VLAN is a part of the link below it',
+      'a VLAN uses the bandwidth of its parent link',
       [bridge('lan', 'eth0.7'), vlan('eth0.7', 'eth0'), port('eth0', 10_000)],
       11,
       'link eth0 of n1 has 10 of 10 Gbit/s left, 11 are requested',
     ],
     [
-      'a port of Open vSwitch',
+      'an Open vSwitch bridge uses the bandwidth of its port',
       [
         { name: 'lan', kind: 'OVS_INTERNAL', ovs: { bridge: 'lan', port: 'lan' } },
         port('eth0', 10_000, { ovs: { bridge: 'lan', port: 'eth0' } }),
@@ -180,18 +180,23 @@ describe('the links of a host', () => {
       'link eth0 of n1 has 10 of 10 Gbit/s left, 11 are requested',
     ],
     [
-      'no speed',
+      'a link of unknown speed rejects reservations',
       [bridge('lan', 'eth0'), port('eth0')],
       1,
       'link eth0 of n1 does not report its speed',
     ],
     [
-      'no link below the bridge',
+      'a bridge without an uplink rejects reservations',
       [bridge('lan'), port('eth0', 10_000)],
       1,
       'link of n1 for network "lan" is not known',
     ],
-    ['a link without signal', [bridge('lan', 'eth0'), port('eth0', undefined, DOWN)], 1, 'is down'],
+    [
+      'a link that is down rejects reservations',
+      [bridge('lan', 'eth0'), port('eth0', undefined, DOWN)],
+      1,
+      'is down',
+    ],
   ]
 
   it.each(cases)('%s', (_what, links, asked, said) => {
@@ -206,8 +211,8 @@ describe('the links of a host', () => {
   it.each([
     ['of a VLAN by the name of its physical network', { physicalNetwork: 'lan' }],
     ['of a VLAN by its mappings', { physicalNetwork: 'x', bridgeMappings: [mapping] }],
-    ['of tunnels, if it is the only one', { kind: 'Geneve' as const }],
-  ])('are found: that %s', (_what, spec) => {
+    ['of an overlay network, if the node has only one', { kind: 'Geneve' as const }],
+  ])('finds the link %s', (_what, spec) => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', BONDED('802.3ad'))
     network(scene, 'shop', spec)
@@ -218,7 +223,7 @@ describe('the links of a host', () => {
     expect(reasonOf(scene, demandOf(['shop', 3], ['lan', 3]))).toContain('6 are requested')
   })
 
-  it('are those that a bridge of ours is to have, as its bonds use them', () => {
+  it('follows the configured bond mode of a managed Open vSwitch bridge', () => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', [port('eth0', 10_000), port('eth1', 10_000)])
 
@@ -244,7 +249,7 @@ describe('the links of a host', () => {
     expect(ask()).toContain('link up of n1 has 10 of 10 Gbit/s left, 15 are requested')
   })
 
-  it('have no more columns than there are common bridges, and the others take nobody', () => {
+  it('tracks only the most common bridges, and rejects reservations on the others', () => {
     const scene = createPlacementFixture()
     for (let node = 0; node < 80; node++) {
       const own = bridge(`br-${node + 10}`, 'eth0')
@@ -258,7 +263,7 @@ describe('the links of a host', () => {
     expect(reasonOf(scene, demandOf(['br-89', 1]))).toContain('for network "br-89" is not known')
   })
 
-  it('of tunnels are those with the address that other hosts know', () => {
+  it('overlay networks use the link that has the node address', () => {
     const scene = createPlacementFixture()
     const slow = { ...port('eth0', 1_000), ipAddresses: ['10.0.0.1'] }
     const fast = { ...port('eth1', 10_000), ipAddresses: ['10.0.1.1', 'fd00::1'] }
@@ -269,7 +274,7 @@ describe('the links of a host', () => {
     expect(reasonOf(scene, demandOf(['shop', 2]))).toContain('link eth0 of n1 has 1 of 1 Gbit/s')
   })
 
-  it('are named by a label where tunnels could use several', () => {
+  it('a node label selects the link if overlay networks could use several', () => {
     const scene = createPlacementFixture()
     const links = [port('eth0', 1_000), port('eth1', 10_000)]
     network(scene, 'shop', { kind: 'Geneve' })
@@ -282,7 +287,7 @@ describe('the links of a host', () => {
   })
 })
 
-describe('parts of links', () => {
+describe('bandwidth reservations', () => {
   /** n1 has both networks on one link, n2 each on its own. */
   function two(): PlacementFixture {
     const scene = createPlacementFixture()
@@ -303,7 +308,7 @@ describe('parts of links', () => {
     )
   })
 
-  it('are given once within a batch', () => {
+  it('do not oversubscribe a link within a batch', () => {
     const scene = two()
     const names = ['a', 'b', 'c', 'd']
     const placed = placeVms(
@@ -318,14 +323,14 @@ describe('parts of links', () => {
     expect(placed.map(({ node }) => node).sort()).toEqual(['', '', 'n1', 'n2'])
   })
 
-  it('count on both hosts of a machine that moves', () => {
+  it('count on both the source and the target node of a migrating VM', () => {
     const scene = two()
     stand(scene, 'a', 'n1', [['lan', 6]], { targetNode: 'n2' })
     expect(place(scene, 'b', demandOf(['lan', 6])).node).toBe('')
     expect(place(scene, 'b', demandOf(['lan', 4])).node).not.toBe('')
   })
 
-  it('are room for the machine that has them', () => {
+  it('count as free when their own VM is rescheduled', () => {
     const scene = two()
     for (const [name, node] of [
       ['a', 'n1'],
@@ -340,7 +345,7 @@ describe('parts of links', () => {
     expect([again(10), again(11)]).toEqual(['n1', ''])
   })
 
-  it('limit how many fit', () => {
+  it('limit how many VMs fit', () => {
     const { state } = two()
     const count = createFlavorCounter(fleetView(state), { failureDomain: '', labelSelector: '' })
     const virtualMachine = { ...demandOf(['lan', 3]), compute: computeOf({ vcpus: 1 }) }
@@ -353,7 +358,7 @@ describe('parts of links', () => {
     expect(withNodeLoss.count).toBe(3)
   })
 
-  it('are one step of the report, whatever shares them, with a way out that was tried', () => {
+  it('are reported as one "link" filter, with a suggested move that frees bandwidth', () => {
     const scene = two()
     stand(scene, 'a', 'n1', [['lan', 6]])
     stand(scene, 'b', 'n2', [['lan', 1]])
@@ -365,7 +370,7 @@ describe('parts of links', () => {
     expect(report.suggestedFix).toBe('moving vm/a away from n1 frees 6 Gbit/s')
   })
 
-  it('are kept on standbys, too', () => {
+  it('are also made on failover nodes', () => {
     const scene = two()
     scene.policy({ guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }] })
 
@@ -376,7 +381,7 @@ describe('parts of links', () => {
     expect(place(scene, 'b', demandOf(['lan', 4])).node).not.toBe('')
   })
 
-  it('go along when moves make hosts more equal, and only where there is some left', () => {
+  it('limit rebalancing to the moves for which the target has bandwidth', () => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', BONDED('802.3ad'))
     wire(scene, 'n2', [bridge('lan', 'eth0'), port('eth0', 10_000)])
@@ -384,11 +389,11 @@ describe('parts of links', () => {
     const limits = { budgetBytes: 0, maximumMoves: 10, labelSelector: '', seed: 1 }
     const { moves } = planMoves(scene.state, { objective: 'Spread', ...limits })
 
-    // Half of them would make the hosts equal, and 10 Gbit/s are enough for two.
+    // Moving five VMs would balance the nodes, but 10 Gbit/s suffice for only two.
     expect(moves.map(({ toNode }) => toNode)).toEqual(['n2', 'n2'])
   })
 
-  it('are checked where a machine is when it asks for more', () => {
+  it('are checked on the current node when a VM requests more', () => {
     const scene = two()
     stand(scene, 'a', 'n2', [['lan', 3]])
     stand(scene, 'b', 'n2', [['lan', 5]])
@@ -403,7 +408,7 @@ describe('parts of links', () => {
     expect(() => check(['wan', 1])).toThrow('link of n2 for network "wan" is not known')
   })
 
-  it('are told where a link carries less than was promised', () => {
+  it('are reported as violated if the link capacity falls below them', () => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', BONDED('802.3ad'))
     stand(scene, 'a', 'n1', [['lan', 20]])
@@ -418,9 +423,9 @@ describe('parts of links', () => {
   })
 })
 
-describe('no link is promised twice', () => {
+describe('links are never oversubscribed', () => {
   const NETWORKS = ['lan', 'san'] as const
-  /** Gbit/s of two links, and by which of them each network leaves. */
+  /** The speeds of two links in Gbit/s, and the link that each network uses. */
   const wiring = fc.record({
     speeds: fc.tuple(fc.integer({ min: 0, max: 9 }), fc.integer({ min: 1, max: 9 })),
     ways: fc.tuple(fc.integer({ min: 0, max: 1 }), fc.integer({ min: 0, max: 1 })),
@@ -443,7 +448,7 @@ describe('no link is promised twice', () => {
     ]),
   ]
 
-  /** What machines take of both links of a host, counted without placement. */
+  /** The bandwidth that VMs reserve on both links of a node, counted without the scheduler. */
   const taken = ({ ways }: Wiring, vms: readonly Parts[]) =>
     [0, 1].map((link) =>
       vms
@@ -455,7 +460,7 @@ describe('no link is promised twice', () => {
   const fits = (node: Wiring, vms: readonly Parts[]) =>
     taken(node, vms).every((gbits, link) => gbits <= node.speeds[link]!)
 
-  it('in batches and one after the other, and what is refused fits nowhere', () => {
+  it('in batch or sequential placement, and a rejected VM fits on no node', () => {
     fc.assert(
       fc.property(fc.array(wiring, { minLength: 1, maxLength: 4 }), batches, (nodes, asked) => {
         const scene = createPlacementFixture()

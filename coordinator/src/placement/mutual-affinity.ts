@@ -14,7 +14,7 @@ import {
 import type { FleetView } from './view/index.ts'
 
 /** Maximum nodes tried for one VM. */
-const MOST_TRIES = 8
+const MAX_ATTEMPTS = 8
 
 /**
  * The best placement that satisfies the rules between the VM and its volumes; see
@@ -25,42 +25,48 @@ export function chooseWithMutualAffinity(
   fleet: Fleet,
   chooser: Chooser,
   vm: CompiledVm,
-  partsOf: (choice: PlacementChoice) => readonly PlacedAffinitySubject[],
+  subjectsOf: (choice: PlacementChoice) => readonly PlacedAffinitySubject[],
 ): GuaranteedChoice {
   let { request } = vm
   let refusal: string | undefined
-  for (let turn = 0; turn < MOST_TRIES; turn++) {
-    const kept = chooseWithinGuarantees(view, fleet, chooser, { ...vm, request })
-    const broken = kept.choice && brokenBetween(view, vm, partsOf(kept.choice))
-    if (!kept.choice || !broken) return refusal === undefined ? kept : { choice: null, refusal }
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const result = chooseWithinGuarantees(view, fleet, chooser, { ...vm, request })
+    const violation = result.choice && firstViolation(view, vm, subjectsOf(result.choice))
+    if (!result.choice || !violation) {
+      return refusal === undefined ? result : { choice: null, refusal }
+    }
 
-    refusal ??= broken
+    refusal ??= violation
 
     const nodes = request.nodes?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
-    nodes[kept.choice.node] = 0
+    nodes[result.choice.node] = 0
     request = { ...request, nodes }
   }
 
   return { choice: null, refusal: refusal! }
 }
 
-/** The first rule between parts that a choice breaks, in a sentence. */
-function brokenBetween(
+/** Describes the first affinity rule between the VM and its new volumes that is violated. */
+function firstViolation(
   view: FleetView,
   { policy }: CompiledVm,
-  parts: readonly PlacedAffinitySubject[],
+  subjects: readonly PlacedAffinitySubject[],
 ): string | undefined {
-  const bound = parts.some(({ rules }) => rules.affinities.length + rules.groups.length > 0)
-  if (parts.length < 2 || !bound) return undefined
+  const hasAffinityRules = subjects.some(
+    ({ rules }) => rules.affinities.length + rules.groups.length > 0,
+  )
+  if (subjects.length < 2 || !hasAffinityRules) return undefined
 
-  const shared = policy.missingLabelAction === 'Warn'
-  for (const part of parts) {
-    const others = parts.filter((other) => other !== part)
-    for (const { check } of compileAffinityRules(view, part, shared, others).rules) {
-      for (const node of part.nodes) {
+  const allowsMissingLabels = policy.missingLabelAction === 'Warn'
+  for (const subject of subjects) {
+    const others = subjects.filter((other) => other !== subject)
+    for (const { check } of compileAffinityRules(view, subject, allowsMissingLabels, others)
+      .rules) {
+      for (const node of subject.nodes) {
         const reason = check(node)
         if (reason !== null) {
-          return `${affinitySubjectId(part)} would be on ${view.fleet.nodes[node]!.name}: ${reason}`
+          const nodeName = view.fleet.nodes[node]!.name
+          return `${affinitySubjectId(subject)} would be on ${nodeName}: ${reason}`
         }
       }
     }

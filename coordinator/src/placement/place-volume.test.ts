@@ -10,7 +10,7 @@ const GIB = 2 ** 30
 
 interface TestNode {
   readonly name: string
-  /** Empty for a host without the label. */
+  /** Empty for a node without the label. */
   readonly rack: string
   /** Size of each pool, in GiB. */
   readonly pools: readonly number[]
@@ -118,7 +118,7 @@ const where = (places: readonly PoolLocation[]) =>
 const rackOf = (state: StateView, { node: name }: PoolLocation) =>
   state.nodes.get(name)?.meta.labels[RACK_LABEL]
 
-/** Hosts written "a1:a a2:a b1:b x": each with a pool of 10 GiB. */
+/** Parses nodes written as "a1:a a2:a b1:b x". Each has a pool of 10 GiB. */
 function nodes(text: string): TestNode[] {
   return text.split(' ').map((word) => {
     const [name = '', rack = ''] = word.split(':')
@@ -131,7 +131,7 @@ describe('failure domains', () => {
     mode: FailureDomainMode,
     replicas: number,
     nodes: string,
-    /** Racks of the chosen hosts in order, "-" for none; empty if it does not fit. */
+    /** Racks of the chosen nodes in order, "-" for none; empty if the volume does not fit. */
     racks: string,
   ][] = [
     ['Different', 3, 'a1:a b1:b c1:c', 'abc'],
@@ -191,7 +191,7 @@ function allowed(state: StateView, asked: Asked): PoolLocation[][] {
   })
 }
 
-describe('every small cluster', () => {
+describe('a volume in any small cluster', () => {
   const anyNode = fc.record({
     rack: fc.constantFrom('', 'r0', 'r1', 'r2'),
     pools: fc.array(fc.constantFrom(1, 2, 4, 8), { maxLength: 2 }),
@@ -230,7 +230,7 @@ describe('every small cluster', () => {
       { numRuns: 300 },
     )
 
-  it('is given a place exactly when there is one', () => {
+  it('is placed exactly when a valid placement exists', () => {
     check(({ places, report }, options) => {
       expect(places.length > 0).toBe(options.length > 0)
       expect(report.placeable).toBe(places.length > 0)
@@ -238,7 +238,7 @@ describe('every small cluster', () => {
     })
   })
 
-  it('is given the best place: of Different and Same none scores higher', () => {
+  it('gets the highest-scoring placement under the modes Different and Same', () => {
     check(({ places, report }, options, _state, { failureDomainMode }) => {
       if (places.length === 0 || failureDomainMode === 'PreferDifferent') return
 
@@ -250,7 +250,7 @@ describe('every small cluster', () => {
     })
   })
 
-  it('is spread as far as its racks allow under PreferDifferent', () => {
+  it('is spread over as many racks as possible under PreferDifferent', () => {
     check(({ places }, options, state, { failureDomainMode }) => {
       if (places.length < 2 || failureDomainMode !== 'PreferDifferent') return
 
@@ -261,13 +261,13 @@ describe('every small cluster', () => {
     })
   })
 
-  it('gets the same answer whatever the order its hosts came in', () => {
+  it('gets the same placement whatever the order in which nodes were added', () => {
     check(({ places }, _options, _state, asked, some) => {
       expect(place(stateOf(some.toReversed()), asked).places).toEqual(places)
     })
   })
 
-  it('gets a report that adds up', () => {
+  it('gets a report with consistent numbers', () => {
     check(({ places, report }, _options, state) => {
       const count = state.nodeIndex.candidates().length
       const rejected = report.nodes.filter(({ rejectedBy }) => rejectedBy !== '')
@@ -292,7 +292,7 @@ describe('every small cluster', () => {
 })
 
 describe('preferences', () => {
-  it('put a volume where more room is left', () => {
+  it('put a volume in the pool with more free space', () => {
     const state = stateOf([
       { name: 'small', rack: 'a', pools: [10] },
       { name: 'large', rack: 'b', pools: [10, 100] },
@@ -301,7 +301,7 @@ describe('preferences', () => {
     expect(where(place(state).places)).toEqual(['large/p1'])
   })
 
-  it('let chance decide between equals, and the seed decide chance', () => {
+  it('break ties between equal pools by the seed', () => {
     const state = stateOf(nodes('a1 b1 c1'))
     const counts = new Map<string, number>()
     for (let seed = 0; seed < 300; seed++) {
@@ -315,10 +315,10 @@ describe('preferences', () => {
   })
 })
 
-describe('a refusal', () => {
+describe('the report for a volume that does not fit', () => {
   const refusals: [name: string, nodes: TestNode[], changes: Asked, report: object][] = [
     [
-      'without any pool',
+      'suggests creating a pool if there is none',
       [{ name: 'a1', rack: 'a', pools: [] }],
       {},
       {
@@ -328,7 +328,7 @@ describe('a refusal', () => {
       },
     ],
     [
-      'for want of space names the pool that comes closest, and what is missing',
+      'names the closest pool and its shortfall if space is short',
       [
         { name: 'a1', rack: 'a', pools: [3] },
         { name: 'b1', rack: 'b', pools: [7] },
@@ -342,7 +342,7 @@ describe('a refusal', () => {
       },
     ],
     [
-      'for want of hosts says so when every pool fits',
+      'says that there are too few nodes if every pool has space',
       nodes('a1:a a2:a'),
       { replicas: 3 },
       {

@@ -40,19 +40,23 @@ import { type FleetView, fleetView, reservationFor } from './view/index.ts'
 export interface VmToPlace {
   readonly subject: PlacementSubject
   readonly demand: VirtualMachineDemand
-  /** Names of the volumes to be made with it, in the order of the demand. */
+  /** Names of the VM's new volumes, in the order of `demand.newVolumes`. */
   readonly newVolumes: readonly string[]
 }
 
 /**
- * Places a volume. Raises what `compileVolume` raises; want of capacity is no error but a refusal.
+ * Places a volume. Raises the errors of `compileVolume`. A lack of capacity raises no error: the
+ * result then has no places, and its report says why.
  */
-export function placeVolume(...asked: Parameters<typeof findVolumePlaces>): VolumePlacement {
-  const { places, tieBreaker, tell } = findVolumePlaces(...asked)
+export function placeVolume(...args: Parameters<typeof findVolumePlaces>): VolumePlacement {
+  const { places, tieBreaker, tell } = findVolumePlaces(...args)
   return { places, tieBreaker, report: tell() }
 }
 
-/** The same without the report, which scans all pools; `tell` builds it from the same state. */
+/**
+ * Like `placeVolume`, but defers the report, which scans all pools. `tell` builds it from the same
+ * state.
+ */
 export function findVolumePlaces(
   state: StateView,
   subject: PlacementSubject,
@@ -64,7 +68,7 @@ export function findVolumePlaces(
   const volume = compileVolume(view, subject, demand, { copyBytes, replicated })
   const chooser = view.chooser(volume.policy.weights)
   const { fleet } = view
-  const rows = possible(volume) ? chooser.chooseVolume(volume.request, volume.seed) : null
+  const rows = isSatisfiable(volume) ? chooser.chooseVolume(volume.request, volume.seed) : null
   if (!rows) {
     return {
       places: [],
@@ -76,13 +80,13 @@ export function findVolumePlaces(
   const nodes = rows.map((row) => fleet.poolNode[row]!)
   const { node, remark } = createTiebreakerChooser(view).choose(demand, volume.seed, nodes)
   return {
-    places: rows.map((row) => placeOf(fleet, row)),
+    places: rows.map((row) => poolLocationOf(fleet, row)),
     tieBreaker: node,
     tell: () => volumeReport(view, fleet, volume, rows, options, { remark }),
   }
 }
 
-/** Places a VM with its new volumes, all or nothing. Raises what `compileVm` raises. */
+/** Places a VM with its new volumes, all or nothing. Raises the errors of `compileVm`. */
 export function placeVm(
   state: StateView,
   subject: PlacementSubject,
@@ -93,76 +97,85 @@ export function placeVm(
   const view = fleetView(state)
   const vm = compileVm(view, subject, demand, newVolumes)
   const chooser = view.chooser(vm.policy.weights)
-  const found = chooseWithMutualAffinity(view, view.fleet, chooser, vm, (choice) =>
-    thingsOf(view, subject, demand, vm, choice, undefined),
+  const result = chooseWithMutualAffinity(view, view.fleet, chooser, vm, (choice) =>
+    affinitySubjectsOf(view, subject, demand, vm, choice, undefined),
   )
 
-  return decisionToPlacement({ view, fleet: view.fleet, vm, demand, ...found, others: [] }, options)
+  return decisionToPlacement(
+    { view, fleet: view.fleet, vm, demand, ...result, others: [] },
+    options,
+  )
 }
 
 const BRIEF: PlaceOptions = { explain: false }
 
 /**
- * Places VMs as one problem, each with its volumes all or nothing: one that is impossible takes
- * nothing from the others. VMs that rules tie to others, or that lie on NUMA nodes, come after all
- * others in the order given, each seeing those before it. A rule that cannot be read refuses the VM
- * that states it.
+ * Places a batch of VMs as one problem. Each VM is placed with all its volumes or not at all, and a
+ * VM that does not fit takes no capacity from the others. VMs with affinity rules or a NUMA policy
+ * are placed last, one by one in the order given. An invalid rule rejects only its own VM.
  */
-export function placeVms(state: StateView, wanted: readonly VmToPlace[]): readonly VmPlacement[] {
+export function placeVms(state: StateView, requests: readonly VmToPlace[]): readonly VmPlacement[] {
   const view = fleetView(state)
   const fleet = view.fleet.clone()
-  const placements: (VmPlacement | undefined)[] = wanted.map(() => undefined)
+  const placements: (VmPlacement | undefined)[] = requests.map(() => undefined)
   const others: PlacedAffinitySubject[] = []
+
   const compile = ({ demand, newVolumes, subject }: VmToPlace) =>
     compileVm(view, subject, demand, newVolumes, { others })
 
-  const finish = (index: number, vm: CompiledVm, kept: GuaranteedChoice) => {
-    const { demand, subject } = wanted[index]!
-    const { choice } = kept
-    const found = decisionToPlacement({ view, fleet, vm, demand, ...kept, others }, BRIEF)
-    placements[index] = found
+  const recordPlacement = (index: number, vm: CompiledVm, result: GuaranteedChoice) => {
+    const { demand, subject } = requests[index]!
+    const { choice } = result
+    const placement = decisionToPlacement({ view, fleet, vm, demand, ...result, others }, BRIEF)
+    placements[index] = placement
     if (!choice) return
 
     applyChoice(fleet, vm.request, choice)
-    others.push(...thingsOf(view, subject, demand, vm, choice, found.reserved))
+    others.push(...affinitySubjectsOf(view, subject, demand, vm, choice, placement.reserved))
   }
 
-  const attempt = (index: number, work: () => void) => {
+  const rejectOnError = (index: number, work: () => void) => {
     try {
       work()
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
 
-      placements[index] = refusal(view, wanted[index]!.subject, error.message)
+      placements[index] = refusal(view, requests[index]!.subject, error.message)
     }
   }
 
-  const free: { readonly index: number; readonly vm: CompiledVm }[] = []
-  for (const [index, one] of wanted.entries()) {
-    if (!isTied(one.demand)) attempt(index, () => free.push({ index, vm: compile(one) }))
+  const independent: { readonly index: number; readonly vm: CompiledVm }[] = []
+  for (const [index, request] of requests.entries()) {
+    if (!needsSequentialPlacement(request.demand)) {
+      rejectOnError(index, () => independent.push({ index, vm: compile(request) }))
+    }
   }
 
-  const { choices, order } = placeFree(fleet, free)
-  for (const at of order) finish(free[at]!.index, free[at]!.vm, { choice: choices[at]! })
+  const { choices, order } = placeIndependent(fleet, independent)
+  for (const position of order) {
+    const { index, vm } = independent[position]!
+    recordPlacement(index, vm, { choice: choices[position]! })
+  }
 
-  for (const [at, { index, vm }] of free.entries()) {
-    if (!choices[at]) finish(index, vm, { choice: null })
+  for (const [position, { index, vm }] of independent.entries()) {
+    if (!choices[position]) recordPlacement(index, vm, { choice: null })
   }
 
   const choosers = new Map<string, Chooser>()
-  for (const [index, one] of wanted.entries()) {
-    if (isTied(one.demand)) {
-      attempt(index, () => {
-        const vm = compile(one)
+  for (const [index, request] of requests.entries()) {
+    if (needsSequentialPlacement(request.demand)) {
+      rejectOnError(index, () => {
+        const vm = compile(request)
+
         const { weights } = vm.policy
         const key = JSON.stringify(weights)
         const chooser = choosers.get(key) ?? createChooser(fleet, weights)
         choosers.set(key, chooser)
 
-        const partsOf = (choice: PlacementChoice) =>
-          thingsOf(view, one.subject, one.demand, vm, choice, undefined)
+        const subjectsOf = (choice: PlacementChoice) =>
+          affinitySubjectsOf(view, request.subject, request.demand, vm, choice, undefined)
 
-        finish(index, vm, chooseWithMutualAffinity(view, fleet, chooser, vm, partsOf))
+        recordPlacement(index, vm, chooseWithMutualAffinity(view, fleet, chooser, vm, subjectsOf))
       })
     }
   }
@@ -171,36 +184,39 @@ export function placeVms(state: StateView, wanted: readonly VmToPlace[]): readon
 }
 
 /** Jointly places the VMs that no rule ties to others in the batch. */
-function placeFree(fleet: Fleet, free: readonly { readonly vm: CompiledVm }[]) {
-  if (free.length === 0) return { choices: [], order: [] }
+function placeIndependent(fleet: Fleet, independent: readonly { readonly vm: CompiledVm }[]) {
+  if (independent.length === 0) return { choices: [], order: [] }
 
-  const first = free[0]!.vm
-  const possibly = free.flatMap(({ vm }, at) => (possible(vm) ? [at] : []))
+  const first = independent[0]!.vm
+  const satisfiable = independent.flatMap(({ vm }, position) =>
+    isSatisfiable(vm) ? [position] : [],
+  )
+
   const batch = placeBatch(
     fleet,
-    possibly.map((at) => free[at]!.vm.request),
+    satisfiable.map((position) => independent[position]!.vm.request),
     { seed: first.request.seed, weights: first.policy.weights },
   )
 
-  const choices: (PlacementChoice | null)[] = free.map(() => null)
-  for (const [index, at] of possibly.entries()) choices[at] = batch.choices[index]!
-  return { choices, order: batch.order.map((index) => possibly[index]!) }
+  const choices: (PlacementChoice | null)[] = independent.map(() => null)
+  for (const [index, position] of satisfiable.entries()) choices[position] = batch.choices[index]!
+  return { choices, order: batch.order.map((index) => satisfiable[index]!) }
 }
 
-/** Whether where it goes depends on where others of a batch go, beside their numbers. */
-function isTied({ compute, newVolumes, rules }: VirtualMachineDemand): boolean {
-  const ties = [rules, ...newVolumes.map((volume) => volume.rules)]
+/** Whether a VM depends on the rest of a batch through NUMA or affinity, not just capacity. */
+function needsSequentialPlacement({ compute, newVolumes, rules }: VirtualMachineDemand): boolean {
+  const ruleSets = [rules, ...newVolumes.map((volume) => volume.rules)]
   return (
     compute.numaPolicy !== 'Any' ||
-    ties.some(({ affinities, groups }) => affinities.length + groups.length > 0)
+    ruleSets.some(({ affinities, groups }) => affinities.length + groups.length > 0)
   )
 }
 
-function possible({ contradictions }: CompiledVolume | CompiledVm): boolean {
+function isSatisfiable({ contradictions }: CompiledVolume | CompiledVm): boolean {
   return contradictions.length === 0
 }
 
-function placeOf({ nodes, pools }: Fleet, row: number): PoolLocation {
+function poolLocationOf({ nodes, pools }: Fleet, row: number): PoolLocation {
   const { node, name } = pools[row]!
   return { node: nodes[node]!.name, pool: name }
 }
@@ -214,7 +230,7 @@ export interface VmPlacementDecision extends GuaranteedChoice {
   readonly others: readonly PlacedAffinitySubject[]
 }
 
-const NOWHERE = {
+const UNPLACED = {
   node: '',
   standbyNode: '',
   reserved: undefined,
@@ -224,14 +240,14 @@ const NOWHERE = {
 
 /** Converts a decision to its placement and report. */
 export function decisionToPlacement(
-  decided: VmPlacementDecision,
+  decision: VmPlacementDecision,
   options: PlaceOptions,
 ): VmPlacement {
-  const { choice, demand, fleet, vm, refusal, view } = decided
+  const { choice, demand, fleet, vm, refusal, view } = decision
   const { compute } = demand
   if (!choice) {
     return {
-      ...NOWHERE,
+      ...UNPLACED,
       report: vmReport(view, fleet, vm, compute, null, options, { remark: refusal }),
     }
   }
@@ -243,17 +259,20 @@ export function decisionToPlacement(
     return tiebreakers.choose(newVolumes[index]!, vm.request.seed, nodes)
   })
 
-  const ofVolumes = tiebreakerChoices.map(({ remark }) => remark)
+  const volumeRemarks = tiebreakerChoices.map(({ remark }) => remark)
   return {
     node: fleet.nodes[choice.node]!.name,
     standbyNode: choice.failoverNode < 0 ? '' : fleet.nodes[choice.failoverNode]!.name,
-    reserved: reservationOf(decided, choice.node),
-    volumes: choice.pools.map((rows) => rows.map((row) => placeOf(fleet, row))),
+    reserved: reservationOf(decision, choice.node),
+    volumes: choice.pools.map((rows) => rows.map((row) => poolLocationOf(fleet, row))),
     tiebreakers: tiebreakerChoices.map(({ node }) => node),
-    report: vmReport(view, fleet, vm, compute, choice, options, { ofVolumes }),
+    report: vmReport(view, fleet, vm, compute, choice, options, { ofVolumes: volumeRemarks }),
   }
 }
 
+/**
+ * The VM's reservation on a node, including any NUMA cells, pinned CPUs and passthrough devices.
+ */
 function reservationOf(
   { demand, vm, others, view }: VmPlacementDecision,
   node: number,
@@ -261,8 +280,8 @@ function reservationOf(
   const { compute } = demand
   const { cpuOvercommitPercent } = vm.policy
   const { cpuPolicy, devices, numaPolicy } = compute
-  const plain = reservationFor(compute, cpuOvercommitPercent)
-  if (numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0) return plain
+  const base = reservationFor(compute, cpuOvercommitPercent)
+  if (numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0) return base
 
   const { name } = vm.request
   const assigned = assignmentsOn(view, node, name, others)
@@ -272,11 +291,11 @@ function reservationOf(
       : fitNuma(view, node, compute, cpuOvercommitPercent, name, others)
 
   const numaNodes = 'cells' in fit ? fit.cells : []
-  return { ...plain, numaNodes, devices: assignDevices(view, node, compute, assigned) }
+  return { ...base, numaNodes, devices: assignDevices(view, node, compute, assigned) }
 }
 
 /** The VM and its new volumes, as seen by the affinity rules of later placements. */
-function thingsOf(
+function affinitySubjectsOf(
   { fleet }: FleetView,
   { labels = {}, name }: PlacementSubject,
   { newVolumes, rules, tenant }: VirtualMachineDemand,
@@ -318,5 +337,5 @@ function refusal({ state }: FleetView, { name }: PlacementSubject, summary: stri
     resourceVersion: state.revision,
   }
 
-  return { ...NOWHERE, report }
+  return { ...UNPLACED, report }
 }

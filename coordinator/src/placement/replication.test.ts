@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { createPlacementFixture, type PlacementFixture, vmDemand, volumeDemand } from './fixture.ts'
 import { placeVm, placeVolume } from './index.ts'
 
-/** Hosts with the major version of their DRBD: "a:8 b:9". */
+/** Nodes with their DRBD major version: "a:8 b:9". */
 function sceneOf(nodes: string): PlacementFixture {
   const scene = createPlacementFixture()
   for (const [name = '', major = ''] of nodes.split(' ').map((word) => word.split(':'))) {
@@ -27,7 +27,7 @@ function place({ state }: PlacementFixture, replicas: number, seed: number) {
   return placeVolume(state, subject, volumeDemand({ replicas }), { explain: false })
 }
 
-describe('volumes by the DRBD of their hosts', () => {
+describe('volume placement by the DRBD version of the nodes', () => {
   const cases: [nodes: string, replicas: number, allowed: string[], summary: string][] = [
     ['a:8 b:8 c:8', 2, ['a b', 'a c', 'b c'], ''],
     ['a:9 b:9 c:9', 2, ['a b +c', 'a c +b', 'b c +a'], ''],
@@ -51,7 +51,7 @@ describe('volumes by the DRBD of their hosts', () => {
     }
   })
 
-  it('a machine is beside its data where nobody reaches data over the network', () => {
+  it('a VM runs on a replica node under DRBD 8, even if its locality is Ignored', () => {
     for (const nodes of ['a:8 b:8 c:8', 'a:9 b:9 c:9']) {
       const { state } = sceneOf(nodes)
       const newVolumes = [volumeDemand({ replicas: 2 })]

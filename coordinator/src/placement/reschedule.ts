@@ -12,8 +12,8 @@ import type { PlacementSubject, PlaceOptions, VmPlacement } from './types.ts'
 import { demandOfVm, fleetView, withoutVm } from './view/index.ts'
 
 /**
- * Places an existing VM, counting its own reservations, including failover, as free. Raises what
- * `compileVm` raises.
+ * Places an existing VM, counting its own reservations, including failover, as free. Raises the
+ * errors of `compileVm`.
  */
 export function rescheduleVm(
   state: StateView,
@@ -26,8 +26,8 @@ export function rescheduleVm(
   const fleet = view.fleet.clone()
   withoutVm(fleet, subject.name)
 
-  const found = chooseWithinGuarantees(view, fleet, createChooser(fleet, vm.policy.weights), vm)
-  return decisionToPlacement({ view, fleet, vm, demand, ...found, others: [] }, options)
+  const result = chooseWithinGuarantees(view, fleet, createChooser(fleet, vm.policy.weights), vm)
+  return decisionToPlacement({ view, fleet, vm, demand, ...result, others: [] }, options)
 }
 
 /**
@@ -44,22 +44,22 @@ export function rescheduleFailedVm(
   if (guaranteed.node !== '') return guaranteed
 
   const view = fleetView(state)
-  const own = view.fleet.vms.get(subject.name)
+  const current = view.fleet.vms.get(subject.name)
   const compiled = compileVm(view, subject, demand, [])
-  if (!own || compiled.contradictions.length > 0 || compiled.request.failoverMode === 'None') {
+  if (!current || compiled.contradictions.length > 0 || compiled.request.failoverMode === 'None') {
     return guaranteed
   }
 
   const fleet = view.fleet.clone()
   const { lossDomains } = fleet
-  const sharing = fleet.vms.byName(
+  const vmsSharingReserve = fleet.vms.byName(
     ({ node, failoverNode }) =>
       failoverNode >= 0 &&
-      failoverNode === own.failoverNode &&
-      lossDomains[node] !== lossDomains[own.node],
+      failoverNode === current.failoverNode &&
+      lossDomains[node] !== lossDomains[current.node],
   )
 
-  for (const other of sharing) fleet.putVm({ ...other, failoverNode: -1 })
+  for (const other of vmsSharingReserve) fleet.putVm({ ...other, failoverNode: -1 })
   withoutVm(fleet, subject.name)
 
   const vm: CompiledVm = { ...compiled, request: { ...compiled.request, failoverMode: 'None' } }
@@ -68,8 +68,8 @@ export function rescheduleFailedVm(
 }
 
 /**
- * Places a VM that has a place already on one node, with its standby wherever its rules let it be:
- * where it is, if that is one of those. Raises what `compileVm` raises.
+ * Places an existing VM on the given node, and keeps its current failover node if that still
+ * qualifies. Raises the errors of `compileVm`.
  */
 export function rescheduleVmOn(
   state: StateView,
@@ -81,66 +81,70 @@ export function rescheduleVmOn(
   const view = fleetView(state)
   const vm = compileVm(view, subject, demand, [])
   const fleet = view.fleet.clone()
-  const before = fleet.vms.get(subject.name)
+  const current = fleet.vms.get(subject.name)
   withoutVm(fleet, subject.name)
 
-  const on = fleet.nodeRow(node)
-  const nodes = vm.mask.open.map((open, row) => (row === on ? open : 0))
-  const alone = { ...vm, request: { ...vm.request, nodes, failoverMode: 'None' as const } }
-  const seat = chooseWithinGuarantees(
-    view,
-    fleet,
-    createChooser(fleet, vm.policy.weights),
-    alone,
-  ).choice
+  const targetRow = fleet.nodeRow(node)
+  const nodes = vm.mask.open.map((open, row) => (row === targetRow ? open : 0))
+  const withoutFailover = {
+    ...vm,
+    request: { ...vm.request, nodes, failoverMode: 'None' as const },
+  }
 
-  const breaches = createBreachCheck(view, fleet, vm)
-  const keeps = (failoverNode: number) =>
-    seat !== null && breaches({ ...seat, failoverNode }).length === 0
+  const chooser = createChooser(fleet, vm.policy.weights)
+  const onTarget = chooseWithinGuarantees(view, fleet, chooser, withoutFailover).choice
 
-  const failoverNode = seat
-    ? standbyFor(fleet, vm, seat.node, before?.failoverNode ?? -1, keeps)
+  const findBreaches = createBreachCheck(view, fleet, vm)
+  const satisfiesGuarantees = (failoverNode: number) =>
+    onTarget !== null && findBreaches({ ...onTarget, failoverNode }).length === 0
+
+  const failoverNode = onTarget
+    ? chooseFailoverNode(fleet, vm, onTarget.node, current?.failoverNode ?? -1, satisfiesGuarantees)
     : undefined
-  if (seat && failoverNode !== undefined) {
-    const choice = { ...seat, failoverNode }
+  if (onTarget && failoverNode !== undefined) {
+    const choice = { ...onTarget, failoverNode }
     return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
   }
 
   // On failure, report as for a VM that is pinned to this node.
-  const bound = { ...demand, rules: { ...demand.rules, nodes: [node] } }
-  return rescheduleVm(state, subject, bound, options)
+  const pinnedDemand = { ...demand, rules: { ...demand.rules, nodes: [node] } }
+  return rescheduleVm(state, subject, pinnedDemand, options)
 }
 
-/** A failover node for a VM on `host`; -1 if none is needed, undefined if none qualifies. */
-function standbyFor(
+/**
+ * A failover node for a VM on `node`: the current one if it qualifies, or else the one with the
+ * most free memory. Returns -1 if none is needed, and undefined if none qualifies.
+ */
+function chooseFailoverNode(
   fleet: Fleet,
   { mask, request }: CompiledVm,
   node: number,
-  before: number,
-  keeps: (failoverNode: number) => boolean,
+  currentFailoverNode: number,
+  satisfiesGuarantees: (failoverNode: number) => boolean,
 ): number | undefined {
   const { amounts, attached, failoverMode } = request
   if (failoverMode === 'None') return -1
 
   const domain = fleet.lossDomains[node]!
   const { capacity, reserve, used } = fleet.columns[MEMORY]!
-  const free = (row: number) => capacity[row]! - used[row]! - (reserve?.byNode[row] ?? 0)
+  const freeMemory = (row: number) => capacity[row]! - used[row]! - (reserve?.byNode[row] ?? 0)
+
   let best: number | undefined
   for (let row = 0; row < fleet.nodeCount; row++) {
     if (mask.open[row] === 0 || fleet.lossDomains[row] === domain) continue
     if (failoverMode === 'Replica' && !attached.every((rows) => rows.includes(row))) continue
-    if (!canReserveFailover(fleet, amounts, row, domain) || !keeps(row)) continue
-    if (row === before) return row
-    if (best === undefined || free(row) > free(best)) best = row
+    if (!canReserveFailover(fleet, amounts, row, domain) || !satisfiesGuarantees(row)) continue
+    if (row === currentFailoverNode) return row
+    if (best === undefined || freeMemory(row) > freeMemory(best)) best = row
   }
 
   return best
 }
 
 /**
- * Checks what the rules of a VM say of other things, wherever it goes, and what it asks of the
- * links where it is. Raises FAILED_PRECONDITION if others of its groups state differing rules,
- * RESOURCE_EXHAUSTED if a link has less left.
+ * Validates a VM's rules against other resources, and its bandwidth against its current nodes.
+ * Raises FAILED_PRECONDITION if other members of its groups have conflicting rules, and
+ * RESOURCE_EXHAUSTED if a link has too little bandwidth left.
  */
 export function checkRules(
   state: StateView,
@@ -153,7 +157,7 @@ export function checkRules(
 }
 
 /** Rules that apply only to new placements on a node; they never evict a workload. */
-const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
+const ADMISSION_ONLY_RULES: ReadonlySet<string> = new Set([
   'node-online',
   'node-schedulable',
   'taint',
@@ -162,7 +166,7 @@ const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
   'hypervisor',
 ])
 
-/** Which of its rules a VM breaks where it is, in words; empty if it keeps all. */
+/** Describes the rules that a VM violates on its current node. */
 export function brokenRules(state: StateView, vm: VirtualMachine): readonly string[] {
   const { meta, spec, status } = vm
   const view = fleetView(state)
@@ -171,27 +175,32 @@ export function brokenRules(state: StateView, vm: VirtualMachine): readonly stri
 
   try {
     const demand = demandOfVm(vm)
-    const { moving, standing } = vmRules(view, meta, demand)
-    const rules = [...standing, ...moving].filter(({ name }) => !ABOUT_NEWCOMERS.has(name))
+    const { moving: dynamicRules, standing: staticRules } = vmRules(view, meta, demand)
+    const rules = [...staticRules, ...dynamicRules].filter(
+      ({ name }) => !ADMISSION_ONLY_RULES.has(name),
+    )
+
     const broken = [
       ...rules.flatMap(({ check }) => check(node) ?? []),
       ...oversubscribedLinks(view, demand.networkReservations ?? [], node),
     ]
 
-    return spec.volumeLocality === 'Required' ? [...broken, ...remoteDisks(state, vm)] : broken
+    return spec.volumeLocality === 'Required'
+      ? [...broken, ...describeRemoteDisks(state, vm)]
+      : broken
   } catch (error) {
     if (error instanceof KeelsonError) return [error.message]
     throw error
   }
 }
 
-function remoteDisks(state: StateView, { status }: VirtualMachine): string[] {
+function describeRemoteDisks(state: StateView, { status }: VirtualMachine): string[] {
   return status.disks.flatMap(({ volume }) => {
     const replicas = state.volumes.get(volume)?.status.replicas ?? []
-    const here = replicas.some(
+    const hasLocalReplica = replicas.some(
       ({ node, phase, role }) => node === status.node && role === 'Diskful' && phase !== 'Failed',
     )
 
-    return here ? [] : `volume "${volume}" has no data on ${status.node}`
+    return hasLocalReplica ? [] : `volume "${volume}" has no data on ${status.node}`
   })
 }

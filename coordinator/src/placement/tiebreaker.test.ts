@@ -13,7 +13,7 @@ import { explainVolume, placedRules, placeTiebreaker, placeVm, placeVolume } fro
 import type { VolumePlacement } from './types.ts'
 import { fleetView } from './view/index.ts'
 
-/** Hosts written "a1:a b1:b x": each in its rack. */
+/** Parses nodes and their racks, written as "a1:a b1:b x". */
 function sceneOf(
   nodes: string,
   changes: Readonly<Record<string, NodeOverrides>> = {},
@@ -38,7 +38,7 @@ const ALL = 'a1:a a2:a b1:b b2:b c1:c'
 const ON_TWO: Demand = { rules: { nodes: ['a1', 'b1', 'c1'] } }
 const full = (name: string): NodeOverrides => ({ labels: { full: name } })
 
-describe('the host of a tie-breaker', () => {
+describe('the tiebreaker node', () => {
   const cases: [
     name: string,
     nodes: string,
@@ -47,16 +47,28 @@ describe('the host of a tie-breaker', () => {
     demand: Demand,
     changes?: Readonly<Record<string, NodeOverrides>>,
   ][] = [
-    ['has a rack of its own', ALL, 'a1 b1', 'c1', {}],
-    ['is in the rack of the fewest', 'a1:a a2:a b1:b b2:b b3:b', 'a1 b1 b2 b3', 'a2', {}],
-    ['comes from a known rack rather than an unknown', 'a1:a b1:b x1 c1:c', 'a1 b1', 'c1', {}],
-    ['comes from an unknown rack rather than a shared', 'a1:a a2:a b1:b x1', 'a1 b1', 'x1', {}],
-    ['is another one if there is no rack at all', 'x1 x2 x3', 'x1 x2', 'x3', {}],
+    ['is in a rack without replicas', ALL, 'a1 b1', 'c1', {}],
+    [
+      'is in the rack with the fewest replicas',
+      'a1:a a2:a b1:b b2:b b3:b',
+      'a1 b1 b2 b3',
+      'a2',
+      {},
+    ],
+    ['is in a known rack rather than an unknown one', 'a1:a b1:b x1 c1:c', 'a1 b1', 'c1', {}],
+    [
+      'is in an unknown rack rather than one with a replica',
+      'a1:a a2:a b1:b x1',
+      'a1 b1',
+      'x1',
+      {},
+    ],
+    ['is a third node if no node has a rack', 'x1 x2 x3', 'x1 x2', 'x3', {}],
     ['is not offline', ALL, 'a1 b1', 'a2 b2', {}, { c1: { status: { phase: 'Offline' } } }],
     ['is not cordoned', ALL, 'a1 b1', 'a2 b2', {}, { c1: { spec: { schedulable: false } } }],
-    ['can replicate', ALL, 'a1 b1', 'a2 b2', {}, { c1: { status: { capabilities: ['kvm'] } } }],
-    ['is none that is excluded', ALL, 'a1 b1', 'a2 b2', { rules: { excludedNodes: ['c1'] } }],
-    ['is one of those selected', ALL, 'a1 b1', 'b2', { rules: { nodes: ['a1', 'b1', 'b2'] } }],
+    ['supports DRBD', ALL, 'a1 b1', 'a2 b2', {}, { c1: { status: { capabilities: ['kvm'] } } }],
+    ['is not an excluded node', ALL, 'a1 b1', 'a2 b2', { rules: { excludedNodes: ['c1'] } }],
+    ['is one of the selected nodes', ALL, 'a1 b1', 'b2', { rules: { nodes: ['a1', 'b1', 'b2'] } }],
     [
       'matches the selector',
       ALL,
@@ -74,17 +86,17 @@ describe('the host of a tie-breaker', () => {
       { c1: { spec: { taints: [{ key: 'k', value: '', effect: 'NoSchedule' }] } } },
     ],
     [
-      'would rather not be one that asks to be left alone',
+      'avoids a PreferNoSchedule taint',
       'a1:a b1:b c1:c d1:d',
       'a1 b1',
       'd1',
       {},
       { c1: { spec: { taints: [{ key: 'k', value: '', effect: 'PreferNoSchedule' }] } } },
     ],
-    ['is none beside an odd number', ALL, 'a1 b1 c1', '', { replicas: 3 }],
-    ['is none beside one', ALL, 'a1', '', { replicas: 1 }],
-    ['is none if none is wanted', ALL, 'a1 b1', '', { tieBreakerMode: 'Never' }],
-    ['is none if no host is left', 'a1:a b1:b', 'a1 b1', '', {}],
+    ['is omitted for an odd number of replicas', ALL, 'a1 b1 c1', '', { replicas: 3 }],
+    ['is omitted for a single replica', ALL, 'a1', '', { replicas: 1 }],
+    ['is omitted in mode Never', ALL, 'a1 b1', '', { tieBreakerMode: 'Never' }],
+    ['is omitted if every node has a replica', 'a1:a b1:b', 'a1 b1', '', {}],
   ]
 
   it.each(cases)('%s', (_name, hosts, copies, wanted, demand, changes) => {
@@ -97,14 +109,14 @@ describe('the host of a tie-breaker', () => {
     }
   })
 
-  it('is with replicas that have to be together: away from them it could only be lost besides', () => {
+  it('shares the failure domain of replicas that must be colocated', () => {
     const scene = sceneOf('a1:a a2:a a3:a b1:b')
     scene.storageClass('same', { failureDomainMode: 'Same' })
     const demand = volumeDemand({ replicas: 2, storageClass: 'same' })
     expect(placeTiebreaker(scene.state, { uid: 'u' }, demand, ['a1', 'a2'])).toBe('a3')
   })
 
-  it('keeps to the domains of the class and of the volume itself', () => {
+  it('respects the failure domains of both the storage class and the volume', () => {
     const zone = (name: string) => ({ labels: { zone: name } })
     const scene = sceneOf('a1:a b1:b c1:c d1:d', {
       a1: zone('x'),
@@ -121,7 +133,7 @@ describe('the host of a tie-breaker', () => {
     expect(placeTiebreaker(scene.state, { uid: 'u' }, demand, ['a1', 'b1'])).toBe('d1')
   })
 
-  it('is the one with the fewest volumes, and by seed one of equals', () => {
+  it('is the node with the fewest volumes, with ties broken by the seed', () => {
     const scene = sceneOf('a1:a b1:b c1:c d1:d e1:e')
 
     const among = () => {
@@ -138,7 +150,7 @@ describe('the host of a tie-breaker', () => {
     expect(among()).toBe('d1 e1')
   })
 
-  it('counts those that are chosen with it', () => {
+  it('takes into account the other tiebreakers chosen in the same decision', () => {
     const { state } = sceneOf('a1:a b1:b c1:c d1:d e1:e')
     const newVolumes = Array.from({ length: 3 }, () =>
       volumeDemand({ replicas: 2, rules: { nodes: ['a1', 'b1', 'c1', 'd1', 'e1'] } }),
@@ -160,7 +172,7 @@ describe('the host of a tie-breaker', () => {
     expect(new Set(tiebreakers).size).toBeGreaterThan(1)
   })
 
-  it('is none where it would break a guarantee that two replicas alone keep', () => {
+  it('is omitted if it would violate a guarantee that two replicas alone satisfy', () => {
     const scene = sceneOf('a1:a a2:a b1:b b2:b')
     expect(place(scene).tieBreaker).not.toBe('')
     scene.policy({ guarantees: [{ failureDomain: RACK_LABEL, losses: 1, mode: 'Enforce' }] })
@@ -175,13 +187,21 @@ describe('the report', () => {
   const tight: Demand = { rules: { nodes: ['a1', 'a2', 'b1'] } }
   const cases: [name: string, demand: Demand, remark: RegExp][] = [
     ['names the tie-breaker', ON_TWO, /; tie-breaker on (a1|b1|c1)$/],
-    ['says what it cannot help', tight, /on a\d, though the loss of rack a would lose quorum$/],
     [
-      'says that there is none',
+      'warns if losing the rack of the tiebreaker loses quorum',
+      tight,
+      /on a\d, though the loss of rack a would lose quorum$/,
+    ],
+    [
+      'says when no node can hold a tiebreaker',
       { rules: { nodes: ['a1', 'b1'] } },
       /; no tie-breaker: no other node can hold one$/,
     ],
-    ['says nothing if none is wanted', { tieBreakerMode: 'Never' }, /^2 × 10 GiB on \S+, \S+$/],
+    [
+      'mentions no tiebreaker in mode Never',
+      { tieBreakerMode: 'Never' },
+      /^2 × 10 GiB on \S+, \S+$/,
+    ],
   ]
 
   it.each(cases)('%s', (_name, demand, remark) => {
@@ -192,7 +212,7 @@ describe('the report', () => {
     expect(report.summary).toMatch(remark)
   })
 
-  it('of a machine says it of each new volume', () => {
+  it('of a VM describes the tiebreaker of each new volume', () => {
     const { state } = sceneOf(ALL)
     const newVolumes = [volumeDemand({ replicas: 2 }), volumeDemand()]
     const subject = { name: 'vm', uid: 'vm' }
@@ -205,7 +225,7 @@ describe('the report', () => {
   })
 })
 
-/** Puts a volume where placement says. */
+/** Stores a volume on the nodes that the scheduler chooses. */
 function make(scene: PlacementFixture, { places, tieBreaker }: VolumePlacement): void {
   scene.volume(
     'data',
@@ -222,7 +242,7 @@ function make(scene: PlacementFixture, { places, tieBreaker }: VolumePlacement):
 }
 
 describe('a volume with a tie-breaker', () => {
-  it('survives the loss of any rack where there is a rack more than replicas', () => {
+  it('survives the loss of any rack if there is one more rack than replicas', () => {
     const racks = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 3, maxLength: 6 })
     fc.assert(
       fc.property(racks, fc.constantFrom(2, 4), fc.nat(99), (sizes, replicas, seed) => {
@@ -247,7 +267,7 @@ describe('a volume with a tie-breaker', () => {
     )
   })
 
-  it('does not survive the loss of a rack that has half of it and the tie-breaker', () => {
+  it('does not survive the loss of a rack with half its replicas and the tiebreaker', () => {
     const scene = sceneOf('a1:a a2:a b1:b')
     make(scene, place(scene))
     const view = fleetView(scene.state)

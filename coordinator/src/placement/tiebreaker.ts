@@ -19,11 +19,11 @@ import { demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 export interface Tiebreaker {
   /** The node; empty for none. */
   readonly node: string
-  /** What reports say of it; empty if none was wanted. */
+  /** A remark for the placement report; empty if the volume needs no tiebreaker. */
   readonly remark: string
 }
 
-/** Chooses tiebreakers one after the other: each counts for those that come after it. */
+/** Chooses tiebreakers in sequence. Earlier choices count toward a node's load in later ones. */
 export interface TiebreakerChooser {
   /**
    * Chooses a tiebreaker for replicas on these node rows. Raises the errors of `compileTiebreaker`.
@@ -34,32 +34,33 @@ export interface TiebreakerChooser {
 const UNWANTED: Tiebreaker = { node: '', remark: '' }
 const MISSING: Tiebreaker = { node: '', remark: 'no tie-breaker: no other node can hold one' }
 
-/** Chooses in a view. */
 export function createTiebreakerChooser(view: FleetView): TiebreakerChooser {
-  const chosen = new Map<string, number>()
+  const chosenPerNode = new Map<string, number>()
   return {
     choose(demand, seed, nodes) {
       const request = compileTiebreaker(view, demand)
-      if (!request || !nodes.every((host) => knowsVotes(view, host))) return UNWANTED
+      if (!request || !nodes.every((row) => supportsQuorum(view, row))) return UNWANTED
 
-      const host = bestNode(view, request, seed, nodes, chosen)
-      if (host < 0) return MISSING
+      const row = bestNode(view, request, seed, nodes, chosenPerNode)
+      if (row < 0) return MISSING
 
-      const node = view.fleet.nodes[host]!.name
-      chosen.set(node, (chosen.get(node) ?? 0) + 1)
-      return { node, remark: remarkOf(view, request, nodes, host) }
+      const node = view.fleet.nodes[row]!.name
+      chosenPerNode.set(node, (chosenPerNode.get(node) ?? 0) + 1)
+      return { node, remark: remarkOf(view, request, nodes, row) }
     },
   }
 }
 
-/** Two nodes without quorum support have no use for a third vote. */
-function knowsVotes({ nodes }: FleetView, node: number): boolean {
+/**
+ * Whether a node's DRBD supports quorum, without which a tiebreaker is useless. True if unknown.
+ */
+function supportsQuorum({ nodes }: FleetView, node: number): boolean {
   return node < 0 || replicationProfileOf(nodes[node])?.quorum !== false
 }
 
 /**
- * Node of a tiebreaker beside replicas on these nodes; empty if none is wanted or there is none.
- * Raises what `compileTiebreaker` raises.
+ * Chooses the tiebreaker node for replicas on these nodes; empty if none is needed or no node
+ * qualifies. Raises the errors of `compileTiebreaker`.
  */
 export function placeTiebreaker(
   state: StateView,
@@ -68,77 +69,82 @@ export function placeTiebreaker(
   nodes: readonly string[],
 ): string {
   const view = fleetView(state)
-  const hosts = nodes.map((node) => view.fleet.nodeRow(node))
-  return createTiebreakerChooser(view).choose(demand, seedFromUid(uid), hosts).node
+  const rows = nodes.map((node) => view.fleet.nodeRow(node))
+  return createTiebreakerChooser(view).choose(demand, seedFromUid(uid), rows).node
 }
 
 /**
- * Node that would hold the tiebreaker of a volume better than the one that does: in a failure
- * domain with fewer of its copies. Empty if there is none. Raises what `compileTiebreaker` raises.
+ * Finds a better node for a volume's tiebreaker, in a failure domain with fewer of the volume's
+ * replicas; empty if there is none. Raises the errors of `compileTiebreaker`.
  */
 export function betterTiebreaker(state: StateView, volume: Volume): string {
   const { meta, status } = volume
-  const staying = status.replicas.filter(({ phase }) => phase !== 'Deleting')
-  const vote = staying.find(({ role }) => role === 'TieBreaker')
-  const copies = staying.filter(isDiskful)
-  if (!vote) return ''
+  const activeReplicas = status.replicas.filter(({ phase }) => phase !== 'Deleting')
+  const tiebreaker = activeReplicas.find(({ role }) => role === 'TieBreaker')
+  const diskful = activeReplicas.filter(isDiskful)
+  if (!tiebreaker) return ''
 
   const view = fleetView(state)
-  const demand = { ...demandOfVolume(volume), replicas: copies.length }
+  const demand = { ...demandOfVolume(volume), replicas: diskful.length }
   const request = compileTiebreaker(view, demand)
-  const nodes = copies.map(({ node }) => view.fleet.nodeRow(node))
-  const now = view.fleet.nodeRow(vote.node)
-  if (!request || now < 0 || !nodes.every((node) => knowsVotes(view, node))) return ''
+  const nodes = diskful.map(({ node }) => view.fleet.nodeRow(node))
+  const currentRow = view.fleet.nodeRow(tiebreaker.node)
+  if (!request || currentRow < 0 || !nodes.every((node) => supportsQuorum(view, node))) return ''
 
   const crowdingOf = (node: number) =>
     request.spread.reduce((sum, rule) => sum + crowding(rule, nodes, node), 0)
-  if (crowdingOf(now) === 0) return ''
+  if (crowdingOf(currentRow) === 0) return ''
 
-  const others = staying.filter((one) => !isDiskful(one) && one !== vote)
-  const taken = new Set(others.map(({ node }) => view.fleet.nodeRow(node)))
-  const open = request.mask.open.map((isOpen, node) => (taken.has(node) ? 0 : isOpen))
-  const free = { ...request, mask: { ...request.mask, open } }
-  const best = bestNode(view, free, seedFromUid(meta.uid), nodes, new Map())
-  return best >= 0 && crowdingOf(best) < crowdingOf(now) ? view.fleet.nodes[best]!.name : ''
+  const otherDiskless = activeReplicas.filter(
+    (replica) => !isDiskful(replica) && replica !== tiebreaker,
+  )
+
+  const occupiedRows = new Set(otherDiskless.map(({ node }) => view.fleet.nodeRow(node)))
+  const open = request.mask.open.map((isOpen, node) => (occupiedRows.has(node) ? 0 : isOpen))
+  const narrowedRequest = { ...request, mask: { ...request.mask, open } }
+
+  const best = bestNode(view, narrowedRequest, seedFromUid(meta.uid), nodes, new Map())
+  return best >= 0 && crowdingOf(best) < crowdingOf(currentRow) ? view.fleet.nodes[best]!.name : ''
 }
 
 /** A node's penalties, most significant first; the node with the lowest is chosen. */
-type Flaws = readonly [domains: number, disliked: number, volumes: number]
+type Penalties = readonly [domains: number, disliked: number, volumes: number]
 
 /** Penalty-free nodes to compare; the one with the fewest volumes is chosen. */
-const ENOUGH = 64
+const MAX_CANDIDATES = 64
 
 /** The best eligible node, scanning from the seed's row; -1 if there is none. */
 function bestNode(
   { fleet, state }: FleetView,
   request: TiebreakerRequest,
   seed: number,
-  nodes: readonly number[],
-  chosen: ReadonlyMap<string, number>,
+  replicaNodes: readonly number[],
+  chosenPerNode: ReadonlyMap<string, number>,
 ): number {
   const { nodeCount } = fleet
   const { dislikes, mask, spread } = request
-  let best = -1
-  let least: Flaws | undefined
-  let flawless = 0
-  for (let step = 0; step < nodeCount && flawless < ENOUGH; step++) {
-    const node = (seed + step) % nodeCount
-    if (mask.open[node] === 0 || nodes.includes(node)) continue
-    if (takesMajority(request, nodes, node)) continue
 
-    const domains = spread.reduce((sum, rule) => sum + crowding(rule, nodes, node), 0)
-    if (least && domains > least[0]) continue
+  let best = -1
+  let bestPenalties: Penalties | undefined
+  let penaltyFreeCount = 0
+  for (let step = 0; step < nodeCount && penaltyFreeCount < MAX_CANDIDATES; step++) {
+    const node = (seed + step) % nodeCount
+    if (mask.open[node] === 0 || replicaNodes.includes(node)) continue
+    if (endangersQuorum(request, replicaNodes, node)) continue
+
+    const domainPenalty = spread.reduce((sum, rule) => sum + crowding(rule, replicaNodes, node), 0)
+    if (bestPenalties && domainPenalty > bestPenalties[0]) continue
 
     const disliked = dislikes(node) ? 1 : 0
-    if (domains + disliked === 0) flawless++
+    if (domainPenalty + disliked === 0) penaltyFreeCount++
 
     const { name } = fleet.nodes[node]!
-    const volumes = state.nodeIndex.volumesOn(name).size + (chosen.get(name) ?? 0)
-    const flaws: Flaws = [domains, disliked, volumes]
-    if (least && !isLess(flaws, least)) continue
+    const volumeCount = state.nodeIndex.volumesOn(name).size + (chosenPerNode.get(name) ?? 0)
+    const penalties: Penalties = [domainPenalty, disliked, volumeCount]
+    if (bestPenalties && !isLess(penalties, bestPenalties)) continue
 
     best = node
-    least = flaws
+    bestPenalties = penalties
   }
 
   return best
@@ -148,30 +154,37 @@ function bestNode(
  * Whether losing a guarded domain would stop a volume only because of this tiebreaker. Two replicas
  * alone have no quorum to lose: the survivor continues.
  */
-function takesMajority(
+function endangersQuorum(
   { guarded }: TiebreakerRequest,
-  nodes: readonly number[],
+  replicaNodes: readonly number[],
   node: number,
 ): boolean {
-  if (nodes.length > 2) return false
+  if (replicaNodes.length > 2) return false
   return guarded.some(
-    (domains) => domains[node]! >= 0 && countIn(domains, nodes, node) * 2 === nodes.length,
+    (domains) =>
+      domains[node]! >= 0 &&
+      replicasInDomain(domains, replicaNodes, node) * 2 === replicaNodes.length,
   )
 }
 
-/** How many of the nodes share the domain of `host`. */
-function countIn(domains: Int32Array, nodes: readonly number[], node: number): number {
+/** How many of the replica nodes share the domain of `node`. */
+function replicasInDomain(
+  domains: Int32Array,
+  replicaNodes: readonly number[],
+  node: number,
+): number {
   let count = 0
-  for (const other of nodes) {
+  for (const other of replicaNodes) {
     if (domains[other] === domains[node]) count++
   }
 
   return count
 }
 
-function isLess(a: Flaws, b: Flaws): boolean {
-  const first = a.findIndex((flaw, index) => flaw !== b[index])
-  return first >= 0 && a[first]! < b[first]!
+/** Compares penalties lexicographically. */
+function isLess(a: Penalties, b: Penalties): boolean {
+  const firstDifference = a.findIndex((penalty, index) => penalty !== b[index])
+  return firstDifference >= 0 && a[firstDifference]! < b[firstDifference]!
 }
 
 type Spread = TiebreakerRequest['spread'][number]
@@ -181,29 +194,36 @@ type Spread = TiebreakerRequest['spread'][number]
  * tiebreaker away from all of them is only one more point of failure. Nodes with an unknown domain
  * rank after those with a known one.
  */
-function crowding({ domains, mode }: Spread, nodes: readonly number[], node: number): number {
-  const inside = countIn(domains, nodes, node)
-  const crowd = mode === 'Same' ? nodes.length - inside : inside
-  return crowd + (domains[node]! < 0 ? 0.5 : 0)
+function crowding(
+  { domains, mode }: Spread,
+  replicaNodes: readonly number[],
+  node: number,
+): number {
+  const inside = replicasInDomain(domains, replicaNodes, node)
+  const penalty = mode === 'Same' ? replicaNodes.length - inside : inside
+  return penalty + (domains[node]! < 0 ? 0.5 : 0)
 }
 
+/** Names the tiebreaker node, and warns if losing its failure domain would lose quorum. */
 function remarkOf(
   { fleet }: FleetView,
   { spread }: TiebreakerRequest,
-  nodes: readonly number[],
+  replicaNodes: readonly number[],
   node: number,
 ): string {
   const { labels, name } = fleet.nodes[node]!
-  const risky = spread.find(({ domains, mode }) => {
-    const left = nodes.length - countIn(domains, nodes, node)
-    return mode !== 'Same' && domains[node]! >= 0 && !isMajority(left, nodes.length + 1)
+  const riskyRule = spread.find(({ domains, mode }) => {
+    const survivingVotes = replicaNodes.length - replicasInDomain(domains, replicaNodes, node)
+    return (
+      mode !== 'Same' && domains[node]! >= 0 && !isMajority(survivingVotes, replicaNodes.length + 1)
+    )
   })
 
-  const alone = `tie-breaker on ${name}`
-  if (!risky) return alone
+  const remark = `tie-breaker on ${name}`
+  if (!riskyRule) return remark
 
-  const short = shortLabel(risky.label)
-  const value = labels[risky.label]
-  const domain = value === undefined ? `the nodes without a ${short}` : `${short} ${value}`
-  return `${alone}, though the loss of ${domain} would lose quorum`
+  const labelName = shortLabel(riskyRule.label)
+  const value = labels[riskyRule.label]
+  const domain = value === undefined ? `the nodes without a ${labelName}` : `${labelName} ${value}`
+  return `${remark}, though the loss of ${domain} would lose quorum`
 }

@@ -7,15 +7,14 @@ export interface PoolLocation {
   readonly pool: string
 }
 
-/** How placement reports. */
 export interface PlaceOptions {
-  /** Give a verdict for every candidate even when there is a place. */
+  /** Report verdicts on the other candidates even if placement succeeds. */
   readonly explain: boolean
-  /** Of all of them; otherwise of the 50 that came furthest. */
+  /** Report all candidates, not only the 50 that passed the most checks. */
   readonly full?: boolean
   /**
-   * It joins existing replicas, so its node must support replication even though only one is
-   * placed.
+   * Whether the new replica joins existing ones. Its node must then support replication, even
+   * though only one replica is placed.
    */
   readonly replicated?: boolean
   /** Existing data that is copied to each new replica, and needs physical space. */
@@ -29,14 +28,14 @@ export interface PlaceOptions {
 
 /** Where a volume goes. */
 export interface VolumePlacement {
-  /** As many as replicas were asked for, in order; empty when it does not fit. */
+  /** The pool of each requested replica, in order; empty if the volume does not fit. */
   readonly places: readonly PoolLocation[]
   /** The tiebreaker node for an even number of replicas; empty for none. The report says why. */
   readonly tieBreaker: string
   readonly report: PlacementReport
 }
 
-/** Where a VM and the volumes made with it go. */
+/** Where a VM and its new volumes go. */
 export interface VmPlacement {
   /** The node; empty if the VM does not fit. */
   readonly node: string
@@ -44,20 +43,20 @@ export interface VmPlacement {
   readonly standbyNode: string
   /** The reservation on the node; absent if the VM does not fit. */
   readonly reserved: HostReservation | undefined
-  /** For each new volume of the demand the places of its replicas; empty when it does not fit. */
+  /** The replica pools of each new volume in the demand; empty if the VM does not fit. */
   readonly volumes: readonly (readonly PoolLocation[])[]
   /** The tiebreaker node of each volume; empty for none. */
   readonly tiebreakers: readonly string[]
   readonly report: PlacementReport
 }
 
-/** What is placed. */
+/** The VM or volume being placed. */
 export interface PlacementSubject {
   /** Name of the volume or VM. */
   readonly name: string
-  /** Its UUID, or another text that differs from subject to subject: it breaks ties. */
+  /** The UUID, or any other unique string. It seeds the choice between equal candidates. */
   readonly uid: string
-  /** Its labels, which affinities of others may select; absent means none. */
+  /** Labels that the affinity rules of other resources may select. Default: none. */
   readonly labels?: Readonly<Record<string, string>>
   /** Set if a Kubernetes object manages it. */
   readonly kubernetes?: object | undefined

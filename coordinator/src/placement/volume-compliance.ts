@@ -21,7 +21,7 @@ import {
 } from './rules/index.ts'
 import { demandOfVolume, type FleetView, fleetView } from './view/index.ts'
 
-/** A rule that a volume breaks where it is. */
+/** A rule that a volume's current placement violates. */
 export interface BrokenRule {
   /** One sentence with numbers. */
   readonly why: string
@@ -30,7 +30,7 @@ export interface BrokenRule {
 }
 
 /** Rules that apply only to new placements on nodes and pools, not to existing ones. */
-const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
+const ADMISSION_ONLY_RULES: ReadonlySet<string> = new Set([
   'node-online',
   'node-schedulable',
   'taint',
@@ -45,24 +45,27 @@ const ABOUT_NEWCOMERS: ReadonlySet<string> = new Set([
   'metadata-floor',
 ])
 
-/** Which of its rules a volume breaks with its copies where they are; empty if it keeps all. */
+/** Lists the rules that the current placement of a volume's replicas violates. */
 export function brokenVolumeRules(state: StateView, volume: Volume): readonly BrokenRule[] {
   const view = fleetView(state)
-  const copies = volume.status.replicas.filter(
+  const replicas = volume.status.replicas.filter(
     (replica) => isDiskful(replica) && replica.phase !== 'Deleting',
   )
 
   try {
     const demand = demandOfVolume(volume)
-    const { moving, standing } = volumeRules(view, volume.meta, demand)
-    const rules = [...standing, ...moving].filter(({ name }) => !ABOUT_NEWCOMERS.has(name))
-    const misplaced = copies.flatMap(({ node, pool }): BrokenRule[] => {
+    const { moving: dynamicRules, standing: staticRules } = volumeRules(view, volume.meta, demand)
+    const rules = [...staticRules, ...dynamicRules].filter(
+      ({ name }) => !ADMISSION_ONLY_RULES.has(name),
+    )
+
+    const misplaced = replicas.flatMap(({ node, pool }): BrokenRule[] => {
       const row = view.poolRow(poolId(node, pool))
       const why = row < 0 ? undefined : rules.flatMap(({ check }) => check(row) ?? [])[0]
       return why === undefined ? [] : [{ why: `its replica on ${node}: ${why}`, nodes: [node] }]
     })
 
-    const nodes = copies.map(({ node }) => node)
+    const nodes = replicas.map(({ node }) => node)
     const spread = withClass(view, demand).replicaRules
     return [...misplaced, ...spread.flatMap((rule) => brokenSpread(view, rule, nodes) ?? [])]
   } catch (error) {
@@ -101,30 +104,31 @@ function brokenSpread(
   if (mode === 'PreferDifferent' || failureDomain === '' || nodes.length < 2) return undefined
 
   const { domains } = domainRule(view, rule, true)
-  const inside = new Map<number, string[]>()
+  const nodesByDomain = new Map<number, string[]>()
   for (const node of nodes) {
     const domain = domains[view.fleet.nodeRow(node)] ?? -1
-    inside.set(domain, [...(inside.get(domain) ?? []), node])
+    nodesByDomain.set(domain, [...(nodesByDomain.get(domain) ?? []), node])
   }
 
-  const short = shortLabel(failureDomain)
-  const nameOf = ([node]: readonly string[]) =>
+  const labelName = shortLabel(failureDomain)
+  const domainNameOf = ([node]: readonly string[]) =>
     view.state.nodes.get(node!)?.meta.labels[failureDomain] ?? 'unknown'
 
-  const groups = [...inside.values()].sort((a, b) => b.length - a.length)
-  const [most = [], ...others] = groups
+  const groups = [...nodesByDomain.values()].sort((a, b) => b.length - a.length)
+  const [largestGroup = [], ...others] = groups
   if (mode === 'Same') {
     if (others.length === 0) return undefined
 
-    const names = groups.map(nameOf).join(' and ')
+    const names = groups.map(domainNameOf).join(' and ')
     return {
-      why: `its replicas are in ${short} ${names}, but must share one`,
+      why: `its replicas are in ${labelName} ${names}, but must share one`,
       nodes: others.flat(),
     }
   }
 
-  if (most.length <= maximumPerDomain) return undefined
+  if (largestGroup.length <= maximumPerDomain) return undefined
 
-  const why = `${most.length} of its ${nodes.length} replicas are in ${short} ${nameOf(most)}`
-  return { why: `${why}, at most ${maximumPerDomain} allowed`, nodes: most }
+  const domain = `${labelName} ${domainNameOf(largestGroup)}`
+  const why = `${largestGroup.length} of its ${nodes.length} replicas are in ${domain}`
+  return { why: `${why}, at most ${maximumPerDomain} allowed`, nodes: largestGroup }
 }

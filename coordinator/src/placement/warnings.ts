@@ -17,7 +17,7 @@ import type { PlacementSubject, VmPlacement } from './types.ts'
 import { type FleetView, fleetView, withoutVm } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 
-/** Guarantees that only warn and that a volume with replicas on these nodes breaks, in words. */
+/** Describes the warn-only guarantees that a volume with replicas on these nodes violates. */
 export function volumeWarnings(
   state: StateView,
   name: string,
@@ -25,13 +25,13 @@ export function volumeWarnings(
   nodes: readonly string[],
 ): readonly string[] {
   const view = fleetView(state)
-  const hosts = nodes.map((node) => view.fleet.nodeRow(node))
+  const nodeRows = nodes.map((node) => view.fleet.nodeRow(node))
   return guaranteedLabels(view.policy(demand), 'Warn').flatMap(
-    (label) => volumeBreach(view.fleet, name, hosts, label) ?? [],
+    (label) => volumeBreach(view.fleet, name, nodeRows, label) ?? [],
   )
 }
 
-/** The same for a VM in its new place, which is not in the state yet, and its new volumes. */
+/** Like `volumeWarnings`, for a VM and its new volumes, before their placement is stored. */
 export function vmWarnings(
   state: StateView,
   subject: PlacementSubject,
@@ -41,30 +41,31 @@ export function vmWarnings(
 ): readonly string[] {
   const view = fleetView(state)
   const labels = guaranteedLabels(view.policy(demand), 'Warn')
-  const volumes = demand.newVolumes.flatMap((volume, index) => {
+  const newVolumeWarnings = demand.newVolumes.flatMap((volume, index) => {
     const nodes = placement.volumes[index]?.map(({ node }) => node) ?? []
     return volumeWarnings(state, newVolumes[index]!, volume, nodes)
   })
-  if (labels.length === 0 || placement.node === '') return volumes
+  if (labels.length === 0 || placement.node === '') return newVolumeWarnings
 
-  const after = withVm(view, subject, demand, newVolumes, placement)
-  return [...volumes, ...labels.flatMap((label) => newlyBroken(view, after, label))]
+  const after = simulatePlacement(view, subject, demand, newVolumes, placement)
+  return [...newVolumeWarnings, ...labels.flatMap((label) => newlyBroken(view, after, label))]
 }
 
-interface World {
+interface SimulatedPlacement {
   readonly fleet: Fleet
   readonly rules: PlacedRules
   /** Row of the VM's node. */
   readonly node: number
 }
 
-function withVm(
+/** Applies the VM's placement to a clone of the fleet. */
+function simulatePlacement(
   view: FleetView,
   subject: PlacementSubject,
   demand: VirtualMachineDemand,
   newVolumes: readonly string[],
   { node, standbyNode, volumes }: Pick<VmPlacement, 'node' | 'standbyNode' | 'volumes'>,
-): World {
+): SimulatedPlacement {
   const { name } = subject
   const vm = compileVm(view, subject, demand, newVolumes)
   const fleet = view.fleet.clone()
@@ -85,7 +86,7 @@ function withVm(
   fleet.putVm({ ...placed, volumes: [...demand.volumes, ...newVolumes] })
 
   const rules = placedRules(view)
-  const own: VmRules = {
+  const vmRules: VmRules = {
     nodes: vm.request.nodes,
     locality: demand.volumeLocality,
     failoverMode: failoverModeOf(view, demand, vm.volumes, 'Warn'),
@@ -94,31 +95,37 @@ function withVm(
 
   return {
     fleet,
-    rules: { ...rules, vm: (other) => (other === name ? own : rules.vm(other)) },
+    rules: { ...rules, vm: (other) => (other === name ? vmRules : rules.vm(other)) },
     node: choice.node,
   }
 }
 
-/** Domains whose loss is judged for one warning, at most: each takes a search. */
-const MOST_JUDGED = 16
+/** Maximum domains evaluated per guarantee: each needs a search. */
+const MAX_EVALUATED_DOMAINS = 16
 
-/** Checks losses that were survivable before: of the VM's own domain and of the fullest others. */
-function newlyBroken(view: FleetView, { fleet, node, rules }: World, label: string): string[] {
+/**
+ * Describes the domain losses that were survivable only before the VM was placed. Checks the VM's
+ * own domain and the fullest other ones.
+ */
+function newlyBroken(
+  view: FleetView,
+  { fleet, node, rules }: SimulatedPlacement,
+  label: string,
+): string[] {
   const after = createDomains(fleet, rules, label)
   const before = createDomains(view.fleet, rules, label)
-  const own = after.of[node]!
-  const load = (index: number) => (index === own ? Infinity : after.list[index]!.vms.length)
-  const judged = [...after.list.keys()].sort((a, b) => load(b) - load(a)).slice(0, MOST_JUDGED)
-  return judged.flatMap((index) => {
+  const vmDomain = after.of[node]!
+  const load = (index: number) => (index === vmDomain ? Infinity : after.list[index]!.vms.length)
+  const evaluated = [...after.list.keys()]
+    .sort((a, b) => load(b) - load(a))
+    .slice(0, MAX_EVALUATED_DOMAINS)
+
+  return evaluated.flatMap((index) => {
     const verdict = evaluateLoss(fleet, rules, combinedDomainLoss(after, [after.list[index]!]))
     if (verdict.holds) return []
 
-    const held = evaluateLoss(
-      view.fleet,
-      rules,
-      combinedDomainLoss(before, [before.list[index]!]),
-    ).holds
-
-    return held ? [verdict.summary] : []
+    const lossBefore = combinedDomainLoss(before, [before.list[index]!])
+    const heldBefore = evaluateLoss(view.fleet, rules, lossBefore).holds
+    return heldBefore ? [verdict.summary] : []
   })
 }
