@@ -60,7 +60,7 @@ export async function openNodeReplication(
     if (options.isTalos) {
       log.warn({ reason }, 'DRBD is missing: see keelson talos apply --replicated')
     } else {
-      log.info({ reason }, 'this host replicates no volumes')
+      log.info({ reason }, 'this node replicates no volumes')
     }
 
     return undefined

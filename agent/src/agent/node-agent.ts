@@ -120,7 +120,7 @@ async function assemble(options: RunOptions, deps: NodeAgentDeps): Promise<Agent
   const store = createIdentityStore(dataDirectory, rng)
   const identity = await store.load().catch((error) => {
     // Volumes do not depend on the identity: they are still served, and only enrollment fails.
-    log.error({ err: error }, 'the identity of this host cannot be read')
+    log.error({ err: error }, 'the identity of this node cannot be read')
     return undefined
   })
 
@@ -319,7 +319,7 @@ async function serveKubelet(options: NodePluginOptions) {
   try {
     return await (await import('../storage/csi/index.ts')).serveNodePlugin(options)
   } catch (error) {
-    options.log.error({ err: error }, 'Kubernetes cannot ask for volumes on this host')
+    options.log.error({ err: error }, 'Kubernetes cannot ask for volumes on this node')
     return undefined
   }
 }

@@ -72,7 +72,7 @@ async function run(options: SimOptions): Promise<number> {
 
 function table(nodes: readonly SimulatedNodeState[]): string {
   const rows = [
-    ['NAME', 'RACK', 'POWER', 'SESSION', 'VOLUMES', 'TROUBLES'],
+    ['NAME', 'RACK', 'POWER', 'SESSION', 'VOLUMES', 'FAULTS'],
     ...nodes.map(({ name, rack, power, session, troubles, volumes }) => [
       name,
       rack,

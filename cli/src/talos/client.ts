@@ -75,7 +75,7 @@ async function list(
   } catch (error) {
     const known = KeelsonError.from(error)
     if (isCode(known, 'NOT_FOUND') || isCode(known, 'UNIMPLEMENTED') || isCode(known, 'UNKNOWN')) {
-      return `this host does not list ${type}: ${known.message}`
+      return `this node does not list ${type}: ${known.message}`
     }
 
     throw known

@@ -125,7 +125,7 @@ export function memoryFacts({ answers, list, gap }: TalosView): MemoryFacts {
   })
 
   const known = dimms.length > 0
-  if (!known) gap('dimms', 'the firmware of this host describes no memory module')
+  if (!known) gap('dimms', 'the firmware of this node describes no memory module')
 
   const { memoryBytes: totalBytes = Number.POSITIVE_INFINITY } = answers
   const moduleBytes = dimms.reduce((sum, { sizeBytes = 0 }) => sum + sizeBytes, 0)

@@ -158,7 +158,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
 
   function onFailure(error: KeelsonError): void {
     failure = error
-    log.error({ err: error }, 'this term is over; loading the state anew')
+    log.error({ err: error }, 'the term has ended; reloading the state')
     beginRestart(0)
   }
 

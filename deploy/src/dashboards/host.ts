@@ -18,7 +18,7 @@ export const nodeDashboard: Dashboard = {
   uid: 'keelson-host',
   title: 'one node',
   description: 'Health and hardware metrics of one node.',
-  choices: { node: { title: 'Host', query: 'label_values(keelson_node_online, node)' } },
+  choices: { node: { title: 'Node', query: 'label_values(keelson_node_online, node)' } },
   rows: [
     [
       4,

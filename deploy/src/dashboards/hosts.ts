@@ -45,14 +45,14 @@ export const nodesDashboard: Dashboard = {
     [
       13,
       table('All nodes', {
-        labels: { node: 'Host', rack: 'Rack' },
+        labels: { node: 'Node', rack: 'Rack' },
         query: NODE_RACKS,
         link: NODE_LINK,
-        order: ['Online', '-Parts in trouble', 'Host'],
+        order: ['Online', '-Unhealthy parts', 'Node'],
         columns: {
           Online: { ...EXPECT_YES, query: 'max by (node) (keelson_node_online)' },
           'Takes work': { ...EXPECT_YES, query: 'max by (node) (keelson_node_schedulable)' },
-          'Parts in trouble': {
+          'Unhealthy parts': {
             query: `sum by (node) (keelson_node_parts{${UNHEALTHY_PARTS}}) or 0 * max by (node) (keelson_node_online)`,
             colours: EXPECT_ZERO,
           },

@@ -64,7 +64,7 @@ export const placement: Dashboard = {
         FULL,
       ),
       table('Unschedulable nodes', {
-        labels: { node: 'Host', rack: 'Rack', why: 'Because' },
+        labels: { node: 'Node', rack: 'Rack', why: 'Because' },
         query: TAKES_NOTHING,
         link: NODE_LINK,
       }),
@@ -86,7 +86,7 @@ export const placement: Dashboard = {
         { unit: 'bytes' },
       ),
       lines(
-        'Machines',
+        'VMs',
         { '{{phase}}': 'sum by (phase) (keelson_virtual_machines)' },
         {
           isStacked: true,

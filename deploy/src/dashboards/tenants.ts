@@ -59,7 +59,7 @@ export const tenants: Dashboard = {
           Memory: column('memoryBytes'),
           Storage: column('storageBytes'),
           Snapshots: column('snapshotBytes'),
-          Machines: column('virtualMachines'),
+          VMs: column('virtualMachines'),
           'Anything else': column('(classStorageBytes|devices|extended)/.*'),
         },
       }),

@@ -42,7 +42,7 @@ export const volumes: Dashboard = {
     [
       12,
       table('Pools', {
-        labels: { node: 'Host', rack: 'Rack', pool: 'Pool' },
+        labels: { node: 'Node', rack: 'Rack', pool: 'Pool' },
         query: withRack('max by (node, pool) (keelson_pool_ready)'),
         link: NODE_LINK,
         order: ['Ready', 'Disks sound', '-In use'],

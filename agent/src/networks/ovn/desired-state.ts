@@ -160,7 +160,7 @@ export function readDesiredNetworking(
     const interfaces = spec.interfaces.flatMap((each): RouterInterface[] => {
       try {
         const network = byUid.get(each.network)
-        if (network === undefined) throw new Error('it is not on this host')
+        if (network === undefined) throw new Error('it is not on this node')
 
         // On a physical network, every node would respond as the router.
         if (network.spec.physical) throw new Error('it is on a wire')

@@ -33,7 +33,7 @@ export const bridgeKind: Kind<Bridge> = {
     const phase = bridgePhase(item)
     to.fields([
       ...identityFields(item.meta),
-      ['Host', item.spec?.node ?? ''],
+      ['Node', item.spec?.node ?? ''],
       ['Phase', phase, toneOf(phase)],
       ['Message', item.status?.message ?? '', 'warning'],
       ['Ports', portsOf(item).join(', ') || 'none'],

@@ -19,7 +19,7 @@ export const coordinatorColumns: readonly Column<Row>[] = [
   { title: 'ADDRESS', cell: ({ address }) => address },
   { title: 'ROLE', cell: ({ role }) => role, tone: (text) => (text === 'down' ? 'bad' : 'plain') },
   { title: 'VERSION', cell: ({ version }) => version },
-  { title: 'FORM', cell: ({ recordForm }) => count(recordForm), right: true, wide: true },
+  { title: 'SCHEMA', cell: ({ recordForm }) => count(recordForm), right: true, wide: true },
   { title: 'BEHIND', cell: ({ behind }) => behind, right: true },
   { title: 'NODE', cell: ({ node }) => node ?? '' },
 ]

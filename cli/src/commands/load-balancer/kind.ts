@@ -31,7 +31,7 @@ export const loadBalancerKind: Kind<LoadBalancer> = {
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
     { title: 'ADDRESS', cell: ({ status }) => status?.address ?? '' },
     { title: 'PORTS', cell: portsText },
-    { title: 'MACHINES', cell: vmsText, right: true },
+    { title: 'VMS', cell: vmsText, right: true },
     { title: 'ROUTER', cell: ({ spec }) => spec?.router ?? '' },
     { title: 'NETWORK', cell: ({ spec }) => spec?.network || 'outside' },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
@@ -49,12 +49,12 @@ export const loadBalancerKind: Kind<LoadBalancer> = {
       ['Checks', spec?.unchecked ? 'health checks are disabled' : ''],
       ...lifeFields(meta, nowMs),
     ])
-    to.section('Machines:', (inner) => inner.table(VMS, status?.machines ?? []))
+    to.section('VMs:', (inner) => inner.table(VMS, status?.machines ?? []))
   },
 }
 
 const VMS: readonly Column<LoadBalancerMachine>[] = [
-  { title: 'MACHINE', cell: ({ name }) => name },
+  { title: 'VM', cell: ({ name }) => name },
   { title: 'ADDRESS', cell: ({ address }) => address },
   { title: 'MESSAGE', cell: ({ message }) => message },
 ]

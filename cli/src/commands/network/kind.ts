@@ -40,7 +40,7 @@ export const networkKind: Kind<Network> = {
     { title: 'SEGMENT', cell: segment },
     { title: 'SUBNETS', cell: ({ spec }) => spec?.subnets.map(({ cidr }) => cidr).join(',') ?? '' },
     { title: 'TAKEN', cell: ({ status }) => status?.subnets.map(taken).join(',') ?? '' },
-    { title: 'HOSTS', cell: ({ status }) => count(status?.nodes.length), right: true },
+    { title: 'NODES', cell: ({ status }) => count(status?.nodes.length), right: true },
     { title: 'PORTS', cell: ({ status }) => count(status?.portCount), right: true },
     { title: 'MTU', cell: ({ status }) => count(status?.mtuBytes), right: true, wide: true },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
@@ -90,7 +90,7 @@ export const networkKind: Kind<Network> = {
       to.section('BGP speakers:', (inner) => inner.table(speakerColumns, bgpSpeakers))
     }
 
-    to.section('Hosts:', (inner) => inner.table(nodeColumns, status?.nodes ?? []))
+    to.section('Nodes:', (inner) => inner.table(nodeColumns, status?.nodes ?? []))
     describeConditions(to, status?.conditions ?? [], nowMs)
   },
 }
@@ -125,7 +125,7 @@ const subnetColumns: readonly Column<SubnetRow>[] = [
   { title: 'SUBNET', cell: ({ subnet }) => subnet.cidr },
   { title: 'GATEWAY', cell: ({ subnet }) => subnet.gateway || 'none' },
   { title: 'TAKEN', cell: ({ usage }) => (usage ? taken(usage) : '') },
-  { title: 'NOT GIVEN OUT', cell: ({ subnet }) => subnet.excludedRanges.join(',') },
+  { title: 'EXCLUDED', cell: ({ subnet }) => subnet.excludedRanges.join(',') },
   { title: 'DHCP', cell: ({ subnet }) => yesNo(subnet.dhcp !== undefined) },
   { title: 'LEASE', cell: ({ subnet }) => lease(subnet) },
   { title: 'DNS', cell: ({ subnet }) => subnet.dhcp?.dnsServers.join(',') ?? '' },

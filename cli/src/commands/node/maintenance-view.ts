@@ -8,10 +8,10 @@ const NAMED = 3
 
 const columns: readonly Column<MaintenanceStep & { readonly number: number }>[] = [
   { title: 'STEP', cell: ({ number }) => `${number}`, right: true },
-  { title: 'HOSTS', cell: ({ nodes }) => nodes.join(', ') },
+  { title: 'NODES', cell: ({ nodes }) => nodes.join(', ') },
   { title: 'COPY', cell: ({ copyBytes }) => (copyBytes ? size(copyBytes) : ''), right: true },
-  { title: 'TAKES', cell: takes, right: true },
-  { title: 'ONE COPY LEFT MEANWHILE', cell: ({ exposedVolumes }) => named(exposedVolumes) },
+  { title: 'DURATION', cell: takes, right: true },
+  { title: 'VOLUMES WITHOUT REDUNDANCY', cell: ({ exposedVolumes }) => named(exposedVolumes) },
 ]
 
 /** Adds the steps, each node's blockers, and the total duration. */

@@ -168,7 +168,7 @@ describe('hosts that should be alike', () => {
     const { stderr, stdout } = await cluster.run('node outliers')
     expect(stderr).toBe('')
     expect(stdout.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
-      ['NODE', 'PART', 'HAS', 'USUAL', 'HOSTS'],
+      ['NODE', 'PART', 'HAS', 'USUAL', 'NODES'],
       ['n3', 'kernel', '6.1.7', '6.1.0', '2 of 3'],
       [''],
     ])

@@ -51,5 +51,5 @@ const columns: readonly Column<Outlier>[] = [
   { title: 'PART', cell: ({ part }) => part },
   { title: 'HAS', cell: ({ has }) => has, tone: () => 'warning' },
   { title: 'USUAL', cell: ({ usual }) => usual },
-  { title: 'HOSTS', cell: ({ count, of }) => `${count} of ${of}`, right: true },
+  { title: 'NODES', cell: ({ count, of }) => `${count} of ${of}`, right: true },
 ]

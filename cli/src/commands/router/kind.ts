@@ -22,9 +22,9 @@ export const routerKind: Kind<Router> = {
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
     { title: 'PHASE', cell: phaseOf, tone: toneOf },
     { title: 'NETWORKS', cell: ({ spec }) => spec?.networks.join(',') ?? '' },
-    { title: 'OUT THROUGH', cell: ({ spec }) => spec?.exit?.network ?? '' },
+    { title: 'EXTERNAL NETWORK', cell: ({ spec }) => spec?.exit?.network ?? '' },
     { title: 'ADDRESS', cell: ({ status }) => status?.exitAddress ?? '' },
-    { title: 'BY HOST', cell: ({ status }) => status?.exitNode ?? '' },
+    { title: 'GATEWAY NODE', cell: ({ status }) => status?.exitNode ?? '' },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
     { title: 'MESSAGE', cell: ({ status }) => status?.message ?? '', wide: true },
     ...metaColumns<Router>(nowMs),
@@ -75,7 +75,7 @@ function peerText(name: string, { meta, status }: Router): string {
 
 const FLOATING: readonly Column<FloatingAddress>[] = [
   { title: 'ADDRESS', cell: ({ address }) => address },
-  { title: 'MACHINE', cell: ({ virtualMachine }) => virtualMachine },
+  { title: 'VM', cell: ({ virtualMachine }) => virtualMachine },
 ]
 
 const STATIC: readonly Column<StaticRoute>[] = [

@@ -34,7 +34,7 @@ export const securityGroupKind: Kind<SecurityGroup> = {
   columns: (nowMs) => [
     { title: 'NAME', cell: ({ meta }) => meta?.name ?? '' },
     { title: 'HOLDS FOR', cell: ({ spec }) => spec?.machineSelector || 'all' },
-    { title: 'MACHINES', cell: ({ status }) => count(status?.machineCount), right: true },
+    { title: 'VMS', cell: ({ status }) => count(status?.machineCount), right: true },
     { title: 'IN', cell: (group) => summary(group, false) || 'nothing' },
     { title: 'OUT', cell: (group) => summary(group, true) || 'everything' },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
@@ -45,7 +45,7 @@ export const securityGroupKind: Kind<SecurityGroup> = {
     to.fields([
       ...identityFields(meta),
       ['Applies to', spec?.machineSelector || 'all VMs of its tenant'],
-      ['Machines', String(status?.machineCount ?? 0)],
+      ['VMs', String(status?.machineCount ?? 0)],
       ...lifeFields(meta, nowMs),
     ])
     to.section('Allows:', (inner) => inner.table(RULES, spec?.rules ?? []))
@@ -53,10 +53,10 @@ export const securityGroupKind: Kind<SecurityGroup> = {
 }
 
 const RULES: readonly Column<SecurityRule>[] = [
-  { title: 'WAY', cell: (rule) => (isEgress(rule) ? 'out' : 'in') },
+  { title: 'DIRECTION', cell: (rule) => (isEgress(rule) ? 'out' : 'in') },
   { title: 'WHAT', cell: (rule) => ruleText({ ...rule, cidrs: [], groups: [] }) },
   {
-    title: 'OTHER END',
+    title: 'PEER',
     cell: ({ cidrs, groups }) => [...cidrs, ...groups].join(', ') || 'anybody',
   },
 ]

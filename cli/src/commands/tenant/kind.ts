@@ -52,9 +52,9 @@ export const tenantKind: Kind<Tenant> = {
       ...identityFields(meta),
       ['Below', status?.ancestors.at(-1) ?? ''],
       ['Managed by', managerOf(item)],
-      ['Trouble', trouble(item), 'warning'],
+      ['Problem', trouble(item), 'warning'],
       ['Classes', spec?.allowedStorageClasses.join(', ') || 'all'],
-      ['Hosts', spec?.nodeSelector || 'all'],
+      ['Nodes', spec?.nodeSelector || 'all'],
       [
         'Interface limit',
         spec?.interfaceLimitBitsPerSecond

@@ -78,7 +78,7 @@ export const vmKind: Kind<VirtualMachine> = {
     { title: 'ENGINE', cell: ({ status }) => status?.engine?.name ?? '', wide: true },
     { title: 'MESSAGE', cell: ({ status }) => status?.engine?.message ?? '', wide: true },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
-    { title: 'STANDBY', cell: ({ status }) => status?.standbyNode ?? '', wide: true },
+    { title: 'FAILOVER NODE', cell: ({ status }) => status?.standbyNode ?? '', wide: true },
     ...metaColumns<VirtualMachine>(nowMs),
   ],
   describe(vm, to, nowMs) {
@@ -95,7 +95,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ['Migrating to', status?.targetNode ?? '', 'warning'],
       ...engineFields(status?.engine),
       ...failoverFields(vm),
-      ['Standby', status?.standbyNode ?? ''],
+      ['Failover node', status?.standbyNode ?? ''],
       ['Last node', status?.node ? '' : (status?.lastNode ?? '')],
       ...computeFields(spec?.compute),
       ['Machine type', status?.machineType ?? ''],
@@ -133,7 +133,7 @@ function engineFields(engine: EngineReport | undefined): Field[] {
   const phase = enumLabel(virtualMachinePhaseToJSON(engine.phase), 'VIRTUAL_MACHINE_PHASE_')
   return [
     ['Engine', `${name}, says ${phase}${node === '' ? '' : ` on ${node}`}`],
-    ['Trouble', message, 'warning'],
+    ['Problem', message, 'warning'],
     ['Addresses', addressesOf(engine).join(', ')],
   ]
 }

@@ -384,7 +384,7 @@ describe('the other verbs', () => {
     for (const [field, value] of [
       ['Managed in Kubernetes', 'VMInstance shop/web'],
       ['Engine', 'KubeVirt, says Running on n1'],
-      ['Trouble', 'no agent'],
+      ['Problem', 'no agent'],
       ['Addresses', '10.0.0.7, fe80::1'],
     ]) {
       expect(stdout).toMatch(new RegExp(`\n${field}: +${value}\n`))

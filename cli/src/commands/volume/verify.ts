@@ -38,7 +38,7 @@ export const verify = defineVerb({
 
     if (differing > 0n) {
       throw new KeelsonError('DATA_LOSS', `replicas of volume "${name}" differ`, {
-        details: [`keelson volume show ${name} tells between which hosts`],
+        details: [`keelson volume show ${name} names the nodes that differ`],
       })
     }
   },

@@ -151,7 +151,7 @@ export function createTrialRunner(deps: TrialDeps): TrialRunner {
     const ends = await resolveCoordinators(servers(), clock)
     const others = ends.filter(({ address }) => !own.has(address) && !/^(127\.|::1$)/.test(address))
     if (ends.length > 0 && others.length === 0) {
-      throw refusal('a trial needs a coordinator on another host to confirm connectivity')
+      throw refusal('a trial needs a coordinator on another node to confirm connectivity')
     }
 
     return others

@@ -43,7 +43,7 @@ export const create = defineVerb({
         secret: token,
         fields: (end) => [
           ['Id', joinToken?.id ?? ''],
-          ['Host', joinToken?.node || 'any'],
+          ['Node', joinToken?.node || 'any'],
           ['Uses', count(joinToken?.usesLeft) || 'any number'],
           ['Ends', end(joinToken?.expiresAt)],
         ],
