@@ -1,69 +1,29 @@
 /** From one fresh server in a container to a command in a guest, which has outside access. */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { copyFile, mkdir, symlink, writeFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { copyFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { installTools } from '../../suites/packages.ts'
-import type { Containers } from '../containers.ts'
-import { build, startFreshContainers } from '../fresh-containers.ts'
+import {
+  createFirstVm,
+  type GuestSite,
+  initCluster,
+  startGuestSite,
+  WORKSTATION,
+} from './guest-site.ts'
 import { checkNatGuard } from './nat-guard.ts'
 
-const CLI = resolve(import.meta.dirname, '../../../keelson')
-const WORKSTATION = '192.0.2.1'
+let site: GuestSite
 
-/** What libvirt and the userspace datapath need in a container. */
-const ADAPT = String.raw`
-  printf 'cgroup_controllers = []\nnamespaces = []\nremember_owner = 0\n' >>/etc/libvirt/qemu.conf
-  ovs-vsctl set Open_vSwitch . other_config:userspace-tso-enable=true
-  systemctl restart libvirtd ovs-vswitchd
-  ethtool -K keelson-nat tx off`
-
-let site: Containers
-let mirror: ChildProcess
-
-async function keelson(line: string): Promise<string> {
-  // ssh takes the home directory from /etc/passwd.
-  const script = `mount --bind passwd /etc/passwd && ${CLI} ${line}`
-  const { code, stderr, stdout } = await site.exec(['unshare', '--mount', 'sh', '-c', script])
-  expect(code, stderr).toBe(0)
-  return stdout
-}
+const keelson = (line: string): Promise<string> => site.keelson(line)
 
 beforeAll(async () => {
-  installTools(['test/lab', 'test/machines'])
-  site = await startFreshContainers(['a'])
-
-  const { directory, namespace } = site
-  const www = join(directory, 'www')
-  await mkdir(www)
-  await symlink(build('test/lab/image/ssh-guest'), join(www, 'debian-13'))
-  await writeFile(join(directory, 'passwd'), `root:x:0:0::${directory}:/bin/sh\n`)
-  mirror = spawn('ip', ['netns', 'exec', namespace, 'busybox', 'httpd', '-f', '-h', www])
+  site = await startGuestSite(['a'])
 })
-afterAll(async () => {
-  mirror?.kill()
-  await site?.stop()
-})
+afterAll(() => site?.stop())
 
-it('sets up the server from an answers file', async () => {
-  const server = site.server('a')
-  const answers = `{ servers: ["${server.url}"], pool-directory: /mnt/pool, emulation: true }`
-  await writeFile(join(site.directory, 'cluster.yaml'), answers)
-
-  async function useUserspaceDatapath(): Promise<void> {
-    await expect.poll(() => server.ok('ovs-vsctl list-br'), { interval: 5_000 }).toContain('br-nat')
-    await keelson('bridge update a/br-nat --datapath userspace --no-wait')
-  }
-
-  await Promise.all([keelson('cluster init -f cluster.yaml --yes'), useUserspaceDatapath()])
-  await server.ok(ADAPT)
-})
+it('sets up the server from an answers file', () => initCluster(site))
 
 it('runs a command in the first VM', async () => {
-  await keelson(
-    `cluster settings set image.mirror=http://${WORKSTATION} vm.cpus=1 vm.memory=192MiB vm.disk-size=48MiB`,
-  )
-  await keelson('vm create web --image debian-13')
+  await createFirstVm(site)
   expect(await keelson('vm ssh web -- hostname')).toBe('web\n')
 })
 

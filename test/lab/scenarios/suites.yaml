@@ -111,7 +111,7 @@
 
 # Also left out: cluster reset with --force or --wipe, and a shutdown with replicated volumes.
 - integration: Setup, upgrades
-  suites: [setup-steps, setup-first-vm, control-plane]
+  suites: [setup-steps, setup-first-vm, control-plane, upgrade]
   real: systemd, sshd and etcd in containers
   versions: [systemd-container]
   leavesOut: Kernel modules, IPv6, `sudo`, default election timeouts
