@@ -300,7 +300,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
             ...column,
             capacity: column.capacity.slice(),
             used: column.used.slice(),
-            failoverNode: column.reserve?.clone(),
+            reserve: column.reserve?.clone(),
           })),
           poolCapacity: poolCapacity.slice(),
           poolPromised: poolPromised.slice(),
