@@ -95,7 +95,7 @@ inline write() {
   skip
 }
 
-/* The coordinator judges a replica by its report, like judgeReplicas(). */
+/* The coordinator judges a replica by its report, like updateCurrentReplicas(). */
 inline report(n) {
   keepsUp = IN(upToDate, n) && (IN(links[n], WRITER) || IS_QUORATE(n));
   isProven = (links[n] & upToDate) == ABC || (WITHOUT(QUORUM_TRUST) && IS_QUORATE(n));

@@ -134,7 +134,7 @@ inline updateWriters() {
   }
 }
 
-inline judgeReplicas() {
+inline updateCurrentReplicas() {
   EACH(replica) {
     staysCurrent(replica, reconnected);
     WHEN(!keepsUp) REMOVE(current, replica) END
@@ -326,7 +326,7 @@ init {
       report(D);
 
       updateWriters();
-      judgeReplicas();
+      updateCurrentReplicas();
       deriveVerdicts();
       reconnected = 0;
 

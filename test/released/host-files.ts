@@ -56,7 +56,7 @@ export async function writeHostFiles(checkout: string, directory: string): Promi
 
   const { createFileDriver }: typeof file = await load(`${pools}/file/index.ts`)
   const { openRecords }: typeof records = await load(`${drbd}/records.ts`)
-  const { poolMarks, tagsOf }: typeof tags = await load(`${pools}/lvm/tags.ts`)
+  const { poolTags: poolMarks, tagsOf }: typeof tags = await load(`${pools}/lvm/tags.ts`)
   const pool = poolIn(directory)
   await createFileDriver(driverOptions(directory)).preparePool(pool)
   await (await openRecords(join(directory, 'drbd'))).save(DEVICE)

@@ -2,7 +2,7 @@
 import type { Operation } from '@keelson/shared/model'
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { vmSpec } from '../../coordinator/src/kinds/vms/vm/desired-item.ts'
+import { desiredVmSpec } from '../../coordinator/src/kinds/vms/vm/desired-item.ts'
 import type { VmRecord } from '../../coordinator/src/state/index.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { network, nic, vm } from './examples.ts'
@@ -16,7 +16,9 @@ const ORIGINAL = ['web-data', 'web-root']
 let cluster: TestCluster
 
 const getVm = (): VmRecord => cluster.state.virtualMachines.get('shop/web')!
-const sentToNode = (): ItemSpec<'machine'> => vmSpec(cluster.state, getVm(), getVm().status.node)
+const sentToNode = (): ItemSpec<'machine'> =>
+  desiredVmSpec(cluster.state, getVm(), getVm().status.node)
+
 const volumes = (): string[] =>
   cluster.state.volumes.sortedIds().flatMap((id) => id.split('shop/')[1] ?? [])
 

@@ -5,7 +5,7 @@ import { virtualMachineSpecCodec } from '@keelson/shared/codec'
 import { EXPENDABLE_LABEL, type ObservedState, type VirtualMachine } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { buildCloudInitSeed } from '../../coordinator/src/kinds/vms/cloud-init/index.ts'
-import { vmSpec } from '../../coordinator/src/kinds/vms/vm/desired-item.ts'
+import { desiredVmSpec } from '../../coordinator/src/kinds/vms/vm/desired-item.ts'
 import { convergedReport } from '../../coordinator/src/testing/index.ts'
 import type { TestAgent } from './agent.ts'
 import { startCluster, type TestCluster } from './cluster.ts'
@@ -439,7 +439,7 @@ describe('tenants', () => {
 })
 
 it('changes the generation ID with a rollback or clone, but not with an edit or restart', async () => {
-  const idOf = (name = 'web'): unknown => vmSpec(cluster.state, getVm(name), '').generationId
+  const idOf = (name = 'web'): unknown => desiredVmSpec(cluster.state, getVm(name), '').generationId
   await createVm()
 
   const seen = new Set([idOf()])

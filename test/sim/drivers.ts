@@ -117,7 +117,7 @@ export const SPARE_DISK_TOOLS: DiskTools = {
   findLed: async (uid) => uid,
   setLed: async () => undefined,
   wipe: async () => undefined,
-  notes: {
+  taskStore: {
     list: async () => [],
     read: async () => undefined,
     write: async () => undefined,

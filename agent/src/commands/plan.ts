@@ -48,7 +48,7 @@ export async function runPlanCommand(
   })
 
   const abilities = { poolKinds, replication: false }
-  const survey = createPoolScanner({ driver, clock: systemClock, onLateAnswer: () => undefined })
+  const survey = createPoolScanner({ driver, clock: systemClock, onLateScan: () => undefined })
   await survey.refresh(desired.pools.map((pool) => toPoolConfig(desired, pool)))
 
   const node = { sysroot: '/', servers: () => [], runner, clusterId: () => desired.clusterId }

@@ -105,7 +105,7 @@ async function answer(line: string, nodes: readonly SimulatedNode[]): Promise<Co
       if (request.command === 'stop') await node.stop()
       if (request.command === 'start') await node.start()
       if (request.command === 'mend') node.mend()
-      if (isHardwareFault(request.command)) node.trouble(request.command)
+      if (isHardwareFault(request.command)) node.injectFault(request.command)
     }
 
     return { ok: true, hosts: chosen.map((node) => node.state()) }

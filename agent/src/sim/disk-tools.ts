@@ -7,7 +7,7 @@ import type { DiskTaskStore, DiskTools } from '../storage/volumes/index.ts'
 /** The disk tools of a simulated node. */
 export function simulateDiskTools(
   { sections }: HardwareInventory,
-  notes: DiskTaskStore,
+  taskStore: DiskTaskStore,
 ): DiskTools {
   function find(uid: string) {
     for (const section of sections) {
@@ -20,7 +20,7 @@ export function simulateDiskTools(
   }
 
   return {
-    notes,
+    taskStore,
     findLed: async (uid) => find(uid).kernelName,
     setLed: async () => undefined,
     wipe: async (uid) => checkErasable(find(uid)),

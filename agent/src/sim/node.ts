@@ -77,7 +77,7 @@ export interface SimulatedNode extends SimulatedNodeName {
   /** Cuts its power; nothing if it has none. */
   stop(): Promise<void>
   /** Something goes wrong with it, until it is mended. */
-  trouble(trouble: HardwareFault): void
+  injectFault(trouble: HardwareFault): void
   mend(): void
 }
 
@@ -122,7 +122,7 @@ export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNod
         await running?.off()
         running = undefined
       }),
-    trouble(trouble) {
+    injectFault(trouble) {
       troubles.add(trouble)
       running?.look()
     },

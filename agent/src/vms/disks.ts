@@ -23,7 +23,7 @@ export interface DiskPlan {
   /** A status message that names an unavailable volume; empty if there is none. */
   readonly waitsFor: string
   /** A disk has a pending change that takes effect only at the VM's next start. */
-  readonly isForStart: boolean
+  readonly needsRestart: boolean
 }
 
 /** Plans the next disk operation. `volumes` has the sizes of the available volumes, by name. */
@@ -35,7 +35,7 @@ export function planDisks(
   node: DomainNodeSettings,
 ): DiskPlan {
   const deviceOf = ({ volume }: DiskSpec) => join(node.deviceDirectory, volume)
-  const plan = { waitsFor: '', isForStart: false }
+  const plan = { waitsFor: '', needsRestart: false }
 
   for (const disk of wanted) {
     const device = deviceOf(disk)

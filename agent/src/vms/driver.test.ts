@@ -94,7 +94,7 @@ describe('the VM driver', () => {
       node.libvirt.run('sh', '-c', `kill -${signal} ${node.libvirt.pidOf(web)}`)
 
     send('STOP')
-    const observed = await libvirt.look(web, new AbortController().signal).finally(() => {
+    const observed = await libvirt.inspect(web, new AbortController().signal).finally(() => {
       send('CONT')
       libvirt.close()
     })

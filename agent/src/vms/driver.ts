@@ -30,7 +30,8 @@ export function createVmDriver(
 ): ItemDriver<'machine', VmStep> {
   const vms = new Map<string, TrackedVm>()
   const services = createVmServices(node, vms, context, backends)
-  const { arrivals, departures, freezer, libvirt, permissions, selfFencing, tending } = services
+  const { arrivals, departures, freezer, libvirt, permissions, selfFencing, housekeeping } =
+    services
 
   const monitor = createLibvirtMonitor(vms, services, context)
   const { hypervisor } = monitor
@@ -58,7 +59,7 @@ export function createVmDriver(
     for (const [uid, { desired }] of vms) {
       if (desired.refusal !== undefined) continue
 
-      departures.callBack(uid, desired.order?.role === 'Leaves' ? desired.order.id : '')
+      departures.cancelOthers(uid, desired.order?.role === 'Leaves' ? desired.order.id : '')
       if (!desired.order) departures.release(uid)
     }
   }
@@ -99,8 +100,8 @@ export function createVmDriver(
       await monitor.scan()
 
       // A failure here must not keep VMs from being started or stopped.
-      await tending
-        .follow()
+      await housekeeping
+        .update()
         .catch((err) =>
           context.log.warn({ err }, 'cannot set the OOM scores or CPU affinity of VMs'),
         )
@@ -125,7 +126,7 @@ export function createVmDriver(
       return pauseGuests(vmsWritingTo(volumes), leaseMs, { ...services, log, onNews, run, signal })
     },
     async cancel() {
-      tending.stop()
+      housekeeping.stop()
       selfFencing.stop()
       await Promise.all([monitor.stop(), departures.stop(), arrivals.stop()])
     },

@@ -128,7 +128,7 @@ it.each<[string, DomainAction, object, string, string]>([
     const options = {
       clock: createFakeClock(),
       firmware,
-      libvirt: { give: async () => undefined },
+      libvirt: { callWithXml: async () => undefined },
       records: openVmRecordStore(directory),
       system: openVmSystem({
         sysroot: directory,

@@ -41,7 +41,7 @@ export function createFreezer(options: FreezerOptions): Freezer {
   const holds = (uid: string) => [...freezeRequests].some((uids) => uids.has(uid))
 
   async function freeze(uid: string): Promise<void> {
-    const [observed, record] = await Promise.all([libvirt.look(uid, signal), records.read(uid)])
+    const [observed, record] = await Promise.all([libvirt.inspect(uid, signal), records.read(uid)])
     // The migration target would not know that the guest is frozen.
     if (observed?.power.is !== 'Running' || record.leaving || !holds(uid)) return
 

@@ -27,23 +27,23 @@ const MEMORY_BLOCK_BYTES = 2 ** 27
  */
 export function planHotplug(
   wanted: VmSpec,
-  { cards, size }: ObservedDomain,
+  { nics, size }: ObservedDomain,
   layout: VmLayout,
   { kernelBridges }: DomainNodeSettings,
 ): HotplugStep | undefined {
   const { interfaces, memoryBytes, vcpus } = wanted
-  if (vcpus > size.vcpus && vcpus <= size.mostVcpus) return { type: 'AddProcessors', vcpus }
+  if (vcpus > size.vcpus && vcpus <= size.maxVcpus) return { type: 'AddProcessors', vcpus }
 
   const extraBytes = memoryBytes - size.memoryBytes
   if (
     extraBytes > 0 &&
     extraBytes % MEMORY_BLOCK_BYTES === 0 &&
-    memoryBytes <= size.mostMemoryBytes
+    memoryBytes <= size.maxMemoryBytes
   ) {
     return { type: 'AddMemory', xml: renderMemory(extraBytes) }
   }
 
-  const removedNic = cards.find((nic) => !interfaces.some((spec) => isSameNic(spec, nic)))
+  const removedNic = nics.find((nic) => !interfaces.some((spec) => isSameNic(spec, nic)))
   if (removedNic) {
     const mac = `<mac address='${escapeXml(removedNic.macAddress)}'/>`
     const source = removedNic.type === 'bridge' ? "<source bridge='any'/>" : ''
@@ -54,7 +54,7 @@ export function planHotplug(
     }
   }
 
-  const newNic = interfaces.find((spec) => !cards.some((nic) => isSameNic(spec, nic)))
+  const newNic = interfaces.find((spec) => !nics.some((nic) => isSameNic(spec, nic)))
   return (
     newNic && {
       type: 'PlugCard',

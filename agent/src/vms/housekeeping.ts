@@ -22,7 +22,7 @@ export interface HousekeepingOptions {
 /** Maintains the running VMs of a node. */
 export interface VmHousekeeping {
   /** Updates OOM scores, CPU affinity and firmware polling for the VMs that are running now. */
-  follow(): Promise<void>
+  update(): Promise<void>
   stop(): void
 }
 
@@ -90,7 +90,7 @@ export function createHousekeeping(
   }
 
   return {
-    async follow() {
+    async update() {
       watchFirmware()
       await updateOomScores()
       await setAffinity(await Promise.all([...vms].map(affinityOf)))

@@ -212,7 +212,7 @@ async function gatherPlanInput(
 ): Promise<VmPlanInput> {
   const { arrivals, clock, departures, firmware, libvirt, records, system } = options
   const [observed, record, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([
-    libvirt.look(uid, signal),
+    libvirt.inspect(uid, signal),
     records.read(uid),
     system.bootId(),
     system.volumeSizes(wanted ? volumesOf(wanted) : []),
@@ -220,7 +220,7 @@ async function gatherPlanInput(
     wanted?.firmwareVolume && firmware.stampOf(uid),
   ])
 
-  const outgoing = departures.journeyOf(uid, order?.role === 'Leaves' ? order.id : '')
+  const outgoing = departures.stateOf(uid, order?.role === 'Leaves' ? order.id : '')
   const isIncoming = arrivals.isIncoming(uid)
   const now = clock.now()
 

@@ -52,9 +52,9 @@ export function createLibvirtMonitor(
 
   async function listen(): Promise<void> {
     while (!signal.aborted) {
-      events = await libvirt.follow((uid) => {
+      events = await libvirt.watchEvents((uid) => {
         // An inspection would wait for the migration, and prolong the guest's downtime.
-        if (!arrivals.isCopied(uid) && !departures.isCopied(uid)) wake(uid)
+        if (!arrivals.isTransferring(uid) && !departures.isTransferring(uid)) wake(uid)
       })
 
       if (signal.aborted) events.stop()

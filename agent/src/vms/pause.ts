@@ -32,7 +32,7 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
   const paused = Promise.withResolvers<PauseLease>()
   const released = Promise.withResolvers<boolean>()
   const isRunning = async (): Promise<boolean> =>
-    (await libvirt.look(uid, signal))?.power.is === 'Running'
+    (await libvirt.inspect(uid, signal))?.power.is === 'Running'
 
   /** Returns whether the guest stayed paused until the caller released it, within the lease. */
   async function pauseUntilReleased(): Promise<boolean> {

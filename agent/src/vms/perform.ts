@@ -85,7 +85,7 @@ export async function performStep(
   /** Ignores an error if the VM ends up in `expected`: libvirt refuses a repeated command. */
   const changePower = (command: 'start' | 'destroy', expected: DomainPowerState['is']) =>
     libvirt.call(signal, command, uid).catch(async (error) => {
-      const domain = await libvirt.look(uid, signal)
+      const domain = await libvirt.inspect(uid, signal)
       if (domain?.power.is !== expected) throw error
     })
 
@@ -95,7 +95,7 @@ export async function performStep(
     case 'Define':
       // Files without a domain are from an earlier run, and the VM may have been rolled back since.
       if (!observed && wanted?.firmwareVolume) await firmware.markStale(uid)
-      return libvirt.give(signal, step.xml, ['define'])
+      return libvirt.callWithXml(signal, step.xml, ['define'])
     case 'Undefine': {
       const nvram = observed?.metadata?.keepsNvram && !isDeleted ? '--keep-nvram' : '--nvram'
       const flags = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', nvram]
@@ -134,7 +134,7 @@ export async function performStep(
 
       return wanted?.stopSeconds === 0
         ? changePower('destroy', 'Off')
-        : libvirt.askToStop(uid, signal)
+        : libvirt.requestShutdown(uid, signal)
     case 'SwitchOff':
       return changePower('destroy', 'Off')
     case 'Abandon':
@@ -185,20 +185,20 @@ export async function performStep(
       await libvirt.call(signal, 'resume', uid)
       await sleep(clock, RESUME_CHECK_MS, signal)
 
-      const domain = await libvirt.look(uid, signal)
+      const domain = await libvirt.inspect(uid, signal)
       if (domain?.power.is !== 'Paused') return
       throw new KeelsonError('UNAVAILABLE', describeDiskFault(domain, wanted?.disks ?? [], host))
     }
     case 'Plug':
       await system.removeStaleNode(uid, step.device)
-      return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+      return libvirt.callWithXml(signal, step.xml, ['attach-device', uid], ['--live'])
     case 'AddMemory':
-      return libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+      return libvirt.callWithXml(signal, step.xml, ['attach-device', uid], ['--live'])
     case 'Unplug': {
-      await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
+      await libvirt.callWithXml(signal, step.xml, ['detach-device', uid], ['--live'])
 
       // libvirt reports success even if a booting guest has missed the unplug request.
-      const domain = await libvirt.look(uid, signal)
+      const domain = await libvirt.inspect(uid, signal)
       if (!domain?.disks.some(({ device }) => device === step.device)) return
 
       const message = `the guest has not released ${basename(step.device)} yet`
@@ -215,17 +215,17 @@ export async function performStep(
       return libvirt.call(signal, 'setvcpus', uid, String(step.vcpus), '--live')
     case 'PlugCard':
       await plugs.plug([step.card].filter(isOnOpenVswitch), signal)
-      await libvirt.give(signal, step.xml, ['attach-device', uid], ['--live'])
+      await libvirt.callWithXml(signal, step.xml, ['attach-device', uid], ['--live'])
       return plugs.setUp([step.card].filter(isOnOpenVswitch), signal)
     case 'UnplugCard': {
       const { link, macAddress, type } = step.card
       // Remove the switch port first, so that network access ends even if the guest keeps the NIC.
       if (type === 'ethernet') await plugs.unplug([link], signal)
 
-      await libvirt.give(signal, step.xml, ['detach-device', uid], ['--live'])
+      await libvirt.callWithXml(signal, step.xml, ['detach-device', uid], ['--live'])
 
-      const domain = await libvirt.look(uid, signal)
-      if (!domain?.cards.some((card) => card.macAddress === macAddress)) return
+      const domain = await libvirt.inspect(uid, signal)
+      if (!domain?.nics.some((card) => card.macAddress === macAddress)) return
       throw new KeelsonError(
         'UNAVAILABLE',
         `the guest has not released interface ${macAddress} yet`,

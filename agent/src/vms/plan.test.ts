@@ -47,10 +47,10 @@ function plan(
   const layout = assignLayout(wanted, [], node.machineTypes)
   const { metadata } = renderDomain(uid, wanted, layout, node)
   const { compute } = metadata
-  const size = { vcpus: 1, mostVcpus: 4, memoryBytes: 2 ** 27, mostMemoryBytes: 2 ** 29 }
+  const size = { vcpus: 1, maxVcpus: 4, memoryBytes: 2 ** 27, maxMemoryBytes: 2 ** 29 }
   const devices = {
     disks,
-    cards: [],
+    nics: [],
     faults: new Map(),
     links: [],
     hasAgent: false,

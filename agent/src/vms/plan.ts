@@ -216,7 +216,7 @@ function planRunning(
   }
 
   const layout = resolveDeviceLayout(wanted, input)
-  const { isForStart, waitsFor, ...diskPlan } = planDisks(
+  const { needsRestart, waitsFor, ...diskPlan } = planDisks(
     wanted.disks,
     observed.disks,
     volumes,
@@ -229,7 +229,7 @@ function planRunning(
   if (waitsFor !== '') return pending('Running', waitsFor)
 
   const isUpToDate =
-    observed.compute === computeHash && hasDesiredSize(wanted, observed) && !isForStart
+    observed.compute === computeHash && hasDesiredSize(wanted, observed) && !needsRestart
 
   const remarks = [
     isUpToDate ? '' : 'pending changes take effect at the next start',

@@ -32,7 +32,7 @@ interface VolumeSummary
   readonly volumes: readonly string[]
   readonly quorumVolumes: readonly string[]
   /** A fingerprint of the volumes' states, to detect changes. */
-  readonly sight: string
+  readonly fingerprint: string
 }
 
 /** For this long after the agent starts, VMs wait for those with a higher priority. */
@@ -79,7 +79,7 @@ export function createRunPermissions(
       secondary: volumes.find((name) => accessByVolume.get(name)?.isSecondary),
       volumes,
       quorumVolumes,
-      sight: JSON.stringify(volumes.map((name) => accessByVolume.get(name))),
+      fingerprint: JSON.stringify(volumes.map((name) => accessByVolume.get(name))),
     }
   }
 
@@ -107,7 +107,7 @@ export function createRunPermissions(
       const accessByVolume = cluster?.standings() ?? new Map()
       return [...vms].flatMap(([uid, { desired }]) => {
         const next = summarizeVolumes(uid, desired, accessByVolume)
-        const hasChanged = next.sight !== summaries.get(uid)?.sight
+        const hasChanged = next.fingerprint !== summaries.get(uid)?.fingerprint
         summaries.set(uid, next)
         return hasChanged ? uid : []
       })

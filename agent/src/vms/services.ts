@@ -83,7 +83,7 @@ export function openVmBackends(node: VmDriverDeps, context: DriverContext): VmBa
 
 /** The libvirt client, live migration, fencing and the other parts of a node's VM support. */
 export interface VmServices extends InspectOptions, VmBackends {
-  readonly tending: VmHousekeeping
+  readonly housekeeping: VmHousekeeping
 }
 
 /** `vms` is the driver's live map, by UID. */
@@ -127,7 +127,7 @@ export function createVmServices(
       warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
     }),
     freezer: createFreezer({ ...common, signal }),
-    tending: createHousekeeping(vms, common),
+    housekeeping: createHousekeeping(vms, common),
     selfFencing: createSelfFencing(vms, { ...common, cluster, host: backends.system.fencing }),
   }
 }

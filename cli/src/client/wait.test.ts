@@ -45,7 +45,7 @@ async function wait(
       },
       standing: ({ state }) => ({
         summary: state,
-        troubles: state.startsWith('Failed') ? [state] : [],
+        problems: state.startsWith('Failed') ? [state] : [],
       }),
       ...(goal === 'gone'
         ? {}

@@ -23,7 +23,7 @@ export interface WaitStatus {
   /** In a few words, such as "Pending: n1 Ready, n2 Pending". */
   readonly summary: string
   /** Errors reported by nodes, such as "n2: no space left". */
-  readonly troubles: readonly string[]
+  readonly problems: readonly string[]
 }
 
 /** Anything with a meta. */
@@ -97,12 +97,12 @@ export async function waitFor<T extends Resource>(wait: Wait<T>, options: WaitOp
 }
 
 function settled<T extends Resource>(wait: Wait<T>, item: T, progress: Progress): boolean {
-  const { summary, troubles } = wait.standing(item)
+  const { summary, problems } = wait.standing(item)
   const verdict = wait.verdict?.(item) ?? 'waiting'
   if (verdict instanceof KeelsonError) throw verdict
   if (verdict === 'done') return true
 
-  for (const trouble of troubles) progress.warn(`${wait.subject}: ${trouble}; still waiting`)
+  for (const trouble of problems) progress.warn(`${wait.subject}: ${trouble}; still waiting`)
   progress.show(`${wait.subject}: ${summary}`)
   return false
 }
@@ -144,7 +144,7 @@ async function* states<T extends Resource>(
 }
 
 function tooLate<T extends Resource>(wait: Wait<T>, last: T, timeoutMs: number): KeelsonError {
-  const { summary, troubles } = wait.standing(last)
+  const { summary, problems } = wait.standing(last)
   const goal = wait.goal ?? (wait.verdict ? 'ready' : 'gone')
   return new KeelsonError(
     'DEADLINE_EXCEEDED',
@@ -152,7 +152,7 @@ function tooLate<T extends Resource>(wait: Wait<T>, last: T, timeoutMs: number):
     {
       details: [
         `last state: ${summary}`,
-        ...troubles,
+        ...problems,
         'the work continues in the background; raise --timeout to wait longer',
       ],
     },

@@ -68,7 +68,7 @@ function Wired({
   readonly children?: ComponentChildren
 }) {
   const { questions, wired } = useWiring(nodes)
-  const { groups, troubled, unknown } = buildFabric(wired)
+  const { groups, withProblems, unknown } = buildFabric(wired)
   const switches = groups.flatMap((group) => group.switches)
   const isKnown = wired.length === nodes.length
   return (
@@ -99,7 +99,7 @@ function Wired({
           )}
         </div>
         <aside class="about wrong" aria-label="Link problems">
-          <Troubles of={troubled} isKnown={isKnown} />
+          <Troubles of={withProblems} isKnown={isKnown} />
         </aside>
       </div>
     </>
@@ -108,28 +108,28 @@ function Wired({
 
 function Troubles({
   isKnown,
-  of: troubled,
+  of: withProblems,
 }: {
   readonly of: readonly Attachment[]
   readonly isKnown: boolean
 }) {
   return (
     <Section title="Not redundant">
-      {isKnown && troubled.length === 0 && (
+      {isKnown && withProblems.length === 0 && (
         <p class="dim">
           All bond members are up and, where LLDP data is available, connected to two switches.
         </p>
       )}
       <ul>
-        {troubled.map(({ host, legs, name, trouble }) => (
+        {withProblems.map(({ host, legs, name, problem }) => (
           <li key={`${host}/${name}`}>
             <a href={routeHref('hosts', host)}>{host}</a> <span class="faint">{name}</span>
-            {trouble && <State tone="bad">{trouble}</State>}
+            {problem && <State tone="bad">{problem}</State>}
             {legs.map(
               (leg) =>
-                leg.trouble && (
+                leg.problem && (
                   <State key={leg.link} tone="bad">
-                    {leg.link}: {[leg.trouble, leg.because].filter(Boolean).join(', ')}
+                    {leg.link}: {[leg.problem, leg.because].filter(Boolean).join(', ')}
                   </State>
                 ),
             )}

@@ -1,6 +1,6 @@
 /** Controller that times how long each VM has been without quorum, and then fails it over. */
 import {
-  asOnOutvotedHolder,
+  asOnHolderWithoutQuorum,
   failoverDelayMs,
   hasStaleDiskCondition,
   vmsWithoutQuorum,
@@ -52,7 +52,7 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
     if (!vm || outageId(state, name) !== outage.id) return
 
     if (
-      now - outage.since < failoverDelayMs(state, asOnOutvotedHolder(state, vm) ?? vm) ||
+      now - outage.since < failoverDelayMs(state, asOnHolderWithoutQuorum(state, vm) ?? vm) ||
       now < outage.retryAt
     ) {
       return
@@ -78,7 +78,7 @@ export function createFailoverController(deps: VmDeps): () => Promise<void> {
 /** Any contact with a coordinator restarts the node's countdown, so it must restart ours too. */
 function outageId(state: StateView, name: string): string {
   const vm = state.virtualMachines.get(name)!
-  const { meta, status } = asOnOutvotedHolder(state, vm) ?? vm
+  const { meta, status } = asOnHolderWithoutQuorum(state, vm) ?? vm
   const { offlineSince, phase } = state.nodes.get(status.node)?.status ?? {}
   return `${meta.uid} ${status.node} ${phase} ${offlineSince}`
 }

@@ -4,9 +4,9 @@ import {
   type Admission,
   isHealingConditionStale,
   lostNodes,
-  lostReplicas,
   replicasOfFailedPools,
   underReplicatedVolumes,
+  volumesToHeal,
   whyNotHealing,
 } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
@@ -50,7 +50,7 @@ export function createHealingController(deps: HealingDeps): (signal: AbortSignal
 
     const volumesByNode = new Map(replicasOfFailedPools(state, clock.now()))
     for (const { meta } of lostNodes(state, clock.now())) {
-      volumesByNode.set(meta.name, lostReplicas(state, meta.name))
+      volumesByNode.set(meta.name, volumesToHeal(state, meta.name))
     }
 
     const lost = [...volumesByNode].flatMap(([node, volumes]) => {

@@ -1,6 +1,6 @@
 /** Controller that advances long-running operations. */
 
-import { type Admission, steppedOperations } from '../kinds/index.ts'
+import { type Admission, runningOperationNames } from '../kinds/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { createRoundRobin } from './batching.ts'
 import { awaitsFirstReports, type FirstReportDeps } from './first-reports.ts'
@@ -24,7 +24,7 @@ export function createOperationController(deps: OperationDeps): () => Promise<vo
   const some = createRoundRobin<string>(AT_ONCE)
 
   return async () => {
-    const names = some(steppedOperations(pipeline.state)).filter(
+    const names = some(runningOperationNames(pipeline.state)).filter(
       (name) => !awaitsFirstReports(deps, pipeline.state.operations.get(name)?.subject ?? ''),
     )
 

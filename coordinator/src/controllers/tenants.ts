@@ -3,8 +3,8 @@ import type { ObjectMeta, PortReading } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import {
   type Admission,
-  countedTenants,
   dueTrafficSamples,
+  meteredTenants,
   missingTenants,
   type NodePresence,
 } from '../kinds/index.ts'
@@ -52,7 +52,7 @@ export async function recordTenantUsage(deps: TenantDeps, signal: AbortSignal): 
   const { admission, pipeline } = deps
   if (!isStorable(pipeline, 'tenantUsage')) return
 
-  const using = countedTenants(pipeline.state)
+  const using = meteredTenants(pipeline.state)
   await submitInBatches(deps, using, {
     size: TENANTS_PER_COMMAND,
     signal,

@@ -7,7 +7,7 @@ import { decideTellCarriers } from './assignments/index.ts'
 import { protectRestores } from './backups/backup/restore-guard.ts'
 import { decideAdvanceSchedule } from './backups/schedule/index.ts'
 import { refuseAllocations } from './cluster/recovery/allocations.ts'
-import { withConsent } from './cluster/recovery/consent.ts'
+import { withDeletionConsent } from './cluster/recovery/consent.ts'
 import { enforceIsolation } from './cluster/tenant/isolation.ts'
 import { enforceQuotas } from './cluster/tenant/quota.ts'
 import { enforceTenantState } from './cluster/tenant/suspension.ts'
@@ -74,7 +74,7 @@ export function decide(state: StateView, command: Command): Decision {
   // Node reports and controller repairs concern existing resources, so quotas do not apply.
   const isRequest = stamp.actor.startsWith('user/') && command.type !== 'ReportVirtualMachine'
   const decision = isRequest
-    ? withConsent(state, command, withDeletions(state, decideChecked(state, command, true)))
+    ? withDeletionConsent(state, command, withDeletions(state, decideChecked(state, command, true)))
     : decideUnchecked(state, command)
 
   const counted = withUsageCounted(state, stamp, decision)

@@ -21,7 +21,7 @@ import { keepsScheduledCopy } from './backups/backup/sweep.ts'
 import type { Decision } from './common/command.ts'
 import { withStatus } from './storage/replica/volume-record.ts'
 import { whyOldVolumeIsKept } from './vms/boot-disk/volumes.ts'
-import { volumesOfItsOwn } from './vms/vm/delete.ts'
+import { volumesDeletedWithVm } from './vms/vm/delete.ts'
 import { localVolumesOf } from './vms/vm/local-disks.ts'
 
 /** A volume that is deleted, or that leaves some of its pools. */
@@ -139,7 +139,7 @@ function removalsBy(after: After, { id, kind, value }: Write): readonly Removal[
   }
 
   if (kind === 'virtualMachine' && value?.meta.deletionRequestedAt !== undefined) {
-    return volumesOfItsOwn(value).map((volume) => ({ volume }))
+    return volumesDeletedWithVm(value).map((volume) => ({ volume }))
   }
 
   if (kind !== 'operation' || !value) return []

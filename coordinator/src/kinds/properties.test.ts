@@ -28,7 +28,7 @@ import {
   decide,
   isUnwantedCopy,
   MAX_REPORT_ITEMS,
-  steppedOperations,
+  runningOperationNames,
 } from './index.ts'
 
 /** One step of a walk, seen from a property. */
@@ -516,7 +516,9 @@ function settle(world: World): void {
       world.run('RecordObserved', node, { node, observed: convergedReport(world.state, node) })
     }
 
-    for (const name of steppedOperations(world.state)) world.run('AdvanceOperation', name, { name })
+    for (const name of runningOperationNames(world.state)) {
+      world.run('AdvanceOperation', name, { name })
+    }
   }
 
   for (const vm of [...world.state.virtualMachines.values()]) {

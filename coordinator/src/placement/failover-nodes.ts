@@ -169,7 +169,7 @@ function confirmOrReplace(
     isAllowedFailoverNode(fleet, rules, vm, plannedNode) &&
     canReserveFailover(fleet, amounts, plannedNode, domain)
 
-  return fits ? plannedNode : bestFailoverNode(fleet, rules, vm, rules.gone!)
+  return fits ? plannedNode : bestFailoverNode(fleet, rules, vm, rules.offline!)
 }
 
 /** Maximum domains reported. */

@@ -39,7 +39,6 @@ export {
   compileVolume,
   copyReserveBytes,
   EMULATION_LABEL,
-  modelObstacle,
   type NodeCpuInfo,
   nodeCpuInfo,
   type PlacedAffinitySubject,
@@ -51,6 +50,7 @@ export {
   spareCopyBytes,
   staticVmRules,
   whyCopyDoesNotFit,
+  whyCpuModelUnsupported,
   whyMtuTooLarge,
   whyUnreachable,
 } from './rules/index.ts'

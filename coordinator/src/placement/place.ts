@@ -49,8 +49,8 @@ export interface VmToPlace {
  * result then has no places, and its report says why.
  */
 export function placeVolume(...args: Parameters<typeof findVolumePlaces>): VolumePlacement {
-  const { places, tieBreaker, tell } = findVolumePlaces(...args)
-  return { places, tieBreaker, report: tell() }
+  const { places, tieBreaker, buildReport } = findVolumePlaces(...args)
+  return { places, tieBreaker, report: buildReport() }
 }
 
 /**
@@ -62,7 +62,7 @@ export function findVolumePlaces(
   subject: PlacementSubject,
   demand: VolumeDemand,
   options: PlaceOptions,
-): Omit<VolumePlacement, 'report'> & { tell(): PlacementReport } {
+): Omit<VolumePlacement, 'report'> & { buildReport(): PlacementReport } {
   const view = fleetView(state)
   const { copyBytes, replicated } = options
   const volume = compileVolume(view, subject, demand, { copyBytes, replicated })
@@ -73,7 +73,7 @@ export function findVolumePlaces(
     return {
       places: [],
       tieBreaker: '',
-      tell: () => volumeReport(view, fleet, volume, [], options),
+      buildReport: () => volumeReport(view, fleet, volume, [], options),
     }
   }
 
@@ -82,7 +82,7 @@ export function findVolumePlaces(
   return {
     places: rows.map((row) => poolLocationOf(fleet, row)),
     tieBreaker: node,
-    tell: () => volumeReport(view, fleet, volume, rows, options, { remark }),
+    buildReport: () => volumeReport(view, fleet, volume, rows, options, { remark }),
   }
 }
 

@@ -9,7 +9,7 @@ import { checkBandwidthInPlace, oversubscribedLinks } from './link-bandwidth.ts'
 import { decisionToPlacement } from './place.ts'
 import { type CompiledVm, compileVm, vmRules } from './rules/index.ts'
 import type { PlacementSubject, PlaceOptions, VmPlacement } from './types.ts'
-import { demandOfVm, fleetView, withoutVm } from './view/index.ts'
+import { demandOfVm, fleetView, removeVmFromFleet } from './view/index.ts'
 
 /**
  * Places an existing VM, counting its own reservations, including failover, as free. Raises the
@@ -24,7 +24,7 @@ export function rescheduleVm(
   const view = fleetView(state)
   const vm = compileVm(view, subject, demand, [])
   const fleet = view.fleet.clone()
-  withoutVm(fleet, subject.name)
+  removeVmFromFleet(fleet, subject.name)
 
   const result = chooseWithinGuarantees(view, fleet, createChooser(fleet, vm.policy.weights), vm)
   return decisionToPlacement({ view, fleet, vm, demand, ...result, others: [] }, options)
@@ -60,7 +60,7 @@ export function rescheduleFailedVm(
   )
 
   for (const other of vmsSharingReserve) fleet.putVm({ ...other, failoverNode: -1 })
-  withoutVm(fleet, subject.name)
+  removeVmFromFleet(fleet, subject.name)
 
   const vm: CompiledVm = { ...compiled, request: { ...compiled.request, failoverMode: 'None' } }
   const choice = createChooser(fleet, vm.policy.weights).choose(vm.request)
@@ -82,7 +82,7 @@ export function rescheduleVmOn(
   const vm = compileVm(view, subject, demand, [])
   const fleet = view.fleet.clone()
   const current = fleet.vms.get(subject.name)
-  withoutVm(fleet, subject.name)
+  removeVmFromFleet(fleet, subject.name)
 
   const targetRow = fleet.nodeRow(node)
   const nodes = vm.mask.open.map((open, row) => (row === targetRow ? open : 0))
@@ -175,7 +175,7 @@ export function brokenRules(state: StateView, vm: VirtualMachine): readonly stri
 
   try {
     const demand = demandOfVm(vm)
-    const { moving: dynamicRules, standing: staticRules } = vmRules(view, meta, demand)
+    const { dynamicRules, staticRules } = vmRules(view, meta, demand)
     const rules = [...staticRules, ...dynamicRules].filter(
       ({ name }) => !ADMISSION_ONLY_RULES.has(name),
     )

@@ -122,7 +122,7 @@ function bestNode(
   chosenPerNode: ReadonlyMap<string, number>,
 ): number {
   const { nodeCount } = fleet
-  const { dislikes, mask, spread } = request
+  const { shouldAvoid, mask, spread } = request
 
   let best = -1
   let bestPenalties: Penalties | undefined
@@ -135,7 +135,7 @@ function bestNode(
     const domainPenalty = spread.reduce((sum, rule) => sum + crowding(rule, replicaNodes, node), 0)
     if (bestPenalties && domainPenalty > bestPenalties[0]) continue
 
-    const disliked = dislikes(node) ? 1 : 0
+    const disliked = shouldAvoid(node) ? 1 : 0
     if (domainPenalty + disliked === 0) penaltyFreeCount++
 
     const { name } = fleet.nodes[node]!

@@ -14,7 +14,7 @@ import {
 import { guaranteedLabels } from './policy/index.ts'
 import { compileVm, failoverModeOf } from './rules/index.ts'
 import type { PlacementSubject, VmPlacement } from './types.ts'
-import { type FleetView, fleetView, withoutVm } from './view/index.ts'
+import { type FleetView, fleetView, removeVmFromFleet } from './view/index.ts'
 import { placedRules } from './whatif/index.ts'
 
 /** Describes the warn-only guarantees that a volume with replicas on these nodes violates. */
@@ -69,7 +69,7 @@ function simulatePlacement(
   const { name } = subject
   const vm = compileVm(view, subject, demand, newVolumes)
   const fleet = view.fleet.clone()
-  withoutVm(fleet, name)
+  removeVmFromFleet(fleet, name)
 
   const choice: PlacementChoice = {
     node: fleet.nodeRow(node),

@@ -80,7 +80,7 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
         (err) => log.warn({ err }, 'cannot defragment etcd'),
       )
     },
-    onTrouble: (err) => log.warn({ err }, 'etcd does not answer; trying again'),
+    onError: (err) => log.warn({ err }, 'etcd does not answer; trying again'),
     onUnwell: ({ endpoint, problem }) => log.warn({ endpoint, problem }, 'etcd is not well'),
   })
 

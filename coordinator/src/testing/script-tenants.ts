@@ -17,7 +17,7 @@ import {
   type TenantSpec,
 } from '@keelson/shared/model'
 import type { ScriptCommand } from '@keelson/shared/testing'
-import { admitTenantSpec, countedTenants, missingTenants, usageRows } from '../kinds/index.ts'
+import { admitTenantSpec, meteredTenants, missingTenants, usageRows } from '../kinds/index.ts'
 import { type Amounts, amountsOf, amountsToResources } from '../state/index.ts'
 import { list, pairs, submit, type Verb } from './script-tools.ts'
 import type { World } from './world.ts'
@@ -64,7 +64,7 @@ export const TENANT_VERBS: Readonly<Record<string, Verb>> = {
     return submit(world, 'HoldBackQuota', tenant, { tenant, key, amount, forMs: 600_000 })
   },
   'usage count': (world) =>
-    submit(world, 'RecordTenantUsage', 'use', { tenants: countedTenants(world.state) }),
+    submit(world, 'RecordTenantUsage', 'use', { tenants: meteredTenants(world.state) }),
   usage: (world) => showUsage(world),
 }
 
@@ -104,6 +104,6 @@ function words(amounts: Amounts): string {
 }
 
 function showUsage({ state }: World): string {
-  const rows = usageRows(state, { fromDay: '', toDay: '9999', isMeant: () => true })
+  const rows = usageRows(state, { fromDay: '', toDay: '9999', includesTenant: () => true })
   return [...rows].map((row) => JSON.stringify(row)).join('\n') || 'none'
 }

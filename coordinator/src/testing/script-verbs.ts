@@ -20,7 +20,7 @@ import type {
 } from '@keelson/shared/model'
 import { NO_RULES, parseSize, parseTaint } from '@keelson/shared/model'
 import type { ScriptCommand, ScriptHandler } from '@keelson/shared/testing'
-import { steppedOperations } from '../kinds/index.ts'
+import { runningOperationNames } from '../kinds/index.ts'
 import { convergedReport } from './agent-model.ts'
 import { helloOf, observedPool, reportOf } from './report.ts'
 import { parseItems } from './report-items.ts'
@@ -257,7 +257,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
   observed: (world, _command, [node = '', ...items]) =>
     recordReport(world, node, reportOf(parseItems(world.state, node, items))),
   advance: (world) =>
-    steppedOperations(world.state)
+    runningOperationNames(world.state)
       .flatMap((name) => stepOperation(world, name))
       .join('\n') || 'nothing is due',
 }

@@ -13,9 +13,9 @@ import { RACK_LABEL } from '@keelson/shared/model'
 import {
   type Command,
   lostNodes,
-  lostReplicas,
   operationsDueAfterReport,
   underReplicatedVolumes,
+  volumesToHeal,
 } from '../kinds/index.ts'
 import type { ReadonlyTable, StateView } from '../state/index.ts'
 import { convergedReport } from './agent-model.ts'
@@ -107,7 +107,7 @@ export function* healingCommands(scene: CommandContext): Generator<Command, void
   }
 
   for (const node of lost) {
-    for (const volume of lostReplicas(state, node)) {
+    for (const volume of volumesToHeal(state, node)) {
       yield stampedCommand(scene, 'HealVolume', volume, { volume, node })
     }
   }

@@ -61,7 +61,7 @@ function ofSnapshot(name: string) {
   return {
     kind: 'snapshot',
     name,
-    troublesOf: ({ status }: Snapshot) =>
+    problemsOf: ({ status }: Snapshot) =>
       status!.replicas.flatMap(({ message, node }) => (message ? [`${node}: ${message}`] : [])),
   }
 }

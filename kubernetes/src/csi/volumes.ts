@@ -212,7 +212,7 @@ export function volumeWaitTarget(name: string) {
   return {
     kind: 'volume',
     name,
-    troublesOf: ({ status }: Volume) =>
+    problemsOf: ({ status }: Volume) =>
       status!.replicas
         .filter(({ phase }) => phase !== ReplicaPhase.REPLICA_PHASE_READY)
         .map(({ message, node }) => `${node}: ${message || 'not ready yet'}`),

@@ -23,7 +23,7 @@ export interface WaitTarget<T> {
   readonly revision?: bigint | undefined
   isSettled(item: T | undefined): boolean
   /** The problems that nodes report in the meantime, such as "n1: no space left". */
-  troublesOf(item: T): readonly string[]
+  problemsOf(item: T): readonly string[]
 }
 
 /** A caller who waits hears what is missing only when the answer comes before it hangs up. */
@@ -34,7 +34,7 @@ const LONGEST_MS = 3_600_000
 /** Waits as long as the caller does. Raises DEADLINE_EXCEEDED that says what is missing. */
 export async function waitForResource<T extends Resource>(
   mirror: Mirror<T>,
-  { isSettled, kind, name, revision = 0n, troublesOf }: WaitTarget<T>,
+  { isSettled, kind, name, revision = 0n, problemsOf }: WaitTarget<T>,
   { deadlineMs, signal }: CallContext,
 ): Promise<T | undefined> {
   const leftMs = Math.max(0, Math.min(deadlineMs - Date.now() - EARLIER_MS, LONGEST_MS))
@@ -43,7 +43,7 @@ export async function waitForResource<T extends Resource>(
     return await mirror.until(name, revision, isSettled, patience)
   } catch {
     const item = mirror.all().get(name)
-    const details = item ? troublesOf(item) : []
+    const details = item ? problemsOf(item) : []
     throw new KeelsonError('DEADLINE_EXCEEDED', `${kind} "${name}" is not ready yet`, { details })
   }
 }
@@ -51,7 +51,7 @@ export async function waitForResource<T extends Resource>(
 /** Waits until what is being deleted is gone; what gets its name afterwards is something else. */
 export async function waitForDeletion<T extends Resource>(
   mirror: Mirror<T>,
-  deleted: Pick<WaitTarget<T>, 'kind' | 'name' | 'troublesOf'>,
+  deleted: Pick<WaitTarget<T>, 'kind' | 'name' | 'problemsOf'>,
   { resourceVersion: revision, uid }: ObjectMeta,
   context: CallContext,
 ): Promise<void> {

@@ -120,7 +120,9 @@ function ganetiObjective({ fleet, nodes }: Loaded): Objective {
       weight: 1,
       kind: 'sd',
       totals: diskTotal,
-      besides: row((at) => diskTotal[at]! - nodes[at]!.freeDiskMib * MIB - fleet.poolPromised[at]!),
+      besides: row(
+        (at) => diskTotal[at]! - nodes[at]!.freeDiskMib * MIB - fleet.poolProvisioned[at]!,
+      ),
     },
     {
       measure: { of: 'column', column: 'cpu' },

@@ -26,7 +26,7 @@ export async function createLabHarness(
 
   return {
     hosts: [first, second],
-    patience: 400,
+    maxPolls: 400,
     pause: () => delay(200),
     now: Date.now,
     async setNetwork(connected) {

@@ -5,8 +5,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import {
   countNodes,
-  playTransitions,
   RECORDINGS,
+  replayTransitions,
   type TransitionHarness,
 } from '../../../agent/src/storage/drbd/conformance/transitions.ts'
 import { openReplicationHost } from '../drbd/harness.ts'
@@ -48,7 +48,7 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
       now: Date.now,
     }
 
-    const played = await playTransitions(harness, recording)
+    const played = await replayTransitions(harness, recording)
     if (isRecording) await writeFile(path, played)
     else expect(played).toBe(recording)
   },

@@ -47,12 +47,12 @@ export function createLibvirt(options: LibvirtOptions): Libvirt {
       const uids = [...domains.keys(), ...guests.keys()]
       return new Map(uids.map((uid) => [uid, powerOf(hypervisor, uid)]))
     },
-    async look(uid) {
+    async inspect(uid) {
       await delay()
       return observe(hypervisor, uid)
     },
     addresses: async () => new Map(),
-    async askToStop(uid) {
+    async requestShutdown(uid) {
       await delay()
       const guest = guests.get(uid)
 
@@ -66,19 +66,19 @@ export function createLibvirt(options: LibvirtOptions): Libvirt {
       })
     },
     call: (_signal, ...args) => run(args),
-    give: (_signal, xml, command) => run(command, xml),
+    callWithXml: (_signal, xml, command) => run(command, xml),
     // Only CPU features and progress are queried, and neither is simulated.
     query: async () => '<domain/>',
-    async move(uid, socket) {
+    async migrate(uid, socket) {
       await delay()
       await options.migrate(requireGuest(hypervisor, uid), socket)
     },
-    moveProgress: async (uid) => guests.get(uid)?.migration && { doneBytes: 1, totalBytes: 2 },
-    async abortMove(uid) {
+    migrationProgress: async (uid) => guests.get(uid)?.migration && { doneBytes: 1, totalBytes: 2 },
+    async abortMigration(uid) {
       await delay()
       guests.get(uid)?.migration?.abort()
     },
-    async follow(onEvent) {
+    async watchEvents(onEvent) {
       const ended = Promise.withResolvers<KeelsonError>()
       listeners.add(onEvent)
 

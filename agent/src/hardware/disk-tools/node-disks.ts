@@ -35,7 +35,7 @@ export function createNodeDiskTools(options: NodeDiskToolsOptions): DiskTools {
   }
 
   return {
-    notes: createDiskTaskStore(options.notesDirectory, clock),
+    taskStore: createDiskTaskStore(options.notesDirectory, clock),
     findLed: async (uid) => findLed(reader, await find(uid)),
     setLed: (led, isLit) => setLed(reader, runner, led, isLit),
     async wipe(uid, signal) {

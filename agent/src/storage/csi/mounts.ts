@@ -9,9 +9,9 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import type { Filesystem } from '@keelson/shared/model'
 import {
   ensureFilesystem,
-  findContent,
   ifExists,
   type MountEntry,
+  probeSignatureType,
   readDeviceNumber,
   readOwnMounts,
   wrapSystemErrors,
@@ -80,7 +80,7 @@ export async function prepareFilesystem(
   try {
     await wrapSystemErrors(`read ${device}`, () => handle.read(Buffer.alloc(4096), 0, 4096, 0))
 
-    const type = requestedType || (await findContent(runner, device))
+    const type = requestedType || (await probeSignatureType(runner, device))
     const filesystem = type === 'xfs' ? 'xfs' : 'ext4'
     await ensureFilesystem(runner, device, filesystem)
     return filesystem

@@ -13,17 +13,17 @@ export function createBringUp(
   const queue = createKeyedQueue(1)
   return batchCalls({
     clock,
-    together: (takeBatch) =>
+    runBatch: (takeBatch) =>
       queue.run('tools', async () => {
         const names = takeBatch()
         const [first = ''] = names
-        const path = names.length === 1 ? files.pathOf(first) : await files.gather(names)
+        const path = names.length === 1 ? files.pathOf(first) : await files.writeBatch(names)
 
         // None of these is in the kernel yet, so `up` saves the comparison that `adjust` makes.
         await tools.adm(path, ['up', ...names], { resourceCount: names.length })
       }),
     // A failed batch may have brought the resource partly up, so the retry uses `adjust`.
-    alone: (name) =>
+    runSingle: (name) =>
       queue.run('tools', async () => void (await tools.adm(files.pathOf(name), ['adjust', name]))),
   })
 }

@@ -55,7 +55,7 @@ describe('configuration files', () => {
       await files.write(name, renderResource(config, context))
     }
 
-    const args = ['-c', await files.gather(['data', 'logs']), 'sh-resources']
+    const args = ['-c', await files.writeBatch(['data', 'logs']), 'sh-resources']
     const { stdout } = await runner.run({ file: 'drbdadm', args, timeoutMs: 300_000 })
     expect(stdout.trim().split(/\s+/).sort()).toEqual(['data', 'logs'])
   })

@@ -18,7 +18,7 @@ export interface ConfigFiles {
   /** The path to pass to `drbdadm -c` for one resource. */
   pathOf(name: string): string
   /** Writes one file that includes all of these resources, and returns its path. */
-  gather(names: readonly string[]): Promise<string>
+  writeBatch(names: readonly string[]): Promise<string>
   /** The applied configuration, or undefined. */
   read(name: string): Promise<string | undefined>
   /** Throws INVALID_ARGUMENT if `drbdadm` rejects `text`. The applied configuration is kept. */
@@ -40,7 +40,7 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
 
   return {
     pathOf,
-    async gather(names) {
+    async writeBatch(names) {
       const path = join(directory, BATCH_FILE)
       await writeFile(path, renderWrapper(...names), { mode: 0o600 })
       return path

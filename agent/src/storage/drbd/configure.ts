@@ -12,7 +12,7 @@ import { requireClosed } from './in-use.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
 import type { ResourceRecord } from './records.ts'
-import { connectedPeers, hashResourceConfig, withoutTwoPrimaries } from './render.ts'
+import { hashResourceConfig, peersToConnect, withoutTwoPrimaries } from './render.ts'
 
 /** How long a returning node waits for its peers, which may also be down. */
 const PEER_WAIT_MS = 15_000
@@ -82,7 +82,7 @@ export async function awaitPeers({
   kernel,
   signal,
 }: ResourceContext): Promise<void> {
-  const peerCount = connectedPeers(config).length
+  const peerCount = peersToConnect(config).length
   const areAllConnected = (): boolean => (kernel()?.peers.filter(isLinked).length ?? 0) >= peerCount
   await context.watch.until(areAllConnected, PEER_WAIT_MS, signal)
 }

@@ -25,7 +25,7 @@ export interface DrbdContext {
   readonly deviceDirectory: string
   readonly tools: DrbdTools
   /** Returns tools for `suspend-io`, which needs the device's file systems flushed and frozen. */
-  readonly toolsWhileStill: (minor: number) => Promise<DrbdTools>
+  readonly toolsForSuspend: (minor: number) => Promise<DrbdTools>
   /** Mounts and processes that keep a device open. */
   readonly findHolders: (devicePath: string) => Promise<readonly string[]>
   readonly files: ConfigFiles
@@ -58,7 +58,7 @@ export interface ResourceContext {
 export const SETTLE_MS = 3_000
 
 /** Builds the context of one call. A resource without a record gets a new, unsaved one. */
-export function ensureResourceContext(
+export function createResourceContext(
   context: DrbdContext,
   config: ResourceConfig,
   signal?: AbortSignal,

@@ -16,8 +16,8 @@ import { repairConfigLinks } from './config-links.ts'
 import { expireDualPrimary, removeRecorded } from './configure.ts'
 import {
   allowsTwoPrimaries,
+  createResourceContext,
   type DrbdContext,
-  ensureResourceContext,
   renderDesiredConfig,
   requireFreeName,
   stepRetryKey,
@@ -103,7 +103,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     linkSpeeds: links.speeds,
     deviceDirectory,
     tools,
-    async toolsWhileStill(minor) {
+    async toolsForSuspend(minor) {
       const devices = [`/dev/drbd${minor}`]
       if (profile.freezesOnSuspend) {
         // The kernel's freeze cannot be interrupted, so leave it little to write.
@@ -143,7 +143,7 @@ function assembleDriver(
     abilities: profile.abilities,
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
     list: () => (watch.isComplete() ? listResources(context) : undefined),
-    lacks(config) {
+    pendingChange(config) {
       if (whyUnsupported(profile, config) !== undefined) return whyUnsupported(profile, config)
       return watch.isComplete() ? planNextStep(context, config)?.text : undefined
     },
@@ -224,7 +224,7 @@ async function reconcileResource(
   await awaitKernelState(context, signal)
   checkName(context, config)
 
-  const resource = ensureResourceContext(context, config, signal)
+  const resource = createResourceContext(context, config, signal)
   const stepsRun = new Set<string>()
   for (;;) {
     signal?.throwIfAborted()

@@ -89,7 +89,7 @@ export interface ReplicationDriver {
    * What `ensureResource` would do, in words that follow the resource's name, such as "it is not
    * connected to n2"; undefined when there is nothing to do. Pure: compares with `list()`.
    */
-  lacks(config: ResourceConfig): string | undefined
+  pendingChange(config: ResourceConfig): string | undefined
 
   /**
    * Reconciles metadata, configuration, connections, initial sync, role and size as far as

@@ -32,7 +32,7 @@ const RESERVED: ReadonlySet<string> = new Set([
 ])
 
 /** Groups options by section. Throws INVALID_ARGUMENT for a malformed or reserved option. */
-export function sortOptions(options: Readonly<Record<string, string>>): OptionTable {
+export function groupOptionsBySection(options: Readonly<Record<string, string>>): OptionTable {
   const table: Record<OptionSection, Record<string, string>> = { options: {}, net: {}, disk: {} }
   for (const [key, value] of Object.entries(options)) {
     const [, section, name] = /^(options|net|disk)\.([a-z][a-z0-9-]*)$/.exec(key) ?? []

@@ -7,7 +7,7 @@ import type { ResourceRecord } from './records.ts'
 import type { DrbdProfile } from './versions.ts'
 
 /** The inputs of role decisions. */
-export interface RoleSituation {
+export interface RoleInput {
   readonly config: ResourceConfig
   readonly profile: DrbdProfile
   readonly record: ResourceRecord | undefined
@@ -25,20 +25,20 @@ export function isIsolatedPrimary(kernel: KernelResource | undefined): boolean {
  * on an isolated primary can neither close the device nor be killed, and none of those writes was
  * acknowledged. A node whose changes are to be discarded has nothing left to protect.
  */
-export function needsForcedDemotion({ config, kernel, profile }: RoleSituation): boolean {
+export function needsForcedDemotion({ config, kernel, profile }: RoleInput): boolean {
   return (
     profile.canForceSecondary && (isIsolatedPrimary(kernel) || config.replication.discardChanges)
   )
 }
 
 /** Whether an administrator ordered a promotion without quorum. Each order is used only once. */
-export function overridesQuorum({ config, record }: RoleSituation): boolean {
+export function overridesQuorum({ config, record }: RoleInput): boolean {
   const { quorumOverride } = config.replication
   return quorumOverride !== undefined && quorumOverride !== record?.quorumOverride
 }
 
 /** Whether the local data is Outdated, and an administrator has given up the newer data. */
-export function acceptsOutdatedData(input: RoleSituation): boolean {
+export function acceptsOutdatedData(input: RoleInput): boolean {
   const { config, kernel } = input
   const isRequested = config.replication.useOldData || overridesQuorum(input)
   return isRequested && kernel?.device?.disk === 'Outdated'
@@ -48,7 +48,7 @@ export function acceptsOutdatedData(input: RoleSituation): boolean {
  * Whether the new configuration would disconnect a diskful primary. That peer has returned since
  * the coordinator replaced it, and would keep writing alone to a replica that is to be deleted.
  */
-export function dropsWriter({ config, kernel, record }: RoleSituation): boolean {
+export function dropsWriter({ config, kernel, record }: RoleInput): boolean {
   const desiredNodes = config.replication.peers.map(({ node }) => node)
   const removedPeers = record?.peers.filter(({ node }) => !desiredNodes.includes(node)) ?? []
 

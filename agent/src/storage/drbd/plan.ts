@@ -18,7 +18,7 @@ import {
   overridesQuorum,
 } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
-import { connectedPeers } from './render.ts'
+import { peersToConnect } from './render.ts'
 import type { DrbdProfile } from './versions.ts'
 
 /** The possible steps. `ensureResource` runs each at most once per call. */
@@ -230,7 +230,7 @@ export function hasDropped(kernel: KernelResource | undefined, nodeId: number): 
  */
 function planConnections(input: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, record, kernel, isDue } = input
-  const desiredPeers = connectedPeers(config)
+  const desiredPeers = peersToConnect(config)
   const peers = kernel?.peers ?? []
   if (desiredPeers.length === 0) {
     const isWaiting = peers.some((peer) => peer.connection !== 'StandAlone')

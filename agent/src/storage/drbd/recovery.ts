@@ -40,7 +40,7 @@ export function startRecoveryLoop(
       const key = `${record?.uid} ${problem.remedy} ${problem.nodeId}`
       if (record === undefined || !attempts.isDue(key)) continue
 
-      attempts.note(key)
+      attempts.recordAttempt(key)
       warn(`volume ${record.name} ${problem.text}`)
       await runExclusive(record.uid, async () => {
         if (!problem.remedy) return

@@ -8,7 +8,7 @@ import type { DesiredPeer } from '@keelson/shared/model'
 import { QUORUM_PING_SECONDS } from '@keelson/shared/node-items'
 import { pairSecret } from '@keelson/shared/pki'
 import type { ResourceConfig } from './driver.ts'
-import { OPTION_SECTIONS, type OptionSection, sortOptions } from './options.ts'
+import { groupOptionsBySection, OPTION_SECTIONS, type OptionSection } from './options.ts'
 import { resyncOptions } from './resync-rate.ts'
 import type { DrbdProfile } from './versions.ts'
 
@@ -48,7 +48,7 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
     ...renderHost(context, localSection(config, context)),
     ...renderedPeers.flatMap((peer) => renderHost(context, peerSection(peer, context))),
     ...(isDrbd9
-      ? connectedPeers(config).flatMap((peer) => renderConnection(config, peer, context))
+      ? peersToConnect(config).flatMap((peer) => renderConnection(config, peer, context))
       : []),
     '}',
   ]
@@ -67,7 +67,7 @@ export function withoutTwoPrimaries(text: string): string {
 }
 
 /** The peers that this node connects to: two diskless nodes need no connection. */
-export function connectedPeers(config: ResourceConfig): readonly DesiredPeer[] {
+export function peersToConnect(config: ResourceConfig): readonly DesiredPeer[] {
   return sortedPeers(config).filter((peer) => config.disk !== undefined || peer.role === 'Diskful')
 }
 
@@ -89,7 +89,7 @@ const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-
 
 function optionsOf(config: ResourceConfig, context: RenderContext): Record<OptionSection, Options> {
   const { replication } = config
-  const userOptions = sortOptions(replication.options)
+  const userOptions = groupOptionsBySection(replication.options)
   const resync = resyncOptions(context.linkSpeedMbps)
   const outagePolicy = replication.onNoQuorum === 'SuspendIO' ? 'suspend-io' : 'io-error'
   const drbd9Options = {

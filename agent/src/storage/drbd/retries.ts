@@ -11,7 +11,7 @@ import {
 export interface RetryTracker {
   isDue(key: string): boolean
   /** Records an attempt. The delay until the next attempt grows each time, up to `longestMs`. */
-  note(key: string, longestMs?: number): void
+  recordAttempt(key: string, longestMs?: number): void
   /** Resets the backoff. */
   forget(key: string): void
 }
@@ -23,7 +23,7 @@ export function createRetryTracker(wallClock: Clock, rng: Rng): RetryTracker {
   const attempts = new Map<string, { readonly failures: number; readonly nextAt: number }>()
   return {
     isDue: (key) => (attempts.get(key)?.nextAt ?? 0) <= clock.now(),
-    note(key, longestMs = BACKOFF.maximumMs) {
+    recordAttempt(key, longestMs = BACKOFF.maximumMs) {
       const failures = (attempts.get(key)?.failures ?? 0) + 1
       const delayMs = backoffMs(failures, { ...BACKOFF, maximumMs: longestMs }, rng)
       attempts.set(key, { failures, nextAt: clock.now() + delayMs })

@@ -74,7 +74,7 @@ async function withBackoff(
   const { attempts } = resource.context
   const key = stepRetryKey(resource.config.uid, step)
   const isInUse = resource.config.replication.primary
-  attempts.note(key, isInUse ? MAX_BACKOFF_IN_USE_MS : undefined)
+  attempts.recordAttempt(key, isInUse ? MAX_BACKOFF_IN_USE_MS : undefined)
 
   // The caller retries a step that throws. Without backoff it stays planned, so its error shows.
   const hadEffect = await action().catch((error) => {

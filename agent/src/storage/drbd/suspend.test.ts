@@ -64,7 +64,7 @@ function setUp(suspendMs: number, kind = 'Full') {
     records: { all: () => records, get: (uid: string) => records.find((one) => one.uid === uid) },
     watch: { find, read: async (name: string) => find(name) },
     tools,
-    toolsWhileStill: async () => tools,
+    toolsForSuspend: async () => tools,
   }
 
   const suspensions = createSuspensions(context as unknown as DrbdContext)

@@ -35,7 +35,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
     await resumer.idle()
 
     for (const { minor } of records) {
-      const tools = await context.toolsWhileStill(minor)
+      const tools = await context.toolsForSuspend(minor)
       signal.throwIfAborted()
 
       // `suspend-io` waits for unreachable peers while holding a lock that `resume-io` needs, so

@@ -16,7 +16,7 @@ describe('the features of a DRBD version', () => {
     const profile = profileOf(version, '9.22.0')
     expect(profile.abilities.maximumReplicas).toBe(replicas)
     expect(profile.canSkipFirstSync).toBe(first === 'skip')
-    expect(profile.canUseWithoutData).toBe(used === 'anywhere')
+    expect(profile.canPromoteDiskless).toBe(used === 'anywhere')
 
     const isLimited = first === 'copy' || used === 'data only'
     expect(profile.abilities.limits.length > 0).toBe(isLimited)

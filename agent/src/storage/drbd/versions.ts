@@ -15,7 +15,7 @@ export interface DrbdProfile {
   /** Whether new replicas may skip the initial sync. */
   readonly canSkipFirstSync: boolean
   /** Whether a diskless node may be primary. */
-  readonly canUseWithoutData: boolean
+  readonly canPromoteDiskless: boolean
   /** Whether a primary can be demoted while its device is open. */
   readonly canForceSecondary: boolean
   /** Whether `suspend-io` freezes the file system itself. It does nothing if that is frozen. */
@@ -67,7 +67,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
   }
 
   const canSkipFirstSync = includesFix(module, SKIP_IS_SAFE)
-  const canUseWithoutData = supportsDisklessClients(moduleVersion)
+  const canPromoteDiskless = supportsDisklessClients(moduleVersion)
   const canForceSecondary =
     compareVersions(module, FORCES_SECONDARY.module) >= 0 &&
     compareVersions(parseVersion(toolsVersion), FORCES_SECONDARY.tools) >= 0
@@ -78,7 +78,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
       ? undefined
       : `DRBD ${moduleVersion} may lose data after a skipped first sync (fixed in 9.2.17 and 9.3.3): ` +
         'new volumes are copied once',
-    canUseWithoutData
+    canPromoteDiskless
       ? undefined
       : `DRBD ${moduleVersion} may lose writes from a diskless client (fixed in 9.2.19 and 9.3.3): volumes ` +
         'are used only where they have a replica',
@@ -92,7 +92,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
     kind: 'Full',
     abilities,
     canSkipFirstSync,
-    canUseWithoutData,
+    canPromoteDiskless,
     canForceSecondary,
     freezesOnSuspend,
   }
@@ -108,7 +108,7 @@ function drbd84Profile(versions: { moduleVersion: string; toolsVersion: string }
     kind: 'TwoReplicas',
     abilities: { ...versions, maximumReplicas: 2, quorum: false, limits },
     canSkipFirstSync: true,
-    canUseWithoutData: false,
+    canPromoteDiskless: false,
     canForceSecondary: false,
     freezesOnSuspend: false,
   }
@@ -135,7 +135,7 @@ export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): st
 
   if (profile.kind === 'Full') {
     const isDisklessPrimary = disk === undefined && replication.primary
-    if (!isDisklessPrimary || profile.canUseWithoutData) return undefined
+    if (!isDisklessPrimary || profile.canPromoteDiskless) return undefined
     return `cannot be used on a node without a replica with DRBD ${moduleVersion}`
   }
 

@@ -19,7 +19,7 @@ import { sizeLimit } from './inspect.ts'
 import { fetchImage, type ImageSource, type ImageStepDeps, writeImage } from './steps.ts'
 
 interface CachedImage extends FoundItem<'image'> {
-  readonly notes: CachedImageRecord
+  readonly record: CachedImageRecord
   readonly hasFile: boolean
 }
 
@@ -41,7 +41,7 @@ export function createImageDriver(
   { clock, log }: Environment,
 ): ItemDriver<'image', ImageStep> {
   const cache = openImageFileCache(join(node.dataDirectory, 'images'))
-  const deps: ImageStepDeps = { ...node, clock, shelf: cache }
+  const deps: ImageStepDeps = { ...node, clock, cache }
   let hasQemuImg = false
   let desiredUids: ReadonlySet<string> = new Set()
   const running = new Map<string, AbortController>()
@@ -96,7 +96,7 @@ export function createImageDriver(
 }
 
 async function findCached(
-  { clock, shelf: cache }: ImageStepDeps,
+  { clock, cache }: ImageStepDeps,
   uid: string,
 ): Promise<CachedImage | undefined> {
   const record = (await cache.read()).get(uid)
@@ -105,7 +105,7 @@ async function findCached(
   const { facts, refusal, written } = record
   const isRefused = refusal && clock.now() < refusal.at + REJECTED_RETRY_MS
   return {
-    notes: record,
+    record,
     hasFile: await cache.hasFile(uid),
     status: { format: '', sizeBytes: 0, ...facts, written },
     ...(isRefused && { finding: { phase: 'Failed', message: refusal.message } }),
@@ -130,9 +130,9 @@ function nextStep(
   const checksum = sha512 || sha256
   const limit = sizeLimit(maxSizeBytes, quotaBytes)
   const fetchStep: ImageStep = { type: 'Fetch', uid, source: { url, checksum, limit } }
-  if (cached?.notes.checksum !== checksum) return fetchStep
+  if (cached?.record.checksum !== checksum) return fetchStep
 
-  const { facts, written } = cached.notes
+  const { facts, written } = cached.record
   const unwritten = volumes.find((candidate) => !written.includes(candidate.uid))
   const needsDownload = !facts || (unwritten && !cached.hasFile)
 

@@ -45,10 +45,10 @@ function converted(format: string, filter = 'cat'): Buffer {
 
 async function fetchFile(file: Buffer) {
   const uid = randomUUID()
-  const shelf = openImageFileCache(join(directory, uid))
+  const cache = openImageFileCache(join(directory, uid))
   const host: ImageStepDeps = {
     runner,
-    shelf,
+    cache,
     clock: systemClock,
     deviceDirectory: directory,
     readUpload: async (_, offset) => ({ data: file.subarray(offset), sizeBytes: file.length }),
@@ -56,7 +56,7 @@ async function fetchFile(file: Buffer) {
 
   const checksum = createHash('sha256').update(file).digest('hex')
   await fetchImage(host, uid, { url: '', checksum, limit: sizeLimit(8 * MIB) }, context)
-  return { host, uid, notes: (await shelf.read()).get(uid)! }
+  return { host, uid, notes: (await cache.read()).get(uid)! }
 }
 
 beforeAll(() => {

@@ -26,7 +26,7 @@ import { convertImage, readVirtualSize, verifyImage } from './qemu-img.ts'
 export interface ImageStepDeps
   extends Pick<NodeDriverDeps, 'deviceDirectory' | 'readUpload' | 'runner'> {
   readonly clock: Clock
-  readonly shelf: ImageFileCache
+  readonly cache: ImageFileCache
 }
 
 /** Where an image comes from. */
@@ -48,7 +48,7 @@ export async function fetchImage(
   source: ImageSource,
   context: StepContext,
 ): Promise<void> {
-  const { clock, shelf: cache } = node
+  const { clock, cache } = node
   const { checksum } = source
   const partPath = `${cache.pathOf(uid)}.part`
   const originalPath = `${cache.pathOf(uid)}.original`
@@ -136,7 +136,7 @@ async function readHead(path: string): Promise<Buffer> {
 
 /** Writes a verified image to a cache volume. */
 export async function writeImage(
-  { deviceDirectory, runner, shelf: cache }: ImageStepDeps,
+  { deviceDirectory, runner, cache }: ImageStepDeps,
   uid: string,
   volume: ImageVolume,
   { onProgress, signal }: StepContext,

@@ -15,8 +15,8 @@ function createCalls(clock: Clock = systemClock) {
 
   const ask = batchCalls({
     clock,
-    together: (take) => queue.run('tool', () => call(take())),
-    alone: (key) => queue.run('tool', () => call([key])),
+    runBatch: (take) => queue.run('tool', () => call(take())),
+    runSingle: (key) => queue.run('tool', () => call([key])),
   })
 
   return { ask, calls, queue }

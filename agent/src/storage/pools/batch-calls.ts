@@ -11,9 +11,9 @@ export interface BatchedCall {
    * Runs the operation for a whole batch. Must call `take` once, as late as possible, to get the
    * keys and close the batch. Later callers join the next batch.
    */
-  together(take: () => readonly string[]): Promise<void>
+  runBatch(take: () => readonly string[]): Promise<void>
   /** Retries a single key after its batch failed, because another key may have been the cause. */
-  alone(key: string): Promise<void>
+  runSingle(key: string): Promise<void>
 }
 
 /** A batch starts once no new key has arrived for this long. */
@@ -23,9 +23,9 @@ const MAX_WAITS = 20
 
 /** Returns a single-key function whose concurrent calls run as one batch. */
 export function batchCalls({
-  alone,
+  runSingle,
   clock,
-  together,
+  runBatch,
 }: BatchedCall): (key: string) => Promise<void> {
   let openBatch: { readonly keys: string[]; readonly done: Promise<void> } | undefined
 
@@ -37,7 +37,7 @@ export function batchCalls({
       return keys
     }
 
-    openBatch = { keys, done: waitForMoreKeys(clock, keys).then(() => together(take)) }
+    openBatch = { keys, done: waitForMoreKeys(clock, keys).then(() => runBatch(take)) }
     return openBatch
   }
 
@@ -46,7 +46,7 @@ export function batchCalls({
     keys.push(key)
     await done.catch((error) => {
       if (keys.length === 1) throw error
-      return alone(key)
+      return runSingle(key)
     })
   }
 }

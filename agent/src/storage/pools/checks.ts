@@ -37,7 +37,10 @@ export function checkSnapshot(snapshot: SnapshotConfig): void {
 }
 
 /** Returns the existing snapshot if it matches the request; otherwise throws ALREADY_EXISTS. */
-export function sameSnapshot(existing: SnapshotState, requested: SnapshotConfig): SnapshotState {
+export function requireSameSnapshot(
+  existing: SnapshotState,
+  requested: SnapshotConfig,
+): SnapshotState {
   if (existing.volumeUid === requested.volumeUid && existing.name === requested.name) {
     return existing
   }

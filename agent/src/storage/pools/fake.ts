@@ -14,7 +14,7 @@ import {
   checkVolume,
   lostVolumeError,
   missingSnapshotError,
-  sameSnapshot,
+  requireSameSnapshot,
   vanishedPoolError,
 } from './checks.ts'
 import type {
@@ -275,7 +275,7 @@ function createSnapshot(
   checkSnapshot(requested)
   const pool = openPool(context, config)
   const existing = pool.snapshots.get(requested.uid)?.state
-  if (existing !== undefined) return sameSnapshot(existing, requested)
+  if (existing !== undefined) return requireSameSnapshot(existing, requested)
 
   const volume = pool.volumes.get(requested.volumeUid)
   if (volume === undefined) {

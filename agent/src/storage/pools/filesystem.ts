@@ -26,7 +26,7 @@ export async function ensureFilesystem(
   filesystem: Filesystem,
   { signal }: CallOptions = {},
 ): Promise<void> {
-  const existingType = await findContent(runner, device, { signal })
+  const existingType = await probeSignatureType(runner, device, { signal })
   const isXfs = existingType === 'xfs' && filesystem === 'xfs'
   const isIncomplete = isXfs && (await isXfsIncomplete(runner, device, signal))
   if (existingType === filesystem && !isIncomplete) return
@@ -49,7 +49,7 @@ export async function ensureFilesystem(
 }
 
 /** The device's signature type, such as "ext4"; undefined if blkid finds none. */
-export async function findContent(
+export async function probeSignatureType(
   runner: CommandRunner,
   device: string,
   { signal }: CallOptions = {},

@@ -61,7 +61,7 @@ export async function writePoolRecord(
 }
 
 /** Deletes a pool's record, if there is one. */
-export async function forgetPool(stateDirectory: string, pool: PoolConfig): Promise<void> {
+export async function deletePoolRecord(stateDirectory: string, pool: PoolConfig): Promise<void> {
   const wasDeleted = await ifExists(unlink(recordPath(stateDirectory, pool)).then(() => true))
   if (wasDeleted) await syncDirectory(stateDirectory)
 }

@@ -26,7 +26,7 @@ export interface Space {
  * Runs an action that allocates `neededBytes`, emptying the trash first if the free space is too
  * small. Throws RESOURCE_EXHAUSTED, with the sizes, if that would not be enough.
  */
-export async function takeSpace<T>(
+export async function allocateWithTrashFallback<T>(
   pool: PoolConfig,
   { what, neededBytes }: SpaceRequest,
   space: Space,

@@ -17,17 +17,17 @@ const wipe: DesiredDiskTask = { id: 'w1', diskUid: 'd1', type: 'Wipe', until: 60
 /** A node whose task records, LEDs and wipe history survive agent restarts. */
 function createNode() {
   const clock = createFakeClock({ now: 0 })
-  const notes = new Map<string, DiskTaskRecord>()
+  const taskStore = new Map<string, DiskTaskRecord>()
   const lit = new Set<string>()
   const wiped: string[] = []
-  return { clock, notes, lit, wiped }
+  return { clock, taskStore, lit, wiped }
 }
 
 type TestNode = ReturnType<typeof createNode>
 
 /** Starts an agent. `fault` runs before and after each of its calls, and may throw or hang. */
 function startAgent(node: TestNode, fault: () => Promise<void> = async () => undefined) {
-  const { clock, lit, notes, wiped } = node
+  const { clock, lit, notes: taskStore, wiped } = node
 
   const done = async <T>(act: () => T): Promise<T> => {
     await fault()
@@ -40,11 +40,11 @@ function startAgent(node: TestNode, fault: () => Promise<void> = async () => und
     findLed: (uid) => done(() => `led-${uid}`),
     setLed: (led, isLit) => done(() => void (isLit ? lit.add(led) : lit.delete(led))),
     wipe: (uid) => done(() => void wiped.push(uid)),
-    notes: {
-      list: () => done(() => [...notes.values()]),
-      read: (id) => done(() => notes.get(id)),
-      write: (note) => done(() => void notes.set(note.id, note)),
-      forget: (id) => done(() => void notes.delete(id)),
+    taskStore: {
+      list: () => done(() => [...taskStore.values()]),
+      read: (id) => done(() => taskStore.get(id)),
+      write: (note) => done(() => void taskStore.set(note.id, note)),
+      forget: (id) => done(() => void taskStore.delete(id)),
     },
   }
 

@@ -41,7 +41,7 @@ export interface DiskTools {
   setLed(led: string, isLit: boolean): Promise<void>
   /** Destroys the signatures of a disk. Raises FAILED_PRECONDITION when it is in use. */
   wipe(diskUid: string, signal: AbortSignal): Promise<void>
-  readonly notes: DiskTaskStore
+  readonly taskStore: DiskTaskStore
 }
 
 /** For nodes that do not support disk operations. */
@@ -49,7 +49,7 @@ export const NO_DISK_TOOLS: DiskTools = {
   findLed: rejectUnsupported,
   setLed: rejectUnsupported,
   wipe: rejectUnsupported,
-  notes: {
+  taskStore: {
     list: async () => [],
     read: async () => undefined,
     write: rejectUnsupported,
@@ -90,7 +90,7 @@ const MAX_CONCURRENT_TASKS = 8
 /** Creates the task runner, which adopts the LEDs that the previous agent process left on. */
 export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   const { clock, log, onChange, tools } = options
-  const { notes: taskStore } = tools
+  const { taskStore } = tools
   const tasks = new Map<string, { until: number; observed: ObservedDiskTask }>()
   const litLeds = new Map<string, LitLed>()
   const queue = createKeyedQueue(MAX_CONCURRENT_TASKS)

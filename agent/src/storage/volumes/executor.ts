@@ -101,7 +101,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
   const backoff = options.backoff ?? RETRY
   const running = new Map<ItemKey, RunningEntry>()
   const failed = new Map<ItemKey, FailedStep>()
-  const recentSuccesses = new Map<ItemKey, { readonly wish: string; readonly at: number }>()
+  const recentSuccesses = new Map<ItemKey, { readonly fingerprint: string; readonly at: number }>()
   let untried = 0
   let stopped = false
 
@@ -113,7 +113,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
   function succeededRecently(step: Step): boolean {
     const lastSuccess = recentSuccesses.get(step.item)
     if (lastSuccess === undefined || clock.now() - lastSuccess.at >= REPEAT_DELAY_MS) return false
-    return lastSuccess.wish === stepFingerprint(step)
+    return lastSuccess.fingerprint === stepFingerprint(step)
   }
 
   function canStart(step: Step): boolean {
@@ -188,7 +188,11 @@ export function createExecutor(options: ExecutorOptions): Executor {
   function recordOutcome(step: Step, outcome: StepOutcome): void {
     const previousFailure = failureOf(step)
     failed.delete(step.item)
-    if (outcome.ok) recentSuccesses.set(step.item, { wish: stepFingerprint(step), at: clock.now() })
+
+    if (outcome.ok) {
+      recentSuccesses.set(step.item, { fingerprint: stepFingerprint(step), at: clock.now() })
+    }
+
     if (outcome.ok || outcome.cancelled) return
 
     const failures = (previousFailure?.failures ?? 0) + 1

@@ -12,14 +12,14 @@ it.each([
   ['its pool is lost', { kind: 'Unlisted', problem: 'gone', state: 'Lost' } as const, new Map()],
   ['it has a file system', listed({ volumes }), new Map([['v1', 'ext4']])],
 ])('reuses the cached plan of an idle replica until %s', (_, pool, filesystems) => {
-  const atRest = new WeakMap()
+  const planCache = new WeakMap()
   const planOf = (p1: typeof pool, inputs: object) =>
     planStorage(desired, storageView({ p1 }), abilities, inputs).replicas[0]
 
-  const first = planOf(listed({ volumes }), { atRest })
-  expect(planOf(listed({ volumes }), { atRest })).toBe(first)
+  const first = planOf(listed({ volumes }), { planCache })
+  expect(planOf(listed({ volumes }), { planCache })).toBe(first)
 
-  const next = planOf(pool, { atRest, filesystems })
+  const next = planOf(pool, { planCache, filesystems })
   expect(next).not.toEqual(first)
   expect(next).toEqual(planOf(pool, { filesystems }))
 })

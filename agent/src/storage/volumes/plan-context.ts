@@ -22,7 +22,7 @@ export interface StorageCapabilities {
 }
 
 /** The read-only part of the DRBD driver that the planner uses. */
-export type ReplicationView = Pick<ReplicationDriver, 'list' | 'lacks' | 'backingBytes'>
+export type ReplicationView = Pick<ReplicationDriver, 'list' | 'pendingChange' | 'backingBytes'>
 
 /** An item's default report and the work that it needs. */
 export interface StorageItemPlan<T> {
@@ -32,7 +32,7 @@ export interface StorageItemPlan<T> {
   /** The view is inconclusive, so the last reported status still applies. */
   readonly uncertain?: true
   /** The item exists but is not marked in the desired state; record it before reporting it. */
-  readonly made?: ProvisionedItem
+  readonly created?: ProvisionedItem
 }
 
 /** The inputs of the pool, replica and snapshot planners. */
@@ -57,7 +57,7 @@ export interface PlanPool {
   readonly config: PoolConfig
   readonly view: PoolView | undefined
   /** The pool is being removed, so nothing new is created in it. */
-  readonly leaving: boolean
+  readonly isBeingRemoved: boolean
 }
 
 /** An item's pool, or what to report while the pool cannot be read. */

@@ -25,8 +25,8 @@ describe('a tie-breaker', () => {
 
     expect(planned.replicas.map(({ observed }) => observed.phase)).toEqual(phases)
 
-    for (const { made, observed, step } of planned.replicas) {
-      expect({ made, step }).toEqual({ made: undefined, step: undefined })
+    for (const { created, observed, step } of planned.replicas) {
+      expect({ created, step }).toEqual({ created: undefined, step: undefined })
       expect(observed).toMatchObject({ devicePath: '', sizeBytes: 0, allocatedBytes: 0 })
     }
   })

@@ -138,7 +138,7 @@ function planRemoval(
 function planPresence(
   context: PlanContext,
   replica: DesiredReplica,
-  { config: pool, leaving }: PlanPool,
+  { config: pool, isBeingRemoved }: PlanPool,
   listing: PoolListing,
 ): StorageItemPlan<ObservedReplica> {
   const volume = listing.volumes.get(replica.volumeUid)
@@ -150,7 +150,7 @@ function planPresence(
     return {
       ...plan,
       ...minimalReplicaPlan(replica, 'Pending', creationMessage(replica)),
-      made: created,
+      created,
     }
   }
 
@@ -159,7 +159,7 @@ function planPresence(
     return minimalReplicaPlan(replica, 'Failed', dataLossMessage(replica, pool, listing))
   }
 
-  if (leaving) {
+  if (isBeingRemoved) {
     return minimalReplicaPlan(replica, 'Failed', `its pool ${pool.name} is being removed`)
   }
 

@@ -73,7 +73,7 @@ function resource(more: Partial<ResourceState> = {}): ResourceState {
 function view(state?: ResourceState, lack?: string): ReplicationView {
   return {
     list: () => new Map(state ? [[state.uid, state]] : []),
-    lacks: () => lack,
+    pendingChange: () => lack,
     backingBytes: (sizeBytes) => sizeBytes + METADATA_BYTES,
   }
 }
@@ -209,11 +209,11 @@ describe('a DRBD replica', () => {
 
   it('is recorded as provisioned before its size is reported', () => {
     const { observed, one } = planOne(wanted({ provisioned: false }), view(resource()))
-    expect(one.made).toEqual({ kind: 'Replica', uid: 'v1', poolUid: 'p1' })
+    expect(one.created).toEqual({ kind: 'Replica', uid: 'v1', poolUid: 'p1' })
     expect(observed).toMatchObject({ phase: 'Pending', sizeBytes: 0 })
 
     for (const disk of ['Unconfigured', 'Diskless', 'Attaching']) {
-      expect(planOne(wanted({ provisioned: false }), view(resource({ disk }))).one.made).toBe(
+      expect(planOne(wanted({ provisioned: false }), view(resource({ disk }))).one.created).toBe(
         undefined,
       )
     }
@@ -303,7 +303,7 @@ describe('a DRBD replica', () => {
     const asked: boolean[] = []
     const seen = (state: ResourceState): ReplicationView => ({
       ...view(state),
-      lacks: ({ replication: { primary } }) => {
+      pendingChange: ({ replication: { primary } }) => {
         asked.push(primary)
         return primary === (state.role === 'Primary') ? undefined : 'has another role'
       },

@@ -109,7 +109,7 @@ export function planResource(
   const state = resources.get(replica.volumeUid)
   const needsFormat = lacksFilesystem(context, replica) && state?.disk === 'UpToDate'
   const config = resourceConfig(context, replica, backing, needsFormat)
-  const pendingChange = replication.lacks(config)
+  const pendingChange = replication.pendingChange(config)
 
   const item = replicaItemKey(replica)
   const basePlan =
@@ -144,7 +144,7 @@ export function planResource(
   if (state === undefined || !hasDisk(state)) return asUnprovisioned(plan, 'being created')
 
   const created = { kind: 'Replica', uid: replica.volumeUid, poolUid: replica.poolUid } as const
-  return { ...asUnprovisioned(plan, 'being created'), made: created }
+  return { ...asUnprovisioned(plan, 'being created'), created }
 }
 
 /** Plans a due promotion or demotion at the current size, so that it need not wait for a resize. */

@@ -39,7 +39,7 @@ export function planSnapshot(
   const { uid, poolUid } = snapshot
   return {
     ...minimalPlan(snapshot, 'Pending', CREATION_MESSAGE),
-    made: { kind: 'Snapshot', uid, poolUid },
+    created: { kind: 'Snapshot', uid, poolUid },
   }
 }
 
@@ -62,7 +62,7 @@ function planRemoval(
 function planCreation(
   { desired, replication }: PlanContext,
   snapshot: DesiredSnapshot,
-  { config: pool, leaving }: PlanPool,
+  { config: pool, isBeingRemoved }: PlanPool,
   listing: PoolListing,
 ): StorageItemPlan<ObservedSnapshot> {
   // Retaking a lost snapshot would present current data as that of the original point in time.
@@ -74,7 +74,9 @@ function planCreation(
     )
   }
 
-  if (leaving) return minimalPlan(snapshot, 'Failed', `its pool ${pool.name} is being removed`)
+  if (isBeingRemoved) {
+    return minimalPlan(snapshot, 'Failed', `its pool ${pool.name} is being removed`)
+  }
 
   const replica = desired.replicas.find(({ volumeUid }) => volumeUid === snapshot.volumeUid)
   if (replica === undefined || replica.intent === 'Absent') {

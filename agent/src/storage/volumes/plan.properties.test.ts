@@ -191,17 +191,17 @@ describe('every plan', () => {
 
   it('reports an item as Ready only if the desired state marks it as provisioned', () => {
     always((_, desired, __, all) => {
-      for (const [index, { observed, made }] of all.replicas.entries()) {
+      for (const [index, { observed, created }] of all.replicas.entries()) {
         const { provisioned } = desired.replicas[index]!
         if (!provisioned) expect(observed).toMatchObject({ sizeBytes: 0, devicePath: '' })
         if (observed.phase === 'Ready') expect(provisioned).toBe(true)
-        if (made) expect(provisioned).toBe(false)
+        if (created) expect(provisioned).toBe(false)
       }
 
-      for (const [index, { observed, made }] of all.snapshots.entries()) {
+      for (const [index, { observed, created }] of all.snapshots.entries()) {
         const { provisioned } = desired.snapshots[index]!
         if (observed.phase === 'Ready' || observed.method) expect(provisioned).toBe(true)
-        if (made) expect(provisioned).toBe(false)
+        if (created) expect(provisioned).toBe(false)
       }
     })
   })

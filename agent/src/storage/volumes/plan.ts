@@ -52,7 +52,7 @@ export interface PlanInputs extends Pick<PlanContext, 'isUnconfirmed'> {
   /** Ids of the transfers whose volume was received. */
   readonly received?: ReadonlySet<string>
   /** A cache to reuse across calls. It does not affect the result. */
-  readonly atRest?: ReplicaPlanCache
+  readonly planCache?: ReplicaPlanCache
 }
 
 /** Plans all storage items of the node. */
@@ -63,7 +63,7 @@ export function planStorage(
   inputs: PlanInputs = {},
 ): StoragePlan {
   const {
-    atRest: planCache = new WeakMap(),
+    planCache = new WeakMap(),
     reclaimDue = new Set(),
     replication,
     filesystems = new Map(),
@@ -73,8 +73,8 @@ export function planStorage(
   const pools = new Map(
     desired.pools.map((pool): [string, PlanPool] => {
       const { intent, uid } = pool
-      const leaving = intent === 'Absent'
-      return [uid, { config: toPoolConfig(desired, pool), view: view.get(uid), leaving }]
+      const isBeingRemoved = intent === 'Absent'
+      return [uid, { config: toPoolConfig(desired, pool), view: view.get(uid), isBeingRemoved }]
     }),
   )
 
@@ -108,14 +108,14 @@ function withCachedList(replication: ReplicationView): ReplicationView {
   const resources = replication.list()
   return {
     list: () => resources,
-    lacks: (config) => replication.lacks(config),
+    pendingChange: (config) => replication.pendingChange(config),
     backingBytes: (sizeBytes) => replication.backingBytes(sizeBytes),
   }
 }
 
 /** The items that exist and must be recorded before they are reported. */
 export function newlyProvisionedItems({ replicas, snapshots }: StoragePlan): ProvisionedItem[] {
-  return [...replicas, ...snapshots].filter(({ made }) => made).map(({ made }) => made!)
+  return [...replicas, ...snapshots].filter(({ created }) => created).map(({ created }) => created!)
 }
 
 /**

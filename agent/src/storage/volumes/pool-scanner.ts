@@ -30,9 +30,9 @@ export interface PoolScanner {
   /** Applies a finished step's outcome to the cached listing. */
   settled(step: StorageStep, outcome: StepOutcome): void
   /** Whether any pool is so low on space that it must be rescanned after `LOW_SPACE_MAX_AGE_MS`. */
-  hasLow(): boolean
+  hasLowSpacePool(): boolean
   /** Whether the pool needs a rescan, regardless of the age of its listing. */
-  isDoubtful(uid: string): boolean
+  needsRescan(uid: string): boolean
   /** Whether a scan of the pool is overdue. */
   isSlow(uid: string): boolean
 }
@@ -43,7 +43,7 @@ export interface PoolScannerOptions {
   /** Whether steps are running. A scan would slow them down and see their partial results. */
   readonly isBusy?: () => boolean
   /** Called when an overdue scan ends. */
-  readonly onLateAnswer: () => void
+  readonly onLateScan: () => void
 }
 
 /** Older listings are refreshed. */
@@ -73,14 +73,16 @@ interface PoolRecord {
   view: PoolView | undefined
   listing: MutableListing | undefined
   /** The listing may not reflect a recent change. */
-  doubtful: boolean
+  isStale: boolean
   listedAt: number
   /** Set from when a scan is overdue or times out, until one completes. */
   overdue: { readonly poolName: string; readonly startedAt: number } | undefined
   /** The running scan. `late` is set once `refresh` has stopped waiting for it. */
-  look: { readonly startedAt: number; readonly answer: Promise<void>; late: boolean } | undefined
+  runningScan:
+    | { readonly startedAt: number; readonly answer: Promise<void>; late: boolean }
+    | undefined
   /** Changes made since the running scan began, which its result may not include. */
-  since: ((listing: MutableListing) => void)[]
+  changesDuringScan: ((listing: MutableListing) => void)[]
   readonly everSeen: Set<string>
   readonly uncertain: Set<ItemKey>
 }
@@ -108,7 +110,7 @@ function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefine
 
 /** Starts with no pool scanned. */
 export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
-  const { clock, driver, isBusy = () => false, onLateAnswer } = options
+  const { clock, driver, isBusy = () => false, onLateScan } = options
   const records = new Map<string, PoolRecord>()
 
   function recordOf(uid: string): PoolRecord {
@@ -127,8 +129,8 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   }
 
   function needsScan(record: PoolRecord): boolean {
-    if (record.view?.kind === 'Removed' || record.look !== undefined) return false
-    if (record.doubtful) return true
+    if (record.view?.kind === 'Removed' || record.runningScan !== undefined) return false
+    if (record.isStale) return true
 
     const maximumMs = maxListingAgeMs(record)
     return clock.now() - record.listedAt >= maximumMs
@@ -136,8 +138,8 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
 
   async function scanPool(pool: PoolConfig, record: PoolRecord): Promise<void> {
     const startedAt = clock.now()
-    record.doubtful = false
-    record.since = []
+    record.isStale = false
+    record.changesDuringScan = []
 
     const uncertainBefore = [...record.uncertain]
     try {
@@ -145,7 +147,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       for (const item of uncertainBefore) record.uncertain.delete(item)
 
       const listing = listingOf(inventory, record)
-      for (const change of record.since) change(listing)
+      for (const change of record.changesDuringScan) change(listing)
       for (const uid of listing.snapshots.keys()) record.everSeen.add(uid)
 
       record.listing = listing
@@ -154,7 +156,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       // A tool's own timeout says no more about the disks than an overdue scan does.
       if (isCode(error, 'DEADLINE_EXCEEDED')) {
         record.overdue ??= { poolName: pool.name, startedAt }
-        record.doubtful = true
+        record.isStale = true
         return
       }
 
@@ -171,18 +173,18 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   async function awaitScan(pool: PoolConfig, record: PoolRecord): Promise<void> {
     if (needsScan(record)) {
       const currentScan = { startedAt: clock.now(), late: false, answer: Promise.resolve() }
-      record.look = currentScan
+      record.runningScan = currentScan
       currentScan.answer = scanPool(pool, record).finally(() => {
-        record.look = undefined
-        if (currentScan.late) onLateAnswer()
+        record.runningScan = undefined
+        if (currentScan.late) onLateScan()
       })
     }
 
-    const { look: currentScan } = record
+    const { runningScan: currentScan } = record
     if (currentScan === undefined || currentScan.late) return
 
     await waitAtMost(clock, currentScan.startedAt + SCAN_WAIT_MS - clock.now(), currentScan.answer)
-    if (record.look !== currentScan) return
+    if (record.runningScan !== currentScan) return
 
     currentScan.late = true
     record.overdue ??= { poolName: pool.name, startedAt: currentScan.startedAt }
@@ -196,7 +198,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
 
       const isDue = [...desiredUids]
         .map(recordOf)
-        .some((record) => record.look || needsScan(record))
+        .some((record) => record.runningScan || needsScan(record))
 
       await Promise.all(pools.map((pool) => awaitScan(pool, recordOf(pool.uid))))
       return isDue || removedUids.length > 0
@@ -209,28 +211,28 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
 
       return new Map(entries)
     },
-    hasLow: () => [...records.values()].some(isLowOnSpace),
+    hasLowSpacePool: () => [...records.values()].some(isLowOnSpace),
     settled(step, outcome) {
       const record = records.get(step.pool.uid)
       if (record === undefined) return
 
       if (!outcome.ok) {
         record.uncertain.add(step.item)
-        record.doubtful = true
+        record.isStale = true
         return
       }
 
       if (step.type === 'RemovePool') record.view = { kind: 'Removed' }
-      if (step.type === 'PreparePool' || step.type === 'Reclaim') record.doubtful = true
+      if (step.type === 'PreparePool' || step.type === 'Reclaim') record.isStale = true
 
       const change = (listing: MutableListing) => applyStepResult(listing, step, outcome.result)
-      if (record.look) record.since.push(change)
+      if (record.runningScan) record.changesDuringScan.push(change)
       if (record.listing) change(record.listing)
 
       const newSnapshot = outcome.result.snapshot
       if (newSnapshot) record.everSeen.add(newSnapshot.uid)
     },
-    isDoubtful: (uid) => records.get(uid)?.doubtful ?? false,
+    needsRescan: (uid) => records.get(uid)?.isStale ?? false,
     isSlow: (uid) => records.get(uid)?.overdue !== undefined,
   }
 }
@@ -239,11 +241,11 @@ function newRecord(): PoolRecord {
   return {
     view: undefined,
     listing: undefined,
-    doubtful: true,
+    isStale: true,
     listedAt: 0,
     overdue: undefined,
-    look: undefined,
-    since: [],
+    runningScan: undefined,
+    changesDuringScan: [],
     everSeen: new Set(),
     uncertain: new Set(),
   }

@@ -35,7 +35,7 @@ import { createPoolScanner, LOW_SPACE_MAX_AGE_MS } from './pool-scanner.ts'
 import { createProvisioningRecorder } from './provisioning-recorder.ts'
 import { performQuiesced, quiesceAndSuspend, suspendOrPause } from './quiesce.ts'
 import { type ItemKey, isProvisioningStep, isStorageStep, type Step } from './step.ts'
-import { show, whileConnecting, withProgress } from './step-status.ts'
+import { whileConnecting, withProgress, withStepStatus } from './step-status.ts'
 import { createTransferSource } from './transfer-source.ts'
 import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
@@ -124,7 +124,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     driver,
     clock,
     isBusy: () => executor.status().running.length > 0,
-    onLateAnswer: () => loop.trigger(),
+    onLateScan: () => loop.trigger(),
   })
 
   const executor: Executor = createExecutor({
@@ -142,7 +142,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     desired: options.desired,
     driver,
     executor,
-    survey: scanner,
+    scanner,
   })
 
   const recorder = createProvisioningRecorder({
@@ -183,7 +183,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
     if (isStorageStep(step)) {
       scanner.settled(step, outcome)
-      if (scanner.isDoubtful(step.pool.uid)) loop.trigger()
+      if (scanner.needsRescan(step.pool.uid)) loop.trigger()
     }
 
     replanSoon()
@@ -228,7 +228,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     const plan = planStorage(desired, scanner.view(), abilities, {
       isUnconfirmed: !isOfferCurrent,
       reclaimDue: reclaimDue(desired),
-      atRest: planCache,
+      planCache,
       filesystems,
       received: receivedTransfers,
       replication,
@@ -253,14 +253,19 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     const stepState = { executor, unrecorded: recorder.failure() }
     const statuses = {
       appliedGeneration,
-      pools: (plan?.pools ?? []).map((item) => show(item, stepState, itemStore.pools)),
+      pools: (plan?.pools ?? []).map((item) => withStepStatus(item, stepState, itemStore.pools)),
       replicas: (plan?.replicas ?? []).map((item) => {
-        const replica = whileConnecting(show(item, stepState, itemStore.replicas), item, executor)
+        const replica = whileConnecting(
+          withStepStatus(item, stepState, itemStore.replicas),
+          item,
+          executor,
+        )
+
         const running = executor.running(item.item)?.step
         return withholdEpoch(withProgress(replica, item, executor), running)
       }),
       snapshots: (plan?.snapshots ?? []).map((item) =>
-        withProgress(show(item, stepState, itemStore.snapshots), item, executor),
+        withProgress(withStepStatus(item, stepState, itemStore.snapshots), item, executor),
       ),
       holds: plan ? ioSuspender.observed() : [],
       diskTasks: plan ? diskTasks.observed() : [],
@@ -312,7 +317,11 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       if (isFirstPass || hasScanned) replan()
 
       lowSpaceTimer?.cancel()
-      if (scanner.hasLow()) lowSpaceTimer = clock.after(LOW_SPACE_MAX_AGE_MS, () => loop.trigger())
+
+      if (scanner.hasLowSpacePool()) {
+        lowSpaceTimer = clock.after(LOW_SPACE_MAX_AGE_MS, () => loop.trigger())
+      }
+
       if (isFirstPass) options.onChange()
     },
   })

@@ -15,13 +15,13 @@ import type { Step } from './step.ts'
 type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
 
 /** An item's planned status, adjusted for a running or failed step or an unrecorded creation. */
-export function show<T extends Reported>(
-  { item, observed, step, uncertain, made }: StorageItemPlan<T>,
+export function withStepStatus<T extends Reported>(
+  { item, observed, step, uncertain, created }: StorageItemPlan<T>,
   { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
   lastReported: ReadonlyMap<string, T>,
 ): T {
   const running = executor.running(item)
-  if (!(step || uncertain || made || running)) return observed
+  if (!(step || uncertain || created || running)) return observed
 
   const uid = item.slice(item.indexOf('/') + 1)
   if (uncertain) return lastReported.get(uid) ?? observed
@@ -44,7 +44,7 @@ export function show<T extends Reported>(
   }
 
   if (failure === undefined) {
-    if (!made || !unrecorded) return observed
+    if (!created || !unrecorded) return observed
     return { ...observed, message: `made, but not recorded: ${describeError(unrecorded)}` }
   }
 

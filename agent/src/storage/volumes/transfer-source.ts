@@ -12,12 +12,12 @@ export interface TransferSourceDeps {
   readonly desired: () => DesiredState | undefined
   readonly driver: StorageDriver
   readonly executor: Executor
-  readonly survey: PoolScanner
+  readonly scanner: PoolScanner
 }
 
 /** Creates the source for all transfers of a node. */
 export function createTransferSource(deps: TransferSourceDeps): TransferSource {
-  const { driver, executor, survey: scanner } = deps
+  const { driver, executor, scanner } = deps
   return {
     volumeDevice(uid) {
       const replica = deps.desired()?.replicas.find(({ volumeUid }) => volumeUid === uid)

@@ -41,7 +41,7 @@ export function blockJobsOf(
       const host = `<host transport='unix' socket='${escapeXml(path)}'/>`
       const xml = `<disk type='network'><driver type='raw'/><source protocol='nbd'>${host}</source></disk>`
       const options = [...REUSE, ...bandwidth(bytesPerSecond)]
-      return libvirt.give(signal, xml, ['blockcopy', uid, disk, '--xml'], options)
+      return libvirt.callWithXml(signal, xml, ['blockcopy', uid, disk, '--xml'], options)
     },
 
     mirrorOverlay: (path) => run('blockcopy', path, ...RAW_DEVICE, '--shallow'),

@@ -114,7 +114,7 @@ export async function performDiskCopy(
 
     await jobs?.pivot()
 
-    if (!findOpenDisk(await libvirt.look(uid, signal), target)) {
+    if (!findOpenDisk(await libvirt.inspect(uid, signal), target)) {
       throw new KeelsonError('ABORTED', 'QEMU did not switch to the new copy')
     }
 
@@ -126,7 +126,7 @@ export async function performDiskCopy(
     await jobs!.commitOverlay().catch(rethrowIfTransient)
 
     // virsh can end without an error although the job has failed.
-    const reverted = findOpenDisk(await libvirt.look(uid, signal), source)
+    const reverted = findOpenDisk(await libvirt.inspect(uid, signal), source)
     if (reverted?.hasOverlay) await updateCopyRecord({ isStuckOnOverlay: true })
   }
 
@@ -136,7 +136,7 @@ export async function performDiskCopy(
 
     // The VM is already paused. This call only waits for libvirt's pending operations on it.
     await libvirt.call(signal, 'suspend', uid)
-    return findOpenDisk(await libvirt.look(uid, signal), source)?.hasOverlay === true
+    return findOpenDisk(await libvirt.inspect(uid, signal), source)?.hasOverlay === true
   }
 
   async function cleanUp(): Promise<void> {

@@ -51,7 +51,7 @@ export async function prepareSparsePivot(
   }
 
   async function isReadyToPivot(): Promise<boolean> {
-    const observed = await libvirt.look(uid, signal)
+    const observed = await libvirt.inspect(uid, signal)
     // If the guest ran between the end of the first job and the overlay, no job copied its writes.
     if (observed?.power.is !== 'Paused') {
       throw new KeelsonError('ABORTED', 'the VM was resumed or stopped during the switch')

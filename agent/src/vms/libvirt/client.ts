@@ -27,17 +27,17 @@ export interface Libvirt {
   /** The power state of every VM, including unmanaged ones, by name. */
   states(signal: AbortSignal): Promise<ReadonlyMap<string, DomainPowerState>>
   /** Inspects one VM; undefined if there is none with this name. */
-  look(name: string, signal: AbortSignal): Promise<ObservedDomain | undefined>
+  inspect(name: string, signal: AbortSignal): Promise<ObservedDomain | undefined>
   /** Addresses by MAC address, from the guest agent; none if it does not answer. */
   addresses(name: string, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>>
   /** Requests a graceful shutdown, which the guest may ignore. Never throws. */
-  askToStop(name: string, signal: AbortSignal): Promise<void>
+  requestShutdown(name: string, signal: AbortSignal): Promise<void>
   /** Runs a virsh command, and throws libvirt's error if it fails. */
   call(signal: AbortSignal, ...args: readonly string[]): Promise<void>
   /** Returns the output of a command. `xml` is passed as its --file. */
   query(signal: AbortSignal, command: readonly string[], xml?: string): Promise<string>
   /** Runs `virsh COMMAND FILE OPTIONS`, with `xml` in a temporary file. */
-  give(
+  callWithXml(
     signal: AbortSignal,
     xml: string,
     command: readonly string[],
@@ -48,7 +48,7 @@ export interface Libvirt {
    * and gone from the source; after an error it may be on either. Unless `isLive`, it is paused
    * during the transfer. `transport` has the `virsh migrate` options for the memory transfer.
    */
-  move(
+  migrate(
     name: string,
     socket: string,
     transport: readonly string[],
@@ -59,11 +59,11 @@ export interface Libvirt {
    * The memory transfer's progress; undefined if the VM is not migrating. Also raises the maximum
    * downtime of a migration that does not converge.
    */
-  moveProgress(name: string, signal: AbortSignal): Promise<MigrationJobProgress | undefined>
+  migrationProgress(name: string, signal: AbortSignal): Promise<MigrationJobProgress | undefined>
   /** Aborts the VM's outgoing migration. */
-  abortMove(name: string): Promise<void>
+  abortMigration(name: string): Promise<void>
   /** Calls back with the VM's name for each libvirt event. */
-  follow(onEvent: (name: string) => void): Promise<LineStream>
+  watchEvents(onEvent: (name: string) => void): Promise<LineStream>
   /** Ends the idle virsh processes. */
   close(): void
 }
@@ -176,7 +176,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       const statsByName = readStats(await virsh(signal, ['domstats', '--raw', '--state']))
       return new Map([...statsByName].map(([name, stats]) => [name, parsePowerState(stats)]))
     },
-    look: (name, signal) =>
+    inspect: (name, signal) =>
       inspectDomain(name, signal).catch((error: KeelsonError) => {
         if (error.code !== 'NOT_FOUND') throw error
         return undefined
@@ -185,20 +185,20 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       const args = ['guestinfo', name, '--interface']
       return readAddresses(await virsh(signal, args, GUEST_TIMEOUT_MS).catch(() => ''))
     },
-    async askToStop(name, signal) {
+    async requestShutdown(name, signal) {
       await virsh(signal, ['shutdown', name], GUEST_TIMEOUT_MS).catch(() => undefined)
     },
     async call(signal, ...args) {
       await virsh(signal, args)
     },
-    async give(signal, xml, command, options = []) {
+    async callWithXml(signal, xml, command, options = []) {
       await withFile(xml, (file) => virsh(signal, [...command, file, ...options]))
     },
     query: (signal, command, xml) =>
       xml === undefined
         ? virsh(signal, command)
         : withFile(xml, (file) => virsh(signal, [...command, '--file', file])),
-    async move(name, socket, transport, isLive, signal) {
+    async migrate(name, socket, transport, isLive, signal) {
       const targetUri = `qemu+unix:///system?socket=${encodeURIComponent(socket)}`
       const migrate = [
         'migrate',
@@ -211,7 +211,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
 
       await run([setDowntimeCommand(name, DOWNTIME.firstMs), migrate], MIGRATION_TIMEOUT_MS, signal)
     },
-    async moveProgress(name, signal) {
+    async migrationProgress(name, signal) {
       const text = await virsh(signal, ['domjobinfo', name, '--rawstats'], GUEST_TIMEOUT_MS)
       const numberOf = (key: string) => Number(new RegExp(`\\b${key}: (\\d+)`).exec(text)?.[1])
       const totalBytes = numberOf('memory_total')
@@ -223,10 +223,10 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
 
       return totalBytes > 0 ? { totalBytes, doneBytes: totalBytes - remainingBytes } : undefined
     },
-    async abortMove(name) {
+    async abortMigration(name) {
       await virsh(undefined, ['domjobabort', name])
     },
-    follow: (onEvent) =>
+    watchEvents: (onEvent) =>
       followLines(
         { file: 'virsh', args: ['-q', '-c', uri, 'event', '--all', '--loop'] },
         (line) => {

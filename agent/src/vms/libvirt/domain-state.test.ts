@@ -23,11 +23,11 @@ it('reads the disks, interfaces, size and metadata of a VM', () => {
       { device: '/run/r&d/root', target: 'vda', bus: 'virtio', sizeBytes: MIB },
       { device: '/run/r&d/data', target: 'sda', bus: 'scsi', sizeBytes: 2 * MIB },
     ],
-    cards: [
+    nics: [
       { type: 'ethernet', macAddress: '02:00:00:00:00:01', alias: 'ua-be19513423056279' },
       { type: 'bridge', macAddress: '02:00:00:00:00:02', link: 'vm020000000002' },
     ],
-    size: { vcpus: 2, mostVcpus: 8, memoryBytes: 1_280 * MIB, mostMemoryBytes: 4_096 * MIB },
+    size: { vcpus: 2, maxVcpus: 8, memoryBytes: 1_280 * MIB, maxMemoryBytes: 4_096 * MIB },
     links: ['vm020000000001'],
     isEmulated: true,
     hasAgent: false,
@@ -53,9 +53,9 @@ it.each<[string, (xml: string) => string]>([
 it.each([
   ['a guest agent', "'disconnected'", "'connected'", { hasAgent: true }],
   ['KVM', "<domain type='qemu'", "<domain type='kvm'", { isEmulated: false }],
-  ['full memory slots', "slots='16'", "slots='1'", { size: { mostMemoryBytes: 1_280 * MIB } }],
+  ['full memory slots', "slots='16'", "slots='1'", { size: { maxMemoryBytes: 1_280 * MIB } }],
   ['that all vCPUs are online', " current='2'", '', { size: { vcpus: 8 } }],
-  ['a generated alias', 'ua-be19513423056279', 'net0', { cards: [{ alias: '' }, {}] }],
+  ['a generated alias', 'ua-be19513423056279', 'net0', { nics: [{ alias: '' }, {}] }],
   ['an unmanaged VM', /<metadata>.*<\/metadata>/s, '', { metadata: undefined }],
 ])('detects %s in the domain XML', (_, from, to, expected) => {
   expect(read((xml) => xml.replace(from, to))).toMatchObject(expected)

@@ -45,10 +45,10 @@ export interface ObservedVmNic {
 /** A VM's current CPUs and memory, and their hotplug limits. */
 export interface ObservedVmSize {
   readonly vcpus: number
-  readonly mostVcpus: number
+  readonly maxVcpus: number
   readonly memoryBytes: number
   /** Equals `memoryBytes` if no more memory can be hotplugged. */
-  readonly mostMemoryBytes: number
+  readonly maxMemoryBytes: number
 }
 
 /** A VM as libvirt reports it. */
@@ -61,7 +61,7 @@ export interface ObservedDomain {
   /** The disks of the live domain, or of the definition while the VM is off. */
   readonly disks: readonly ObservedVmDisk[]
   /** The NICs of the live domain, or of the definition while the VM is off. */
-  readonly cards: readonly ObservedVmNic[]
+  readonly nics: readonly ObservedVmNic[]
   readonly size: ObservedVmSize
   readonly layout: VmLayout
   /** Absent while the VM is off. */
@@ -167,7 +167,7 @@ export function parseDomain(
     compute: readMetadata(live)?.compute,
     disks,
     faults: new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string])),
-    cards: nics,
+    nics,
     size: sizeOf(live),
     layout: readLayout(live),
     binding: parsePowerState(stats).is === 'Off' ? undefined : readBinding(live),
@@ -210,9 +210,9 @@ function sizeOf(domain: XmlElement): ObservedVmSize {
   const hasFreeSlot = Number(attributeAt(domain, 'maxMemory', 'slots')) > dimms.length
   return {
     vcpus: Number(attributeAt(domain, 'vcpu', 'current')) || maxVcpus,
-    mostVcpus: maxVcpus,
+    maxVcpus,
     memoryBytes,
-    mostMemoryBytes: hasFreeSlot ? 1_024 * Number(textAt(domain, 'maxMemory')) : memoryBytes,
+    maxMemoryBytes: hasFreeSlot ? 1_024 * Number(textAt(domain, 'maxMemory')) : memoryBytes,
   }
 }
 

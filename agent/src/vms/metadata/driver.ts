@@ -21,7 +21,11 @@ export function createMetadataDriver(
   { clock, log }: Environment,
 ): BatchDriver {
   const endpoints = openMetadataEndpoints(node)
-  const listeners = new Map<string, { readonly door: MetadataEndpoint; readonly server: Server }>()
+  const listeners = new Map<
+    string,
+    { readonly endpoint: MetadataEndpoint; readonly server: Server }
+  >()
+
   let networks: ReadonlyMap<string, MetadataNetwork> = new Map()
 
   /** Whether the endpoints of networks that no longer use the service have been removed. */
@@ -51,9 +55,9 @@ export function createMetadataDriver(
       isCleanedUp = networks.size === 0
 
       for (const [uid, network] of networks) {
-        const endpoint = await endpoints.make(uid, network, signal)
+        const endpoint = await endpoints.ensure(uid, network, signal)
         const existing = listeners.get(uid)
-        if (existing?.door.made === endpoint.made) continue
+        if (existing?.endpoint.namespaceId === endpoint.namespaceId) continue
 
         close(uid)
 
@@ -61,7 +65,7 @@ export function createMetadataDriver(
         serveGuests(server, clock, (request, response) =>
           respond(request, response, networks.get(uid)?.guests),
         )
-        listeners.set(uid, { door: endpoint, server })
+        listeners.set(uid, { endpoint, server })
         log.info({ network: uid }, 'guests are answered')
       }
     },

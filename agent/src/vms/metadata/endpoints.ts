@@ -29,7 +29,7 @@ export interface MetadataEndpointDeps {
 export interface MetadataEndpoint {
   listen(endpoint: ListenEndpoint): Promise<Server>
   /** The namespace's inode and creation time. If they change, the listener must be reopened. */
-  readonly made: string
+  readonly namespaceId: string
 }
 
 type NetworkSettings = Pick<MetadataNetwork, 'key' | 'subnets'>
@@ -39,7 +39,7 @@ export interface MetadataEndpoints {
   /** Removes the endpoints of all other networks. */
   keepOnly(networks: readonly string[], signal: AbortSignal): Promise<void>
   /** Creates a network's endpoint, or completes a partial one. */
-  make(network: string, settings: NetworkSettings, signal: AbortSignal): Promise<MetadataEndpoint>
+  ensure(network: string, settings: NetworkSettings, signal: AbortSignal): Promise<MetadataEndpoint>
 }
 
 const TIMEOUT_MS = 15_000
@@ -102,7 +102,7 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
         await run(signal, 'ip', 'netns', 'delete', name)
       }
     },
-    async make(network, { key, subnets }, signal) {
+    async ensure(network, { key, subnets }, signal) {
       const name = namespaceOf(network)
       const link = linkOf(name)
       if (!(await listNamespaces(signal)).includes(name)) {
@@ -127,7 +127,7 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
 
       const namespaceId = await run(signal, 'stat', '--format=%i %w', `${NAMESPACES}/${name}`)
       return {
-        made: namespaceId,
+        namespaceId,
         listen: (endpoint) => listenInNamespace(name, endpoint, node.helper),
       }
     },

@@ -55,7 +55,7 @@ export interface IncomingMigrations {
   /** Whether another node is migrating the VM here, or may still hand it over. */
   isIncoming(uid: string): boolean
   /** Whether the source is connected to libvirt for the VM. `onNews` is called when that ends. */
-  isCopied(uid: string): boolean
+  isTransferring(uid: string): boolean
   /** Set if the source's agent is too old to migrate directly, or to report that. */
   relayReason(uid: string): string | undefined
   stop(): Promise<void>
@@ -65,9 +65,9 @@ interface IncomingVm extends ExpectedVm {
   /** The migration is no longer in the desired state. */
   isOver: boolean
   /** The number of open connections from the source node to libvirt. */
-  ways: number
+  connectionCount: number
   /** When such a connection last closed, in epoch milliseconds. */
-  quietSince: number
+  disconnectedAt: number
   reservation?: MigrationReservation
   relayReason?: string | undefined
 }
@@ -86,7 +86,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   const isIncoming = (uid: string) => {
     const guest = guests.get(uid)
     return (
-      guest !== undefined && (guest.ways > 0 || clock.now() < guest.quietSince + SOURCE_GRACE_MS)
+      guest !== undefined &&
+      (guest.connectionCount > 0 || clock.now() < guest.disconnectedAt + SOURCE_GRACE_MS)
     )
   }
 
@@ -106,7 +107,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   /** Prepares the disks, the switch ports and the record that the incoming VM needs. */
   async function prepareTarget({ order, spec, uid }: IncomingVm): Promise<TargetReadiness> {
     const [observed, record] = await Promise.all([
-      libvirt.look(uid, shutdown.signal),
+      libvirt.inspect(uid, shutdown.signal),
       records.read(uid),
     ])
     if (record.arrival?.takenAt !== undefined) {
@@ -151,7 +152,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     await records.write(uid, { ...record, bootId, startedAt, starts, ends: 0, arrival })
 
     await libvirt.call(shutdown.signal, 'resume', uid).catch(async (error) => {
-      const observed = await libvirt.look(uid, shutdown.signal)
+      const observed = await libvirt.inspect(uid, shutdown.signal)
       // If the domain is still active, the planner retries the resume.
       if (observed && observed.power.is !== 'Off') return warn(error)
 
@@ -204,10 +205,10 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     guest.relayReason = isOldSource ? `the agent on ${order.peer.node} needs an upgrade` : undefined
     if (isOldSource) onNews(guest.uid)
 
-    guest.ways++
+    guest.connectionCount++
     socket.on('error', warn).once('close', () => {
-      guest.ways--
-      guest.quietSince = clock.now()
+      guest.connectionCount--
+      guest.disconnectedAt = clock.now()
       onNews(guest.uid)
     })
 
@@ -260,7 +261,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
   return {
     isIncoming,
-    isCopied: (uid) => (guests.get(uid)?.ways ?? 0) > 0,
+    isTransferring: (uid) => (guests.get(uid)?.connectionCount ?? 0) > 0,
     relayReason: (uid) => guests.get(uid)?.relayReason,
     expect(vms) {
       const expectedUids = new Set(vms.map(({ uid }) => uid))
@@ -269,13 +270,13 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
         if (!guest.isOver) continue
 
         guest.relayReason = undefined
-        if (guest.ways === 0) void guest.reservation?.release()
+        if (guest.connectionCount === 0) void guest.reservation?.release()
         if (!isIncoming(uid)) guests.delete(uid)
       }
 
       for (const vm of vms) {
         // Updated in place, because open connections keep their count in this object.
-        const guest = guests.get(vm.uid) ?? { ways: 0, quietSince: 0 }
+        const guest = guests.get(vm.uid) ?? { connectionCount: 0, disconnectedAt: 0 }
         guests.set(vm.uid, Object.assign(guest, vm, { isOver: false }))
       }
 

@@ -26,14 +26,14 @@ export interface OutgoingMigrations {
   /** Starts migrating a VM to another node, or reports that it has left. Returns immediately. */
   begin(uid: string, peer: PeerEndpoint, id: string): void
   /** The state of the VM's migration, if that has this ID or is still in progress. */
-  journeyOf(uid: string, id: string): OutgoingMigrationState | undefined
+  stateOf(uid: string, id: string): OutgoingMigrationState | undefined
   /** Whether the VM's memory is being transferred. `onNews` is called with the outcome. */
-  isCopied(uid: string): boolean
+  isTransferring(uid: string): boolean
   /**
    * Cancels any migration except the one with this ID. A VM that has already left returns only if
    * the target node releases it.
    */
-  callBack(uid: string, id: string): void
+  cancelOthers(uid: string, id: string): void
   /** Stops retrying the handover. Call it when no other node can have the VM. */
   release(uid: string): void
   stop(): Promise<void>
@@ -42,9 +42,9 @@ export interface OutgoingMigrations {
 interface Migration {
   readonly id: string
   /** Aborted when the migration is cancelled. */
-  readonly recall: AbortController
+  readonly cancel: AbortController
   /** Aborted when no other node can have the VM. */
-  readonly free: AbortController
+  readonly released: AbortController
   readonly peer: PeerEndpoint
   outgoing: OutgoingMigrationState
   relayReason?: string
@@ -103,7 +103,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
   async function inspectDomain(uid: string): Promise<ObservedDomain | undefined> {
     for (let failures = 1; ; failures++) {
       try {
-        return await libvirt.look(uid, shutdown.signal)
+        return await libvirt.inspect(uid, shutdown.signal)
       } catch (error) {
         if (shutdown.signal.aborted || !isCode(error, 'UNAVAILABLE')) throw error
 
@@ -113,7 +113,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
   }
 
   async function transferMemory(uid: string, migration: Migration, isLive: boolean): Promise<void> {
-    const { peer, recall: cancel } = migration
+    const { peer, cancel } = migration
 
     const onProgress = (doneBytes: number, totalBytes: number): void => {
       const percent = Math.floor((100 * doneBytes) / Math.max(1, totalBytes))
@@ -136,7 +136,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
 
   /** Transfers the VM unless it has already left this node, then hands it over to the target. */
   async function runMigration(uid: string, migration: Migration): Promise<void> {
-    const { peer, recall: cancel } = migration
+    const { peer, cancel } = migration
     const observed = await inspectDomain(uid)
     if (!hasMigratedAway(observed, await records.read(uid))) {
       if (observed?.power.is !== 'Running') return forget(uid)
@@ -167,7 +167,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     const isFinal = ({ code }: KeelsonError, elapsedMs: number) =>
       code === 'NOT_FOUND' || elapsedMs > HANDOVER_TIMEOUT_MS
 
-    const signal = AbortSignal.any([shutdown.signal, migration.free.signal])
+    const signal = AbortSignal.any([shutdown.signal, migration.released.signal])
     try {
       // If a volume is not replicating to the target, the last writes may exist only here. The VM
       // must then not resume there, so only ask whether it already has ("taken").
@@ -190,7 +190,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
   function cancelOthers(uid: string, id: string): void {
     const migration = migrations.get(uid)
     if (migration?.id !== id) {
-      migration?.recall.abort(new KeelsonError('CANCELLED', 'migration cancelled'))
+      migration?.cancel.abort(new KeelsonError('CANCELLED', 'migration cancelled'))
     }
   }
 
@@ -202,8 +202,8 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
       const migration: Migration = {
         id,
         peer,
-        recall: new AbortController(),
-        free: new AbortController(),
+        cancel: new AbortController(),
+        released: new AbortController(),
         outgoing: { is: 'UnderWay', message },
         done: Promise.resolve(),
       }
@@ -218,17 +218,18 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         reportState(uid, migration, { is: 'GivenUp', message: why })
       })
     },
-    journeyOf(uid, id) {
+    stateOf(uid, id) {
       const migration = migrations.get(uid)
       return migration?.id === id || migration?.outgoing.is === 'UnderWay'
         ? migration.outgoing
         : undefined
     },
-    isCopied: (uid) => transferring.has(uid),
-    callBack: cancelOthers,
-    release: (uid) => migrations.get(uid)?.free.abort(new KeelsonError('CANCELLED', 'released')),
+    isTransferring: (uid) => transferring.has(uid),
+    cancelOthers,
+    release: (uid) =>
+      migrations.get(uid)?.released.abort(new KeelsonError('CANCELLED', 'released')),
     async stop() {
-      for (const { recall: cancel } of migrations.values()) cancel.abort()
+      for (const { cancel } of migrations.values()) cancel.abort()
       shutdown.abort(new KeelsonError('CANCELLED', 'the agent is stopping'))
       await Promise.all([...migrations.values()].map(({ done }) => done))
     },

@@ -88,13 +88,13 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     monitor(route, closed.signal, done.signal).catch(() => undefined)
 
     // Only libvirt can end the migration so that the guest continues here.
-    const abort = (): void => void libvirt.abortMove(uid).catch(() => undefined)
+    const abort = (): void => void libvirt.abortMigration(uid).catch(() => undefined)
     cancel.signal.addEventListener('abort', abort)
 
     try {
       await cancelIfDisconnected()
       cancel.signal.throwIfAborted()
-      await libvirt.move(uid, path, route?.flags ?? ['--tunnelled'], transfer.isLive, signal)
+      await libvirt.migrate(uid, path, route?.flags ?? ['--tunnelled'], transfer.isLive, signal)
     } finally {
       cancel.signal.removeEventListener('abort', abort)
       done.abort()
@@ -120,7 +120,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
       await cancelIfDisconnected()
 
-      const job = await libvirt.moveProgress(uid, done).catch(() => undefined)
+      const job = await libvirt.migrationProgress(uid, done).catch(() => undefined)
       if (!job || done.aborted) continue
 
       hasProgress = true
@@ -147,7 +147,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
   /** Has the target discard a failed attempt, but only if the guest still runs here. */
   async function prepareRetry(): Promise<boolean> {
-    const [observed, record] = await Promise.all([libvirt.look(uid, signal), records.read(uid)])
+    const [observed, record] = await Promise.all([libvirt.inspect(uid, signal), records.read(uid)])
     if (observed?.power.is !== 'Running' || record.hasLeft) return false
 
     await sockets.callPeer(peer, `/machines/${uid}/expect`, await callOptions())

@@ -51,10 +51,10 @@ export function waitForApp(session: Session, initial: App, goal: 'gone' | 'ready
     watch: (_, until) => pollApp(session, initial, until),
     standing(app) {
       if (goal === 'ready' && app.status?.phase === AppPhase.APP_PHASE_BLOCKED) {
-        return { summary: 'Blocked', troubles: [messageOf(app)] }
+        return { summary: 'Blocked', problems: [messageOf(app)] }
       }
 
-      return { summary: messageOf(app) || 'Progressing', troubles: [] }
+      return { summary: messageOf(app) || 'Progressing', problems: [] }
     },
   }
 

@@ -16,7 +16,7 @@ export const waitForScan = waiterFor({
   resource: 'BackupTarget',
   kind: backupTargetKind,
   isReady: ({ status }) => !status?.scanning,
-  standing: ({ status }) => ({ summary: status?.message || 'scanning', troubles: [] }),
+  standing: ({ status }) => ({ summary: status?.message || 'scanning', problems: [] }),
 })
 
 /** Prints a target, with `wait` after its running scan. FAILED_PRECONDITION if that fails. */

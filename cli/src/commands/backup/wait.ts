@@ -24,7 +24,7 @@ const waiter = waiterFor({
   },
   standing: (backup) => ({
     summary: [backupPhase(backup), backup.status?.message].filter(Boolean).join(': '),
-    troubles: [],
+    problems: [],
   }),
 })
 

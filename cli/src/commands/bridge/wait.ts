@@ -11,6 +11,6 @@ export const waitForBridge = waiterFor({
   standing(bridge) {
     const summary = bridgePhase(bridge)
     const why = bridge.status?.message || 'no reason given'
-    return { summary, troubles: summary === 'Failed' ? [`${summary}: ${why}`] : [] }
+    return { summary, problems: summary === 'Failed' ? [`${summary}: ${why}`] : [] }
   },
 })

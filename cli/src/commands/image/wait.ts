@@ -38,7 +38,7 @@ const waiter = waiterFor({
     const message = image.status?.message ?? ''
 
     // Errors that the node retries start with the URL.
-    const troubles = /^https?:/.test(message) ? [message] : []
-    return { summary: message === '' ? phase : `${phase}, ${message}`, troubles }
+    const problems = /^https?:/.test(message) ? [message] : []
+    return { summary: message === '' ? phase : `${phase}, ${message}`, problems }
   },
 })

@@ -38,7 +38,7 @@ export async function waitForOperation(session: Session, name: string): Promise<
     },
     standing: (item) => ({
       summary: `${operationPhase(item)} ${item.progressPercent}%: ${item.message}${adviceOf(item)}`,
-      troubles: [],
+      problems: [],
     }),
     verdict,
   }

@@ -15,6 +15,6 @@ export const waitForPool = waiterFor({
       .filter((message) => message !== '')
 
     const why = messages.join('; ') || 'no reason given'
-    return { summary, troubles: summary === 'Failed' ? [`${summary}: ${why}`] : [] }
+    return { summary, problems: summary === 'Failed' ? [`${summary}: ${why}`] : [] }
   },
 })

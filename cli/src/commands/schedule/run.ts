@@ -72,7 +72,7 @@ function waitForRun(session: Session, started: Schedule): Promise<Schedule> {
       summary: status?.currentRun
         ? `${runCounts(status.currentRun)} of ${status.sourceCount}`
         : 'finished',
-      troubles: failuresOf(status?.currentRun),
+      problems: failuresOf(status?.currentRun),
     }),
   })
 

@@ -19,7 +19,7 @@ export const waitForSnapshot = waiterFor({
     const failed = replicas.filter(({ phase }) => phase === SnapshotPhase.SNAPSHOT_PHASE_FAILED)
     return {
       summary: [snapshotPhase(status), each.join(', ')].filter((part) => part !== '').join(': '),
-      troubles: failed.map(
+      problems: failed.map(
         ({ node, message }) => `replica on ${node} is Failed: ${message || 'no reason given'}`,
       ),
     }

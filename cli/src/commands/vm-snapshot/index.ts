@@ -37,7 +37,7 @@ export const vmSnapshot = defineNoun(
       isReady: ({ status }) => status?.phase === SnapshotPhase.SNAPSHOT_PHASE_READY,
       standing: ({ status }) => ({
         summary: snapshotPhase(status),
-        troubles: status?.message ? [status.message] : [],
+        problems: status?.message ? [status.message] : [],
       }),
     }),
     manifest: {

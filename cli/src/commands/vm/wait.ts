@@ -38,7 +38,7 @@ function waitUntil(isReady: (vm: VirtualMachine) => boolean, state?: string) {
       const detail = state === 'running' && conditionMessage(vm, 'Ready')
       return {
         summary: detail ? `${vmPhase(vm)}: ${detail}` : vmPhase(vm),
-        troubles: [obstacleOf(vm) ?? '', message && `${name} says: ${message}`].filter(Boolean),
+        problems: [obstacleOf(vm) ?? '', message && `${name} says: ${message}`].filter(Boolean),
       }
     },
   })

@@ -80,7 +80,7 @@ function standing(volume: Volume): WaitStatus {
 
   return {
     summary: [volumePhase(volume), each.join(', ')].filter((part) => part !== '').join(': '),
-    troubles: replicas.filter(isBad).map((replica) => {
+    problems: replicas.filter(isBad).map((replica) => {
       const message = replica.message || 'no reason given'
       return `replica on ${replica.node} is ${replicaPhase(replica)}: ${message}`
     }),

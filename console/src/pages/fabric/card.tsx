@@ -56,7 +56,7 @@ function Name({ of: { host, isOnline, name } }: { readonly of: Attachment }) {
 
 function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly FabricLink[] }) {
   if (legs.length === 0) {
-    return of.trouble ? <span class="state bad">no link</span> : <span class="faint">–</span>
+    return of.problem ? <span class="state bad">no link</span> : <span class="faint">–</span>
   }
 
   return (
@@ -65,7 +65,7 @@ function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly F
         <LegText
           key={leg.link}
           of={leg}
-          isBad={of.isOnline && Boolean(leg.trouble ?? of.trouble)}
+          isBad={of.isOnline && Boolean(leg.problem ?? of.problem)}
         />
       ))}
     </>
@@ -73,12 +73,12 @@ function Cell({ legs, of }: { readonly of: Attachment; readonly legs: readonly F
 }
 
 function LegText({ isBad, of }: { readonly of: FabricLink; readonly isBad: boolean }) {
-  const { at, because, link, port, speedMbps, trouble } = of
+  const { at, because, link, port, speedMbps, problem } = of
   const known = [
     link,
     speedMbps && formatLinkSpeed(speedMbps),
     at && `to ${at} ${port}`,
-    trouble,
+    problem,
     because,
   ]
 
@@ -86,7 +86,7 @@ function LegText({ isBad, of }: { readonly of: FabricLink; readonly isBad: boole
     <span class={`leg state ${isBad ? 'bad' : 'ok'}`} title={known.filter(Boolean).join(', ')}>
       {isBad && <Glyph tone="bad" />}
       <span>
-        {trouble ?? port ?? 'not known'} <i>{link}</i>
+        {problem ?? port ?? 'not known'} <i>{link}</i>
       </span>
     </span>
   )

@@ -25,7 +25,7 @@ const pair = (name: string, ...switches: readonly [string, string]) =>
   node(name, link('a', switches[0]), link('b', switches[1]))
 
 it('has switches together that bonds share, in spite of a cable in a wrong one', () => {
-  const { groups, troubled, unknown } = buildFabric([
+  const { groups, withProblems, unknown } = buildFabric([
     pair('n10', 's1', 's2'),
     pair('n2', 's2', 's1'),
     pair('n3', 's3', 's4'),
@@ -45,7 +45,7 @@ it('has switches together that bonds share, in spite of a cable in a wrong one',
       ['n3', 'n4'],
     ],
   ])
-  expect([...troubled, ...unknown]).toEqual([])
+  expect([...withProblems, ...unknown]).toEqual([])
 })
 
 it.each([
@@ -53,14 +53,16 @@ it.each([
   ['administratively down', { adminUp: false }],
   ['it comes and goes', { carrier: undefined }],
   ['1 Gbit/s', { speedMbps: 1_000 }],
-] as const)('says of a leg: %s', (trouble, over) => {
+] as const)('says of a leg: %s', (problem, over) => {
   const second = { ...link('b', 's2'), ...over } as NetworkLink
-  const { troubled } = buildFabric([node('n1', link('a', 's1'), second)])
-  expect(troubled.map(({ legs }) => legs.map((leg) => leg.trouble))).toEqual([[undefined, trouble]])
+  const { withProblems } = buildFabric([node('n1', link('a', 's1'), second)])
+  expect(withProblems.map(({ legs }) => legs.map((leg) => leg.problem))).toEqual([
+    [undefined, problem],
+  ])
 })
 
 it('says that a bond hangs on one switch, and what nobody knows', () => {
-  const { groups, troubled, unknown } = buildFabric([
+  const { groups, withProblems, unknown } = buildFabric([
     pair('n1', 's1', 's1'),
     node('n2', link('a'), link('b')),
     // A port that is free, and one that is in no bond.
@@ -71,7 +73,7 @@ it('says that a bond hangs on one switch, and what nobody knows', () => {
     ),
   ])
 
-  expect(troubled.map(({ host: name, trouble }) => [name, trouble])).toEqual([
+  expect(withProblems.map(({ host: name, problem }) => [name, problem])).toEqual([
     ['n1', 'both links connect to s1'],
   ])
   expect(unknown.map(({ host: name }) => name)).toEqual(['n2'])
@@ -89,9 +91,9 @@ it('knows bonds of Open vSwitch, and tells no trouble of a host that is off', ()
   ]
 
   const off = { ...node('n1', ...links), isOnline: false }
-  const { groups, troubled } = buildFabric([off])
+  const { groups, withProblems } = buildFabric([off])
   expect(groups[0]?.attachments).toMatchObject([
-    { name: 'uplink', trouble: 'both links connect to s1', isOnline: false },
+    { name: 'uplink', problem: 'both links connect to s1', isOnline: false },
   ])
-  expect(troubled).toEqual([])
+  expect(withProblems).toEqual([])
 })

@@ -22,7 +22,7 @@ export interface FabricLink {
   readonly port?: string | undefined
   readonly speedMbps?: number | undefined
   /** What is wrong with it, in a word or two, and what more there is to say. */
-  readonly trouble?: string | undefined
+  readonly problem?: string | undefined
   readonly because?: string | undefined
 }
 
@@ -34,7 +34,7 @@ export interface Attachment {
   readonly name: string
   readonly legs: readonly FabricLink[]
   /** What is wrong with all of it. */
-  readonly trouble?: string | undefined
+  readonly problem?: string | undefined
 }
 
 /** Switches that share bonds, with what is plugged into them. */
@@ -49,7 +49,7 @@ export interface Fabric {
   /** Of which no switch is known. */
   readonly unknown: readonly Attachment[]
   /** Attachments with a problem, excluding offline nodes. */
-  readonly troubled: readonly Attachment[]
+  readonly withProblems: readonly Attachment[]
 }
 
 /** "25 Gbit/s", "100 Mbit/s". */
@@ -71,9 +71,9 @@ export function buildFabric(nodes: readonly WiredNode[]): Fabric {
       .map(([switches, attachments]) => ({ switches: switches!, attachments }))
       .sort((a, b) => byName(a.switches[0]!, b.switches[0]!)),
     unknown,
-    troubled: all.filter(
-      ({ isOnline, legs, trouble }) =>
-        isOnline && (trouble !== undefined || legs.some((leg) => leg.trouble !== undefined)),
+    withProblems: all.filter(
+      ({ isOnline, legs, problem }) =>
+        isOnline && (problem !== undefined || legs.some((leg) => leg.problem !== undefined)),
     ),
   }
 }
@@ -95,7 +95,7 @@ function attachmentsOf({ gaps, isOnline, links, name: host }: WiredNode): readon
     if (!isBond && !own[0]!.carrier && !own[0]!.neighbour) return []
 
     const legs = own.map((link) => legOf(link, own, gaps))
-    return { host, isOnline, name, legs, trouble: isBond ? onOneSwitch(legs) : undefined }
+    return { host, isOnline, name, legs, problem: isBond ? onOneSwitch(legs) : undefined }
   })
 }
 
@@ -118,15 +118,15 @@ function troubleOf(
   { adminUp, carrier, name, speedMbps }: NetworkLink,
   bond: readonly NetworkLink[],
   gaps: WiredNode['gaps'],
-): Pick<FabricLink, 'trouble' | 'because'> {
-  if (adminUp === false) return { trouble: 'administratively down' }
-  if (carrier === false) return { trouble: 'no carrier' }
-  if (carrier === undefined) return { trouble: gaps.get(`links[${name}].carrier`) }
+): Pick<FabricLink, 'problem' | 'because'> {
+  if (adminUp === false) return { problem: 'administratively down' }
+  if (carrier === false) return { problem: 'no carrier' }
+  if (carrier === undefined) return { problem: gaps.get(`links[${name}].carrier`) }
 
   const most = Math.max(...bond.map((other) => other.speedMbps ?? 0))
   if (speedMbps === undefined || speedMbps >= most) return {}
   return {
-    trouble: formatLinkSpeed(speedMbps),
+    problem: formatLinkSpeed(speedMbps),
     because: `another bond member runs at ${formatLinkSpeed(most)}`,
   }
 }

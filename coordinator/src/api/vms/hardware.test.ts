@@ -8,7 +8,7 @@ import {
   VM_TUNING,
 } from '@keelson/shared/node-items'
 import { beforeEach, describe, expect, it } from 'vitest'
-import { vmSpec } from '../../kinds/vms/vm/desired-item.ts'
+import { desiredVmSpec } from '../../kinds/vms/vm/desired-item.ts'
 import { liveMigrationTarget } from '../../kinds/vms/vm/migratability.ts'
 import { convergedReport, replicatingHello } from '../../testing/index.ts'
 import { type Cluster, startCluster } from '../tenancy/fixture.ts'
@@ -23,7 +23,7 @@ let cluster: Cluster
 
 const vm = (name: string): VirtualMachine => cluster.state.virtualMachines.get(name)!
 const item = (name: string): ItemSpec<'machine'> =>
-  vmSpec(cluster.state, vm(name), vm(name).status.node)
+  desiredVmSpec(cluster.state, vm(name), vm(name).status.node)
 
 const specOf = (compute: object, more: object): object => ({
   compute: { vcpus: 2, memoryBytes: GIB, ...compute },

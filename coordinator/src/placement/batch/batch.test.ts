@@ -105,10 +105,10 @@ test('a batch places at least one VM exactly when some VM would fit alone', () =
 test('equal seeds give equal batch placements, and the fleet is not modified', () => {
   for (const seed of SEEDS.slice(0, 50)) {
     const { fleet, requests } = randomCase(seed)
-    const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])
+    const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolProvisioned])
     const first = placeBatch(fleet, requests, { seed })
     expect(placeBatch(fleet, requests, { seed }), `seed ${seed}`).toEqual(first)
-    expect(JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])).toBe(before)
+    expect(JSON.stringify([...fleet.vms.values(), ...fleet.poolProvisioned])).toBe(before)
   }
 })
 

@@ -92,7 +92,7 @@ function findInfeasible(
     indexes.filter((index) => {
       if (!emptyWorkspace.place(index)) return true
 
-      emptyWorkspace.take(index)
+      emptyWorkspace.unplace(index)
       return false
     }),
   )
@@ -114,8 +114,8 @@ function improve(
   repairBatch(workspace, {
     attempts,
     random: createSeededRandom(seed).next,
-    hopeless: infeasible,
-    alike: false,
+    infeasible,
+    identical: false,
   })
 
   if (feasible.length > SMALL_BATCH || workspace.count === feasible.length) return
@@ -140,6 +140,6 @@ function improve(
 
 function removePlacements(workspace: BatchWorkspace, indexes: readonly number[]): void {
   for (const index of indexes) {
-    if (workspace.choices[index]) workspace.take(index)
+    if (workspace.choices[index]) workspace.unplace(index)
   }
 }

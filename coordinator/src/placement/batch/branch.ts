@@ -46,13 +46,13 @@ export function placeByBranching(
 
       const { node } = workspace.choices[index]!
       if (triedNodes.has(node)) {
-        workspace.take(index)
+        workspace.unplace(index)
         break
       }
 
       triedNodes.add(node)
       search(depth + 1, placedCount + 1)
-      workspace.take(index)
+      workspace.unplace(index)
       if (bestCount === indexes.length) return
 
       // The node is penalized, not forbidden, so that another is chosen if there is one.

@@ -22,17 +22,17 @@ export function createFailoverFlow(problem: PairProblem): FailoverFlow {
  * and nodes.
  */
 function assignGreedily(problem: PairProblem, plan: PairPlan): void {
-  const { covered, wanted } = plan
+  const { covered, runningByGroup } = plan
   for (let madeProgress = true; madeProgress; ) {
     madeProgress = false
 
     for (let group = 0; group < problem.groupCount; group++) {
-      if (covered[group]! >= wanted[group]!) continue
+      if (covered[group]! >= runningByGroup[group]!) continue
 
       const node = emptiestNode(problem, plan, group)
       if (node < 0) continue
 
-      plan.back(node, group, 1)
+      plan.addFailoverSlots(node, group, 1)
       madeProgress = true
     }
   }
@@ -40,13 +40,13 @@ function assignGreedily(problem: PairProblem, plan: PairPlan): void {
 
 /** Of the nodes that can cover one more VM, the one with most spare replica slots; -1 if none. */
 function emptiestNode(problem: PairProblem, plan: PairPlan, group: number): number {
-  const { groupCount, nodeCount, replicas, room: vmSlots } = problem
-  const { backups, held, running } = plan
+  const { groupCount, nodeCount, replicas, vmSlots } = problem
+  const { backups, slotsByNode, running } = plan
 
   let best = -1
   let mostSpare = 0
   for (let node = 0; node < nodeCount; node++) {
-    const spare = replicas[node]! - running[node]! - held[node]!
+    const spare = replicas[node]! - running[node]! - slotsByNode[node]!
     if (spare <= mostSpare) continue
 
     const cell = node * groupCount + group
@@ -66,12 +66,7 @@ const START = -1
  * Returns a function that gives one more VM a failover slot, by moving other slots along a shortest
  * augmenting path. The function returns false if there is no such path.
  */
-function createAugmenter({
-  groupCount,
-  nodeCount,
-  replicas,
-  room: vmSlots,
-}: PairProblem): Augmenter {
+function createAugmenter({ groupCount, nodeCount, replicas, vmSlots }: PairProblem): Augmenter {
   const nodeFrom = new Int32Array(nodeCount)
   const groupFrom = new Int32Array(groupCount)
   const queue = new Int32Array(groupCount)
@@ -80,13 +75,13 @@ function createAugmenter({
    * Searches breadth first, from the groups that lack failover slots through the groups whose slots
    * they could take. Returns the first node with a spare replica slot, or -1.
    */
-  function search({ backups, covered, held, running, wanted }: PairPlan): number {
+  function search({ backups, covered, slotsByNode, running, runningByGroup }: PairPlan): number {
     nodeFrom.fill(UNSEEN)
     groupFrom.fill(UNSEEN)
 
     let queueLength = 0
     for (let group = 0; group < groupCount; group++) {
-      if (covered[group]! >= wanted[group]!) continue
+      if (covered[group]! >= runningByGroup[group]!) continue
 
       groupFrom[group] = START
       queue[queueLength++] = group
@@ -100,7 +95,7 @@ function createAugmenter({
         if (backups[row + group]! + running[node]! >= vmSlots[row + group]!) continue
 
         nodeFrom[node] = group
-        if (held[node]! + running[node]! < replicas[node]!) return node
+        if (slotsByNode[node]! + running[node]! < replicas[node]!) return node
 
         for (let other = 0; other < groupCount; other++) {
           if (groupFrom[other]! !== UNSEEN || backups[row + other] === 0) continue
@@ -120,11 +115,11 @@ function createAugmenter({
 
     for (;;) {
       const group = nodeFrom[node]!
-      plan.back(node, group, 1)
+      plan.addFailoverSlots(node, group, 1)
       node = groupFrom[group]!
       if (node === START) return true
 
-      plan.back(node, group, -1)
+      plan.addFailoverSlots(node, group, -1)
     }
   }
 }

@@ -109,10 +109,10 @@ test('equal seeds give equal fills, and the fleet is not modified', () => {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)
     const request = randomRequest(chance, fleet, 'new')
-    const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])
+    const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolProvisioned])
     const first = fillIdentical(fleet, request, { seed })
     expect(fillIdentical(fleet, request, { seed }), `seed ${seed}`).toEqual(first)
-    expect(JSON.stringify([...fleet.vms.values(), ...fleet.poolPromised])).toBe(before)
+    expect(JSON.stringify([...fleet.vms.values(), ...fleet.poolProvisioned])).toBe(before)
   }
 })
 

@@ -171,6 +171,6 @@ function fillByRepair(
     if (workspace.choices.every((choice) => choice !== null)) workspace.add(request)
 
     const attempts = Math.ceil(Math.min(maxAttempts, ATTEMPTS_PER_COPY * (previousCount + 1)))
-    repairBatch(workspace, { attempts, random, alike: true })
+    repairBatch(workspace, { attempts, random, identical: true })
   }
 }

@@ -15,7 +15,7 @@ export interface NodeSubproblems {
   /** Covered VMs minus running VMs, by group: the slope of the bound. */
   readonly excess: Float64Array
   /** Solves the subproblem of each node, and returns an upper bound on their total earnings. */
-  open(): number
+  solve(): number
 }
 
 /** All prices start at zero. */
@@ -25,7 +25,7 @@ export function createNodeSubproblems({
   nodeCount,
   primaries,
   replicas,
-  room: vmSlots,
+  vmSlots,
 }: PairProblem): NodeSubproblems {
   const prices = new Float64Array(groupCount)
   const running = new Int32Array(nodeCount)
@@ -79,7 +79,7 @@ export function createNodeSubproblems({
     prices,
     running,
     excess,
-    open() {
+    solve() {
       groupsByPrice.sort((a, b) => prices[b]! - prices[a]!)
       excess.fill(0)
       let sum = toleranceMargin

@@ -31,12 +31,12 @@ function dominantShare(fleet: Fleet, { amounts, nodes, volumes }: VmRequest): nu
 }
 
 function spaceShare(
-  { poolCapacity, poolCount, poolPromised }: Fleet,
+  { poolCapacity, poolCount, poolProvisioned }: Fleet,
   { pools, replicas, sizeBytes }: VolumeRequest,
 ): number {
   let free = 0
   for (let pool = 0; pool < poolCount; pool++) {
-    if (pools?.[pool] !== 0) free += Math.max(0, poolCapacity[pool]! - poolPromised[pool]!)
+    if (pools?.[pool] !== 0) free += Math.max(0, poolCapacity[pool]! - poolProvisioned[pool]!)
   }
 
   return (replicas * sizeBytes) / free

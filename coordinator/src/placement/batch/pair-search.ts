@@ -37,7 +37,7 @@ export function searchPairs(
   { effort, start }: PairSearch,
 ): PairSearchResult {
   const prices = createLagrangianPrices(problem, random)
-  prices.level()
+  prices.findUniformPrice()
 
   const assignFailover = createFailoverFlow(problem)
   const plan = createPairPlan(problem)

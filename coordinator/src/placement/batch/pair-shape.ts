@@ -60,7 +60,7 @@ export function toPairProblem(
     }
   }
 
-  return { nodeCount, groupCount, groupOf, primaries, replicas, room: vmSlots }
+  return { nodeCount, groupCount, groupOf, primaries, replicas, vmSlots }
 }
 
 /**
@@ -178,7 +178,7 @@ function replicaSlotsInPool(
 ): number {
   if (pools?.[pool] === 0) return 0
 
-  const free = fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!
+  const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
   if (free < 0) return 0
   return sizeBytes > 0 ? Math.min(UNLIMITED, Math.floor(free / sizeBytes)) : UNLIMITED
 }

@@ -22,7 +22,7 @@ export interface PairProblem {
    * Maximum of a node's running VMs plus its failover slots for one group; at least `primaries`, or
    * 0 if the group may not fail over there. Indexed by `node * groupCount + group`.
    */
-  readonly room: Int32Array
+  readonly vmSlots: Int32Array
 }
 
 /** A mutable solution to a pair problem. */
@@ -34,13 +34,13 @@ export interface PairPlan {
   /** VMs with a failover slot, by the group of the node they run on. */
   readonly covered: Int32Array
   /** Failover slots, by node. */
-  readonly held: Int32Array
+  readonly slotsByNode: Int32Array
   /** Running VMs, by group. */
-  readonly wanted: Int32Array
+  readonly runningByGroup: Int32Array
   /** VMs with a failover slot. */
   readonly total: number
   /** Adds or removes a node's failover slots for a group, without checking capacity. */
-  back(node: number, group: number, delta: number): void
+  addFailoverSlots(node: number, group: number, delta: number): void
   /** Sets the number of VMs on a node; failover slots that no longer fit are dropped. */
   run(node: number, count: number): void
   /** Drops running VMs that have no failover slot. */
@@ -55,27 +55,27 @@ export function createPairPlan(problem: PairProblem): PairPlan {
   const running = new Int32Array(nodeCount)
   const backups = new Int32Array(nodeCount * groupCount)
   const covered = new Int32Array(groupCount)
-  const held = new Int32Array(nodeCount)
-  const wanted = new Int32Array(groupCount)
+  const slotsByNode = new Int32Array(nodeCount)
+  const runningByGroup = new Int32Array(groupCount)
   let total = 0
 
   const plan: PairPlan = {
     running,
     backups,
     covered,
-    held,
-    wanted,
+    slotsByNode,
+    runningByGroup,
     get total() {
       return total
     },
-    back(node, group, delta) {
+    addFailoverSlots(node, group, delta) {
       backups[node * groupCount + group]! += delta
       covered[group]! += delta
-      held[node]! += delta
+      slotsByNode[node]! += delta
       total += delta
     },
     run(node, count) {
-      wanted[groupOf[node]!]! += count - running[node]!
+      runningByGroup[groupOf[node]!]! += count - running[node]!
       running[node] = count
       dropSlotsOverCapacity(problem, plan, node)
       dropUnneededSlots(problem, plan, groupOf[node]!)
@@ -83,17 +83,17 @@ export function createPairPlan(problem: PairProblem): PairPlan {
     trim() {
       for (let node = 0; node < nodeCount; node++) {
         const group = groupOf[node]!
-        const surplus = Math.min(running[node]!, wanted[group]! - covered[group]!)
+        const surplus = Math.min(running[node]!, runningByGroup[group]! - covered[group]!)
         running[node]! -= surplus
-        wanted[group]! -= surplus
+        runningByGroup[group]! -= surplus
       }
     },
     copyFrom(other) {
       running.set(other.running)
       backups.set(other.backups)
       covered.set(other.covered)
-      held.set(other.held)
-      wanted.set(other.wanted)
+      slotsByNode.set(other.slotsByNode)
+      runningByGroup.set(other.runningByGroup)
       total = other.total
     },
   }
@@ -103,22 +103,22 @@ export function createPairPlan(problem: PairProblem): PairPlan {
 
 /** Drops the failover slots that exceed a node's capacity. */
 function dropSlotsOverCapacity(
-  { groupCount, replicas, room: vmSlots }: PairProblem,
+  { groupCount, replicas, vmSlots }: PairProblem,
   plan: PairPlan,
   node: number,
 ): void {
-  const { backups, held, running } = plan
+  const { backups, slotsByNode, running } = plan
   const row = node * groupCount
   for (let group = 0; group < groupCount; group++) {
     const excess = backups[row + group]! - Math.max(0, vmSlots[row + group]! - running[node]!)
-    if (excess > 0) plan.back(node, group, -excess)
+    if (excess > 0) plan.addFailoverSlots(node, group, -excess)
   }
 
   for (let group = 0; group < groupCount; group++) {
-    const excess = held[node]! + running[node]! - replicas[node]!
+    const excess = slotsByNode[node]! + running[node]! - replicas[node]!
     if (excess <= 0) return
 
-    plan.back(node, group, -Math.min(excess, backups[row + group]!))
+    plan.addFailoverSlots(node, group, -Math.min(excess, backups[row + group]!))
   }
 }
 
@@ -128,11 +128,11 @@ function dropUnneededSlots(
   plan: PairPlan,
   group: number,
 ): void {
-  const { backups, covered, wanted } = plan
+  const { backups, covered, runningByGroup } = plan
   for (let node = 0; node < nodeCount; node++) {
-    const excess = covered[group]! - wanted[group]!
+    const excess = covered[group]! - runningByGroup[group]!
     if (excess <= 0) return
 
-    plan.back(node, group, -Math.min(excess, backups[node * groupCount + group]!))
+    plan.addFailoverSlots(node, group, -Math.min(excess, backups[node * groupCount + group]!))
   }
 }

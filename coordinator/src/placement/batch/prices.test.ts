@@ -10,14 +10,14 @@ test('the Lagrangian bound equals the number of VMs that fit, and is not one too
     const primaries = groupOf.map((group) => (group === 3 ? 2 : 40 + chance.below(80)))
     const [nodeCount, groupCount] = [groupOf.length, 4]
     const replicas = new Int32Array(nodeCount).fill(2 ** 30)
-    const room = new Int32Array(nodeCount * groupCount).map((_, cell) => {
+    const vmSlots = new Int32Array(nodeCount * groupCount).map((_, cell) => {
       const node = Math.floor(cell / groupCount)
       return groupOf[node] === cell % groupCount ? 0 : primaries[node]!
     })
 
-    const problem = { nodeCount, groupCount, groupOf, primaries, replicas, room }
+    const problem = { nodeCount, groupCount, groupOf, primaries, replicas, vmSlots }
     const prices = createLagrangianPrices(problem, () => chance.below(1e6) / 1e6)
-    prices.level()
+    prices.findUniformPrice()
     prices.refine(100, 0)
 
     // Whichever group is lost, the others run all VMs.

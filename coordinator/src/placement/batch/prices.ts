@@ -24,7 +24,7 @@ export interface LagrangianPrices {
   /** A moving average of the VMs that each node would run, over recent evaluations. */
   readonly average: Float64Array
   /** Finds the best price that is the same for all groups. */
-  level(): void
+  findUniformPrice(): void
   /**
    * Optimizes the price of each group for about `evaluations` steps, or until the bound falls below
    * `target`.
@@ -60,7 +60,7 @@ export function createLagrangianPrices(
   let stepSize = INITIAL_STEP_SIZE
 
   function evaluate(): void {
-    const totalEarnings = subproblems.open()
+    const totalEarnings = subproblems.solve()
     for (let node = 0; node < nodeCount; node++) {
       average[node]! += (running[node]! - average[node]!) * SMOOTHING
     }
@@ -97,7 +97,7 @@ export function createLagrangianPrices(
     get bound() {
       return bound()
     },
-    level() {
+    findUniformPrice() {
       let low = 0
       let high = 1
       for (let round = 0; round < BISECTION_STEPS; round++) {

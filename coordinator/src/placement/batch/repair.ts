@@ -14,9 +14,9 @@ export interface RepairOptions {
   readonly attempts: number
   readonly random: () => number
   /** Indexes of requests that cannot fit and are not retried. */
-  readonly hopeless?: ReadonlySet<number>
+  readonly infeasible?: ReadonlySet<number>
   /** Whether all requests are identical, so that only the number of placed ones matters. */
-  readonly alike: boolean
+  readonly identical: boolean
 }
 
 /**
@@ -24,7 +24,7 @@ export interface RepairOptions {
  * requests never falls. Unless they are identical, no request is traded for a later one.
  */
 export function repairBatch(workspace: BatchWorkspace, options: RepairOptions): void {
-  const { attempts, hopeless: infeasible, random } = options
+  const { attempts, infeasible, random } = options
   for (let attempt = 0; attempt < attempts; attempt++) {
     const placed: number[] = []
     const unplaced: number[] = []
@@ -76,13 +76,13 @@ function nodesOf(
 function tryRearranging(
   workspace: BatchWorkspace,
   indexes: readonly number[],
-  { alike: identical, random }: RepairOptions,
+  { identical, random }: RepairOptions,
 ): void {
   const before = indexes.map((index) => workspace.choices[index] ?? null)
   const countBefore = workspace.count
   const nodeBias = new Float64Array(workspace.fleet.nodeCount).map(random)
   for (const index of indexes) {
-    if (workspace.choices[index]) workspace.take(index)
+    if (workspace.choices[index]) workspace.unplace(index)
   }
 
   for (const index of indexes) workspace.place(index, nodeBias)
@@ -93,7 +93,7 @@ function tryRearranging(
   }
 
   for (const index of indexes) {
-    if (workspace.choices[index]) workspace.take(index)
+    if (workspace.choices[index]) workspace.unplace(index)
   }
 
   for (const [row, index] of indexes.entries()) {

@@ -24,7 +24,7 @@ export interface BatchWorkspace {
   /** Applies a placement without checking that it fits. */
   put(index: number, choice: PlacementChoice): void
   /** Undoes the placement of a request. */
-  take(index: number): void
+  unplace(index: number): void
 }
 
 /** How a workspace chooses placements. */
@@ -99,7 +99,7 @@ export function createBatchWorkspace(
       put(index, choice)
       return true
     },
-    take(index) {
+    unplace(index) {
       const { name, volumes } = requests[index]!
       fleet.removeVm(name)
       for (const volume of volumes) fleet.removeVolume(volume.name)

@@ -106,7 +106,7 @@ const HUGE = 2 ** 40
 function replicaSlotsByNode(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): number[] {
   const slots = new Array<number>(fleet.nodeCount).fill(0)
   for (let pool = 0; pool < fleet.poolCount; pool++) {
-    const free = fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!
+    const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
     if (pools?.[pool] === 0 || free < 0) continue
 
     slots[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
@@ -151,7 +151,7 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
   let free = 0
   for (let pool = 0; pool < fleet.poolCount; pool++) {
     if (volumes.some(({ pools }) => pools?.[pool] !== 0)) {
-      free += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!)
+      free += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!)
     }
   }
 
@@ -202,7 +202,7 @@ function pairBound(
   if (!problem) return Infinity
 
   const prices = createLagrangianPrices(problem, createSeededRandom(1).next)
-  prices.level()
+  prices.findUniformPrice()
 
   const cells = problem.nodeCount * problem.groupCount
   prices.refine(Math.min(MAX_REFINEMENTS, Math.floor((effort * MAX_CELLS) / cells)), 0)

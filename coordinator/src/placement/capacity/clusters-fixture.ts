@@ -120,7 +120,7 @@ function placeRandomVms(fleet: Fleet, random: () => number, bytes: number): void
         memory!.capacity[failoverNode]! &&
       cpu!.used[node]! + request.amounts[1]!.amount <= cpu!.capacity[node]! &&
       [node, failoverNode].every(
-        (pool) => fleet.poolPromised[pool]! + sizeBytes <= fleet.poolCapacity[pool]!,
+        (pool) => fleet.poolProvisioned[pool]! + sizeBytes <= fleet.poolCapacity[pool]!,
       )
     if (!fits) continue
 

@@ -55,7 +55,7 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
   const weights = completeWeights(weightOverrides)
   const scales = getResourceScales(fleet)
   const poolScale = getPoolScale(fleet)
-  const { poolCapacity, poolNode, poolPromised } = fleet
+  const { poolCapacity, poolNode, poolProvisioned } = fleet
   const preferenceCost = createPreferenceCost(weights.preference)
 
   return {
@@ -74,7 +74,7 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
     },
     replica({ pools: usable, preference, sizeBytes }, pool) {
       if (usable?.[pool] === 0) return Infinity
-      if (poolPromised[pool]! + sizeBytes > poolCapacity[pool]!) return Infinity
+      if (poolProvisioned[pool]! + sizeBytes > poolCapacity[pool]!) return Infinity
 
       const cost =
         weights.space * spaceCost(fleet, poolScale, sizeBytes, pool) +
@@ -92,7 +92,7 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
 
         const scale = scales[column]!
         const utilization = utilizationAfterAdding(scale, failoverNode, added)
-        const share = added / scale.usual
+        const share = added / scale.typical
         cost +=
           weights.reserve * share +
           weights.standby * weights.scarcity * share * utilization +
@@ -151,7 +151,8 @@ function scarcityCost(
   let sum = 0
   for (let i = 0; i < amounts.length; i++) {
     const { amount, column } = amounts[i]!
-    sum += (amount / scales[column]!.usual) * utilizationAfterAdding(scales[column]!, node, amount)
+    sum +=
+      (amount / scales[column]!.typical) * utilizationAfterAdding(scales[column]!, node, amount)
   }
 
   return sum
@@ -200,20 +201,20 @@ function strandedPoolCost(
   amounts: readonly Amount[],
   node: number,
 ): number {
-  const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
+  const { poolCapacity, poolProvisioned, poolRows, poolStarts } = fleet
   let blocked = 0
   for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
     const pool = poolRows[offset]!
     if (rarity[pool] === 0 || !(poolCapacity[pool]! > 0)) continue
 
-    blocked += rarity[pool]! * Math.max(0, 1 - poolPromised[pool]! / poolCapacity[pool]!)
+    blocked += rarity[pool]! * Math.max(0, 1 - poolProvisioned[pool]! / poolCapacity[pool]!)
   }
 
   if (blocked === 0) return 0
 
   let share = 0
   for (let i = 0; i < amounts.length; i++) {
-    share += amounts[i]!.amount / scales[amounts[i]!.column]!.usual
+    share += amounts[i]!.amount / scales[amounts[i]!.column]!.typical
   }
 
   return share * blocked
@@ -221,12 +222,12 @@ function strandedPoolCost(
 
 /** A replica's share of a typical pool, at a price that rises with the pool's utilization. */
 function spaceCost(
-  { poolCapacity, poolPromised }: Fleet,
-  { usual: typicalBytes }: PoolScale,
+  { poolCapacity, poolProvisioned }: Fleet,
+  { typical: typicalBytes }: PoolScale,
   sizeBytes: number,
   pool: number,
 ): number {
-  const utilization = (poolPromised[pool]! + sizeBytes) / poolCapacity[pool]!
+  const utilization = (poolProvisioned[pool]! + sizeBytes) / poolCapacity[pool]!
   return (sizeBytes / typicalBytes) * Math.sqrt(utilization)
 }
 
@@ -240,23 +241,23 @@ const MAX_MEMORY_TO_SPACE_RATIO = 4
  */
 function strandedMemoryCost(
   fleet: Fleet,
-  { usual: typicalBytes }: PoolScale,
+  { typical: typicalBytes }: PoolScale,
   memory: ResourceScale,
   sizeBytes: number,
   pool: number,
 ): number {
   if (!(sizeBytes > 0)) return 0
 
-  const { poolCapacity, poolPromised, poolRows, poolStarts } = fleet
+  const { poolCapacity, poolProvisioned, poolRows, poolStarts } = fleet
   const node = fleet.poolNode[pool]!
 
   let freeBytes = 0
   for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
-    freeBytes += poolCapacity[poolRows[offset]!]! - poolPromised[poolRows[offset]!]!
+    freeBytes += poolCapacity[poolRows[offset]!]! - poolProvisioned[poolRows[offset]!]!
   }
 
   const share = sizeBytes / typicalBytes
-  const freeMemoryShare = Math.max(0, freeCapacity(memory, node)) / memory.usual
+  const freeMemoryShare = Math.max(0, freeCapacity(memory, node)) / memory.typical
   return (
     share *
     Math.min(MAX_MEMORY_TO_SPACE_RATIO, freeMemoryShare / Math.max(share, freeBytes / typicalBytes))

@@ -153,7 +153,7 @@ function brokenPools(
   request: Pick<VmRequest, 'volumes'>,
   pools: readonly (readonly number[])[],
 ): string | undefined {
-  const provisioned = fleet.poolPromised.slice()
+  const provisioned = fleet.poolProvisioned.slice()
   for (const [index, volume] of request.volumes.entries()) {
     const rows = pools[index]!
     const nodes = rows.map((pool) => fleet.poolNode[pool]!)

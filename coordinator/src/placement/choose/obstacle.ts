@@ -143,12 +143,12 @@ function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
  * The space shortage that rules out a pool, or null. A disallowed pool counts as having no space.
  */
 export function volumeObstacle(
-  { poolCapacity, poolPromised }: Fleet,
+  { poolCapacity, poolProvisioned }: Fleet,
   request: VolumeRequest,
   pool: number,
 ): CapacityObstacle | null {
   if (request.pools?.[pool] === 0) return { rule: 'space', needs: request.sizeBytes, has: 0 }
 
-  const has = Math.max(0, poolCapacity[pool]! - poolPromised[pool]!)
+  const has = Math.max(0, poolCapacity[pool]! - poolProvisioned[pool]!)
   return request.sizeBytes <= has ? null : { rule: 'space', needs: request.sizeBytes, has }
 }

@@ -72,7 +72,7 @@ interface Partners {
 function viewOf(contents: ViewContents): VolumeView {
   const { nodes, pools, request, soft, spread } = contents
   const { replicas } = request
-  const { rules, sortCount: classCount, sorts: classOf } = spread
+  const { rules, classCount, classOf } = spread
   const shortlist = createShortlist(nodes, spread, replicas)
   const chosen = new Int32Array(replicas)
   const found = new Int32Array(replicas)
@@ -215,7 +215,7 @@ function spreadPenalty(
  */
 function createShortlist(
   nodes: Ranking,
-  { quota, sortCount: classCount, sorts: classOf }: SpreadRules,
+  { quota, classCount, classOf }: SpreadRules,
   replicas: number,
 ): { begin(): void; at(nextRank: number): number } {
   const rows: number[] = []

@@ -11,7 +11,7 @@ export interface ResourceScale {
   /** Zeros if no failover capacity is reserved. */
   readonly reserve: Float64Array
   /** Capacity of a typical node that has the resource. */
-  readonly usual: number
+  readonly typical: number
   /** The largest capacity, if headroom for large VMs is valued; otherwise 0. */
   readonly largest: number
   /** Fraction of nodes that lack the resource. */
@@ -38,12 +38,12 @@ function createResourceScales(fleet: Fleet): readonly ResourceScale[] {
   const scales = scalesOf(fleet)
   return fleet.columns.map(({ capacity, reserve: failover, used }, column) => {
     const reserve = failover?.byNode ?? new Float64Array(fleet.nodeCount)
-    const { largest, rarity, usual } = scales[column]!
-    return { capacity, used, reserve, usual, largest, rarity }
+    const { largest, rarity, typical } = scales[column]!
+    return { capacity, used, reserve, typical, largest, rarity }
   })
 }
 
-type Scale = Pick<ResourceScale, 'usual' | 'largest' | 'rarity'>
+type Scale = Pick<ResourceScale, 'typical' | 'largest' | 'rarity'>
 
 const declaredScales = new WeakMap<Fleet['nodes'], Map<string, Scale>>()
 
@@ -69,7 +69,7 @@ function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boole
   // Every node has a link: an unreported speed does not change the node's value.
   const canBeRare = nodes.length > 0 && !name.startsWith(LINK_COLUMN)
   return {
-    usual: meanOf(capacities),
+    typical: meanOf(capacities),
     largest: countsFragmentation
       ? capacities.reduce((largest, capacity) => Math.max(largest, capacity), 0)
       : 0,
@@ -80,7 +80,7 @@ function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boole
 /** The pools of a fleet, ready for pricing. */
 export interface PoolScale {
   /** The mean capacity of a pool, in bytes. */
-  readonly usual: number
+  readonly typical: number
   /** Fraction of nodes without a pool of the same type, by pool row. */
   readonly rarity: Float64Array
 }
@@ -92,7 +92,7 @@ export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
   let scale = poolScales.get(pools)
   if (scale === undefined) {
     const bytes = pools.map(({ capacityBytes }) => capacityBytes).filter((capacity) => capacity > 0)
-    scale = { usual: meanOf(bytes), rarity: poolRarity(pools, nodeCount) }
+    scale = { typical: meanOf(bytes), rarity: poolRarity(pools, nodeCount) }
     poolScales.set(pools, scale)
   }
 

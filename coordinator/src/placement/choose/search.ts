@@ -180,7 +180,7 @@ function bestChoiceOnNode(search: Search, node: number, limit: number): Placemen
   if (minCost === Infinity) return null
 
   const domain = fleet.lossDomains[node]!
-  const equivalenceKey = `${domain},${shape.volumes.map(({ spread }) => spread.sorts[node])}`
+  const equivalenceKey = `${domain},${shape.volumes.map(({ spread }) => spread.classOf[node])}`
   if (search.hopeless.has(equivalenceKey)) return null
 
   const { splits: splitsBefore } = search.budget
@@ -304,14 +304,15 @@ function placeVolume(
 
 /** A pool that cannot hold all the replicas assigned to it; -1 if there is none. */
 function overfullPool(
-  { poolCapacity, poolPromised }: Fleet,
+  { poolCapacity, poolProvisioned }: Fleet,
   views: readonly VolumeView[],
   pools: readonly (readonly number[])[],
 ): number {
   const bytesByPool = new Map<number, number>()
   for (const [index, rows] of pools.entries()) {
     for (const pool of rows) {
-      const sum = (bytesByPool.get(pool) ?? poolPromised[pool]!) + views[index]!.request.sizeBytes
+      const sum =
+        (bytesByPool.get(pool) ?? poolProvisioned[pool]!) + views[index]!.request.sizeBytes
       if (sum > poolCapacity[pool]!) return pool
 
       bytesByPool.set(pool, sum)

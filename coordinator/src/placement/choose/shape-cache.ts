@@ -30,7 +30,7 @@ export interface PricedShape {
 interface VmPart {
   readonly running: Float64Array
   /** Cost of its failover capacity, if its domain has no other failover load. */
-  readonly keeping: Float64Array
+  readonly failoverCosts: Float64Array
   refresh(): void
 }
 
@@ -58,7 +58,7 @@ function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
     }
   })
 
-  return { running: runningCosts, keeping: failoverCosts, refresh }
+  return { running: runningCosts, failoverCosts, refresh }
 }
 
 function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): VolumePart {
@@ -138,7 +138,10 @@ function createShape(
   }
 
   const primaryTerms = [vm.running, ...replicaCosts]
-  const failoverTerms = failoverNeedsReplicas ? [vm.keeping, ...replicaCosts] : [vm.keeping]
+  const failoverTerms = failoverNeedsReplicas
+    ? [vm.failoverCosts, ...replicaCosts]
+    : [vm.failoverCosts]
+
   const refresh = createIncrementalUpdater(fleet, (changed) => {
     update(together, primaryTerms, changed)
     if (needsFailover) update(failoverNodes, failoverTerms, changed)
@@ -151,7 +154,7 @@ function createShape(
 function hasSpaceForAll(fleet: Fleet, volumes: readonly VolumeRequest[], node: number): boolean {
   let freeBytes = 0
   for (const pool of fleet.poolsOf(node)) {
-    freeBytes += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolPromised[pool]!)
+    freeBytes += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!)
   }
 
   let neededBytes = 0

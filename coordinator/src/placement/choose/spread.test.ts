@@ -47,14 +47,14 @@ describe('spread rules', () => {
     ],
   ] as const)('%s', (_, rules, sorts, kept) => {
     const prepared = createSpreadRules(rules, 3, 6)
-    expect([...prepared.sorts]).toEqual(sorts)
+    expect([...prepared.classOf]).toEqual(sorts)
     expect(prepared.rules.length).toBe(kept)
-    expect(prepared.sortCount).toBe(new Set(sorts.filter((sort) => sort >= 0)).size)
+    expect(prepared.classCount).toBe(new Set(sorts.filter((sort) => sort >= 0)).size)
   })
 
   it('do not constrain a single replica', () => {
     const prepared = createSpreadRules([rule(rack, 'Different')], 1, 6)
     expect(prepared.rules).toEqual([])
-    expect([...prepared.sorts]).toEqual([0, 0, 0, 0, 0, 0])
+    expect([...prepared.classOf]).toEqual([0, 0, 0, 0, 0, 0])
   })
 })

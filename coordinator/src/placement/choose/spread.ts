@@ -11,8 +11,8 @@ export interface SpreadRules {
    * Each node's class: nodes of one class share their domains under every rule. -1 for nodes that
    * lack a label that a rule requires.
    */
-  readonly sorts: Int32Array
-  readonly sortCount: number
+  readonly classOf: Int32Array
+  readonly classCount: number
   /** Maximum replicas on nodes of one class. */
   readonly quota: number
 }
@@ -35,13 +35,13 @@ export function createSpreadRules(
   }
 
   if (rules.length === applicable.length) {
-    return { rules, sorts: classOf, sortCount: classCount, quota }
+    return { rules, classOf, classCount, quota }
   }
 
   // Fewer rules give coarser classes. Nodes that a dropped rule excluded stay excluded.
   const coarse = classOf.map((nodeClass) => Math.min(nodeClass, 0))
   for (const rule of rules) classCount = splitClasses(coarse, rule)
-  return { rules, sorts: coarse, sortCount: classCount, quota }
+  return { rules, classOf: coarse, classCount, quota }
 }
 
 /** Splits the node classes in place by the domains of one more rule; returns the class count. */

@@ -33,7 +33,7 @@ export interface CandidateEvaluator {
   /** Empty if the candidates are nodes. */
   pool(row: number): string
   /** For each candidate the index of the step it fails first; -1 if it passes all. */
-  stages(): Int32Array
+  failedSteps(): Int32Array
   /** The first capacity check that a candidate fails; null if it fits. */
   obstacle(row: number): CapacityObstacle | null
   /**
@@ -51,7 +51,7 @@ export interface CandidateEvaluator {
 /** Evaluates the pools for a volume. */
 export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): CandidateEvaluator {
   const { mask, policy, preferences, request, rules } = volume
-  const { poolCapacity, poolNode, poolPromised } = fleet
+  const { poolCapacity, poolNode, poolProvisioned } = fleet
   const unmasked = { ...request, pools: undefined }
   let costs: Costs | undefined
   const steps = [...rules.map(({ name }) => name), 'space']
@@ -63,19 +63,19 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
     nodeOf: (row) => poolNode[row]!,
     node: (row) => fleet.nodes[poolNode[row]!]!.name,
     pool: (row) => fleet.pools[row]!.name,
-    stages() {
+    failedSteps() {
       const stages = new Int32Array(fleet.poolCount)
       const { sizeBytes } = request
       for (let row = 0; row < stages.length; row++) {
         const rule = mask.failed[row]! - 1
-        const full = rule < 0 && poolPromised[row]! + sizeBytes > poolCapacity[row]!
+        const full = rule < 0 && poolProvisioned[row]! + sizeBytes > poolCapacity[row]!
         stages[row] = full ? rules.length : rule
       }
 
       return stages
     },
     obstacle: (row) => volumeObstacle(fleet, unmasked, row),
-    missing: (row) => request.sizeBytes - (poolCapacity[row]! - poolPromised[row]!),
+    missing: (row) => request.sizeBytes - (poolCapacity[row]! - poolProvisioned[row]!),
     reason(row, step) {
       if (step < rules.length) return rules[step]!.check(row)
 
@@ -114,7 +114,7 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
     nodeOf: (row) => row,
     node: (row) => fleet.nodes[row]!.name,
     pool: () => '',
-    stages() {
+    failedSteps() {
       const stages = new Int32Array(fleet.nodeCount)
       const withoutFailover: VmRequest = { ...request, failoverMode: 'None' }
       const hasFailoverNode = createFailoverCheck(fleet, request)

@@ -56,7 +56,7 @@ export function buildPlacementReport(
   const { chosen, parts } = frame
   const placeable = chosen.length > 0
   const detailed = options.explain || !placeable
-  const failedSteps = evaluator.stages()
+  const failedSteps = evaluator.failedSteps()
   const closest = detailed ? closestRejected(evaluator, failedSteps) : -1
 
   return {

@@ -92,13 +92,13 @@ function findOtherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool
   if (!record) return -1
 
   const { request } = compileVolume(view, record.meta, demandOfVolume(record))
-  const { poolCapacity, poolNode, poolPromised } = fleet
+  const { poolCapacity, poolNode, poolProvisioned } = fleet
   const otherReplicaNodes = placed.pools.filter((row) => row !== pool).map((row) => poolNode[row]!)
 
   for (let row = 0; row < fleet.poolCount; row++) {
     const node = poolNode[row]!
     if (row === pool || request.pools?.[row] === 0 || otherReplicaNodes.includes(node)) continue
-    if (poolPromised[row]! + placed.sizeBytes > poolCapacity[row]!) continue
+    if (poolProvisioned[row]! + placed.sizeBytes > poolCapacity[row]!) continue
     if (satisfiesSpread(request, [...otherReplicaNodes, node])) return row
   }
 

@@ -90,7 +90,7 @@ function suggestFix(
   vm: CompiledVm,
   evaluator: CandidateEvaluator,
 ): string {
-  const failedSteps = evaluator.stages()
+  const failedSteps = evaluator.failedSteps()
   const row = closestRejected(evaluator, failedSteps)
   if (row < 0) return ''
 

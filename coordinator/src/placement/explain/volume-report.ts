@@ -59,7 +59,7 @@ function describeShortage(
 
   const nodes = new Set<number>()
   for (let row = 0; row < fleet.poolCount; row++) {
-    const free = fleet.poolCapacity[row]! - fleet.poolPromised[row]!
+    const free = fleet.poolCapacity[row]! - fleet.poolProvisioned[row]!
     if (request.pools?.[row] !== 0 && free >= request.sizeBytes) nodes.add(fleet.poolNode[row]!)
   }
 
@@ -113,7 +113,7 @@ function suggestFix(
 ): string {
   if (evaluator.rowCount === 0) return 'create a pool: keelson pool create NAME --node NODE …'
 
-  const failedSteps = evaluator.stages()
+  const failedSteps = evaluator.failedSteps()
   const row = closestRejected(evaluator, failedSteps)
   const poolFix =
     row >= 0 ? suggestPoolFix(view, fleet, volume, evaluator, row, failedSteps[row]!) : ''
@@ -152,13 +152,13 @@ function suggestSpaceFix(
   evaluator: CandidateEvaluator,
   row: number,
 ): string {
-  for (const candidate of similarlyRejected(evaluator, evaluator.stages(), row)) {
+  for (const candidate of similarlyRejected(evaluator, evaluator.failedSteps(), row)) {
     const move = volumeToMove(view, fleet, volume, candidate, evaluator.missing(candidate))
     if (move !== '') return move
   }
 
   const trial = fleet.clone()
-  trial.setPoolCapacity(row, fleet.poolPromised[row]! + volume.request.sizeBytes)
+  trial.setPoolCapacity(row, fleet.poolProvisioned[row]! + volume.request.sizeBytes)
   if (!volumeFits(trial, volume, volume.request)) return ''
 
   const missing = formatSize(evaluator.missing(row))

@@ -18,12 +18,12 @@ const OPTIONS = {
 }
 
 /** Everything that is counted, to compare. */
-function countsOf({ columns, nodeCount, poolPromised }: Fleet) {
+function countsOf({ columns, nodeCount, poolProvisioned }: Fleet) {
   return {
     used: columns.map(({ used }) => [...used]),
     reserve: columns.map(({ reserve }) => (reserve ? [...reserve.byNode] : [])),
     inbound: Array.from({ length: nodeCount }, (_, row) => [...columns[0]!.reserve!.toNode(row)]),
-    poolPromised: [...poolPromised],
+    poolProvisioned: [...poolProvisioned],
   }
 }
 
@@ -54,7 +54,7 @@ describe('a fleet', () => {
     put(fleet, 'm2', 0, 3, 5)
     fleet.putVolume({ name: 'v', sizeBytes: 7, pools: [0, 2], pinned: false })
     fleet.putVolume({ name: 'v', sizeBytes: 9, pools: [1, 2], pinned: false })
-    expect(countsOf(fleet)).toMatchObject({ poolPromised: [0, 9, 9] })
+    expect(countsOf(fleet)).toMatchObject({ poolProvisioned: [0, 9, 9] })
     expect(fleet.columns[0]!.reserve!.byNode[3]).toBe(25)
     for (const name of ['m1', 'm2', 'nobody']) fleet.removeVm(name)
     fleet.removeVolume('v')

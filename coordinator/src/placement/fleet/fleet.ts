@@ -107,7 +107,7 @@ export interface Fleet {
   /** Maximum provisioned bytes, by pool row. */
   readonly poolCapacity: Float64Array
   /** Currently provisioned bytes, by pool row. */
-  readonly poolPromised: Float64Array
+  readonly poolProvisioned: Float64Array
   /** The rows of a node's pools. */
   poolsOf(node: number): readonly number[]
   /**
@@ -171,7 +171,7 @@ export function createFleet(options: FleetOptions): Fleet {
     options,
     columns,
     poolCapacity: new Float64Array(options.pools.map(({ capacityBytes }) => capacityBytes)),
-    poolPromised: new Float64Array(options.pools.length),
+    poolProvisioned: new Float64Array(options.pools.length),
     vms: createNameMap(),
     volumes: createNameMap(),
     nodeVersion: new Uint32Array(nodeCount),
@@ -183,14 +183,14 @@ interface Contents {
   readonly options: FleetOptions
   readonly columns: readonly Column[]
   readonly poolCapacity: Float64Array
-  readonly poolPromised: Float64Array
+  readonly poolProvisioned: Float64Array
   readonly vms: NameMap<PlacedVm>
   readonly volumes: NameMap<PlacedVolume>
   readonly nodeVersion: Uint32Array
 }
 
 function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)): Fleet {
-  const { options, columns, nodeVersion, poolCapacity, poolPromised } = contents
+  const { options, columns, nodeVersion, poolCapacity, poolProvisioned } = contents
   let { vms, volumes } = contents
   const { nodes, pools } = options
   const { domains, nodeRows, lossDomains, poolNode, poolRows, poolsByNode, poolStarts } = layout
@@ -217,7 +217,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
 
   function accountVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
     for (const row of rows) {
-      poolPromised[row]! += sign * sizeBytes
+      poolProvisioned[row]! += sign * sizeBytes
       markChanged(poolNode[row]!)
     }
   }
@@ -233,7 +233,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
     pools,
     poolNode,
     poolCapacity,
-    poolPromised,
+    poolProvisioned,
     poolsOf: (node) => poolsByNode[node]!,
     poolRows,
     poolStarts,
@@ -276,7 +276,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
       vms = from.vms.copy((vm) => remapVm(vm, rows))
       volumes = from.volumes.copy((volume) => remapVolume(volume, rows))
       Object.assign(fleet, { vms, volumes })
-      copyRemapped(from.poolPromised, poolPromised, rows.pools)
+      copyRemapped(from.poolProvisioned, poolProvisioned, rows.pools)
 
       for (const [column, { used }] of columns.entries()) {
         copyRemapped(from.columns[column]!.used, used, rows.nodes)
@@ -303,7 +303,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
             reserve: column.reserve?.clone(),
           })),
           poolCapacity: poolCapacity.slice(),
-          poolPromised: poolPromised.slice(),
+          poolProvisioned: poolProvisioned.slice(),
           vms: vms.copy(),
           volumes: volumes.copy(),
           nodeVersion: nodeVersion.slice(),

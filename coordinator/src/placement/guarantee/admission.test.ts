@@ -179,8 +179,8 @@ describe('assigning failover nodes', () => {
     putVm(fleet, 'short', 14, 'n2', { failoverNode: 'n5' })
     putVm(fleet, 'there', 4, 'n5', { failoverNode: 'n2' })
 
-    const gone = Uint8Array.from(SIX, ([name]) => Number(name === 'n4'))
-    const { assigned, impossible } = assignFailoverNodes(fleet, { ...createTestRules(), gone })
+    const offline = Uint8Array.from(SIX, ([name]) => Number(name === 'n4'))
+    const { assigned, impossible } = assignFailoverNodes(fleet, { ...createTestRules(), offline })
     expect([assigned.map(({ vm: name }) => name).sort(), impossible]).toEqual([
       ['away', 'short', 'there'],
       [],

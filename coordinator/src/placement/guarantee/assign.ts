@@ -31,7 +31,7 @@ const MAX_REASSIGNED_DOMAINS = 16
  */
 export function assignFailoverNodes(fleet: Fleet, rules: PlacedRules): FailoverAssignments {
   const trial = fleet.clone()
-  const lost = rules.gone ?? new Uint8Array(fleet.nodeCount)
+  const lost = rules.offline ?? new Uint8Array(fleet.nodeCount)
   const lacking = vmsLackingFailoverNode(trial, rules)
   for (const vm of lacking) trial.putVm({ ...vm, failoverNode: -1 })
 
@@ -108,7 +108,7 @@ export function isAllowedFailoverNode(
 ): boolean {
   const { nodes, failoverMode: mode } = rules.vm(vm.name)
   if (lossDomains[failoverNode] === lossDomains[vm.node]) return false
-  if (rules.gone?.[failoverNode] === 1 || !maskAllows(nodes, failoverNode)) return false
+  if (rules.offline?.[failoverNode] === 1 || !maskAllows(nodes, failoverNode)) return false
   if (mode !== 'Replica') return true
   return vm.volumes.every((name) => {
     const pools = volumes.get(name)?.pools

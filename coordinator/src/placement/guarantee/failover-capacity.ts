@@ -15,11 +15,11 @@ import { whyImpossible } from './shortages.ts'
 
 /** The new nodes of the VMs, and the capacity that remains. */
 export interface FailoverPlacement {
-  readonly refit: RepackResult
+  readonly packing: RepackResult
   /** A node's free capacity in a counted column once all the VMs are placed. */
   free(node: number, index: number): number
   /** The remaining capacity of all nodes; undefined if every VM fits on its failover node. */
-  readonly room: FreeCapacity | undefined
+  readonly freeCapacity: FreeCapacity | undefined
   /** Why no assignment can fit all the VMs; null if they fit or it is unknown. */
   readonly proof: string | null
 }
@@ -41,15 +41,15 @@ export function findFailoverCapacity(
   const { nodes, others } = placeOnFailoverNodes(freeCapacity, displacedVms)
   const rest = repackVms(freeCapacity, others)
   const incremental = { ...rest, nodes: new Map([...nodes, ...rest.nodes]) }
-  if (rest.left.length === 0) return toFailoverPlacement(freeCapacity, incremental, null)
+  if (rest.unplaced.length === 0) return toFailoverPlacement(freeCapacity, incremental, null)
 
   const freshCapacity = capacityAfterLoss(fleet, lost, columns)
   const proof = whyImpossible(fleet, freshCapacity, displacedVms)
   const repacked = repackVms(freshCapacity, displacedVms)
-  if (repacked.left.length === 0) return toFailoverPlacement(freshCapacity, repacked, null)
+  if (repacked.unplaced.length === 0) return toFailoverPlacement(freshCapacity, repacked, null)
 
   const finalProof = proof ?? (repacked.exhausted ? 'the search was exhaustive' : null)
-  const repackIsBetter = repacked.left.length < rest.left.length
+  const repackIsBetter = repacked.unplaced.length < rest.unplaced.length
   return repackIsBetter
     ? toFailoverPlacement(freshCapacity, repacked, finalProof)
     : toFailoverPlacement(freeCapacity, incremental, finalProof)
@@ -61,8 +61,8 @@ function toFailoverPlacement(
   proof: string | null,
 ): FailoverPlacement {
   return {
-    refit: result,
-    room: freeCapacity,
+    packing: result,
+    freeCapacity,
     proof,
     free: (node, index) => freeCapacity.free[index]![node]!,
   }
@@ -98,11 +98,16 @@ function tryFailoverNodesOnly(
     }
   }
 
-  return { refit: { nodes, left: [], exhausted: false }, free, room: undefined, proof: null }
+  return {
+    packing: { nodes, unplaced: [], exhausted: false },
+    free,
+    freeCapacity: undefined,
+    proof: null,
+  }
 }
 
 /** Whether the VM's rules let it start on a node, ignoring capacity. */
-function mayStart({ mask, near: dataNodes }: DisplacedVm, node: number): boolean {
+function mayStart({ mask, dataNodes }: DisplacedVm, node: number): boolean {
   return node >= 0 && maskAllows(mask, node) && (dataNodes?.includes(node) ?? true)
 }
 

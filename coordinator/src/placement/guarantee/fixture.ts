@@ -68,7 +68,7 @@ export function createTestRules({
   volumes?: Readonly<Record<string, Partial<VolumeRules>>>
 } = {}): PlacedRules {
   return {
-    gone: undefined,
+    offline: undefined,
     vm: (name) => ({
       nodes: undefined,
       locality: 'Ignored',
@@ -77,7 +77,7 @@ export function createTestRules({
       ...vms[name],
     }),
     votes: (name) => ({ tiebreakers: [], stale: [], ...volumes[name] }),
-    room: (name) => ({ pools: undefined, spread: [], ...volumes[name] }),
+    replicaConstraints: (name) => ({ pools: undefined, spread: [], ...volumes[name] }),
     votesOn: () => Object.keys(volumes),
   }
 }

@@ -47,8 +47,8 @@ export function evaluateLoss(
 ): LossVerdict {
   const volumes = evaluateVolumes(fleet, rules, loss, lost)
   const vms = classifyVms(fleet, rules, loss, lost)
-  const failover = findFailoverCapacity(fleet, vms.homeless, lost)
-  const stopped = failover.refit.left.map(
+  const failover = findFailoverCapacity(fleet, vms.displacedVms, lost)
+  const stopped = failover.packing.unplaced.map(
     (displaced): Impact => ({
       subject: `vm/${displaced.vm.name}`,
       kind: 'Stops',
@@ -57,11 +57,11 @@ export function evaluateLoss(
   )
 
   const breaks = [...volumes.breaks, ...vms.cutOff, ...stopped]
-  const shortages = failover.room
-    ? computeShortages(fleet, failover.room, failover.refit.left, '')
+  const shortages = failover.freeCapacity
+    ? computeShortages(fleet, failover.freeCapacity, failover.packing.unplaced, '')
     : []
 
-  const outcome = { fleet, loss, volumes, vms, found: failover, breaks, shortages }
+  const outcome = { fleet, loss, volumes, vms, failover, breaks, shortages }
 
   return {
     holds: breaks.length === 0,
@@ -69,18 +69,18 @@ export function evaluateLoss(
     summary: breaks.length === 0 ? describeSurvival(outcome) : describeFailure(outcome),
     breaks,
     shortages,
-    restarts: failover.refit.nodes,
+    restarts: failover.packing.nodes,
   }
 }
 
 /** A mask of these nodes and those that are already offline. */
 export function lostNodeMask(
   { nodeCount }: Fleet,
-  { gone }: PlacedRules,
+  { offline }: PlacedRules,
   nodes: readonly number[],
 ): Uint8Array {
   const lost = new Uint8Array(nodeCount)
-  if (gone) lost.set(gone)
+  if (offline) lost.set(offline)
 
   for (const node of nodes) lost[node] = 1
   return lost
@@ -105,7 +105,7 @@ function evaluateVolumes(
 
     const votes = rules.votes(volume.name)
     const alreadyUnusable =
-      rules.gone && !evaluateVolumeSurvival(fleet, volume, votes, rules.gone).usable
+      rules.offline && !evaluateVolumeSurvival(fleet, volume, votes, rules.offline).usable
     if (alreadyUnusable) continue
 
     const survival = evaluateVolumeSurvival(fleet, volume, votes, lost)
@@ -139,7 +139,7 @@ export function describeVolumeLoss({ pools }: PlacedVolume, survival: VolumeSurv
 
 interface AffectedVms {
   /** VMs that must restart on another node. */
-  readonly homeless: readonly DisplacedVm[]
+  readonly displacedVms: readonly DisplacedVm[]
   /** VMs that need a replicated volume that is also lost. */
   readonly cutOff: readonly Impact[]
   /** The number of VMs that no guarantee covers, or that lose a volume's only replica. */
@@ -157,7 +157,7 @@ function classifyVms(
   const cutOff: Impact[] = []
   let uncovered = 0
   for (const vm of vms) {
-    if (rules.gone?.[vm.node] === 1) continue
+    if (rules.offline?.[vm.node] === 1) continue
 
     const vmRules = rules.vm(vm.name)
     const volumes = vm.volumes.flatMap((name) => fleet.volumes.get(name) ?? [])
@@ -178,14 +178,14 @@ function classifyVms(
       displacedVms.push({
         vm,
         needs: vmResourceNeeds(vm, columns),
-        near: survivingDataNodes(fleet, rules, vm, lost),
+        dataNodes: survivingDataNodes(fleet, rules, vm, lost),
         mask: vmRules.nodes,
         priority: vmRules.priority,
       })
     }
   }
 
-  return { homeless: displacedVms, cutOff, uncovered }
+  return { displacedVms, cutOff, uncovered }
 }
 
 /**
@@ -215,14 +215,14 @@ interface LossOutcome {
   readonly loss: NodeSetLoss
   readonly volumes: VolumeVerdicts
   readonly vms: AffectedVms
-  readonly found: FailoverPlacement
+  readonly failover: FailoverPlacement
   readonly breaks: readonly Impact[]
   readonly shortages: readonly Shortage[]
 }
 
-function describeSurvival({ fleet, found: failover, loss, vms, volumes }: LossOutcome): string {
+function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome): string {
   const parts: string[] = []
-  const { size } = failover.refit.nodes
+  const { size } = failover.packing.nodes
   if (size > 0) {
     const vmsStart = size === 1 ? '1 VM starts' : `all ${size} VMs start`
     parts.push(`${vmsStart} again, ${describeFullestNode(fleet, failover)}`)
@@ -237,7 +237,10 @@ function describeSurvival({ fleet, found: failover, loss, vms, volumes }: LossOu
 }
 
 /** Of the nodes that receive VMs, the one with the smallest free share. */
-function describeFullestNode(fleet: Fleet, { free, refit: { nodes } }: FailoverPlacement): string {
+function describeFullestNode(
+  fleet: Fleet,
+  { free, packing: { nodes } }: FailoverPlacement,
+): string {
   const columns = countedColumns(fleet)
   let fullest = { node: -1, index: 0, share: Infinity }
   for (const node of new Set(nodes.values())) {
@@ -255,18 +258,11 @@ function describeFullestNode(fleet: Fleet, { free, refit: { nodes } }: FailoverP
   return `the fullest node ${fleet.nodes[fullest.node]!.name} with ${spare} to spare`
 }
 
-function describeFailure({
-  breaks,
-  found: failover,
-  loss,
-  vms,
-  shortages,
-  volumes,
-}: LossOutcome): string {
+function describeFailure({ breaks, failover, loss, vms, shortages, volumes }: LossOutcome): string {
   const parts: string[] = []
-  const { left: unplaced } = failover.refit
+  const { unplaced } = failover.packing
   if (unplaced.length > 0) {
-    const total = vms.homeless.length
+    const total = vms.displacedVms.length
     const amounts = shortages.map(({ missing, resource }) => formatShortage(resource, missing))
     const shortfall = amounts.length > 0 ? `: ${amounts.join(' and ')} short` : ''
     const proof = failover.proof

@@ -21,7 +21,7 @@ export interface DisplacedVm {
   /** The VM's demand, by position in `FreeCapacity.columns`. */
   readonly needs: readonly number[]
   /** The node rows with the VM's data, if it requires local replicas. The mask applies as well. */
-  readonly near: readonly number[] | undefined
+  readonly dataNodes: readonly number[] | undefined
   readonly mask: Uint8Array | undefined
   readonly priority: number
 }
@@ -30,7 +30,7 @@ export interface RepackResult {
   /** Node row by VM name. */
   readonly nodes: ReadonlyMap<string, number>
   /** The VMs that did not fit. */
-  readonly left: readonly DisplacedVm[]
+  readonly unplaced: readonly DisplacedVm[]
   /** Whether an exhaustive search proved that the VMs cannot all fit. */
   readonly exhausted: boolean
 }
@@ -104,13 +104,13 @@ export function repackVms(freeCapacity: FreeCapacity, vms: readonly DisplacedVm[
   const scale = freeCapacity.free.map(largestOf)
   const bySize = [...vms].sort((a, b) => sizeOf(b, scale) - sizeOf(a, scale))
   const greedy = placeByBestFit(freeCapacity, bySize, scale)
-  if (greedy.left.length === 0) return { ...greedy, exhausted: false }
+  if (greedy.unplaced.length === 0) return { ...greedy, exhausted: false }
 
   undoPlacements(freeCapacity, vms, greedy.nodes)
 
   if (vms.length <= MAX_EXHAUSTIVE_VMS) {
     const { exhausted, nodes } = searchExhaustively(freeCapacity, bySize)
-    if (nodes) return { nodes, left: [], exhausted: false }
+    if (nodes) return { nodes, unplaced: [], exhausted: false }
     return { ...placeByBestFit(freeCapacity, byPriority(bySize), scale), exhausted }
   }
 
@@ -153,14 +153,14 @@ function placeByBestFit(
   freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
   scale: readonly number[],
-): Pick<RepackResult, 'nodes' | 'left'> {
+): Pick<RepackResult, 'nodes' | 'unplaced'> {
   const nodes = new Map<string, number>()
   const unplaced: DisplacedVm[] = []
-  let previous: { homeless: DisplacedVm; node: number } | undefined
+  let previous: { displaced: DisplacedVm; node: number } | undefined
   for (const displaced of vms) {
     // The best-fit node only gets tighter, so it is also the best for the next identical VM.
     const previousNode =
-      previous && areInterchangeable(previous.homeless, displaced) ? previous.node : -1
+      previous && areInterchangeable(previous.displaced, displaced) ? previous.node : -1
 
     const fits = previousNode >= 0 && hasCapacity(freeCapacity, previousNode, displaced.needs)
     const node = fits ? previousNode : bestFitNode(freeCapacity, displaced, scale)
@@ -169,15 +169,15 @@ function placeByBestFit(
     } else {
       nodes.set(displaced.vm.name, node)
       takeCapacity(freeCapacity, node, displaced.needs, 1)
-      previous = { homeless: displaced, node }
+      previous = { displaced, node }
     }
   }
 
-  return { nodes, left: unplaced }
+  return { nodes, unplaced }
 }
 
 function areInterchangeable(a: DisplacedVm, b: DisplacedVm): boolean {
-  if (a.mask !== b.mask || a.near || b.near) return false
+  if (a.mask !== b.mask || a.dataNodes || b.dataNodes) return false
   return a.needs.every((need, index) => need === b.needs[index])
 }
 
@@ -202,7 +202,7 @@ function bestFitNode(
     leastSpare = spare
   }
 
-  const rows = displaced.near ?? (displaced.mask && allowedRows(displaced.mask))
+  const rows = displaced.dataNodes ?? (displaced.mask && allowedRows(displaced.mask))
   if (rows) {
     for (const node of rows) consider(node)
   } else {
@@ -219,7 +219,7 @@ function searchExhaustively(
 ): { nodes: Map<string, number> | undefined; exhausted: boolean } {
   const nodes = new Map<string, number>()
   const constrained = vms.filter(
-    ({ mask, near: dataNodes }) => mask !== undefined || dataNodes !== undefined,
+    ({ mask, dataNodes }) => mask !== undefined || dataNodes !== undefined,
   )
 
   const unconstrained = constrained.length === 0
@@ -231,7 +231,7 @@ function searchExhaustively(
   function placeFrom(index: number): boolean {
     if (index === vms.length) return true
 
-    const { vm, mask, near: dataNodes, needs } = vms[index]!
+    const { vm, mask, dataNodes, needs } = vms[index]!
     const tried = new Set<string>()
     for (const node of dataNodes ?? (mask && allowedRows(mask)) ?? allNodes) {
       if (--stepsLeft < 0) return false

@@ -9,7 +9,7 @@ import { allowedRows, maskAllows, type PlacedRules, rowsIn } from './rules.ts'
 export function whyCannotRestart(
   fleet: Fleet,
   rules: PlacedRules,
-  { vm, mask, near: dataNodes }: Pick<DisplacedVm, 'vm' | 'mask' | 'near'>,
+  { vm, mask, dataNodes }: Pick<DisplacedVm, 'vm' | 'mask' | 'dataNodes'>,
   lost: Uint8Array,
 ): string {
   const survives = (node: number) => lost[node] !== 1

@@ -39,11 +39,11 @@ export interface ReplicaConstraints {
 /** The rules of all placed VMs and volumes, by name. */
 export interface PlacedRules {
   /** 1 for every node row that is offline; undefined if none is. */
-  readonly gone: Uint8Array | undefined
+  readonly offline: Uint8Array | undefined
   vm(name: string): VmRules
   votes(name: string): VolumeVotes
   /** Where a volume's replicas may be placed. More expensive to call than `votes`. */
-  room(name: string): ReplicaConstraints
+  replicaConstraints(name: string): ReplicaConstraints
   /** Volume names that include every volume with a tiebreaker on the node. */
   votesOn(node: number): Iterable<string>
 }

@@ -64,7 +64,7 @@ function totalFree({ closed, free }: FreeCapacity, index: number, size: number):
 /** Whether any of a VM's candidate nodes matches. Builds no list, since there may be very many. */
 function someCandidate(
   { closed }: FreeCapacity,
-  { mask, near: dataNodes }: DisplacedVm,
+  { mask, dataNodes }: DisplacedVm,
   matches: (node: number) => boolean,
 ): boolean {
   const rows = dataNodes ?? (mask && allowedRows(mask))

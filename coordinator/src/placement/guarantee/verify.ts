@@ -58,7 +58,7 @@ export function verifyLoss(
 
     for (const node of loss.nodes) mask[node] = 1
     const verdict = evaluateLoss(fleet, rules, loss, mask)
-    for (const node of loss.nodes) mask[node] = rules.gone?.[node] ?? 0
+    for (const node of loss.nodes) mask[node] = rules.offline?.[node] ?? 0
 
     return { ...verdict, domains: lost.map(({ value }) => value) }
   })

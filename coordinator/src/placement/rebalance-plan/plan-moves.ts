@@ -204,12 +204,12 @@ function describeMove(
   }
 }
 
-function storageShare({ poolCapacity, poolPromised, poolsOf }: Fleet): (node: number) => number {
+function storageShare({ poolCapacity, poolProvisioned, poolsOf }: Fleet): (node: number) => number {
   return (node) => {
     const sum = (bytesByPool: Float64Array) =>
       poolsOf(node).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
 
-    return sum(poolPromised) / sum(poolCapacity)
+    return sum(poolProvisioned) / sum(poolCapacity)
   }
 }
 

@@ -35,8 +35,8 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
     const ownRelations = relations.get(affinitySubjectId(workload)) ?? []
     const terms = ownRelations.map((relation) => relationPenalty(view, fleet, relation))
 
-    for (const { keeps, weight } of taintPreferences(view, tolerations)) {
-      terms.push((node) => weight * (1 - keeps(node)))
+    for (const { satisfaction, weight } of taintPreferences(view, tolerations)) {
+      terms.push((node) => weight * (1 - satisfaction(node)))
     }
 
     return (node) => terms.reduce((sum, term) => sum + term(node), 0)

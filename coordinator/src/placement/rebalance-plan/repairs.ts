@@ -73,7 +73,12 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
         .map((pool) => poolNode[pool]!)
 
       const { tiebreakers } = rules.votes(meta.name)
-      const toPool = finder.find(volume, rules.room(meta.name), otherReplicaNodes, tiebreakers)
+      const toPool = finder.find(
+        volume,
+        rules.replicaConstraints(meta.name),
+        otherReplicaNodes,
+        tiebreakers,
+      )
       if (toPool < 0 || participating[poolNode[toPool]!] !== 1) continue
 
       const pools = volume.pools.map((pool) => (pool === fromPool ? toPool : pool))

@@ -19,14 +19,14 @@ export interface AllowedPlacements {
   /** Whether the unit has a VM or volume that is not pinned. */
   movable(unit: MoveUnit): boolean
   /** Nodes with a replica. */
-  sources(placement: UnitPlacement): readonly number[]
+  replicaNodes(placement: UnitPlacement): readonly number[]
   /** Whether a node has a replica. */
-  stands(placement: UnitPlacement, node: number): boolean
+  hasReplicaOn(placement: UnitPlacement, node: number): boolean
   /**
    * The replicas after moving those on `from` to `to`: for all of a VM's volumes if they belong
    * together, otherwise only for the given volume. Undefined if a rule forbids it.
    */
-  switched(
+  relocateReplicas(
     unit: MoveUnit,
     pools: UnitPlacement['pools'],
     move: ReplicaRelocation,
@@ -42,7 +42,7 @@ export interface AllowedPlacements {
    * The allowed pairs of node and failover node for a VM that is now at `placement`, once its
    * replicas are in `pools`.
    */
-  seats(
+  vmNodePairs(
     unit: MoveUnit,
     placement: UnitPlacement,
     pools: UnitPlacement['pools'],
@@ -110,7 +110,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       .filter((node) => others.every((rows) => rows.some((pool) => poolNode[pool] === node)))
   }
 
-  function seats(
+  function vmNodePairs(
     unit: MoveUnit,
     placement: UnitPlacement,
     pools: UnitPlacement['pools'],
@@ -211,7 +211,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     return replicaNodes
   }
 
-  function switched(
+  function relocateReplicas(
     unit: MoveUnit,
     pools: UnitPlacement['pools'],
     { from, to, volume }: ReplicaRelocation,
@@ -292,9 +292,10 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     movable: ({ vm, volumes }) =>
       volumes.some(({ pinned }) => !pinned) || (vm !== undefined && !vm.pinned),
     allows,
-    sources,
-    stands: ({ pools }, node) => pools.some((rows) => rows.some((pool) => poolNode[pool] === node)),
-    switched,
-    seats,
+    replicaNodes: sources,
+    hasReplicaOn: ({ pools }, node) =>
+      pools.some((rows) => rows.some((pool) => poolNode[pool] === node)),
+    relocateReplicas,
+    vmNodePairs,
   }
 }

@@ -50,23 +50,23 @@ export function anneal(
   maxProbes: number,
   random: SeededRandom,
 ): void {
-  const { board, budgetBytes, price } = search
-  const initialProbes = board.probes()
-  let score = board.score()
+  const { searchState, budgetBytes, price } = search
+  const initialProbes = searchState.probes()
+  let score = searchState.score()
   let bytes = movable.reduce(
-    (sum, unit) => sum + bytesToCopy(search, unit, board.places[unit.row]!),
+    (sum, unit) => sum + bytesToCopy(search, unit, searchState.places[unit.row]!),
     0,
   )
   const scale = Math.abs(score)
   let cost = movable.reduce(
-    (sum, unit) => sum + moveCostBytes(search, unit, board.places[unit.row]!),
+    (sum, unit) => sum + moveCostBytes(search, unit, searchState.places[unit.row]!),
     0,
   )
-  let bestState = { total: score + price * cost, places: [...board.places] }
+  let bestState = { total: score + price * cost, places: [...searchState.places] }
   let temperature = 0
 
   function costDeltaOf(unit: MoveUnit, place: UnitPlacement): CostDelta {
-    const current = board.places[unit.row]!
+    const current = searchState.places[unit.row]!
     return {
       bytes: bytesToCopy(search, unit, place) - bytesToCopy(search, unit, current),
       cost: moveCostBytes(search, unit, place) - moveCostBytes(search, unit, current),
@@ -81,7 +81,7 @@ export function anneal(
   ): Candidate | undefined {
     let best: Candidate | undefined
     for (const place of placements) {
-      const after = board.probe(place)
+      const after = searchState.probe(place)
       if (after === Number.POSITIVE_INFINITY) continue
 
       const change = costDeltaOf(unit, place)
@@ -111,16 +111,16 @@ export function anneal(
   }
 
   function tryStep(unit: MoveUnit, targets: readonly UnitPlacement[]): void {
-    const from = board.places[unit.row]!
-    board.lift(unit)
+    const from = searchState.places[unit.row]!
+    searchState.lift(unit)
 
     const singleMove = bestCandidate(unit, targets, NO_COST)
-    if (!singleMove) return board.put(from)
+    if (!singleMove) return searchState.put(from)
     if (accepts(singleMove)) return commit(singleMove)
 
     // The move alone was rejected, so try a swap with a unit that moves in the opposite direction.
     const reverseDirection = findMoveDirection(search, singleMove.place, from)
-    if (!reverseDirection) return board.put(from)
+    if (!reverseDirection) return searchState.put(from)
 
     search.put(unit, singleMove.place)
 
@@ -129,19 +129,19 @@ export function anneal(
       const partner = findSwapPartner(search, reverseDirection, unit, movable, random)
       if (!partner) break
 
-      board.lift(partner.unit)
+      searchState.lift(partner.unit)
 
       const swap = bestCandidate(partner.unit, partner.places, singleMove.change)
-      board.put(board.places[partner.unit.row]!)
+      searchState.put(searchState.places[partner.unit.row]!)
       if (swap && (!bestSwap || swap.loss < bestSwap.loss)) bestSwap = swap
     }
 
     if (bestSwap && accepts(bestSwap)) {
-      board.lift(bestSwap.unit)
+      searchState.lift(bestSwap.unit)
       return commit(bestSwap)
     }
 
-    board.lift(unit)
+    searchState.lift(unit)
     search.put(unit, from)
   }
 
@@ -155,10 +155,10 @@ export function anneal(
     const targets = randomTargets(search, unit, random)
     if (targets.length > 0) tryStep(unit, targets)
 
-    usedProbes = board.probes() - initialProbes
+    usedProbes = searchState.probes() - initialProbes
 
     const total = score + price * cost
-    if (total < bestState.total) bestState = { total, places: [...board.places] }
+    if (total < bestState.total) bestState = { total, places: [...searchState.places] }
   }
 
   applyUnitPlacements(search, bestState.places)
@@ -166,14 +166,14 @@ export function anneal(
 
 /** Moves every unit to the placement that is listed for its row. */
 export function applyUnitPlacements(
-  { board, put, units }: RebalanceSearch,
+  { searchState, put, units }: RebalanceSearch,
   placements: readonly UnitPlacement[],
 ): void {
   for (const unit of units) {
     const place = placements[unit.row]!
-    if (board.places[unit.row] === place) continue
+    if (searchState.places[unit.row] === place) continue
 
-    board.lift(unit)
+    searchState.lift(unit)
     put(unit, place)
   }
 }

@@ -11,7 +11,7 @@ import type { MoveUnit } from './units.ts'
 export interface LoadsAfterChange {
   used(column: number, slot: number): number
   /** The amount reserved for failover. */
-  kept(column: number, slot: number): number
+  failoverReserve(column: number, slot: number): number
   /** Provisioned bytes in the node's pools. */
   bytes(slot: number): number
 }
@@ -22,7 +22,7 @@ export interface Counters {
   /** Each term's divisor, by node row. */
   readonly totals: readonly Float64Array[]
   addVm(touched: TouchedNodeCounts, slot: number, unit: number, sign: number): void
-  addStandby(touched: TouchedNodeCounts, slot: number, sign: number): void
+  addFailoverReservation(touched: TouchedNodeCounts, slot: number, sign: number): void
   addBytes(touched: TouchedNodeCounts, slot: number, bytes: number): void
   /** Fills in the values that are not sums: failover reserves and remaining capacity. */
   finish(touched: TouchedNodeCounts, after: LoadsAfterChange): void
@@ -38,7 +38,7 @@ interface TermCounter {
   readonly byFailoverNode: number
   /** The contribution of a provisioned byte. */
   readonly byByte: number
-  readonly room: ((slot: number, node: number, after: LoadsAfterChange) => number) | undefined
+  readonly spareVms: ((slot: number, node: number, after: LoadsAfterChange) => number) | undefined
 }
 
 /** Creates counters that start from the fleet's current placements. */
@@ -61,7 +61,7 @@ export function createCounters(
         if (byVm) counts[termIndex * MAX_TOUCHED_NODES + slot]! += sign * byVm[unit]!
       }
     },
-    addStandby({ counts }, slot, sign) {
+    addFailoverReservation({ counts }, slot, sign) {
       for (let termIndex = 0; termIndex < termCounters.length; termIndex++) {
         counts[termIndex * MAX_TOUCHED_NODES + slot]! +=
           sign * termCounters[termIndex]!.byFailoverNode
@@ -74,11 +74,11 @@ export function createCounters(
     },
     finish({ count, counts, nodes }, after) {
       for (const termIndex of nonAdditiveTerms) {
-        const { column, room } = termCounters[termIndex]!
+        const { column, spareVms } = termCounters[termIndex]!
         for (let slot = 0; slot < count; slot++) {
-          counts[termIndex * MAX_TOUCHED_NODES + slot] = room
-            ? room(slot, nodes[slot]!, after)
-            : after.kept(column, slot)
+          counts[termIndex * MAX_TOUCHED_NODES + slot] = spareVms
+            ? spareVms(slot, nodes[slot]!, after)
+            : after.failoverReserve(column, slot)
         }
       }
     },
@@ -92,7 +92,7 @@ function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measur
     byVm: undefined,
     byFailoverNode: 0,
     byByte: 0,
-    room: undefined,
+    spareVms: undefined,
   }
 
   const perVm = (count: (unit: MoveUnit) => number) =>
@@ -116,7 +116,7 @@ function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measur
       return { ...counter, byVm: perVm(({ vm }) => byVm.get(vm!.name) ?? 0) }
     }
     case 'room':
-      return { ...counter, room: spareVmCounter(fleet, measure.needs) }
+      return { ...counter, spareVms: spareVmCounter(fleet, measure.needs) }
   }
 }
 
@@ -133,7 +133,7 @@ export function unitResourceAmount({ vm }: MoveUnit, column: number): number {
 function spareVmCounter(
   fleet: Fleet,
   { amounts, storageBytes }: ReferenceVmSize,
-): NonNullable<TermCounter['room']> {
+): NonNullable<TermCounter['spareVms']> {
   const needs = Object.entries(amounts).map(
     ([name, amount]) => [fleet.columnRow(name), amount] as const,
   )
@@ -146,7 +146,7 @@ function spareVmCounter(
 
     for (const [column, amount] of needs) {
       const capacity = fleet.columns[column]!.capacity[node]!
-      const free = capacity - after.used(column, slot) - after.kept(column, slot)
+      const free = capacity - after.used(column, slot) - after.failoverReserve(column, slot)
       fittingVms = Math.min(fittingVms, free / amount)
     }
 
@@ -191,19 +191,19 @@ function initialCounts(
     for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * counter.byByte
   }
 
-  const { columns, poolNode, poolPromised } = fleet
+  const { columns, poolNode, poolProvisioned } = fleet
   const bytes = new Float64Array(fleet.nodeCount)
-  for (const [pool, node] of poolNode.entries()) bytes[node]! += poolPromised[pool]!
+  for (const [pool, node] of poolNode.entries()) bytes[node]! += poolProvisioned[pool]!
 
   const after: LoadsAfterChange = {
     used: (column, node) => columns[column]!.used[node]!,
-    kept: (column, node) => columns[column]!.reserve?.byNode[node] ?? 0,
+    failoverReserve: (column, node) => columns[column]!.reserve?.byNode[node] ?? 0,
     bytes: (node) => bytes[node]!,
   }
 
   for (let node = 0; node < counts.length; node++) {
-    if (counter.room) counts[node] = counter.room(node, node, after)
-    else if (counter.of === 'reserve') counts[node] = after.kept(counter.column, node)
+    if (counter.spareVms) counts[node] = counter.spareVms(node, node, after)
+    else if (counter.of === 'reserve') counts[node] = after.failoverReserve(counter.column, node)
   }
 
   return counts

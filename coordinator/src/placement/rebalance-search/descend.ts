@@ -21,56 +21,56 @@ export function runGreedyDescent(
   movable: readonly MoveUnit[],
   maxProbes: number,
 ): void {
-  const { board } = search
-  const probeLimit = board.probes() + maxProbes
+  const { searchState } = search
+  const probeLimit = searchState.probes() + maxProbes
   const queue = createLazyQueue((unit) => bestStep(search, unit))
   let spentBytes = movable.reduce(
-    (sum, unit) => sum + bytesToCopy(search, unit, board.places[unit.row]!),
+    (sum, unit) => sum + bytesToCopy(search, unit, searchState.places[unit.row]!),
     0,
   )
-  for (let moved = true; moved && board.probes() < probeLimit; ) {
+  for (let moved = true; moved && searchState.probes() < probeLimit; ) {
     moved = false
 
     for (const unit of movable) {
-      if (board.probes() >= probeLimit) break
+      if (searchState.probes() >= probeLimit) break
 
-      queue.ask(unit)
+      queue.refresh(unit)
     }
 
     for (
       let candidate = queue.take();
-      candidate && board.probes() < probeLimit;
+      candidate && searchState.probes() < probeLimit;
       candidate = queue.take()
     ) {
       const { place, unit } = candidate
       const extraBytes =
-        bytesToCopy(search, unit, place) - bytesToCopy(search, unit, board.places[unit.row]!)
+        bytesToCopy(search, unit, place) - bytesToCopy(search, unit, searchState.places[unit.row]!)
       if (extraBytes > 0 && spentBytes + extraBytes > search.budgetBytes) continue
 
-      board.lift(unit)
+      searchState.lift(unit)
       search.put(unit, place)
       spentBytes += extraBytes
       moved = true
-      queue.moved()
-      queue.ask(unit)
+      queue.invalidate()
+      queue.refresh(unit)
     }
   }
 }
 
 function bestStep(search: RebalanceSearch, unit: MoveUnit): MoveCandidate | undefined {
-  const { board, price } = search
-  const current = board.places[unit.row]!
+  const { searchState, price } = search
+  const current = searchState.places[unit.row]!
   const targets = oneStepTargets(search, unit, current)
   if (targets.length === 0) return undefined
 
-  const currentScore = board.score()
+  const currentScore = searchState.score()
   const currentBytes = bytesToCopy(search, unit, current)
   let best: UnitPlacement | undefined
   let bestRank = 0
-  board.lift(unit)
+  searchState.lift(unit)
 
   for (const placement of targets) {
-    const gain = currentScore - board.probe(placement)
+    const gain = currentScore - searchState.probe(placement)
     const extraBytes = bytesToCopy(search, unit, placement) - currentBytes
     if (gain - price * extraBytes < SMALLEST_GAIN) continue
 
@@ -81,6 +81,6 @@ function bestStep(search: RebalanceSearch, unit: MoveUnit): MoveCandidate | unde
     bestRank = rank
   }
 
-  board.put(current)
+  searchState.put(current)
   return best && { unit, place: best, rank: bestRank }
 }

@@ -15,15 +15,15 @@ export interface MoveCandidate {
 /** A priority queue with at most one candidate move per unit. */
 export interface LazyQueue {
   /** Computes a unit's best move, if any, and replaces the unit's previous candidate with it. */
-  ask(unit: MoveUnit): void
+  refresh(unit: MoveUnit): void
   /** Marks all candidates as stale after a move. Each is recomputed when it reaches the top. */
-  moved(): void
+  invalidate(): void
   /** Removes and returns the best candidate; undefined if there is none. */
   take(): MoveCandidate | undefined
 }
 
 interface Entry {
-  readonly offer: MoveCandidate
+  readonly candidate: MoveCandidate
   readonly version: number
 }
 
@@ -39,43 +39,43 @@ export function createLazyQueue(
   const latest = new Map<MoveUnit, MoveCandidate>()
   let version = 0
 
-  function ask(unit: MoveUnit): void {
-    const offer = bestMoveOf(unit)
+  function refresh(unit: MoveUnit): void {
+    const candidate = bestMoveOf(unit)
     latest.delete(unit)
-    if (!offer) return
+    if (!candidate) return
 
-    latest.set(unit, offer)
+    latest.set(unit, candidate)
 
     if (entries.length > MAX_ENTRIES_PER_CANDIDATE * latest.size) {
-      entries = entries.filter((entry) => latest.get(entry.offer.unit) === entry.offer)
+      entries = entries.filter((entry) => latest.get(entry.candidate.unit) === entry.candidate)
     }
 
     let low = 0
     let high = entries.length
     while (low < high) {
       const middle = (low + high) >> 1
-      if (entries[middle]!.offer.rank < offer.rank) low = middle + 1
+      if (entries[middle]!.candidate.rank < candidate.rank) low = middle + 1
       else high = middle
     }
 
-    entries.splice(low, 0, { offer, version })
+    entries.splice(low, 0, { candidate, version })
   }
 
   return {
-    ask,
-    moved() {
+    refresh,
+    invalidate() {
       version++
     },
     take() {
       for (let entry = entries.pop(); entry; entry = entries.pop()) {
-        const { offer } = entry
-        if (latest.get(offer.unit) !== offer) continue
+        const { candidate } = entry
+        if (latest.get(candidate.unit) !== candidate) continue
 
         if (entry.version < version) {
-          ask(offer.unit)
+          refresh(candidate.unit)
         } else {
-          latest.delete(offer.unit)
-          return offer
+          latest.delete(candidate.unit)
+          return candidate
         }
       }
 

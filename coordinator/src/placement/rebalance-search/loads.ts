@@ -17,7 +17,7 @@ export interface Loads {
   remember(placement: UnitPlacement): void
   fits(unit: MoveUnit, placement: UnitPlacement): boolean
   /** Adds (1) or subtracts (-1) the load of a unit at a placement. */
-  settle(unit: MoveUnit, placement: UnitPlacement, sign: 1 | -1): void
+  addLoad(unit: MoveUnit, placement: UnitPlacement, sign: 1 | -1): void
 }
 
 /** Starts from a copy of the fleet's current loads. */
@@ -28,7 +28,7 @@ export function createLoads(fleet: Fleet): Loads {
     ({ reserve }) => reserve && createFailoverTable(lossDomains, reserve),
   )
 
-  const provisioned = fleet.poolPromised.slice()
+  const provisioned = fleet.poolProvisioned.slice()
   const bytes = new Float64Array(fleet.nodeCount)
   for (const [pool, node] of poolNode.entries()) bytes[node]! += provisioned[pool]!
 
@@ -113,7 +113,7 @@ export function createLoads(fleet: Fleet): Loads {
       }
     },
     fits: (unit, placement) => fitsNodes(unit, placement) && fitsPools(unit, placement),
-    settle(unit, placement, sign) {
+    addLoad(unit, placement, sign) {
       const { node, pools, failoverNode } = placement
       for (const { amount, column } of unit.vm?.amounts ?? []) {
         used[column]![node]! += sign * amount

@@ -26,17 +26,17 @@ export function takeSteps(
   fleet: Fleet,
   maximumMoves: number,
 ): RebalanceStep[] {
-  const { board, budgetBytes } = search
+  const { searchState, budgetBytes } = search
   const { poolNode } = fleet
   const pending = pendingTargets(search, targets)
   const unitsByNode = createUnitIndex()
   for (const [unit, target] of pending) {
-    unitsByNode.add(unit, nodesOf(poolNode, board.places[unit.row]!))
+    unitsByNode.add(unit, nodesOf(poolNode, searchState.places[unit.row]!))
     unitsByNode.add(unit, nodesOf(poolNode, target))
   }
 
   const queue = createLazyQueue((unit) => bestWaypoint(search, poolNode, unit, pending.get(unit)!))
-  for (const unit of pending.keys()) queue.ask(unit)
+  for (const unit of pending.keys()) queue.refresh(unit)
 
   const steps: RebalanceStep[] = []
   const blocked = new Set<MoveUnit>()
@@ -44,7 +44,7 @@ export function takeSteps(
   let moves = 0
   for (let candidate = queue.take(); candidate; candidate = queue.take()) {
     const { place, unit } = candidate
-    const current = board.places[unit.row]!
+    const current = searchState.places[unit.row]!
     if (bytes + copiedBytes(unit, current, place) > budgetBytes) continue
 
     const route = stepsTo(search, fleet, unit, place)
@@ -58,12 +58,12 @@ export function takeSteps(
     moves += routeMoves
     if (isSamePlacement(place, pending.get(unit)!)) pending.delete(unit)
 
-    queue.moved()
+    queue.invalidate()
     unitsByNode.add(unit, nodesOf(poolNode, place))
 
     const touched = [...nodesOf(poolNode, current), ...nodesOf(poolNode, place)]
     for (const other of unitsByNode.of(touched, blocked)) {
-      if (pending.has(other)) queue.ask(other)
+      if (pending.has(other)) queue.refresh(other)
     }
 
     blocked.clear()
@@ -93,12 +93,12 @@ function createUnitIndex() {
 
 /** The target of each unit that is not at its target yet. */
 function pendingTargets(
-  { board, units }: RebalanceSearch,
+  { searchState, units }: RebalanceSearch,
   targets: readonly UnitPlacement[],
 ): Map<MoveUnit, UnitPlacement> {
   const pending = new Map<MoveUnit, UnitPlacement>()
   for (const unit of units) {
-    const current = board.places[unit.row]!
+    const current = searchState.places[unit.row]!
     const target = alignReplicaOrder(current, targets[unit.row]!)
     if (!isSamePlacement(current, target)) pending.set(unit, target)
   }
@@ -115,13 +115,18 @@ function stepsTo(
   unit: MoveUnit,
   to: UnitPlacement,
 ): readonly UnscoredStep[] | undefined {
-  const { board, reach } = search
-  const current = board.places[unit.row]!
-  board.lift(unit)
+  const { searchState, allowedPlacements } = search
+  const current = searchState.places[unit.row]!
+  searchState.lift(unit)
 
   const groups = groupReplicaChanges(fleet.poolNode, current, to)
-  const path = findShortestRoute(board, reach, groups, { unit, from: current, to })
-  board.put(current)
+  const path = findShortestRoute(searchState, allowedPlacements, groups, {
+    unit,
+    from: current,
+    to,
+  })
+
+  searchState.put(current)
 
   return path?.map((place, index) => {
     const from = index === 0 ? current : path[index - 1]!
@@ -130,11 +135,11 @@ function stepsTo(
   })
 }
 
-function applyStep({ board, put }: RebalanceSearch, step: UnscoredStep): RebalanceStep {
-  board.lift(step.unit)
+function applyStep({ searchState, put }: RebalanceSearch, step: UnscoredStep): RebalanceStep {
+  searchState.lift(step.unit)
   put(step.unit, step.to)
 
-  const parts = board.parts()
+  const parts = searchState.parts()
   return { ...step, parts, score: parts.reduce((sum, part) => sum + part, 0) }
 }
 
@@ -148,15 +153,15 @@ function bestWaypoint(
   unit: MoveUnit,
   target: UnitPlacement,
 ): MoveCandidate | undefined {
-  const { board, reach } = search
-  const current = board.places[unit.row]!
-  const currentScore = board.score()
+  const { searchState, allowedPlacements } = search
+  const current = searchState.places[unit.row]!
+  const currentScore = searchState.score()
   const spentBytes = bytesToCopy(search, unit, current)
   const groups = groupReplicaChanges(poolNode, current, target)
   let best: MoveCandidate | undefined
 
   const consider = (place: UnitPlacement) => {
-    const gain = currentScore - board.probe(place)
+    const gain = currentScore - searchState.probe(place)
     if (gain === Number.NEGATIVE_INFINITY) return
 
     const bytes = bytesToCopy(search, unit, place) - spentBytes
@@ -164,17 +169,19 @@ function bestWaypoint(
     if (!best || rank > best.rank) best = { unit, place, rank }
   }
 
-  board.lift(unit)
+  searchState.lift(unit)
   if (groups.length <= MAX_GROUPS_PER_ROUTE) consider(target)
 
   if (groups.length > 1) {
     for (const group of groups) {
       const pools = withReplicaChanges(current.pools, [group])
-      for (const vmNodes of reach.seats(unit, current, pools)) consider({ ...vmNodes, pools })
+      for (const vmNodes of allowedPlacements.vmNodePairs(unit, current, pools)) {
+        consider({ ...vmNodes, pools })
+      }
     }
   }
 
-  board.put(current)
+  searchState.put(current)
   return best
 }
 

@@ -116,11 +116,11 @@ describe.each(SHAPES)('a rebalance plan for $nodes nodes, seed $seed', (shape) =
       const moves = plan.moves.filter((move) => move.step === step)
       const added = moves.filter(({ kind }) => kind === 'Replica')
       for (const { copiedBytes, toPool } of added) {
-        at.poolPromised[toPool!]! += copiedBytes
-        expect(at.poolPromised[toPool!]!).toBeLessThanOrEqual(at.poolCapacity[toPool!]!)
+        at.poolProvisioned[toPool!]! += copiedBytes
+        expect(at.poolProvisioned[toPool!]!).toBeLessThanOrEqual(at.poolCapacity[toPool!]!)
       }
 
-      for (const { copiedBytes, toPool } of added) at.poolPromised[toPool!]! -= copiedBytes
+      for (const { copiedBytes, toPool } of added) at.poolProvisioned[toPool!]! -= copiedBytes
       for (const move of moves) applyMove(at, move)
     }
   })

@@ -131,17 +131,17 @@ type SearchContext = ReturnType<typeof createSearchContext>
 /** Creates the state that all search stages share. */
 function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
   const { places, units } = buildMoveUnits(fleet, rules)
-  const board = createRebalanceState(fleet, units, places, options.objective)
-  const reach = createAllowedPlacements({
+  const searchState = createRebalanceState(fleet, units, places, options.objective)
+  const allowedPlacements = createAllowedPlacements({
     fleet,
     rules,
     units,
-    places: board.places,
+    places: searchState.places,
     nodes: options.nodes,
-    fullness: board.fullness,
+    fullness: searchState.fullness,
   })
 
-  const movable = units.filter(reach.movable)
+  const movable = units.filter(allowedPlacements.movable)
   const hasDynamicRules = units.some(
     ({ dynamic, volumes }) => dynamic || volumes.some((volume) => volume.dynamic),
   )
@@ -150,8 +150,8 @@ function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceO
     fleet,
     options,
     units,
-    board,
-    reach,
+    searchState,
+    allowedPlacements,
     movable,
     chance: createSeededRandom(options.seed),
     evaluations:
@@ -159,7 +159,7 @@ function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceO
       Math.min(EVALUATIONS_PER_PAIR * movable.length * fleet.nodeCount, MAXIMUM_EVALUATIONS),
     /** Places the lifted unit. Also updates the fleet, if dynamic rules read it. */
     put(unit: RebalanceSearch['units'][number], placement: RebalanceSearch['start'][number]): void {
-      board.put(placement)
+      searchState.put(placement)
       if (hasDynamicRules) writePlacement(fleet, unit, placement)
     },
     /** The score cost of a copied byte when `thrift` is 1; set after the first greedy descent. */
@@ -173,40 +173,40 @@ function runStage(
   steps: RebalanceStep[],
   { stagesLeft, thrift }: { readonly thrift: number; readonly stagesLeft: number },
 ): void {
-  const { board, chance, evaluations, fleet, movable, options } = context
+  const { board: searchState, chance, evaluations, fleet, movable, options } = context
   const spentBytes = steps.reduce((sum, step) => sum + step.copiedBytes, 0)
   const unpricedSearch: RebalanceSearch = {
     ...context,
     nodeCount: fleet.nodeCount,
-    start: [...board.places],
+    start: [...searchState.places],
     budgetBytes: (options.budgetBytes ?? Number.POSITIVE_INFINITY) - spentBytes,
     price: 0,
   }
 
-  const remainingEvaluations = evaluations - board.probes()
+  const remainingEvaluations = evaluations - searchState.probes()
   if (movable.length === 0 || remainingEvaluations <= 0) return
 
   runGreedyDescent(unpricedSearch, movable, remainingEvaluations / 2)
 
-  const provisionedBytes = fleet.poolPromised.reduce((sum, bytes) => sum + bytes, 0)
-  context.unitPrice ??= provisionedBytes > 0 ? Math.abs(board.score()) / provisionedBytes : 0
+  const provisionedBytes = fleet.poolProvisioned.reduce((sum, bytes) => sum + bytes, 0)
+  context.unitPrice ??= provisionedBytes > 0 ? Math.abs(searchState.score()) / provisionedBytes : 0
 
   const search = { ...unpricedSearch, price: context.unitPrice * thrift }
-  anneal(search, movable, (evaluations - board.probes()) / stagesLeft, chance)
+  anneal(search, movable, (evaluations - searchState.probes()) / stagesLeft, chance)
 
   // Rewind to the start of the stage, to reach the result by direct moves.
-  const targets = [...board.places]
+  const targets = [...searchState.places]
   applyUnitPlacements(search, search.start)
 
   const moves = steps.reduce((sum, step) => sum + step.moves, 0)
   const maximumMoves = (options.maximumMoves ?? Number.POSITIVE_INFINITY) - moves
-  const initialScore = breakdownOf(board.parts()).score
+  const initialScore = breakdownOf(searchState.parts()).score
   const stageSteps = takeSteps(search, targets, fleet, maximumMoves)
 
   // Undo the trailing steps that cost more than they gain.
   const usefulCount = countUsefulSteps(search, stageSteps, initialScore)
   for (const { from, unit } of stageSteps.slice(usefulCount).reverse()) {
-    board.lift(unit)
+    searchState.lift(unit)
     context.put(unit, from)
   }
 

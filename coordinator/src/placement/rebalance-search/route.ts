@@ -53,7 +53,7 @@ export function withReplicaChanges(
 interface Waypoint {
   readonly place: UnitPlacement
   /** A bit mask of the replica groups that have moved. */
-  readonly gone: number
+  readonly movedGroups: number
   readonly before: Waypoint | undefined
 }
 
@@ -71,12 +71,12 @@ export function findShortestRoute(
   /** The VM passes only through its initial and final nodes and failover nodes. */
   const transitNodes = [from.node, from.failoverNode, to.node, to.failoverNode]
   const visited = new Set<string>()
-  const queue: Waypoint[] = [{ place: from, gone: 0, before: undefined }]
+  const queue: Waypoint[] = [{ place: from, movedGroups: 0, before: undefined }]
   for (const waypoint of queue) {
     if (isSamePlacement(waypoint.place, to)) return pathTo(waypoint)
 
     for (const next of nextWaypoints(allowedPlacements, groups, unit, waypoint)) {
-      const key = `${next.place.node} ${next.place.failoverNode} ${next.gone}`
+      const key = `${next.place.node} ${next.place.failoverNode} ${next.movedGroups}`
       if (visited.has(key)) continue
 
       visited.add(key)
@@ -99,13 +99,13 @@ function* nextWaypoints(
   unit: MoveUnit,
   waypoint: Waypoint,
 ): Generator<Waypoint> {
-  const { gone, place } = waypoint
-  for (const vmNodes of allowedPlacements.seats(unit, place, place.pools)) {
-    yield { place: { ...vmNodes, pools: place.pools }, gone, before: waypoint }
+  const { movedGroups, place } = waypoint
+  for (const vmNodes of allowedPlacements.vmNodePairs(unit, place, place.pools)) {
+    yield { place: { ...vmNodes, pools: place.pools }, movedGroups, before: waypoint }
   }
 
   for (const [index, group] of groups.entries()) {
-    if (gone & (1 << index)) continue
+    if (movedGroups & (1 << index)) continue
 
     const pools = withReplicaChanges(place.pools, [group])
     const isAllowed = group.changes.every(({ volume }) =>
@@ -113,10 +113,14 @@ function* nextWaypoints(
     )
     if (!isAllowed) continue
 
-    for (const vmNodes of allowedPlacements.seats(unit, place, pools)) {
+    for (const vmNodes of allowedPlacements.vmNodePairs(unit, place, pools)) {
       if (vmNodes.node !== place.node) continue
 
-      yield { place: { ...vmNodes, pools }, gone: gone | (1 << index), before: waypoint }
+      yield {
+        place: { ...vmNodes, pools },
+        movedGroups: movedGroups | (1 << index),
+        before: waypoint,
+      }
     }
   }
 }

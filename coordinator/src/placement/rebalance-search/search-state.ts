@@ -73,7 +73,7 @@ export function createRebalanceState(
     used: (column, slot) =>
       loads.used[column]![touched.nodes[slot]!]! +
       (roles[slot]! & RUNS_VM ? unitResourceAmount(lifted, column) : 0),
-    kept(column, slot) {
+    failoverReserve(column, slot) {
       const reserve = loads.reserves[column]
       const node = touched.nodes[slot]!
       if (!reserve) return 0
@@ -113,7 +113,7 @@ export function createRebalanceState(
     if (failoverNode >= 0) {
       const slot = slotOf(failoverNode)
       roles[slot]! |= IS_FAILOVER_NODE
-      counters.addStandby(touched, slot, sign)
+      counters.addFailoverReservation(touched, slot, sign)
     }
 
     for (let volume = 0; volume < pools.length; volume++) {
@@ -129,7 +129,7 @@ export function createRebalanceState(
 
   function applyPlacement(placement: UnitPlacement, sign: 1 | -1): void {
     countOnAffectedNodes(placement, sign)
-    loads.settle(lifted, placement, sign)
+    loads.addLoad(lifted, placement, sign)
 
     // The loads now include the change, so `loadsAfter` must not add it again.
     roles.fill(0, 0, touched.count)

@@ -186,7 +186,7 @@ function after(fleet: Fleet, objective: Objective, rules: Partial<MoveRules> = {
 test('the spread objective balances memory, storage and failover reservations', () => {
   const end = after(smallFleet(4, Array(8).fill([0, 1])), SPREAD_OBJECTIVE)
   expect([...end.columns[0]!.used]).toEqual([2, 2, 2, 2])
-  expect([...end.poolPromised]).toEqual([40, 40, 40, 40])
+  expect([...end.poolProvisioned]).toEqual([40, 40, 40, 40])
   expect([...end.columns[0]!.reserve!.byNode].every((kept) => kept <= 2)).toBe(true)
   expect(brokenRules(end)).toEqual([])
 })
@@ -235,7 +235,7 @@ test('a volume that no VM uses moves on its own', () => {
     fleet.putVolume({ name, sizeBytes: 10, pools: [0], pinned: false })
   }
 
-  expect([...after(fleet, EVEN_STORAGE).poolPromised]).toEqual([10, 10, 10])
+  expect([...after(fleet, EVEN_STORAGE).poolProvisioned]).toEqual([10, 10, 10])
 })
 
 test('a shared volume stays local to all VMs that use it', () => {
@@ -276,7 +276,7 @@ test('a VM without data locality can move to any node, and gets a different fail
   expect(vms.every(({ node, failoverNode }) => failoverNode >= 0 && failoverNode !== node)).toBe(
     true,
   )
-  expect([...end.poolPromised]).toEqual([30, 30, 0])
+  expect([...end.poolProvisioned]).toEqual([30, 30, 0])
 })
 
 test('an overloaded node loses load and gains none', () => {

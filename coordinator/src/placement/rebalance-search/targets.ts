@@ -14,8 +14,8 @@ import { copiedBytes, type MoveUnit, type UnitPlacement } from './units.ts'
 export interface RebalanceSearch {
   readonly nodeCount: number
   readonly units: readonly MoveUnit[]
-  readonly board: RebalanceState
-  readonly reach: AllowedPlacements
+  readonly searchState: RebalanceState
+  readonly allowedPlacements: AllowedPlacements
   /** The placements at the start of the stage. A unit that returns there needs no copying. */
   readonly start: readonly UnitPlacement[]
   /** The maximum number of volume bytes to copy. */
@@ -53,14 +53,14 @@ function movingVolumes({ locality, failoverMode, volumes }: MoveUnit): readonly 
 
 /** All placements reached by moving one node's replicas, changing the VM's nodes, or both. */
 export function oneStepTargets(
-  { nodeCount, reach }: RebalanceSearch,
+  { nodeCount, allowedPlacements }: RebalanceSearch,
   unit: MoveUnit,
   placement: UnitPlacement,
 ): UnitPlacement[] {
   const targets: UnitPlacement[] = []
 
   const add = (pools: UnitPlacement['pools']) => {
-    for (const { node, failoverNode } of reach.seats(unit, placement, pools)) {
+    for (const { node, failoverNode } of allowedPlacements.vmNodePairs(unit, placement, pools)) {
       const isUnchanged =
         pools === placement.pools &&
         node === placement.node &&
@@ -74,9 +74,13 @@ export function oneStepTargets(
   add(placement.pools)
 
   for (const volume of movingVolumes(unit)) {
-    for (const from of reach.sources(placement)) {
+    for (const from of allowedPlacements.replicaNodes(placement)) {
       for (let to = 0; to < nodeCount; to++) {
-        const pools = reach.switched(unit, placement.pools, { from, to, volume })
+        const pools = allowedPlacements.relocateReplicas(unit, placement.pools, {
+          from,
+          to,
+          volume,
+        })
         if (pools) add(pools)
       }
     }
@@ -91,15 +95,15 @@ export function randomTargets(
   unit: MoveUnit,
   random: SeededRandom,
 ): readonly UnitPlacement[] {
-  const { board, nodeCount, reach } = search
-  const placement = board.places[unit.row]!
+  const { searchState, nodeCount, allowedPlacements } = search
+  const placement = searchState.places[unit.row]!
   if (unit.volumes.length === 0 || random.next() < VM_ONLY_PROBABILITY) {
     return placementsWithPools(search, unit, placement, placement.pools)
   }
 
-  const sources = reach.sources(placement)
+  const sources = allowedPlacements.replicaNodes(placement)
   const volumes = movingVolumes(unit)
-  const pools = reach.switched(unit, placement.pools, {
+  const pools = allowedPlacements.relocateReplicas(unit, placement.pools, {
     from: sources[random.below(sources.length)]!,
     to: random.below(nodeCount),
     volume: volumes[random.below(volumes.length)]!,
@@ -122,14 +126,14 @@ export interface MoveDirection {
 
 /** The nodes that lose and gain replicas between two placements; undefined if there are none. */
 export function findMoveDirection(
-  { reach }: RebalanceSearch,
+  { allowedPlacements }: RebalanceSearch,
   before: UnitPlacement,
   after: UnitPlacement,
 ): MoveDirection | undefined {
   if (before.pools === after.pools) return undefined
 
-  const nodesBefore = reach.sources(before)
-  const nodesAfter = reach.sources(after)
+  const nodesBefore = allowedPlacements.replicaNodes(before)
+  const nodesAfter = allowedPlacements.replicaNodes(after)
   const from = nodesBefore.find((node) => !nodesAfter.includes(node))
   const to = nodesAfter.find((node) => !nodesBefore.includes(node))
   return from === undefined || to === undefined ? undefined : { from, to }
@@ -143,15 +147,18 @@ export function findSwapPartner(
   movable: readonly MoveUnit[],
   random: SeededRandom,
 ): { readonly unit: MoveUnit; readonly places: readonly UnitPlacement[] } | undefined {
-  const { board, reach } = search
+  const { searchState, allowedPlacements } = search
   for (let sample = 0; sample < PARTNER_SAMPLES; sample++) {
     const unit = movable[random.below(movable.length)]!
-    const placement = board.places[unit.row]!
-    if (unit === excluded || !reach.stands(placement, direction.from)) continue
+    const placement = searchState.places[unit.row]!
+    if (unit === excluded || !allowedPlacements.hasReplicaOn(placement, direction.from)) continue
 
     const volumes = movingVolumes(unit)
     const volume = volumes[random.below(volumes.length)]!
-    const pools = reach.switched(unit, placement.pools, { ...direction, volume })
+    const pools = allowedPlacements.relocateReplicas(unit, placement.pools, {
+      ...direction,
+      volume,
+    })
     if (pools) return { unit, places: placementsWithPools(search, unit, placement, pools) }
   }
 
@@ -159,12 +166,12 @@ export function findSwapPartner(
 }
 
 function placementsWithPools(
-  { reach }: RebalanceSearch,
+  { allowedPlacements }: RebalanceSearch,
   unit: MoveUnit,
   placement: UnitPlacement,
   pools: UnitPlacement['pools'],
 ): UnitPlacement[] {
-  return reach
-    .seats(unit, placement, pools)
+  return allowedPlacements
+    .vmNodePairs(unit, placement, pools)
     .map(({ node, failoverNode }) => ({ node, failoverNode, pools }))
 }

@@ -86,7 +86,7 @@ export function compileAffinityRules(
 
   const add = (rule: GradedRule, strength: AffinityRule['strength'], weight: number) => {
     if (strength === 'Required') rules.push(rule)
-    else preferences.push({ weight, keeps: (node) => satisfactionOf(rule, node) })
+    else preferences.push({ weight, satisfaction: (node) => satisfactionOf(rule, node) })
   }
 
   const isOtherWorkload = (workload: AffinitySubject) =>

@@ -41,9 +41,9 @@ import { dynamicVmRules, staticVmRules } from './vm-rules.ts'
 /** The rules about nodes for a VM, in the order they are checked. */
 export interface VmRules {
   /** The rules that depend only on the node, so their results can be cached. */
-  readonly standing: readonly Rule[]
+  readonly staticRules: readonly Rule[]
   /** The rules that also depend on where other VMs and volumes are placed. */
-  readonly moving: readonly Rule[]
+  readonly dynamicRules: readonly Rule[]
   readonly preferences: readonly Preference[]
 }
 
@@ -62,8 +62,8 @@ export function vmRules(
   const affinity = compileAffinityRules(view, workload, missingLabelAction === 'Warn', others)
 
   return {
-    standing: staticVmRules(view, demand, usesLibvirt(view.state, subject)),
-    moving: [
+    staticRules: staticVmRules(view, demand, usesLibvirt(view.state, subject)),
+    dynamicRules: [
       ...dynamicVmRules(view, name, demand, cpuOvercommitPercent, others),
       ...demand.volumes.flatMap((volume) => sharedVolumeRule(view, name, volume) ?? []),
       ...affinity.rules,
@@ -105,7 +105,7 @@ export function compileVm(
 
   const replicated = volumes.some(({ replicas }) => replicas > 1)
   const staticRules = [
-    ...rules.standing,
+    ...rules.staticRules,
     ...missing.map(missingResourceRule),
     ...(replicated ? [drbdAccessRule(view)] : []),
   ]
@@ -119,7 +119,14 @@ export function compileVm(
     ...bandwidth.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
   ])
 
-  const mask = buildRuleMask(view.nodeMasks, maskKey, staticRules, rules.moving, fleet.nodeCount)
+  const mask = buildRuleMask(
+    view.nodeMasks,
+    maskKey,
+    staticRules,
+    rules.dynamicRules,
+    fleet.nodeCount,
+  )
+
   const locality = localityRules(view, demand, volumes, policy.weights.locality ?? 1)
   const preferences = weighPreferences(
     [...rules.preferences, ...locality.preferences],
@@ -147,7 +154,7 @@ export function compileVm(
   return {
     subject: `vm/${name}`,
     policy,
-    rules: [...staticRules, ...rules.moving],
+    rules: [...staticRules, ...rules.dynamicRules],
     mask,
     contradictions: [
       ...ruleContradictions(ownRules),
@@ -207,7 +214,7 @@ function localityRules(
   const preferredNodes = volumeLocality === 'Preferred' ? attached : []
   const preferences = preferredNodes.map((rows) => ({
     weight,
-    keeps: (node: number) => Number(rows.includes(node)),
+    satisfaction: (node: number) => Number(rows.includes(node)),
   }))
 
   return { attached: [], locality: 'Required', preferences }

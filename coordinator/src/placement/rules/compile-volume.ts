@@ -136,11 +136,11 @@ export function volumeRules(
 
   return {
     demand,
-    moving: dynamicRules,
+    dynamicRules,
     neighbours: affinity,
     policy,
     shared: mergeUnlabelled,
-    standing: staticRules,
+    staticRules,
     wanted: resolved,
   }
 }

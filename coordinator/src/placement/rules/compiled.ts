@@ -73,9 +73,9 @@ export function weighPreferences(
 
   const byNode = new Float64Array(nodeCount)
   let total = 0
-  for (const { keeps, weight } of preferences) {
+  for (const { satisfaction, weight } of preferences) {
     total += weight
-    for (let node = 0; node < nodeCount; node++) byNode[node]! += weight * keeps(node)
+    for (let node = 0; node < nodeCount; node++) byNode[node]! += weight * satisfaction(node)
   }
 
   return { byNode, total }

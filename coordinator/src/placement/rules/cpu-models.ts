@@ -49,7 +49,7 @@ export function nodeCpuInfo(view: FleetView, node: number, isLibvirt: boolean): 
 }
 
 /** Why a node cannot provide the guest CPU model; null if it can. */
-export function modelObstacle(model: string, node: NodeCpuInfo): string | null {
+export function whyCpuModelUnsupported(model: string, node: NodeCpuInfo): string | null {
   if (model === '' || model === 'host-model' || model === 'host-passthrough') return null
 
   if (node.usableModels) {
@@ -103,7 +103,9 @@ const BASELINES = [
 export function commonModel(nodes: readonly NodeCpuInfo[]): string | undefined {
   const vendors = new Set(nodes.flatMap(({ vendor }) => vendor ?? []))
   if (nodes.length === 0 || vendors.size > 1) return undefined
-  return BASELINES.find((model) => nodes.every((node) => modelObstacle(model, node) === null))
+  return BASELINES.find((model) =>
+    nodes.every((node) => whyCpuModelUnsupported(model, node) === null),
+  )
 }
 
 /** The required CPU features that the node lacks; undefined if its features are not known. */

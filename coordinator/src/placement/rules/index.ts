@@ -18,7 +18,7 @@ export { compileVolume, domainRule, volumeRules, withClass } from './compile-vol
 export * from './compiled.ts'
 export * from './contradictions.ts'
 export * from './copy-space.ts'
-export { commonModel, modelObstacle, type NodeCpuInfo, nodeCpuInfo } from './cpu-models.ts'
+export { commonModel, type NodeCpuInfo, nodeCpuInfo, whyCpuModelUnsupported } from './cpu-models.ts'
 export { EMULATION_LABEL } from './hypervisor.ts'
 export { whyMtuTooLarge } from './mtu.ts'
 export { linkRule, reachingNodes, SHARED_SWITCH, SWITCH_LABEL, whyUnreachable } from './networks.ts'

@@ -116,7 +116,9 @@ export function linkRule(
   return {
     name: 'link-speed',
     check(node) {
-      const uplinks = (links.ofWay.has(egressPath) && links.nodes[node]!.get(egressPath)) || []
+      const uplinks =
+        (links.columnsByPath.has(egressPath) && links.nodes[node]!.get(egressPath)) || []
+
       const { name } = fleet.nodes[node]!
       if (uplinks.length === 0) {
         return `link of ${name} for network "${network}" is not known${labelHint}`

@@ -14,7 +14,7 @@ import type { FleetView, Rule } from '../view/index.ts'
 export interface Preference {
   readonly weight: number
   /** How well the node satisfies it: 1 fully, 0 not at all. */
-  readonly keeps: (node: number) => number
+  readonly satisfaction: (node: number) => number
 }
 
 /** Filters nodes by the demand's allowed nodes, excluded nodes and label selector. */
@@ -113,7 +113,9 @@ export function taintPreferences(
     }
   }
 
-  return avoided.size === 0 ? [] : [{ weight: 1, keeps: (node) => Number(!avoided.has(node)) }]
+  return avoided.size === 0
+    ? []
+    : [{ weight: 1, satisfaction: (node) => Number(!avoided.has(node)) }]
 }
 
 function isTolerated(taint: Taint, tolerations: readonly Toleration[]): boolean {

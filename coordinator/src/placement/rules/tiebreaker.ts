@@ -14,7 +14,7 @@ export interface TiebreakerRequest {
    */
   readonly mask: Mask
   /** Nodes to avoid if possible. */
-  readonly dislikes: (node: number) => boolean
+  readonly shouldAvoid: (node: number) => boolean
   /** The volume's failure domain rules. */
   readonly spread: readonly (DomainRule & { readonly label: string })[]
   /** Domains whose loss must be survived, by node row; -1 if unknown. */
@@ -55,7 +55,7 @@ export function compileTiebreaker(
   const mergeUnlabelled = missingLabelAction === 'Warn'
   return {
     mask,
-    dislikes: (node) => preferences.some(({ keeps }) => keeps(node) < 1),
+    shouldAvoid: (node) => preferences.some(({ satisfaction }) => satisfaction(node) < 1),
     spread: replicaRules.map((rule: ReplicaRule) => ({
       ...domainRule(view, rule, mergeUnlabelled),
       label: rule.failureDomain,

@@ -10,7 +10,12 @@ import {
 import type { FleetView, Rule } from '../view/index.ts'
 import type { PlacedAffinitySubject } from './affinity.ts'
 import { assignmentsOn, iommuObstacle } from './assignments.ts'
-import { missingFeatures, modelObstacle, type NodeCpuInfo, nodeCpuInfo } from './cpu-models.ts'
+import {
+  missingFeatures,
+  type NodeCpuInfo,
+  nodeCpuInfo,
+  whyCpuModelUnsupported,
+} from './cpu-models.ts'
 import { whyNoHypervisor } from './hypervisor.ts'
 import { linkRule, networkRule } from './networks.ts'
 import { nodeRules, selectionRules } from './node-rules.ts'
@@ -62,7 +67,10 @@ function cpuRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): 
     },
   ]
   if (!['', 'host-model', 'host-passthrough'].includes(cpuModel)) {
-    rules.push({ name: 'cpu-model', check: (node) => modelObstacle(cpuModel, cpuOf(node)) })
+    rules.push({
+      name: 'cpu-model',
+      check: (node) => whyCpuModelUnsupported(cpuModel, cpuOf(node)),
+    })
   }
 
   const neededBits = addressBitsFor(compute.memoryBytes)

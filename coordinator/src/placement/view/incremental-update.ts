@@ -59,7 +59,7 @@ export function cloneViewDataForTrial(trial: StateView, viewData: ViewData): Vie
     nodes: [...viewData.nodes],
     facts: [...viewData.facts],
     capacities: [...viewData.capacities],
-    links: { ...links, ofNetwork: new Map(links.ofNetwork) },
+    links: { ...links, pathByNetwork: new Map(links.pathByNetwork) },
     nodeChanges: createRowChanges(),
     poolChanges: createRowChanges(),
     claimedPools: new Map(viewData.claimedPools),
@@ -116,8 +116,11 @@ export function applyRecordChange(viewData: ViewData, { kind, id }: Change): voi
 }
 
 function updateNetwork({ links, state }: ViewData, name: string): void {
-  if (state.table('network').has(name)) links.ofNetwork.set(name, networkEgressPath(state, name))
-  else links.ofNetwork.delete(name)
+  if (state.table('network').has(name)) {
+    links.pathByNetwork.set(name, networkEgressPath(state, name))
+  } else {
+    links.pathByNetwork.delete(name)
+  }
 }
 
 function updateNode(viewData: ViewData, name: string): void {
@@ -144,7 +147,7 @@ export function updatePoolCapacities(viewData: ViewData): void {
 
 /** Sets the pool's capacity so that the part not used by volumes equals its provisionable space. */
 function updatePoolCapacity({ fleet, pools }: ViewData, row: number): void {
-  const capacityBytes = provisionableBytes(pools[row]!) + fleet.poolPromised[row]!
+  const capacityBytes = provisionableBytes(pools[row]!) + fleet.poolProvisioned[row]!
   if (fleet.poolCapacity[row] !== capacityBytes) fleet.setPoolCapacity(row, capacityBytes)
 }
 
@@ -205,7 +208,7 @@ export function migrationName(vm: string): string {
 }
 
 /** Removes a VM from a fleet, including its reservation on a migration target. */
-export function withoutVm(fleet: Fleet, vm: string): void {
+export function removeVmFromFleet(fleet: Fleet, vm: string): void {
   for (const name of [vm, migrationName(vm)]) {
     if (fleet.vms.has(name)) fleet.removeVm(name)
   }

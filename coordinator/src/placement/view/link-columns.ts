@@ -35,11 +35,11 @@ export interface LinkColumns {
   /** By node row. */
   readonly nodes: readonly NodeEgressPaths[]
   /** The names of the columns that a reservation on each egress path is charged to. */
-  readonly ofWay: ReadonlyMap<EgressPath, readonly string[]>
+  readonly columnsByPath: ReadonlyMap<EgressPath, readonly string[]>
   /** The egress paths that bridge mappings define. */
   readonly mapped: ReturnType<typeof mappedEgressPaths>
   /** The egress path of each network that has a record. */
-  readonly ofNetwork: Map<string, EgressPath>
+  readonly pathByNetwork: Map<string, EgressPath>
 }
 
 /** Reads the uplinks of each of a node's egress paths from its NIC inventory and bridges. */
@@ -133,20 +133,20 @@ export function buildLinkColumns(
   mapped: LinkColumns['mapped'],
 ): CountedLinks {
   const names = state.table('network').sortedIds()
-  const ofNetwork = new Map(names.map((name) => [name, networkEgressPath(state, name)]))
+  const pathByNetwork = new Map(names.map((name) => [name, networkEgressPath(state, name)]))
   const trackedPaths = limitToCommonPaths(pathsByNode)
   const columns = new Map<string, readonly EgressPath[]>()
   for (const nodePaths of trackedPaths) {
-    for (const [column, { together }] of linksByColumn(nodePaths)) columns.set(column, together)
+    for (const [column, { paths }] of linksByColumn(nodePaths)) columns.set(column, paths)
   }
 
-  const ofWay = new Map<EgressPath, string[]>()
-  for (const [column, together] of columns) {
-    for (const path of together) ofWay.set(path, [...(ofWay.get(path) ?? []), column])
+  const columnsByPath = new Map<EgressPath, string[]>()
+  for (const [column, paths] of columns) {
+    for (const path of paths) columnsByPath.set(path, [...(columnsByPath.get(path) ?? []), column])
   }
 
   return {
-    links: { nodes: pathsByNode, ofWay, mapped, ofNetwork },
+    links: { nodes: pathsByNode, columnsByPath, mapped, pathByNetwork },
     withLinks(row, nodeCapacity) {
       const capacity: Record<string, number> = { ...nodeCapacity }
       const links: Record<string, string> = {}
@@ -187,7 +187,7 @@ function limitToCommonPaths(nodes: readonly NodeEgressPaths[]): readonly NodeEgr
 /** A link, and the node's egress paths that use it. */
 interface SharedLink {
   readonly uplink: Uplink
-  readonly together: EgressPath[]
+  readonly paths: EgressPath[]
 }
 
 /** The link behind each of a node's columns; the slowest, if several carry the same paths. */
@@ -197,15 +197,15 @@ const linksByColumn = memoizeBySection(
     for (const [path, uplinks] of paths) {
       for (const uplink of uplinks) {
         const sharedLink = links.get(uplink.name)
-        if (!sharedLink) links.set(uplink.name, { uplink, together: [path] })
-        else if (!sharedLink.together.includes(path)) sharedLink.together.push(path)
+        if (!sharedLink) links.set(uplink.name, { uplink, paths: [path] })
+        else if (!sharedLink.paths.includes(path)) sharedLink.paths.push(path)
       }
     }
 
     const speedOf = ({ uplink }: SharedLink) => uplink.bitsPerSecond ?? 0
     const columns = new Map<string, SharedLink>()
     for (const link of links.values()) {
-      const column = `${LINK_COLUMN}${link.together.sort().join('+')}`
+      const column = `${LINK_COLUMN}${link.paths.sort().join('+')}`
       const slowest = columns.get(column)
       if (!slowest || speedOf(link) < speedOf(slowest)) columns.set(column, link)
     }
@@ -218,12 +218,12 @@ const linksByColumn = memoizeBySection(
 export function linkAmounts(
   state: StateView,
   fleet: Pick<Fleet, 'columnRow'>,
-  { ofWay }: LinkColumns,
+  { columnsByPath }: LinkColumns,
   reservations: readonly NetworkReservation[],
 ): Amount[] {
   const sums = new Map<string, number>()
   for (const { bitsPerSecond, network } of reservations) {
-    for (const column of ofWay.get(networkEgressPath(state, network)) ?? []) {
+    for (const column of columnsByPath.get(networkEgressPath(state, network)) ?? []) {
       sums.set(column, (sums.get(column) ?? 0) + bitsPerSecond)
     }
   }

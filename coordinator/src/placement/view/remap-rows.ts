@@ -74,7 +74,7 @@ export function remapViewData(before: ViewData, changes: readonly Change[]): Vie
 }
 
 function columnsOf({ fleet, links }: ViewStructure) {
-  return [fleet.columns.map(({ name }) => name), Object.fromEntries(links.ofWay)]
+  return [fleet.columns.map(({ name }) => name), Object.fromEntries(links.columnsByPath)]
 }
 
 /** Copies placements to the new row numbers, omitting those on removed nodes and pools. */

@@ -245,7 +245,7 @@ function keepsLinks({ nodeNames, links, state }: ViewStructure, row: number): bo
 
 /** A network has no VMs when it is created or deleted, but its mappings determine the columns. */
 function keepsEgressPath({ links, state }: ViewStructure, network: string): boolean {
-  const before = links.ofNetwork.get(network)
+  const before = links.pathByNetwork.get(network)
   const current = state.table('network').has(network)
     ? networkEgressPath(state, network)
     : undefined

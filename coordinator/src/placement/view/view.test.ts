@@ -30,7 +30,7 @@ function contentOf(view: FleetView) {
       reserve: reserve && [...reserve.byNode],
     })),
     poolCapacity: [...fleet.poolCapacity],
-    poolPromised: [...fleet.poolPromised],
+    poolProvisioned: [...fleet.poolProvisioned],
     vms: fleet.vms.byName(),
     volumes: fleet.volumes.byName(),
     facts: rows.map(view.facts),
@@ -137,7 +137,7 @@ describe('the fleet view', () => {
     const view = fleetView(scene.state)
     scene.volume('v', 10, ['n1'])
     expect(fleetView(scene.state)).toBe(view)
-    expect([...view.fleet.poolPromised]).toEqual([10 * GIB])
+    expect([...view.fleet.poolProvisioned]).toEqual([10 * GIB])
     scene.node('n1', 'b')
     expect(fleetView(scene.state)).not.toBe(view)
     expectSame(scene.state)

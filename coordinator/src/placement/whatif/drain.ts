@@ -123,7 +123,7 @@ function singleReplicaRequest(
   { rules }: WhatIfSimulation,
   { name, sizeBytes }: PlacedVolume,
 ): VolumeRequest {
-  const { pools, spread } = rules.room(name)
+  const { pools, spread } = rules.replicaConstraints(name)
   return { name, sizeBytes, replicas: 1, pools, spread, preference: undefined }
 }
 
@@ -148,7 +148,12 @@ function moveReplicas(
     const readable = nodesWithData(fleet, volume, votes, down).length > 0
     const canMove = !volume.pinned && readable
     const targetPool = canMove
-      ? finder.find(volume, rules.room(volume.name), otherReplicaNodes, votes.tiebreakers)
+      ? finder.find(
+          volume,
+          rules.replicaConstraints(volume.name),
+          otherReplicaNodes,
+          votes.tiebreakers,
+        )
       : -1
     if (targetPool < 0) {
       remaining.push(volume)

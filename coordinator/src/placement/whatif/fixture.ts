@@ -43,7 +43,7 @@ export function createTestClusterModel(
   const offline = Uint8Array.from(fleet.nodes, ({ name }) => Number(options.gone?.includes(name)))
   return {
     fleet,
-    rules: { ...createTestRules(options), gone: offline },
+    rules: { ...createTestRules(options), offline },
     guarantees: options.guarantees ?? [],
     compile: (flavor, name) => compileTestFlavor(fleet, flavor, name),
     change(change) {

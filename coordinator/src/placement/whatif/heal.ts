@@ -85,7 +85,7 @@ type UnusableVolumes = ReadonlyMap<
 
 /** Finds the volumes that became unusable, and marks lost tiebreakers of the others as replaced. */
 function findUnusableVolumes(
-  { down, fleet, removed, revoted, rules }: WhatIfSimulation,
+  { down, fleet, removed, replacedTiebreakers, rules }: WhatIfSimulation,
   volumes: readonly PlacedVolume[],
 ) {
   const unusable = new Map<string, { readonly volume: PlacedVolume; readonly impact: Impact }>()
@@ -93,7 +93,7 @@ function findUnusableVolumes(
     const votes = rules.votes(volume.name)
     const survival = evaluateVolumeSurvival(fleet, volume, votes, down)
     if (survival.usable) {
-      if (votes.tiebreakers.some((node) => down[node] === 1)) revoted.add(volume.name)
+      if (votes.tiebreakers.some((node) => down[node] === 1)) replacedTiebreakers.add(volume.name)
       continue
     }
 
@@ -130,10 +130,10 @@ function restartAll(
     }
   }
 
-  const { left, places, shortages } = planRestarts(simulation, restartable)
+  const { left: unplaced, places, shortages } = planRestarts(simulation, restartable)
   for (const { node, vm, why } of places) restartVm(simulation, vm, node, why, effects)
 
-  for (const displaced of left) {
+  for (const displaced of unplaced) {
     stopVm(
       simulation,
       displaced.vm,
@@ -189,30 +189,34 @@ function planRestarts(
   })
 
   const spareCapacity = capacityAfterLoss(fleet, down, columns)
-  const { nodes, left } = repackVms(spareCapacity, withoutNode)
+  const { nodes, unplaced } = repackVms(spareCapacity, withoutNode)
   for (const displaced of withoutNode) {
     const node = nodes.get(displaced.vm.name)
     if (node !== undefined) assign(displaced, node, USES_OTHER_RESERVATIONS)
   }
 
   for (const { vm } of places) fleet.putVm(vm)
-  if (left.length === 0) return { places, left, shortages: [] }
+  if (unplaced.length === 0) return { places, left: unplaced, shortages: [] }
 
   const repacked = findFailoverCapacity(fleet, restartable, down)
-  if (repacked.refit.left.length >= left.length) {
-    return { places, left, shortages: computeShortages(fleet, spareCapacity, left, '') }
+  if (repacked.packing.unplaced.length >= unplaced.length) {
+    return {
+      places,
+      left: unplaced,
+      shortages: computeShortages(fleet, spareCapacity, unplaced, ''),
+    }
   }
 
   const repackedRestarts = restartable.flatMap(({ vm }): Restart[] => {
-    const node = repacked.refit.nodes.get(vm.name)
+    const node = repacked.packing.nodes.get(vm.name)
     return node === undefined ? [] : [{ vm, node, why: USES_OTHER_RESERVATIONS }]
   })
 
-  const shortages = repacked.room
-    ? computeShortages(fleet, repacked.room, repacked.refit.left, '')
+  const shortages = repacked.freeCapacity
+    ? computeShortages(fleet, repacked.freeCapacity, repacked.packing.unplaced, '')
     : []
 
-  return { places: repackedRestarts, left: repacked.refit.left, shortages }
+  return { places: repackedRestarts, left: repacked.packing.unplaced, shortages }
 }
 
 const USES_OTHER_RESERVATIONS = 'using capacity reserved for other VMs'
@@ -226,14 +230,14 @@ function inRestartOrder(
     .map((vm) => {
       const { nodes: mask, priority } = rules.vm(vm.name)
       const dataNodes = survivingDataNodes(fleet, rules, vm, down)
-      return { vm, needs: vmResourceNeeds(vm, columns), near: dataNodes, mask, priority }
+      return { vm, needs: vmResourceNeeds(vm, columns), dataNodes, mask, priority }
     })
     .sort((a, b) => b.priority - a.priority || b.needs[0]! - a.needs[0]!)
 }
 
 function fitsOnFailoverNode(
   { down, fleet }: WhatIfSimulation,
-  { vm: { failoverNode }, mask, near: dataNodes, needs }: DisplacedVm,
+  { vm: { failoverNode }, mask, dataNodes, needs }: DisplacedVm,
   columns: readonly number[],
 ): boolean {
   if (failoverNode < 0 || down[failoverNode] === 1 || !maskAllows(mask, failoverNode)) return false
@@ -248,7 +252,7 @@ function fitsOnFailoverNode(
 function chooseNode(
   simulation: WhatIfSimulation,
   chooser: Chooser,
-  { vm, mask, near: dataNodes }: DisplacedVm,
+  { vm, mask, dataNodes }: DisplacedVm,
 ): number {
   const allowedNodes = dataNodes ? restrictMask(simulation, dataNodes, mask) : mask
   const choice = chooser.choose(vmPlacementRequest(simulation, vm, allowedNodes))

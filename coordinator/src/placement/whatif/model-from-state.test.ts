@@ -146,9 +146,9 @@ describe('a what-if simulation on cluster records', () => {
     expect(fleet.columns.map(({ capacity, used }) => [capacity, used])).toEqual(
       fresh.columns.map(({ capacity, used }) => [capacity, used]),
     )
-    expect([fleet.poolCapacity, fleet.poolPromised]).toEqual([
+    expect([fleet.poolCapacity, fleet.poolProvisioned]).toEqual([
       fresh.poolCapacity,
-      fresh.poolPromised,
+      fresh.poolProvisioned,
     ])
     expect(fleet.vms.values()).toEqual(fresh.vms.values())
   })
@@ -160,11 +160,11 @@ describe('the placement rules of existing workloads', () => {
     const view = fleetView(createTestState(nodes, { ...STANDING, guarantees: [lossOfOne('')] }))
     const rules = placedRules(view)
     expect(rules.votes('data')).toEqual({ tiebreakers: [3], stale: [], quorumMode: 'Auto' })
-    expect([...rules.gone!]).toEqual([0, 1, 0, 0])
+    expect([...rules.offline!]).toEqual([0, 1, 0, 0])
     expect(rules.vm('db').failoverMode).toBe('Any')
     expect(rules.vm('ci').failoverMode, 'its volume has one replica').toBe('None')
     expect([...rules.vm('db').nodes!]).toEqual([1, 0, 1, 1])
-    expect(rules.room('data').pools).toBe(rules.room('data').pools)
+    expect(rules.replicaConstraints('data').pools).toBe(rules.replicaConstraints('data').pools)
   })
 })
 

@@ -59,7 +59,9 @@ export function placedRules(view: FleetView): PlacedRules {
   const lacksDisklessClients = nodes.some(needsLocalReplica)
   const volumeMasks = createCompileCache()
   return {
-    gone: Uint8Array.from(fleet.nodes, (_, row) => Number(nodes[row]?.status.phase !== 'Online')),
+    offline: Uint8Array.from(fleet.nodes, (_, row) =>
+      Number(nodes[row]?.status.phase !== 'Online'),
+    ),
     vm(name) {
       const record = state.virtualMachines.get(name)
       const rules =
@@ -74,7 +76,7 @@ export function placedRules(view: FleetView): PlacedRules {
       votes.set(name, volumeVotes)
       return volumeVotes
     },
-    room: (name) => replicaConstraintsOf(view, state.volumes.get(name), volumeMasks),
+    replicaConstraints: (name) => replicaConstraintsOf(view, state.volumes.get(name), volumeMasks),
     votesOn: (node) => state.nodeIndex.volumesOn(fleet.nodes[node]!.name),
   }
 }

@@ -18,8 +18,8 @@ export function simulateNodeReturn(
   node: string,
   effects: StepEffects,
 ): void {
-  if (simulation.world.rules.gone?.[simulation.world.fleet.nodeRow(node)] === 1) {
-    switchClusterModel(simulation, simulation.world.change({ type: 'ReturnNode', node }))
+  if (simulation.model.rules.offline?.[simulation.model.fleet.nodeRow(node)] === 1) {
+    switchClusterModel(simulation, simulation.model.change({ type: 'ReturnNode', node }))
   }
 
   const row = simulation.fleet.nodeRow(node)
@@ -35,9 +35,11 @@ export function simulateNodeReturn(
 
 /** Moves each displaced workload back, if all of its original nodes are available again. */
 function restoreOriginalPlacements(simulation: WhatIfSimulation, effects: StepEffects): void {
-  const { closed, down, fleet, vmsBefore, revoted, volumesBefore, world } = simulation
-  for (const name of revoted) {
-    if (world.rules.votes(name).tiebreakers.every((node) => down[node] !== 1)) revoted.delete(name)
+  const { closed, down, fleet, vmsBefore, replacedTiebreakers, volumesBefore, model } = simulation
+  for (const name of replacedTiebreakers) {
+    if (model.rules.votes(name).tiebreakers.every((node) => down[node] !== 1)) {
+      replacedTiebreakers.delete(name)
+    }
   }
 
   for (const [name, original] of volumesBefore) {

@@ -29,7 +29,7 @@ interface PoolOrder {
 
 /** Creates a finder for all pools of the fleet. */
 export function createPoolFinder(fleet: Fleet): PoolFinder {
-  const { poolCapacity, poolCount, poolNode, poolPromised } = fleet
+  const { poolCapacity, poolCount, poolNode, poolProvisioned } = fleet
   // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
   const lossDomainRule: DomainRule = {
@@ -41,7 +41,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   const orders = new Map<Uint8Array | undefined, PoolOrder>()
   const fullness = (mask: Uint8Array | undefined, pool: number) =>
     poolCapacity[pool]! > 0 && maskAllows(mask, pool)
-      ? poolPromised[pool]! / poolCapacity[pool]!
+      ? poolProvisioned[pool]! / poolCapacity[pool]!
       : Infinity
 
   function orderOf(mask: Uint8Array | undefined): PoolOrder {
@@ -71,7 +71,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       for (let rank = 0; ; rank++) {
         const pool = order.ranking.at(rank)
         if (pool < 0) break
-        if (poolPromised[pool]! + sizeBytes > poolCapacity[pool]!) continue
+        if (poolProvisioned[pool]! + sizeBytes > poolCapacity[pool]!) continue
 
         hasSpace = true
 

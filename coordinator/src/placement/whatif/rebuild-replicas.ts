@@ -27,7 +27,7 @@ export function rebuildReplicas(
   for (const volume of volumes) {
     if (unusable.has(volume.name)) continue
 
-    const constraints = rules.room(volume.name)
+    const constraints = rules.replicaConstraints(volume.name)
     const { tiebreakers } = rules.votes(volume.name)
     const pools = [...volume.pools]
     const replicaNodes = pools
@@ -82,7 +82,7 @@ function recordNewReplica(
   const toNode = fleet.nodes[fleet.poolNode[pool]!]!.name
   const toPool = fleet.pools[pool]!.name
   const percentFull = Math.round(
-    (100 * (fleet.poolPromised[pool]! + sizeBytes)) / fleet.poolCapacity[pool]!,
+    (100 * (fleet.poolProvisioned[pool]! + sizeBytes)) / fleet.poolCapacity[pool]!,
   )
 
   addMove(effects, {

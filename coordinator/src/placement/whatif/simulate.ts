@@ -57,10 +57,10 @@ export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[])
 
 /** The failing checks of all guarantees that are not turned off. */
 function failingChecks(
-  { fleet, rules, world }: WhatIfSimulation,
+  { fleet, rules, model }: WhatIfSimulation,
   stepCount: number,
 ): GuaranteeCheck[] {
-  const inForce = world.guarantees.filter(({ mode }) => mode !== 'Off')
+  const inForce = model.guarantees.filter(({ mode }) => mode !== 'Off')
   const share = 1 / (inForce.length * stepCount)
   return inForce.flatMap((guarantee) =>
     checkGuarantee(fleet, rules, guarantee, share).filter(({ holds }) => !holds),

@@ -9,7 +9,7 @@ import type { ClusterModel } from './cluster-model.ts'
 
 /** A running simulation, which steps modify. */
 export interface WhatIfSimulation {
-  world: ClusterModel
+  model: ClusterModel
   /** The simulation's own copy, in which down, drained and removed nodes have no capacity. */
   fleet: Fleet
   /** The model's rules, adjusted for the nodes that are now down. */
@@ -24,7 +24,7 @@ export interface WhatIfSimulation {
   readonly vmsBefore: Map<string, PlacedVm>
   readonly volumesBefore: Map<string, PlacedVolume>
   /** Volumes whose tiebreaker was on a failed node and has been recreated elsewhere. */
-  readonly revoted: Set<string>
+  readonly replacedTiebreakers: Set<string>
   /** VMs without a running node. */
   readonly stopped: Set<string>
   /** The last number used in generated node and workload names, by name prefix. */
@@ -45,7 +45,7 @@ export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
   const fleet = model.fleet.clone()
   const down = new Uint8Array(fleet.nodeCount)
   const simulation: WhatIfSimulation = {
-    world: model,
+    model,
     fleet,
     rules: model.rules,
     down,
@@ -53,14 +53,14 @@ export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
     removed: new Uint8Array(fleet.nodeCount),
     vmsBefore: new Map(),
     volumesBefore: new Map(),
-    revoted: new Set(),
+    replacedTiebreakers: new Set(),
     stopped: new Set(),
     counts: new Map(),
   }
 
   simulation.rules = rulesOf(simulation)
 
-  for (const [node, isOffline] of (model.rules.gone ?? []).entries()) {
+  for (const [node, isOffline] of (model.rules.offline ?? []).entries()) {
     if (isOffline === 1) markNodeFailed(simulation, node)
   }
 
@@ -72,13 +72,13 @@ export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
 }
 
 /** The model's rules, adjusted for the nodes that are down and the tiebreakers lost with them. */
-function rulesOf({ down, revoted, world }: WhatIfSimulation): PlacedRules {
+function rulesOf({ down, replacedTiebreakers, model }: WhatIfSimulation): PlacedRules {
   return {
-    ...world.rules,
-    gone: down,
+    ...model.rules,
+    offline: down,
     votes(name) {
-      const votes = world.rules.votes(name)
-      if (!revoted.has(name)) return votes
+      const votes = model.rules.votes(name)
+      if (!replacedTiebreakers.has(name)) return votes
       return { ...votes, tiebreakers: votes.tiebreakers.filter((node) => down[node] !== 1) }
     },
   }
@@ -104,18 +104,18 @@ export function markNodeFailed(simulation: WhatIfSimulation, node: number): void
 
 /** Restores a node's capacity from the model. */
 export function restoreNodeCapacity(
-  { closed, down, fleet, world }: WhatIfSimulation,
+  { closed, down, fleet, model }: WhatIfSimulation,
   node: number,
 ): void {
   closed[node] = 0
   down[node] = 0
 
-  for (const [column, { capacity }] of world.fleet.columns.entries()) {
+  for (const [column, { capacity }] of model.fleet.columns.entries()) {
     fleet.setCapacity(node, column, capacity[node]!)
   }
 
   for (const pool of fleet.poolsOf(node)) {
-    fleet.setPoolCapacity(pool, world.fleet.poolCapacity[pool]!)
+    fleet.setPoolCapacity(pool, model.fleet.poolCapacity[pool]!)
   }
 }
 
@@ -184,7 +184,7 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
   simulation.down = remapMask(simulation.down)
   simulation.closed = remapMask(simulation.closed)
   simulation.removed = remapMask(simulation.removed)
-  simulation.world = model
+  simulation.model = model
   simulation.fleet = newFleet
   simulation.rules = rulesOf(simulation)
 

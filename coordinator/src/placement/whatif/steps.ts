@@ -139,7 +139,7 @@ function whyVmStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: Placed
   return whyCannotRestart(
     fleet,
     rules,
-    { vm, mask, near: survivingDataNodes(fleet, rules, vm, down) },
+    { vm, mask, dataNodes: survivingDataNodes(fleet, rules, vm, down) },
     closed,
   )
 }
@@ -219,7 +219,7 @@ function addNodes(
 
   switchClusterModel(
     simulation,
-    simulation.world.change({ type: 'AddNodes', names, profile, labels }),
+    simulation.model.change({ type: 'AddNodes', names, profile, labels }),
   )
   retryUnplaced(simulation, effects)
 
@@ -236,12 +236,12 @@ function nextName({ counts }: WhatIfSimulation, prefix: string): string {
 }
 
 function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number): StepOutcome {
-  const { fleet, world } = simulation
+  const { fleet, model } = simulation
   const chooser = createChooser(fleet)
   let placed = 0
   let report: PlacementReport | undefined
   while (placed < count && report?.placeable !== false) {
-    const compiled = world.compile(flavor, nextName(simulation, flavor.name))
+    const compiled = model.compile(flavor, nextName(simulation, flavor.name))
     const choice = choose(chooser, compiled)
     if (!choice || placed === count - 1) report = compiled.report(fleet, choice)
     if (!choice) break
@@ -273,7 +273,7 @@ function choose(chooser: Chooser, compiled: CompiledFlavor): PlacementChoice | n
 }
 
 function setPolicy(simulation: WhatIfSimulation, policy: PlacementPolicy): StepOutcome {
-  switchClusterModel(simulation, simulation.world.change({ type: 'SetPolicy', policy }))
+  switchClusterModel(simulation, simulation.model.change({ type: 'SetPolicy', policy }))
 
   const { fleet, rules } = simulation
   const scope = policy.scope === 'Cluster' ? 'the cluster' : policy.name

@@ -378,7 +378,7 @@ function contentsOf(fleet: Fleet) {
       used: [...used],
       reserve: [...(reserve?.byNode ?? [])],
     })),
-    pools: [[...fleet.poolCapacity], [...fleet.poolPromised]],
+    pools: [[...fleet.poolCapacity], [...fleet.poolProvisioned]],
     vms: fleet.vms.byName(),
     volumes: fleet.volumes.byName(),
   }

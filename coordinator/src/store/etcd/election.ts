@@ -25,11 +25,11 @@ export interface ElectionOptions {
    */
   readonly etcd?: EtcdOptions
   /** Asked each time before it stands; what it raises ends the campaign. */
-  readonly checkRight?: () => Promise<void>
+  readonly checkEligible?: () => Promise<void>
   /** Called with the leader that this candidate is waiting for. */
   readonly onWaiting?: (leader: string) => void
   /** Called once when etcd is unreachable; retries continue until it responds. */
-  readonly onTrouble?: (error: unknown) => void
+  readonly onError?: (error: unknown) => void
 }
 
 /** The right to lead, until `lost` aborts. */
@@ -53,13 +53,13 @@ export async function campaign(
   signal: AbortSignal,
   length: LeaseLength = createLeaseLength(options.clock, options.leaseMs),
 ): Promise<Leadership> {
-  const { clock, onTrouble, onWaiting, rng } = options
+  const { clock, onError, onWaiting, rng } = options
   let waitsFor = ''
   for (let failures = 0; ; ) {
     signal.throwIfAborted()
 
     try {
-      await options.checkRight?.()
+      await options.checkEligible?.()
       const leadership = await stand(client, options, length)
       if (typeof leadership !== 'string') return leadership
       if (leadership !== waitsFor) onWaiting?.(leadership)
@@ -73,7 +73,7 @@ export async function campaign(
       // etcd answers NOT_FOUND if the lease expired before the leader key was written.
       if (isCode(error, 'NOT_FOUND')) length.expired()
       else if (!isTransientEtcdError(error)) throw error
-      if (failures === 0) onTrouble?.(error)
+      if (failures === 0) onError?.(error)
 
       await sleep(clock, backoffMs(++failures, RETRY, rng), signal)
     }

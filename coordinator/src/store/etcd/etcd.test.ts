@@ -214,8 +214,8 @@ describe('an etcd that does not answer for a while', () => {
   it('is told of when a coordinator waits for it', async () => {
     const client = await createEtcdClient({ endpoints: ['127.0.0.1:1'] })
     const stop = new AbortController()
-    const trouble = new Promise((onTrouble) => {
-      campaign(client, { ...parts, name: 'c', onTrouble }, stop.signal).catch(() => undefined)
+    const trouble = new Promise((onError) => {
+      campaign(client, { ...parts, name: 'c', onError }, stop.signal).catch(() => undefined)
     })
 
     expect(await trouble).toMatchObject({ code: 'UNAVAILABLE' })

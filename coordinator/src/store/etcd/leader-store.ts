@@ -121,14 +121,14 @@ export function createSharedStore<T>(
 
       const waiting: ElectionOptions = {
         ...options,
-        checkRight: () => checkStore(client, options),
+        checkEligible: () => checkStore(client, options),
         onWaiting(leader) {
           keepCopy()
           options.onWaiting?.(leader)
         },
-        onTrouble(error) {
+        onError(error) {
           keepCopy()
-          options.onTrouble?.(error)
+          options.onError?.(error)
         },
       }
 

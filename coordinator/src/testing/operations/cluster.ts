@@ -12,7 +12,7 @@ import {
   decide,
   isOnline,
   needsRefresh,
-  steppedOperations,
+  runningOperationNames,
   vmsNeedingFailover,
   vmsWithoutQuorum,
   volumesNeedingDualPrimary,
@@ -211,7 +211,7 @@ function* oneRound(world: World): Generator<Command> {
     }
   }
 
-  for (const name of steppedOperations(state)) yield command('AdvanceOperation', { name })
+  for (const name of runningOperationNames(state)) yield command('AdvanceOperation', { name })
 
   for (const operation of state.rebalances.sortedIds()) {
     yield command('AdvanceRebalance', { operation })

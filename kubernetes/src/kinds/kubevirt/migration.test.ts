@@ -23,22 +23,22 @@ it('begins a way, once', () => {
     metadata: { namespace: 'shop', labels: { 'kubevirt.io/vmi-name': 'web' } },
     spec: { vmiName: 'web', addedNodeSelector: { 'kubernetes.io/hostname': 'n2.example' } },
   })
-  expect(plan(way('n2.example', 'Running'))).toEqual({ end: [], trouble: '' })
+  expect(plan(way('n2.example', 'Running'))).toEqual({ end: [], problem: '' })
   expect(plan(way('n2.example', 'Succeeded')).begin).toBeDefined()
 })
 
 it('ends the ways that lead elsewhere, and those of machines that stay', () => {
   const wrong = way('n3.example', 'Pending')
-  expect(plan(wrong)).toEqual({ end: [wrong], trouble: '' })
-  expect(planMigration(instance, [wrong], undefined, 1_000)).toEqual({ end: [wrong], trouble: '' })
+  expect(plan(wrong)).toEqual({ end: [wrong], problem: '' })
+  expect(planMigration(instance, [wrong], undefined, 1_000)).toEqual({ end: [wrong], problem: '' })
   const there = { ...instance, status: { nodeName: 'n2' } }
-  expect(planMigration(there, [], target, 1_000)).toEqual({ end: [], trouble: '' })
+  expect(planMigration(there, [], target, 1_000)).toEqual({ end: [], problem: '' })
 })
 
 it('tells why a way has failed, and forgets it: the coordinator says what comes next', () => {
   const failed = way('n2.example', 'Failed')
-  const trouble = 'migration to n2 failed: the network is slow'
-  expect(plan(failed)).toEqual({ end: [failed], trouble })
+  const problem = 'migration to n2 failed: the network is slow'
+  expect(plan(failed)).toEqual({ end: [failed], problem })
 })
 
 const foreign = (phase: string, spec = {}, annotations = {}): Migration => ({
@@ -50,7 +50,7 @@ const foreign = (phase: string, spec = {}, annotations = {}): Migration => ({
 it("replaces KubeVirt's migration only once the coordinator has chosen a target", () => {
   const waiting = foreign('Scheduling')
   expect(planMigration(instance, [waiting], undefined, 1_000).end).toEqual([])
-  expect(plan(waiting)).toEqual({ end: [waiting], trouble: '' })
+  expect(plan(waiting)).toEqual({ end: [waiting], problem: '' })
 })
 
 it.each([
@@ -60,7 +60,7 @@ it.each([
   ['leads to another cluster', foreign('Pending', { sendTo: {} })],
 ])('leaves a migration to KubeVirt that %s', (_, migration) => {
   for (const to of [target, undefined]) {
-    expect(planMigration(instance, [migration], to, 1_000)).toEqual({ end: [], trouble: '' })
+    expect(planMigration(instance, [migration], to, 1_000)).toEqual({ end: [], problem: '' })
   }
 })
 
@@ -73,9 +73,9 @@ it('gives up a migration that a quota keeps rejecting, and names the cause', () 
     status: { phase: 'Pending', conditions },
   }
 
-  expect(plan(rejected)).toEqual({ end: [], trouble: '' })
+  expect(plan(rejected)).toEqual({ end: [], problem: '' })
   expect(planMigration(instance, [rejected], target, 120_000)).toEqual({
     end: [rejected],
-    trouble: expect.stringContaining('a ResourceQuota in shop rejects'),
+    problem: expect.stringContaining('a ResourceQuota in shop rejects'),
   })
 })

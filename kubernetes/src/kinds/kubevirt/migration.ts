@@ -19,7 +19,7 @@ export interface MigrationAction {
   /** Ways that lead where it does not go any more, and those that have failed. */
   readonly end: readonly Migration[]
   /** Why it does not get there; empty if nothing hinders it. */
-  readonly trouble: string
+  readonly problem: string
 }
 
 /** Plans the migration to a node. Without a target, the VM stays. */
@@ -37,16 +37,16 @@ export function planMigration(
     one.spec.addedNodeSelector?.[HOSTNAME_LABEL] === target.hostname
 
   const wrong = open.filter((one) => isManagedByKeelson(one) && !leadsThere(one))
-  if (!target || status?.nodeName === target.node) return { end: wrong, trouble: '' }
+  if (!target || status?.nodeName === target.node) return { end: wrong, problem: '' }
 
   const failed = there.filter((one) => leadsThere(one) && failureOf(one, now))
   if (failed.length > 0) {
-    const trouble = `migration to ${target.node} failed: ${failureOf(failed[0]!, now)}`
-    return { end: failed, trouble }
+    const problem = `migration to ${target.node} failed: ${failureOf(failed[0]!, now)}`
+    return { end: failed, problem }
   }
 
   if (open.length > 0) {
-    return { end: [...wrong, ...open.filter(isMigrationReplaceable)], trouble: '' }
+    return { end: [...wrong, ...open.filter(isMigrationReplaceable)], problem: '' }
   }
 
   const begin: Migration = {
@@ -58,7 +58,7 @@ export function planMigration(
     spec: { vmiName: name, addedNodeSelector: { [HOSTNAME_LABEL]: target.hostname } },
   }
 
-  return { begin, end: [], trouble: '' }
+  return { begin, end: [], problem: '' }
 }
 
 /** Why a migration has failed or is given up; undefined otherwise. */
@@ -157,9 +157,9 @@ export function createMigrationReconciler(
     waiting.delete(name)
 
     const there = target || isMigrating ? await migrationsOf(instance) : []
-    const { begin, end, trouble } = planMigration(instance, there, target, now())
+    const { begin, end, problem } = planMigration(instance, there, target, now())
     for (const one of end) await api.remove(MIGRATIONS, one)
     if (begin) return start(name, begin)
-    return vm.status!.targetNode ? trouble : requestMove(name, instance, there)
+    return vm.status!.targetNode ? problem : requestMove(name, instance, there)
   }
 }

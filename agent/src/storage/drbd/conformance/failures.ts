@@ -111,7 +111,11 @@ export function describeFailures(current: () => ReplicaPair): void {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 1, {}, { parked: true })
-      await reconcileUntil(pair, 'parked', () => second.driver.lacks(pair.wanted[1]) === undefined)
+      await reconcileUntil(
+        pair,
+        'parked',
+        () => second.driver.pendingChange(pair.wanted[1]) === undefined,
+      )
       expect(stateOf(pair, 1)).toMatchObject({ disk: 'Unconfigured', peers: [] })
       await first.write(stateOf(pair, 0), 0, TEXT)
       expect(stateOf(pair, 0).peers[0]?.connection).not.toBe('Connected')

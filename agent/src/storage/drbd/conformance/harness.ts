@@ -17,7 +17,7 @@ export interface ReplicationHarness {
   /** The drivers' clock, in epoch milliseconds. */
   now(): number
   /** How many times `pause` is called before a wait counts as failed. */
-  readonly patience: number
+  readonly maxPolls: number
   close(): Promise<void>
 }
 
@@ -84,10 +84,12 @@ export async function reconcileUntil(
   isTrue: () => boolean,
 ) {
   let lastError: unknown
-  for (let turn = 0; turn < pair.h.patience; turn++) {
+  for (let turn = 0; turn < pair.h.maxPolls; turn++) {
     for (const [index, node] of pair.h.hosts.entries()) {
       const config = pair.wanted[index as 0 | 1]
-      if (node.driver.list() === undefined || node.driver.lacks(config) === undefined) continue
+      if (node.driver.list() === undefined || node.driver.pendingChange(config) === undefined) {
+        continue
+      }
 
       await node.driver.ensureResource(config).catch((error) => {
         lastError = error
@@ -111,7 +113,7 @@ export function isHealthy(pair: ReplicaPair): boolean {
     const state = findState(pair, node)
     const peer = state?.peers[0]
     return (
-      pair.h.hosts[node].driver.lacks(pair.wanted[node]) === undefined &&
+      pair.h.hosts[node].driver.pendingChange(pair.wanted[node]) === undefined &&
       state?.disk === 'UpToDate' &&
       peer?.connection === 'Connected' &&
       peer.disk === 'UpToDate' &&
@@ -123,7 +125,7 @@ export function isHealthy(pair: ReplicaPair): boolean {
 function describePair(pair: ReplicaPair): string {
   const lines = ([0, 1] as const).map((node) => {
     const { name, driver } = pair.h.hosts[node]
-    const pendingChange = driver.list() && driver.lacks(pair.wanted[node])
+    const pendingChange = driver.list() && driver.pendingChange(pair.wanted[node])
     return `${name}: lacks ${pendingChange}; ${JSON.stringify(findState(pair, node))}`
   })
 

@@ -51,7 +51,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       const isConnected = () => findState(pair, 0)?.peers[0]?.connection === 'Connected'
       await reconcileUntil(pair, 'connected', isConnected)
       expect(stateOf(pair, 0)).toMatchObject({ disk: 'Inconsistent', role: 'Secondary' })
-      expect(pair.h.hosts[0].driver.lacks(pair.wanted[0])).toBe(undefined)
+      expect(pair.h.hosts[0].driver.pendingChange(pair.wanted[0])).toBe(undefined)
     })
 
     it('keeps its role, data and path when the agents restart', async () => {
@@ -76,7 +76,7 @@ export function describeLifecycle(current: () => ReplicaPair): void {
 
       const release = await first.hold(stateOf(pair, 0))
       setDesiredConfig(pair, 0, {}, { primary: false })
-      expect(first.driver.lacks(pair.wanted[0])).toMatch(/./)
+      expect(first.driver.pendingChange(pair.wanted[0])).toMatch(/./)
 
       const inUse = { code: 'FAILED_PRECONDITION', reason: 'in-use' }
       await expectError(first.driver.ensureResource(pair.wanted[0]), inUse)

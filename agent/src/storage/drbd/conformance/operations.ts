@@ -108,12 +108,12 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       const pair = current()
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       setDesiredConfig(pair, 0, {}, { verifyToken: 'one' })
-      expect(pair.h.hosts[0].driver.lacks(pair.wanted[0])).toMatch(/./)
+      expect(pair.h.hosts[0].driver.pendingChange(pair.wanted[0])).toMatch(/./)
       await reconcileUntil(pair, 'compared', () => isHealthy(pair))
       expect(stateOf(pair, 0).peers[0]?.outOfSyncBytes).toBe(0)
       await pair.h.hosts[0].restartAgent()
       await reconcileUntil(pair, 'known again', () => pair.h.hosts[0].driver.list() !== undefined)
-      expect(pair.h.hosts[0].driver.lacks(pair.wanted[0])).toBe(undefined)
+      expect(pair.h.hosts[0].driver.pendingChange(pair.wanted[0])).toBe(undefined)
     })
 
     it('resyncs a replica that returns after it was temporarily removed as a peer', async () => {

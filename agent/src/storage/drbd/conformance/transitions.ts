@@ -52,7 +52,7 @@ const QUICK_TIMEOUTS = {
 }
 
 /** Plays the steps of a recording, and returns the recording with the states that were seen. */
-export async function playTransitions(
+export async function replayTransitions(
   harness: TransitionHarness,
   recording: string,
 ): Promise<string> {

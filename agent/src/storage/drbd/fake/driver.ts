@@ -63,7 +63,7 @@ export function createFakeDriver(
     abilities: profile.abilities,
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
     list: () => listFakeResources(fabric, kernel),
-    lacks: (config) =>
+    pendingChange: (config) =>
       whyUnsupported(profile, config) ??
       planResourceStep(planInputOf(fabric, kernel, attempts, config))?.text,
     async ensureResource(config, { signal } = {}) {
@@ -196,7 +196,7 @@ function reconcileResource(
 
     const key = stepRetryKey(uid, step)
     if (FAKE_STEPS[step](resource)) attempts.forget(key)
-    else attempts.note(key, config.replication.primary ? 15_000 : undefined)
+    else attempts.recordAttempt(key, config.replication.primary ? 15_000 : undefined)
   }
 }
 

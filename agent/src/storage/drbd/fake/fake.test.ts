@@ -9,7 +9,7 @@ for (const moduleVersion of ['9.2.19', '9.2.9', '8.4.11']) {
       setNetwork: async (connected) => network.setLink('n1', 'n2', connected),
       pause: () => clock.advance(100),
       now: () => clock.now(),
-      patience: 600,
+      maxPolls: 600,
       close: async () => undefined,
     }
   })

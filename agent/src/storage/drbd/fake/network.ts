@@ -117,7 +117,15 @@ export function createFakeReplicationNetwork(
       if (existing) return createNode(fabric, Object.assign(existing, { disk, records }))
 
       const watchers = new Set<() => void>()
-      const kernel: FakeKernel = { node, disk, powered: true, records, watchers, news: undefined }
+      const kernel: FakeKernel = {
+        node,
+        disk,
+        powered: true,
+        records,
+        watchers,
+        notifyTimer: undefined,
+      }
+
       fabric.kernels.set(node, kernel)
       return createNode(fabric, kernel)
     },
@@ -165,8 +173,8 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
     createDriver: (options = {}) => createFakeDriver(fabric, kernel, options),
     powerOff() {
       kernel.powered = false
-      kernel.news?.cancel()
-      kernel.news = undefined
+      kernel.notifyTimer?.cancel()
+      kernel.notifyTimer = undefined
       kernel.watchers.clear()
 
       for (const group of [...fabric.groups.values()]) {

@@ -35,7 +35,7 @@ export interface FakeKernel {
   /** Called shortly after the node's resources change. */
   readonly watchers: Set<() => void>
   /** Runs while a notification is pending. */
-  news: Timer | undefined
+  notifyTimer: Timer | undefined
 }
 
 /** The replicas of one volume. */

@@ -103,8 +103,8 @@ function outdateOlderPeers(group: ReplicaGroup, member: Member): void {
 function notifyWatchers({ clock }: Fabric, kernel: FakeKernel): void {
   if (kernel.watchers.size === 0) return
 
-  kernel.news ??= clock.after(EVENT_MS, () => {
-    kernel.news = undefined
+  kernel.notifyTimer ??= clock.after(EVENT_MS, () => {
+    kernel.notifyTimer = undefined
     for (const watcher of kernel.watchers) watcher()
   })
 }

@@ -3,8 +3,8 @@ import { basename } from 'node:path'
 import { expect, it } from 'vitest'
 import {
   countNodes,
-  playTransitions,
   RECORDINGS,
+  replayTransitions,
   type TransitionHarness,
 } from '../conformance/transitions.ts'
 import { createTestNetwork } from './fixture.ts'
@@ -33,6 +33,6 @@ it.each(RECORDINGS.map((path) => [basename(path), path]))(
       now: () => clock.now(),
     }
 
-    expect(await playTransitions(harness, recording)).toBe(recording)
+    expect(await replayTransitions(harness, recording)).toBe(recording)
   },
 )

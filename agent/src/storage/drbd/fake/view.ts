@@ -1,7 +1,7 @@
 /** Converts simulated DRBD state to the kernel state that the driver reads. */
 import type { DesiredPeer } from '@keelson/shared/model'
 import type { KernelPeer, KernelResource } from '../kernel/index.ts'
-import { connectedPeers } from '../render.ts'
+import { peersToConnect } from '../render.ts'
 import { BLOCK_BYTES, dirtyBlockBytes } from './metadata.ts'
 import {
   attachedMetadataOf,
@@ -36,7 +36,7 @@ export function toKernelResource(
       lowerPending: 0,
       upperPending: 0,
     },
-    peers: connectedPeers(config).map((peer) => viewPeer(fabric, group, member, peer)),
+    peers: peersToConnect(config).map((peer) => viewPeer(fabric, group, member, peer)),
   }
 }
 

@@ -43,6 +43,6 @@ it.each<[string, boolean, string, string[]]>([
 it('ignores the counters of a resync that has ended since they were read', () => {
   const state = stateAfter('n2', [])
   const line = 'exists peer-device name:data peer-node-id:0 replication:SyncSource out-of-sync:64'
-  state.applyNumbers(parseEvent(line)!)
+  state.applyCounters(parseEvent(line)!)
   expect(state.find('data')?.peers[0]?.outOfSyncBytes).toBe(0)
 })

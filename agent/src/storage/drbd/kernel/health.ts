@@ -29,7 +29,7 @@ export type HealthHistory = ReadonlyMap<string, number>
 /** A state that becomes a problem if it persists. */
 interface Symptom extends HealthProblem {
   /** How long the state may last before it counts as stuck. */
-  readonly patienceMs: number
+  readonly graceMs: number
   /** A counter whose change shows progress, and restarts the wait. */
   readonly progress?: number
 }
@@ -57,11 +57,11 @@ export function findHealthProblems(
   const problems: HealthProblem[] = []
   for (const resource of resources) {
     for (const symptom of findSymptoms(resource, isAnyResyncRunning)) {
-      const { patienceMs, progress = '', ...problem } = symptom
+      const { graceMs, progress = '', ...problem } = symptom
       const key = `${resource.name} ${problem.text} ${progress}`
       const since = previousHistory.get(key) ?? now
       history.set(key, since)
-      if (now - since >= patienceMs) problems.push(problem)
+      if (now - since >= graceMs) problems.push(problem)
     }
   }
 
@@ -74,7 +74,7 @@ function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Sy
   const reasons = suspended.filter((reason) => reason !== 'user')
   if (reasons.length > 0) {
     const text = `has suspended I/O (${reasons.join(', ')})`
-    symptoms.push({ resource: name, text, patienceMs: MINUTE_MS })
+    symptoms.push({ resource: name, text, graceMs: MINUTE_MS })
   }
 
   // The I/O errors were meant for the process that had the device open when it was demoted.
@@ -83,7 +83,7 @@ function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Sy
       resource: name,
       text: 'still returns I/O errors after a forced demotion',
       remedy: 'restart',
-      patienceMs: MINUTE_MS / 2,
+      graceMs: MINUTE_MS / 2,
     })
   }
 
@@ -104,41 +104,41 @@ function findPeerSymptom(
 
   if (TRANSIENT_CONNECTION_STATES.has(connection)) {
     const text = `has a stalled connection to ${name}: ${connection}`
-    return { resource, text, ...recovery, patienceMs: MINUTE_MS }
+    return { resource, text, ...recovery, graceMs: MINUTE_MS }
   }
 
   if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
     const text = `has blocks marked out of sync with ${name}, but no resync is running`
     if (canClearOutOfSyncBlocks(kernel, peer)) {
-      return { resource, text, ...recovery, patienceMs: MINUTE_MS, progress: outOfSyncBytes }
+      return { resource, text, ...recovery, graceMs: MINUTE_MS, progress: outOfSyncBytes }
     }
 
     const advice = 'it needs a manual repair, because a resync could overwrite the only good copy'
-    return { resource, text: `${text}: ${advice}`, patienceMs: MINUTE_MS }
+    return { resource, text: `${text}: ${advice}`, graceMs: MINUTE_MS }
   }
 
   if (syncSuspended.includes('dependency') && !isAnyResyncRunning) {
     const text = `has a resync with ${name} queued, but no other resync is running`
-    return { resource, text, ...recovery, patienceMs: 2 * MINUTE_MS }
+    return { resource, text, ...recovery, graceMs: 2 * MINUTE_MS }
   }
 
   if (peer === findIdleSyncSource(kernel)) {
     const text = `is Inconsistent, but no resync from ${name} is running`
     // An Inconsistent primary reads its data through this connection.
-    return { resource, text, ...(kernel.role === 'Primary' ? {} : recovery), patienceMs: MINUTE_MS }
+    return { resource, text, ...(kernel.role === 'Primary' ? {} : recovery), graceMs: MINUTE_MS }
   }
 
   if (BEFORE_RESYNC.test(replication)) {
     const text = `is stuck in ${replication} with ${name}`
     // The bitmap that is exchanged grows with the volume.
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
-    return { resource, text, ...recovery, patienceMs: (1 + tebibytes) * MINUTE_MS }
+    return { resource, text, ...recovery, graceMs: (1 + tebibytes) * MINUTE_MS }
   }
 
   if (!isResyncing(peer)) return undefined
 
   const text = `has a stalled resync with ${name}`
-  return { resource, text, ...recovery, patienceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
+  return { resource, text, ...recovery, graceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
 }
 
 function isResyncing({ replication }: KernelPeer): boolean {

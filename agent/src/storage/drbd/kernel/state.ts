@@ -63,7 +63,7 @@ export interface KernelState {
    * Applies only the counters of an event read outside the stream, because its states may be older
    * than the stream's.
    */
-  applyNumbers(event: DrbdEvent): void
+  applyCounters(event: DrbdEvent): void
   /** False until the kernel's initial state dump has ended. */
   isComplete(): boolean
   find(name: string): KernelResource | undefined
@@ -105,7 +105,7 @@ export function createKernelState(): KernelState {
       resourceCache.delete(event.resource)
       applyStateEvent(resources, event)
     },
-    applyNumbers(event) {
+    applyCounters(event) {
       if (!('object' in event)) return
 
       const key = keyOf(event)

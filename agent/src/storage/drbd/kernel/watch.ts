@@ -148,7 +148,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     const output = await tools.setup(['events2', '--now', '--statistics'])
     if (streamState !== state || !streamState.isComplete()) return
 
-    for (const event of eventsIn(output)) streamState.applyNumbers(event)
+    for (const event of eventsIn(output)) streamState.applyCounters(event)
     notify()
   }
 

@@ -14,14 +14,14 @@ import type { PoolDirectory } from './pool-directory.ts'
 const DAY_MS = 86_400_000
 
 /** A file's apparent size, allocated space and modification time. */
-export interface ImageFacts {
+export interface ImageStats {
   readonly sizeBytes: number
   readonly allocatedBytes: number
   readonly modifiedAt: number
 }
 
 /** Stats an image file; undefined if it does not exist. */
-export async function readImage(path: string): Promise<ImageFacts | undefined> {
+export async function readImage(path: string): Promise<ImageStats | undefined> {
   const stats = await wrapSystemErrors(`read ${path}`, () => ifExists(stat(path)))
   if (stats === undefined) return undefined
 

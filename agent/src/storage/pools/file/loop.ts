@@ -215,7 +215,7 @@ export interface WriteCounters {
  * Enables write accounting on one of the agent's devices. A previous user of the device number may
  * have disabled it, and the setting outlives the attachment.
  */
-export async function countWrites(loop: LoopDevice): Promise<void> {
+export async function enableWriteAccounting(loop: LoopDevice): Promise<void> {
   const name = loop.path.slice('/dev/'.length)
   if (readAttribute(name, 'queue/iostats') === '0') {
     await writeFile(`/sys/block/${name}/queue/iostats`, '1')

@@ -14,7 +14,7 @@ import type { PoolConfig } from '../driver.ts'
 import { errnoOf, ifExists, wrapSystemErrors } from '../errno.ts'
 import {
   checkPoolRecord,
-  forgetPool,
+  deletePoolRecord,
   readJsonFile,
   readPoolRecord,
   requireNewPool,
@@ -121,7 +121,7 @@ export async function removePoolDirectory(
   if (marker === undefined) {
     const hasVanished = record !== undefined && record.phase !== 'removing'
     if (hasVanished && !lost) throw vanishedPoolError(pool)
-    return forgetPool(context.stateDirectory, pool)
+    return deletePoolRecord(context.stateDirectory, pool)
   }
 
   checkMarker(pool, marker)
@@ -142,7 +142,7 @@ export async function removePoolDirectory(
   await syncDirectory(directory.root)
   context.step('pool unmarked')
 
-  await forgetPool(context.stateDirectory, pool)
+  await deletePoolRecord(context.stateDirectory, pool)
 }
 
 /** Lists a subdirectory in name order. Throws DATA_LOSS if it was removed outside Keelson. */

@@ -5,7 +5,7 @@ import type { PoolConfig, PoolState, SnapshotState } from '../driver.ts'
 import { errnoOf, ifExists, wrapSystemErrors } from '../errno.ts'
 import type { FileContext, PoolCapabilities } from './context.ts'
 import { isEphemeral } from './ephemeral.ts'
-import type { ImageFacts } from './image.ts'
+import type { ImageStats } from './image.ts'
 import type { PoolDirectory } from './pool-directory.ts'
 
 /** Prefix of short-lived files in `incoming`. */
@@ -26,7 +26,7 @@ const FILESYSTEMS: ReadonlyMap<number, string> = new Map([
 
 /** The contents of a pool that affect its capacity. */
 export interface PoolContents {
-  readonly volumes: readonly ImageFacts[]
+  readonly volumes: readonly ImageStats[]
   readonly snapshots: readonly SnapshotState[]
   readonly trashBytes: number
 }

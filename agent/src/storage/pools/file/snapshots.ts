@@ -6,15 +6,15 @@
  */
 import { chmod } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
-import { checkSnapshot, checkUid, missingSnapshotError, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshotError, requireSameSnapshot } from '../checks.ts'
 import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
 import { createFreezingRunner, syncFilesystems } from '../fs-freeze.ts'
 import { readPoolCapacity } from './capacity.ts'
 import type { FileContext } from './context.ts'
 import { copySparsely, makeImage, readImage, reflink } from './image.ts'
 import {
-  countWrites,
   describeWrites,
+  enableWriteAccounting,
   flushDevice,
   type LoopDevice,
   readWriteCounters,
@@ -40,7 +40,7 @@ export async function createSnapshot(
 
   const directory = await openPoolDirectory(pool)
   const existing = await findSnapshot(pool, directory, snapshot.uid)
-  if (existing !== undefined) return sameSnapshot(existing.state, snapshot)
+  if (existing !== undefined) return requireSameSnapshot(existing.state, snapshot)
 
   const volume = await findVolume(pool, directory, snapshot.volumeUid)
   if (volume === undefined) {
@@ -111,7 +111,7 @@ async function copyConsistently(
   options: CallOptions,
 ): Promise<void> {
   const observedWrites: string[] = []
-  for (const loop of loops) await countWrites(loop)
+  for (const loop of loops) await enableWriteAccounting(loop)
 
   for (let tries = 1; tries <= COPY_TRIES; tries++) {
     const freezingRunner =

@@ -9,7 +9,7 @@ import { syncDirectory } from '@keelson/shared/exec'
 import { checkSpace } from '../checks.ts'
 import type { PoolConfig, PoolState, ReclaimResult } from '../driver.ts'
 import { ifExists, wrapSystemErrors } from '../errno.ts'
-import { ALL_TRASH_CUTOFF, type SpaceRequest, takeSpace } from '../space.ts'
+import { ALL_TRASH_CUTOFF, allocateWithTrashFallback, type SpaceRequest } from '../space.ts'
 import type { FileContext } from './context.ts'
 import { readImage } from './image.ts'
 import {
@@ -135,7 +135,7 @@ export async function ensureFreeSpace(
   if (neededBytes > state.freeBytes) await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
 }
 
-/** Runs an action that allocates space, emptying the trash if necessary. See `takeSpace`. */
+/** Runs an action that allocates space, emptying the trash if necessary. See `space.ts`. */
 export async function withSpace(
   context: FileContext,
   pool: PoolConfig,
@@ -144,5 +144,5 @@ export async function withSpace(
   action: () => Promise<void>,
 ): Promise<void> {
   const emptyAllTrash = () => emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
-  await takeSpace(pool, request, request.state, emptyAllTrash, action)
+  await allocateWithTrashFallback(pool, request, request.state, emptyAllTrash, action)
 }

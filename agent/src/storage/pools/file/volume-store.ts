@@ -9,14 +9,14 @@ import type { PoolConfig, VolumeState } from '../driver.ts'
 import { ifExists, wrapSystemErrors } from '../errno.ts'
 import { findHolders } from '../holders.ts'
 import type { FileContext } from './context.ts'
-import { type ImageFacts, readImage } from './image.ts'
+import { type ImageStats, readImage } from './image.ts'
 import type { LoopDevice } from './loop.ts'
 import { parseVolumeFileName, type VolumeName, volumeFileName } from './names.ts'
 import { listPoolSubdirectory, type PoolDirectory } from './pool-directory.ts'
 import { findPoolLoops } from './pool-loops.ts'
 
 /** A volume's file. */
-export interface VolumeImage extends VolumeName, ImageFacts {
+export interface VolumeImage extends VolumeName, ImageStats {
   readonly path: string
 }
 
@@ -70,7 +70,7 @@ export function volumeOfFile(directory: PoolDirectory, file: string): VolumeName
 }
 
 /** Whether a loop device maps a whole, undeleted file read-write. */
-export function canServe(loop: LoopDevice): boolean {
+export function isUsableLoop(loop: LoopDevice): boolean {
   return loop.regular && !loop.backingDeleted
 }
 
@@ -83,7 +83,7 @@ export async function chooseLoop(
   linked: string | undefined,
 ): Promise<LoopDevice | undefined> {
   const usableLoops = loops
-    .filter(canServe)
+    .filter(isUsableLoop)
     .sort((a, b) => Number(b.path === linked) - Number(a.path === linked))
   if (usableLoops.length > 1) {
     for (const loop of usableLoops) {
@@ -115,7 +115,7 @@ export async function describeVolume(
   ])
 
   const { devicePath, linked } = backingLink.linked ? backingLink : consumerLink
-  const loop = linked ?? loops.find(canServe)
+  const loop = linked ?? loops.find(isUsableLoop)
   const preferred = linked && (await chooseLoop(loops, linked.path))
 
   const warnings: string[] = []
@@ -132,7 +132,7 @@ export async function describeVolume(
     devicePath,
     kernelDevice: loop?.path,
     ready: linked?.sizeBytes === image.sizeBytes,
-    ...(lacksSpace(pool, image) && { repair: describeDiscardedSpace(image) }),
+    ...(needsPreallocation(pool, image) && { repair: describeDiscardedSpace(image) }),
     ...(preferred !== linked && {
       repair: `${preferred?.path} is in use, but a duplicate is linked`,
     }),
@@ -148,16 +148,16 @@ async function readLink(
 ) {
   const devicePath = devicePathOf(linkDirectory(context, isBacking), image.name)
   const target = await readDeviceLink(devicePath)
-  return { devicePath, linked: loops.find((loop) => loop.path === target && canServe(loop)) }
+  return { devicePath, linked: loops.find((loop) => loop.path === target && isUsableLoop(loop)) }
 }
 
-function describeDiscardedSpace(image: ImageFacts): string {
+function describeDiscardedSpace(image: ImageStats): string {
   const discardedBytes = image.sizeBytes - image.allocatedBytes
   return `${formatSize(discardedBytes)} of its space were given back by discards`
 }
 
 /** Whether a preallocated file has holes, as zeroing through the device can punch. */
-export function lacksSpace(pool: PoolConfig, image: ImageFacts): boolean {
+export function needsPreallocation(pool: PoolConfig, image: ImageStats): boolean {
   return pool.kind === 'FILE' && image.allocatedBytes < image.sizeBytes
 }
 

@@ -28,9 +28,9 @@ import {
   findVolume,
   findVolumeLoops,
   forgetVolume,
-  lacksSpace,
   linkDirectory,
   listRecords,
+  needsPreallocation,
   readVolumeImage,
   recordVolume,
   type VolumeImage,
@@ -55,7 +55,7 @@ export async function ensureVolume(
     image = await createVolume(context, pool, directory, desired, options)
   } else if (image.name !== desired.name) {
     throw new KeelsonError('ALREADY_EXISTS', `volume ${desired.uid} is called ${image.name}`)
-  } else if (image.sizeBytes < desired.sizeBytes || lacksSpace(pool, image)) {
+  } else if (image.sizeBytes < desired.sizeBytes || needsPreallocation(pool, image)) {
     image = await growVolume(context, pool, directory, image, desired.sizeBytes, options)
   }
 

@@ -25,8 +25,8 @@ function createBatchedActivator(
   const command = ['lvchange', '--activate', 'y', '--ignoreactivationskip']
   return batchCalls({
     clock: context.clock,
-    together: (take) => context.changeTogether(group, (run) => run([...command, ...take()])),
-    alone: (path) => context.change(group, [...command, path]),
+    runBatch: (take) => context.changeTogether(group, (run) => run([...command, ...take()])),
+    runSingle: (path) => context.change(group, [...command, path]),
   })
 }
 

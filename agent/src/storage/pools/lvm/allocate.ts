@@ -9,7 +9,7 @@ import type { LvmContext } from './context.ts'
 import { devicePath } from './device.ts'
 import { temporaryVolumeName } from './names.ts'
 import type { LogicalVolume } from './report.ts'
-import { addTags, type LvmTags, tagsOf } from './tags.ts'
+import { addTagArgs, type LvmTags, tagsOf } from './tags.ts'
 import { destroyLogicalVolumes } from './trash.ts'
 
 /** The name, tags and size of a new logical volume. */
@@ -22,7 +22,7 @@ export interface NewVolume {
 
 /** The `lvcreate` options that name and tag a volume. */
 function nameAndTagArgs({ name, marks }: Pick<NewVolume, 'name' | 'marks'>): string[] {
-  return ['--name', name, ...addTags(marks)]
+  return ['--name', name, ...addTagArgs(marks)]
 }
 
 /** Creates a thick volume without zeroing it. */

@@ -16,7 +16,7 @@ import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { copyDevice, zeroDevice } from './device.ts'
 import type { LogicalVolume } from './report.ts'
-import { sizeOf, sizeTagOf, takenBytes } from './sizes.ts'
+import { allocatedBytesOf, requestedSizeOf, sizeTagOf } from './sizes.ts'
 import type { LvmTags } from './tags.ts'
 import { withSpace } from './trash.ts'
 import { enableZeroing } from './zeroing.ts'
@@ -78,7 +78,7 @@ async function createThin(
   const clone = { name, marks: cloneTags, isActive: true }
   await createThinSnapshot(context, contents, source.volume, clone, options)
 
-  const dataShare = takenBytes(source) / sizeBytes
+  const dataShare = allocatedBytesOf(source) / sizeBytes
   return describeNewVolume(uid, cloneTags, { name, sizeBytes, poolName, dataShare })
 }
 
@@ -121,7 +121,7 @@ function findSource(
     throw new KeelsonError('NOT_FOUND', `${problem}, which is not in pool ${pool.name}`)
   }
 
-  const sizeBytes = sizeOf(contents.group, source)
+  const sizeBytes = requestedSizeOf(contents.group, source)
   checkSource(desired, { name: source.marks.name ?? uid, sizeBytes })
   return source
 }

@@ -15,7 +15,7 @@ import { readJsonFile } from '../pool-record.ts'
 import type { LvmContext } from './context.ts'
 import { requirePoolLocation } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
-import { addTags, type LvmTags } from './tags.ts'
+import { addTagArgs, type LvmTags } from './tags.ts'
 
 interface PendingDisksRecord {
   readonly disks: readonly string[]
@@ -45,7 +45,7 @@ export async function createVolumeGroup(
   context.step('disks checked')
 
   const { group } = requirePoolLocation(pool)
-  await context.change(group, ['vgcreate', ...addTags(tags), group, ...disks], { signal })
+  await context.change(group, ['vgcreate', ...addTagArgs(tags), group, ...disks], { signal })
   context.step('volume group created')
 }
 

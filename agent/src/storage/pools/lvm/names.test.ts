@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import {
-  frozenName,
+  cowSnapshotName,
   parseItemName,
   parsePoolLocation,
   temporaryVolumeName,
@@ -15,7 +15,7 @@ describe('the name of a logical volume', () => {
     [trashName('volume.a', 17, 1025), { role: 'trash', removedAt: 17, takenBytes: 2048 }],
     [trashName('snap.a', 17, 0), { role: 'trash', removedAt: 17, takenBytes: 0 }],
     [temporaryVolumeName('snap.a'), { role: 'unfinished' }],
-    [frozenName('a'), { role: 'unfinished' }],
+    [cowSnapshotName('a'), { role: 'unfinished' }],
     [zeroedName('a'), { role: 'unfinished' }],
     ['root', undefined],
     ['volume.', undefined],

@@ -56,11 +56,11 @@ export function temporaryVolumeName(name: string): string {
 }
 
 /** Name prefix of temporary copy-on-write snapshots. */
-export const FROZEN_PREFIX = 'cow.'
+export const COW_PREFIX = 'cow.'
 
 /** Name of the temporary copy-on-write snapshot from which a thick snapshot is copied. */
-export function frozenName(snapshotUid: string): string {
-  return `${FROZEN_PREFIX}${snapshotUid}`
+export function cowSnapshotName(snapshotUid: string): string {
+  return `${COW_PREFIX}${snapshotUid}`
 }
 
 /** Name of the temporary LV in which extents are zeroed before a volume grows onto them. */

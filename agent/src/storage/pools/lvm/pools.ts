@@ -10,7 +10,7 @@ import type {
 } from '../driver.ts'
 import {
   checkPoolRecord,
-  forgetPool,
+  deletePoolRecord,
   readPoolRecord,
   requireNewPool,
   writePoolRecord,
@@ -26,7 +26,7 @@ import { checkPoolTags, openPool, readPoolLocation, requirePoolLocation } from '
 import { preparePoolLocation } from './prepare-group.ts'
 import { describePool } from './sizes.ts'
 import { describeSnapshot } from './snapshots.ts'
-import { deleteTags, parseLvmTags, tagsOf } from './tags.ts'
+import { deleteTagArgs, parseLvmTags, tagsOf } from './tags.ts'
 import { emptyTrash } from './trash.ts'
 import { describeVolume } from './volumes.ts'
 import { describeZeroingRepair, enableZeroing } from './zeroing.ts'
@@ -152,7 +152,8 @@ async function releaseLocation(
   const wasCreatedForPool = parseLvmTags(group.tags).made === pool.uid
   if (thinPool === undefined) {
     // An empty group that Keelson created keeps its tags, so that `finishRemoval` deletes it.
-    const untagArgs = wasCreatedForPool && group.volumes.length === 0 ? [] : deleteTags(group.tags)
+    const untagArgs =
+      wasCreatedForPool && group.volumes.length === 0 ? [] : deleteTagArgs(group.tags)
     if (untagArgs.length > 0) {
       await context.change(group.name, ['vgchange', ...untagArgs, group.name])
     }
@@ -164,7 +165,7 @@ async function releaseLocation(
     })
   } else {
     const path = `${group.name}/${thinPool.name}`
-    const command = ['lvchange', '--setactivationskip', 'n', ...deleteTags(thinPool.tags), path]
+    const command = ['lvchange', '--setactivationskip', 'n', ...deleteTagArgs(thinPool.tags), path]
     await context.change(group.name, command)
   }
 
@@ -184,7 +185,7 @@ async function finishRemoval(
     const isShared = groupTags.pool !== undefined && groupTags.pool !== pool.uid
     const tagsToDelete = isShared ? tagsOf({ made: groupTags.made }).slice(1) : group.tags
     if (group.volumes.length === 0 && !isShared) await removeVolumeGroup(context, pool, group)
-    else await context.change(group.name, ['vgchange', ...deleteTags(tagsToDelete), group.name])
+    else await context.change(group.name, ['vgchange', ...deleteTagArgs(tagsToDelete), group.name])
   }
 
   await releasePendingDisks(context, pool)
@@ -193,5 +194,5 @@ async function finishRemoval(
 async function deleteRecords(context: LvmContext, pool: PoolConfig): Promise<void> {
   await forgetVolumes(context, pool)
   await clearPendingDisks(context, pool)
-  await forgetPool(context.stateDirectory, pool)
+  await deletePoolRecord(context.stateDirectory, pool)
 }

@@ -7,7 +7,7 @@ import type { LvmContext } from './context.ts'
 import { createVolumeGroup } from './disks.ts'
 import { requirePoolLocation } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
-import { addTags, parseLvmTags, poolMarks } from './tags.ts'
+import { addTagArgs, parseLvmTags, poolTags } from './tags.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -37,10 +37,10 @@ export async function preparePoolLocation(
   }
 
   if (location.thinPool === undefined) {
-    const tags = { ...poolMarks(pool), made: hasDisks ? pool.uid : undefined }
+    const tags = { ...poolTags(pool), made: hasDisks ? pool.uid : undefined }
     if (existing === undefined) return createVolumeGroup(context, pool, tags, options)
 
-    await context.change(location.group, ['vgchange', ...addTags(tags), location.group], options)
+    await context.change(location.group, ['vgchange', ...addTagArgs(tags), location.group], options)
   } else {
     if (existing === undefined) {
       const tags = { cluster: pool.clusterId, made: pool.uid }
@@ -50,7 +50,7 @@ export async function preparePoolLocation(
     if (existing?.thinPool === undefined) {
       await createThinPool(context, pool, hasDisks, options)
     } else {
-      const command = ['lvchange', ...addTags(poolMarks(pool)), pool.path]
+      const command = ['lvchange', ...addTagArgs(poolTags(pool)), pool.path]
       await context.change(location.group, command, options)
     }
   }
@@ -90,7 +90,7 @@ async function createThinPool(
   ]
 
   const behaviour = ['--zero', 'y', '--discards', 'passdown']
-  const identity = ['--name', thinPool, ...addTags(poolMarks(pool))]
+  const identity = ['--name', thinPool, ...addTagArgs(poolTags(pool))]
   const command = ['lvcreate', '--yes', '--type', 'thin-pool', ...identity, ...sizes, ...behaviour]
   await context.change(groupName, [...command, groupName], options)
   context.step('thin pool created')

@@ -13,7 +13,7 @@ const METADATA_WARNING_THRESHOLD = 0.75
  * The requested size, which the device may exceed by less than an extent. A size tag that does not
  * match the device predates the last resize.
  */
-export function sizeOf(group: VolumeGroup, { marks, volume }: StoredItem): number {
+export function requestedSizeOf(group: VolumeGroup, { marks, volume }: StoredItem): number {
   const requestedBytes = Number(marks.size)
   return alignUp(requestedBytes, group.extentBytes) === volume.sizeBytes
     ? requestedBytes
@@ -29,7 +29,7 @@ export function sizeTagOf(group: VolumeGroup, sizeBytes: number): string | undef
  * The space allocated to a volume or snapshot. The kernel reports a thin volume's usage only while
  * it is active, so thin snapshots store theirs, which never changes, in a tag.
  */
-export function takenBytes({ marks, volume }: Pick<StoredItem, 'marks' | 'volume'>): number {
+export function allocatedBytesOf({ marks, volume }: Pick<StoredItem, 'marks' | 'volume'>): number {
   if (volume.poolName === undefined) return volume.sizeBytes
   if (marks.taken !== undefined) return Number(marks.taken)
   return Math.round((volume.dataShare ?? 0) * volume.sizeBytes)

@@ -5,17 +5,17 @@
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import { alignUp, formatSize } from '@keelson/shared/model'
-import { checkSnapshot, checkUid, missingSnapshotError, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshotError, requireSameSnapshot } from '../checks.ts'
 import type { CallOptions, PoolConfig, SnapshotConfig, SnapshotState } from '../driver.ts'
 import { activateVolume, withActiveSnapshot } from './activation.ts'
 import { createFilledVolume, createThinSnapshot, withTemporaryVolume } from './allocate.ts'
 import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { copyDevice, devicePath } from './device.ts'
-import { frozenName, snapshotName } from './names.ts'
+import { cowSnapshotName, snapshotName } from './names.ts'
 import { openPool } from './open-pool.ts'
-import { freeBytes, sizeOf, takenBytes, trashBytes } from './sizes.ts'
-import { addTags, type LvmTags } from './tags.ts'
+import { allocatedBytesOf, freeBytes, requestedSizeOf, trashBytes } from './sizes.ts'
+import { addTagArgs, type LvmTags } from './tags.ts'
 import { destroyLogicalVolumes, moveToTrash, withSpace } from './trash.ts'
 
 /** Overhead of a copy-on-write (COW) snapshot's exception table: 16 bytes per 4 KiB chunk. */
@@ -39,7 +39,9 @@ export async function createSnapshot(
   // nothing that could be stale.
   const contents = await openPool(context, pool, isThin ? context.recentGroup : context.readGroup)
   const existing = contents.snapshots.find((item) => item.uid === snapshot.uid)
-  if (existing !== undefined) return sameSnapshot(describeSnapshot(contents, existing), snapshot)
+  if (existing !== undefined) {
+    return requireSameSnapshot(describeSnapshot(contents, existing), snapshot)
+  }
 
   const source = contents.volumes.find((item) => item.uid === snapshot.volumeUid)
   if (source === undefined) {
@@ -54,7 +56,7 @@ export async function createSnapshot(
     of: snapshot.volumeUid,
     created: String(context.clock.now()),
     size: source.marks.size,
-    taken: isThin ? String(takenBytes(source)) : undefined,
+    taken: isThin ? String(allocatedBytesOf(source)) : undefined,
   }
 
   const name = snapshotName(snapshot.uid)
@@ -80,8 +82,8 @@ export function describeSnapshot(
     uid: item.uid,
     name: item.marks.name ?? item.uid,
     volumeUid: item.marks.of ?? '',
-    sizeBytes: sizeOf(group, item),
-    allocatedBytes: takenBytes(item),
+    sizeBytes: requestedSizeOf(group, item),
+    allocatedBytes: allocatedBytesOf(item),
     method: thinPool === undefined ? 'Copy' : 'Reflink',
     createdAt: Number(item.marks.created ?? 0),
   }
@@ -98,7 +100,7 @@ async function copyVolume(
 ): Promise<void> {
   const { name: group, extentBytes } = contents.group
   const deviceBytes = volume.sizeBytes
-  const cowName = frozenName(snapshot.uid)
+  const cowName = cowSnapshotName(snapshot.uid)
 
   // If the pool has the space, size the COW area so that the whole volume can be overwritten.
   const maxCowBytes = alignUp(deviceBytes * (1 + COW_OVERHEAD), extentBytes) + extentBytes
@@ -114,7 +116,7 @@ async function copyVolume(
     withTemporaryVolume(context, pool, contents, cowName, async () => {
       if (!volume.isActive) await activateVolume(context, group, volume.name)
 
-      const tags = addTags({ pool: pool.uid, cluster: pool.clusterId })
+      const tags = addTagArgs({ pool: pool.uid, cluster: pool.clusterId })
       const cowArgs = ['--snapshot', '--size', `${cowBytes}b`, '--name', cowName, ...tags]
       await context.change(
         group,

@@ -53,17 +53,17 @@ export function tagsOf(values: LvmTags): string[] {
 }
 
 /** Arguments that add tags. */
-export function addTags(values: LvmTags): string[] {
+export function addTagArgs(values: LvmTags): string[] {
   return tagsOf(values).flatMap((tag) => ['--addtag', tag])
 }
 
 /** Arguments that delete the Keelson tags among `tags`. */
-export function deleteTags(tags: readonly string[]): string[] {
+export function deleteTagArgs(tags: readonly string[]): string[] {
   const keelsonTags = tags.filter((tag) => tag === KEELSON_TAG || tag.startsWith(`${KEELSON_TAG}.`))
   return keelsonTags.flatMap((tag) => ['--deltag', tag])
 }
 
 /** The tags that identify a managed pool. */
-export function poolMarks(pool: PoolConfig): LvmTags {
+export function poolTags(pool: PoolConfig): LvmTags {
   return { pool: pool.uid, cluster: pool.clusterId, name: pool.name, kind: pool.kind }
 }

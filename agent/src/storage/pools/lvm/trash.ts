@@ -5,13 +5,13 @@
  */
 import { isCode } from '@keelson/shared/errors'
 import type { CallOptions, PoolConfig, ReclaimResult } from '../driver.ts'
-import { ALL_TRASH_CUTOFF, type SpaceRequest, takeSpace } from '../space.ts'
+import { ALL_TRASH_CUTOFF, allocateWithTrashFallback, type SpaceRequest } from '../space.ts'
 import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
-import { FROZEN_PREFIX, trashName } from './names.ts'
+import { COW_PREFIX, trashName } from './names.ts'
 import { openPool } from './open-pool.ts'
 import type { LogicalVolume } from './report.ts'
-import { freeBytes, takenBytes, trashBytes } from './sizes.ts'
+import { allocatedBytesOf, freeBytes, trashBytes } from './sizes.ts'
 
 /** The number of names that safely fits on one command line. */
 const MAX_NAMES_PER_COMMAND = 100
@@ -32,7 +32,7 @@ export async function moveToTrash(
   item: StoredItem,
 ): Promise<void> {
   const { name } = item.volume
-  const target = trashName(name, context.clock.now(), takenBytes(item))
+  const target = trashName(name, context.clock.now(), allocatedBytesOf(item))
   await context.change(group.name, ['lvrename', group.name, name, target])
   context.step('moved to trash')
 }
@@ -49,7 +49,7 @@ export async function emptyTrash(
   const expired = contents.trash.filter((item) => item.removedAt <= removedUntil)
   const abandoned = contents.unfinished
     .filter(({ name }) => !context.busy.has(`${contents.group.name}/${name}`))
-    .map((volume) => ({ volume, takenBytes: takenBytes({ marks: {}, volume }) }))
+    .map((volume) => ({ volume, takenBytes: allocatedBytesOf({ marks: {}, volume }) }))
 
   const candidates = [...expired, ...abandoned]
   if (candidates.length === 0) return { removedCount: 0, freedBytes: 0 }
@@ -84,7 +84,7 @@ export async function destroyLogicalVolumes(
     const batch = volumes.slice(start, start + MAX_NAMES_PER_COMMAND)
     await context.changeTogether(group, async (run) => {
       const idle = batch.filter(({ name }) => !context.busy.has(`${group}/${name}`))
-      const isCowSnapshot = ({ name }: { readonly name: string }) => name.startsWith(FROZEN_PREFIX)
+      const isCowSnapshot = ({ name }: { readonly name: string }) => name.startsWith(COW_PREFIX)
       const cowSnapshots = idle.filter(isCowSnapshot)
       const others = idle.filter((volume) => !isCowSnapshot(volume))
       const active = others.filter((volume) => volume.isActive)
@@ -121,7 +121,7 @@ async function skipIfInUse(command: Promise<void>): Promise<void> {
   }
 }
 
-/** Runs an action that allocates space, emptying the trash if necessary. See `takeSpace`. */
+/** Runs an action that allocates space, emptying the trash if necessary. See `space.ts`. */
 export async function withSpace<T>(
   context: LvmContext,
   pool: PoolConfig,
@@ -130,5 +130,11 @@ export async function withSpace<T>(
   action: () => Promise<T>,
 ): Promise<T> {
   const space = { freeBytes: freeBytes(contents), trashBytes: trashBytes(contents) }
-  return takeSpace(pool, request, space, () => emptyTrash(context, pool, ALL_TRASH_CUTOFF), action)
+  return allocateWithTrashFallback(
+    pool,
+    request,
+    space,
+    () => emptyTrash(context, pool, ALL_TRASH_CUTOFF),
+    action,
+  )
 }

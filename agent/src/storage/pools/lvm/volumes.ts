@@ -18,7 +18,7 @@ import { deviceInUse, devicePath, isClaimed, readKernelDevice } from './device.t
 import { changeVolumeTag, growVolume } from './grow.ts'
 import { openPool } from './open-pool.ts'
 import type { VolumeGroup } from './report.ts'
-import { sizeOf, takenBytes } from './sizes.ts'
+import { allocatedBytesOf, requestedSizeOf } from './sizes.ts'
 import { destroyLogicalVolumes, moveToTrash } from './trash.ts'
 
 /** See StorageDriver.ensureVolume. */
@@ -43,7 +43,7 @@ export async function ensureVolume(
   await recordVolume(context, pool, desired.uid)
   context.step('volume recorded')
 
-  if (sizeOf(contents.group, item) < desired.sizeBytes) {
+  if (requestedSizeOf(contents.group, item) < desired.sizeBytes) {
     await removeLeftoverCowSnapshots(context, pool, contents, item)
     item = await growVolume(context, pool, contents, item, desired.sizeBytes, options)
   }
@@ -99,8 +99,8 @@ export async function describeVolume(
   return {
     uid,
     name: nameOf(item),
-    sizeBytes: sizeOf(group, item),
-    allocatedBytes: takenBytes(item),
+    sizeBytes: requestedSizeOf(group, item),
+    allocatedBytes: allocatedBytesOf(item),
     devicePath: path,
     kernelDevice,
     ready: isLinked && kernelDevice !== undefined,

@@ -4,7 +4,7 @@ import type { PoolConfig } from '../driver.ts'
 import { createLoopDisks } from '../loop-disks.ts'
 import type { ZfsContext } from './context.ts'
 import { DATASET_COLUMNS } from './dataset.ts'
-import { extendZpool, findLackingDisks } from './extend.ts'
+import { extendZpool, findDisksToAdd } from './extend.ts'
 import { PROPERTIES } from './names.ts'
 import { readZpool } from './zpool.ts'
 import { readZpoolRecord } from './zpool-record.ts'
@@ -54,7 +54,7 @@ function setup(disks: readonly string[], directory: string, group?: string, heal
 
   const lacking = async () => {
     const zpool = await readZpool(context, 'tank')
-    return zpool && findLackingDisks(context, pool, zpool)
+    return zpool && findDisksToAdd(context, pool, zpool)
   }
 
   return { context, lacking, lines, pool }

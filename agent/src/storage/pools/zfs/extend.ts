@@ -19,7 +19,7 @@ const ADD_TIMEOUT_MS = 10 * 60_000
  * Disks to add to the pool. None for an adopted zpool or while there is any fault, because a disk
  * in a failed disk's place is meant for its replacement.
  */
-export async function findLackingDisks(
+export async function findDisksToAdd(
   context: ZfsContext,
   pool: PoolConfig,
   { facts, status }: Zpool,
@@ -42,7 +42,7 @@ export async function extendZpool(
 ): Promise<boolean> {
   const name = zpoolOf(pool.path)
   const zpool = await readZpool(context, name)
-  const newDisks = zpool ? await findLackingDisks(context, pool, zpool) : []
+  const newDisks = zpool ? await findDisksToAdd(context, pool, zpool) : []
   if (zpool === undefined || newDisks.length === 0) return false
 
   checkKeepsRedundancy(zpool, newDisks)

@@ -3,12 +3,12 @@ import type { PoolConfig, PoolState } from '../driver.ts'
 import { describeAddedDisks } from '../pool-disks.ts'
 import type { ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
-import { findLackingDisks } from './extend.ts'
+import { findDisksToAdd } from './extend.ts'
 import { listDatasets } from './listing.ts'
 import { zpoolOf } from './names.ts'
 import { trashBytes } from './trash.ts'
 import { readZpool } from './zpool.ts'
-import { type ZpoolFacts, zpoolWarnings } from './zpool-status.ts'
+import { type ZpoolSummary, zpoolWarnings } from './zpool-status.ts'
 
 /** Reads a pool's capacity and warnings, given its contents. */
 export async function readPoolState(
@@ -17,7 +17,7 @@ export async function readPoolState(
   contents: ZfsPoolContents,
 ): Promise<PoolState> {
   const zpool = await readZpool(context, zpoolOf(pool.path))
-  const repair = zpool && describeAddedDisks(await findLackingDisks(context, pool, zpool))
+  const repair = zpool && describeAddedDisks(await findDisksToAdd(context, pool, zpool))
   const freeBytes = contents.base.availableBytes
   return {
     totalBytes: zpool === undefined ? freeBytes : await readCapacity(context, zpool.facts),
@@ -35,7 +35,7 @@ export async function readPoolState(
  * A zpool's usable capacity, excluding redundancy and ZFS's own reserve. Cached by the raw size,
  * which every call reads anyway, because the capacity changes only with the disks.
  */
-async function readCapacity(context: ZfsContext, zpool: ZpoolFacts): Promise<number> {
+async function readCapacity(context: ZfsContext, zpool: ZpoolSummary): Promise<number> {
   const key = `${zpool.guid}:${zpool.rawBytes}`
   const cached = context.capacities.get(key)
   if (cached !== undefined) return cached

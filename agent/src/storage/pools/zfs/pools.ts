@@ -10,7 +10,7 @@ import type {
 } from '../driver.ts'
 import {
   checkPoolRecord,
-  forgetPool,
+  deletePoolRecord,
   readPoolRecord,
   requireNewPool,
   writePoolRecord,
@@ -28,9 +28,15 @@ import { checkPool, findPool, openPool } from './open-pool.ts'
 import { readPoolState } from './pool-state.ts'
 import { emptyTrash } from './trash.ts'
 import { describeSnapshot, describeVolume } from './volume-state.ts'
-import { createZpool, destroyZpool, importZpool, readKernelState, rememberZpool } from './zpool.ts'
+import {
+  createZpool,
+  destroyZpool,
+  importZpool,
+  readKernelState,
+  recordZpoolGuid,
+} from './zpool.ts'
 import { releaseDisks } from './zpool-disks.ts'
-import { forgetZpool, readZpoolRecord, unfinishedDisks } from './zpool-record.ts'
+import { deleteZpoolRecord, readZpoolRecord, unfinishedDisks } from './zpool-record.ts'
 
 /** See StorageDriver.preparePool. */
 export async function preparePool(
@@ -53,7 +59,7 @@ export async function preparePool(
   }
 
   const guid = (await readZpoolRecord(context, pool))?.guid
-  if (guid === undefined) await rememberZpool(context, pool)
+  if (guid === undefined) await recordZpoolGuid(context, pool)
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
 
   context.step('pool recorded')
@@ -62,7 +68,7 @@ export async function preparePool(
   if (await extendZpool(context, pool, options)) contents = await openPool(context, pool)
 
   // Rewriting the record clears its list of pending disks.
-  if ((await readZpoolRecord(context, pool))?.disks) await rememberZpool(context, pool)
+  if ((await readZpoolRecord(context, pool))?.disks) await recordZpoolGuid(context, pool)
   return readPoolState(context, pool, contents)
 }
 
@@ -259,8 +265,8 @@ async function tearDownPool(
 async function releaseDisksAndRecords(context: ZfsContext, pool: PoolConfig): Promise<void> {
   await releaseDisks(context.runner, await unfinishedDisks(context, pool))
   await forgetVolumes(context, pool)
-  await forgetZpool(context, pool)
-  await forgetPool(context.stateDirectory, pool)
+  await deleteZpoolRecord(context, pool)
+  await deletePoolRecord(context.stateDirectory, pool)
 }
 
 /** See StorageDriver.listPool. */

@@ -4,7 +4,7 @@
  */
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { isThin } from '@keelson/shared/model'
-import { checkSnapshot, checkUid, missingSnapshotError, sameSnapshot } from '../checks.ts'
+import { checkSnapshot, checkUid, missingSnapshotError, requireSameSnapshot } from '../checks.ts'
 import {
   type CallOptions,
   type PoolConfig,
@@ -38,7 +38,7 @@ export async function createSnapshot(
 
   const contents = await openPool(context, pool)
   const existing = findSnapshot(contents, snapshot.uid)
-  if (existing !== undefined) return sameSnapshot(describeSnapshot(existing), snapshot)
+  if (existing !== undefined) return requireSameSnapshot(describeSnapshot(existing), snapshot)
 
   const volume = contents.volumes.find((volume) => volume.uid === snapshot.volumeUid)
   if (volume === undefined) {

@@ -9,7 +9,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import type { PoolConfig, ReclaimResult } from '../driver.ts'
-import { ALL_TRASH_CUTOFF, type SpaceRequest, takeSpace } from '../space.ts'
+import { ALL_TRASH_CUTOFF, allocateWithTrashFallback, type SpaceRequest } from '../space.ts'
 import { runZfsTool } from './command.ts'
 import { findSnapshotClones, snapshotsOn, type ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
@@ -178,7 +178,7 @@ async function tryZfs(context: ZfsContext, args: readonly string[]): Promise<boo
   return (await runCatchingRefusal(context, args)) === undefined
 }
 
-/** Runs an action that allocates space, emptying the trash if necessary. See `takeSpace`. */
+/** Runs an action that allocates space, emptying the trash if necessary. See `space.ts`. */
 export async function withSpace<T>(
   context: ZfsContext,
   pool: PoolConfig,
@@ -187,7 +187,7 @@ export async function withSpace<T>(
   action: () => Promise<T>,
 ): Promise<T> {
   const space = { freeBytes: contents.base.availableBytes, trashBytes: trashBytes(contents) }
-  return takeSpace(pool, request, space, () => freeSpace(context, pool), action)
+  return allocateWithTrashFallback(pool, request, space, () => freeSpace(context, pool), action)
 }
 
 /** Empties the trash and waits for the space, which ZFS frees asynchronously. */

@@ -27,7 +27,7 @@ export function requestedSizeBytes(dataset: Dataset): number {
 }
 
 /** Whether a thick zvol is not fully reserved, as after cloning or an interrupted resize. */
-export function lacksSpace(pool: PoolConfig, dataset: Dataset): boolean {
+export function lacksReservation(pool: PoolConfig, dataset: Dataset): boolean {
   return !isThin(pool.kind) && dataset.reservedBytes < dataset.volumeBytes
 }
 
@@ -58,7 +58,7 @@ export async function describeVolume(
     devicePath,
     kernelDevice,
     ready: isLinked && kernelDevice !== undefined,
-    ...(lacksSpace(pool, dataset) && {
+    ...(lacksReservation(pool, dataset) && {
       repair: `${formatSize(unreservedBytes)} of its space are not reserved`,
     }),
     warnings: [],

@@ -17,7 +17,7 @@ import {
   datasetVolumeName,
   describeVolume,
   deviceBytes,
-  lacksSpace,
+  lacksReservation,
   reservationBytes,
 } from './volume-state.ts'
 
@@ -94,7 +94,7 @@ async function adjustVolume(
     changes.push(`${PROPERTIES.size}=${volume.sizeBytes}`)
   }
 
-  if (!isThin(pool.kind) && (grows || lacksSpace(pool, dataset))) {
+  if (!isThin(pool.kind) && (grows || lacksReservation(pool, dataset))) {
     changes.push('refreservation=auto')
   }
 

@@ -58,7 +58,7 @@ export async function unfinishedDisks(
   return record?.boot === (await readBootId()) ? (record.disks ?? []) : []
 }
 
-export async function forgetZpool(context: ZfsContext, pool: PoolConfig): Promise<void> {
+export async function deleteZpoolRecord(context: ZfsContext, pool: PoolConfig): Promise<void> {
   await ifExists(unlink(recordPath(context, pool)))
 }
 

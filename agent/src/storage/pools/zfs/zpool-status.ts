@@ -2,7 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 
 /** One line of `zpool list`. */
-export interface ZpoolFacts {
+export interface ZpoolSummary {
   readonly name: string
   readonly guid: string
   /** Total size of the disks, including redundancy. */
@@ -16,7 +16,7 @@ export interface ZpoolFacts {
 export const ZPOOL_COLUMNS = 'name,guid,size,capacity,health'
 
 /** Reads the output of `zpool list -Hp -o ZPOOL_COLUMNS`. */
-export function parseZpools(text: string): ZpoolFacts[] {
+export function parseZpools(text: string): ZpoolSummary[] {
   return text
     .split('\n')
     .filter((line) => line !== '')
@@ -133,7 +133,7 @@ const SLOW_PERCENT = 80
 const FULL_PERCENT = 90
 
 /** Warnings about a zpool's health and usage; empty for a healthy zpool. */
-export function zpoolWarnings(facts: ZpoolFacts, status: ZpoolStatus): string[] {
+export function zpoolWarnings(facts: ZpoolSummary, status: ZpoolStatus): string[] {
   const { name, health, usedPercent } = facts
   const warnings: string[] = []
   if (health !== 'ONLINE') {

@@ -19,8 +19,8 @@ import {
   parseZpoolStatus,
   parseZpools,
   ZPOOL_COLUMNS,
-  type ZpoolFacts,
   type ZpoolStatus,
+  type ZpoolSummary,
 } from './zpool-status.ts'
 
 const IMPORT_TIMEOUT_MS = 10 * 60_000
@@ -36,7 +36,7 @@ export async function readKernelState(zpool: string): Promise<string | undefined
 
 /** A zpool that is imported. */
 export interface Zpool {
-  readonly facts: ZpoolFacts
+  readonly facts: ZpoolSummary
   readonly status: ZpoolStatus
 }
 
@@ -147,7 +147,7 @@ export async function destroyZpool(context: ZfsContext, pool: PoolConfig): Promi
 }
 
 /** Records the zpool's GUID, so that later imports do not depend on its name. */
-export async function rememberZpool(context: ZfsContext, pool: PoolConfig): Promise<void> {
+export async function recordZpoolGuid(context: ZfsContext, pool: PoolConfig): Promise<void> {
   const zpool = await readZpool(context, zpoolOf(pool.path))
   if (zpool !== undefined) await recordZpool(context, pool, zpool.facts.guid)
 }

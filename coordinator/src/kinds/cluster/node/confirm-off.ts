@@ -10,7 +10,7 @@ import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
 import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import { nodeLossImpact } from './remove-lost.ts'
-import { JUST_NOW, refuseStillReplicating } from './still-running.ts'
+import { RETRY_AFTER_POWER_OFF_HINT, refuseStillReplicating } from './still-running.ts'
 
 const MAXIMUM_REASON_LENGTH = 200
 
@@ -54,7 +54,7 @@ function refuseStillReachable(state: StateView, { meta, status }: Node): void {
     refuseOccupied(
       `node "${name}" is ${status.phase}${since}${from}: it is not off`,
       `to move its VMs and replicas: keelson node drain ${name}`,
-      JUST_NOW,
+      RETRY_AFTER_POWER_OFF_HINT,
     )
   }
 

@@ -47,14 +47,14 @@ export function planDrain(
   isEvicted = false,
   busy: BusyVolumes = {},
 ): DrainPlan {
-  return simulateDrain(emptyingTrial(state, source, isEvicted), stamp, source, busy)
+  return simulateDrain(createDrainTrial(state, source, isEvicted), stamp, source, busy)
 }
 
 /**
  * Creates a trial state in which the node or pool is cordoned. FAILED_PRECONDITION if the node is
  * not online.
  */
-export function emptyingTrial(
+export function createDrainTrial(
   state: StateView,
   source: DrainTarget,
   isEvicted: boolean,
@@ -75,7 +75,7 @@ export function emptyingTrial(
     ? [...state.nodeIndex.volumesOn(node)].map(volumeReleaseOn(state, node))
     : []
 
-  trial.apply([asCordoned(state, source), ...releases], state.revision)
+  trial.apply([cordonWrite(state, source), ...releases], state.revision)
   return trial
 }
 
@@ -90,7 +90,7 @@ export function whyDrainPlanStale(
   { blockers, moves }: DrainPlan,
   isEvicted = false,
 ): string | undefined {
-  const trial = emptyingTrial(state, source, isEvicted)
+  const trial = createDrainTrial(state, source, isEvicted)
   const workloads = workloadsOn(trial, source)
   const plannedSubjects = new Set([...moves, ...blockers].map(({ subject }) => subject))
   const disksMovedWithVms = moves.flatMap((move) => {
@@ -235,7 +235,7 @@ function releaseVolumesOfMovedVm(trial: ClusterState, move: Move): readonly stri
 }
 
 /** The write that cordons the node or pool, as a drain does. */
-export function asCordoned(state: StateView, { node: name, pool }: DrainTarget): Write {
+export function cordonWrite(state: StateView, { node: name, pool }: DrainTarget): Write {
   if (pool !== undefined) {
     const poolRecord = findPool(state, pool, name)
     const spec = { ...poolRecord.spec, cordoned: true }
@@ -306,7 +306,7 @@ function tryMove(
 
   const refusal = beginMove(draft, move, {
     explain: move.toNode === '',
-    empties: true,
+    isDrain: true,
     takesDisks: !source.vmsOnly,
   })
   if (refusal === undefined) {

@@ -100,7 +100,7 @@ function startDrain(
   const { stamp, state } = draft
   const kind = source.pool === undefined ? 'NodeDrain' : 'PoolDrain'
   const running = state.runningOperation(kind, subject)
-  const hasPods = source.pool === undefined && isEvicted(findNode(state, source.node))
+  const hasPods = source.pool === undefined && evictsPodsOnDrain(findNode(state, source.node))
 
   // A client that approved a plan and got no response is retrying.
   if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id) {
@@ -152,7 +152,7 @@ function startDrain(
 const EMPTY_PLAN: DrainPlan = { blockers: [], copiedBytes: 0, moves: [] }
 
 /** Whether a drain of the node evicts its Kubernetes pods first. */
-export function isEvicted({ meta }: Node): boolean {
+export function evictsPodsOnDrain({ meta }: Node): boolean {
   return EVICTS_LABEL in meta.labels
 }
 

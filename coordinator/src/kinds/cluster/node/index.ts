@@ -16,7 +16,7 @@ import { decideRecordInventory } from './hardware.ts'
 import {
   decideEnrollNode,
   decideRecordHello,
-  decideRefreshDocuments,
+  decideRefreshDesiredStates,
   decideReportClone,
   decideSetNodePhase,
   decideUpdateNode,
@@ -120,7 +120,7 @@ export const node = defineKind({
     ReportClone: decideReportClone,
     RecordInventory: decideRecordInventory,
     SetNodePhase: decideSetNodePhase,
-    RefreshDocuments: decideRefreshDocuments,
+    RefreshDocuments: decideRefreshDesiredStates,
     UpdateNode: decideUpdateNode,
     DrainNode: decideDrainNode,
     ReportEviction: decideReportEviction,

@@ -6,8 +6,8 @@ import type { ClusterState, StateView } from '../../../state/index.ts'
 import type { Stamp } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { type ControlPlane, controlPlaneBlockers } from './control-plane.ts'
-import { isEvicted } from './drain.ts'
-import { asCordoned, emptyingTrial, simulateDrain } from './drain-plan.ts'
+import { evictsPodsOnDrain } from './drain.ts'
+import { cordonWrite, createDrainTrial, simulateDrain } from './drain-plan.ts'
 import { estimateDrainTime, median } from './drain-time.ts'
 import { whyNotReboot } from './reboot-check.ts'
 import { copyState } from './state-copy.ts'
@@ -69,7 +69,7 @@ export function whyNotRebootInMaintenance(
   if (node.status.phase !== 'Online') return whyNotReboot(state, name)
 
   const source = { node: name, vmsOnly: true }
-  const trial = emptyingTrial(state, source, isEvicted(node))
+  const trial = createDrainTrial(state, source, evictsPodsOnDrain(node))
   const { blockers } = simulateDrain(trial, stamp, source)
   if (blockers.length === 0) return whyNotReboot(trial, name)
   return blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
@@ -88,7 +88,7 @@ function* planDrains(
   nodes: readonly string[],
   liveState: StateView,
 ): Generator<MaintenanceStep | undefined, void> {
-  const cordons = nodes.map((node) => asCordoned(trial, { node }))
+  const cordons = nodes.map((node) => cordonWrite(trial, { node }))
   trial.apply(cordons, trial.revision)
   yield* prepareView(trial)
 

@@ -259,7 +259,7 @@ export function hasReplicationChanged(node: Node, hello: Hello, source: string):
 }
 
 /** Increments the generation of nodes whose desired state changed because of a peer. */
-export function decideRefreshDocuments(
+export function decideRefreshDesiredStates(
   state: StateView,
   command: CommandOf<'RefreshDocuments'>,
 ): Decision {

@@ -27,7 +27,7 @@ import type { CommandOf, Decision, NodeLossImpact } from '../../common/command.t
 import { findNode } from '../../common/lookup.ts'
 import { refuseProtected } from '../../common/protection.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
-import { hasNewestData } from '../../storage/replica/newer-data.ts'
+import { hasPeerWithAllWrites } from '../../storage/replica/newer-data.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { mayHaveWrittenAlone } from '../../storage/replica/safety-rule.ts'
 import { restoreInProgress, withAdoptedCopies } from '../../storage/replica/snapshot-copies.ts'
@@ -89,7 +89,7 @@ export function nodeLossImpact(
 export function isLastCopy(state: StateView, volume: Volume, replica: Replica): boolean {
   if (isLastRestoreSource(state, volume, replica.node)) return true
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
-  return replica.sizeBytes > 0 && !hasNewestData(state, volume, replica)
+  return replica.sizeBytes > 0 && !hasPeerWithAllWrites(state, volume, replica)
 }
 
 /** Whether a rollback or restore has no other replica to create the volume from. */

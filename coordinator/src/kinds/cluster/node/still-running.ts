@@ -4,7 +4,7 @@ import { refuseOccupied } from '../../common/refuse.ts'
 import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
 
 /** A hint for refusals: a node's session and DRBD connections take this long to time out. */
-export const JUST_NOW = 'if it was switched off just now, try again in 15 s'
+export const RETRY_AFTER_POWER_OFF_HINT = 'if it was switched off just now, try again in 15 s'
 
 /** FAILED_PRECONDITION if a peer replicates with the node, whose guests may then still write. */
 export function refuseStillReplicating(state: StateView, node: string): void {
@@ -15,7 +15,7 @@ export function refuseStillReplicating(state: StateView, node: string): void {
     refuseOccupied(
       `node "${node}" is not off: its agent is unreachable, but ${peer} still replicates ` +
         `volume "${volume}" with it`,
-      JUST_NOW,
+      RETRY_AFTER_POWER_OFF_HINT,
     )
   }
 }

@@ -37,7 +37,7 @@ export function decideCancelOperation(
 }
 
 /** The names of the running operations, the oldest first. */
-export function steppedOperations(state: StateView): string[] {
+export function runningOperationNames(state: StateView): string[] {
   return state
     .runningOperations()
     .map(({ meta }) => meta.name)

@@ -203,7 +203,7 @@ function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string |
     const sum = (bytesByPool: Float64Array) =>
       fleet.poolsOf(node).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
 
-    return sum(fleet.poolPromised) / sum(fleet.poolCapacity)
+    return sum(fleet.poolProvisioned) / sum(fleet.poolCapacity)
   }
 
   const memory = utilizationOf(fleet.columns[0]!)

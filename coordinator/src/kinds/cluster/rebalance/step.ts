@@ -193,15 +193,15 @@ function pendingDestination(draft: Draft, move: Move): string | undefined {
  * user approved the planned targets.
  */
 function beginPlannedMove(draft: Draft, record: RebalanceRecord, move: Move): string | undefined {
-  const empties = drainTargetOf(record) !== undefined
-  const options: MoveStart = {
-    empties,
-    takesDisks: empties && !drainTargetOf(record)?.vmsOnly,
+  const isDrain = drainTargetOf(record) !== undefined
+  const options: MoveOptions = {
+    isDrain,
+    takesDisks: isDrain && !drainTargetOf(record)?.vmsOnly,
     diskBandwidthBytesPerSecond: record.limits.bandwidthBytesPerSecond,
   }
 
   const refusal = beginMove(draft, move, options)
-  const isDestinationFixed = !empties || record.approved !== undefined || move.toNode === ''
+  const isDestinationFixed = !isDrain || record.approved !== undefined || move.toNode === ''
   if (refusal === undefined || isDestinationFixed) return refusal
   return beginMove(draft, { ...move, toNode: '', toPool: '' }, options)
 }
@@ -218,11 +218,11 @@ function withDestination(plan: RebalancePlan, move: Move, toNode: string): Rebal
 const ATTEMPTS_PER_STEP = 10
 
 /** The options of `beginMove`. */
-export interface MoveStart {
+export interface MoveOptions {
   /** Also reports the closest fit, and how to free capacity. */
   readonly explain?: boolean
   /** The node is being drained: VMs leave according to their eviction policies. */
-  readonly empties?: boolean
+  readonly isDrain?: boolean
   /** The node's replicas leave too, so a VM takes its unreplicated disks along. */
   readonly takesDisks?: boolean
   readonly diskBandwidthBytesPerSecond?: number
@@ -232,7 +232,12 @@ export interface MoveStart {
 export function beginMove(
   draft: Draft,
   move: Move,
-  { diskBandwidthBytesPerSecond = 0, empties = false, explain = false, takesDisks }: MoveStart = {},
+  {
+    diskBandwidthBytesPerSecond = 0,
+    isDrain = false,
+    explain = false,
+    takesDisks,
+  }: MoveOptions = {},
 ): string | undefined {
   const { stamp } = draft
   const { fromNode, kind, toNode, toPool } = move
@@ -244,7 +249,7 @@ export function beginMove(
     } else if (takesDisks && needsDiskMoves(draft.state, findVm(draft.state, name))) {
       migrateVm(draft, { ...request, name, withLocalDisks: true, diskBandwidthBytesPerSecond })
     } else {
-      migrateVm(draft, { ...request, name, allowRestart: empties && mayRestartToMove(draft, name) })
+      migrateVm(draft, { ...request, name, allowRestart: isDrain && mayRestartToMove(draft, name) })
     }
 
     return undefined

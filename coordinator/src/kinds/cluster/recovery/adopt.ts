@@ -8,7 +8,7 @@ import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 import { endMigration } from '../../vms/vm/migration.ts'
-import { placeRunningVm, withPlacement } from '../../vms/vm/place.ts'
+import { tryPlaceVmOnNode, withPlacement } from '../../vms/vm/place.ts'
 import { reservationFromSpec } from '../../vms/vm/reservation.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
@@ -17,7 +17,7 @@ import { recordOnNode } from './nodes.ts'
  * Returns the VM's record placed on the node where the VM was found, and attaches its replicated
  * volumes there. Returns undefined and writes nothing if any volume is not usable on that node.
  */
-export function moveRecord(
+export function relocateVmRecord(
   draft: Draft,
   before: VmRecord,
   node: string,
@@ -63,7 +63,7 @@ export function moveRecord(
     `on ${node}; the backup had it ${stateInBackup}`,
   )
 
-  const placement = placeRunningVm(state, vm, node) ?? {
+  const placement = tryPlaceVmOnNode(state, vm, node) ?? {
     node,
     reserved: reservationFromSpec(state, vm),
     standbyNode: '',

@@ -13,7 +13,11 @@ const DELETIONS: ReadonlySet<Command['type']> = new Set([
 ] as const)
 
 /** Extends a user's deletion so that it also lifts the post-restore protection of that data. */
-export function withConsent(state: StateView, command: Command, decision: Decision): Decision {
+export function withDeletionConsent(
+  state: StateView,
+  command: Command,
+  decision: Decision,
+): Decision {
   if (!DELETIONS.has(command.type)) return decision
 
   const deleted = decision.writes.flatMap(dataDeletedBy).filter(({ node }) => {

@@ -5,7 +5,7 @@
 import { sameData } from '@keelson/shared/model'
 import type { ItemPart, ItemStatus } from '@keelson/shared/node-items'
 import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
-import { vmSpec } from '../../vms/vm/desired-item.ts'
+import { desiredVmSpec } from '../../vms/vm/desired-item.ts'
 
 /** Whether the disks or interfaces in the node's copy of the spec may differ from the record. */
 export function hasOtherDevices(
@@ -17,7 +17,7 @@ export function hasOtherDevices(
   // After an earlier restore, the stored spec does not describe the guest either.
   if (keepsDevices || !volumes) return true
 
-  const { disks, interfaces } = vmSpec(state, vm, node)
+  const { disks, interfaces } = desiredVmSpec(state, vm, node)
   const recordedVolumes = disks.map(({ volume }) => volume)
   const recordedMacs = interfaces.map(({ macAddress }) => macAddress)
   return (

@@ -8,10 +8,10 @@ import {
   type VmRecord,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { isOnNode, needsPlacement } from '../../vms/vm/phase.ts'
+import { isActiveOnNode, needsPlacement } from '../../vms/vm/phase.ts'
 import { withDerivedStatus, withoutPlacement } from '../../vms/vm/place.ts'
-import { withPower } from '../../vms/vm/power.ts'
-import { moveRecord, withFoundAddresses } from './adopt.ts'
+import { statusForRunPolicy } from '../../vms/vm/power.ts'
+import { relocateVmRecord, withFoundAddresses } from './adopt.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
 import { addUnmanaged } from './unmanaged.ts'
@@ -35,7 +35,7 @@ export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
 
   const mayRelocate = vm.recovery !== undefined || (vm.status.node === '' && claim === 'Running')
   if (mayRelocate && claim !== 'InTransit') {
-    const moved = moveRecord(draft, vm, node, found)
+    const moved = relocateVmRecord(draft, vm, node, found)
     if (moved) return putFoundVm(draft, moved, found)
 
     draft.put('virtualMachine', name, { ...vm, recovery: 'Missing' })
@@ -118,8 +118,8 @@ function haltMissingVm(draft: Draft, vm: VmRecord, unmanagedOn: string | undefin
 
   const spec = { ...vm.spec, runPolicy: 'Halted' as const }
   const meta = { ...vm.meta, generation: vm.meta.generation + 1 }
-  const halted = { ...vm, meta, spec, status: withPower(vm, spec) }
-  const updateStatus = isOnNode(vm) ? withDerivedStatus : withoutPlacement
+  const halted = { ...vm, meta, spec, status: statusForRunPolicy(vm, spec) }
+  const updateStatus = isActiveOnNode(vm) ? withDerivedStatus : withoutPlacement
   draft.put('virtualMachine', meta.name, updateStatus(state, halted, stamp.now))
 
   const message = unmanagedOn

@@ -6,7 +6,7 @@ import type { Decision } from '../../common/command.ts'
 import { decideDeleteGroup, decideUpdateGroup } from '../../networks/security-group/group.ts'
 import { decideRemoveTenant } from '../../tenant-removal.ts'
 import { decideDeleteVirtualMachine } from '../../vms/vm/delete.ts'
-import { type Item, isKept } from './inventory.ts'
+import { type Item, isKeptBackup } from './inventory.ts'
 import { deletableKinds, type Target } from './owned-kinds.ts'
 
 /** The options of a cascading deletion. */
@@ -38,7 +38,7 @@ export function decideDeleteItem(
   }
 
   if (item.kind === 'securityGroup') return emptyOrDeleteGroup(state, target)
-  if (isKept(state, item, deleteBackups)) return keepBackup(state, target)
+  if (isKeptBackup(state, item, deleteBackups)) return keepBackup(state, target)
   return deletableKinds()
     .find(({ kind }) => kind === item.kind)!
     .decideDelete(state, target)

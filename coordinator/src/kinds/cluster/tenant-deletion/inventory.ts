@@ -59,7 +59,11 @@ function itemOf(kind: NamedKind, noun: string, meta: ObjectMeta): Item {
 }
 
 /** Whether the item is a backup that has data, and whose deletion was not requested. */
-export function isKept(state: StateView, { kind, meta }: Item, deleteBackups: boolean): boolean {
+export function isKeptBackup(
+  state: StateView,
+  { kind, meta }: Item,
+  deleteBackups: boolean,
+): boolean {
   if (kind !== 'dataBackup' || deleteBackups || meta.deletionRequestedAt !== undefined) return false
   return state.table(kind).get(meta.name)!.hasData
 }
@@ -71,7 +75,7 @@ export function planTenantDeletion(
   deleteBackups: boolean,
 ): TenantDeletionPlan {
   const all = inventoryOf(state, tenant)
-  const deleted = all.filter((item) => !isKept(state, item, deleteBackups))
+  const deleted = all.filter((item) => !isKeptBackup(state, item, deleteBackups))
   return {
     resources: deleted.slice(0, MAX_LISTED).map(({ subject }) => subject),
     resourceCount: deleted.length,

@@ -170,7 +170,7 @@ function newestMonth(state: StateView, tenant: string): MonthlyUsage | undefined
 }
 
 /** The tenants to meter: those that use billed resources now, or did at their last count. */
-export function countedTenants(state: StateView): readonly string[] {
+export function meteredTenants(state: StateView): readonly string[] {
   return state
     .table('tenant')
     .sortedIds()
@@ -209,12 +209,12 @@ function isBilled(key: string): boolean {
 /** Yields a row for each selected tenant and each day from `fromDay` to `toDay`, inclusive. */
 export function* usageRows(
   state: StateView,
-  { fromDay, isMeant, since = 0, toDay }: UsageQuery,
+  { fromDay, includesTenant, since = 0, toDay }: UsageQuery,
 ): Generator<TenantUsage> {
   const months = state.table('tenantUsage')
   for (const id of months.sortedIds()) {
     const tenant = id.slice(0, id.lastIndexOf('/'))
-    if (!isMeant(tenant)) continue
+    if (!includesTenant(tenant)) continue
 
     const deleted = state.table('deletedTenant').get(tenant)
     for (const [day, daySums] of Object.entries(months.get(id)!.days).sort()) {
@@ -247,7 +247,7 @@ export interface UsageQuery {
   readonly toDay: string
   /** When the tenant was created. Earlier usage belongs to a deleted tenant with the same name. */
   readonly since?: number
-  isMeant(tenant: string): boolean
+  includesTenant(tenant: string): boolean
 }
 
 function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number>>): TenantUsage {

@@ -21,7 +21,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { findPool } from '../../common/lookup.ts'
 import { describeDisk, disksOf, findDisk, poolsOnDisk } from './lookup.ts'
 import { describeDiskUse, plannedDiskAction, stablePath, whyDiskUnusable } from './plan.ts'
-import { diskSubject, followWipe } from './wipe.ts'
+import { advanceWipe, diskSubject } from './wipe.ts'
 
 /** How long a task's record is kept after its deadline. */
 const RETENTION_MS = 10 * 60_000
@@ -66,7 +66,7 @@ export function decideStartDiskTask(
     const description = `${disk.kernelName} (${describeDisk(disk)})`
     const content = disk.signature || disk.usage || 'unknown contents'
     draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${description} loses ${content}`)
-    followWipe(draft, task)
+    advanceWipe(draft, task)
 
     if (canStoreTaskOperations(state)) {
       startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${description}`)
@@ -111,7 +111,7 @@ export function recordDiskTask(draft: Draft, node: string, report: ObservedDiskT
   if (phase === 'Ready') draft.event('Normal', 'DiskWiped', subject, `${name} is empty`)
   else draft.event('Warning', 'DiskNotWiped', subject, `${name}: ${message}`)
 
-  followWipe(draft, task)
+  advanceWipe(draft, task)
 }
 
 /** The IDs of tasks that are old enough to remove. */
@@ -131,7 +131,7 @@ export function decideForgetDiskTasks(
     const task = state.diskTasks.get(id)
     if (!task) continue
 
-    followWipe(draft, task)
+    advanceWipe(draft, task)
     draft.remove('diskTask', id)
     if (state.nodes.has(task.node)) draft.touchNode(task.node)
   }

@@ -50,7 +50,7 @@ export const diskWipe: OperationType<DiskTask, 'Wiping'> = {
 }
 
 /** Ends the task's operation if the task has finished or expired. */
-export function followWipe(draft: Draft, task: DiskTask): void {
+export function advanceWipe(draft: Draft, task: DiskTask): void {
   const operation = runningOperation(draft, 'DiskWipe', diskSubject(task))
   const current = operation && diskWipe.find(draft, operation)
   if (current) takeStep(draft, diskWipe, operation, current)

@@ -16,7 +16,7 @@ import { type CommandOf, type Decision, findVolume } from '../../common/index.ts
 import { newMeta } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import { addReplica } from '../replica/add.ts'
-import { alwaysReplicates, describeReplicaLocations } from '../replica/allocation.ts'
+import { alwaysUsesDrbd, describeReplicaLocations } from '../replica/allocation.ts'
 import { isEncryptedAtRest } from '../replica/encryption.ts'
 import {
   dataReplicas,
@@ -100,7 +100,7 @@ function canKeepReplicas(
   spec: VolumeSpec,
   nodes: readonly string[],
 ): boolean {
-  const needsDrbd = spec.replicas > 1 || alwaysReplicates(state, spec)
+  const needsDrbd = spec.replicas > 1 || alwaysUsesDrbd(state, spec)
   const hasReplicaOn = (node: string): boolean =>
     dataReplicas(volume).some((replica) => replica.node === node)
 

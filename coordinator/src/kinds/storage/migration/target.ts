@@ -7,7 +7,7 @@ import { dataBytesOf, type StateView } from '../../../state/index.ts'
 import { type CommandOf, notPlaceable } from '../../common/index.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import {
-  alwaysReplicates,
+  alwaysUsesDrbd,
   freeDrbdNodeId,
   newReplicas,
   newTiebreaker,
@@ -85,7 +85,7 @@ export function placeTarget(
     spec.replicas > 1 ||
     firstNode !== copyNode ||
     isReplicated(volume) ||
-    alwaysReplicates(state, spec)
+    alwaysUsesDrbd(state, spec)
 
   const copyBytes = dataBytesOf(volume)
   const { places, report } = placeVolume(

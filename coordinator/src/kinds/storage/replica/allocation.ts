@@ -43,7 +43,7 @@ export function usedNumbersIncluding(
 }
 
 /** Whether the volume's storage class requires DRBD even for a single replica. */
-export function alwaysReplicates(
+export function alwaysUsesDrbd(
   { classes }: Pick<StateView, 'classes'>,
   { storageClass }: Pick<VolumeSpec, 'storageClass'>,
 ): boolean {

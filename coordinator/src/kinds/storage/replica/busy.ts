@@ -100,7 +100,7 @@ export function vmRequiringLocalReplica(
  * Describes the VM or attachment that uses the volume on a node, and the command that releases it.
  * Undefined if the volume is not attached there, or during a live migration.
  */
-export function attachedUser(
+export function describeAttachedUse(
   state: StateView,
   { meta, status }: Volume,
   node: string,

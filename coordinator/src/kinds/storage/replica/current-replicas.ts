@@ -27,7 +27,11 @@ import { isConfirmedOff } from './unreachable-node.ts'
  * Updates which replicas are current. `reconnected` names a node whose agent has just begun a
  * session, so that its reports have a gap.
  */
-export function judgeReplicas(state: StateView, volume: Volume, reconnected?: string): Volume {
+export function updateCurrentReplicas(
+  state: StateView,
+  volume: Volume,
+  reconnected?: string,
+): Volume {
   let judged = withCurrent(
     volume,
     (replica) =>
@@ -74,7 +78,7 @@ export function isVouchedFor(volume: Volume, replica: Replica, writer: PossibleW
 }
 
 /** The data replicas on other nodes, except for a node whose writes are being discarded. */
-export function rivalsOf(volume: Volume, replica: Replica): readonly Replica[] {
+export function otherDataReplicas(volume: Volume, replica: Replica): readonly Replica[] {
   const { discardingNode } = volume.status
   return dataReplicas(volume).filter(({ node }) => node !== replica.node && node !== discardingNode)
 }
@@ -106,7 +110,7 @@ function staysCurrent(
     isCurrent(other) &&
     !volume.status.writers?.some(({ node }) => node === other.node) &&
     reportsWritesFor(state, other, replica)
-  if (rivalsOf(volume, replica).some(wroteUnrecorded)) return false
+  if (otherDataReplicas(volume, replica).some(wroteUnrecorded)) return false
 
   return otherWriters(state, volume, replica).every((writer) =>
     keepsUpWith(state, volume, replica, writer, hasReportGap),
@@ -182,7 +186,7 @@ function isProvenCurrent(state: StateView, volume: Volume, replica: Replica): bo
   if (state.table('node').get(replica.node)?.awaitsReport) return false
 
   // The only replica is current by definition, and so is the attached primary.
-  const others = rivalsOf(volume, replica)
+  const others = otherDataReplicas(volume, replica)
   if (others.length === 0 || isSoleActivePrimary(volume, replica)) return true
 
   // The remaining proofs hold only if the replica cannot miss the next write.
@@ -216,7 +220,7 @@ function isInSyncWithCurrent(
   const peerAgrees = isFresh(state, peer) && seesUpToDate(peer, replica.node)
   if (isSoleActivePrimary(volume, peer) && peerAgrees && isQuorate(state, replica)) return true
 
-  if (!rivalsOf(volume, replica).includes(peer) || !isCurrent(peer)) return false
+  if (!otherDataReplicas(volume, replica).includes(peer) || !isCurrent(peer)) return false
   if (!seesUpToDate(replica, peer.node)) return false
 
   // The peer's last report may be older than another node's writes.

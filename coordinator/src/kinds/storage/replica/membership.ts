@@ -163,5 +163,5 @@ function whyReportAwaited(
   replica: Replica,
 ): MembershipObstacle | undefined {
   const [awaited] = replicasNewerThan(state, volume, replica)
-  return awaited && { problem: awaited.words, remedy: 'try again shortly' }
+  return awaited && { problem: awaited.description, remedy: 'try again shortly' }
 }

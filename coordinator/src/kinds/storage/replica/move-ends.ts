@@ -41,7 +41,7 @@ export function retireSource(draft: Draft, volume: Volume): Volume {
 }
 
 /** Ends the move with the target as an additional replica. */
-export function keepBothEnds(draft: Draft, volume: Volume): Volume {
+export function keepSourceAndTarget(draft: Draft, volume: Volume): Volume {
   const { fromNode, toNode } = volume.status.move!
 
   // The target was placed on the assumption that the source would leave.

@@ -9,7 +9,7 @@ import type { Draft } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import {
   findSourceAndTarget,
-  keepBothEnds,
+  keepSourceAndTarget,
   movesByReplication,
   retireSource,
   successMessage,
@@ -96,7 +96,7 @@ function replaceLostPeer(
   if (!isDiskful(lost)) return { action: 'continue', record: next }
   return {
     action: 'fail',
-    record: withSourceOutdated(draft.state, volume, keepBothEnds(draft, next)),
+    record: withSourceOutdated(draft.state, volume, keepSourceAndTarget(draft, next)),
     message: `${loss.message}, so ${target.node} replaces its replica and the one on ${source.node} stays; move it again`,
   }
 }

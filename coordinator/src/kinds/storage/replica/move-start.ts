@@ -38,7 +38,7 @@ import {
   type PoolLocation,
   withNewDataReplica,
 } from './allocation.ts'
-import { attachedUser } from './busy.ts'
+import { describeAttachedUse } from './busy.ts'
 import { warnOfLostEncryption } from './encryption.ts'
 import { requireCurrentReplica } from './membership.ts'
 import { findMovableReplica } from './move-source.ts'
@@ -101,7 +101,7 @@ function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedM
   // The replica of an offline node is replaced from its peers. Its snapshots wait for its return.
   if (!isOnline(state, fromNode)) return beginMove(draft, volume, leaving, request)
 
-  const user = attachedUser(state, volume, fromNode)
+  const user = describeAttachedUse(state, volume, fromNode)
   if (user && request.requireDetached) {
     refuseVolumeInUse(volume, user.problem, `fix: ${user.remedy}`)
   }
@@ -150,7 +150,7 @@ export function beginMove(
     : `moving the tie-breaker on ${fromNode} to ${place.node}`
 
   const operation = startOperation(draft, 'VolumeMove', subject, message)
-  const awaitsDetach = isOnline(state, fromNode) && !!attachedUser(state, volume, fromNode)
+  const awaitsDetach = isOnline(state, fromNode) && !!describeAttachedUse(state, volume, fromNode)
   const move: ReplicaMove = {
     fromNode,
     toNode: place.node,

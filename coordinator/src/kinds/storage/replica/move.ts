@@ -28,12 +28,12 @@ import {
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
-import { attachedUser, commandToVacate, vmRequiringLocalReplica } from './busy.ts'
+import { commandToVacate, describeAttachedUse, vmRequiringLocalReplica } from './busy.ts'
 import { absencesCoveredBy, requireSpareVote } from './deciding-vote.ts'
 import { isInFailedPool } from './failed-pools.ts'
 import {
   findSourceAndTarget,
-  keepBothEnds,
+  keepSourceAndTarget,
   movesByReplication,
   retireSource,
   successMessage,
@@ -202,10 +202,10 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
 }
 
 /** The VM or attachment that still uses the source replica after the target is complete. */
-function blockingUser(state: StateView, volume: Volume): ReturnType<typeof attachedUser> {
+function blockingUser(state: StateView, volume: Volume): ReturnType<typeof describeAttachedUse> {
   const { source, target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target) || !isOnline(state, source.node)) return undefined
-  return attachedUser(state, volume, source.node)
+  return describeAttachedUse(state, volume, source.node)
 }
 
 /** A VM that requires the source as its local replica. */
@@ -225,7 +225,7 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
 
   if (movesByReplication(volume) && isSourceNeeded(state, volume)) {
     return [
-      keepBothEnds(draft, volume),
+      keepSourceAndTarget(draft, volume),
       `${toNode} replaces a lost replica, so the one on ${fromNode} stays; move it again`,
     ]
   }

@@ -2,7 +2,7 @@
 import { formatSize, type Replica, type Volume } from '@keelson/shared/model'
 import { connectedReplicas, needsQuorum, type StateView } from '../../../state/index.ts'
 import { hasComparedWith, unsentBytes } from './connections.ts'
-import { isJudgedAfter, reportsWritesFor, rivalsOf } from './current-replicas.ts'
+import { isJudgedAfter, otherDataReplicas, reportsWritesFor } from './current-replicas.ts'
 import { isFresh } from './epochs.ts'
 import { describeUnsentWrites } from './out-of-sync.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
@@ -12,7 +12,7 @@ import { assessVolume } from './safety-rule.ts'
 export interface NewerReplica {
   readonly node: string
   /** Describes the difference, as a clause for a message. */
-  readonly words: string
+  readonly description: string
   /**
    * Reported: DRBD reports a difference. Missing: nothing proves that there is none.
    * Awaited: the replica's next report will decide.
@@ -30,12 +30,12 @@ export function replicasNewerThan(
   const assessed = volume.status.replicas.find(({ node }) => node === replica.node) ?? replica
 
   const reported = connectedReplicas(state, volume)
-    .filter((other) => rivalsOf(volume, assessed).includes(other))
+    .filter((other) => otherDataReplicas(volume, assessed).includes(other))
     .flatMap((other): NewerReplica | [] => {
       const description = describeReportedWrites(state, volume, assessed, other)
       return description === undefined
         ? []
-        : { node: other.node, words: description, evidence: 'Reported' }
+        : { node: other.node, description, evidence: 'Reported' }
     })
 
   const possible = isCurrent(assessed)
@@ -64,7 +64,7 @@ export function obstaclesToUse(
 }
 
 /** Whether another complete replica has every write that `leaving` has. */
-export function hasNewestData(state: StateView, volume: Volume, leaving: Replica): boolean {
+export function hasPeerWithAllWrites(state: StateView, volume: Volume, leaving: Replica): boolean {
   return dataReplicas(volume).some((other) => {
     const isComplete = other.replication
       ? other.replication.disk === 'UpToDate'
@@ -93,7 +93,7 @@ function describeReportedWrites(
 }
 
 function missingProof(state: StateView, volume: Volume, replica: Replica): readonly NewerReplica[] {
-  const others = rivalsOf(volume, replica)
+  const others = otherDataReplicas(volume, replica)
   const uncompared = others.filter(
     ({ node }) => !isFresh(state, replica) || !hasComparedWith(replica, node),
   )
@@ -103,7 +103,7 @@ function missingProof(state: StateView, volume: Volume, replica: Replica): reado
 
   return holders.map(({ node }) => ({
     node,
-    words: `${node} may have been written while ${replica.node} was out of contact`,
+    description: `${node} may have been written while ${replica.node} was out of contact`,
     evidence: 'Missing',
   }))
 }
@@ -115,9 +115,9 @@ function awaitedProof(volume: Volume, replica: Replica): readonly NewerReplica[]
   if (!writer) return []
 
   const description = `${replica.node} has not reported since the volume was detached from ${writer.node}`
-  return rivalsOf(volume, replica).map(({ node }) => ({
+  return otherDataReplicas(volume, replica).map(({ node }) => ({
     node,
-    words: description,
+    description,
     evidence: 'Awaited',
   }))
 }

@@ -39,7 +39,7 @@ export function describeUnsentWrites(
 }
 
 /** Sets or removes the OutOfSync condition after a report, with an event when it appears. */
-export function followOutOfSync(draft: Draft, volume: Volume): Volume {
+export function updateOutOfSyncCondition(draft: Draft, volume: Volume): Volume {
   const { conditions } = volume.status
   const hasCondition = conditions.some(({ type }) => type === OUT_OF_SYNC)
   const message = findProblem(draft.state, volume)

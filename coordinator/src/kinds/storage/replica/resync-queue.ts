@@ -24,7 +24,7 @@ interface ReportedResync extends Omit<QueuedResync, 'hasTurn' | 'state' | 'volum
   readonly volume: Volume
   readonly isRunning: boolean
   readonly isWaiting: boolean
-  readonly wholeReplicas: number
+  readonly readyReplicas: number
 }
 
 /**
@@ -41,7 +41,7 @@ export function resyncQueue(state: StateView): readonly QueuedResync[] {
   )
 
   return resyncs.sort(compareQueueOrder).map((resync) => {
-    const { isRunning, isWaiting, volume, wholeReplicas: _, ...details } = resync
+    const { isRunning, isWaiting, volume, readyReplicas: _, ...details } = resync
     const nodes = [resync.fromNode, resync.toNode]
     const isPaused = resyncPaused || volume.status.resyncPaused === true
     const hasTurn =
@@ -88,7 +88,7 @@ function reportedResyncs(state: StateView, volume: Volume): readonly ReportedRes
         remainingBytes,
         reportedAt,
         priority,
-        wholeReplicas: 0,
+        readyReplicas: 0,
         isRunning: replication === 'SyncTarget',
         isWaiting: resyncWaitingNodes.includes(toNode),
       },
@@ -96,8 +96,8 @@ function reportedResyncs(state: StateView, volume: Volume): readonly ReportedRes
   })
   if (resyncs.length === 0) return resyncs
 
-  const wholeReplicas = dataReplicas(volume).filter(({ phase }) => phase === 'Ready').length
-  return resyncs.map((resync) => ({ ...resync, wholeReplicas }))
+  const readyReplicas = dataReplicas(volume).filter(({ phase }) => phase === 'Ready').length
+  return resyncs.map((resync) => ({ ...resync, readyReplicas }))
 }
 
 /** The peer that the replica syncs from. An active source is preferred to a paused source. */
@@ -112,7 +112,7 @@ function syncSourceOf({ replication }: Replica) {
 function compareQueueOrder(a: ReportedResync, b: ReportedResync): number {
   return (
     b.priority - a.priority ||
-    a.wholeReplicas - b.wholeReplicas ||
+    a.readyReplicas - b.readyReplicas ||
     Number(a.isWaiting) - Number(b.isWaiting) ||
     a.remainingBytes - b.remainingBytes ||
     (`${a.volume.meta.name}/${a.toNode}` < `${b.volume.meta.name}/${b.toNode}` ? -1 : 1)

@@ -11,7 +11,12 @@ import {
 } from '@keelson/shared/model'
 import { needsQuorum, type StateView, votersOf } from '../../../state/index.ts'
 import { hasVoterWithoutDisk, isConnected, seesUpToDate } from './connections.ts'
-import { isJudgedAfter, isVouchedFor, judgeReplicas, withCurrent } from './current-replicas.ts'
+import {
+  isJudgedAfter,
+  isVouchedFor,
+  updateCurrentReplicas,
+  withCurrent,
+} from './current-replicas.ts'
 import { afterAttach, confirmWriters, lacksOwnData } from './diskless-writers.ts'
 import { withNewEpoch } from './epochs.ts'
 import {
@@ -36,7 +41,7 @@ export function applySafetyRule(state: StateView, original: Volume, reconnected?
 
   if (volume.status.initialized) {
     volume = withQuorumTrust(volume, isQuorumTrusted(volume) && !mayWriteToMinority(volume))
-    volume = judgeReplicas(state, volume, reconnected)
+    volume = updateCurrentReplicas(state, volume, reconnected)
     volume = withQuorumTrust(volume, isQuorumTrusted(volume) || areAllInSync(state, volume))
   }
 

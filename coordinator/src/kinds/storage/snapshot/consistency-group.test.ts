@@ -7,7 +7,7 @@ import {
   reportOf,
   type World,
 } from '../../../testing/index.ts'
-import { operationsDueAfterReport, steppedOperations } from '../../index.ts'
+import { operationsDueAfterReport, runningOperationNames } from '../../index.ts'
 
 const SPEC = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }
 
@@ -45,7 +45,9 @@ describe('a snapshot of an attached, replicated volume', () => {
   }
 
   function advance(): void {
-    for (const name of steppedOperations(world.state)) world.run('AdvanceOperation', name, { name })
+    for (const name of runningOperationNames(world.state)) {
+      world.run('AdvanceOperation', name, { name })
+    }
   }
 
   const stage = () => world.state.snapshots.get('s1')?.status.moment?.stage

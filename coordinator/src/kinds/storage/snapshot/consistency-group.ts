@@ -73,7 +73,7 @@ interface OpenGroup {
   readonly moment: SnapshotMoment
   readonly snapshots: readonly Snapshot[]
   /** Nodes that must suspend writes. */
-  readonly holders: readonly string[]
+  readonly writers: readonly string[]
 }
 
 /** The snapshot's consistency group, unless it has none or the group has finished. */
@@ -87,19 +87,19 @@ function findOpenGroup(draft: Draft, snapshot: Snapshot | undefined): OpenGroup 
     return member
   })
 
-  const holders = snapshots.flatMap(({ spec }) => {
+  const writers = snapshots.flatMap(({ spec }) => {
     const volume = draft.get('volume', spec.volume)
     return volume ? suspendingNodes(volume, moment) : []
   })
 
-  return { moment, snapshots, holders: [...new Set(holders)] }
+  return { moment, snapshots, writers: [...new Set(writers)] }
 }
 
 /** Records a node's report on its suspended I/O. */
 export function recordIoSuspension(draft: Draft, node: string, report: ObservedHold): void {
   const first = draft.state.nodeIndex.snapshotByUid(report.uid)
   const group = findOpenGroup(draft, first === undefined ? undefined : draft.get('snapshot', first))
-  if (!group?.holders.includes(node)) return
+  if (!group?.writers.includes(node)) return
 
   // A node's entry in `heldMs` is 0 while its writes are suspended, and positive once they resume.
   const { confirmedNodes = [], heldMs, stage } = group.moment
@@ -221,7 +221,7 @@ function failOnNodeLoss(
 
 function failIfImpossible(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
-  const findFailure = group?.holders.length ? whyInconsistent : whyRetriesTimedOut
+  const findFailure = group?.writers.length ? whyInconsistent : whyRetriesTimedOut
   const cause = group && findFailure(draft, group)
   if (!group || cause === undefined) return undefined
 
@@ -231,7 +231,7 @@ function failIfImpossible(draft: Draft, snapshot: Snapshot): StepResult<Snapshot
 
 function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
-  if (!group?.holders.every((node) => group.moment.heldMs[node] !== undefined)) return undefined
+  if (!group?.writers.every((node) => group.moment.heldMs[node] !== undefined)) return undefined
 
   updateGroup(draft, group, { stage: 'Taking' })
   for (const { node } of replicasOf(group.snapshots)) draft.touchNode(node)
@@ -240,28 +240,28 @@ function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapsho
 
 function releaseWhenTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
-  if (!group?.holders.length || !areReady(group.snapshots)) return undefined
+  if (!group?.writers.length || !areReady(group.snapshots)) return undefined
 
   updateGroup(draft, group, { stage: 'Releasing' })
-  for (const node of group.holders) draft.touchNode(node)
+  for (const node of group.writers) draft.touchNode(node)
   return [snapshot]
 }
 
 /** Succeeds once all snapshots are taken, and every node has resumed writes when told to. */
 function finishWhenResumed(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
-  const { holders, moment, snapshots } = group ?? { holders: [], snapshots: [snapshot] }
+  const { writers, moment, snapshots } = group ?? { writers: [], snapshots: [snapshot] }
   const suspendedMs = (node: string) => moment?.heldMs[node] ?? 0
-  if (!areReady(snapshots) || !holders.every((node) => suspendedMs(node) > 0)) return undefined
+  if (!areReady(snapshots) || !writers.every((node) => suspendedMs(node) > 0)) return undefined
 
   if (group) {
     updateGroup(draft, group, { stage: 'Taken', replicasEqual: areReplicasIdentical(draft, group) })
   }
 
-  for (const node of holders) draft.touchNode(node)
+  for (const node of writers) draft.touchNode(node)
 
   const methods = new Set(replicasOf(snapshots).map(({ method }) => method ?? 'unknown'))
-  const suspensions = holders.map(
+  const suspensions = writers.map(
     (node) => `; writes were suspended for ${suspendedMs(node)} ms on ${node}`,
   )
 
@@ -293,17 +293,17 @@ function areReady(snapshots: readonly Snapshot[]): boolean {
  * resume I/O. Each node that has resumed must have confirmed that the replicas were in sync when it
  * suspended I/O, which older agents do not.
  */
-function mayDisconnect({ holders, moment }: OpenGroup): boolean {
+function mayDisconnect({ writers, moment }: OpenGroup): boolean {
   const { confirmedNodes = [], heldMs, stage } = moment
   return (
-    stage === 'Releasing' && holders.every((node) => !heldMs[node] || confirmedNodes.includes(node))
+    stage === 'Releasing' && writers.every((node) => !heldMs[node] || confirmedNodes.includes(node))
   )
 }
 
 /** Why the group's snapshots can no longer be point-in-time consistent; undefined if they can. */
 function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
-  const { holders, moment, snapshots } = group
-  const offlineWriter = holders.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
+  const { writers, moment, snapshots } = group
+  const offlineWriter = writers.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
   if (offlineWriter !== undefined) {
     return `cannot suspend writes on ${offlineWriter}: the node is offline`
   }
@@ -331,8 +331,8 @@ function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
   const startedAt = snapshots[0]!.meta.createdAt
   if (draft.stamp.now - startedAt <= SUSPENDED_TIMEOUT_MS) return undefined
 
-  const slowNode = holders.find((node) => moment.heldMs[node] === undefined) ?? unfinished[0]?.node
-  return `${slowNode ?? holders.join(', ')} has not answered within ${SUSPENDED_TIMEOUT_MS / 1000} s`
+  const slowNode = writers.find((node) => moment.heldMs[node] === undefined) ?? unfinished[0]?.node
+  return `${slowNode ?? writers.join(', ')} has not answered within ${SUSPENDED_TIMEOUT_MS / 1000} s`
 }
 
 /** Without writers a node may retry a failed snapshot, but the volumes are blocked meanwhile. */
@@ -380,13 +380,13 @@ export function abortSnapshot(draft: Draft, snapshot: Snapshot, cause: string): 
 }
 
 /** Deletes all snapshots of the group, and tells its nodes to resume writes. */
-function dropGroup(draft: Draft, { holders, moment, snapshots }: OpenGroup): void {
+function dropGroup(draft: Draft, { writers, moment, snapshots }: OpenGroup): void {
   const releasing = { ...moment, stage: 'Releasing' as const }
   for (const snapshot of snapshots) {
     markSnapshotDeleting(draft, { ...snapshot, status: { ...snapshot.status, moment: releasing } })
   }
 
-  for (const node of holders) draft.touchNode(node)
+  for (const node of writers) draft.touchNode(node)
 }
 
 /** Updates the desired state of the nodes that suspended I/O for an aborted snapshot. */

@@ -35,7 +35,7 @@ export function withUsableReplica(
 ): Volume {
   const { discardingNode, move, replicas } = volume.status
   const localReplica = replicas.find((replica) => replica.node === node)
-  if (!localReplica || !isDiskful(localReplica)) refuseOldSource(draft.state, volume, node)
+  if (!localReplica || !isDiskful(localReplica)) refuseStaleDataSource(draft.state, volume, node)
 
   // A move that is still removing snapshots would mistake a new diskless client on its source node
   // for the old replica.
@@ -87,7 +87,7 @@ export function withUsableReplica(
       {
         reason: 'breaks-redundancy',
         details: [
-          ...new Set(newer.map(({ words }) => words)),
+          ...new Set(newer.map(({ description }) => description)),
           ...newer.slice(0, 1).map((peer) => `attach it on ${peer.node}, or bring that node back`),
           ...forceHint(draft.state, volume, node, newer),
         ],
@@ -115,7 +115,7 @@ export function withUsableReplica(
  * Raises FAILED_PRECONDITION if a diskless node could read stale data. It reads from any replica
  * that it reaches, so none may lack another replica's writes, except for discarded writes.
  */
-export function refuseOldSource(state: StateView, volume: Volume, node: string): void {
+export function refuseStaleDataSource(state: StateView, volume: Volume, node: string): void {
   const { discardingNode } = volume.status
   const isNotDiscarded = (replica: { readonly node: string }) => replica.node !== discardingNode
   const replicas = dataReplicas(volume).filter(isNotDiscarded)
@@ -136,7 +136,7 @@ export function refuseOldSource(state: StateView, volume: Volume, node: string):
       {
         reason: 'breaks-redundancy',
         details: [
-          newer.words,
+          newer.description,
           `attach it on ${newer.node}, or wait for the resync`,
           ...forceHint(state, volume, source.node, [newer]),
         ],

@@ -19,9 +19,17 @@ import {
   withReplicasDeleting,
   withStatus,
 } from '../replica/volume-record.ts'
-import { refuseOldSource, requireDualPrimarySafe, withUsableReplica } from './attach-checks.ts'
+import {
+  refuseStaleDataSource,
+  requireDualPrimarySafe,
+  withUsableReplica,
+} from './attach-checks.ts'
 import { lacksQuorumOn, requireQuorumOverride } from './attach-quorum.ts'
-import { isWriterFenced, refuseUnreachableWriter, requireUnused } from './exclusive-access.ts'
+import {
+  isWriterFencedOrOutvoted,
+  refuseUnreachableWriter,
+  requireUnused,
+} from './exclusive-access.ts'
 import { writerElsewhere } from './writers.ts'
 
 /** Attaches a volume to a node. */
@@ -49,7 +57,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     command.force &&
     volume.status.replicas.some((replica) => replica.node === node && !isCurrent(replica))
   if (isRepeated && !overridesQuorum && !forcesStaleReplica) {
-    if (awaitsCurrentReplica(state, volume, node)) refuseOldSource(state, volume, node)
+    if (awaitsCurrentReplica(state, volume, node)) refuseStaleDataSource(state, volume, node)
 
     cancelDetach(draft, name, node)
     return draft.decision({ name })
@@ -167,7 +175,7 @@ export function decideDetachVolume(
     (attachment) =>
       isSelected(attachment) &&
       !isOnline(state, attachment.node) &&
-      !isWriterFenced(state, volume, attachment.node),
+      !isWriterFencedOrOutvoted(state, volume, attachment.node),
   )
   if (unfenced) refuseUnreachableWriter(state, volume, unfenced.node, 'is attached')
 

@@ -32,7 +32,7 @@ import { findSnapshot, findVolume, isOnline, newMeta } from '../../common/lookup
 import { refusePrecondition } from '../../common/refuse.ts'
 import { requiresEncryption } from '../../copies/index.ts'
 import {
-  alwaysReplicates,
+  alwaysUsesDrbd,
   freeDrbdNodeId,
   newReplicas,
   newTiebreaker,
@@ -57,11 +57,11 @@ import { dropSnapshots } from '../snapshot/consistency-group.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 import { isLeftOutsideClass, leaveCrowdedGroups, requireTenantRules } from './copy-rules.ts'
 import {
-  atLeast,
   copiedSpec,
   isRepeatedCopy,
   originOf,
   recordProtection,
+  resolveCopySize,
   specWithoutClass,
 } from './copy-spec.ts'
 import { prepareImageSource } from './image-source.ts'
@@ -83,7 +83,7 @@ export function decideRestoreSnapshot(
   const snapshot = findSnapshot(state, command.snapshot)
   const { sizeBytes: sourceBytes } = snapshot.status
   const source = findVolume(state, snapshot.spec.volume)
-  const sizeBytes = atLeast(
+  const sizeBytes = resolveCopySize(
     sourceBytes,
     command.sizeBytes,
     `snapshot "${command.snapshot}"`,
@@ -150,7 +150,13 @@ export function decideCloneVolume(
   const existing = state.volumes.get(name)
   const snapshot = cloneSnapshotName(volume.meta.uid, existing?.meta.uid ?? stamp.uid)
   const { sizeBytes: sourceBytes } = volume.spec
-  const sizeBytes = atLeast(sourceBytes, command.sizeBytes, `volume "${command.volume}"`, 'a copy')
+  const sizeBytes = resolveCopySize(
+    sourceBytes,
+    command.sizeBytes,
+    `volume "${command.volume}"`,
+    'a copy',
+  )
+
   const { notes, spec: base } = copiedSpec(state, volume, command, snapshot)
   const spec = { ...base, sizeBytes }
 
@@ -366,7 +372,7 @@ function createInSourcePools(
 
   for (const source of sourcePools) requirePoolCapacity(state, source, neededBytes)
 
-  const isReplicated = spec.replicas > 1 || alwaysReplicates(state, spec)
+  const isReplicated = spec.replicas > 1 || alwaysUsesDrbd(state, spec)
   if (isReplicated) {
     for (const { node } of sourcePools) requireReplication(state, node, meta.name)
   }

@@ -89,7 +89,7 @@ export function originOf(
 }
 
 /** The requested size, or the source's size for 0. Raises INVALID_ARGUMENT if it is too small. */
-export function atLeast(
+export function resolveCopySize(
   sourceBytes: number,
   requestedBytes: number,
   source: string,

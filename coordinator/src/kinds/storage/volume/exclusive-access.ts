@@ -73,7 +73,7 @@ function refuseUsed(volume: Volume, writer: string, isAttached: boolean): never 
 }
 
 /** Whether an unreachable node has certainly stopped writing. */
-export function isWriterFenced(state: StateView, volume: Volume, node: string): boolean {
+export function isWriterFencedOrOutvoted(state: StateView, volume: Volume, node: string): boolean {
   return isConfirmedOff(state, volume, node) || areWritesReplicated(state, volume, node)
 }
 

@@ -128,7 +128,7 @@ function summarizeLostReplicas(state: StateView, node: string): string {
 }
 
 /** The volumes to heal for a lost node, except those whose running operation must react first. */
-export function lostReplicas(state: StateView, node: string): readonly string[] {
+export function volumesToHeal(state: StateView, node: string): readonly string[] {
   return replaceableVolumes(state, node).filter((name) => canHeal(state, name))
 }
 
@@ -140,7 +140,7 @@ export function replicasOfFailedPools(
   const volumesByNode = new Map<string, readonly string[]>()
 
   for (const { meta, spec } of longFailedPools(state, now)) {
-    const volumes = lostReplicas(state, spec.node).filter(
+    const volumes = volumesToHeal(state, spec.node).filter(
       (name) => findReplica(state.volumes.get(name)!, spec.node)?.pool === meta.name,
     )
 

@@ -16,7 +16,7 @@ import { replicaAdd } from '../replica/add.ts'
 import { firstFree } from '../replica/allocation.ts'
 import { readmitEmptyReplica } from '../replica/former-peers.ts'
 import { volumeMove } from '../replica/move.ts'
-import { followOutOfSync } from '../replica/out-of-sync.ts'
+import { updateOutOfSyncCondition } from '../replica/out-of-sync.ts'
 import { applyReportToVolume, replicaWithReport } from '../replica/report.ts'
 import { applySafetyRule } from '../replica/safety-rule.ts'
 import { updateSplitBrainCondition } from '../replica/split-brain.ts'
@@ -136,7 +136,11 @@ export function putReportedVolume(
   const advance = (current: Volume, type: OperationType<Volume>) =>
     advanceVolumeOperation(draft, type, withActualSize(current))
 
-  putVolume(draft, REPORT_DRIVEN_OPERATIONS.reduce(advance, followOutOfSync(draft, reported)))
+  putVolume(
+    draft,
+    REPORT_DRIVEN_OPERATIONS.reduce(advance, updateOutOfSyncCondition(draft, reported)),
+  )
+
   if (sizeBytes > volume.spec.sizeBytes) touchNodes(draft, reported)
 }
 

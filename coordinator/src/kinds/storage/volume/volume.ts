@@ -10,7 +10,7 @@ import { refuseProtected } from '../../common/protection.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { prepareVolumeFromImage, requireImage } from '../image-copy/index.ts'
-import { alwaysReplicates, describeReplicaLocations, newReplicas } from '../replica/allocation.ts'
+import { alwaysUsesDrbd, describeReplicaLocations, newReplicas } from '../replica/allocation.ts'
 import { refuseAttached, refuseInUse, refuseWithSnapshots } from '../replica/busy.ts'
 import {
   checkVolumeNames,
@@ -39,11 +39,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
 
   const demand = demandOfVolume({ meta, spec })
   const explain = command.dryRun === true
-  const {
-    places,
-    tell: buildReport,
-    tieBreaker,
-  } = findVolumePlaces(state, meta, demand, { explain })
+  const { places, buildReport, tieBreaker } = findVolumePlaces(state, meta, demand, { explain })
   if (places.length === 0) throw notPlaceable(buildReport())
 
   const draft = createDraft(state, stamp)
@@ -53,7 +49,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
     status: {
       phase: 'Pending',
       conditions: [],
-      replicas: newReplicas(state, places, tieBreaker, alwaysReplicates(state, spec)),
+      replicas: newReplicas(state, places, tieBreaker, alwaysUsesDrbd(state, spec)),
       actualSizeBytes: 0,
     },
   }

@@ -34,7 +34,7 @@ import { nodeUsingVolume } from '../../storage/snapshot/rollback.ts'
 import { endInterruption, hasLeftNode, updateKeepingNode } from '../vm/interruption.ts'
 import { powerStateOf } from '../vm/phase.ts'
 import { withoutBootChange } from './power.ts'
-import { rehearseSwitch, switchDisks } from './switch.ts'
+import { dryRunDiskSwitch, switchDisks } from './switch.ts'
 import { discardVolume, findByIdentity, whyOldVolumeIsKept } from './volumes.ts'
 
 type BootOperation = OperationType<VmRecord, 'Preparing' | 'Stopping'>
@@ -160,7 +160,7 @@ function failWhilePreparing(
 function haltWhenPrepared(draft: Draft, vm: VmRecord, operation: Operation): StepResult<VmRecord> {
   if (waitingFor(draft.state, vm).length > 0) return undefined
 
-  rehearseSwitch(draft.state, draft.stamp, vm)
+  dryRunDiskSwitch(draft.state, draft.stamp, vm)
 
   const { name } = vm.meta
   const change = vm.bootChange!
@@ -206,7 +206,7 @@ function failWhileStopping(
     return hasTimedOut ? undo(draft, vm, "the VM's disks are still in use") : undefined
   }
 
-  const refusal = refusalOf(() => rehearseSwitch(state, stamp, vm))
+  const refusal = refusalOf(() => dryRunDiskSwitch(state, stamp, vm))
   if (refusal === undefined) return undefined
   return undo(draft, vm, `the VM could not start with the new disk: ${refusal}`)
 }

@@ -3,13 +3,13 @@ import type { PowerState, VmRecord } from '../../../state/index.ts'
 import { HALTED } from '../vm/phase.ts'
 
 /** The state after `vm start`. */
-export function started({ runPolicy }: PowerState): PowerState {
+export function powerAfterStart({ runPolicy }: PowerState): PowerState {
   if (runPolicy === 'Halted') return { runPolicy: 'Always', poweredOn: false }
   return { runPolicy, poweredOn: runPolicy === 'Manual' }
 }
 
 /** The state after `vm stop`. */
-export function stopped({ runPolicy }: PowerState): PowerState {
+export function powerAfterStop({ runPolicy }: PowerState): PowerState {
   return runPolicy === 'Manual' ? { runPolicy, poweredOn: false } : HALTED
 }
 

@@ -32,7 +32,7 @@ import { updateKeepingNode } from '../vm/interruption.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 import { refuseVm } from '../vm/place.ts'
 import { reinstallCloudInit, rescueCloudInit } from './cloud-init.ts'
-import { rehearseSwitch } from './switch.ts'
+import { dryRunDiskSwitch } from './switch.ts'
 import { createBootVolume, createRescueVolume, requireDeletable } from './volumes.ts'
 
 const IMAGE_LABEL = 'keelson.io/image-uid'
@@ -144,7 +144,7 @@ function start(
   const bootChange: BootChange = { goal, ...(graceSeconds !== undefined && { graceSeconds }) }
   const changing: VmRecord = { ...vm, bootChange }
   draft.put('virtualMachine', name, changing)
-  rehearseSwitch(stateAfter(draft), draft.stamp, changing)
+  dryRunDiskSwitch(stateAfter(draft), draft.stamp, changing)
 
   const kind = goal.type === 'Reinstall' ? 'VirtualMachineReinstall' : 'VirtualMachineRescue'
   const message =

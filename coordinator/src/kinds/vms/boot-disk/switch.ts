@@ -14,17 +14,17 @@ import { volumeOf } from '../../storage/volume/writers.ts'
 import { resumeVm } from '../vm/interruption.ts'
 import { isOff, powerStateOf } from '../vm/phase.ts'
 import { diskStatuses } from '../vm/volumes.ts'
-import { started, stopped, withoutBootChange } from './power.ts'
+import { powerAfterStart, powerAfterStop, withoutBootChange } from './power.ts'
 import { discardVolume, whyOldVolumeIsKept } from './volumes.ts'
 
 /** The operation's final message, and the power state that the VM should get. */
-export interface Switched {
+export interface DiskSwitchResult {
   readonly message: string
   readonly power: PowerState
 }
 
 /** Writes the VM with its new disks to the draft, still halted and without its `bootChange`. */
-export function switchDisks(draft: Draft, changing: VmRecord): Switched {
+export function switchDisks(draft: Draft, changing: VmRecord): DiskSwitchResult {
   const { goal, halted } = changing.bootChange!
   const vm = withoutBootChange(changing)
   const { before } = halted!
@@ -36,7 +36,7 @@ export function switchDisks(draft: Draft, changing: VmRecord): Switched {
 }
 
 /** Dry-runs the switch, even while the VM runs. Raises if the VM could not start afterward. */
-export function rehearseSwitch(state: StateView, stamp: Stamp, vm: VmRecord): void {
+export function dryRunDiskSwitch(state: StateView, stamp: Stamp, vm: VmRecord): void {
   const change = vm.bootChange!
   // Leaving rescue mode must always be possible.
   if (change.goal.type === 'Unrescue') return
@@ -129,7 +129,7 @@ function addRescueDisk(
   vm: VmRecord,
   { cloudInit, image, volume }: Rescue,
   before: PowerState,
-): Switched {
+): DiskSwitchResult {
   const rescue = {
     image,
     volume: volume.name,
@@ -139,16 +139,16 @@ function addRescueDisk(
   }
 
   putVm(draft, { ...vm, status: { ...vm.status, rescue } })
-  return { message: `entered rescue mode with image ${image}`, power: started(before) }
+  return { message: `entered rescue mode with image ${image}`, power: powerAfterStart(before) }
 }
 
-function removeRescueDisk(draft: Draft, vm: VmRecord, before: PowerState): Switched {
+function removeRescueDisk(draft: Draft, vm: VmRecord, before: PowerState): DiskSwitchResult {
   const { rescue, ...status } = vm.status
   const { volume, wasStopped } = rescue!
   putVm(draft, { ...vm, status })
   return {
     message: `left rescue mode; ${discardVolume(draft, volume)}`,
-    power: wasStopped ? stopped(before) : before,
+    power: wasStopped ? powerAfterStop(before) : before,
   }
 }
 

@@ -36,7 +36,7 @@ import {
 } from './rollback.ts'
 import {
   cancelSaving,
-  childOf,
+  childOperationOf,
   failWhileOverwriting,
   failWhileSaving,
   finishOverwriting,
@@ -85,7 +85,7 @@ export const vmRollback: OperationType<VirtualMachine, Stage> = {
   nodeTimeoutMs: () => STOP_TIMEOUT_MS,
   blocksWorkload: true,
   percentOf: (vm, state) =>
-    stageOf(vm) === 'Overwriting' ? (childOf(state, vm)?.progressPercent ?? 0) : 0,
+    stageOf(vm) === 'Overwriting' ? (childOperationOf(state, vm)?.progressPercent ?? 0) : 0,
   whyNotCancellable(vm) {
     const advice =
       stageOf(vm) === 'Overwriting'
@@ -132,10 +132,10 @@ function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
     case 'Stopping':
       return [{ reason: 'the VM to stop and release its disks', node: node || lastNode }]
     case 'Saving':
-      return waitsOfChild(childOf(state, vm))
+      return waitsOfChild(childOperationOf(state, vm))
     case 'Overwriting':
       return [
-        ...waitsOfChild(childOf(state, vm)),
+        ...waitsOfChild(childOperationOf(state, vm)),
         { reason: 'all replicas, to undo the failed restore', expectedMs: STOP_TIMEOUT_MS },
       ]
     case 'Restoring':

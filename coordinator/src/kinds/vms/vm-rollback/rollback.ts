@@ -30,7 +30,7 @@ import { volumeOf } from '../../storage/volume/writers.ts'
 import { asExistingVolume } from '../vm/from-volumes.ts'
 import { endInterruption, hasLeftNode, updateKeepingNode } from '../vm/interruption.ts'
 import { hasFinished, needsPlacement } from '../vm/phase.ts'
-import { placeExistingVm, placeRunningVm, withoutPlacement, withPlacement } from '../vm/place.ts'
+import { placeExistingVm, tryPlaceVmOnNode, withoutPlacement, withPlacement } from '../vm/place.ts'
 import { withReservationFor } from '../vm/reservation.ts'
 import { writableDisks } from '../vm-snapshot/disks.ts'
 import { findVmSnapshot, requireUsable } from '../vm-snapshot/status.ts'
@@ -155,7 +155,7 @@ function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): V
 function placeRestored(draft: Draft, vm: VirtualMachine): void {
   const state = stateAfter(draft)
   const placement =
-    placeRunningVm(state, vm, vm.status.node) ?? placeExistingVm(state, vm, {}, false)
+    tryPlaceVmOnNode(state, vm, vm.status.node) ?? placeExistingVm(state, vm, {}, false)
   if (placement.node === '') throw notPlaceable(placement.report)
 
   draft.put('virtualMachine', vm.meta.name, withPlacement(state, vm, placement, draft.stamp.now))

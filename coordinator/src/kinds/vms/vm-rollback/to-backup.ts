@@ -117,7 +117,10 @@ function startSnapshot(draft: Draft, virtualMachine: string, name: string): stri
 }
 
 /** The snapshot or restore that the rollback started last. */
-export function childOf(state: StateView, { status }: VirtualMachine): Operation | undefined {
+export function childOperationOf(
+  state: StateView,
+  { status }: VirtualMachine,
+): Operation | undefined {
   const { restoreOperation, snapshotOperation } = status.rollback ?? {}
   return state.operations.get(restoreOperation ?? snapshotOperation ?? '')
 }
@@ -137,7 +140,7 @@ export function overwriteDisks(draft: Draft, vm: VirtualMachine): Result {
   const { state } = draft
   const { name } = vm.meta
   const { backup = '', operation, snapshot } = vm.status.rollback!
-  const child = childOf(state, vm)
+  const child = childOperationOf(state, vm)
   if (child?.phase === 'Running') return undefined
 
   if (child && child.phase !== 'Succeeded') refuseVm(name, `got no snapshot: ${child.message}`)
@@ -184,7 +187,7 @@ export function cancelSaving(
 
 /** Starts the VM once the backup has been written and read back. */
 export function finishOverwriting(draft: Draft, vm: VirtualMachine): Result {
-  if (childOf(draft.state, vm)?.phase !== 'Succeeded') return undefined
+  if (childOperationOf(draft.state, vm)?.phase !== 'Succeeded') return undefined
 
   const { backup, snapshot } = vm.status.rollback!
   const message = `restored from backup ${backup} (snapshot ${snapshot} has the previous data)`
@@ -193,7 +196,7 @@ export function finishOverwriting(draft: Draft, vm: VirtualMachine): Result {
 
 /** Why the restore failed; undefined if it is running or has succeeded. */
 function restoreFailure(state: StateView, vm: VirtualMachine): string | undefined {
-  const { message = 'its result is unknown', phase } = childOf(state, vm) ?? {}
+  const { message = 'its result is unknown', phase } = childOperationOf(state, vm) ?? {}
   if (phase === 'Running' || phase === 'Succeeded') return undefined
   return `backup ${vm.status.rollback!.backup} was not restored: ${message}`
 }
@@ -221,7 +224,7 @@ export function failWhileOverwriting(
 
   const { stamp, state } = draft
   const failure = restoreFailure(state, vm)
-  const endedAt = childOf(state, vm)?.finishedAt ?? 0
+  const endedAt = childOperationOf(state, vm)?.finishedAt ?? 0
   if (!failure || stamp.now - endedAt < STOP_TIMEOUT_MS) return undefined
 
   const obstacle = whyNotUndoable(draft, vm)

@@ -40,9 +40,9 @@ import { isReplicated } from '../../storage/volume/attach.ts'
 import { isCloneComplete } from '../../storage/volume/clone.ts'
 import { finishVmDeletion } from '../vm/delete.ts'
 import { needsPlacement } from '../vm/phase.ts'
-import { placeRunningVm, withDerivedStatus, withPlacement } from '../vm/place.ts'
+import { tryPlaceVmOnNode, withDerivedStatus, withPlacement } from '../vm/place.ts'
 import { newVolumesOf } from '../vm/volumes.ts'
-import { isOn } from './clone-placement.ts'
+import { hasDataReplicaOn } from './clone-placement.ts'
 
 /** The state machine of a clone. */
 export const vmClone: OperationType<VmRecord, 'Copying'> = {
@@ -84,7 +84,7 @@ function childOperationOf(state: StateView, volume: Volume): Operation | undefin
 function possibleMoves({ relocation }: VmRecord, volume: Volume): Omit<MoveRequest, 'stamp'>[] {
   const { name } = volume.meta
   const planned = relocation?.replicas.filter((replica) => replica.volume === name) ?? []
-  const missing = planned.filter(({ node }) => !isOn(volume, node))
+  const missing = planned.filter(({ node }) => !hasDataReplicaOn(volume, node))
 
   return dataReplicas(volume)
     .filter(({ node }) => planned.every((replica) => replica.node !== node))
@@ -170,7 +170,7 @@ function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const arrived = withoutRelocation(draft, vm)
   if (!needsPlacement(vm.spec)) return [arrived, message]
 
-  const placement = placeRunningVm(state, arrived, vm.relocation.node)
+  const placement = tryPlaceVmOnNode(state, arrived, vm.relocation.node)
   if (!placement) return undefined
 
   draft.event('Normal', 'VirtualMachinePlaced', `vm/${vm.meta.name}`, `placed on ${placement.node}`)

@@ -52,7 +52,7 @@ export function planRelocation(
   const canStay = (volume: Volume): boolean =>
     isReplicated(volume) &&
     isCompliant(volume) &&
-    (nodes.length === 0 || nodes.some((node) => isOn(volume, node)))
+    (nodes.length === 0 || nodes.some((node) => hasDataReplicaOn(volume, node)))
   if (fitsInPlace && volumes.every(canStay)) return undefined
 
   const placement = placeNewVm(state, request, withNewVolumes(state, spec, volumes))
@@ -67,7 +67,7 @@ export function planRelocation(
   }
 
   const replicas = volumes.flatMap((volume, index) =>
-    isOn(volume, node) && isCompliant(volume) && standbyNode === ''
+    hasDataReplicaOn(volume, node) && isCompliant(volume) && standbyNode === ''
       ? []
       : placement.volumes[index]!.map((location) => ({ volume: volume.meta.name, ...location })),
   )
@@ -91,7 +91,7 @@ function currentLocations(volume: Volume): Relocation['replicas'] {
 }
 
 /** Whether the volume has a data replica on the node. */
-export function isOn(volume: Volume, node: string): boolean {
+export function hasDataReplicaOn(volume: Volume, node: string): boolean {
   return dataReplicas(volume).some((replica) => replica.node === node)
 }
 
@@ -101,7 +101,7 @@ function spaceFor(
   location: Relocation['replicas'][number],
 ): readonly ReservedSpace[] {
   const volume = draft.get('volume', location.volume)!
-  if (isOn(volume, location.node)) return []
+  if (hasDataReplicaOn(volume, location.node)) return []
 
   const { sizeBytes, sourceSnapshot } = volume.spec
   const source = draft.get('volume', draft.get('snapshot', sourceSnapshot)?.spec.volume ?? '')

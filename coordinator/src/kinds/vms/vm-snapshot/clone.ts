@@ -43,7 +43,7 @@ import { volumeOf } from '../../storage/volume/writers.ts'
 import { MAX_NEW_VOLUMES } from '../vm/admit.ts'
 import { createVmFromVolumes, type VmFromVolumes } from '../vm/from-volumes.ts'
 import { withDerivedStatus } from '../vm/place.ts'
-import { requireSpaceForDisk } from '../vm/volumes.ts'
+import { requireTransactionSpace } from '../vm/volumes.ts'
 import { planRelocation } from './clone-placement.ts'
 import { savedSpec, snapshotVmDisks } from './disks.ts'
 import { findVmSnapshot, requireUsable, type VmSnapshotRecord } from './status.ts'
@@ -243,7 +243,7 @@ function copyDisk(
   }
 
   const volume = volumeOf(disk)
-  requireSpaceForDisk(draft, replicas || findVolume(draft.state, volume).spec.replicas)
+  requireTransactionSpace(draft, replicas || findVolume(draft.state, volume).spec.replicas)
 
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${name}`) }
   const request = { stamp, tenant, storageClass, replicas, labels: {}, sizeBytes: 0 }

@@ -9,7 +9,7 @@ import {
 } from '../../common/convergence.ts'
 import { whyVolumeUnavailable } from '../../common/volume-outage.ts'
 import { isVmDown } from './outage.ts'
-import { isOnNode } from './phase.ts'
+import { isActiveOnNode } from './phase.ts'
 import { HELD } from './run-state.ts'
 import { stopSecondsOf } from './stop-grace.ts'
 
@@ -56,7 +56,7 @@ export const vmCheck: ConvergenceCheck<VmRecord> = {
     if (!isVmDown(state, vm)) {
       const delayMs = stopSecondsOf(vm) * 1_000 + OUTAGE_DELAY_MS
       // The hold after a restore keeps a guest from starting, but does not stop one.
-      if (isOnNode(vm) && !vm.recovery) {
+      if (isActiveOnNode(vm) && !vm.recovery) {
         divergences.push({ ...details, problem: NOT_STOPPED, delayMs })
       }
     } else if (!awaitsDisks(state, vm)) {

@@ -14,9 +14,9 @@ import {
   commonModel,
   EMULATION_LABEL,
   fleetView,
-  modelObstacle,
   type NodeCpuInfo,
   nodeCpuInfo,
+  whyCpuModelUnsupported,
 } from '../../../placement/index.ts'
 import { type Draft, type StateView, vmEngineStatus } from '../../../state/index.ts'
 import type { ResourceOrigin } from '../../common/lookup.ts'
@@ -35,7 +35,7 @@ export function defaultCpuModel(state: StateView): string {
 /** Sets the default CPU model. Raises INVALID_ARGUMENT if no node supports the model. */
 export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
   const keywords = [BASELINE, HOST_MODEL, 'host-passthrough']
-  const supports = (cpu: NodeCpuInfo): boolean => modelObstacle(cpuModel, cpu) === null
+  const supports = (cpu: NodeCpuInfo): boolean => whyCpuModelUnsupported(cpuModel, cpu) === null
   if (!keywords.includes(cpuModel) && !eligibleNodeCpus(draft.state, NO_RULES).some(supports)) {
     refuseInvalid(
       `no node supports the CPU model "${cpuModel}"; use ${keywords.join(', ')} or a name such as EPYC-Milan`,

@@ -31,7 +31,7 @@ import { NO_PLACEMENT, newVmDemand, placeNewVm, withPlacement } from './place.ts
 import { refuseUnsupported } from './unsupported.ts'
 import {
   checkAttachable,
-  checkNewNames,
+  checkNewVolumes,
   completeDisks,
   createVmVolumes,
   diskStatuses,
@@ -187,7 +187,7 @@ function checkReferences(state: StateView, name: string, spec: VirtualMachineSpe
 
   const existingDisks = spec.disks.filter(({ source }) => source.type === 'Volume')
   checkAttachable(state, name, existingDisks)
-  checkNewNames(state, spec)
+  checkNewVolumes(state, spec)
   for (const volume of newVolumesOf(spec)) checkVolumeNames(state, volume.spec)
 }
 

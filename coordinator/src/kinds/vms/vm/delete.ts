@@ -52,7 +52,7 @@ export function decideDeleteVirtualMachine(
   // with that node, and the node's deletion waits for this VM's deletion.
   const volumes = keepVolumes
     ? [...rescueVolumes(vm), ...unusedVolumes].filter((volume) => !isRetained(state, volume))
-    : [...volumesOfItsOwn(vm), ...unusedVolumes]
+    : [...volumesDeletedWithVm(vm), ...unusedVolumes]
 
   for (const volume of volumes) {
     refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
@@ -151,7 +151,7 @@ export function canFinishVmDeletion(state: StateView, vm: VirtualMachine): boole
   const { meta, status } = vm
   if (meta.deletionRequestedAt === undefined || status.engine) return false
 
-  return volumesOfItsOwn(vm).every((name) => {
+  return volumesDeletedWithVm(vm).every((name) => {
     const volume = state.volumes.get(name)
     return !volume?.status.replicas.some(
       ({ node }) => isOnline(state, node) && isUsedOn(volume, node),
@@ -167,7 +167,7 @@ export function finishVmDeletion(draft: Draft, vm: VirtualMachine): void {
     state.nodeIndex.vmsOf(volume).size === 1 &&
     !isRetained(state, volume)
 
-  removeVm(draft, vm, volumesOfItsOwn(vm).filter(isDeletable))
+  removeVm(draft, vm, volumesDeletedWithVm(vm).filter(isDeletable))
 }
 
 /** Whether deletion protection or a snapshot keeps the volume. */
@@ -192,7 +192,7 @@ function unusedBootVolumes(state: StateView, { bootChange, meta }: VmRecord): st
 }
 
 /** The volumes that are deleted with the VM. */
-export function volumesOfItsOwn(vm: VirtualMachine): string[] {
+export function volumesDeletedWithVm(vm: VirtualMachine): string[] {
   const created = newVolumesOf(vm.spec).flatMap(({ keep, name }) => (keep ? [] : name))
   return [...created, ...rescueVolumes(vm)]
 }

@@ -36,7 +36,7 @@ export function shouldGuestRun({ diskMoves, meta, spec, status }: VmRecord): boo
 }
 
 /** The VM's desired state on a node, before `migrationOverrides` are applied. */
-export function vmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'machine'> {
+export function desiredVmSpec(state: StateView, vm: VmRecord, node: string): ItemSpec<'machine'> {
   const { meta, spec, status } = vm
   const { cpuModel, firmware, memoryBytes, tpm, vcpus } = spec.compute
   const { devices = [], hugepageSizeBytes = 0, numaNodes = [] } = status.reserved ?? {}

@@ -2,9 +2,9 @@
 import type { Node, VirtualMachine } from '@keelson/shared/model'
 import { createSelection, type StateView } from '../../../state/index.ts'
 import { currentOffConfirmation } from '../../common/lookup.ts'
-import { canRestartBesideQuorum, showsNoQuorum } from './lost-quorum.ts'
+import { canRestartOnQuorateNode, showsNoQuorum } from './lost-quorum.ts'
 import { needsPlacement } from './phase.ts'
-import { asOnOutvotedHolder, whyNoQuorumFailover } from './quorum-failover.ts'
+import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.ts'
 import { nodesForStrandedVm } from './stranded.ts'
 
 /**
@@ -27,12 +27,15 @@ export function vmsNeedingFailover(state: StateView): readonly string[] {
  */
 export function vmsWithoutQuorum(state: StateView): readonly string[] {
   const { virtualMachines } = state
-  const awaitingRelease = startingVms(virtualMachines).filter((vm) => asOnOutvotedHolder(state, vm))
+  const awaitingRelease = startingVms(virtualMachines).filter((vm) =>
+    asOnHolderWithoutQuorum(state, vm),
+  )
+
   const candidates = candidatesByPriority([
     ...vmsOnOfflineNodes(virtualMachines).filter(
       (vm) => mayFailOver(vm) && !whyNoQuorumFailover(state, vm),
     ),
-    ...vmsShowingNoQuorum(virtualMachines).filter((vm) => canRestartBesideQuorum(state, vm)),
+    ...vmsShowingNoQuorum(virtualMachines).filter((vm) => canRestartOnQuorateNode(state, vm)),
     ...startingVms(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
   ])
 

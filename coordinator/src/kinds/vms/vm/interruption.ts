@@ -18,7 +18,7 @@ import { refusalOf } from '../../common/refuse.ts'
 import { findUnreachableDisk, hasVmHold } from '../../common/vm-holds.ts'
 import { isAssigned } from '../../storage/volume/deferred-detach.ts'
 import { requireSeedFits } from '../cloud-init/index.ts'
-import { isOnNode, needsPlacement } from './phase.ts'
+import { isActiveOnNode, needsPlacement } from './phase.ts'
 import { withDerivedStatus, withoutPlacement } from './place.ts'
 import { decideUpdateVirtualMachine } from './update.ts'
 
@@ -49,7 +49,7 @@ export function updateKeepingNode(draft: Draft, name: string, change: VmChange):
 /** Whether the guest has stopped, and its node has removed the domain. */
 export function hasLeftNode(state: StateView, vm: VmRecord): boolean {
   const { lastNode = '', node } = vm.status
-  if (node !== '' && isOnNode(vm)) return false
+  if (node !== '' && isActiveOnNode(vm)) return false
   return !isAssigned(state, vm.meta.name, node || lastNode)
 }
 
@@ -73,7 +73,7 @@ export function resumeVm(draft: Draft, name: string, power: PowerState): void {
   const state = stateAfter(draft)
   const vm = draft.get('virtualMachine', name)!
   const { node } = vm.status
-  if (node === '' || isOnNode(vm)) return setPower(draft, vm, power)
+  if (node === '' || isActiveOnNode(vm)) return setPower(draft, vm, power)
 
   const released = withoutPlacement(state, vm, draft.stamp.now)
   if (!needsPlacement(power) || findUnreachableDisk(state, vm, node)) {
@@ -107,7 +107,7 @@ export function endInterruption(
     return [draft.get('virtualMachine', name)!, failureMessage]
   }
 
-  const updateStatus = isOnNode(vm) ? withDerivedStatus : withoutPlacement
+  const updateStatus = isActiveOnNode(vm) ? withDerivedStatus : withoutPlacement
   return [updateStatus(draft.state, vm, draft.stamp.now), failureMessage]
 }
 

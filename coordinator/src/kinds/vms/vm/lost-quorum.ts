@@ -42,7 +42,7 @@ export function hasStaleQuorumCondition(state: StateView, name: string): boolean
 }
 
 /** Whether the VM has lost quorum on an online node, and a restart elsewhere would help. */
-export function canRestartBesideQuorum(state: StateView, vm: VirtualMachine): boolean {
+export function canRestartOnQuorateNode(state: StateView, vm: VirtualMachine): boolean {
   return volumesWithoutQuorum(state, vm).length > 0 && !whyWaitsForQuorum(state, vm)
 }
 

@@ -7,7 +7,7 @@ import { liveMigrationTarget } from './migratability.ts'
 import { asMigrated, endMigration } from './migration.ts'
 import { relayRemark } from './migration-relay.ts'
 import { hasGuest } from './phase.ts'
-import { placeRunningVm, withPlacement } from './place.ts'
+import { tryPlaceVmOnNode, withPlacement } from './place.ts'
 
 /** Matches the messages of a paused or suspended guest, which its agent does not migrate. */
 const PAUSED_OR_SUSPENDED = /(^|: )paused |has suspended itself/
@@ -81,7 +81,7 @@ function completeMigration(draft: Draft, vm: VirtualMachine): VirtualMachine {
 function placedOnTarget({ stamp, state }: Draft, vm: VirtualMachine): VirtualMachine {
   const to = vm.status.targetNode
   const migrated = asMigrated(vm)
-  const { standbyNode = '' } = placeRunningVm(state, migrated, to) ?? {}
+  const { standbyNode = '' } = tryPlaceVmOnNode(state, migrated, to) ?? {}
   const { reserved } = migrated.status
   return withPlacement(state, migrated, { node: to, reserved, standbyNode }, stamp.now)
 }

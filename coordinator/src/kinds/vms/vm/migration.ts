@@ -36,11 +36,11 @@ import {
   whyDisksCannotFollow,
   withoutLocalDisks,
 } from './local-disks.ts'
-import { canRestartBesideQuorum, nodesWithoutQuorum, volumesWithoutQuorum } from './lost-quorum.ts'
+import { canRestartOnQuorateNode, nodesWithoutQuorum, volumesWithoutQuorum } from './lost-quorum.ts'
 import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
 import { needsPlacement, runsOnAssignedNode } from './phase.ts'
 import { placeExistingVm, refuseVm, withDerivedStatus, withPlacement } from './place.ts'
-import { asOnOutvotedHolder, whyNoQuorumFailover } from './quorum-failover.ts'
+import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.ts'
 import { reservationWithGuest } from './reservation.ts'
 import { nodesForStrandedVm } from './stranded.ts'
 
@@ -57,7 +57,7 @@ export function decideMoveVirtualMachine(
   const draft = createDraft(state, stamp)
 
   // The VM only waits for a node without quorum to release it, so it does not have to move.
-  const vmOnHolder = command.isOutvoted && asOnOutvotedHolder(state, vm)
+  const vmOnHolder = command.isOutvoted && asOnHolderWithoutQuorum(state, vm)
   if (vmOnHolder) {
     recordQuorumLoss(draft, vmOnHolder)
     return draft.decision({ name })
@@ -66,7 +66,7 @@ export function decideMoveVirtualMachine(
   const migration = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
 
   // A guest that cannot flush its writes cannot migrate. The next attempt fails it over.
-  if (migration && command.isOutvoted && canRestartBesideQuorum(state, vm)) {
+  if (migration && command.isOutvoted && canRestartOnQuorateNode(state, vm)) {
     const staying = endMigration(draft, vm, 'Failed', `${node} has no quorum`)
     draft.put('virtualMachine', name, withDerivedStatus(state, staying, stamp.now))
     return draft.decision({ name })
@@ -107,7 +107,7 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
     refuseVm(name, 'is held, and moves only with its unreplicated disks', ...fixes)
   }
 
-  if (canRestartBesideQuorum(state, vm)) {
+  if (canRestartOnQuorateNode(state, vm)) {
     if (!allowRestart && !request.isOutvoted) {
       refuseLiveMigration(name, `: it has no quorum on ${node}`)
     }

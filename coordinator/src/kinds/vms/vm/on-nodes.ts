@@ -14,7 +14,7 @@ import { diskCopyOrderOf, recordCopyStatus } from '../../storage/migration/on-no
 import { releaseVolume } from '../../storage/volume/deferred-detach.ts'
 import { isRunByAgent } from './agent-engine.ts'
 import { unattachedVolumes } from './attach-refusal.ts'
-import { shouldGuestRun, vmSpec } from './desired-item.ts'
+import { desiredVmSpec, shouldGuestRun } from './desired-item.ts'
 import { recordFailoverRevision } from './failover-delay.ts'
 import { recordCpuRefusal, recordGuestCpu } from './guest-cpu.ts'
 import { recordLayout } from './layout.ts'
@@ -29,7 +29,7 @@ import {
 } from './live-migration.ts'
 import { liveMigrationTarget } from './migratability.ts'
 import { recordRelay } from './migration-relay.ts'
-import { isOnNode, needsPlacement } from './phase.ts'
+import { isActiveOnNode, needsPlacement } from './phase.ts'
 import { recordEngineReport } from './report.ts'
 import { removalStopSeconds } from './stop-grace.ts'
 import { withheldVms } from './suspension.ts'
@@ -49,7 +49,7 @@ export const onNodes: TrackedOnNodes<'machine'> = {
     return {
       uid: vm.meta.uid,
       spec: {
-        ...vmSpec(state, vm, node),
+        ...desiredVmSpec(state, vm, node),
         ...migrationOverrides(state, vm, node),
         takeover: takeoverOf(state, name, node),
         diskCopy: diskCopyOrderOf(state, name, node),
@@ -118,7 +118,7 @@ function hasStoppedForOperation(state: StateView, vm: VmRecord): boolean {
   if (needsPlacement(vm.spec) || !interruptedPower(vm)) return false
 
   const id = assignmentRecordId(vm.status.node, { kind: 'machine', name: vm.meta.name })
-  return !isOnNode(vm) || state.table('hostItem').get(id)?.isLeaving === true
+  return !isActiveOnNode(vm) || state.table('hostItem').get(id)?.isLeaving === true
 }
 
 function recordAgentReport(

@@ -23,14 +23,14 @@ export const PHASES_ON_NODE: ReadonlySet<VirtualMachinePhase> = new Set([
 ])
 
 /** Whether the engine reports the VM as active, so that it uses capacity on a node. */
-export function isOnNode({ status }: VirtualMachine): boolean {
+export function isActiveOnNode({ status }: VirtualMachine): boolean {
   return status.engine !== undefined && PHASES_ON_NODE.has(status.engine.phase)
 }
 
 /** Whether a guest runs or is starting on a known node, so that a move must involve the engine. */
 export function hasGuest(vm: VirtualMachine): boolean {
   const { engine } = vm.status
-  return isOnNode(vm) && !(engine?.phase === 'Starting' && engine.node === '')
+  return isActiveOnNode(vm) && !(engine?.phase === 'Starting' && engine.node === '')
 }
 
 /**
@@ -75,7 +75,7 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   if (isHalted && isWithheld(state, vm)) return 'Stopped'
 
   // An operation has halted the VM, and keeps its reservation.
-  if (!needsPlacement(spec) && !isOnNode(vm)) return 'Stopped'
+  if (!needsPlacement(spec) && !isActiveOnNode(vm)) return 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'
 
   // A halted VM keeps its node until the guest has stopped.

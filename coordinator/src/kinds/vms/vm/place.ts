@@ -164,7 +164,7 @@ export function placeExistingVm(
  * Places a VM on a given node, typically because its guest already runs there. Returns undefined
  * instead of raising if the VM does not fit or breaks a rule there.
  */
-export function placeRunningVm(
+export function tryPlaceVmOnNode(
   state: StateView,
   vm: VirtualMachine,
   node: string,

@@ -79,7 +79,7 @@ function checkPowerAction(
  * The VM's status for a new spec. Starts are counted, because a stop and a start may reach the node
  * in one desired state. A guest that changes to manual control keeps running.
  */
-export function withPower(
+export function statusForRunPolicy(
   before: VirtualMachine,
   { runPolicy }: VirtualMachineSpec,
 ): VirtualMachine['status'] {

@@ -47,7 +47,7 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
  * If that node is unreachable and has lost quorum, this returns the VM as if it were still there,
  * because the wait ends under the same conditions as a failover.
  */
-export function asOnOutvotedHolder(
+export function asOnHolderWithoutQuorum(
   state: StateView,
   vm: VirtualMachine,
 ): VirtualMachine | undefined {

@@ -2,10 +2,10 @@
 import { createTrialState, type Draft, type VmRecord } from '../../../state/index.ts'
 import { findUnreachableDisk, hasVmHold, isAtRest } from '../../common/vm-holds.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
-import { placeRunningVm, withPlacement } from './place.ts'
+import { tryPlaceVmOnNode, withPlacement } from './place.ts'
 
 /** Moves a held VM to a node that reaches all its disks. Returns whether the VM was moved. */
-export function rejoinDisks(draft: Draft, vm: VmRecord): boolean {
+export function moveVmToItsDisks(draft: Draft, vm: VmRecord): boolean {
   const { stamp, state } = draft
   const isStranded =
     hasVmHold(state, vm, 'DisksElsewhere') && !hasVmHold(state, vm, 'DiskOperation')
@@ -25,7 +25,7 @@ export function rejoinDisks(draft: Draft, vm: VmRecord): boolean {
     const trial = createTrialState(state)
     trial.apply([{ kind: 'node', id, value: uncordoned }], state.revision)
 
-    const placement = placeRunningVm(trial, vm, id)
+    const placement = tryPlaceVmOnNode(trial, vm, id)
     if (!placement) continue
 
     const { name } = vm.meta

@@ -9,10 +9,10 @@ import { canFinishVmDeletion, finishVmDeletion } from './delete.ts'
 import { refuseSecondEngine } from './engine-setting.ts'
 import { endMigration } from './migration.ts'
 import { applyMigrationReport } from './migration-report.ts'
-import { isOnNode, needsPlacement } from './phase.ts'
-import { placeRunningVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
+import { isActiveOnNode, needsPlacement } from './phase.ts'
+import { tryPlaceVmOnNode, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
 import { reservationFromSpec, withSpecReservation } from './reservation.ts'
-import { withoutSpentGrace } from './stop-grace.ts'
+import { withoutExpiredGrace } from './stop-grace.ts'
 import { emitHaltedEvent } from './update.ts'
 
 /** Records an engine's report; writes nothing if the report changes nothing. */
@@ -41,7 +41,7 @@ export function recordEngineReport(
   const before = draft.get('virtualMachine', name)
   if (!before) return
 
-  const reported = withoutSpentGrace(withReport(before, report))
+  const reported = withoutExpiredGrace(withReport(before, report))
   const after = reconcilePlacement(draft, reported, before.status.engine)
 
   if (canFinishVmDeletion(state, after)) {
@@ -76,7 +76,7 @@ function reconcilePlacement(
   const { engine } = reported.status
   const needsNode =
     needsPlacement(reported.spec) && (engine || reported.meta.deletionRequestedAt === undefined)
-  if (!needsNode && !isOnNode(reported)) {
+  if (!needsNode && !isActiveOnNode(reported)) {
     const updateStatus = interruptedPower(reported) ? withDerivedStatus : withoutPlacement
     return updateStatus(state, endMigration(draft, reported, 'Failed', 'it has stopped'), stamp.now)
   }
@@ -88,7 +88,9 @@ function reconcilePlacement(
     return adoptReportedNode(state, vm, reportedNode, stamp.now)
   }
 
-  const hasPreviousGuestEnded = !isOnNode(vm) || engine?.startedAt !== previousReport?.startedAt
+  const hasPreviousGuestEnded =
+    !isActiveOnNode(vm) || engine?.startedAt !== previousReport?.startedAt
+
   return hasPreviousGuestEnded
     ? withSpecReservation(state, vm, stamp.now)
     : withDerivedStatus(state, vm, stamp.now)
@@ -104,7 +106,7 @@ function adoptReportedNode(
   node: string,
   now: number,
 ): VirtualMachine {
-  const placement = placeRunningVm(state, vm, node)
+  const placement = tryPlaceVmOnNode(state, vm, node)
   if (placement) return withPlacement(state, vm, placement, now)
 
   const reserved = reservationFromSpec(state, vm)

@@ -10,8 +10,8 @@ import {
 } from '@keelson/shared/model'
 import { effectivePolicy, reservationFor } from '../../../placement/index.ts'
 import { heldCompute, type StateView } from '../../../state/index.ts'
-import { isOnNode } from './phase.ts'
-import { placeRunningVm, withDerivedStatus, withPlacement } from './place.ts'
+import { isActiveOnNode } from './phase.ts'
+import { tryPlaceVmOnNode, withDerivedStatus, withPlacement } from './place.ts'
 
 /** A reservation that covers both the running guest, if any, and the new spec. */
 export function reservationWithGuest(
@@ -19,7 +19,7 @@ export function reservationWithGuest(
   planned: HostReservation | undefined,
 ): HostReservation | undefined {
   const current = before.status.reserved
-  if (!current || !planned || !isOnNode(before)) return planned
+  if (!current || !planned || !isActiveOnNode(before)) return planned
 
   const hasMoreHugepages = current.hugepageBytes > planned.hugepageBytes
   return {
@@ -70,7 +70,7 @@ export function withSpecReservation(
     (key) => reserved?.[key] === needed[key],
   )
 
-  const placement = matchesSpec || node === '' ? undefined : placeRunningVm(state, vm, node)
+  const placement = matchesSpec || node === '' ? undefined : tryPlaceVmOnNode(state, vm, node)
   if (!placement) return withDerivedStatus(state, vm, now)
   return withPlacement(state, vm, { ...placement, standbyNode }, now)
 }

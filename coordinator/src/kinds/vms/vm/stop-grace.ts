@@ -4,7 +4,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { refuseField } from '../../common/rules.ts'
 import { isWithheld } from '../../common/vm-holds.ts'
 import { LIBVIRT } from './libvirt.ts'
-import { isOnNode } from './phase.ts'
+import { isActiveOnNode } from './phase.ts'
 
 const DEFAULT_SECONDS = 120
 const MAX_SECONDS = 86_400
@@ -49,7 +49,7 @@ export function setStopGrace(
     )
   }
 
-  if (!isOnNode(vm) || stopSecondsOf(vm) === seconds) return vm
+  if (!isActiveOnNode(vm) || stopSecondsOf(vm) === seconds) return vm
 
   const changed = { ...vm, stopGrace: { seconds, starts, startedAt } }
   draft.put('virtualMachine', name, changed)
@@ -63,10 +63,10 @@ export function setStopGrace(
 }
 
 /** Drops the grace period of a guest that has stopped or started again. */
-export function withoutSpentGrace(vm: VmRecord): VmRecord {
+export function withoutExpiredGrace(vm: VmRecord): VmRecord {
   const { stopGrace, ...rest } = vm
   if (!stopGrace) return vm
 
-  const stillApplies = isOnNode(vm) && stopSecondsOf(vm) === stopGrace.seconds
+  const stillApplies = isActiveOnNode(vm) && stopSecondsOf(vm) === stopGrace.seconds
   return stillApplies ? vm : rest
 }

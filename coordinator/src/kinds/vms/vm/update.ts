@@ -31,10 +31,10 @@ import { canFinishVmDeletion, finishVmDeletion } from './delete.ts'
 import { checkHotplug, detachRemovedDisks } from './hotplug.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { recordVmPlacementWarnings } from './migration.ts'
-import { isOnNode, needsPlacement, vmPhase } from './phase.ts'
+import { isActiveOnNode, needsPlacement, vmPhase } from './phase.ts'
 import { placeExistingVm, withDerivedStatus, withoutPlacement, withPlacement } from './place.ts'
-import { withPower } from './power.ts'
-import { rejoinDisks } from './rejoin-disks.ts'
+import { statusForRunPolicy } from './power.ts'
+import { moveVmToItsDisks } from './rejoin-disks.ts'
 import { heldAfterResize, reservationWithGuest } from './reservation.ts'
 import { HELD, heldCondition } from './run-state.ts'
 import { setStopGrace } from './stop-grace.ts'
@@ -95,7 +95,7 @@ export function decideUpdateVirtualMachine(
     meta: { ...meta, labels, generation, ...(kubernetes && { kubernetes }) },
     spec,
     status: {
-      ...withPower(before, spec),
+      ...statusForRunPolicy(before, spec),
       ...heldAfterResize(before, spec.compute),
       disks: diskStatuses(spec, before.status),
       interfaces: withGuestAddresses(
@@ -114,7 +114,12 @@ export function decideUpdateVirtualMachine(
   let next: VirtualMachine
   if (placement) {
     next = withPlacement(state, vm, { ...placement, reserved }, stamp.now)
-  } else if (needsPlacement(spec) || isOnNode(vm) || command.keepsNode || interruptedPower(vm)) {
+  } else if (
+    needsPlacement(spec) ||
+    isActiveOnNode(vm) ||
+    command.keepsNode ||
+    interruptedPower(vm)
+  ) {
     next = withDerivedStatus(state, vm, stamp.now)
   } else {
     next = withoutPlacement(state, vm, stamp.now)
@@ -349,7 +354,7 @@ export function decideRefreshVirtualMachines(
     }
 
     // A second placement would not see the capacity that the first has taken.
-    if (!hasPlaced && rejoinDisks(draft, vm)) {
+    if (!hasPlaced && moveVmToItsDisks(draft, vm)) {
       hasPlaced = true
       continue
     }

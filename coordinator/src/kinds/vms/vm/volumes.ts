@@ -27,7 +27,7 @@ import {
   requireImage,
 } from '../../storage/image-copy/index.ts'
 import {
-  alwaysReplicates,
+  alwaysUsesDrbd,
   describeReplicaLocations,
   newReplicas,
   usedNumbersIncluding,
@@ -123,7 +123,7 @@ export function refuseAttachedElsewhere(
 }
 
 /** Checks the image of each new volume, and raises ALREADY_EXISTS if its name is taken. */
-export function checkNewNames(state: StateView, spec: VirtualMachineSpec): void {
+export function checkNewVolumes(state: StateView, spec: VirtualMachineSpec): void {
   for (const { name, spec: volumeSpec } of newVolumesOf(spec)) {
     if (volumeSpec.image !== undefined) requireImage(state, volumeSpec.image, volumeSpec.sizeBytes)
 
@@ -153,11 +153,11 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
   const createdReplicas: Replica[] = []
 
   for (const [index, { name, spec: volumeSpec }] of newVolumesOf(spec).entries()) {
-    requireSpaceForDisk(draft, places[index]!.length)
+    requireTransactionSpace(draft, places[index]!.length)
 
     const stamp: Stamp = { ...draft.stamp, uid: uids[index]! }
     const usedNumbers = usedNumbersIncluding(draft.state, createdReplicas)
-    const isAlwaysReplicated = alwaysReplicates(draft.state, volumeSpec)
+    const isAlwaysReplicated = alwaysUsesDrbd(draft.state, volumeSpec)
     const replicas = newReplicas(
       usedNumbers,
       places[index]!,
@@ -184,7 +184,7 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
 const RESERVED_WRITES = 12
 
 /** FAILED_PRECONDITION if the transaction cannot take another new volume. */
-export function requireSpaceForDisk(draft: Draft, replicas: number): void {
+export function requireTransactionSpace(draft: Draft, replicas: number): void {
   if (draft.decision({}).writes.length + replicas + RESERVED_WRITES > MAXIMUM_WRITES) {
     refusePrecondition(
       'the VM has too many disks and replicas for one request',
