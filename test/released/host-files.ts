@@ -56,11 +56,14 @@ export async function writeHostFiles(checkout: string, directory: string): Promi
 
   const { createFileDriver }: typeof file = await load(`${pools}/file/index.ts`)
   const { openRecords }: typeof records = await load(`${drbd}/records.ts`)
-  const { poolTags: poolMarks, tagsOf }: typeof tags = await load(`${pools}/lvm/tags.ts`)
+  const lvm = await load(`${pools}/lvm/tags.ts`)
+  // Releases up to 0.4.0 export it as `poolMarks`.
+  const { poolTags = lvm.poolMarks, tagsOf }: typeof tags = lvm
+
   const pool = poolIn(directory)
   await createFileDriver(driverOptions(directory)).preparePool(pool)
   await (await openRecords(join(directory, 'drbd'))).save(DEVICE)
-  await writeFile(join(directory, 'lvm-tags.json'), JSON.stringify(tagsOf(poolMarks(pool))))
+  await writeFile(join(directory, 'lvm-tags.json'), JSON.stringify(tagsOf(poolTags(pool))))
 }
 
 /** Reads all files below a directory but those whose name ends so. Directories end with "/". */

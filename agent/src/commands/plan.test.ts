@@ -87,7 +87,7 @@ not in the desired state, and left alone:
   in pool local: notes.txt
 
 2 step(s) to do, in this order:
-  1. prepare pool new in ROOT/new: it is not in its place yet
+  1. prepare pool new in ROOT/new: it has not been prepared yet
   2. create, grow or attach volume data (1 MiB) in ROOT/pool: it does not exist yet
 `)
     expect(await readdir(root, { recursive: true })).toEqual(before)

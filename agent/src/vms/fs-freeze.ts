@@ -61,7 +61,7 @@ export function createFreezer(options: FreezerOptions): Freezer {
 
       const freezes = vms.map((uid) =>
         run(uid, () => freeze(uid)).catch((err) =>
-          log.warn({ item: uid, err }, 'a guest does not hold its file systems for a snapshot'),
+          log.warn({ item: uid, err }, 'cannot freeze the file systems of a guest for a snapshot'),
         ),
       )
 

@@ -95,7 +95,7 @@ describe('a VM that has exited', () => {
   })
 
   it('restarts with exponential backoff', () => {
-    const message = 'crashed, 4 times in a row: starts again after a pause of 8 s'
+    const message = 'crashed, 4 times in a row: restarting after a delay of 8 s'
     const expected = { phase: 'Pending', state: 'Starting', message, nextAt: NOW + 5_000 }
     expect(plan(off('Crashed'), ended('crashed', true, 4))).toEqual(expected)
     expect(plan(off('Crashed'), ended('crashed', true, 99)).nextAt).toBe(NOW + 297_000)

@@ -164,7 +164,7 @@ function planStart(input: VmPlanInput, wanted: VmSpec, observed: ObservedDomain)
     const backoffMs = restartBackoffMs(exitCount)
     const restartAt = ended.at + backoffMs
     const times = exitCount > 1 ? `, ${exitCount} times in a row` : ''
-    const message = `${ended.why}${times}: starts again after a pause of ${backoffMs / 1_000} s`
+    const message = `${ended.why}${times}: restarting after a delay of ${backoffMs / 1_000} s`
     if (now < restartAt) return { ...starting, message, nextAt: restartAt }
   }
 

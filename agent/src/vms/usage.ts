@@ -27,7 +27,7 @@ export function createVmUsageSource(uri: string, clock: Clock): VmUsageSource {
   let problem: string | undefined
   return {
     probe: {
-      name: 'use of VMs',
+      name: 'VM usage',
       periodMs: PERIOD_MS,
       tells: [],
       close: virsh.close,

@@ -208,7 +208,7 @@ describeInFull('a pool that gets one more disk', () => {
 
     const added = await h.run('losetup', '--find', '--show', image)
     const larger = { ...pool, disks: [...h.disks, added] }
-    expect((await driver.listPool(larger)).state.repair).toBe(`${added} is not part of it yet`)
+    expect((await driver.listPool(larger)).state.repair).toBe(`${added} is not in the pool yet`)
 
     const crash = () => h.createCrashingDriver().preparePool(larger).then(String, String)
     while ((await crash()).includes('crash after'));

@@ -201,7 +201,7 @@ function planHandshake({
 
 function planDemotion({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
   if (config.replication.primary || kernel?.role !== 'Primary') return undefined
-  return { step: 'demote', text: 'is primary, but is not to be used here' }
+  return { step: 'demote', text: 'is primary, but should be secondary' }
 }
 
 /**

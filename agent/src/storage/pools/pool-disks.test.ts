@@ -33,6 +33,6 @@ describe('the disks to add to an existing pool', () => {
   })
   it('are listed in the repair message', () => {
     expect(describeAddedDisks([])).toBeUndefined()
-    expect(describeAddedDisks(['/dev/a', '/dev/b'])).toBe('/dev/a, /dev/b are not part of it yet')
+    expect(describeAddedDisks(['/dev/a', '/dev/b'])).toBe('/dev/a, /dev/b are not in the pool yet')
   })
 })

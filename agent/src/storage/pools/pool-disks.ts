@@ -30,7 +30,7 @@ export async function findAddedDisks(
 /** The `PoolState.repair` message for disks that are yet to be added; undefined for none. */
 export function describeAddedDisks(disks: readonly string[]): string | undefined {
   if (disks.length === 0) return undefined
-  return `${disks.join(', ')} ${disks.length === 1 ? 'is' : 'are'} not part of it yet`
+  return `${disks.join(', ')} ${disks.length === 1 ? 'is' : 'are'} not in the pool yet`
 }
 
 /** The kernel's path of a disk; undefined when it is not there. */

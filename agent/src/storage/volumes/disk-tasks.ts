@@ -183,7 +183,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     log.info({ task: id, disk: diskUid }, 'disk wiped')
     await taskStore
       .write({ ...record, state: 'Done' })
-      .catch((error) => log.warn({ err: error, task: id }, 'a wipe that was done is not noted'))
+      .catch((error) => log.warn({ err: error, task: id }, 'cannot record a completed disk wipe'))
     setStatus(id, 'Ready')
   }
 
@@ -208,7 +208,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
 
   void queue
     .run(LED_QUEUE_KEY, adoptLitLeds)
-    .catch((error) => log.warn({ err: error }, 'which LEDs are lit is not known'))
+    .catch((error) => log.warn({ err: error }, 'cannot read which locate LEDs are on'))
 
   return {
     offer(desiredTasks) {

@@ -269,7 +269,7 @@ describe('a DRBD replica', () => {
         peers: [peer({ replication: 'PausedSyncT', outOfSyncBytes: MIB })],
       },
       'Pending',
-      'copying from n2: 0 %, 1 MiB left, waits for its turn',
+      'copying from n2: 0 %, 1 MiB left, resync paused',
     ],
     [
       'waits for its peer',

@@ -87,7 +87,7 @@ export function planWithoutBacking(
   const isLost = plan.observed.phase === 'Failed' && !plan.step && !plan.uncertain
   if (!isLost || replica.replication.primary) return inUsePlan
 
-  const reason = 'its disk is gone, and it is not to be used here'
+  const reason = 'its disk is gone, and it should not be primary'
   return {
     ...inUsePlan,
     step: { type: 'RemoveResource', item: replicaItemKey(replica), uid: replica.volumeUid, reason },
@@ -283,7 +283,7 @@ function statusOf(
   state: ResourceState,
 ): Pick<ObservedReplica, 'phase' | 'message'> {
   if (replica.replication.parked) {
-    return { phase: 'Pending', message: 'kept aside while another replica takes its place' }
+    return { phase: 'Pending', message: 'parked while another replica replaces it' }
   }
 
   const standAlonePeers = state.peers.filter(({ connection }) => connection === 'StandAlone')
@@ -322,7 +322,7 @@ function resyncMessage(
   sizeBytes: number,
 ): string {
   const percent = Math.max(0, Math.floor(100 * (1 - outOfSyncBytes / Math.max(1, sizeBytes))))
-  const pausedSuffix = replication.startsWith('Paused') ? ', waits for its turn' : ''
+  const pausedSuffix = replication.startsWith('Paused') ? ', resync paused' : ''
   return `copying from ${node}: ${percent} %, ${formatSize(outOfSyncBytes)} left${pausedSuffix}`
 }
 

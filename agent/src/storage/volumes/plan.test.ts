@@ -33,7 +33,10 @@ const pools: readonly Case[] = [
     title: 'prepares a pool that is not there yet',
     desired: desiredState(),
     view: storageView({ p1: fresh }),
-    expected: ['PreparePool pool/p1: it is not in its place yet', 'pool/p1 Pending being prepared'],
+    expected: [
+      'PreparePool pool/p1: it has not been prepared yet',
+      'pool/p1 Pending being prepared',
+    ],
   },
   {
     title: 'fails a pool that has vanished, and tries to prepare it again',
@@ -56,8 +59,8 @@ const pools: readonly Case[] = [
   {
     title: 'adds a missing disk to a pool, which stays Ready',
     desired: desiredState(),
-    view: storageView({ p1: listed({ repair: '/dev/sdc is not part of it yet' }) }),
-    expected: ['PreparePool pool/p1: /dev/sdc is not part of it yet', 'pool/p1 Ready'],
+    view: storageView({ p1: listed({ repair: '/dev/sdc is not in the pool yet' }) }),
+    expected: ['PreparePool pool/p1: /dev/sdc is not in the pool yet', 'pool/p1 Ready'],
   },
   {
     title: 'fails a pool of an unsupported kind',
@@ -88,7 +91,9 @@ const pools: readonly Case[] = [
     title: 'refuses to remove a pool that holds a volume outside the desired state',
     desired: desiredState({ pools: [desiredPool('p1', { intent: 'Absent' })] }),
     view: storageView({ p1: listed({ missing: ['v9'] }) }),
-    expected: ['pool/p1 Failed holds, and no document names, 1 volume(s) and snapshot(s)'],
+    expected: [
+      'pool/p1 Failed still holds, outside the desired state, 1 volume(s) and snapshot(s)',
+    ],
   },
   {
     title: 'reports a removed pool and its replicas as Absent',

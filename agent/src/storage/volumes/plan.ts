@@ -208,7 +208,7 @@ function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<Obse
 
   const state = poolView.kind === 'Unlisted' ? poolView.state : 'New'
   const problem = poolView.kind === 'Unlisted' ? poolView.problem : 'it was removed'
-  const reason = state === 'New' ? 'it is not in its place yet' : problem
+  const reason = state === 'New' ? 'it has not been prepared yet' : problem
   if (state === 'Slow') return { item, observed: report('Pending', reason) }
   if (state === 'Silent') return { item, observed: report('Failed', reason) }
 
@@ -248,7 +248,7 @@ function planPoolRemoval(
   const storedCount = poolView.kind === 'Listed' ? countStoredItems(poolView.listing) : 0
   if (storedCount > 0) {
     const isWaiting = desiredCount > 0
-    const prefix = isWaiting ? 'waiting for' : 'holds, and no document names,'
+    const prefix = isWaiting ? 'waiting for' : 'still holds, outside the desired state,'
     const message = `${prefix} ${storedCount} volume(s) and snapshot(s)`
     return { item, observed: report(isWaiting ? 'Pending' : 'Failed', message) }
   }

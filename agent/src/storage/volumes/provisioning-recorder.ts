@@ -50,7 +50,7 @@ export function createProvisioningRecorder(
       const error = KeelsonError.from(cause, 'INTERNAL', 'recording failed')
       failures++
       lastFailure = { error, retryAt: clock.now() + backoffMs(failures, RETRY, rng) }
-      log.warn({ err: error, items: items.length }, 'what was made cannot be recorded')
+      log.warn({ err: error, items: items.length }, 'cannot record newly provisioned items')
     }
   }
 

@@ -194,7 +194,7 @@ describe('a newly created item', () => {
 
     await node.clock.advance(1)
 
-    const message = 'made, but not recorded: cannot write the ledger: no space'
+    const message = 'created, but not recorded: cannot write the ledger: no space'
     expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message })
     await node.clock.advance(300_000)
     expect(node.replica('v1')).toMatchObject({ phase: 'Pending', message })

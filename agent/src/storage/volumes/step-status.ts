@@ -45,7 +45,7 @@ export function withStepStatus<T extends Reported>(
 
   if (failure === undefined) {
     if (!created || !unrecorded) return observed
-    return { ...observed, message: `made, but not recorded: ${describeError(unrecorded)}` }
+    return { ...observed, message: `created, but not recorded: ${describeError(unrecorded)}` }
   }
 
   const message = describeError(failure.error)

@@ -66,7 +66,7 @@ export function createMetadataDriver(
           respond(request, response, networks.get(uid)?.guests),
         )
         listeners.set(uid, { endpoint, server })
-        log.info({ network: uid }, 'guests are answered')
+        log.info({ network: uid }, 'serving instance metadata')
       }
     },
     async close() {

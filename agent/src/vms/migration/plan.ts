@@ -102,7 +102,7 @@ function planOutgoing({
       return { phase: 'Ready', state: 'Running', message: outgoing.message, gaveUp: id }
     }
 
-    if (isHeld) return migrating('waits for a snapshot')
+    if (isHeld) return migrating('waiting for a snapshot to finish')
     return { ...migrating(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
 

@@ -48,7 +48,7 @@ export function withSshRelay(
     }
 
     if (others.filter(({ socket }) => !socket).length >= MAX_CONNECTING_PER_VM) {
-      return end('other connections come first', true)
+      return end('too many SSH connections to the VM are being opened', true)
     }
 
     const closing = new AbortController()

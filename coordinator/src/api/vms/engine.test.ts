@@ -88,7 +88,7 @@ it.each([
   const message = expect.stringContaining(remedy)
   await cluster.ask('ReportKubeVirt', { installed: true })
 
-  const details = [expect.stringContaining('vm-engine set libvirt')]
+  const details = [expect.stringContaining('settings set vm.engine=libvirt')]
   await expect(create()).rejects.toMatchObject({ details, message })
 
   const hello = replicatingHello('n0', 0)

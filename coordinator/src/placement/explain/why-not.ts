@@ -104,7 +104,7 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
 
   // Pools are chosen as a set; a node may have become the better choice since the placement.
   return pool === ''
-    ? `${scoresHigher} by itself, as things are now`
+    ? `${scoresHigher} on its own, in the current cluster state`
     : `${scoresHigher}, but not together with the other chosen nodes`
 }
 

@@ -206,7 +206,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
     const { amounts, node, failoverNode } = vm
     for (const { amount, column } of amounts) {
       const resource = columns[column]
-      assert(resource !== undefined, `machine ${vm.name} takes from column ${column}`)
+      assert(resource !== undefined, `VM ${vm.name} uses unknown column ${column}`)
       resource.used[node]! += sign * amount
       if (failoverNode >= 0) resource.reserve?.add(failoverNode, lossDomains[node]!, sign * amount)
     }

@@ -26,7 +26,9 @@ export function checkPolicy(policy: PlacementPolicy): void {
   }
 
   if (policy.scope !== 'Cluster' && policy.name === '') {
-    refuse(`a policy of a ${policy.scope === 'Tenant' ? 'tenant' : 'storage class'} needs its name`)
+    refuse(
+      `a policy of a ${policy.scope === 'Tenant' ? 'tenant' : 'storage class'} requires a name`,
+    )
   }
 
   checkWeights(policy.weights)

@@ -36,7 +36,7 @@ describe('a policy', () => {
     [{ minFreeMetadataPercent: -1 }, /min_free_metadata_percent is -1/],
     [{ maxWearPercent: 101 }, /max_wear_percent is 101/],
     [{ name: 'x' }, /the cluster policy must not have a name/],
-    [{ scope: 'Tenant' }, /a policy of a tenant needs its name/],
+    [{ scope: 'Tenant' }, /a policy of a tenant requires a name/],
     [{ guarantees: [{ failureDomain: 'a b', losses: 1, mode: 'Warn' }] }, /label key "a b"/],
     [{ guarantees: [{ failureDomain: '', losses: 0, mode: 'Warn' }] }, /has 0 losses/],
     [

@@ -160,12 +160,12 @@ export function applyMove(fleet: Fleet, move: PlannedMove): void {
   if (kind === 'Migrate') {
     const vm = fleet.vms.get(subject)
     const isAtSource = vm?.node === move.fromNode
-    assert(vm && isAtSource, `machine ${subject} is not on host ${move.fromNode}`)
+    assert(vm && isAtSource, `VM ${subject} is not on node ${move.fromNode}`)
 
     fleet.putVm({ ...vm, node: move.toNode, failoverNode: failoverNode?.node ?? vm.failoverNode })
   } else if (failoverNode) {
     const vm = fleet.vms.get(failoverNode.vm)
-    assert(vm !== undefined, `machine ${failoverNode.vm} is not in the fleet`)
+    assert(vm !== undefined, `VM ${failoverNode.vm} is not in the fleet`)
     fleet.putVm({ ...vm, failoverNode: failoverNode.node })
   }
 }

@@ -310,7 +310,7 @@ test('applying a move fails if the VM or replica is not at the source', () => {
   const options = { objective: EVEN_VMS, seed: 1, evaluations: 2000 }
   const [move] = planRebalance(fleet, STRICT_RULES, options).moves
   applyMove(fleet, move!)
-  expect(() => applyMove(fleet, move!)).toThrow('is not on host 0')
+  expect(() => applyMove(fleet, move!)).toThrow('is not on node 0')
 })
 
 test.each([1, 2, 3])('replicas never share a rack at any step of a plan, seed %i', (seed) => {

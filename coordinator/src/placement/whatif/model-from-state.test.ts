@@ -133,7 +133,7 @@ describe('a what-if simulation on cluster records', () => {
     const state = createTestState(FOUR, { vms: { web: ['n1', 8] } })
     const before = JSON.stringify([...state.nodes.values(), ...state.policies.values()])
     const [result] = play(state, { type: 'SetPolicy', policy })
-    expect(result!.summary).toBe('policy of the cluster replaced, 1 VM gets a standby')
+    expect(result!.summary).toBe('policy of the cluster replaced, 1 VM gets a failover node')
     expect(JSON.stringify([...state.nodes.values(), ...state.policies.values()])).toBe(before)
   })
 

@@ -128,7 +128,7 @@ function leftoversText(simulation: WhatIfSimulation, { vms, volumes }: DrainLeft
   const [firstVm] = vms
   const reasonText = firstVm ? `; vm/${firstVm.name}: ${whyVmStays(simulation, firstVm)}` : ''
   const verb = vms.length + volumes.length === 1 ? 'finds' : 'find'
-  return `, but ${parts.join(' and ')} ${verb} no other place${reasonText}`
+  return `, but ${parts.join(' and ')} ${verb} no other node${reasonText}`
 }
 
 /** Why a VM stays on a draining node. */
@@ -285,7 +285,10 @@ function setPolicy(simulation: WhatIfSimulation, policy: PlacementPolicy): StepO
   for (const { vm, failoverNode } of assigned) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode })
 
   const parts = [`policy of ${scope} replaced`]
-  if (assigned.length > 0) parts.push(`${plural(assigned.length, 'VM gets', 'VMs get')} a standby`)
+  if (assigned.length > 0) {
+    parts.push(`${plural(assigned.length, 'VM gets', 'VMs get')} a failover node`)
+  }
+
   if (impossible.length > 0) parts.push(`${plural(impossible.length, 'VM finds', 'VMs find')} none`)
   return { headline: parts.join(', ') }
 }

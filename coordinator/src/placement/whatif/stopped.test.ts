@@ -89,7 +89,7 @@ describe('the reason why a VM cannot move to another node', () => {
     ])
 
     expect(result!.summary).toBe(
-      'a1 is drained, but 1 VM finds no other place; vm/db: its rules allow none of the 3 ' +
+      'a1 is drained, but 1 VM finds no other node; vm/db: its rules allow none of the 3 ' +
         'nodes left: only a1 may be used',
     )
   })

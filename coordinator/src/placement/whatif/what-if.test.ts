@@ -252,7 +252,7 @@ describe('a what-if step', () => {
     }
 
     expect(play(fleet, [{ type: 'SetPolicy', policy }])).toMatchInlineSnapshot(
-      '"policy of the cluster replaced, 3 VMs get a standby"',
+      '"policy of the cluster replaced, 3 VMs get a failover node"',
     )
   })
 })

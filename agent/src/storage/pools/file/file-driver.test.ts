@@ -63,7 +63,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
 
         const [listed] = volumes
         expect(listed?.ready).toBe(true)
-        expect(listed?.repair).toMatch(/ MiB of its space were given back by discards$/)
+        expect(listed?.repair).toMatch(/ MiB of its preallocated space was freed by discards$/)
 
         const healed = await driver.ensureVolume(h.pool, DATA)
         expect(healed).toMatchObject({ ready: true, warnings: [] })

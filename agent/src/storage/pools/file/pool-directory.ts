@@ -167,7 +167,7 @@ function checkPool(pool: PoolConfig): void {
   if (pool.path !== '/' && resolve(pool.path) === pool.path) return
 
   const path = JSON.stringify(pool.path)
-  const problem = `pool path ${path} is not an absolute path in its shortest form`
+  const problem = `pool path ${path} is not a normalized absolute path`
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }
 

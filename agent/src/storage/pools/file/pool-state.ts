@@ -94,7 +94,7 @@ function warningsFor(
   }
 
   if (filesystem === 'btrfs' && pool.kind === 'FILE') {
-    warnings.push('btrfs rewrites blocks elsewhere: a write can fail for lack of space')
+    warnings.push('btrfs is copy-on-write: a write can fail for lack of space')
   }
 
   if (!capabilities.supportsDirectIo) {

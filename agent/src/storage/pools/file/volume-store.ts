@@ -153,7 +153,7 @@ async function readLink(
 
 function describeDiscardedSpace(image: ImageStats): string {
   const discardedBytes = image.sizeBytes - image.allocatedBytes
-  return `${formatSize(discardedBytes)} of its space were given back by discards`
+  return `${formatSize(discardedBytes)} of its preallocated space was freed by discards`
 }
 
 /** Whether a preallocated file has holes, as zeroing through the device can punch. */

@@ -38,6 +38,8 @@ describe('a failed LVM command', () => {
     const text =
       '/dev/mapper/control: open failed\nFailure to communicate with kernel device-mapper driver.'
 
-    expect(explainFailure(['lvcreate'], text).message).toBe('this kernel lacks what LVM needs')
+    expect(explainFailure(['lvcreate'], text).message).toBe(
+      'the kernel lacks the device-mapper support that LVM needs',
+    )
   })
 })

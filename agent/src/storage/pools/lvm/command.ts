@@ -72,9 +72,13 @@ export function explainFailure(argv: readonly string[], stderr: string): Keelson
   const lines = relevantLines.length > 0 ? relevantLines : allLines
   const command = `command: ${argv.join(' ')}`
   if (/device-mapper (driver|is)|device-mapper target/.test(stderr)) {
-    return new KeelsonError('FAILED_PRECONDITION', 'this kernel lacks what LVM needs', {
-      details: [...lines, command],
-    })
+    return new KeelsonError(
+      'FAILED_PRECONDITION',
+      'the kernel lacks the device-mapper support that LVM needs',
+      {
+        details: [...lines, command],
+      },
+    )
   }
 
   const output = lines.join('\n')

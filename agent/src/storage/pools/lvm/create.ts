@@ -131,7 +131,7 @@ function recoveryHints({ group, trash }: LvmPoolContents, uid: string): string[]
   const name = volumeDeviceName(uid)
   return trash
     .filter((item) => item.volume.name.endsWith(`.${name}`))
-    .map((item) => `lvrename ${group.name} ${item.volume.name} ${name} brings its data back`)
+    .map((item) => `lvrename ${group.name} ${item.volume.name} ${name} restores its data`)
 }
 
 /** Describes a volume that was just created, without reading the volume group again. */

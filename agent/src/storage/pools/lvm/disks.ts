@@ -99,7 +99,7 @@ export async function recordPendingDisks(
   disks: readonly string[],
 ): Promise<void> {
   const record: PendingDisksRecord = { disks }
-  await wrapSystemErrors(`note the disks of pool ${pool.name}`, async () => {
+  await wrapSystemErrors(`record the pending disks of pool ${pool.name}`, async () => {
     await mkdir(context.stateDirectory, { recursive: true, mode: 0o700 })
     await writeFileDurably(pendingDisksPath(context, pool), `${JSON.stringify(record)}\n`)
   })

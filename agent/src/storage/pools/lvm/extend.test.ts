@@ -88,7 +88,7 @@ describe('adding a disk to an LVM pool', () => {
     await using loops = await createLoopDisks(2)
     const [, second = ''] = loops.disks
     const { extend, lack, lines } = await setup(loops.disks, loops.directory)
-    expect(await lack()).toBe(`${second} is not part of it yet`)
+    expect(await lack()).toBe(`${second} is not in the pool yet`)
     await extend()
     expect(await lack()).toBeUndefined()
     await extend()

@@ -104,7 +104,7 @@ export async function describeVolume(
     devicePath: path,
     kernelDevice,
     ready: isLinked && kernelDevice !== undefined,
-    warnings: volume.problems.map((problem) => `LVM says: ${problem}`),
+    warnings: volume.problems.map((problem) => `LVM reports: ${problem}`),
   }
 }
 

@@ -30,9 +30,13 @@ export async function findPool(
 
   // Commands on a suspended zpool fail or hang.
   if (state === 'SUSPENDED') {
-    throw new KeelsonError('UNAVAILABLE', `zpool ${zpool} is suspended: its disks do not answer`, {
-      details: [`bring them back, then: zpool clear ${zpool}`],
-    })
+    throw new KeelsonError(
+      'UNAVAILABLE',
+      `zpool ${zpool} is suspended: its disks are not responding`,
+      {
+        details: [`reconnect the disks, then run: zpool clear ${zpool}`],
+      },
+    )
   }
 
   return classifyDatasets(pool, await context.listTree(baseOf(pool)))

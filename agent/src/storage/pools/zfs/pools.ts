@@ -111,7 +111,7 @@ async function createPool(
   if ((await readKernelState(zpool)) === undefined) {
     if (disks.length === 0) {
       throw new KeelsonError('FAILED_PRECONDITION', `there is no zpool ${zpool} on this node`, {
-        details: ['specify disks to create it on, or name an existing volume group'],
+        details: ['specify disks to create it on, or name an existing zpool'],
       })
     }
 

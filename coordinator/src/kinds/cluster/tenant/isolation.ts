@@ -83,7 +83,7 @@ function foreignMembers(state: StateView, { meta, spec }: Router): readonly Viol
   return [...networks, ...vms].map((member) => ({
     code: 'FAILED_PRECONDITION',
     message: `${member} does not belong to tenant "${tenant}", which owns router "${name}"`,
-    help: 'use a router of its own owner instead',
+    help: 'use a router of the tenant that owns it instead',
   }))
 }
 

@@ -16,7 +16,7 @@ export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
   if (!problem || vmEngineStatus(state).engine === LIBVIRT) return
 
   const switchEngineHint =
-    'to run new VMs with libvirt instead: keelson cluster vm-engine set libvirt'
+    'to run new VMs with libvirt instead: keelson cluster settings set vm.engine=libvirt'
 
   refusePrecondition(problem, ...(canRunLibvirt(state) ? [switchEngineHint] : []))
 }

@@ -316,7 +316,7 @@ function refuseFailedPool(state: StateView, vm: VirtualMachine): void {
   refuseVm(
     meta.name,
     `cannot be migrated live: pool ${failed.node}/${failed.pool} has failed`,
-    `to restart it beside a healthy replica: keelson vm stop ${meta.name}, then keelson vm start ${meta.name}`,
+    `to restart it on a node with a healthy replica: keelson vm stop ${meta.name}, then keelson vm start ${meta.name}`,
   )
 }
 

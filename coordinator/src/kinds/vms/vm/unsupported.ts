@@ -105,7 +105,7 @@ function reservationProblems({
 
   return missing.map(
     (resource) =>
-      `node ${node} has assigned it no ${resource}; stop and start the VM, or use another node`,
+      `node ${node} has assigned the VM no ${resource}; stop and start the VM, or use another node`,
   )
 }
 
