@@ -1,25 +1,21 @@
-/** Parses and compares the IPv4 subnets and ranges of a cluster's first networks. */
+/** Validates and compares the IPv4 subnets and ranges in a setup's answers, which are text. */
 import { isIPv4 } from 'node:net'
+import * as ip from '@keelson/shared/ip'
 import { usageError } from '../../errors/index.ts'
 
-type Bounds = readonly [first: number, last: number]
+const toAddress = (value: bigint): string => ip.formatIpAddress(4, value)
 
-function toNumber(address: string): number {
-  return Buffer.from(address.split('.').map(Number)).readUInt32BE()
+/** Parses an address, a subnet or "FIRST-LAST". */
+function rangeOf(text: string): ip.IpRange {
+  const range = ip.parseSubnetOf(text) ?? ip.parseIpRange(text)
+  if (!range) throw usageError(`"${text}" is not an IP address, subnet or range`)
+  return range
 }
 
-function toAddress(value: number): string {
-  return [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.')
-}
-
-function boundsOf(text: string): Bounds {
-  const [first = '', last] = text.split('-')
-  if (last !== undefined) return [toNumber(first), toNumber(last)]
-
-  const [address = '', length = '32'] = text.split('/')
-  const size = 2 ** (32 - Number(length))
-  const start = Math.floor(toNumber(address) / size) * size
-  return [start, start + size - 1]
+/** A subnet without its network and broadcast addresses. */
+function hostsOf(cidr: string): ip.IpRange {
+  const { family, first, last } = rangeOf(cidr)
+  return { family, first: first + 1n, last: last - 1n }
 }
 
 /** Raises INVALID_ARGUMENT unless the text is an IPv4 address. */
@@ -38,7 +34,7 @@ export function checkCidr(text: string): string {
 /** Raises INVALID_ARGUMENT unless the text is "FIRST-LAST". */
 export function checkRange(text: string): string {
   const [, first = '', last = ''] = /^(.*)-(.*)$/.exec(text) ?? []
-  if (isIPv4(first) && isIPv4(last) && toNumber(first) <= toNumber(last)) return text
+  if (isIPv4(first) && isIPv4(last) && ip.parseIpRange(text)) return text
   throw usageError(`"${text}" is not a range such as 192.0.2.100-192.0.2.150`)
 }
 
@@ -49,43 +45,31 @@ export function addressOf(cidr: string): string {
 
 /** "192.0.2.7/24" gives "192.0.2.0/24". */
 export function subnetOf(cidr: string): string {
-  return cidr.replace(/^[^/]+/, toAddress(boundsOf(cidr)[0]))
+  return cidr.replace(/^[^/]+/, toAddress(rangeOf(cidr).first))
 }
 
 /** The first host address of a subnet. */
 export function firstHostOf(cidr: string): string {
-  return toAddress(boundsOf(cidr)[0] + 1)
+  return toAddress(hostsOf(cidr).first)
 }
 
 /** Whether two addresses, subnets or ranges share an address. */
 export function overlaps(one: string, other: string): boolean {
-  const [a, b] = [boundsOf(one), boundsOf(other)]
-  return a[0] <= b[1] && b[0] <= a[1]
+  return ip.overlaps(rangeOf(one), rangeOf(other))
 }
 
 /** Whether a range has only host addresses of the subnet. */
 export function isHostRange(range: string, cidr: string): boolean {
-  const [inner, outer] = [boundsOf(range), boundsOf(cidr)]
-  return inner[0] > outer[0] && inner[1] < outer[1]
+  return ip.contains(hostsOf(cidr), rangeOf(range))
 }
 
 /** Whether every address of a range is in one of the `others`. */
 export function isCovered(range: string, others: readonly string[]): boolean {
-  const [first, last] = boundsOf(range)
-  let next = first
-  for (const [start, end] of others.map(boundsOf).sort((a, b) => a[0] - b[0])) {
-    if (start <= next) next = Math.max(next, end + 1)
-  }
-
-  return next > last
+  return ip.subtractRanges(rangeOf(range), others.map(rangeOf)).length === 0
 }
 
 /** The host addresses of a subnet before and after a range. */
 export function rangesOutside(range: string, cidr: string): string[] {
-  const [inner, outer] = [boundsOf(range), boundsOf(cidr)]
-  const before: Bounds = [outer[0] + 1, inner[0] - 1]
-  const after: Bounds = [inner[1] + 1, outer[1] - 1]
-  return [before, after]
-    .filter(([first, last]) => first <= last)
-    .map((bounds) => bounds.map(toAddress).join('-'))
+  const outside = ip.subtractRanges(hostsOf(cidr), [rangeOf(range)])
+  return outside.map(({ first, last }) => `${toAddress(first)}-${toAddress(last)}`)
 }

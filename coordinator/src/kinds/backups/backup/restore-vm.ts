@@ -3,6 +3,7 @@
  * UUID and addresses back, so cloud-init does not run again. Under another name it is a copy.
  */
 import { type CopyMode, copyRule } from '@keelson/shared/copies'
+import { overlaps, parseIpAddress } from '@keelson/shared/ip'
 import {
   localName,
   type VirtualMachine,
@@ -14,7 +15,7 @@ import { maxPriorityOf, type StateView } from '../../../state/index.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
 import { copiedLabels, copiedVmLabels, copiedVmRecord, copiedVmSpec } from '../../copies/index.ts'
-import { assignableRanges, overlaps, parseIpAddress } from '../../networks/network/subnets.ts'
+import { assignableRanges } from '../../networks/network/subnets.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { admitVmSpec } from '../../vms/vm/admit.ts'
 import { decideCreateVirtualMachine } from '../../vms/vm/create.ts'

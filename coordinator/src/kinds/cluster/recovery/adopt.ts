@@ -1,7 +1,9 @@
 /** Updates the record of a VM to the node, volumes and addresses that it was found with. */
+
+import { overlaps, parseIpAddress } from '@keelson/shared/ip'
 import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
 import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
-import { assignableRanges, overlaps, parseIpAddress } from '../../networks/network/subnets.ts'
+import { assignableRanges } from '../../networks/network/subnets.ts'
 import { newReplica } from '../../storage/replica/allocation.ts'
 import { withoutUnrecordedWriter } from '../../storage/replica/unrecorded-writers.ts'
 import { putVolume, withStatus } from '../../storage/replica/volume-record.ts'

@@ -1,9 +1,9 @@
 /** Defines the API resource for floating IPs, and validates their spec. */
 import { floatingIpCodec, floatingIpSpecCodec } from '@keelson/shared/codec'
+import { canonicalIpAddress, parseIpAddress } from '@keelson/shared/ip'
 import { checkScopedName, type FloatingIpSpec } from '@keelson/shared/model'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
-import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 import { floatingIpCheck } from './convergence.ts'
 import { floatingIpStatus } from './status.ts'
 

@@ -1,5 +1,6 @@
 /** Creates, updates and deletes load balancers. */
 import { KeelsonError } from '@keelson/shared/errors'
+import { contains, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import { IMMUTABLE_FIELDS, type LoadBalancerSpec, plural, sameData } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -10,7 +11,6 @@ import { allocateHealthCheckAddresses } from '../network/health-checks.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { routedPrefixOf } from '../network/routed-ranges.ts'
 import { externalSubnet } from '../network/routing.ts'
-import { contains, parseCidrRange, parseIpAddress } from '../network/subnets.ts'
 
 /** Creates a load balancer, with an address of its own. */
 export function decideCreateBalancer(

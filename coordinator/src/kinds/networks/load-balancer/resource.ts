@@ -1,10 +1,10 @@
 /** Defines the API resource for load balancers and validates their spec. */
 import { loadBalancerCodec, loadBalancerSpecCodec } from '@keelson/shared/codec'
+import { canonicalIpAddress, parseIpAddress } from '@keelson/shared/ip'
 import { checkScopedName, type LoadBalancerSpec, parseSelector } from '@keelson/shared/model'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { backendVms } from '../network/load-balancers.ts'
-import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 import { loadBalancerCheck } from './convergence.ts'
 
 const LAST_PORT = 65_535

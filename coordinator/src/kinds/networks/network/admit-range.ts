@@ -1,12 +1,13 @@
 /** Validates the address ranges that users give for subnets, routed ranges and static routes. */
-import { refuseField } from '../../common/rules.ts'
+
 import {
   formatIpAddress,
   type IpRange,
   overlaps,
   parseCidrRange,
   parseIpAddress,
-} from './subnets.ts'
+} from '@keelson/shared/ip'
+import { refuseField } from '../../common/rules.ts'
 
 /** Ranges whose addresses cannot be assigned to VMs. */
 const RESERVED = Object.entries({

@@ -1,4 +1,6 @@
 /** Validates and normalizes a network's routed ranges, BGP settings and routed prefix. */
+
+import { canonicalIpAddress, overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import {
   type BgpSettings,
   checkScopedName,
@@ -8,14 +10,7 @@ import {
 import { checkUnique, refuseField, withFieldPath } from '../../common/rules.ts'
 import { admitRange, checkDisjoint } from './admit-range.ts'
 import { PREFIX_ADDRESSES } from './routed-ranges.ts'
-import {
-  canonicalIpAddress,
-  countAddresses,
-  ipv6SubnetOf,
-  overlaps,
-  parseCidrRange,
-  parseIpAddress,
-} from './subnets.ts'
+import { countAddresses, ipv6SubnetOf } from './subnets.ts'
 
 /** AS_TRANS and the last numbers of 16 and 32 bits, which no session may use. */
 const RESERVED_ASNS: readonly number[] = [0, 23_456, 65_535, 2 ** 32 - 1]

@@ -1,22 +1,21 @@
 /** Validates and normalizes the spec of a network. */
 
 import { isIP } from 'node:net'
+import {
+  canonicalIpAddress,
+  formatIpAddress,
+  overlaps,
+  parseCidrRange,
+  parseIpAddress,
+  parseIpRange,
+} from '@keelson/shared/ip'
 import type { DhcpOptions, NetworkSpec, Subnet } from '@keelson/shared/model'
 import { checkName, parseSelector } from '@keelson/shared/model'
 import { refuseField, withFieldPath } from '../../common/rules.ts'
 import { admitRange } from './admit-range.ts'
 import { admitRouting } from './admit-routing.ts'
 import { INTEGRATION_BRIDGE } from './records.ts'
-import {
-  assignableRanges,
-  canonicalIpAddress,
-  countAddresses,
-  formatIpAddress,
-  overlaps,
-  parseCidrRange,
-  parseIpAddress,
-  parseIpRange,
-} from './subnets.ts'
+import { assignableRanges, countAddresses } from './subnets.ts'
 
 const LEASE_SECONDS = 3_600
 const PACKET_BYTES = { least: 1_280, most: 9_216 } as const

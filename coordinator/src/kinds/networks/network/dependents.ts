@@ -2,6 +2,8 @@
  * Checks that networks still provide what their routers, floating IPs and VMs need, whenever either
  * side changes.
  */
+
+import { overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type { NetworkSpec } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
@@ -9,7 +11,6 @@ import { mayUseNetwork, type NetworkRecord, type RouterRecord } from './records.
 import { networksWithPrefixFrom } from './routed-ranges.ts'
 import { externalSubnet } from './routing.ts'
 import { checkStaticRoutes } from './static-routes.ts'
-import { overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
 
 /** A draft, or the stored records. */
 export type NetworkRecordSource = Pick<Draft, 'get'>

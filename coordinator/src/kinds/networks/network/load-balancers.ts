@@ -2,13 +2,13 @@
 
 import { takesTraffic } from '@keelson/shared/copies'
 import { assert } from '@keelson/shared/errors'
+import { parseIpAddress } from '@keelson/shared/ip'
 import type { LoadBalancerMachine } from '@keelson/shared/model'
 import type { BalancedPortSpec, BalancerSpec } from '@keelson/shared/node-items'
 import type { NetworkAllocations, StateView } from '../../../state/index.ts'
 import { failedBackends } from './health-checks.ts'
 import type { LoadBalancerRecord, RouterRecord } from './records.ts'
 import { selectsPort } from './security-groups.ts'
-import { parseIpAddress } from './subnets.ts'
 
 const DOWN = 'the VM is not running'
 

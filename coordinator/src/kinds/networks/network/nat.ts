@@ -1,7 +1,8 @@
 /** Maps floating IPs to VM addresses, for both reserved floating IPs and the entries of routers. */
+
+import { parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type { StateView } from '../../../state/index.ts'
 import type { RouterRecord } from './records.ts'
-import { parseCidrRange, parseIpAddress } from './subnets.ts'
 
 /** A one-to-one NAT rule of a gateway. */
 export interface NatMapping {

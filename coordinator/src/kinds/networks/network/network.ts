@@ -1,6 +1,7 @@
 /** Creates, updates and deletes networks. */
 
 import { KeelsonError } from '@keelson/shared/errors'
+import { overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import {
   checkLabels,
   IMMUTABLE_FIELDS,
@@ -22,14 +23,7 @@ import { claimPrefix, withStoredPrefix } from './routed-prefix.ts'
 import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
 import { checkExternalRouting, requireRoutingAgents } from './routing-checks.ts'
 import { refuseOverlappingSubnets } from './subnet-overlap.ts'
-import {
-  assignableRanges,
-  ipv6SubnetOf,
-  overlaps,
-  parseCidrRange,
-  parseIpAddress,
-  slaacAddress,
-} from './subnets.ts'
+import { assignableRanges, ipv6SubnetOf, slaacAddress } from './subnets.ts'
 import { allocateTunnelKeys, lowestFreeKeys } from './tunnel-keys.ts'
 
 const LAST_VLAN = 4_094

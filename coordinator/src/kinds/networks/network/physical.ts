@@ -2,6 +2,8 @@
  * Validates networks against the bridges and links of nodes: shared layer 2 segments, MTUs and
  * bridge mappings.
  */
+
+import { overlaps, parseIpAddress } from '@keelson/shared/ip'
 import type { NetworkSpec, NicFacts, Node, Subnet } from '@keelson/shared/model'
 import { bridgeTo, NETWORK_LABEL_PREFIX, whyMtuTooLarge } from '../../../placement/index.ts'
 import type { StateView } from '../../../state/index.ts'
@@ -10,7 +12,7 @@ import { refuseInvalid, refuseOccupied, refusePrecondition } from '../../common/
 import { BRIDGE_NAME } from './admit.ts'
 import type { NetworkRecord } from './records.ts'
 import { nodesNeeding } from './routing.ts'
-import { assignableRanges, overlaps, parseIpAddress } from './subnets.ts'
+import { assignableRanges } from './subnets.ts'
 
 /** FAILED_PRECONDITION if another network on the same layer 2 segment uses the same addresses. */
 export function checkSegment(state: StateView, { meta, spec, status }: NetworkRecord): void {

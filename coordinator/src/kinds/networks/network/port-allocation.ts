@@ -1,5 +1,6 @@
 /** IPAM for VM interfaces: allocates a port key, a MAC address and IP addresses. */
 import { KeelsonError } from '@keelson/shared/errors'
+import { canonicalIpAddress, overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type {
   EngineReport,
   VirtualMachineInterface,
@@ -7,16 +8,7 @@ import type {
 } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
 import { mayUseNetwork, type NetworkRecord } from './records.ts'
-import {
-  assignableRanges,
-  canonicalIpAddress,
-  countAddresses,
-  nextAddress,
-  overlaps,
-  parseCidrRange,
-  parseIpAddress,
-  slaacAddress,
-} from './subnets.ts'
+import { assignableRanges, countAddresses, nextAddress, slaacAddress } from './subnets.ts'
 import { nextPortKey } from './tunnel-keys.ts'
 
 /** Whose interfaces they are. */

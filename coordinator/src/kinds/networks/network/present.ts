@@ -1,4 +1,6 @@
 /** Adds the derived status to a network: its nodes and address usage. */
+
+import { overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type { Condition, NetworkNode, NetworkSpec, SubnetUsage } from '@keelson/shared/model'
 import { bridgeTo, reachingNodes } from '../../../placement/index.ts'
 import type { NetworkAllocations, StateView } from '../../../state/index.ts'
@@ -7,13 +9,7 @@ import { speakerStatuses } from './bgp-speakers.ts'
 import { INTEGRATION_BRIDGE, type NetworkRecord } from './records.ts'
 import { routedRangeUsage } from './routed-ranges.ts'
 import { nodesNeeding } from './routing.ts'
-import {
-  assignableRanges,
-  countAddresses,
-  overlaps,
-  parseCidrRange,
-  parseIpAddress,
-} from './subnets.ts'
+import { assignableRanges, countAddresses } from './subnets.ts'
 
 /** The network with its nodes and how much of it is used. */
 export function presentNetwork(

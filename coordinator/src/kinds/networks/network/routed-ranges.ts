@@ -3,18 +3,17 @@
  * balancers, and IPv6 prefixes for overlay networks.
  */
 import { KeelsonError } from '@keelson/shared/errors'
+import {
+  contains,
+  formatIpAddress,
+  type IpRange,
+  parseCidrRange,
+  parseIpAddress,
+} from '@keelson/shared/ip'
 import type { NetworkSpec, SubnetUsage } from '@keelson/shared/model'
 import { createGrouping, type Draft, type StateView } from '../../../state/index.ts'
 import type { NetworkRecord } from './records.ts'
-import {
-  contains,
-  countAddresses,
-  formatIpAddress,
-  type IpRange,
-  ipv6SubnetOf,
-  parseCidrRange,
-  parseIpAddress,
-} from './subnets.ts'
+import { countAddresses, ipv6SubnetOf } from './subnets.ts'
 
 /** The size of a /64. */
 export const PREFIX_ADDRESSES: bigint = 2n ** 64n

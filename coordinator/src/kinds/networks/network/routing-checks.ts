@@ -1,11 +1,12 @@
 /** Checks routed ranges and BGP peers against other networks, and against the nodes' agents. */
+
+import { overlaps, parseCidrRange } from '@keelson/shared/ip'
 import type { NetworkSpec } from '@keelson/shared/model'
 import { ROUTED_NETWORKS } from '@keelson/shared/node-items'
 import type { StateView } from '../../../state/index.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import type { NetworkRecord } from './records.ts'
 import { isInRoutedRange, networksWithPrefixFrom, routedPrefixOf } from './routed-ranges.ts'
-import { overlaps, parseCidrRange } from './subnets.ts'
 
 /** FAILED_PRECONDITION if an external network's ranges or peers conflict with another network. */
 export function checkExternalRouting(state: StateView, { meta, spec }: NetworkRecord): void {

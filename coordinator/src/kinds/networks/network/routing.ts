@@ -1,5 +1,6 @@
 /** Builds the desired state of routers, and finds the nodes that need each network or router. */
 
+import { parseCidrRange } from '@keelson/shared/ip'
 import type {
   NatGatewaySpec,
   PresentItem,
@@ -15,7 +16,7 @@ import { natMappings } from './nat.ts'
 import type { NetworkRecord, RouterRecord } from './records.ts'
 import { lacksRouting } from './routing-checks.ts'
 import { resolvedRoutes } from './static-routes.ts'
-import { ipv6SubnetOf, parseCidrRange } from './subnets.ts'
+import { ipv6SubnetOf } from './subnets.ts'
 import { routedPrefixes } from './upstream-routes.ts'
 
 /** Ports have lower numbers. */

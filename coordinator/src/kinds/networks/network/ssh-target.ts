@@ -1,14 +1,10 @@
 /** Chooses the addresses with which a node connects to the SSH port of one of its VMs. */
+
+import { formatIpAddress, overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import { flatName, type SshTarget, type Subnet, type VirtualMachine } from '@keelson/shared/model'
 import { engineOf, type StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
-import {
-  assignableRanges,
-  formatIpAddress,
-  overlaps,
-  parseCidrRange,
-  parseIpAddress,
-} from './subnets.ts'
+import { assignableRanges } from './subnets.ts'
 
 /**
  * Prefers overlay networks, then IPv4. The source is in the VM's own subnet, so the guest needs no

@@ -1,7 +1,7 @@
 /** Refuses overlapping subnets among the networks that a router and its peers connect. */
 import { KeelsonError } from '@keelson/shared/errors'
+import { overlaps, parseCidrRange } from '@keelson/shared/ip'
 import type { Draft } from '../../../state/index.ts'
-import { overlaps, parseCidrRange } from './subnets.ts'
 
 /**
  * FAILED_PRECONDITION if a network of the router has addresses of another one that it, or a peer of

@@ -1,11 +1,12 @@
 /** Simulates the switching, routing and NAT between the two ends of a packet trace. */
+
+import { contains, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type { TraceStep } from '@keelson/shared/model'
 import type { Port, StateView } from '../../../state/index.ts'
 import { gatewayFor, storedRecords } from './dependents.ts'
 import { natMappings } from './nat.ts'
 import type { RouterRecord } from './records.ts'
 import { nextHopOf } from './static-routes.ts'
-import { contains, parseCidrRange, parseIpAddress } from './subnets.ts'
 import { gatewayFailure, uplinkFailure } from './uplink.ts'
 
 /** One end of a trace: the port of a VM, or only an address. */

@@ -1,5 +1,6 @@
 /** Traces packets from a VM to a destination, and explains what forwards or drops them. */
 
+import { canonicalIpAddress, overlaps, parseCidrRange, parseIpAddress } from '@keelson/shared/ip'
 import type { SecurityGroup, SecurityRule, TraceStep } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
@@ -7,7 +8,6 @@ import { findVm, isOnline } from '../../common/lookup.ts'
 import { routedNetworks } from './routed-networks.ts'
 import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
 import { selectsPort } from './security-groups.ts'
-import { canonicalIpAddress, overlaps, parseCidrRange, parseIpAddress } from './subnets.ts'
 import { type TracedPackets, traceLoadBalancer } from './trace-load-balancer.ts'
 import {
   afterDnat,

@@ -1,5 +1,6 @@
 /** Defines the API resource for routers and validates their spec. */
 import { routerCodec, routerSpecCodec } from '@keelson/shared/codec'
+import { canonicalIpAddress, parseIpAddress } from '@keelson/shared/ip'
 import {
   checkScopedName,
   MAX_ITEMS,
@@ -13,7 +14,6 @@ import { defineResource, selectByTenant } from '../../kind.ts'
 import { admitRange, checkDisjoint } from '../network/admit-range.ts'
 import type { RouterRecord } from '../network/records.ts'
 import { nodesNeeding } from '../network/routing.ts'
-import { canonicalIpAddress, parseIpAddress } from '../network/subnets.ts'
 import { gatewayFailure } from '../network/uplink.ts'
 import { upstreamRoutes } from '../network/upstream-routes.ts'
 import { routerCheck } from './convergence.ts'

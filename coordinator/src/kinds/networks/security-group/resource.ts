@@ -1,5 +1,6 @@
 /** Defines the API resource for security groups and validates their spec. */
 import { securityGroupCodec, securityGroupSpecCodec } from '@keelson/shared/codec'
+import { parseCidrRange } from '@keelson/shared/ip'
 import {
   checkScopedName,
   MAX_ITEMS,
@@ -11,7 +12,6 @@ import type { StateView } from '../../../state/index.ts'
 import { checkLength, refuseField, withFieldPath } from '../../common/rules.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { selectsPort } from '../network/security-groups.ts'
-import { parseCidrRange } from '../network/subnets.ts'
 
 const LAST_PORT = 65_535
 
