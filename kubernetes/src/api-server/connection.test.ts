@@ -49,7 +49,7 @@ afterAll(async () => {
   await rm(directory, { recursive: true })
 })
 
-it('asks, and reads what comes line by line', async () => {
+it('parses JSON responses, line-delimited streams and errors', async () => {
   expect(await connection.ask({ path: '/one', query: { x: 'a&b' } })).toEqual({ a: 1 })
   const lines: unknown[] = []
   for await (const line of connection.lines({ path: '/lines' })) lines.push(line)
@@ -60,7 +60,7 @@ it('asks, and reads what comes line by line', async () => {
   })
 })
 
-it.each(['empty', 'missing'])('says which file it cannot use: %s', async (name) => {
+it.each(['empty', 'missing'])('reports the path of a kubeconfig that is %s', async (name) => {
   await expect(connectToApiServer(join(directory, name))).rejects.toMatchObject({
     code: 'INVALID_ARGUMENT',
     message: expect.stringContaining(join(directory, name)),
@@ -76,7 +76,7 @@ it.each([
   expect(apiServerError(status, text)).toMatchObject({ code, message })
 })
 
-it('reads what the server warns of', () => {
+it('extracts the text of a Warning header', () => {
   const header = Buffer.from('299 - "spec.a is not known; did you mean \\"b\\"? …"').toString(
     'latin1',
   )

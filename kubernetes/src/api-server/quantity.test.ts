@@ -11,6 +11,6 @@ it.each([
   ['1E', 1e18],
   [undefined, 0],
   ['many', 0],
-])('reads %s', (quantity, amount) => {
+])('parses the quantity %s', (quantity, amount) => {
   expect(quantityOrZero(quantity)).toBe(amount)
 })

@@ -23,11 +23,11 @@ it.each([
   [ready('False', 'Refused'), AppPhase.APP_PHASE_BLOCKED],
   [{ metadata }, AppPhase.APP_PHASE_PROGRESSING],
   [{ metadata: { ...metadata, deletionTimestamp: '2026-01-01' } }, AppPhase.APP_PHASE_DELETING],
-])('says how far %j is', (order, phase) => {
+])('derives the app phase from %j', (order, phase) => {
   expect(appPhase(order)).toBe(phase)
 })
 
-it('finds where a service answers', () => {
+it("lists a Service's internal and external endpoints without duplicates", () => {
   const service = {
     metadata: { name: 'db-rw', namespace: 'tenant-shop' },
     spec: { ports: [{ port: 5432 }], externalIPs: ['192.0.2.1'] },
@@ -42,7 +42,7 @@ it('finds where a service answers', () => {
   expect(serviceEndpoints({ metadata })).toEqual([])
 })
 
-it('lists apps in short, and tells all of one', () => {
+it("truncates condition messages in an app's summary, but not in its details", () => {
   const order = { ...ready('False', 'Refused', 'x'.repeat(2_000)), spec: { replicas: 2 } }
   const kind = { kind: 'Postgres', testStatus: 'Tested' } as never
   const [short, whole] = [presentAppSummary(kind, order), presentAppDetails(kind, order, [])]

@@ -19,7 +19,7 @@ it('answers with the response as bytes', async () => {
   expect(getAppKind.responseDeserialize(bytes)).toEqual({ appKind })
 })
 
-it('says why there is no answer, and keeps what only logs should have', async () => {
+it('answers a failed request with a status code, and hides the text of unexpected errors', async () => {
   const refuse = (error: Error) => told(() => Promise.reject(error))
   const missing = new KeelsonError('NOT_FOUND', 'there is none', { details: ['look'] })
   expect(await refuse(missing)).toMatchObject({

@@ -21,7 +21,7 @@ it.each([
 })
 
 it.each(['default', 'tenant', 'tenant-', 'tenant-a--b', 'tenant-1'])(
-  '%s is no tenant’s',
+  '%s is not a tenant namespace',
   (name) => {
     expect(isTenantNamespace(name)).toBe(false)
   },

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { tenantOf } from './tenant-tree.ts'
 import { recordName, vmNamespace, vmOfPod } from './vm-names.ts'
 
-it('finds tenants and names on both sides', () => {
+it('maps between namespaces and tenants, and derives unique record names', () => {
   expect(['tenant-shop-web', 'default'].map(tenantOf)).toEqual(['shop-web', ''])
   expect(['shop', '', undefined].map(vmNamespace)).toEqual([
     'tenant-shop',
@@ -16,7 +16,7 @@ it('finds tenants and names on both sides', () => {
   expect(recordName('VMDisk', `tenant-${'x'.repeat(50)}`, 'y'.repeat(50))).toHaveLength(63)
 })
 
-it('knows the pods of machines', () => {
+it("finds a pod's VM from its labels", () => {
   const inPod = (labels: Record<string, string>) => vmOfPod({ namespace: 'shop', labels })
   expect(inPod({})).toBeUndefined()
   expect(inPod({ 'keelson.io/machine': 'web' })).toBe('web')

@@ -38,9 +38,12 @@ it.each([
   ['other', '9.3.3', '', true],
   ['other', '9.3.3', 'replica', false],
   ['other', '9.3.3', 'unrelated', true],
-])('node %s with DRBD %s, and 8.4 on "%s", attaches: %s', (name, version, oldPeer, attaches) => {
-  expect(canAttach(nodeOf(name, version), oldPeer)).toEqual([attaches, attaches])
-})
+])(
+  'node "%s" with DRBD %s can attach while node "%s" runs DRBD 8.4: %s',
+  (name, version, oldPeer, attaches) => {
+    expect(canAttach(nodeOf(name, version), oldPeer)).toEqual([attaches, attaches])
+  },
+)
 
 it('keeps pods off a node that peers cannot reach', () => {
   expect(canAttach(nodeOf('other', '9.3.3', '127.0.0.1'))).toEqual([false, false])

@@ -3,7 +3,7 @@ import { parseInvocation } from './options.ts'
 
 const parse = (line: string, env = {}) => parseInvocation(line.split(' ').filter(Boolean), env)
 
-it('reads flags before the environment', () => {
+it('prefers flags to environment variables', () => {
   const files = '--ca /ca.pem --token-file /token'
   expect(parse(`run ${files}`, { KEELSON_SERVER: 'a:1,b:2' })).toEqual({
     command: 'run',

@@ -34,7 +34,7 @@ function setup(concurrency = 2) {
   return { clock, end, failures, looks, queue, stop }
 }
 
-it('looks at a key once however often it was added, and again if it was added meanwhile', async () => {
+it('reconciles a key only once more, however often it is added during a reconcile', async () => {
   const { clock, end, looks, queue } = setup()
   queue.add('a')
   queue.add('a')
@@ -50,7 +50,7 @@ it('looks at a key once however often it was added, and again if it was added me
   expect(looks).toEqual(['a', 'a'])
 })
 
-it('looks at few side by side, and at the others in their turn', async () => {
+it('limits concurrent reconciles, and starts a waiting key when one finishes', async () => {
   const { end, looks, queue } = setup()
   for (const key of ['a', 'b', 'c']) queue.add(key)
   expect(looks).toEqual(['a', 'b'])
@@ -58,7 +58,7 @@ it('looks at few side by side, and at the others in their turn', async () => {
   expect(looks).toEqual(['a', 'b', 'c'])
 })
 
-it('comes back to what failed ever more slowly, and at once to what changes then', async () => {
+it('retries a failed key after a backoff, or at once if it is added again', async () => {
   const { clock, end, failures, looks, queue } = setup()
   queue.add('a')
 
@@ -78,7 +78,7 @@ it('comes back to what failed ever more slowly, and at once to what changes then
   expect(looks).toHaveLength(5)
 })
 
-it('looks again when it was asked to, and never after its end', async () => {
+it('requeues a key after the requested delay, and reconciles nothing once stopped', async () => {
   const { clock, end, looks, queue, stop } = setup()
   queue.add('a')
   await end('a', 5_000)
@@ -93,7 +93,7 @@ it('looks again when it was asked to, and never after its end', async () => {
   expect(looks).toHaveLength(2)
 })
 
-it('leaves no timer that would keep a process from its end', async () => {
+it('cancels its timers when stopped, so that the process can exit', async () => {
   const { clock, end, queue, stop } = setup()
   queue.add('a')
   await end('a', 60_000)

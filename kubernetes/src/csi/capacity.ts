@@ -12,14 +12,14 @@ import { storageClassRules } from './wait.ts'
 export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods>, 'getCapacity'> {
   return {
     async getCapacity({ accessibleTopology, parameters }) {
-      const wish = parseClassParameters(parameters)
-      const rules = await storageClassRules(cluster, wish.storageClass)
+      const requested = parseClassParameters(parameters)
+      const rules = await storageClassRules(cluster, requested.storageClass)
       const { items: pools } = await listPages(
         (pageSize, pageToken) => cluster.api.storagePools.listStoragePools({ pageSize, pageToken }),
         ({ storagePools }) => storagePools,
       )
 
-      const pool = wish.pool || rules?.pool || ''
+      const pool = requested.pool || rules?.pool || ''
       const isSelected = parseSelector(rules?.poolSelector ?? '')
       const open = pools.filter(
         ({ meta, spec, status }) =>
@@ -31,7 +31,7 @@ export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods
           isSelected(meta!.labels),
       )
 
-      const copies = wish.replicas || rules?.replicas || 1
+      const copies = requested.replicas || rules?.replicas || 1
       const node = accessibleTopology?.segments[NODE_SEGMENT]
       const bytes = largestVolume(open, copies, copies === 1 ? node : undefined)
       return { availableCapacity: bytes, maximumVolumeSize: bytes }

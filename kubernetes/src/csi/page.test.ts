@@ -5,7 +5,7 @@ import { paginateByName } from './page.ts'
 const things = (...names: string[]) => names.map((name) => ({ meta: { name } }) as Resource)
 const names = (items: readonly Resource[]) => items.map(({ meta }) => meta?.name)
 
-it('goes on after the last item, whatever was added or removed meanwhile', () => {
+it('continues after the previous page although items were added or removed', () => {
   const first = paginateByName(things('c', 'a', 'b', 'd'), 2, '')
   expect(names(first.items)).toEqual(['a', 'b'])
 
@@ -16,7 +16,7 @@ it('goes on after the last item, whatever was added or removed meanwhile', () =>
   expect([names(last.items), last.nextToken]).toEqual([['e'], ''])
 })
 
-it('refuses what is no page', () => {
+it('refuses an invalid page token and a negative page size', () => {
   expect(() => paginateByName([], 0, 'bogus')).toThrow(expect.objectContaining({ code: 'ABORTED' }))
   expect(() => paginateByName([], -1, '')).toThrow('max_entries is negative')
 })

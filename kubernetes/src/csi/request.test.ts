@@ -12,7 +12,7 @@ import {
 const GIB = 2n ** 30n
 const on = (...nodes: string[]) => nodes.map((node) => ({ segments: { [NODE_SEGMENT]: node } }))
 
-it('keeps the names that Kubernetes gives, and makes names of all others', () => {
+it('keeps pvc-<uid> volume names, and hashes names that are invalid in Keelson', () => {
   const claim = 'pvc-0f9c1d52-6b1e-4d8b-9d7c-1f3c5a7e9b21'
   expect(toKeelsonName(claim)).toBe(claim)
   const names = ['Upper', 'x'.repeat(128), 'global', 'minor-7', 'a b', '$(reboot)'].map(
@@ -23,7 +23,7 @@ it('keeps the names that Kubernetes gives, and makes names of all others', () =>
   for (const name of names) expect(name).toMatch(/^csi-[0-9a-f]{40}$/)
 })
 
-it('knows whose volumes are, by the namespaces of their claims', () => {
+it("derives a volume's tenant from the namespace of its claim", () => {
   const claim = (namespace: string) => ({
     'csi.storage.k8s.io/pvc/namespace': namespace,
     'csi.storage.k8s.io/pvc/name': 'db-0',
@@ -45,11 +45,11 @@ it('knows whose volumes are, by the namespaces of their claims', () => {
   }
 })
 
-describe('a class', () => {
-  it('says which class, pools and copies', () => {
+describe('a StorageClass', () => {
+  it('selects the Keelson class, pool and replica count through its parameters', () => {
     const added = { 'csi.storage.k8s.io/pvc/name': 'db-0' }
-    const wish = parseClassParameters({ class: 'gold', pool: 'fast', replicas: '2', ...added })
-    expect(wish).toEqual({ storageClass: 'gold', pool: 'fast', replicas: 2 })
+    const parsed = parseClassParameters({ class: 'gold', pool: 'fast', replicas: '2', ...added })
+    expect(parsed).toEqual({ storageClass: 'gold', pool: 'fast', replicas: 2 })
     expect(parseClassParameters({})).toEqual({ storageClass: '', pool: '', replicas: 0 })
   })
 
@@ -62,7 +62,7 @@ describe('a class', () => {
   })
 })
 
-it('leads from a volume to its claim, unless that has a name no label can have', () => {
+it('labels a volume with its claim, unless the name is too long for a label', () => {
   const of = (name: string) =>
     claimLabels({ 'csi.storage.k8s.io/pvc/name': name, 'csi.storage.k8s.io/pvc/namespace': 'shop' })
 
@@ -74,19 +74,19 @@ it('leads from a volume to its claim, unless that has a name no label can have',
   expect(claimLabels({})).toEqual({})
 })
 
-describe('a size', () => {
+describe('the volume size', () => {
   it.each([
-    ['nothing is asked for', undefined, 0n, GIB],
-    ['it is asked for', { requiredBytes: 5n * GIB, limitBytes: 0n }, 0n, 5n * GIB],
-    ['it is no whole number of blocks', { requiredBytes: GIB - 1n, limitBytes: 0n }, 0n, GIB],
-    ['no volume is so small', { requiredBytes: 1n, limitBytes: 0n }, 0n, 2n ** 20n],
-    ['what is copied is larger', { requiredBytes: GIB, limitBytes: 0n }, 2n * GIB, 2n * GIB],
-    ['only something is copied', undefined, 2n * GIB, 2n * GIB],
-  ])('when %s', (_, range, least, size) => {
+    ['no size is requested', undefined, 0n, GIB],
+    ['a size is requested', { requiredBytes: 5n * GIB, limitBytes: 0n }, 0n, 5n * GIB],
+    ['the request is not block-aligned', { requiredBytes: GIB - 1n, limitBytes: 0n }, 0n, GIB],
+    ['the request is below the minimum', { requiredBytes: 1n, limitBytes: 0n }, 0n, 2n ** 20n],
+    ['the source is larger', { requiredBytes: GIB, limitBytes: 0n }, 2n * GIB, 2n * GIB],
+    ['only a source is given', undefined, 2n * GIB, 2n * GIB],
+  ])('is chosen when %s', (_, range, least, size) => {
     expect(chooseSizeBytes(range, least)).toBe(size)
   })
 
-  it('is refused above the limit, with both', () => {
+  it('is refused if it is negative or exceeds the limit', () => {
     const range = { requiredBytes: GIB, limitBytes: GIB }
     expect(() => chooseSizeBytes(range, 2n * GIB)).toThrow(
       'the volume needs 2 GiB, which exceeds the requested limit of 1 GiB',
@@ -95,7 +95,7 @@ describe('a size', () => {
   })
 })
 
-it('tries the host of the pod first, then all that will do', () => {
+it('tries the preferred node first, then all requisite nodes', () => {
   expect(candidateNodeSets(undefined)).toEqual([[]])
   expect(candidateNodeSets({ requisite: on('a', 'b'), preferred: [] })).toEqual([['a', 'b']])
   expect(candidateNodeSets({ requisite: on('a', 'b'), preferred: on('b', 'a') })).toEqual([

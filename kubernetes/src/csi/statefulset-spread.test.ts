@@ -6,7 +6,7 @@ it.each([
   ['shop', 'data-db-12', 'shop.data-db'],
   ['shop', 'uploads', undefined],
   ['', 'data-db-0', undefined],
-])('knows the set of %s/%s', (namespace, claim, set) => {
+])('derives the StatefulSet label and spread rules of the claim %s/%s', (namespace, claim, set) => {
   const { labels, rules } = statefulSetSpread(namespace, claim)
   expect(labels).toEqual(set === undefined ? {} : { 'csi.keelson.io/set': set })
   expect(rules?.affinities.map(({ labelSelector }) => labelSelector)).toEqual(
@@ -14,7 +14,7 @@ it.each([
   )
 })
 
-it('keeps long names apart as well', () => {
+it('gives long claim names with a common prefix different labels', () => {
   const [one, other] = ['a', 'b'].map((end) =>
     statefulSetSpread('shop', `${'x'.repeat(70)}${end}-0`),
   )

@@ -19,11 +19,11 @@ it.each([
   ['n3', [db, log], 5],
   ['n4', [db, log], 0],
   ['n1', [], 0],
-] as const)('scores %s by the data it has', (host, volumes, score) => {
+] as const)("scores node %s by its local replicas of the pod's volumes", (host, volumes, score) => {
   expect(localityScores(volumes).get(host) ?? 0).toBe(score)
 })
 
-it('says why a host cannot mount', () => {
+it('explains that a node cannot mount volumes if it is offline or has no agent', () => {
   const host = (phase: NodePhase) =>
     Node.fromPartial({ status: { phase, offlineSince: new Date(Date.UTC(2026, 0, 1)) } })
 

@@ -23,7 +23,7 @@ const claimed = {
   volumes: new Map([['db', db]]),
 }
 
-it('answers once it knows where the data is, and by the nodes that were asked for', async () => {
+it('waits for the initial listing, then answers for the requested nodes', async () => {
   const port = await freePort()
   const { promise: listed, resolve } = Promise.withResolvers<void>()
   const picture = {

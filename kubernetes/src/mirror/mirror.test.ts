@@ -51,7 +51,7 @@ function setup() {
   return { mirror, opened, stop, tell }
 }
 
-it('knows what there is once all was listed, and what changes from then on', async () => {
+it('shows items only after the initial listing, and then follows changes', async () => {
   const { mirror, stop, tell } = setup()
   await tell(step(WATCH_TYPE_ADDED, 7, thing('a')))
   expect([...mirror.all().keys()]).toEqual([])
@@ -64,7 +64,7 @@ it('knows what there is once all was listed, and what changes from then on', asy
   expect(await mirror.ended).toBeUndefined()
 })
 
-it('forgets what is gone when it has to list anew', async () => {
+it('drops deleted items when an expired watch forces a new listing', async () => {
   const { mirror, opened, tell } = setup()
   const tooOld = new KeelsonError('OUT_OF_RANGE', 'too old')
   await tell(step(WATCH_TYPE_ADDED, 7, thing('a')), step(WATCH_TYPE_BOOKMARK, 7))
@@ -79,7 +79,7 @@ it('forgets what is gone when it has to list anew', async () => {
   expect(opened).toEqual([0n, 7n, 0n])
 })
 
-it('tells of what was made and removed while it did not hear', async () => {
+it('reports a change once for an expected item that a new listing lacks', async () => {
   const { mirror, tell } = setup()
   const told: string[] = []
   mirror.onChange((key) => told.push(key))
@@ -93,7 +93,7 @@ it('tells of what was made and removed while it did not hear', async () => {
   expect(told).toEqual(['brief'])
 })
 
-it('resolves when a thing is as wanted, and believes nothing that is too old', async () => {
+it('resolves a wait only when both the condition and the minimum revision are met', async () => {
   const { mirror, tell } = setup()
   const { signal } = new AbortController()
   await tell(step(WATCH_TYPE_ADDED, 7, thing('a')), step(WATCH_TYPE_BOOKMARK, 7))
@@ -109,7 +109,7 @@ it('resolves when a thing is as wanted, and believes nothing that is too old', a
   expect(await gone).toBeUndefined()
 })
 
-it('stops waiting when it is told to, and ends with what cannot be healed', async () => {
+it('rejects an aborted wait, and ends on an error that cannot be retried', async () => {
   const { mirror, tell } = setup()
   const late = AbortSignal.abort(new KeelsonError('DEADLINE_EXCEEDED', 'late'))
   await expect(mirror.until('a', 0n, () => true, late)).rejects.toThrow('late')

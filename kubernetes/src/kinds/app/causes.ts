@@ -25,7 +25,7 @@ interface ContainerStatus {
   readonly lastState?: { readonly terminated?: Exit }
 }
 
-/** A pod, as far as it shows trouble. */
+/** The fields of a pod that can reveal a problem. */
 export interface Pod extends KubeObject {
   readonly spec?: {
     readonly volumes?: readonly { readonly persistentVolumeClaim?: { claimName: string } }[]

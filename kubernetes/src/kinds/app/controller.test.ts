@@ -15,11 +15,11 @@ it.each([
   [30_000, 30_000],
   [86_400_000, 60_000],
   [-5_000, 10_000],
-])('looks at an app that waits for %i ms again after %i', (waitedMs, nextMs) => {
+])('requeues an app that has waited for %i ms after %i ms', (waitedMs, nextMs) => {
   expect(requeueDelayMs(order, BEGAN + waitedMs)).toBe(nextMs)
 })
 
-it('looks soon at an app of which nothing is known', () => {
+it('requeues an app without a status after 10 s', () => {
   expect(requeueDelayMs({ metadata: { name: 'a' } }, BEGAN)).toBe(10_000)
 })
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { cachedRequest } from './request-cache.ts'
 
-it('asks once for all who want to know, and again when the answer is old or none came', async () => {
+it('shares one request among callers, and repeats it after expiry or failure', async () => {
   let time = 0
   let asked = 0
   const world = { api: {} as never, now: () => time }

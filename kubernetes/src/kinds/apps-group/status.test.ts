@@ -4,7 +4,7 @@ import { buildObjectStatus, type ConditionInput } from './status.ts'
 const NOW = Date.UTC(2026, 0, 2)
 const EARLIER = '2026-01-01T00:00:00Z'
 
-it('keeps the time of a fact until it changes', () => {
+it("keeps a condition's lastTransitionTime until its status changes", () => {
   const fact = (status: ConditionInput['status']) => ({
     type: 'Ready',
     status,

@@ -17,12 +17,15 @@ it.each([
   ['m1.8xlarge', 32, 256n * GIB, 2n ** 21n, SHARED, NUMA_POLICY_ANY],
   ['n1.medium', 4, 4n * GIB, GIB, OWN, NUMA_POLICY_ANY],
   ['rt1.micro', 1, GIB, GIB, OWN, NUMA_POLICY_SINGLE],
-])('knows what %s demands', (name, vcpus, memoryBytes, hugepageSizeBytes, cpus, numaPolicy) => {
-  const demand = instanceTypeToDemand(KNOWN_TYPES.get(name)!)
-  expect(demand).toMatchObject({ vcpus, memoryBytes, hugepageSizeBytes, numaPolicy, ...cpus })
-})
+])(
+  'derives the CPU, memory and NUMA requirements of %s',
+  (name, vcpus, memoryBytes, hugepageSizeBytes, cpus, numaPolicy) => {
+    const demand = instanceTypeToDemand(KNOWN_TYPES.get(name)!)
+    expect(demand).toMatchObject({ vcpus, memoryBytes, hugepageSizeBytes, numaPolicy, ...cpus })
+  },
+)
 
-it('has no size that a series lacks', () => {
+it('defines only the sizes that each instance type series offers', () => {
   expect(KNOWN_TYPES.size).toBe(65)
 
   for (const name of ['rt1.nano', 'o1.2xmedium', 'u1.medium1gi', 'cx1.nano']) {
@@ -30,7 +33,7 @@ it('has no size that a series lacks', () => {
   }
 })
 
-it('sets memory aside in whole units', () => {
+it('rounds memory up to whole MiB or whole huge pages', () => {
   const bytesOf = (guest: string, pageSize?: string) =>
     instanceTypeToDemand({
       cpu: { guest: 1 },
@@ -40,7 +43,7 @@ it('sets memory aside in whole units', () => {
   expect([bytesOf('1500M'), bytesOf('1500M', '1Gi')]).toEqual([1_431n * 2n ** 20n, 2n * GIB])
 })
 
-it('counts devices by their sorts', () => {
+it('counts GPUs by device name', () => {
   const gpus = ['a', 'b', 'a'].map((deviceName) => ({ deviceName }))
   const { devices } = instanceTypeToDemand({ cpu: { guest: 1 }, memory: { guest: '1Gi' }, gpus })
   expect(devices).toEqual([

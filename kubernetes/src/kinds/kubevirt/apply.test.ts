@@ -8,7 +8,7 @@ const thing = (size: number, generation?: number) => ({
   spec: { size },
 })
 
-it('writes what differs, and what was written long ago, whoever wrote it', async () => {
+it('applies an object only if it differs or the last apply is old, even after a restart', async () => {
   let there = thing(0)
   let applied = 0
   let now = 0

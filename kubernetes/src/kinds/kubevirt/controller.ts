@@ -85,10 +85,10 @@ export function createKubeVirtController(
     refusal = '',
   ): Promise<number | undefined> {
     const isMigrating = (await engine.find())?.hasOpenMigration(kubeVirtVmKey(machine)) ?? false
-    const trouble = instance ? await move(machine, instance, isMigrating) : ''
+    const migrationProblem = instance ? await move(machine, instance, isMigrating) : ''
     const remark = (await attachmentProblem(world, instance)) || refusal
-    await tell({ machine, seen, instance }, trouble, remark)
-    if (trouble || machine.status!.targetNode) return SOON_MS
+    await tell({ machine, seen, instance }, migrationProblem, remark)
+    if (migrationProblem || machine.status!.targetNode) return SOON_MS
 
     // A failed attachment does not change the instance.
     return remark || instance?.status?.phase === 'Scheduling' ? AGAIN_MS : undefined
@@ -96,7 +96,7 @@ export function createKubeVirtController(
 
   async function tell(
     { instance, machine, seen }: Scene,
-    trouble: string,
+    migrationProblem: string,
     refusal = '',
   ): Promise<void> {
     const found = engineReport(seen, instance, places.hostOf)
@@ -107,8 +107,8 @@ export function createKubeVirtController(
 
     // A new message fails a migration, so remarks that do not hinder it wait until it has ended.
     const message = isMoving
-      ? trouble || found.message
-      : found.message || trouble || refusal || pendingRestartOf(seen)
+      ? migrationProblem || found.message
+      : found.message || migrationProblem || refusal || pendingRestartOf(seen)
 
     // An obstacle reported before the migration is withdrawn once, so that it counts as new.
     const isOnSource =
@@ -116,7 +116,10 @@ export function createKubeVirtController(
       found.node === status!.node
 
     const isRepeated =
-      isMoving && isOnSource && trouble !== '' && trouble === status!.engine?.message
+      isMoving &&
+      isOnSource &&
+      migrationProblem !== '' &&
+      migrationProblem === status!.engine?.message
 
     const report = { ...found, message: isRepeated ? '' : message }
     if (isReportRecorded(report, status!.engine)) return

@@ -18,7 +18,7 @@ const way = (hostname: string, phase: string): Migration => ({
 
 const plan = (...there: Migration[]) => planMigration(instance, there, target, 1_000)
 
-it('begins a way, once', () => {
+it('starts a migration unless one to the target is already running', () => {
   expect(plan().begin).toMatchObject({
     metadata: { namespace: 'shop', labels: { 'kubevirt.io/vmi-name': 'web' } },
     spec: { vmiName: 'web', addedNodeSelector: { 'kubernetes.io/hostname': 'n2.example' } },
@@ -27,7 +27,7 @@ it('begins a way, once', () => {
   expect(plan(way('n2.example', 'Succeeded')).begin).toBeDefined()
 })
 
-it('ends the ways that lead elsewhere, and those of machines that stay', () => {
+it('cancels a migration if the VM has another target or none', () => {
   const wrong = way('n3.example', 'Pending')
   expect(plan(wrong)).toEqual({ end: [wrong], problem: '' })
   expect(planMigration(instance, [wrong], undefined, 1_000)).toEqual({ end: [wrong], problem: '' })
@@ -35,7 +35,7 @@ it('ends the ways that lead elsewhere, and those of machines that stay', () => {
   expect(planMigration(there, [], target, 1_000)).toEqual({ end: [], problem: '' })
 })
 
-it('tells why a way has failed, and forgets it: the coordinator says what comes next', () => {
+it('reports and removes a failed migration, and leaves a retry to the coordinator', () => {
   const failed = way('n2.example', 'Failed')
   const problem = 'migration to n2 failed: the network is slow'
   expect(plan(failed)).toEqual({ end: [failed], problem })

@@ -31,11 +31,11 @@ export function createNativeGuestResolver(world: ControllerContext) {
         storageClass: volume.spec!.storageClass,
       }
 
-      const trouble = await claim(volume, claiming).catch((error) => {
+      const claimProblem = await claim(volume, claiming).catch((error) => {
         if (!isCode(error, 'NOT_FOUND')) throw error
         return `namespace ${namespace} of the VM's tenant does not exist`
       })
-      if (trouble) return trouble
+      if (claimProblem) return claimProblem
 
       const bus = BUSES[disk.bus]
       disks.push({

@@ -7,11 +7,11 @@ const vm = VirtualMachine.fromPartial({
   status: { interfaces: [port, { name: 'old', network: 'vlan-7' }] },
 })
 
-it('knows which interfaces are in networks of Keelson', () => {
+it('selects the interfaces that are in Keelson networks', () => {
   expect(keelsonNetworkPorts(vm)).toMatchObject([{ name: 'eth0' }])
 })
 
-it('tells Multus which port a device is', () => {
+it('names the bridge and the OVN port in the Multus network attachment', () => {
   const guest = { name: 'web', namespace: 'tenant-shop' }
   const { metadata, spec } = buildNetworkAttachment('web', guest, port, 'uid-eth0')
   expect(metadata).toMatchObject({ name: 'web-eth0', namespace: 'tenant-shop' })

@@ -29,24 +29,24 @@ it.each([
   ['is scheduled', undefined, { phase: 'Scheduled' }, Phase.VIRTUAL_MACHINE_PHASE_STARTING],
   ['runs', undefined, { phase: 'Running' }, Phase.VIRTUAL_MACHINE_PHASE_RUNNING],
   [
-    'moves',
+    'is migrating',
     undefined,
     { phase: 'Running', migrationState: moving },
     Phase.VIRTUAL_MACHINE_PHASE_MIGRATING,
   ],
   [
-    'has moved',
+    'has migrated',
     undefined,
     { phase: 'Running', migrationState: { ...moving, completed: true } },
     Phase.VIRTUAL_MACHINE_PHASE_RUNNING,
   ],
   ['has ended', undefined, { phase: 'Succeeded' }, Phase.VIRTUAL_MACHINE_PHASE_STOPPED],
-  ['is not heard', undefined, { phase: 'Unknown' }, undefined],
-])('knows a machine that %s', (_, one, status, phase) => {
+  ['is unreachable', undefined, { phase: 'Unknown' }, undefined],
+])('derives the phase of a VM that %s', (_, one, status, phase) => {
   expect(report(one, status && instance(status))?.phase).toBe(phase)
 })
 
-it('tells where it runs, since when, with which addresses, and what hinders it', () => {
+it("reports a running VM's node, start time, addresses and problem", () => {
   const running = instance({
     phase: 'Running',
     interfaces: [{ name: 'default', ipAddress: '10.0.0.7' }, { ipAddress: '10.0.0.8' }],
@@ -85,7 +85,7 @@ it('omits link-local addresses', () => {
   ])
 })
 
-it("gives the way out of virt-handler's stale record", () => {
+it('advises a stop and start when virt-handler has a stale ghost record', () => {
   const message = 'can not add ghost record when entry already exists with differing UID'
   const conditions = [{ type: 'Synchronized', status: 'False', message }]
   expect(report(undefined, instance({ conditions }))?.message).toMatch('stop the VM and start it')

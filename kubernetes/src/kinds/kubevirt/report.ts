@@ -32,7 +32,7 @@ export function engineReport(
     node: nodeName ? hostOf(nodeName) : '',
     message:
       pauseOf(instance) ||
-      troubleOf([...(instance?.status?.conditions ?? []), ...(vm?.status?.conditions ?? [])]),
+      problemMessage([...(instance?.status?.conditions ?? []), ...(vm?.status?.conditions ?? [])]),
     startedAt: startedAt ? new Date(startedAt) : undefined,
     addresses: interfaces.flatMap(({ ipAddress, ipAddresses = [], name }) => {
       const all = ipAddresses.length > 0 ? [...ipAddresses] : ipAddress ? [ipAddress] : []
@@ -68,18 +68,18 @@ function phaseOf(vm: KubeVirtVm | undefined, instance: KubeVirtVmi | undefined):
 /** Conditions that block a VM while they do not hold. */
 const NEEDED = ['PodScheduled', 'Synchronized', 'DataVolumesReady']
 
-function troubleOf(conditions: readonly KubeVirtCondition[]): string {
-  const trouble = conditions.find(
+function problemMessage(conditions: readonly KubeVirtCondition[]): string {
+  const problem = conditions.find(
     ({ message, status, type }) =>
       message &&
       (type === 'Failure' ? status === 'True' : NEEDED.includes(type) && status === 'False'),
   )
   // KubeVirt 1.8 can keep this record of a force-deleted pod after its guest has ended.
-  if (trouble?.message?.includes('ghost record when entry already exists')) {
+  if (problem?.message?.includes('ghost record when entry already exists')) {
     return 'virt-handler still knows the previous guest; if this lasts, stop the VM and start it again'
   }
 
-  return trouble?.message ?? ''
+  return problem?.message ?? ''
 }
 
 /** A paused instance stays in the phase Running. The coordinator recognizes the first word. */

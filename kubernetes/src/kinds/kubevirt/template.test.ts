@@ -24,13 +24,13 @@ it.each([
   expect(explicitSize(vm({ domain }))).toEqual({ cpu, memory })
 })
 
-it('knows machines whose size is a type', () => {
+it('reads the instance type of a VM without an explicit size', () => {
   const typed = vm({ domain: { devices: {} } }, { instancetype: { name: 'u1.small' } })
   expect([instanceTypeName(typed), explicitSize(typed)]).toEqual(['u1.small', undefined])
   expect(instanceTypeName(vm({}))).toBeUndefined()
 })
 
-it('finds its claims, and when it runs', () => {
+it("reads a VM's disk claims and run policy", () => {
   const volumes = [
     { name: 'root', dataVolume: { name: 'node-1-root' } },
     { name: 'data', persistentVolumeClaim: { claimName: 'data' } },

@@ -36,7 +36,7 @@ const guest: Guest = {
 
 const assigned = { matchExpressions: [{ key: 'vm.keelson.io/shop-web-1', operator: 'Exists' }] }
 
-it('binds a machine to its hosts, its own first', () => {
+it('restricts a VM to its nodes by affinity, and prefers the first', () => {
   const made = buildKubeVirtVm(vm, guest, ['n1', 'n2'])
   expect(made.spec.runStrategy).toBe('Always')
 
@@ -62,7 +62,7 @@ it('binds a machine to its hosts, its own first', () => {
   expect(['n1', 'n3'].map((node) => affinityAdmits(older, node))).toEqual([true, false])
 })
 
-it('does not run what has no place', () => {
+it('halts a VM that has not been placed', () => {
   const { spec } = buildKubeVirtVm(vm, guest, [])
   expect(spec.runStrategy).toBe('Halted')
 
@@ -72,7 +72,7 @@ it('does not run what has no place', () => {
   })
 })
 
-it('writes the size out unless KubeVirt has the type', () => {
+it('sets an explicit size unless KubeVirt has the instance type', () => {
   const domain = (more: Partial<Guest>) =>
     buildKubeVirtVm(vm, { ...guest, ...more }, ['n1']).spec.template.spec.domain
 
@@ -86,7 +86,7 @@ it('writes the size out unless KubeVirt has the type', () => {
   expect(typed).not.toHaveProperty('memory')
 })
 
-it('asks for CPUs, pages and NUMA nodes of its own', () => {
+it('requests dedicated CPUs, huge pages and NUMA placement', () => {
   const compute = {
     vcpus: 2,
     memoryBytes: 2n ** 32n,
@@ -131,7 +131,7 @@ it('gives the guest its disks, networks and secrets', () => {
   expect(accessCredentials).toHaveLength(1)
 })
 
-it('plugs a guest into another network than that of pods', () => {
+it('attaches a VM to a network other than the pod network', () => {
   const networks = [{ name: 'default', network: 'lan', macAddress: '52:54:00:00:00:01' }]
   const { spec } = buildKubeVirtVm(vm, { ...guest, networks }, ['n1']).spec.template
   expect(spec.networks).toEqual([{ name: 'default', multus: { networkName: 'tenant-shop/lan' } }])
@@ -139,7 +139,7 @@ it('plugs a guest into another network than that of pods', () => {
   expect(spec.domain).toMatchObject({ devices: { interfaces } })
 })
 
-it('says what KubeVirt cannot be asked for', () => {
+it('explains that KubeVirt cannot select a device by PCI ID alone', () => {
   const { compute } = VirtualMachine.fromPartial({
     spec: { compute: { devices: [{ pciId: '10de:1eb8' }] } },
   }).spec!
@@ -148,7 +148,7 @@ it('says what KubeVirt cannot be asked for', () => {
   expect(whyUnsupportedByKubeVirt({ ...compute!, devices: [] })).toBeUndefined()
 })
 
-it('finds the object of a machine', () => {
+it("derives the namespace and name of a VM's KubeVirt object", () => {
   const of = (kubernetes: object) =>
     kubeVirtVmKey(VirtualMachine.fromPartial({ meta: { name: 'x', kubernetes } }))
 

@@ -9,15 +9,15 @@ const pod = (metadata: object, phase = 'Running') =>
 
 it.each([
   ['runs', pod({}), true],
-  ['has a set', pod({ ownerReferences: owner('StatefulSet') }), true],
-  ['is on every host', pod({ ownerReferences: owner('DaemonSet') }), false],
-  ['is the host’s own', pod({ annotations: { 'kubernetes.io/config.mirror': 'x' } }), false],
+  ['belongs to a StatefulSet', pod({ ownerReferences: owner('StatefulSet') }), true],
+  ['belongs to a DaemonSet', pod({ ownerReferences: owner('DaemonSet') }), false],
+  ['is static', pod({ annotations: { 'kubernetes.io/config.mirror': 'x' } }), false],
   ['has ended', pod({}, 'Succeeded'), false],
-])('knows whether a pod that %s has to leave', (_, one, expected) => {
+])('decides whether to evict a pod that %s', (_, one, expected) => {
   expect(needsEviction(one)).toBe(expected)
 })
 
-it('leaves machines and their volumes to the coordinator, which moves them', () => {
+it('leaves VMs and their volumes to the coordinator, which migrates them', () => {
   const vm = VirtualMachine.fromPartial({ status: { disks: [{ volume: 'root' }] } })
   const launcher = pod({ labels: { 'keelson.io/machine': 'web' } })
   const attachment = (persistentVolumeName: string): Attachment => ({
@@ -31,7 +31,7 @@ it('leaves machines and their volumes to the coordinator, which moves them', () 
     attached: [attachment('data')],
   })
 
-  // Nobody else would move one that has no record.
+  // The coordinator does not migrate a VM without a record, so its pod is evicted.
   expect(podsToEvictFirst(...all, new Map())).toEqual({ pods: all[0], attached: all[1] })
 })
 

@@ -8,16 +8,16 @@ it.each([
   ['a network without OVN', {}, undefined, undefined],
   ['Kube-OVN', KUBE_OVN, undefined, 'kube-ovn'],
   ['OVN-Kubernetes', OVN_KUBERNETES, undefined, 'ovn-kubernetes'],
-  ['Kube-OVN, and told so', KUBE_OVN, 'kube-ovn', undefined],
-  ['Kube-OVN, and somebody wants both', KUBE_OVN, 'shared', undefined],
+  ['Kube-OVN, already labelled', KUBE_OVN, 'kube-ovn', undefined],
+  ['Kube-OVN, labelled as shared', KUBE_OVN, 'shared', undefined],
   ['Kube-OVN that is gone', {}, 'kube-ovn', null],
-  ['Kube-OVN after another', KUBE_OVN, 'ovn-kubernetes', 'kube-ovn'],
-  ['nothing, and what somebody wrote', {}, 'shared', undefined],
-])('knows whose the switch is: %s', (_, annotations, label, change) => {
+  ['Kube-OVN replacing OVN-Kubernetes', KUBE_OVN, 'ovn-kubernetes', 'kube-ovn'],
+  ['no OVN, labelled as shared', {}, 'shared', undefined],
+])('plans the Open vSwitch owner label for %s', (_, annotations, label, change) => {
   expect(planSwitchLabel({ metadata: { name: 'n', annotations } }, label, () => false)).toBe(change)
 })
 
-it('lets hosts go on that have networks of Keelson already', () => {
+it('labels the switch as shared if an unlabelled node already has Keelson networks', () => {
   const node = { metadata: { name: 'n', annotations: KUBE_OVN } }
   expect(planSwitchLabel(node, undefined, () => true)).toBe('shared')
   expect(planSwitchLabel(node, 'kube-ovn', () => true)).toBeUndefined()

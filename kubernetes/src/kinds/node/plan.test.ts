@@ -27,20 +27,20 @@ const node = (labels: Record<string, string>, taints?: KubeNode['spec']['taints'
 
 const SAID = { 'keelson.io/host': 'n1', 'keelson.io/hardware-profile': 'storage', [RACK]: 'r1' }
 
-it('says what is known, and nothing twice', () => {
+it('adds missing node labels, and keeps an existing rack label', () => {
   expect(planNodePatch(node({}), host(true))).toEqual({ metadata: { labels: SAID } })
   expect(planNodePatch(node({ ...SAID, other: 'y' }), host(true))).toBeUndefined()
 
-  // Where a cloud has said which rack it is, that counts.
+  // A rack label that a cloud provider has set takes precedence.
   expect(planNodePatch(node({ ...SAID, [RACK]: 'b' }), host(true))).toBeUndefined()
 })
 
-it('takes back what it said of a host that is gone', () => {
+it("removes Keelson's labels when the Keelson node is deleted", () => {
   const labels = { 'keelson.io/host': null, 'keelson.io/hardware-profile': null }
   expect(planNodePatch(node(SAID), undefined)).toEqual({ metadata: { labels } })
 })
 
-it('keeps pods away from unsound hosts, and leaves other taints alone', () => {
+it('taints a node while it is unhealthy, and leaves other taints alone', () => {
   const other = { key: 'other', effect: 'NoExecute' }
   const unsound = { key: 'keelson.io/unsound', effect: 'NoSchedule' }
   const change = (taints: KubeNode['spec']['taints'] & {}) => ({
@@ -53,21 +53,21 @@ it('keeps pods away from unsound hosts, and leaves other taints alone', () => {
   expect(planNodePatch(node(SAID, [unsound, other]), host(true))).toEqual(change([other]))
 })
 
-it('gives up the pods of a dead host, until it is heard again', () => {
+it('taints a fenced node as out of service until it returns', () => {
   const ours = { key: 'node.kubernetes.io/out-of-service', value: 'keelson', effect: 'NoExecute' }
   const taints = (node: object | undefined) => (node as KubeNode | undefined)?.spec.taints
   expect(taints(planNodePatch(node(SAID), host(true), true))).toEqual([ours])
   expect(planNodePatch(node(SAID, [ours]), host(true), true)).toBeUndefined()
   expect(taints(planNodePatch(node(SAID, [ours]), host(true), false))).toEqual([])
 
-  // What a person said is theirs to take back.
+  // A taint that an administrator has set is left alone.
   const theirs = { ...ours, value: 'nodeshutdown' }
   for (const isOut of [true, false]) {
     expect(planNodePatch(node(SAID, [theirs]), host(true), isOut)).toBeUndefined()
   }
 })
 
-it('finds the host of a node by what its agent said, or by its name', () => {
+it('finds the Keelson node by the CSI node ID, or else by name', () => {
   const drivers = [{ name: 'csi.keelson.io', nodeID: 'n1' }]
   const there = new Map([['web-1', { metadata: { name: 'web-1' }, spec: { drivers } }]])
   expect(keelsonNodeName('web-1', there)).toBe('n1')

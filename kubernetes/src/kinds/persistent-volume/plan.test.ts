@@ -34,7 +34,7 @@ const claim = (uid: string, volumeName?: string): Claim => ({
   spec: volumeName ? { volumeName } : {},
 })
 
-it('writes on a volume what Kubernetes knows of it', () => {
+it('labels a volume with the details of its PersistentVolume', () => {
   expect(labelChange(volume({ tier: 'gold' }), object)).toEqual({
     setLabels: LABELS,
     removeLabels: [],
@@ -44,7 +44,7 @@ it('writes on a volume what Kubernetes knows of it', () => {
   expect(labelChange(volume(), { ...object, spec: long })).toBeUndefined()
 })
 
-it('frees a volume from its claim when somebody deletes the object', () => {
+it("removes a volume's claim labels when its PersistentVolume is deleted", () => {
   const metadata = { ...object.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' }
   expect(labelChange(volume(), { ...object, metadata })?.removeLabels).toEqual([
     'csi.keelson.io/claim-namespace',
@@ -52,7 +52,7 @@ it('frees a volume from its claim when somebody deletes the object', () => {
   ])
 })
 
-it('makes a lost object for the claim that had it, and for no other', () => {
+it('recreates a lost PersistentVolume, reserved for its former claim', () => {
   const lost = planMissingPersistentVolume(
     volume(),
     claim('1', 'pvc-1'),
@@ -68,15 +68,15 @@ it('makes a lost object for the claim that had it, and for no other', () => {
   })
   expect(JSON.stringify(lost.spec.nodeAffinity)).toContain('"values":["n1"]')
 
-  // A claim made anew under the old name gets its data back.
-  const anew = planMissingPersistentVolume(volume(), claim('2'), CREATED) as PersistentVolume
-  expect(anew.spec.claimRef).toEqual({ namespace: 'acme', name: 'data' })
+  // A claim that is recreated under the old name gets its data back.
+  const forNewClaim = planMissingPersistentVolume(volume(), claim('2'), CREATED) as PersistentVolume
+  expect(forNewClaim.spec.claimRef).toEqual({ namespace: 'acme', name: 'data' })
 })
 
 it.each([
   ['a provisioner is at work', volume(), claim('1'), 0, 120_000],
-  ['the claim is gone, and it is soon', volume(), undefined, 20_000, 100_000],
-  ['no claim ever had it', volume({}), undefined, 1e9, undefined],
-])('makes none if %s', (_, one, its, afterMs, expected) => {
+  ['the claim is gone but the volume is new', volume(), undefined, 20_000, 100_000],
+  ['the volume never had a claim', volume({}), undefined, 1e9, undefined],
+])('creates no PersistentVolume if %s', (_, one, its, afterMs, expected) => {
   expect(planMissingPersistentVolume(one, its, CREATED + afterMs)).toBe(expected)
 })

@@ -19,21 +19,21 @@ const pod = (spec: Partial<FullPod['spec']>, phase = 'Running') =>
   })
 
 it.each([
-  ['containers together', {}, 1_250, 2 * GIB],
-  ['the largest of those before', { initContainers: [container('3', '1Gi')] }, 3_000, 2 * GIB],
-  ['sidecars beside all', { initContainers: [container('1', '1Gi', 'Always')] }, 2_250, 3 * GIB],
-  ['what the pod says itself', { resources: { requests: { cpu: '2' } } }, 2_000, 2 * GIB],
-  ['what its runtime takes', { overhead: { memory: '1Gi' } }, 1_250, 3 * GIB],
+  ['the sum of all containers', {}, 1_250, 2 * GIB],
+  ['the largest init container', { initContainers: [container('3', '1Gi')] }, 3_000, 2 * GIB],
+  ['sidecars in addition', { initContainers: [container('1', '1Gi', 'Always')] }, 2_250, 3 * GIB],
+  ['pod-level requests', { resources: { requests: { cpu: '2' } } }, 2_000, 2 * GIB],
+  ['the runtime overhead', { overhead: { memory: '1Gi' } }, 1_250, 3 * GIB],
 ])('counts %s', (_, spec, cpuMillis, memoryBytes) => {
   expect(pod(spec).use).toEqual({ cpuMillis, memoryBytes })
 })
 
-it('leaves out what has ended', () => {
+it('does not count a finished pod against its node', () => {
   expect(pod({}).node).toBe('n1')
   expect(pod({}, 'Succeeded').node).toBeUndefined()
 })
 
-it('adds up in steps, so that small changes are none', () => {
+it('rounds the sum up, so that small changes do not alter it', () => {
   expect(sumPodRequests([])).toBeUndefined()
   const use = { cpuMillis: 130, memoryBytes: GIB + 1 }
   expect(sumPodRequests([use, use])).toEqual({

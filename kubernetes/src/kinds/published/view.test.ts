@@ -12,7 +12,7 @@ it.each([
   expect(formatQuantity(bytes)).toBe(text)
 })
 
-it('shows a record with what there is to say', () => {
+it('publishes a volume with its labels, and omits empty status fields', () => {
   const labels = { 'csi.keelson.io/claim-name': 'data', 'csi.keelson.io/claim-namespace': 'acme' }
   const volume = Volume.fromPartial({
     meta: { name: 'pvc-1', labels },

@@ -142,11 +142,11 @@ export function createSecurityGroupController(world: ControllerContext): Control
       return AGAIN_MS
     }
 
-    const trouble = await settle(group)
+    const problem = await settle(group)
     const missing = await missingFor(group)
     const members = (await membersOf(group)).length
-    const isHeldBack = trouble?.type === 'Ready'
-    const facts = [isHeldBack ? trouble : appliedCondition(group, members), trouble, missing]
+    const isHeldBack = problem?.type === 'Ready'
+    const facts = [isHeldBack ? problem : appliedCondition(group, members), problem, missing]
     const told = [...new Set(facts)].filter((fact) => fact !== undefined)
     const fields = isHeldBack ? NOTHING : { members, limits: restrictedDirections(group) }
     await updateObjectStatus(world, KIND, group, told, fields)

@@ -22,7 +22,7 @@ const app = {
 const MEMBER = 'securitygroup.sdn.cozystack.io/a'
 const LIMITED = 'keelson.io/limited-ingress'
 
-it('marks members of a group whose policies are there', () => {
+it('labels pods as members of a group only once its policies exist', () => {
   expect(labelChange({}, DB, [group('a', ['ingress'])])).toEqual({
     ...app,
     [MEMBER]: '',
@@ -35,7 +35,7 @@ it('marks members of a group whose policies are there', () => {
   expect(labelChange({}, undefined, [group('a', ['ingress'])])).toBeUndefined()
 })
 
-it('takes away what no group asks for, and nothing else', () => {
+it('removes only the labels of groups that no longer apply', () => {
   const labels = { ...app, [MEMBER]: '', [LIMITED]: '', 'app.kubernetes.io/name': 'x' }
   expect(labelChange(labels, DB, [group('a', ['ingress'])])).toBeUndefined()
   const none = { [MEMBER]: null, [LIMITED]: null }

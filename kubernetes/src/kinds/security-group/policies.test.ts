@@ -26,7 +26,7 @@ const app = (kind: string, name: string) => ({
 
 const MEMBER = { 'securitygroup.sdn.cozystack.io/db': '' }
 
-it('becomes for Cilium what Cozystack makes of it', () => {
+it('generates the same Cilium policy as Cozystack', () => {
   const policy = cilium({
     attachments: [{ kind: 'Postgres', name: 'db' }],
     ingress: [
@@ -63,7 +63,7 @@ it('becomes for Cilium what Cozystack makes of it', () => {
   ])
 })
 
-it('gives each kind of peer a rule of its own, which Cilium asks for', () => {
+it('generates a separate rule for each kind of peer, as Cilium requires', () => {
   const rule = { fromSG: ['a'], fromCIDR: ['10.0.0.0/8', '192.0.2.7', 'fd00::1'] }
   expect(cilium({ ingress: [rule] }).spec.ingress).toEqual([
     { fromEndpoints: [{ matchLabels: { 'securitygroup.sdn.cozystack.io/a': '' } }] },
@@ -79,7 +79,7 @@ it('gives each kind of peer a rule of its own, which Cilium asks for', () => {
   expect(toDns.toPorts[0].rules).toEqual({ dns: [{ matchPattern: '*' }] })
 })
 
-it('becomes policies that every network knows', () => {
+it('translates a security group into standard NetworkPolicies', () => {
   const [policy, own] = plain({
     attachments: [{ kind: 'Postgres', name: 'db' }],
     ingress: [
@@ -113,20 +113,20 @@ it('becomes policies that every network knows', () => {
 })
 
 it.each([
-  ['nobody', {}, []],
-  ['nobody, whatever the port', { toPorts: [{ ports: [] }] }, []],
-  ['everybody on a port', { toPorts: [{ ports: [{ port: '80', protocol: 'TCP' }] }] }, [80]],
-] as const)('takes a rule without names for %s', (_, rule: IngressRule, ports) => {
+  ['nothing', {}, []],
+  ['nothing if its port list is empty', { toPorts: [{ ports: [] }] }, []],
+  ['any source on its port', { toPorts: [{ ports: [{ port: '80', protocol: 'TCP' }] }] }, [80]],
+] as const)('treats a rule without peers as allowing %s', (_, rule: IngressRule, ports) => {
   const [{ spec }] = plain({ ingress: [rule] })
   expect(spec.policyTypes).toEqual(['Ingress'])
   expect(spec.ingress).toEqual(ports.map((port) => ({ ports: [{ port, protocol: 'TCP' }] })))
 
-  // To Cilium an empty rule is one for nobody.
+  // In Cilium, an empty rule allows no traffic.
   const [same] = cilium({ ingress: [rule] }).spec.ingress
   expect(same).toEqual(ports.length > 0 ? { toPorts: rule.toPorts } : {})
 })
 
-it('stays closed where a plain network cannot say what is meant', () => {
+it('omits an FQDN rule from a standard NetworkPolicy, so that its traffic stays blocked', () => {
   const egress = [{ toFQDNs: [{ matchPattern: '*.example.org' }] }, { toCIDR: ['10.0.0.0/8'] }]
   const [policy, toApiServer] = plain({ egress })
   const [toNetwork, toDns, ...toServices] = policy.spec.egress
@@ -134,13 +134,13 @@ it('stays closed where a plain network cannot say what is meant', () => {
   expect(toNetwork).toEqual({ to: [{ ipBlock: { cidr: '10.0.0.0/8' } }] })
   expect(toDns.ports).toHaveLength(2)
 
-  // Each names someone: a rule without a name would be for everybody.
+  // A rule without a peer would allow every destination.
   for (const { to } of toServices) expect(to).toHaveLength(1)
   expect(toApiServer.spec.egress).toEqual([{ to: [{ ipBlock: { cidr: '192.0.2.1/32' } }] }])
   expect(ciliumOnlyFields(groupOf({ egress }))).toEqual(['spec.egress[0].toFQDNs'])
 })
 
-it('makes no policy of a group that others name', () => {
+it('generates no policy for a group without rules', () => {
   const spec = { attachments: [{ kind: 'Postgres', name: 'db' }], ingress: [] }
   expect([...ciliumPolicies(groupOf(spec)), ...plain(spec)]).toEqual([])
 })

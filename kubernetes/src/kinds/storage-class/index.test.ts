@@ -14,11 +14,11 @@ const known = new Map(
 
 it.each([
   ['gold', { class: 'gold', 'csi.storage.k8s.io/fstype': 'xfs' }, 'Immediate'],
-  // One of Keelson's own says more than the name does.
+  // A Keelson class overrides the built-in class of the same name.
   ['local', { class: 'local', 'csi.storage.k8s.io/fstype': 'xfs' }, 'WaitForFirstConsumer'],
   ['replicated', { replicas: '2' }, 'Immediate'],
   ['silver', undefined, undefined],
-])('knows what "%s" means', (name, parameters, mode) => {
+])('derives the parameters and binding mode of the StorageClass "%s"', (name, parameters, mode) => {
   const found = desiredStorageClass(name, known)
   expect(found?.parameters).toEqual(parameters)
   expect(found?.volumeBindingMode).toBe(mode)

@@ -9,7 +9,7 @@ import {
 
 const GIB = 2n ** 30n
 
-it('knows what a Tenant asks for, and how Kubernetes is told', () => {
+it("parses a Tenant's quotas and converts them to ResourceQuota limits", () => {
   const quotas = {
     cpu: '60',
     memory: '128Gi',
@@ -52,12 +52,12 @@ it('knows what a Tenant asks for, and how Kubernetes is told', () => {
   expect(parseTenantQuotas(toTenantQuotas(wanted))).toEqual(wanted)
 })
 
-it('bounds nothing where nothing is bounded', () => {
+it('sets no limit for an omitted quota, but keeps a quota of zero', () => {
   expect(toHardLimits(parseTenantQuotas({}))).toEqual({})
   expect(toHardLimits(parseTenantQuotas({ storage: 0 }))).toEqual({ 'requests.storage': '0' })
 })
 
-it('says what to set instead of what follows from it', () => {
+it('refuses a derived quota key, and names the key to set instead', () => {
   expect(() => parseTenantQuotas({ 'requests.cpu': '4' })).toThrow(
     /is derived from cpu: set that instead/,
   )
@@ -69,6 +69,6 @@ it.each([
   [{ pods: '1' }, {}, false],
   [{}, { pods: '1' }, false],
   [{ pods: '1' }, { services: '1' }, false],
-])('compares %o with %o', (one, other, isSame) => {
+])('compares the hard limits %o and %o', (one, other, isSame) => {
   expect(areHardLimitsEqual(one, other)).toBe(isSame)
 })

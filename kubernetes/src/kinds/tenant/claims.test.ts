@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { sumClaimedStorage } from './claims.ts'
 
-it('sums up what claims ask for, as far as it is bounded', () => {
+it('sums the storage requests of claims only for keys that have a quota', () => {
   const claim = (storage: string, storageClassName?: string) => ({
     metadata: { name: 'data' },
     spec: { resources: { requests: { storage } }, ...(storageClassName && { storageClassName }) },

@@ -75,14 +75,14 @@ export function createTenantController(world: ControllerContext, grant: GrantQuo
 
     const [suspension] = suspensionsOf(cluster, namespace)
     const resolved = { ...seat, host, suspendedFrom: suspension && namespaceOf(suspension.tenant) }
-    const trouble = isThere ? await settler.settle(resolved, lookBelow) : undefined
+    const problem = isThere ? await settler.settle(resolved, lookBelow) : undefined
 
     const taken = clash && domainTakenCondition(seat.host, clash)
-    const facts = [refusal ?? trouble ?? taken ?? READY_CONDITION, ...ignoredFieldNotes(tenant)]
+    const facts = [refusal ?? problem ?? taken ?? READY_CONDITION, ...ignoredFieldNotes(tenant)]
     if (suspension) facts.push(suspendedCondition(suspension))
 
     await updateObjectStatus(world, KIND, tenant, facts, { namespace, host })
-    return refusal || trouble || taken ? SOON_MS : settler.dueMs(namespace)
+    return refusal || problem || taken ? SOON_MS : settler.dueMs(namespace)
   }
 
   /** The tenant at the top is there from the start, with what the coordinator says of it. */

@@ -20,7 +20,7 @@ const tenants: Tenants = new Map([
 
 const at = (key: string) => tenants.get(key)!
 
-it('inherits what is not its own', () => {
+it('inherits the domain, scheduling class and services from ancestor tenants', () => {
   expect(resolveTenant(at('tenant-acme/dev'), tenants)).toEqual({
     namespace: 'tenant-acme-dev',
     ancestors: ['tenant-root', 'tenant-acme'],
@@ -32,7 +32,7 @@ it('inherits what is not its own', () => {
   expect(resolveTenant(at('tenant-lost/child'), tenants)).toBe(undefined)
 })
 
-it('gives a host to who had it first', () => {
+it('reports a conflict for a domain that an earlier tenant already has', () => {
   const clash = (key: string) =>
     findDomainConflict(at(key), resolveTenant(at(key), tenants)!, tenants)
 

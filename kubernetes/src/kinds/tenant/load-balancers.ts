@@ -14,7 +14,7 @@ import { limitLabel, NETWORK_POLICIES } from './network.ts'
 const VM_ACCESS = 'keelson.io/vm-access'
 const POLL_MS = 5_000
 /** An empty list of ranges would admit everyone. */
-const NOBODY = ['255.255.255.255/32']
+const DENY_ALL_RANGES = ['255.255.255.255/32']
 
 interface Service extends KubeObject {
   readonly spec: {
@@ -65,7 +65,7 @@ async function sourceRanges({ api }: Cluster, tenant: string): Promise<readonly 
     ])
     .filter((address) => address !== '')
 
-  return addresses.length > 0 ? addresses.map((address) => `${address}/32`).sort() : NOBODY
+  return addresses.length > 0 ? addresses.map((address) => `${address}/32`).sort() : DENY_ALL_RANGES
 }
 
 /**

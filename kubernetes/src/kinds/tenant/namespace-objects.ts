@@ -43,7 +43,7 @@ export function tenantNamespaceObjects(
   const cilium = { metadata: { name: namespace, ownerReferences: [owner] } }
   const all: readonly TenantOwnedObject[] = [
     ...networkPolicies(seat),
-    tokenRight(namespace),
+    tokenIssuerBinding(namespace),
     { kind: CILIUM_POLICIES, object: { ...cilium, ...ciliumRules(seat) }, isOptional: true },
     // The binding comes first, so that the account's first token already has its rights.
     binding(seat),
@@ -59,7 +59,7 @@ export function tenantNamespaceObjects(
 }
 
 /** Lets the layer issue tokens in the tenant's namespace. */
-function tokenRight(namespace: string): InstallManifest {
+function tokenIssuerBinding(namespace: string): InstallManifest {
   const name = 'keelson:kubeconfig'
   const roleRef = { apiGroup: RBAC, kind: 'ClusterRole', name }
   const object = { metadata: { name, namespace }, roleRef, subjects: [LAYER_ACCOUNT] }

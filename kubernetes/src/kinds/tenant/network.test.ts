@@ -69,7 +69,7 @@ it.each([
   expect(reaches(from, to)).toBe(isAllowed)
 })
 
-it('lets those below a tenant use its services, and everybody what is published', () => {
+it("opens a tenant's services to its descendants, and its ingress to all tenants", () => {
   const etcd = { 'cozystack.io/service': 'etcd' }
   expect(reaches('tenant-a-b', 'tenant-a', etcd)).toBe(true)
   expect(reaches('tenant-c', 'tenant-a', etcd)).toBe(false)
@@ -77,7 +77,7 @@ it('lets those below a tenant use its services, and everybody what is published'
   expect(reaches('tenant-a-b', 'tenant-a', { 'app.kubernetes.io/name': 'vminsert' })).toBe(true)
 })
 
-it('leaves pods that a security group limits to its rules', () => {
+it('does not open a pod to its own tenant if a security group restricts it', () => {
   const limited = { [limitLabel('ingress')]: '' }
   expect(reaches('tenant-a', 'tenant-a', limited)).toBe(false)
   expect(reaches('tenant-root', 'tenant-a', limited)).toBe(true)
@@ -91,7 +91,7 @@ it('leaves pods that a security group limits to its rules', () => {
   expect(open).toHaveLength(2)
 })
 
-it('keeps pods of tenants from reaching out, except for those at the top', () => {
+it('restricts egress for every tenant except the root', () => {
   const outwards = (namespace: string) =>
     JSON.stringify(ciliumRules(seat(namespace))).match(/"egress"/g)
 

@@ -11,7 +11,7 @@ const seat: ResolvedTenant = {
   schedulingClass: '',
 }
 
-it('makes all of it again when something changes or time has passed, and not after a start', async () => {
+it("reapplies a tenant's objects on a change or when due, but not after a restart", async () => {
   let space: KubeObject | undefined
   let now = 0
   let applied = 0

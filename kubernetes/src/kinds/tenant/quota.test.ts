@@ -43,7 +43,7 @@ function cluster(answers: readonly bigint[], pods: readonly object[] = []) {
   }
 }
 
-it('counts what the API server may allow, even before it says so', async () => {
+it("reports the higher limit of a ResourceQuota's spec and status", async () => {
   const { asked, grant, objects } = cluster([10n, 5n, 5n])
   await grant('tenant-acme')
   expect(objects.get('ResourceQuota')).toMatchObject({
@@ -57,7 +57,7 @@ it('counts what the API server may allow, even before it says so', async () => {
   expect(asked).toEqual([undefined, 10n, 10n])
 })
 
-it('writes the last answer last', async () => {
+it('serializes concurrent grants, so that the last one stays in effect', async () => {
   const { asked, grant, objects } = cluster([10n, 7n, 5n])
   await Promise.all([grant('tenant-acme'), grant('tenant-acme'), grant('tenant-acme')])
   expect(asked).toEqual([undefined, 10n, 7n])

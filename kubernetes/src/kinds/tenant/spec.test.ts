@@ -2,7 +2,7 @@ import { IsolationLevel, TenantSpec } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
 import { ISOLATION_LEVELS, toCoordinatorSpec, toObjectSpec } from './spec.ts'
 
-it.each(ISOLATION_LEVELS)('says all that is wanted, and takes it back: %s', (isolationLevel) => {
+it.each(ISOLATION_LEVELS)('round-trips a spec with the isolation level %s', (isolationLevel) => {
   const spec = {
     allowedStorageClasses: ['gold'],
     isolationLevel,
@@ -13,7 +13,7 @@ it.each(ISOLATION_LEVELS)('says all that is wanted, and takes it back: %s', (iso
   expect(toObjectSpec(TenantSpec.fromPartial(toCoordinatorSpec(spec)))).toEqual(spec)
 })
 
-it('leaves what an object does not say', () => {
+it('omits settings that the Tenant object does not specify', () => {
   expect(Object.keys(toCoordinatorSpec({}))).toEqual(['quota'])
   expect(toCoordinatorSpec({ nodeSelector: '' })).toMatchObject({ nodeSelector: '' })
   expect(toCoordinatorSpec({ isolationLevel: 'Host' })).toMatchObject({

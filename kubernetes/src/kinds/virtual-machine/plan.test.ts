@@ -10,7 +10,7 @@ const vm = (image: string): SimpleVm => ({
   },
 })
 
-it('becomes a disk and a machine of its name, which go with it', () => {
+it('converts a VirtualMachine into a VMInstance that it owns, with a disk of the same name', () => {
   const instance = toVmInstance(vm('ubuntu'))
   expect(instance.spec).toEqual({ instanceType: 'u1.medium', disks: [{ name: 'test' }] })
   expect(instance.metadata.ownerReferences).toMatchObject([{ kind: 'VirtualMachine', uid: 'u' }])
@@ -21,8 +21,8 @@ it('becomes a disk and a machine of its name, which go with it', () => {
 it.each([
   ['ubuntu', true, { image: { name: 'ubuntu' } }],
   ['cirros', false, { http: { url: expect.stringMatching(/^https:.*cirros/) } }],
-  // Nobody else has it: the disk says that it is missing.
+  // No download URL is known, so the disk will report the image as missing.
   ['own', false, { image: { name: 'own' } }],
-])('begins with image %s, or fetches it', (image, hasImage, source) => {
+])('chooses between a local image and a download for "%s"', (image, hasImage, source) => {
   expect(toVmDisk(vm(image), hasImage).spec.source).toEqual(source)
 })

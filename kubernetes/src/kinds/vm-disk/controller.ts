@@ -120,7 +120,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
 
     const claimName = `${DISK_PREFIX}${name}`
     const found = findClass(disk.spec.storageClass, classes.all())
-    const trouble = await claim(volume, {
+    const claimProblem = await claim(volume, {
       namespace,
       name: claimName,
       storageClass: typeof found === 'string' ? disk.spec.storageClass : found.metadata.name,
@@ -131,7 +131,7 @@ export function createVmDiskController(world: ControllerContext): Controller {
     const growing = await grow(disk, volume)
     const filling = isFilled ? undefined : await fillingOf(`${namespace}/${claimName}`)
     const waiting =
-      (trouble && { reason: 'NoClaim', message: trouble }) ||
+      (claimProblem && { reason: 'NoClaim', message: claimProblem }) ||
       (growing && { reason: 'Growing', message: growing }) ||
       (filling && { reason: 'Filling', message: filling }) ||
       undefined

@@ -33,11 +33,7 @@ const disk = (source?: VmDisk['spec']['source']): VmDisk => ({
 
 it.each([
   ['nothing', undefined, { as: 'Blank' }],
-  [
-    'an address',
-    { http: { url: 'https://x' } },
-    { as: 'Fill', with: { http: { url: 'https://x' } } },
-  ],
+  ['a URL', { http: { url: 'https://x' } }, { as: 'Fill', with: { http: { url: 'https://x' } } }],
   ['an upload', { upload: {} }, { as: 'Fill', with: { upload: {} } }],
   ['an image', { image: { name: 'ubuntu' } }, { as: 'Copy', volume }],
   ['a disk', { disk: { name: 'root' } }, { as: 'Copy', volume, claim: 'tenant-shop/vm-disk-root' }],
@@ -49,8 +45,8 @@ it.each([
       with: { pvc: { namespace: 'cozy-public', name: 'vm-default-images-debian-13' } },
     },
   ],
-  ['a disk to come', { disk: { name: 'later' } }, { as: 'Missing' }],
-] as const)('knows a disk that begins with %s', (_, source, expected) => {
+  ['a disk that does not exist yet', { disk: { name: 'later' } }, { as: 'Missing' }],
+] as const)('resolves the source of a disk created from %s', (_, source, expected) => {
   expect(resolveDiskSource(disk(source), known)).toMatchObject(expected)
 })
 
@@ -67,7 +63,7 @@ it.each([
   expect(resolveDiskSource(wanted, { ...known, volumes }).as).toBe(expected)
 })
 
-it('names the images that there are', () => {
+it('lists the available images when an image is unknown', () => {
   const message = 'there is no image "unbuntu": there are debian-13, ubuntu'
   expect(resolveDiskSource(disk({ image: { name: 'unbuntu' } }), known)).toEqual({
     as: 'Missing',
@@ -75,7 +71,7 @@ it('names the images that there are', () => {
   })
 })
 
-it('asks for what the class says', () => {
+it('builds the volume request from the StorageClass, and refuses unknown or foreign classes', () => {
   const classOf = (name: string, provisioner: string, annotations = {}) =>
     [name, { metadata: { name, annotations }, provisioner, parameters: { replicas: '2' } }] as const
 

@@ -12,15 +12,18 @@ it.each([
   [VOLUME_PHASE_DEGRADED, undefined, 'False', 'some of its replicas are offline or not up to date'],
   [VOLUME_PHASE_FAILED, undefined, 'False', 'none of its replicas is usable'],
   [VOLUME_PHASE_READY, { reason: 'Filling', message: 'half' }, 'False', 'half'],
-])('knows whether a disk can be used', (phase, waiting, status, message) => {
-  expect(diskReadyCondition(volume(phase), waiting)).toMatchObject({
-    type: 'Ready',
-    status,
-    message,
-  })
-})
+])(
+  "derives a disk's Ready condition from its volume phase and pending work",
+  (phase, waiting, status, message) => {
+    expect(diskReadyCondition(volume(phase), waiting)).toMatchObject({
+      type: 'Ready',
+      status,
+      message,
+    })
+  },
+)
 
-it('tells how far an import is, and what hinders it', () => {
+it('reports the progress and errors of a CDI import', () => {
   const filling = (status: object) =>
     cdiImportProgress({ metadata: { name: 'root', namespace: 'shop' }, status })
 

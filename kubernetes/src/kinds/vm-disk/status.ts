@@ -51,7 +51,7 @@ export function cdiImportProgress(filling: DataVolume | undefined): string | und
   if (!filling || phase === 'Succeeded') return undefined
 
   const { name, namespace } = filling.metadata
-  const trouble = conditions.find(({ message, type }) => type === 'Running' && message)
-  const parts = [phase, ...(progress === 'N/A' ? [] : [progress]), trouble?.message ?? []].flat()
+  const problem = conditions.find(({ message, type }) => type === 'Running' && message)
+  const parts = [phase, ...(progress === 'N/A' ? [] : [progress]), problem?.message ?? []].flat()
   return `DataVolume ${namespace}/${name} is being filled: ${parts.join(', ')}`
 }

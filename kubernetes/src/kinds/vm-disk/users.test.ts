@@ -15,7 +15,7 @@ const user = (name: string, disks: readonly string[], namespace = 'shop'): DiskU
   spec: { disks: disks.map((one) => ({ name: one })) },
 })
 
-it('makes a disk with the first machine that asks for it', () => {
+it('creates a disk together with the first new VM that lists it', () => {
   const many = Array.from({ length: 9 }, (_, index) => `disk-${index}`)
   const users = [user('far', ['root'], 'other'), user('web', ['root']), user('large', many)]
   const makerFor = (name: string, vms = new Map<string, VirtualMachine>()) =>
@@ -28,12 +28,12 @@ it('makes a disk with the first machine that asks for it', () => {
     undefined,
   ])
 
-  // A machine that is there gets no more volumes of its own.
+  // A VM that already exists creates no further volumes.
   const web = recordName('VMInstance', 'shop', 'web')
   expect(makerFor('root', new Map([[web, VirtualMachine.fromPartial({})]]))).toBeUndefined()
 })
 
-it('knows what a copy waits for', () => {
+it('recognizes a disk that is the source of a pending clone', () => {
   const copy = disk('copy', { disk: { name: 'root' } })
   expect([disk('root'), copy].map((one) => isPendingCloneSource(one, [copy]))).toEqual([
     true,
@@ -41,7 +41,7 @@ it('knows what a copy waits for', () => {
   ])
 })
 
-it('finds the machines that use a volume', () => {
+it('finds the VMs that use a volume', () => {
   const vm = VirtualMachine.fromPartial({
     meta: { name: 'web' },
     status: { disks: [{ volume: 'v1' }] },

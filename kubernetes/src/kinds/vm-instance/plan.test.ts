@@ -24,11 +24,11 @@ it.each([
   [{ running: true }, RunPolicy.RUN_POLICY_ALWAYS],
   [{ running: false }, RunPolicy.RUN_POLICY_HALTED],
   [{ running: true, runStrategy: 'Once' }, RunPolicy.RUN_POLICY_ONCE],
-] as const)('knows when %o runs', (spec, policy) => {
+] as const)('derives the run policy from %o', (spec, policy) => {
   expect(toRunPolicy(spec)).toBe(policy)
 })
 
-it('makes disks together with the machine, and keeps them', () => {
+it('creates new volumes together with the VM, and marks them to outlive it', () => {
   const { disks } = newVm(instance(), size(1), [
     { ...root, make },
     { name: 'iso', volume: 'v2', isReadOnly: true },
@@ -44,7 +44,7 @@ it('makes disks together with the machine, and keeps them', () => {
   ])
 })
 
-it('changes only what is to be different', () => {
+it('returns a new VM spec only if the VMInstance differs from the VM', () => {
   const spec = newVm(instance(), size(1), [{ ...root, make }])
   const vm = VirtualMachine.fromPartial({ spec, status: { disks: [{ volume: 'v1' }] } })
   expect(changedSpec(vm, instance(), size(1), [root])).toBeUndefined()
@@ -58,12 +58,12 @@ it('changes only what is to be different', () => {
   })
 })
 
-it('keeps the identity that the machine has in Cozystack', () => {
+it('derives the same firmware UUID as Cozystack', () => {
   expect(firmwareUuid(instance())).toBe('6143cd81-c500-4d73-975a-5e986a00d984')
   expect(firmwareUuid(instance({ cloudInitSeed: 'again' }))).not.toBe(firmwareUuid(instance()))
 })
 
-it('leaves what people wrote as it is', () => {
+it('stores cloud-init user data verbatim, and SSH keys trimmed', () => {
   const cloudInit = '#cloud-config\n# {{ not }} $a `template`: "\n'
   const [userData, keys] = buildSecrets(instance({ cloudInit, sshKeys: ['ssh-ed25519 A a@b '] }))
   const read = (text = '') => Buffer.from(text, 'base64').toString()
