@@ -32,21 +32,21 @@ beforeAll(async () => {
   profiles = read.map(({ name }) => resolveProfile(name, (one) => library.get(one)?.spec))
 })
 
-describe('the profiles of the library', () => {
-  it('are called as their files', () => {
+describe('the bundled hardware profiles', () => {
+  it('have the same names as their files', () => {
     expect([...library.keys()].map((name) => `${name}.yaml`)).toEqual(files)
   })
 
-  it.each(SHAPES)('know %s, and no other does', (name, sections) => {
+  it.each(SHAPES)('match the server %s with only its own profile', (name, sections) => {
     expect(matchingProfiles(profiles, sections).map((profile) => profile.name)).toEqual([name])
   })
 
-  it.each(SHAPES)('find nothing wrong with %s', (name, sections) => {
+  it.each(SHAPES)('report no deviations for the server %s', (name, sections) => {
     const profile = profiles.find((one) => one.name === name)!
     expect(findProfileDeviations(profile, sections)).toEqual([])
   })
 
-  it('are described by the schema beside them', async () => {
+  it('come with an up-to-date schema.json', async () => {
     const file = new URL('schema.json', DIRECTORY)
     // How it is written is the formatter's business: make fmt.
     if (process.env.UPDATE_GOLDEN) await writeFile(file, JSON.stringify(FILE_SCHEMA))

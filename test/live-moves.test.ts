@@ -230,7 +230,7 @@ function play(seed: number) {
     crash: (host: Host) => {
       if (isOn(host)) host.domain!.power = { is: 'Off', why: 'Crashed' }
     },
-    /** An agent that starts anew knows what is in its notes. */
+    /** A restarted agent keeps only its persisted state. */
     restart: (host: Host) => {
       host.trip = undefined
     },
@@ -275,7 +275,7 @@ function play(seed: number) {
   return { node, phase, where, arrivals }
 }
 
-it('runs on one host at most, and on one in the end', () => {
+it('a migrating VM never runs on two nodes, and ends up running on one', () => {
   let arrivals = 0
   for (let seed = FROM; seed < FROM + SEEDS; seed++) {
     const end = play(seed)

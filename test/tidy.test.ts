@@ -30,7 +30,7 @@ describe('every file', () => {
 })
 
 describe('imports', () => {
-  it('go one way', () => {
+  it('follow the allowed dependency direction', () => {
     const wrong = imports.flatMap((one) => {
       const why = wrongDirection(one)
       return why === undefined ? [] : `${one.from.path} imports ${one.specifier}: ${why}`
@@ -40,7 +40,7 @@ describe('imports', () => {
     expect(wrong).toEqual([])
   })
 
-  it('find a file', () => {
+  it('resolve to existing files', () => {
     const paths = new Set(code.map(({ path }) => path))
     const missing = imports.filter(
       ({ target }) => target !== undefined && !target.includes('/gen/') && !paths.has(target),
@@ -95,7 +95,7 @@ describe('the rules themselves', () => {
     ['no file names', 'Makefile', `cd /wo${'rk'}/main`],
   ]
 
-  it.each(offences)('"%s…" sees an offence in %s', (name, path, text) => {
+  it.each(offences)('"%s…" reports a violation in %s', (name, path, text) => {
     const rule = RULES.find((one) => one.name.startsWith(name))!
     const source = sourceOf(path, text)
     expect(rule.applies(source)).toBe(true)
@@ -115,7 +115,7 @@ describe('the rules themselves', () => {
     ['what is left', decide, `// TO${'DO'}(ada): later`],
   ]
 
-  it.each(fine)('"%s…" sees none in %s', (name, path, text) => {
+  it.each(fine)('"%s…" reports no violation in %s', (name, path, text) => {
     const rule = RULES.find((one) => one.name.startsWith(name))!
     const source = sourceOf(path, text)
     expect(rule.applies(source) ? rule.offences(source) : []).toEqual([])
@@ -182,7 +182,7 @@ describe('the rules themselves', () => {
     expect(cyclesOf(edges)).toEqual(['a → b → c → a'])
   })
 
-  it('know code from comments and strings', () => {
+  it('distinguish code from comments and strings', () => {
     const cases: [text: string, code: string][] = [
       ["a('b') // c", "a(' ')     "],
       ['/* a */ b', '        b'],

@@ -170,7 +170,7 @@ async function enter(browser: Browser, { server, token }: Cluster): Promise<Page
   return page
 }
 
-/** From the wish to see a page until what it asked for is drawn. Each time it is asked anew. */
+/** Times from navigating to a page until its data is rendered. Each round fetches it again. */
 async function pageTimes(page: Page, address: string): Promise<readonly number[]> {
   const times: number[] = []
   for (let round = 0; round < ROUNDS; round++) {

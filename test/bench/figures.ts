@@ -8,7 +8,7 @@ export interface Measured {
   /** "/s", "ms", "µs", "MiB", "%". */
   readonly unit: string
   readonly better: 'higher' | 'lower'
-  /** What somebody else reached on the same machine, in the same unit. */
+  /** The result of the system compared with, on the same computer and in the same unit. */
   readonly peer?: number
   /** What the ratio to the peer should be at least or at most; without a peer, the value. */
   readonly goal?: number

@@ -20,7 +20,7 @@ interface Order {
   readonly status?: { readonly observedGeneration?: number; readonly objects?: readonly object[] }
 }
 
-/** Orders databases, lets the layer make their objects, and starts it anew. */
+/** Creates database apps, lets the layer create their objects, and restarts the layer. */
 export async function benchOrders(note: Note): Promise<void> {
   if (lacksCrds('the app benchmark', 'postgresql.cnpg.io')) return
 

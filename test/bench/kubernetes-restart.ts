@@ -22,7 +22,7 @@ interface App {
   readonly spec: object
 }
 
-/** Makes the objects, lets the layer act on them, and starts it anew. */
+/** Creates the objects, lets the layer reconcile them, and restarts the layer. */
 export async function benchRestart(note: Note): Promise<void> {
   const port = await freePort()
   await using cluster = await startCluster(HOSTS)

@@ -92,14 +92,14 @@ const MEMORY_PER_CPU = [
   { gib: 8, share: 0.25 },
 ]
 
-/** What volumes ask for, and the most memory of a machine with such volumes. */
-interface DiskWish {
+/** The disk classes that a VM's volumes accept, and the maximum memory of such a VM. */
+interface DiskProfile {
   readonly classes: readonly DiskClass[]
   readonly mostGib: number
   readonly share: number
 }
 
-const DISKS: readonly DiskWish[] = [
+const DISKS: readonly DiskProfile[] = [
   { classes: ['nvme', 'ssd', 'hdd'], mostGib: 512, share: 0.35 },
   { classes: ['nvme', 'ssd'], mostGib: 512, share: 0.35 },
   { classes: ['nvme'], mostGib: 256, share: 0.22 },
@@ -125,8 +125,8 @@ export function createStream(fleet: Fleet, options: StreamOptions): () => VmRequ
     zone: { domains: fleet.domainsOf('zone'), mode: 'Different', maximumPerDomain: 1 },
   }
 
-  const wishes = DISKS.map(({ classes, ...wish }) => ({
-    ...wish,
+  const diskProfiles = DISKS.map(({ classes, ...profile }) => ({
+    ...profile,
     pools: Uint8Array.from(fleet.pools, ({ name }) => Number(classes.includes(name as DiskClass))),
   }))
 
@@ -135,7 +135,7 @@ export function createStream(fleet: Fleet, options: StreamOptions): () => VmRequ
   return () => {
     const name = `machine-${++last}`
     const cpus = SIZES[options.kind][Math.floor(chance() * SIZES[options.kind].length)]!
-    const { mostGib, pools } = pick(wishes, chance)
+    const { mostGib, pools } = pick(diskProfiles, chance)
     const memoryGib = Math.min(mostGib, cpus * pick(MEMORY_PER_CPU, chance).gib)
     const rule = chance() < 0.7 ? rules.rack : rules.zone
     const replicas = options.replicas ?? (chance() < 0.5 ? 2 : 3)

@@ -9,19 +9,26 @@ function roundsOf(name: string, better: Measured['better'], ...values: readonly 
 }
 
 it.each([
-  ['slower by a tenth is noise', 'lower', [109, 109, 109], [100, 100, 100], '≤ 1.1 ×', true],
-  ['slower by more is not', 'lower', [112, 112, 112], [100, 100, 100], '≤ 1.1 ×', false],
-  ['rounds that disagree leave it open', 'lower', [80, 130, 160], [120, 100, 90], '≤ 1.1 ×', null],
-  ['as does a single round', 'lower', [150], [100], '≤ 1.1 ×', null],
-  ['a drift of both hides no loss', 'lower', [91, 130, 208], [61, 100, 168], '≤ 1.1 ×', false],
-  ['fewer by half is missed', 'higher', [50, 50], [100, 100], '≥ 0.909 ×', false],
-  ['what was nothing has to stay so', 'lower', [1, 1], [0, 0], '≤ 0 ms', false],
+  [
+    'accepts a slowdown within 10 percent',
+    'lower',
+    [109, 109, 109],
+    [100, 100, 100],
+    '≤ 1.1 ×',
+    true,
+  ],
+  ['fails a larger slowdown', 'lower', [112, 112, 112], [100, 100, 100], '≤ 1.1 ×', false],
+  ['no verdict if rounds disagree', 'lower', [80, 130, 160], [120, 100, 90], '≤ 1.1 ×', null],
+  ['no verdict after a single round', 'lower', [150], [100], '≤ 1.1 ×', null],
+  ['fails a slowdown despite drift', 'lower', [91, 130, 208], [61, 100, 168], '≤ 1.1 ×', false],
+  ['fails a halved rate', 'higher', [50, 50], [100, 100], '≥ 0.909 ×', false],
+  ['fails any increase from zero', 'lower', [1, 1], [0, 0], '≤ 0 ms', false],
 ] as const)('%s', (_, better, today, other, goal, met) => {
   const { figures } = compare(roundsOf('a', better, ...today), roundsOf('a', better, ...other))
   expect(figures).toMatchObject([{ name: 'a', goal, met }])
 })
 
-it('what only one version can measure is left out, by name', () => {
+it('omits and names the figures that only one version measures', () => {
   const { figures, leftOut } = compare(roundsOf('new', 'lower', 1), roundsOf('old', 'lower', 1))
   expect(figures).toEqual([])
   expect(leftOut).toEqual(['new', 'old'])

@@ -7,7 +7,7 @@ const at = (sizeBytes: number, version = 1, leaving = false) => ({
   leaving,
 })
 
-it('a read has to show what was acknowledged before it began', () => {
+it('a read must show every change that was acknowledged before it began', () => {
   const history = createHistory()
   history.asks('v', 1n)
 
@@ -30,7 +30,7 @@ it('a read has to show what was acknowledged before it began', () => {
   ])
 })
 
-it('what is being removed may be there or not, and what was removed may not', () => {
+it('a volume may be present or absent during its deletion, but must not return afterwards', () => {
   const history = createHistory()
   history.asks('v', 1n)
   history.acknowledges('v', 1n)

@@ -9,11 +9,11 @@ interface Known {
   acknowledgedBytes: bigint
   /** Largest size that was ever asked for. */
   askedBytes: bigint
-  /** Somebody asked for its removal; from then on it may be gone. */
+  /** A client requested its removal; from then on it may be gone. */
   removing: boolean
   /** Its removal was acknowledged: from then on it is shown as going, or not at all. */
   removed: boolean
-  /** Somebody was shown that it is not there any more. */
+  /** A client has observed that it no longer exists. */
   gone: boolean
   /** Newest version of the record that anybody was shown. */
   seenVersion: bigint

@@ -36,7 +36,7 @@ type Fault = (typeof STOPS | typeof CUTS)[number] | 'set the clock of' | 'fill t
 /** How far a clock is set ahead, or behind. */
 const CLOCK_JUMPS_MS = [-3_600_000, -3_000, 3_000, 3_600_000]
 const MIB = 1024n * 1024n
-/** Errors after which nobody knows whether the change was made. */
+/** Errors that leave it unknown whether the change was applied. */
 const UNKNOWN = new Set(['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'CANCELLED', 'UNKNOWN'])
 
 if (!existsSync(ETCD)) {

@@ -1,6 +1,6 @@
 /**
- * The console as people use it: Chromium before `make demo`. Parts build on each other: troubles
- * are made, seen, and mended.
+ * Tests the web console in Chromium against `make demo`. The tests build on each other: faults
+ * are injected, observed and repaired.
  */
 
 import { fileURLToPath } from 'node:url'
@@ -83,7 +83,7 @@ async function offences(address: string): Promise<string[]> {
 
 const open = (address: string): Promise<void> => navigate(page, address)
 
-/** Waits until somebody can read this on the page. */
+/** Waits until the text is visible on the page. */
 async function reads(text: string | RegExp, within: Locator | Page = page): Promise<void> {
   await within.getByText(text).first().waitFor()
 }
@@ -117,8 +117,8 @@ async function reasonsEverywhere(): Promise<string[]> {
   return causes.map(({ cause }) => cause.reason)
 }
 
-describe('an operator asks', () => {
-  it('is anything lost or at risk?', async () => {
+describe('an administrator can see', () => {
+  it('whether anything is lost or at risk', async () => {
     await open('overview')
     await reads('All volumes are available.')
     await reads('Nothing needs attention.')
@@ -126,7 +126,7 @@ describe('an operator asks', () => {
     await reads('sim-b-02 is offline', page.locator('h1'))
   })
 
-  it('what must I do now, what can wait?', async () => {
+  it('which findings are urgent and which can wait', async () => {
     await demo.simulate('wear sim-c-03')
     const needs = part('Needs attention')
     await reads('sim-b-02 is offline', needs)
@@ -136,11 +136,11 @@ describe('an operator asks', () => {
     expect(copies).toContain('keelson node show sim-b-02')
   })
 
-  it('and is told the same wherever they look', async () => {
+  it('the same findings in every view, and as Prometheus alerts', async () => {
     await demo.simulate('one-switch sim-a-03')
     await reads('sim-a-03 has no switch redundancy')
 
-    // What follows from a lost host is still coming in.
+    // Findings caused by the lost node are still arriving.
     const reasons = await vi.waitFor(reasonsEverywhere, { timeout: 300_000, interval: 500 })
     expect(reasons).toEqual(expect.arrayContaining(['HostOffline', 'OneSwitch']))
 
@@ -156,7 +156,7 @@ describe('an operator asks', () => {
     await expect.poll(missingAlerts, { interval: 1_000 }).toEqual([])
   })
 
-  it('which cables make a host hang on one switch, or on one link?', async () => {
+  it('which nodes lack switch or link redundancy', async () => {
     await demo.simulate('one-switch sim-a-03')
     await open('fabric')
 
@@ -168,20 +168,20 @@ describe('an operator asks', () => {
     await wrong.getByText('eno2: no carrier').waitFor({ state: 'detached' })
   })
 
-  it('what changed?', async () => {
+  it('recent events', async () => {
     await page.keyboard.press('t')
     await page.getByRole('button', { name: 'Events' }).click()
     await reads('Node offline', page.locator('#dock'))
     await page.keyboard.press('t')
   })
 
-  it('which disk do I pull, and may I?', async () => {
+  it('which disk is failing, and whether it is safe to pull', async () => {
     await open('hosts/sim-c-03')
     await reads('it predicts its own failure')
     await reads(/^Not yet: /)
   })
 
-  it('can I reboot this host, can this rack go?', async () => {
+  it('whether a node can reboot or a rack can go down', async () => {
     const { name, node } = await running()
     await open(`hosts/${node}`)
     await reads(new RegExp(`runs virtual machines? .*atlas/${name}`))
@@ -189,7 +189,7 @@ describe('an operator asks', () => {
     await reads(/^failure stops \d+$/)
   })
 
-  it('why is this not placed, or why there?', async () => {
+  it('why a placement was refused or a node was chosen', async () => {
     await open('placement?cpus=900&memory=16&disk=40')
     await reads('No node is eligible.')
     await open('placement/vm/atlas-db-1')
@@ -197,12 +197,12 @@ describe('an operator asks', () => {
     await reads(/^Why sim-/)
   })
 
-  it('who is in this network, and which of its hosts is away?', async () => {
+  it("a network's VMs, and which of its nodes are offline", async () => {
     await open('networks/atlas-lan')
     const plugged = part('Attached VMs')
     await reads('10.1.0.2', plugged)
 
-    // Hosts tell it once a minute, and the page asks as often.
+    // Nodes report packet counters once a minute, and the page polls as often.
     const counted = plugged.getByTitle(/packets since the port was attached/)
     await counted.first().waitFor()
 
@@ -217,17 +217,17 @@ describe('an operator asks', () => {
     await page.getByText(`${node}: the node is offline`).waitFor({ state: 'detached' })
   })
 
-  it('where is room, what runs out first?', async () => {
+  it('the free capacity, and which resource runs out first', async () => {
     await open('capacity')
     await reads(/limited by (memory|storage|vcpus)/)
   })
 
-  it('what if a rack fails?', async () => {
+  it('the impact of a rack failure', async () => {
     await page.getByRole('button', { name: 'rack-a fails' }).click()
     await reads(/are re-replicated|fail over/)
   })
 
-  it('what will this plan do, and what is being copied?', async () => {
+  it('a drain plan, and its task once it is approved', async () => {
     await open('plans/drain?node=sim-a-01')
     const approve = page.getByRole('button', { name: /^(Approve|Cordon)/ })
 
@@ -258,7 +258,7 @@ describe('an operator asks', () => {
   })
 })
 
-describe('somebody sits down at a machine', () => {
+describe("a VM's serial console", () => {
   const dialog = () => page.getByRole('dialog')
   /** The same text is there once more, for those who hear it. */
   const prints = (text: string | RegExp) => reads(text, dialog().locator('.xterm-rows'))
@@ -266,7 +266,7 @@ describe('somebody sits down at a machine', () => {
   // No other question stops its host, or moves it.
   const name = 'seat'
 
-  it('sees what it shows, types, and leaves by a key', async () => {
+  it('shows output, accepts input, and closes with Ctrl-]', async () => {
     await demo.keelson(`vm create ${name} --cpu 1 --memory 1GiB --disk 1GiB,replicas=2`)
     await expect
       .poll(() => demo.keelson(`vm show ${name} -o json`), { interval: 1_000 })
@@ -282,7 +282,7 @@ describe('somebody sits down at a machine', () => {
     await dialog().waitFor({ state: 'detached' })
   })
 
-  it('is told who takes over, and takes it back', async () => {
+  it('reconnects after a takeover, follows a migration, and reports a stop', async () => {
     await page.getByRole('button', { name: 'Open console' }).click()
     await reads('Press Enter for a login prompt', dialog())
     await demo.keelson(`vm console ${name} --timeout 1s`)
@@ -303,8 +303,8 @@ describe('somebody sits down at a machine', () => {
   })
 })
 
-describe('without a mouse', () => {
-  it('chooses a host in its rack, and opens it', async () => {
+describe('with only a keyboard, a user', () => {
+  it('selects a node in its rack and opens it', async () => {
     await open('racks?host=sim-a-01')
     await reads('sim-a-01', page.getByRole('complementary', { name: 'Chosen node' }))
     await page.keyboard.press('j')
@@ -313,7 +313,7 @@ describe('without a mouse', () => {
     await expect.poll(() => page.url()).toContain('/hosts/sim-a-02')
   })
 
-  it('finds, goes and copies by keys', async () => {
+  it('searches, navigates and copies a CLI command', async () => {
     await page.keyboard.press('Control+k')
     await page.getByRole('combobox', { name: 'Find' }).fill('events')
     await page.getByRole('option', { name: /^events/ }).waitFor()
@@ -329,7 +329,7 @@ describe('without a mouse', () => {
   })
 })
 
-it('shows markup as the text that it is', async () => {
+it('shows markup as plain text', async () => {
   const reason = '<img src=x onerror=document.title=1> & "off"'
   await demo.keelson('node confirm-off sim-b-02 --reason', reason)
   await page.keyboard.press('t')
@@ -339,7 +339,7 @@ it('shows markup as the text that it is', async () => {
   expect(await page.locator('img').count()).toBe(0)
 })
 
-it('goes on after the coordinator was killed', async () => {
+it('keeps working after the coordinator is killed', async () => {
   await open('overview')
   await reads('Needs attention')
   demo.killCoordinator()
@@ -349,7 +349,7 @@ it('goes on after the coordinator was killed', async () => {
   await page.locator('h1', { hasText: 'offline' }).waitFor({ state: 'detached' })
 })
 
-it('asks who is there when the sign-in has ended', async () => {
+it('shows the sign-in page when the session is revoked', async () => {
   const visitor = await newVisitor(browser)
   const theirs = await enter(visitor)
   const { userTokens } = JSON.parse(await demo.keelson('cluster token list -o json'))
@@ -361,11 +361,11 @@ it('asks who is there when the sign-in has ended', async () => {
   await theirs.getByRole('heading', { name: 'Sign in' }).waitFor()
 })
 
-describe('somebody else', () => {
+describe('a restricted user', () => {
   const tokenFor = async (line: string) =>
     JSON.parse(await demo.keelson(`cluster token create ${line} -o json`)).token as string
 
-  it('who may only look is told what they may not do', async () => {
+  it('with the viewer role can neither drain a node nor open a VM console', async () => {
     const token = await tokenFor('--user eve --role viewer')
     const theirs = await enter(await newVisitor(browser), token)
     await theirs.goto(new URL('/#/plans/drain?node=sim-a-02', theirs.url()).href)
@@ -396,8 +396,8 @@ describe('somebody else', () => {
   })
 })
 
-describe('for everybody', () => {
-  it('says what is missing where nobody speaks for Kubernetes', async () => {
+describe('the web console', () => {
+  it('explains that no Kubernetes layer is connected', async () => {
     for (const address of ['apps', 'kubernetes']) {
       await open(address)
       await reads('no Kubernetes layer is connected')
@@ -405,7 +405,7 @@ describe('for everybody', () => {
     }
   })
 
-  it.each(['light', 'dark'] as const)('axe finds nothing in %s', async (colorScheme) => {
+  it.each(['light', 'dark'] as const)('passes axe checks in %s mode', async (colorScheme) => {
     await page.emulateMedia({ colorScheme })
     const found: string[] = []
     for (const address of PAGES) {
@@ -417,7 +417,7 @@ describe('for everybody', () => {
     expect(found).toEqual([])
   })
 
-  it('nothing of the page has failed', () => {
+  it('raised no browser error in the preceding tests', () => {
     expect(faults).toEqual([])
   })
 })

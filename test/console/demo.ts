@@ -21,7 +21,7 @@ export interface Demo extends AsyncDisposable {
   readonly metrics: string
   /** What a command prints, with what may have spaces after it; raises what it says on failure. */
   keelson(line: string, ...more: readonly string[]): Promise<string>
-  /** Makes and mends troubles of simulated hosts: "stop sim-a-01". */
+  /** Injects or repairs a fault on a simulated node, such as "stop sim-a-01". */
   simulate(line: string): Promise<void>
   /** Ends the coordinator as a fault would; it is started again after a second. */
   killCoordinator(): void

@@ -39,7 +39,7 @@ const total = () => page.locator('.title .sub').textContent()
 const dialog = () => page.getByRole('dialog')
 
 describe('a list', () => {
-  it('is filtered as one types, and by what its chips say', async () => {
+  it('is filtered while typing, by free text and key:value terms', async () => {
     await open('volumes')
     await row('events').waitFor()
     await page.keyboard.press('/')
@@ -54,7 +54,7 @@ describe('a list', () => {
     expect(page.url()).toMatch(/#\/volumes$/)
   })
 
-  it('has its order, filter and choice in the address', async () => {
+  it('keeps its sort order, filter and selection in the URL', async () => {
     await page.getByRole('button', { name: 'Size' }).click()
     await expect.poll(() => page.getByRole('row').nth(1).textContent()).toContain('events')
     await row('events').click()
@@ -66,7 +66,7 @@ describe('a list', () => {
     await expect.poll(() => page.url()).toMatch(/#\/volumes\?order=-spec\.sizeBytes$/)
   })
 
-  it('keeps its rows under the pointer', async () => {
+  it('does not shift its rows while the pointer is over them', async () => {
     await open('volumes?order=meta.name')
     const first = () => page.getByRole('row').nth(1).textContent()
     await expect.poll(first).toContain('atlas-db-1-data')
@@ -78,7 +78,7 @@ describe('a list', () => {
     await expect.poll(first).toContain('aaa')
   })
 
-  it('of any length has only the rows in sight', async () => {
+  it('renders only the visible rows, however long it is', async () => {
     const volumes = Array.from({ length: MANY }, (_, index) => `many-${1000 + index}`)
     const file = join(dirname(demo.config), 'many.yaml')
     const spec = 'spec: {sizeBytes: 1048576, replicas: 1}'
@@ -96,7 +96,7 @@ describe('a list', () => {
 })
 
 describe('an action', () => {
-  it('that is refused says why, and cannot be done', async () => {
+  it('that would be refused shows the reason and is disabled', async () => {
     await open('volumes/atlas-db-1-data')
     await page.getByRole('complementary').getByRole('button', { name: 'Delete…' }).click()
     await dialog()
@@ -109,7 +109,7 @@ describe('an action', () => {
     await dialog().waitFor({ state: 'detached' })
   })
 
-  it('on many things is done where it can be, after somebody has said so', async () => {
+  it('on several selected rows runs only after a typed confirmation', async () => {
     await open('volumes?q=many-129&order=meta.name')
     await row('many-1290').waitFor()
     for (const key of ['j', 'x', 'j', 'x']) await page.keyboard.press(key)
@@ -128,7 +128,7 @@ describe('an action', () => {
     expect(await demo.keelson('volume list --match=many-129 -o name')).not.toContain('many-1290')
   })
 
-  it('shows where a new volume would go before it is made', async () => {
+  it("shows a new volume's placement before creating it", async () => {
     await open('volumes')
     await page.getByRole('button', { name: 'New volume…' }).click()
     await dialog().getByLabel('Name').fill('fresh')

@@ -21,8 +21,8 @@ const more = {
 
 for (const [name, flags] of Object.entries(more)) await demo.keelson(`vm create ${name} ${flags}`)
 
-for (const trouble of ['stop sim-c-06', 'wear sim-b-08', 'ecc sim-c-03', 'one-switch sim-b-02']) {
-  await demo.simulate(trouble)
+for (const fault of ['stop sim-c-06', 'wear sim-b-08', 'ecc sim-c-03', 'one-switch sim-b-02']) {
+  await demo.simulate(fault)
 }
 
 await using browser = await startBrowser()

@@ -53,7 +53,7 @@ async function runIn(
     directory,
     homeDirectory: directory,
     env: { ...env, KEELSON_CONFIG: config },
-    // Nobody is there to approve a sign-in.
+    // No user is present to approve a sign-in.
     onOutput: ({ stderr }, interrupt) => stderr.includes(SIGN_IN_PROMPT) && interrupt(),
   })
 

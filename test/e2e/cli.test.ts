@@ -35,7 +35,7 @@ async function devicePath(volume: string): Promise<string> {
 }
 
 describe('the tour', () => {
-  it('lists the host, with its hardware, gaps named and nothing made up', async () => {
+  it('lists the node and its hardware sections', async () => {
     const list = await cluster.keelson('node', 'list', '-o', 'name')
     expect(list.stdout).toBe(`node/${cluster.node}\n`)
 
@@ -49,7 +49,7 @@ describe('the tour', () => {
     expect(names).toEqual(expect.arrayContaining(first))
   })
 
-  it('makes a block device that keeps its data over resize, snapshot and restore', async () => {
+  it('creates a block device that keeps its data through resize, snapshot and restore', async () => {
     const made = await cluster.keelson('volume', 'create', 'data', '--size', '64MiB', '-o', 'json')
     expect(made.stderr).toBe('')
 
@@ -73,7 +73,7 @@ describe('the tour', () => {
     expect(grown.subarray(64 * MIB).every((byte) => byte === 0)).toBe(true)
   })
 
-  it('deletes what was asked for, in the order that is safe', async () => {
+  it('deletes a volume only after its snapshot is deleted', async () => {
     const held = await cluster.keelson('volume', 'delete', 'data')
     expect(held.code).toBe(6)
     expect(held.stderr).toContain('has 1 snapshot: before')
@@ -89,7 +89,7 @@ describe('the tour', () => {
     expect((await cluster.keelson('volume', 'list', '-o', 'name')).stdout).toBe('')
   })
 
-  it('tells what happened', async () => {
+  it('lists the events and operations of the preceding steps', async () => {
     const { events } = (await cluster.keelson('event', 'list', '-o', 'json')).json()
     const reasons = events.map((event: { reason: string }) => event.reason)
     for (const reason of ['NodeEnrolled', 'PoolReady', 'VolumeCreated', 'VolumeDeleted']) {
@@ -105,7 +105,7 @@ describe('the tour', () => {
     expect((await cluster.keelson('cluster', 'verify')).code).toBe(0)
   })
 
-  it('neither deletes a mounted volume nor returns it to a snapshot, and says where it is', async () => {
+  it('refuses to delete or roll back a mounted volume, and names the mount point', async () => {
     const place = join(cluster.directory, 'used')
     await mkdir(place)
     expect((await cluster.keelson('volume', 'create', 'old', '--size', '8MiB')).code).toBe(0)
@@ -188,7 +188,7 @@ describe('bad input ends in a clear error with the right exit code', () => {
     expect((await cluster.keelson('volume', 'delete', 'same')).code).toBe(0)
   })
 
-  it('a token may do what its role says, and a wrong one nothing', async () => {
+  it('a token is limited to its role, and an invalid token is refused', async () => {
     const wrong = await cluster.keelson('volume', 'list', '--token', 'kut.00000000.11')
     expect(wrong.code).toBe(8)
 
@@ -210,14 +210,14 @@ describe('bad input ends in a clear error with the right exit code', () => {
     expect(await codes('admin')).toEqual([0, 0, 7])
   })
 
-  it('a wrong CA ends before a word is said', async () => {
+  it('a wrong CA certificate fails the connection', async () => {
     const foreign = join(cluster.directory, 'foreign-ca.pem')
     await writeFile(foreign, await readFile(join(import.meta.dirname, 'foreign-ca.pem')))
     const distrusted = await cluster.keelson('volume', 'list', '--ca', foreign)
     expect([8, 9]).toContain(distrusted.code)
   })
 
-  it('nobody there is exit code 9', async () => {
+  it('an unreachable coordinator gives exit code 9', async () => {
     const ran = await cluster.keelson(
       'volume',
       'list',
@@ -232,7 +232,7 @@ describe('bad input ends in a clear error with the right exit code', () => {
 })
 
 describe('faults', () => {
-  it('a second coordinator on the same data is refused, and the first goes on', async () => {
+  it('a second coordinator on the same data directory is refused, and the first keeps running', async () => {
     const second = await cluster.run('keelson-coordinator', [
       'run',
       '--data',
@@ -247,7 +247,7 @@ describe('faults', () => {
     expect((await cluster.keelson('cluster', 'status')).code).toBe(0)
   })
 
-  it('data survives kill -9 of both, and after a reboot the agent alone brings devices back', async () => {
+  it('data survives kill -9 of both daemons, and the agent alone restores devices after a reboot', async () => {
     expect((await cluster.keelson('volume', 'create', 'kept', '--size', '16MiB')).code).toBe(0)
     const device = await devicePath('kept')
     const bytes = Buffer.alloc(MIB, 'still here ')
@@ -275,7 +275,7 @@ describe('faults', () => {
     })
   })
 
-  it('a pool directory that vanishes is reported, and nothing is made in its place', async () => {
+  it('a pool directory that vanishes is reported and not recreated', async () => {
     const path = await poolDirectory(cluster, 'fragile')
     const flags = ['--node', cluster.node, '--kind', 'FILE_THIN', '--path', path]
     expect((await cluster.keelson('pool', 'create', 'fragile', ...flags)).code).toBe(0)
@@ -329,7 +329,7 @@ describe('faults', () => {
     expect((await cluster.keelson('pool', 'delete', 'fragile', '--timeout', '60s')).code).toBe(0)
   })
 
-  it('a snapshot whose data is lost stays lost, also when the agent starts anew', async () => {
+  it('a snapshot whose data is lost stays lost after an agent restart', async () => {
     expect((await cluster.keelson('volume', 'create', 'loser', '--size', '8MiB')).code).toBe(0)
     const taken = await cluster.keelson('snapshot', 'create', 'lost', '--volume', 'loser')
     expect(taken.code).toBe(0)
@@ -353,7 +353,7 @@ describe('faults', () => {
     expect((await cluster.keelson('volume', 'delete', 'loser')).code).toBe(0)
   })
 
-  it('a backup restores to the same cluster; a damaged store says so', async () => {
+  it('a backup restores the same cluster, and a damaged store is reported', async () => {
     const backup = join(cluster.directory, 'backup')
     expect((await cluster.keelson('cluster', 'backup', backup)).code).toBe(0)
     await cluster.coordinator.stop('SIGKILL')

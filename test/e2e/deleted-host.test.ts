@@ -1,4 +1,4 @@
-/** A host that was deleted speaks for nobody, though another one has its name a moment later. */
+/** A deleted node's certificate is refused, even if a new node takes its name a moment later. */
 
 import { NodeServiceService } from '@keelson/shared/api'
 import { expect, it } from 'vitest'
@@ -7,7 +7,7 @@ import type { Identity } from '../../agent/src/connection/identity/index.ts'
 import { startCluster } from '../programs/cluster.ts'
 import { access, connect } from '../programs/index.ts'
 
-it('the certificate of a deleted host ends with its record', async () => {
+it("a deleted node's certificate is no longer accepted", async () => {
   await using cluster = await startCluster()
   const { authority, server, token } = await access(cluster.config)
   const admin = connect(server, authority, token)

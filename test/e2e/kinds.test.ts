@@ -51,7 +51,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 
 describe.each(KINDS)('%s', (kind, name, make) => {
-  it('comes back from what show -o yaml printed', async () => {
+  it('is recreated by applying the output of show -o yaml', async () => {
     await answer(make)
     await answer(`${kind} label ${name} tier=gold`)
     await writeFile(path('one.yaml'), await answer(`${kind} show ${name} -o yaml`))
@@ -64,7 +64,7 @@ describe.each(KINDS)('%s', (kind, name, make) => {
     expect(await answer('diff -f one.yaml')).toBe('')
   })
 
-  it('is selected, sorted and shown like all others', async () => {
+  it('supports label selectors, sorting and output formats', async () => {
     await writeFile(path('all.yaml'), await answer(`${kind} list -l tier=gold -o yaml`))
     expect(await answer('diff -f all.yaml')).toBe('')
 
@@ -76,7 +76,7 @@ describe.each(KINDS)('%s', (kind, name, make) => {
     expect(tried).toBe(`${kind}/${name} would be deleted\n`)
   })
 
-  it('is changed in an editor, and stays if nothing is', async () => {
+  it('is updated by edit only if the text has changed', async () => {
     expect(await answer(`${kind} edit ${name}`)).toContain('was left as it was')
     const edit = (text: string) => text.replace('tier: gold', 'tier: silver')
     const changed = await answer(`${kind} edit ${name}`, { edit })
@@ -85,7 +85,7 @@ describe.each(KINDS)('%s', (kind, name, make) => {
   })
 })
 
-it('a machine comes back with the volumes that were made with it, whatever the order', async () => {
+it('apply recreates a VM with its own volumes, even if the volumes are listed first', async () => {
   await answer('vm create box --cpu 1 --memory 1GiB --disk 1GiB')
   await writeFile(path('box.yaml'), await answer('vm show box -o yaml'))
   await writeFile(path('volumes.yaml'), await answer('volume list -o yaml'))
@@ -100,7 +100,7 @@ it('a machine comes back with the volumes that were made with it, whatever the o
   expect(await answer(`diff ${files}`)).toBe('')
 })
 
-it('a class gets other rules, and keeps what its volumes have from it', async () => {
+it("edit changes a storage class's replica count, but not its file system", async () => {
   const edit = (from: string, to: string) => ({ edit: (text: string) => text.replace(from, to) })
   const changed = await answer('class edit gold', edit('replicas: 1', 'replicas: 2'))
   expect(changed).toBe('class/gold changed: spec.replicas 1 → 2\n')
@@ -108,7 +108,7 @@ it('a class gets other rules, and keeps what its volumes have from it', async ()
   expect(refused).toMatchObject({ code: 6, stderr: expect.stringContaining('it cannot change') })
 })
 
-it('nothing is done if something is refused', async () => {
+it('apply changes nothing if one resource is refused', async () => {
   const volumes = [
     { meta: { name: 'one-more' }, spec: { sizeBytes: 2 ** 30 } },
     { meta: { name: 'base' }, spec: { sizeBytes: 2 ** 20 } },

@@ -215,7 +215,7 @@ it('disconnects a revoked node, and readmits it only with a new token for that n
   await expect(visit('n1', undefined, 'copy')).rejects.toThrow('was revoked')
 })
 
-it('names what has not followed, and takes back a node that was left behind', async () => {
+it('lists the obstacles to retiring the old CA, and readmits a node that missed the rotation', async () => {
   await expect(cluster.retireCa()).rejects.toThrow('no CA rotation is in progress')
   expect((await cluster.rotateCa({ dryRun: true })).status!.next).toBeUndefined()
   await visit('n1', await joinToken())

@@ -58,15 +58,15 @@ async function hostOf(machine: string): Promise<string> {
   return (await answer(`vm show ${machine}`)).virtualMachine.status.node
 }
 
-describe('machines', () => {
-  it('a machine and its volume are one decision: it stands beside its data', async () => {
+describe('VM placement', () => {
+  it('places a VM and its volume together, on a node with a replica', async () => {
     await answer('vm create web --cpu 4 --memory 16GiB --disk 20GiB,replicas=2')
     const replicas = await replicasOf('web-root')
     expect(replicas).toContain(await hostOf('web'))
     expect(new Set(replicas.map(rackOf)).size).toBe(2)
   })
 
-  it('of a batch, what has a place is made, and what has none is told', async () => {
+  it('creates the VMs of a batch that fit, and reports the rest', async () => {
     const ran = await keelson(
       ...'vm create api --cpu 2 --memory 4GiB --count 4 --spread api:rack:1'.split(' '),
     )
@@ -85,7 +85,7 @@ describe('machines', () => {
     for (const name of ['api-1', 'api-2', 'api-3', 'api-4']) await keelson('vm', 'delete', name)
   })
 
-  it('a refusal ends with 3, leaves nothing behind, and has its report in JSON', async () => {
+  it('exits with 3 on a refusal, creates nothing, and reports it as JSON', async () => {
     const ran = await keelson(
       ...'vm create huge --cpu 8 --memory 4TiB --disk 1GiB,replicas=2 -o json'.split(' '),
     )
@@ -104,7 +104,7 @@ describe('machines', () => {
 })
 
 describe('explanations', () => {
-  it('tell why not, filter by filter', async () => {
+  it('name the filter that rejected a node', async () => {
     const other = HOSTS.find((host) => host !== 'sim-a-01')!
     await answer(`node taint ${other} dedicated=db:NoSchedule`)
 
@@ -116,7 +116,7 @@ describe('explanations', () => {
     expect((await keelson('placement', 'explain', 'vm', 'web', '--why-not', 'nope')).code).toBe(7)
   })
 
-  it('count what fits, never more after a loss than before', async () => {
+  it('count the VMs that fit, and never more after a node or failure domain is lost', async () => {
     const { flavors } = await answer('placement capacity --vm 4cpu,16GiB,100GiB,r2')
     const [{ now, withDomainLoss, withNodeLoss }] = flavors
     const count = (of: { count?: string }) => Number(of.count ?? 0)
@@ -155,7 +155,7 @@ describe('guarantees', () => {
     await answer('vm delete bound')
   })
 
-  it('a play changes nothing', async () => {
+  it('can be explored with what-if, which changes nothing', async () => {
     const everything = async () =>
       Promise.all(['vm list', 'volume list', 'node list', 'event list'].map(listing))
 
@@ -174,7 +174,7 @@ describe('guarantees', () => {
 })
 
 describe('moves', () => {
-  it('a replica goes to the host that is asked for', async () => {
+  it('a replica moves to the requested node', async () => {
     await answer('volume create trio --size 10GiB --replicas 3')
     const before = await replicasOf('trio')
     const from = before[0]!
@@ -233,7 +233,7 @@ describe('moves', () => {
     expect((await answer('vm list')).virtualMachines).toHaveLength(1)
   })
 
-  it('everything is sound in the end', async () => {
+  it('cluster verify passes after all moves', async () => {
     const verified = await keelson('cluster', 'verify')
     expect([verified.code, verified.stdout]).toEqual([0, expect.stringMatching(/^sound: /)])
   })

@@ -1,4 +1,4 @@
-/** Readings of last week, when the coordinator that wrote them is gone for good. */
+/** Last week's metrics stay available after the coordinator that recorded them is lost. */
 
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -35,7 +35,7 @@ afterAll(async () => {
   await etcd?.[Symbol.asyncDispose]()
 })
 
-it('are drawn after a failover, and after a restart of all coordinators', async () => {
+it('serves the metrics history after a failover, and after a restart of all coordinators', async () => {
   const first = cluster.startCoordinator(0)
   await cluster.untilServing()
   cluster.startSimulatedNodes(1)
@@ -76,7 +76,7 @@ it('are drawn after a failover, and after a restart of all coordinators', async 
   const second = cluster.startCoordinator(1)
   await untilThere(2)
 
-  // Minutes of last week are nobody's any more.
+  // Last week's one-minute samples have expired, so only the 15-minute files matter.
   const files = (await history.files()).filter(({ name: file }) => file.includes('-15m-'))
   expect(files).not.toEqual([])
   await until('the copies', async () => {

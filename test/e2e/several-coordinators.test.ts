@@ -28,7 +28,7 @@ afterAll(async () => {
   await etcd?.[Symbol.asyncDispose]()
 })
 
-it('take nobody in whose data directory belongs to another cluster', async () => {
+it('refuses to start a coordinator whose data directory belongs to another cluster', async () => {
   const data = cluster.path('foreign')
   await mkdir(data)
   await writeFile(join(data, 'cluster-id'), 'another\n')
@@ -41,7 +41,7 @@ it('take nobody in whose data directory belongs to another cluster', async () =>
   expect(stderr).toMatch(/^error: .* belongs to cluster another, its store to /m)
 })
 
-it('do not stand for election when a newer version has written the records', async () => {
+it('a coordinator does not stand for election if a newer version has written the records', async () => {
   const client = await createEtcdClient({ endpoints: [etcd.endpoint], prefix: '/newer' })
   const records = await openEtcdStore(client, { clock: systemClock, rng: systemRng })
   const value = '{"v":99,"r":{"clusterId":"c"}}'
@@ -57,7 +57,7 @@ it('do not stand for election when a newer version has written the records', asy
   )
 })
 
-it("copy a tenant's image file to the standby", async () => {
+it("copies a tenant's image file to the standby", async () => {
   const { path } = cluster
   const node = cluster.startSimulatedNodes(1, '--ephemeral')
   onTestFinished(async () => void (await node.stop('SIGKILL')))
@@ -74,7 +74,7 @@ it("copy a tenant's image file to the standby", async () => {
   expect((await readFile(copy)).equals(disk)).toBe(true)
 })
 
-it('show what they last knew when none of them can lead, to those who ask for it', async () => {
+it('serves reads without a leader only with --last-known', async () => {
   expect((await keelson('class', 'create', 'gold', '--replicas', '3')).stderr).toBe('')
 
   // A standby that is up to date has the class.
@@ -103,7 +103,7 @@ it('show what they last knew when none of them can lead, to those who ask for it
   const written = await keelson('class', 'create', 'more', '--replicas', '1', '--last-known')
   expect(written.code).toBe(9)
 
-  // Somebody would switch a host off because of the answer.
+  // A stale answer could lead an administrator to power off a node that is needed.
   expect((await keelson('node', 'can-reboot', 'n1', '--last-known')).code).toBe(9)
   etcd.signal('SIGCONT')
   await until('a leader', async () =>

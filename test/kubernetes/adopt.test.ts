@@ -49,7 +49,7 @@ async function adopt(...args: readonly string[]) {
   return execute(KEELSON, all, await environment())
 }
 
-it('tells what there is, and writes what takes the tenants over', async () => {
+it("lists Cozystack's resources, and writes the files that take over its tenants", async () => {
   const told = await adopt('--dry-run')
   expect([told.code, told.stderr]).toEqual([0, ''])
   expect(told.stdout).toMatch(

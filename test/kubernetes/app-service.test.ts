@@ -39,7 +39,7 @@ beforeAll(async () => {
 
 afterAll(() => driver?.[Symbol.asyncDispose]())
 
-it('tells what can be ordered, with its fields', async () => {
+it('lists the available app kinds with their fields', async () => {
   const { appKinds } = await admin('ListAppKinds', {})
   expect(appKinds).toContainEqual({
     kind: 'Postgres',
@@ -55,7 +55,7 @@ it('tells what can be ordered, with its fields', async () => {
   })
 })
 
-it('orders what the API server takes, after it was asked what it thinks', async () => {
+it('validates an app with the API server in a dry run, and then creates it', async () => {
   const spec = JSON.stringify({ replicas: 3, replicsa: 1, users: { ann: {} } })
   const order = { ...DB, spec }
   const { warnings } = await until('the warnings', async () => {
@@ -76,7 +76,7 @@ it('orders what the API server takes, after it was asked what it thinks', async 
   await expect(admin('ApplyApp', order)).rejects.toThrow(/already exists/)
 })
 
-it('brings back how it fares', async () => {
+it("reports an app's status and objects", async () => {
   const app = await until('its status', async () => {
     const { apps } = await admin('ListApps', { where: ['status.phase=Blocked'] })
     return apps?.[0]
@@ -94,7 +94,7 @@ it('brings back how it fares', async () => {
   })
 })
 
-it('changes what was read, and nothing newer', async () => {
+it('updates an app only at the expected generation', async () => {
   const { app } = await admin('GetApp', { ...DB, withSpec: true })
 
   const change = (replicas: number) => {
@@ -109,7 +109,7 @@ it('changes what was read, and nothing newer', async () => {
   expect(JSON.parse(changed.spec).replicas).toBe(2)
 })
 
-it('shows secrets to those who may, and tells who looked', async () => {
+it('shows secrets to administrators but not viewers, and records who read them', async () => {
   const question = { ...DB, secret: 'postgres-db-credentials' }
   const { entries } = await admin('GetAppSecret', question)
   expect(entries).toEqual([{ key: 'ann', value: expect.stringMatching(/^\w{20}$/) }])
@@ -126,7 +126,7 @@ it('shows secrets to those who may, and tells who looked', async () => {
   await expect(admin('GetAppSecret', other)).rejects.toThrow(/has no Secret/)
 })
 
-it('gives the token of a tenant its own', async () => {
+it("limits a tenant's token to that tenant's apps", async () => {
   const [shop, bank] = await Promise.all([
     clientOf(driver.keelson, 'ann', 'admin', 'shop'),
     clientOf(driver.keelson, 'bob', 'admin', 'bank'),
@@ -161,7 +161,7 @@ it('lists components of bundles with the first cause', async () => {
   expect(components).toMatchObject([{ name: 'cert-manager', state: 'COMPONENT_STATE_SUSPENDED' }])
 })
 
-it('deletes, after it was asked whether that can be', async () => {
+it('deletes an app, but not in a dry run', async () => {
   await admin('DeleteApp', { ...DB, dryRun: true })
   await admin('GetApp', DB)
   await admin('DeleteApp', DB)
@@ -343,7 +343,7 @@ it("gives a database an address for only its own tenant's routers", async () => 
   await expect.poll(ranges, slowly).toEqual(['255.255.255.255/32'])
 })
 
-it('says so while no layer is there', async () => {
+it('reports that no Kubernetes layer is connected', async () => {
   const layer = driver.containers.get('keelson')!
   await layer.stop()
   await until('its absence', () =>

@@ -66,7 +66,7 @@ it('has a kind for every file, with a description of each field', async () => {
   await shows(/Volume size per replica/, 'explain', 'postgres.spec.size')
 })
 
-it('makes objects that the API server takes', async () => {
+it('creates objects that the API server accepts', async () => {
   const { ask } = driver.kubernetes
   const own = ['v1', 'apps/v1', 'batch/v1', 'policy/v1', 'networking.k8s.io/v1']
   const made = everything()
@@ -101,7 +101,7 @@ it('makes objects that the API server takes', async () => {
   expect(judged).toBeGreaterThan(made.length / 2)
 })
 
-it('warns of fields that change nothing, and refuses none', async () => {
+it('accepts fields that have no effect, with a warning', async () => {
   const told = async (kind: string, spec: object) => {
     const file = join(driver.kubernetes.directory, 'order.json')
     const metadata = { name: 'odd', namespace: SPACE }
@@ -263,7 +263,7 @@ itWithPostgres('switches to Cilium policies when Cilium is installed', async () 
   await kubectl('delete', 'pod', '--all', ...IN, '--wait=false')
 })
 
-it('refuses rules that no network could carry out', async () => {
+it('refuses security group rules with an invalid CIDR, port or app reference', async () => {
   const refuses = (rule: object, why: RegExp) =>
     expect(driver.kubernetes.apply(groupOf('no', 'db', { ingress: [rule] }))).rejects.toThrow(why)
 
@@ -310,7 +310,7 @@ objects:
 ready: live.users.data.size() > 0 && live.driver.spec.attachRequired
 `
 
-it('takes an app that a file makes known', async () => {
+it('serves a custom app kind that a ManagedApp defines', async () => {
   const managed = (file: string) =>
     driver.kubernetes.apply({
       apiVersion: 'keelson.io/v1alpha1',
@@ -338,7 +338,7 @@ it('takes an app that a file makes known', async () => {
   await kubectl('get', 'secret', 'cache-web-users', ...IN)
 })
 
-it('keeps a disk that the app does not name any more, until somebody deletes it', async () => {
+it('keeps a disk that the app no longer lists, until a user deletes it', async () => {
   await shows(/cache-web-1/, 'get', 'pvc', ...IN)
 
   // ClickHouse's operator copies the annotations of another object to its claims.

@@ -50,7 +50,7 @@ async function bundle(verb: string, ...args: readonly string[]) {
   return execute(KEELSON, line, { PATH: path, HOME: kubernetes.directory })
 }
 
-it('brings Flux to a bare cluster, and gives it the rest', async () => {
+it("installs Flux on an empty cluster, and creates the bundle's HelmReleases", async () => {
   const planned = await bundle('plan', own)
   expect(planned.stdout).toMatch(/^flux +1.0.0 +install +with Helm, since Flux needs it$/m)
 
@@ -78,7 +78,7 @@ it('changes nothing the second time, and keeps the answers', async () => {
   expect(source.spec.url).toBe(`${charts.address}/charts.example.org`)
 })
 
-it('tells why a component fails, and waits until it works', async () => {
+it('reports why a component fails, and waits until it is ready', async () => {
   const say = async (name: string, status: string, message: string) => {
     const condition = { type: 'Ready', status, reason: 'X', message }
     const patch = JSON.stringify({ status: { conditions: [condition] } })

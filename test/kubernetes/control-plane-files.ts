@@ -51,7 +51,7 @@ export async function writeControlPlaneFiles(
     users: [{ name: 'admin', user: { token } }],
   })
 
-  // As the manual says: names of nodes instead of whole ones, and nobody waits for an absent layer.
+  // As in the manual: the scheduler sends only node names, and ignores an unreachable layer.
   const extender = {
     filterVerb: 'filter',
     prioritizeVerb: 'prioritize',

@@ -92,7 +92,7 @@ async function shows(expected: RegExp, ...args: readonly string[]): Promise<stri
   })
 }
 
-it('shows hosts, pools and volumes as long as they exist', async () => {
+it('publishes nodes, pools and volumes as Kubernetes objects while they exist', async () => {
   await shows(/^e2e +Online +Enabled +r1 +\d+ +[\d.]+Gi +\d+s/m, 'get', 'hosts')
   await shows(/^e2e\.fast +e2e +FILE_THIN +Ready /m, 'get', 'pools')
 
@@ -104,7 +104,7 @@ it('shows hosts, pools and volumes as long as they exist', async () => {
   expect(await kubernetes.kubectl('explain', 'volumes.status')).toMatch(/Nodes that hold a replica/)
 })
 
-it('has a class for each of Keelson, and two from the start', async () => {
+it('keeps a StorageClass for each Keelson class, plus local and replicated', async () => {
   await shows(
     /^local +csi\.keelson\.io +Delete +WaitForFirstConsumer +true/m,
     'get',
@@ -122,7 +122,7 @@ it('has a class for each of Keelson, and two from the start', async () => {
   )
 })
 
-it('leaves a class alone that is somebody else’s', async () => {
+it('leaves a StorageClass alone that Keelson does not manage', async () => {
   const foreign = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', provisioner: 'other' }
   await kubernetes.apply({ ...foreign, metadata: { name: 'silver' } })
   await cluster.keelson('class', 'create', 'silver', '--replicas', '1')
@@ -133,7 +133,7 @@ it('leaves a class alone that is somebody else’s', async () => {
   expect(await kubernetes.kubectl('get', 'storageclass', 'silver')).toMatch(/other/)
 })
 
-it('labels the node of a host, whatever it is called', async () => {
+it("labels a Kubernetes node even if its name differs from the Keelson node's", async () => {
   const drivers = [{ name: 'csi.keelson.io', nodeID: cluster.node }]
   await kubernetes.apply(fakeNode(NODE), {
     apiVersion: 'storage.k8s.io/v1',
@@ -146,7 +146,7 @@ it('labels the node of a host, whatever it is called', async () => {
   await shows(/^ip-10-0-0-1 .* e2e +r1$/m, 'get', 'nodes', ...columns)
 })
 
-it('lets pods run where their volumes can be mounted, and says why nowhere else', async () => {
+it('schedules pods only where their volumes can be mounted, and explains rejections', async () => {
   await kubernetes.apply(fakeNode('stranger'))
   await cluster.keelson('volume', 'create', 'web', '--size', '32MiB')
 
@@ -175,11 +175,11 @@ it('lets pods run where their volumes can be mounted, and says why nowhere else'
   await shows(/node stranger has no Keelson agent/, 'describe', 'pod', 'lost')
 })
 
-it('gives a claim its volume back after the API server has lost the object', async () => {
+it('rebinds a claim to its volume after the PersistentVolume is lost', async () => {
   await shows(/^web .* default\/web /m, 'get', 'volumes')
   await layer.stop()
 
-  // As after a restore from a backup: nobody has seen a deletion.
+  // Simulates a restore from a backup, where the object vanishes without an observed deletion.
   const finalizers = JSON.stringify({ metadata: { finalizers: null } })
   const gone = kubernetes.kubectl('delete', 'persistentvolume', 'web')
   await shows(/Terminating/, 'get', 'persistentvolume', 'web')
@@ -191,7 +191,7 @@ it('gives a claim its volume back after the API server has lost the object', asy
   expect((await cluster.keelson('volume', 'show', 'web')).stdout).toMatch(/claim-name=web/)
 })
 
-it('goes on after the API server was killed, and puts back what was taken away', async () => {
+it('catches up after the API server is killed, and recreates deleted objects', async () => {
   const restart = await kubernetes.kill('kube-apiserver')
   await cluster.keelson('volume', 'create', 'meanwhile', '--size', '32MiB')
   restart()
@@ -200,7 +200,7 @@ it('goes on after the API server was killed, and puts back what was taken away',
   await shows(/^meanwhile /m, 'get', 'volumes')
 })
 
-it('tells where Keelson and Kubernetes disagree', async () => {
+it('reports mismatches between Keelson and Kubernetes', async () => {
   const csi = { driver: 'csi.keelson.io', volumeHandle: 'nowhere' }
   await kubernetes.apply({
     apiVersion: 'v1',
@@ -215,7 +215,7 @@ it('tells where Keelson and Kubernetes disagree', async () => {
   await shows(/VolumeMissing/, 'get', 'events')
 })
 
-it('evicts the pods of a host that is drained, and lets new ones in after its return', async () => {
+it('evicts the pods of a drained node, and admits new pods after its return', async () => {
   const resources = { requests: { cpu: '500m', memory: '100Mi' } }
   const containers = [{ name: 'app', image: 'app', resources }]
   const spec = { containers, nodeName: NODE }
@@ -237,7 +237,7 @@ it('evicts the pods of a host that is drained, and lets new ones in after its re
   await shows(/^$/, ...isClosed)
 })
 
-it('gives up the pods of a lost host as soon as somebody says that it is off', async () => {
+it('releases the pods of a lost node as soon as it is confirmed off', async () => {
   const taints = ['get', 'node', NODE, '--output', 'jsonpath={.spec.taints}']
   const { spec, ...pod } = podWith('web', 'again')
   await kubernetes.apply({ ...pod, spec: { ...spec, nodeName: NODE } })

@@ -89,7 +89,7 @@ async function stopAndStart(name: string, record: string): Promise<void> {
   }
 }
 
-it('refuses what no machine can be, and says why', async () => {
+it('refuses invalid VM and disk specs, and gives the reason', async () => {
   for (const [kind, spec, why] of [
     ['VMDisk', { source: { image: { name: 'a' }, upload: {} } }, /can have only one source/],
     ['VMDisk', { storage: 0 }, /storage must be greater than 0/],
@@ -129,7 +129,7 @@ it('refuses what no machine can be, and says why', async () => {
   await kubectl('delete', 'vmdisk', 'frozen', ...IN)
 })
 
-it('places a machine with its disks, and says that nobody can start it', async () => {
+it('places a VM with its disks, and reports that it cannot start without KubeVirt', async () => {
   await applied('VMInstance', 'web', {
     instanceType: 'u1.small',
     cloudInit: '#cloud-config\nhostname: web\n',
@@ -156,7 +156,7 @@ it('places a machine with its disks, and says that nobody can start it', async (
   expect(disks.map(({ local }: { local: boolean }) => local)).toEqual([true, true])
 })
 
-it('lets KubeVirt run it as soon as there is one', async () => {
+it('starts the VM as soon as KubeVirt is installed', async () => {
   await installKubeVirt(driver.kubernetes)
   fakes.use(playKubeVirt(driver.kubernetes))
   fakes.use(await serveHotplug(driver.kubernetes))
@@ -178,7 +178,7 @@ it('lets KubeVirt run it as soon as there is one', async () => {
   expect(await kubectl(...instance)).toBe(host)
 })
 
-it('takes what is written for Cozystack, in the old words, too', async () => {
+it('accepts Cozystack manifests, including the older VirtualMachine kind', async () => {
   const common = {
     external: false,
     externalMethod: 'PortList',
@@ -273,7 +273,7 @@ it("shows KubeVirt's refusals and a paused guest in the VMInstance", async () =>
   await shows(/^$/, 'get', 'nodes', '-l', `vm.keelson.io/${record}`, '-o', 'name')
 })
 
-it('says with numbers why there is no room', async () => {
+it('explains a lack of capacity with figures', async () => {
   const resources = { cpu: 64, sockets: 8, memory: '8Ti' }
   await applied('VMInstance', 'huge', { resources })
   await shows(
@@ -285,7 +285,7 @@ it('says with numbers why there is no room', async () => {
   await kubectl('delete', 'vminstance', 'huge', ...IN)
 })
 
-it('keeps room for machines that others make in KubeVirt', async () => {
+it('reserves capacity for VMs that are created directly in KubeVirt', async () => {
   const domain = { cpu: { cores: 2 }, memory: { guest: '1Gi' }, devices: {} }
   await driver.kubernetes.apply({
     apiVersion: 'kubevirt.io/v1',
@@ -348,7 +348,7 @@ it('hotplugs the copy of a Keelson volume, and unplugs it', async () => {
   await kubectl('delete', 'vmdisk/extra', ...IN)
 })
 
-it('runs machines that were made without Kubernetes, too', async () => {
+it("runs VMs that were created through Keelson's own API", async () => {
   const size = ['--cpu', '1', '--memory', '1GiB', '--disk', '1GiB,replicas=2']
   const made = await keelson('vm', 'create', 'plain', '--tenant', 'test', ...size)
   expect(made).toMatchObject({ code: 0 })
@@ -403,7 +403,7 @@ it('leaves a VM to libvirt if that is the setting, also after the setting change
   expect(await keelson('vm', 'delete', 'native')).toMatchObject({ code: 0 })
 })
 
-it('gives a machine the life that it has on hosts without Kubernetes', async () => {
+it('passes the same VM lifecycle checks as on nodes without Kubernetes', async () => {
   const ask = askerOf(keelson)
   await ask('vm create lived --cpu 1 --memory 1GiB --disk 1GiB,replicas=3')
   await liveItsLife(ask, 'lived', async (node) => {
@@ -416,7 +416,7 @@ it('gives a machine the life that it has on hosts without Kubernetes', async () 
   })
 })
 
-it('plugs machines into networks of Keelson, and never beside another OVN by accident', async () => {
+it('attaches VMs to Keelson networks, and labels the nodes where another OVN runs', async () => {
   const network = ['network', 'create', 'shop-lan', '--subnet', '10.1.0.0/24', '--tenant', 'test']
   expect(await keelson(...network)).toMatchObject({ code: 0 })
   await applied('VMInstance', 'wired', {
@@ -460,7 +460,7 @@ it('plugs machines into networks of Keelson, and never beside another OVN by acc
   expect(await keelson('network', 'delete', 'shop-lan')).toMatchObject({ code: 0 })
 })
 
-it('migrates machines off a host that is drained, also with a pending restart', async () => {
+it('migrates VMs off a drained node, even with a pending restart', async () => {
   const edit = ['--type=merge', '--patch', '{"spec":{"cloudInitSeed":"again"}}']
   await kubectl('patch', 'vminstance/web', ...IN, ...edit)
   await shows(/pending changes take effect at the next start/, ...statusOf('web', READY))
@@ -469,7 +469,7 @@ it('migrates machines off a host that is drained, also with a pending restart', 
   const host = await kubectl(...place)
   const record = await kubectl(...statusOf('web', 'machine'))
 
-  // The pod of the machine stays until the machine has moved, and nobody waits for it before.
+  // The VM's pod stays until the VM has migrated, so the drain must not wait for it first.
   await driver.kubernetes.apply({
     apiVersion: 'v1',
     kind: 'Pod',
@@ -544,7 +544,7 @@ it("starts a VM that fills its quota, and turns KubeVirt's migration into a move
   expect(await keelson('vm', 'delete', 'tight')).toMatchObject({ code: 0 })
 })
 
-it('grows disks, and leaves nothing of what is deleted', async () => {
+it('grows disks, and leaves nothing behind after deletion', async () => {
   await applied('VMDisk', 'data', { storage: '3Gi' })
   await shows(/^3Gi$/, 'get', 'vmdisk', 'data', ...IN, '-o', 'jsonpath={.status.size}')
   await shows(/^vm-disk-data .* 3Gi /m, 'get', 'persistentvolumeclaims', ...IN)

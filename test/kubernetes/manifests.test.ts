@@ -30,7 +30,7 @@ const all = [ROOT, join(ROOT, 'csi')].flatMap(resources)
 const find = (kind: string) => all.find((one) => one.kind === kind)
 const names = (list: readonly Manifest[]) => list.map(({ name }) => name)
 
-describe('a cluster of three machines', () => {
+describe('a cluster of three nodes', () => {
   let kubernetes: ControlPlane
   beforeAll(async () => {
     kubernetes = await startControlPlane({ kwok: true })
@@ -49,7 +49,7 @@ describe('a cluster of three machines', () => {
   })
   afterAll(() => kubernetes?.[Symbol.asyncDispose]())
 
-  it('takes every manifest, and lets the pods run', async () => {
+  it('accepts every manifest, and rolls out its pods', async () => {
     for (const directory of [ROOT, join(ROOT, 'csi')]) {
       await kubernetes.kubectl('apply', '--validate=strict', '--kustomize', directory)
     }
@@ -88,7 +88,7 @@ describe('the manifests together', () => {
     }
   })
 
-  it('select the pods that there are', () => {
+  it('have selectors that match the coordinator pods', () => {
     const labels = find('StatefulSet').spec.template.metadata.labels
     expect(find('Service').spec.selector).toEqual(labels)
     expect(find('PodDisruptionBudget').spec.selector.matchLabels).toEqual(labels)
@@ -96,7 +96,7 @@ describe('the manifests together', () => {
     expect(find('StatefulSet').spec.serviceName).toBe(find('Service').metadata.name)
   })
 
-  it('start the programs with flags that these have, and lead them to the coordinators', () => {
+  it("pass valid flags and the coordinators' addresses to each program", () => {
     const run = parseCoordinator(argsOf('coordinator'))
     expect(run).toMatchObject({ command: 'run', options: { listen: '0.0.0.0:7443' } })
     const servers = run.command === 'run' && run.options.servers
@@ -114,7 +114,7 @@ describe('the manifests together', () => {
     }
   })
 
-  it('let only the agents do more than they need', () => {
+  it('run only the agent with privileges', () => {
     const least = {
       allowPrivilegeEscalation: false,
       readOnlyRootFilesystem: true,

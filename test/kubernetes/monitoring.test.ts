@@ -12,11 +12,11 @@ import { kubernetesProgram } from './programs.ts'
 const DEPLOY = new URL('../../deploy/', import.meta.url)
 const rules: unknown = parse(readFileSync(new URL('prometheus/keelson.rules.yaml', DEPLOY), 'utf8'))
 
-describe('the components for Kubernetes', () => {
+describe('the Kubernetes monitoring components', () => {
   it.each([
     ['prometheus', 'PodMonitor', 'PrometheusRule'],
     ['victoria-metrics', 'VMPodScrape', 'VMRule'],
-  ])('%s: coordinators serve what is scraped', async (component, scrape, rule) => {
+  ])('%s: coordinators serve the scraped endpoint', async (component, scrape, rule) => {
     using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-kustomize-'))
     const to = (path: string) => relative(directory.path, fileURLToPath(new URL(path, DEPLOY)))
     const kustomization = {

@@ -68,7 +68,7 @@ async function recordOf(name: string): Promise<Tenant> {
   return (await keelson.call(TenantServiceService.getTenant, request)).tenant!
 }
 
-it('takes manifests of Cozystack as they are, and has a tenant from the start', async () => {
+it('accepts an unchanged Cozystack Tenant manifest under the built-in root tenant', async () => {
   const quotas = { cpu: '60', memory: '128Gi', storage: '200Gi' }
   const old = { etcd: false, host: '', ingress: false, isolated: true, monitoring: false }
   const manifest = tenantOf('tenant-root', 'test', { ...old, resourceQuotas: quotas })
@@ -95,7 +95,7 @@ it('takes manifests of Cozystack as they are, and has a tenant from the start', 
   await shows(/^((?!tenant-test).)*$/s, 'get', 'ciliumclusterwidenetworkpolicies')
 })
 
-it('refuses at once what can never be, and says why', async () => {
+it('refuses invalid tenants and the deletion of the root at admission, with the reason', async () => {
   const { apply } = driver.kubernetes
   const refuses = (tenant: object, why: RegExp) => expect(apply(tenant)).rejects.toThrow(why)
   await refuses(tenantOf('tenant-root', 'a-b'), /tenant names must start with a lowercase letter/)
@@ -107,17 +107,17 @@ it('refuses at once what can never be, and says why', async () => {
   )
   await expect(kubectl('delete', 'namespace', 'tenant-root')).rejects.toThrow(/delete the Tenant/)
 
-  // Nobody answers for a domain that is not his.
+  // A tenant may not claim a domain outside its parent's domain.
   const spec = { host: 'bank.test' }
-  const asSomebody = ['--as', 'somebody', '--as-group', 'tenant-root-super-admin']
+  const asTenantAdmin = ['--as', 'somebody', '--as-group', 'tenant-root-super-admin']
   const file = join(driver.kubernetes.directory, 'bank.json')
   await writeFile(file, JSON.stringify(tenantOf('tenant-root', 'bank', spec)))
-  await expect(kubectl('create', '--filename', file, ...asSomebody)).rejects.toThrow(
+  await expect(kubectl('create', '--filename', file, ...asTenantAdmin)).rejects.toThrow(
     /host bank\.test is not a subdomain of the parent domain/,
   )
 })
 
-it('gives rights in a tree to whom they belong, and to nobody beside it', async () => {
+it("grants permissions within a tenant's subtree, and none outside it", async () => {
   const { apply, ask } = driver.kubernetes
   await apply(tenantOf('tenant-root', 'acme'), tenantOf('tenant-root', 'other'))
   await shows(/Active/, 'get', 'namespace', 'tenant-acme')
@@ -318,7 +318,7 @@ it('shares one quota among claims, and concurrent volumes and child tenants', as
   expect(await claim(index)).toBe(false)
 })
 
-it('shows tenants that were made in Keelson, which are changed there', async () => {
+it('publishes tenants that were created in Keelson as read-only', async () => {
   const { createTenant, deleteTenant } = TenantServiceService
   const spec = { parent: 'root', quota: { cpuMillis: 4_000n } }
   await keelson.call(createTenant, requestFor(createTenant, { name: 'made', spec }))
@@ -341,7 +341,7 @@ it('shows tenants that were made in Keelson, which are changed there', async () 
   )
 })
 
-it('takes over a tenant that is handed to it', async () => {
+it('manages a tenant from Kubernetes once its read-only label is removed', async () => {
   const { createTenant } = TenantServiceService
   const spec = { parent: 'root', quota: { storageBytes: 64n * MIB } }
   await keelson.call(createTenant, requestFor(createTenant, { name: 'moved', spec }))
@@ -362,7 +362,7 @@ it('takes over a tenant that is handed to it', async () => {
   await expect(recordOf('moved')).rejects.toThrow(/"moved" does not exist/)
 })
 
-it('takes a tenant away from the leaves, and never what was made in Keelson', async () => {
+it('deletes a tenant tree leaves first, but no resource that was created in Keelson', async () => {
   const { apply } = driver.kubernetes
   await apply(tenantOf('tenant-root', 'gone'))
   await says('tenant-root', 'gone', /^can be used$/)
@@ -402,7 +402,7 @@ it('takes a tenant away from the leaves, and never what was made in Keelson', as
   await expect(recordOf('gone')).rejects.toThrow(/"gone" does not exist/)
 })
 
-it('does what the manual says', async () => {
+it("runs the manual's tenant examples", async () => {
   const { directory, run } = driver.keelson
   const manual = await readFile(join(ROOT, 'docs/how-to/kubernetes/tenants.md'), 'utf8')
   const blocks = [...manual.matchAll(/^```\n(.*?)^```/gms)].map(([, block]) => block)
@@ -421,7 +421,7 @@ it('does what the manual says', async () => {
   expect(ran.stdout).toMatch(/^tenant-root +acme +tenant-acme +True +can be used/m)
 })
 
-it('leaves the group to Cozystack where that is', async () => {
+it('leaves the API group to Cozystack while Cozystack serves it', async () => {
   const name = 'v1alpha1.apps.cozystack.io'
   const service = { name: 'cozystack-api', namespace: 'cozy-system' }
   const labels = { 'kube-aggregator.kubernetes.io/automanaged': null }

@@ -18,7 +18,7 @@ afterAll(() => driver?.[Symbol.asyncDispose]())
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const PATIENCE = '--timeout=5m'
 
-it('gives pods volumes, snapshots, copies and more room, and leaves nothing', async () => {
+it('provisions, snapshots, clones and expands volumes for pods, and leaves nothing behind', async () => {
   const { apply, kubectl } = driver.kubernetes
   const { keelson, node } = driver.keelson
   const show = (path: string, ...what: readonly string[]) =>
@@ -82,7 +82,7 @@ it('gives pods volumes, snapshots, copies and more room, and leaves nothing', as
   expect((await keelson('cluster', 'verify')).code).toBe(0)
 })
 
-it('tells on a claim what is wrong with it, and makes nothing twice', async () => {
+it("reports a claim's problems as events, and provisions no volume twice", async () => {
   const { apply, kubectl } = driver.kubernetes
   const { keelson } = driver.keelson
   const resize = (name: string, storage: string) =>
@@ -159,7 +159,7 @@ it('tells on a claim what is wrong with it, and makes nothing twice', async () =
   expect((await keelson('volume', 'list', '-o', 'name')).stdout).toBe('')
 })
 
-it('does what the manual says, with copies on simulated hosts', async () => {
+it("runs the manual's volume examples with replicas on simulated nodes", async () => {
   const { kubeconfig, kubectl } = driver.kubernetes
   const { directory, keelson, port, run } = driver.keelson
   const token = join(directory, 'token')

@@ -97,7 +97,7 @@ function watch(guest: ChildProcess, { name, consolePath }: Machine) {
     end(new Error(`${name} ended: ${how}\nits last words:\n${tail}`))
   })
 
-  // Most guests end when nobody waits for that.
+  // Avoids an unhandled rejection: for most guests, no caller awaits the exit.
   ended.promise.catch(() => undefined)
   return { isReady: ready.promise, hasEnded: ended.promise }
 }

@@ -54,7 +54,7 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]()
 })
 
-it('is back at its standby when its host is lost, and the host gives it up', async () => {
+it('restarts a VM on its failover node after a power cut, and not on the returning node', async () => {
   const { ask, hosts } = cluster
   const { node, standbyNode } = await untilPhase(ask, 'web', 'RUNNING', (one) => one.standbyNode)
   await countsOn(node)
@@ -65,7 +65,7 @@ it('is back at its standby when its host is lost, and the host gives it up', asy
   process.stderr.write(`back after ${Date.now() - lostAt} ms\n`)
   await countsOn(standbyNode)
 
-  // Its document still says that it is to run it.
+  // The node's stored desired state still tells it to run the VM.
   await hosts.get(node)!.boot()
 
   const reasons = async () => JSON.stringify(await ask('event list'))
@@ -74,7 +74,7 @@ it('is back at its standby when its host is lost, and the host gives it up', asy
   await countsOn(standbyNode)
 })
 
-it('is started and stopped by hand, and keeps its place', async () => {
+it('stops and starts a VM with the manual run policy on the same node', async () => {
   const { ask } = cluster
   await ask('vm update web --run-policy manual')
 
@@ -89,7 +89,7 @@ it('is started and stopped by hand, and keeps its place', async () => {
   expect(virtualMachine.status.engine.message).toContain('at the next start')
 })
 
-it('lives the life of all machines', async () => {
+it('passes the shared VM lifecycle checks', async () => {
   await liveItsLife(cluster.ask, 'web', countsOn)
   expect(guests()).toEqual([])
 })

@@ -1,4 +1,4 @@
-/** Somebody sits down at a guest that runs, from a terminal and from a pipe. */
+/** Console access to a running guest, from a terminal and from a pipe. */
 import { spawn } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
@@ -34,11 +34,11 @@ function sitDown(command: string) {
   return { shown: () => shown, type: (keys: string) => void child.stdin.write(keys) }
 }
 
-it('types and reads in a terminal, and gives it back as it was', async () => {
+it('attaches a terminal to the serial console, and restores its mode on detach', async () => {
   const { shown, type } = sitDown('vm console web')
   await expect.poll(shown).toContain('Connected to web; press Ctrl-] to detach.')
 
-  // The guest may still boot, and has no ears then.
+  // The guest ignores input while it is still booting.
   const answer = () => {
     type('\r')
     return shown()
@@ -51,7 +51,7 @@ it('types and reads in a terminal, and gives it back as it was', async () => {
   await expect.poll(shown).toMatch(/ended with 0\r\n icanon/)
 })
 
-it('whoever comes later takes over, also from a pipe', async () => {
+it('lets a later client take over the console, even from a pipe', async () => {
   const { shown } = sitDown('vm console web')
   await expect.poll(shown).toContain('Connected')
 
@@ -91,7 +91,7 @@ it('serves the display to a VNC viewer on a private socket, also while a second 
   await expect.poll(() => existsSync(path)).toBe(false)
 })
 
-it('shows the screen, and ends with the machine', async () => {
+it('takes a screenshot, and ends the console session when the VM stops', async () => {
   const file = join(cluster.directory, 'web.png')
   const taken = await cluster.keelson('vm', 'screen', 'web', '--file', file, '-o', 'json')
   expect(taken.stderr).toBe('')
@@ -107,7 +107,7 @@ it('shows the screen, and ends with the machine', async () => {
   await expect.poll(refusal).toContain('the console is available only while it is running')
 })
 
-it('gets the same image again from the same file, and the coordinator lets go of it', async () => {
+it('accepts a repeated image create from the same file, and deletes the file with the image', async () => {
   const files = () => readdir(join(cluster.directory, 'coordinator/images'))
   const [sum] = await files()
   const from = ['--from', join(cluster.directory, 'coordinator/images', sum!)]

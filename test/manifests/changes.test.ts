@@ -76,7 +76,7 @@ tenant: {meta: {name: lab}, spec: {nodeSelector: topology.kubernetes.io/rack=rac
     ['--role viewer', `virtualMachine: {meta: {name: a}, spec: {${COMPUTE}}}`],
     ['--role admin --tenant shop', 'storageClass: {meta: {name: a}}'],
     ['--role admin --tenant shop', 'snapshot: {meta: {name: a}, spec: {volume: vault}}'],
-  ])('--dry-run has the rights of its token: %s, %s', async (scope, manifest) => {
+  ])('--dry-run has the permissions of its token: %s, %s', async (scope, manifest) => {
     const { token } = JSON.parse(
       await cluster.ok(`cluster token create --user ada ${scope} -o json`),
     )

@@ -19,7 +19,7 @@ const rules = parse(read('prometheus/keelson.rules.yaml')) as {
 
 const alerts = rules.groups.flatMap((group) => group.rules)
 
-/** Holds a generated file to what it is made of; `make golden` writes it anew. */
+/** Checks that a generated file matches its source; `make golden` regenerates it. */
 function expectCurrent(path: string, content: unknown): void {
   const isYaml = path.endsWith('.yaml')
   // How JSON is written is the formatter's business: make fmt.
@@ -30,11 +30,11 @@ function expectCurrent(path: string, content: unknown): void {
 }
 
 describe('dashboards', () => {
-  it.each(Object.entries(DASHBOARDS))('%s.json is what its source says', (name, dashboard) => {
+  it.each(Object.entries(DASHBOARDS))('%s.json matches its source', (name, dashboard) => {
     expectCurrent(`grafana/${name}.json`, renderDashboard(dashboard))
   })
 
-  it('are all in the ConfigMap, and known to the operator', () => {
+  it('are all listed in the ConfigMap and for the Grafana operator', () => {
     const files = Object.keys(DASHBOARDS).map((name) => `${name}.json`)
     const { configMapGenerator } = parse(read('grafana/kustomization.yaml'))
     expect(configMapGenerator[0].files).toEqual(files)
@@ -46,7 +46,7 @@ describe('dashboards', () => {
 })
 
 describe('alerts', () => {
-  it('are the same for the operators of Kubernetes', () => {
+  it('are identical in the PrometheusRule manifest', () => {
     expectCurrent('kubernetes/monitoring/rules/rules.yaml', {
       apiVersion: 'monitoring.coreos.com/v1',
       kind: 'PrometheusRule',
@@ -55,7 +55,7 @@ describe('alerts', () => {
     })
   })
 
-  it.each(alerts)('$alert names a command that there is', async ({ annotations }) => {
+  it.each(alerts)('$alert names an existing command', async ({ annotations }) => {
     const [program, ...words] = annotations.command.replace(/\{\{.*?\}\}/g, 'x').split(' ')
     expect(program).toBe('keelson')
     const understood = new Error('it would run')

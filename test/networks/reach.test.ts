@@ -236,7 +236,7 @@ function traced({ state }: World): readonly string[] {
     .sort()
 }
 
-it('hosts connect exactly the machines that may talk to each other', () => {
+it('nodes connect exactly the VMs that are allowed to reach each other', () => {
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 30 }), (steps) => {
     const world = createPopulatedWorld()
     for (const [index, node] of HOSTS.entries()) {

@@ -157,7 +157,7 @@ it('checks new resources together against a quota and the capacity', async () =>
   await expectRefusal(/Error: Keelson would refuse this change .* pool/)
 })
 
-it('holds for random changes', async () => {
+it('applies every accepted plan of random changes, and deletes only the data that it names', async () => {
   const rng = seededRng(SEED)
   const pick = <T>(values: readonly T[]): T => values[Math.floor(rng.next() * values.length)]!
   let passed = 0

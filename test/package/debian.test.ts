@@ -28,7 +28,7 @@ afterAll(async () => {
   await directory[Symbol.asyncDispose]()
 })
 
-it('installs, starts what is configured, upgrades under volumes, and leaves the data', async () => {
+it('installs, starts the configured services, upgrades with existing volumes, and keeps the data', async () => {
   const state = () => host.sh('systemctl is-active keelson-coordinator keelson-agent')
 
   expect(await host.ok('dpkg -i *.deb')).toMatch(/keelson-agent starts when .*agent.env says how/)
@@ -88,7 +88,7 @@ it('installs, starts what is configured, upgrades under volumes, and leaves the 
   await host.ok(`losetup -d ${before}`)
 })
 
-it('has a command line that brings the agent to hosts, where the package takes over', async () => {
+it('installs the agent on a node with the packaged CLI, and lets the agent package take over', async () => {
   await host.ok(`
     rm -rf /var/lib/keelson /var/lib/keelson-agent
     mkdir /etc/keelson

@@ -81,7 +81,7 @@ async function install(source: string): Promise<Installed> {
 const LISTED = 'data 67108864\nKeelsonError NOT_FOUND\n'
 
 it(
-  'installed from its repository it serves, keeps a volume, and lets a program list it',
+  'when installed from its repository, runs a cluster whose volume a client program can list',
   async () => {
     await using installed = await install(`git+file://${ROOT}`)
     expect(await installed.run('node', 'list.js')).toBe(LISTED)
@@ -96,11 +96,11 @@ describe('installed from a package', () => {
   }, PATIENCE_MS)
   afterAll(() => installed?.[Symbol.asyncDispose]())
 
-  it('it does the same', async () => {
+  it('runs a cluster whose volume a client program can list', async () => {
     expect(await installed.run('node', 'list.js')).toBe(LISTED)
   })
 
-  it('it loads the OIDC client for a single sign-on', async () => {
+  it('loads the OIDC client for single sign-on', async () => {
     await using programs = await startPrograms(join(installed.folder, 'node_modules/.bin'))
     await using provider = await startProvider([programs.origin])
     await programs.keelson(...provider.setCommand)
@@ -108,7 +108,7 @@ describe('installed from a package', () => {
     expect(output).toContain('oidc:ada')
   })
 
-  it('it has types for its example, which watches volumes until it is told to stop', async () => {
+  it('has types for its example, which watches volumes until it is stopped', async () => {
     const { folder, cluster } = installed
     await copyFile(join(folder, 'node_modules/keelson', EXAMPLE), join(folder, 'watch.ts'))
 
@@ -127,7 +127,7 @@ describe('installed from a package', () => {
     expect(await output).toBe('data: 67108864 bytes, ready\nthat is all so far\n')
   })
 
-  it('its proto files are enough to make another client, which lists nodes', async () => {
+  it('ships proto files that suffice to build a client that lists nodes', async () => {
     const { folder, cluster } = installed
     const own = join(folder, 'own')
     await mkdir(own)

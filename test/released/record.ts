@@ -56,7 +56,7 @@ async function record(checkout: string, out: string): Promise<void> {
   const host = join(made, 'sim', 'sim-a-01')
   await writeHostFiles(checkout, host)
 
-  // Its disk is a simulated one, and nobody else has such.
+  // Leave out the simulated disk, which real nodes do not have.
   await keep('host.json', json(await readFiles(host, '.bin')))
   await keep('etcd.json', json(await inEtcd(checkout, data)))
 

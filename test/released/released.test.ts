@@ -61,7 +61,7 @@ const OLDER_LISTS: Record<string, string[]> = {
   '0.3.0': THIRD_LISTS,
 }
 
-describe.each(versions)('what version %s has left', (version) => {
+describe.each(versions)('the data written by version %s', (version) => {
   const sample = async (name: string) =>
     gunzipSync(await readFile(join(import.meta.dirname, version, `${name}.gz`)))
 
@@ -98,7 +98,7 @@ describe.each(versions)('what version %s has left', (version) => {
     }
   }
 
-  it('is a store, and a backup with the same records', async () => {
+  it('loads the same records from the store and from the backup', async () => {
     await using temporary = await temporaryDirectory()
     const path = join(temporary.path, 'backup')
     await writeFile(path, await sample('cluster.backup'))
@@ -111,7 +111,7 @@ describe.each(versions)('what version %s has left', (version) => {
     expect(records).toEqual(beforeBackup(await embedded()))
   })
 
-  it('is the same cluster in etcd', async () => {
+  it('loads the same records from etcd', async () => {
     await using etcd = await startEtcd()
     const client = await createEtcdClient({ endpoints: [etcd.endpoint] })
     for (const [key, value] of await parsed('etcd.json')) {
@@ -131,7 +131,7 @@ describe.each(versions)('what version %s has left', (version) => {
     expect(records).toMatchObject(underNewLeader(await embedded()))
   })
 
-  it('is answered for as it was', async () => {
+  it('yields API responses that still have the fields of that version', async () => {
     await using temporary = await temporaryDirectory()
     await putStore(temporary.path)
 
@@ -152,7 +152,7 @@ describe.each(versions)('what version %s has left', (version) => {
     }
   })
 
-  it('is a host that goes on', async () => {
+  it("is readable as a node's ledger, identity and storage metadata", async () => {
     await using temporary = await temporaryDirectory()
     const { path } = temporary
     const files: Files = await parsed('host.json')

@@ -15,7 +15,7 @@ export interface Served extends AsyncDisposable {
   readonly token: string
 }
 
-/** Hosts that are not there are judged after 15 s, which nobody should have to be quicker than. */
+/** Slows the clock, so that tests need not finish before absent nodes go offline after 15 s. */
 const SLOWER = 100
 
 /**

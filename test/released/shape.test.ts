@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { shapeOf } from './shape.ts'
 
-it('an answer is its fields and their kinds, however many of each there are', () => {
+it('reduces a response to its field paths and types, regardless of list lengths', () => {
   const answer = {
     volumes: [
       { meta: { name: 'a', createdAt: '2026-12-23T20:17:04.363Z' } },

@@ -1,4 +1,4 @@
-/** A clone or restored copy is as protected as its source, takes no traffic, and is placed anew. */
+/** A clone or restored copy keeps its source's protection, but not its traffic or placement. */
 import { NO_TRAFFIC_LABEL } from '@keelson/shared/copies'
 import { describe, expect, it } from 'vitest'
 import { backendVms } from '../../coordinator/src/kinds/index.ts'

@@ -6,7 +6,7 @@ import { vm } from './examples.ts'
 const SIZE = { sizeBytes: 2 ** 20 }
 const GROUP = { name: 'pair', relation: 'RULE_RELATION_APART' }
 
-it('takes a copy out of an anti-affinity group only if the group has no room', async () => {
+it('takes a copy out of an anti-affinity group only if it cannot be placed within the group', async () => {
   await using cluster = await startCluster()
   const groups = [GROUP, { ...GROUP, name: 'loose', maxPerDomain: 2 }]
   await cluster.call('CreateVolume', { name: 'data', spec: { ...SIZE, rules: { groups } } })

@@ -122,7 +122,7 @@ describe('on an offline node', () => {
 })
 
 describe('on an online node', () => {
-  it('a VM restarts beside the quorum', async () => {
+  it('a VM that loses replication restarts on a node with quorum', async () => {
     const { cluster, cutReplication, expectFailoverAfter, home, ready, status } = await startScene()
     cutReplication()
     await expectFailoverAfter(30)

@@ -55,7 +55,7 @@ async function pruneAfter(hours: number): Promise<void> {
   }
 }
 
-it('keeps the events, operations and event watches of all others', async () => {
+it('keeps the events, operations and event watches of other tenants', async () => {
   const { events, operations } = cluster.state
   await cluster.call('CreateSnapshot', { name: 'one', volume: 'own' }, 'bank')
   await cluster.wait(2)

@@ -34,21 +34,21 @@ function createOnTarget(tenant: string, spec: object = {}): Promise<object> {
   })
 }
 
-it('keeps the target pool of an isolated tenant for that tenant', async () => {
+it("a storage migration reserves its target pool for the volume's isolated tenant", async () => {
   await beginMigration({ isolationLevel: 'ISOLATION_LEVEL_STORAGE' }, {})
 
   await expect(createOnTarget('bank')).rejects.toMatchObject({ reason: 'not-placeable' })
   await createOnTarget('shop')
 })
 
-it('applies its anti-affinity to the target node', async () => {
+it("a storage migration applies the volume's anti-affinity to the target node", async () => {
   const rules = { groups: [{ name: 'pair', relation: 'RULE_RELATION_APART' }] }
   await beginMigration({}, { rules })
 
   await expect(createOnTarget('shop', { rules })).rejects.toMatchObject({ reason: 'not-placeable' })
 })
 
-it('uses the quota of the target class until it is cancelled', async () => {
+it('a storage migration uses the quota of the target class until it is cancelled', async () => {
   const gold = { storageClass: 'gold' }
   await cluster.call('CreateStorageClass', { name: 'gold', spec: { replicas: 1 } })
   await beginMigration({ quota: { classStorageBytes: { gold: SIZE.sizeBytes } } }, {}, gold)

@@ -26,7 +26,7 @@ function phase(): string | undefined {
   return cluster.state.virtualMachines.get('shop/web')?.status.phase
 }
 
-it('refuses VMs that would take its place', async () => {
+it('refuses new VMs that need the node capacity or quota reserved for a restore', async () => {
   await cluster.submit('RestoreBackup', RESTORE)
   await expect(cluster.submit('CreateVirtualMachine', ON_NODE)).rejects.toThrow('cannot be placed')
   await expect(cluster.submit('CreateVirtualMachine', IN_QUOTA)).rejects.toThrow('has a quota')
@@ -36,7 +36,7 @@ it('refuses VMs that would take its place', async () => {
   expect(phase()).toBe('Running')
 })
 
-it('releases both when it is cancelled', async () => {
+it('releases the node capacity and quota when the restore is cancelled', async () => {
   await cluster.submit('RestoreBackup', RESTORE)
   await cluster.run('CancelOperation', { name: cluster.state.runningOperations()[0]!.meta.name })
 

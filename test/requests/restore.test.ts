@@ -57,7 +57,7 @@ it.each([
   await move(cluster, 'n2')
 })
 
-it('waits for a silent node, also after a restart, and then leaves the start to the user', async () => {
+it('waits for an unreachable node, even after a restart, and then leaves the start to the user', async () => {
   await using cluster = await startCluster()
   const backup = await backUp(cluster)
   await move(cluster, 'n3')

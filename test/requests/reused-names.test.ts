@@ -153,7 +153,7 @@ describe('the cluster', () => {
   })
 })
 
-it('a new tenant has what one with an unused name has', async () => {
+it('a new tenant inherits nothing from a deleted tenant of the same name', async () => {
   const { call, run, state, store } = cluster
   const manifests = new Map(store.manifests)
   await call('DeleteTenant', { name: 'acme-dev' })

@@ -26,7 +26,7 @@ beforeEach(async () => {
 })
 afterEach(() => cluster[Symbol.asyncDispose]())
 
-it('refuses to create, migrate or hotplug them apart', async () => {
+it('refuses a create, migration or hotplug that would separate VMs sharing a volume', async () => {
   expect(nodeOf('two')).toBe(nodeOf('one'))
   const apart = vm('three', { disks, rules: elsewhere() })
   expect(await refusal('CreateVirtualMachine', apart)).toMatch(REASON)
@@ -51,7 +51,7 @@ it('keeps the attachment until the last VM has stopped', async () => {
   }
 })
 
-it('restarts one under an enforced guarantee, but promises no failover', async () => {
+it('restarts a VM with a shared volume under an enforced guarantee, but promises no failover', async () => {
   const guarantees = [{ failureDomain: '', losses: 1, mode: 'GUARANTEE_MODE_ENFORCE' }]
   await cluster.call('SetPolicy', { policy: { scope: 'POLICY_SCOPE_CLUSTER', guarantees } })
 
@@ -66,7 +66,7 @@ it('restarts one under an enforced guarantee, but promises no failover', async (
   expect(inspect(verdict, { depth: null })).toMatch(REASON)
 })
 
-it('fails them over to the same node', async () => {
+it('fails VMs that share a volume over to the same node', async () => {
   const node = nodeOf('one')
   cluster.agents.find((agent) => agent.node === node)!.disconnect()
 

@@ -7,7 +7,7 @@ import { EXTERNAL, network, vm } from './examples.ts'
 const MEMBERS = ['n0', 'n1', 'n2'].map((server) => ({ address: server, server, isDown: false }))
 const PLANE = { coordinators: MEMBERS, voters: MEMBERS }
 
-it('votes, but provides no capacity', async () => {
+it('a witness node votes, but provides no capacity', async () => {
   await using cluster = await startCluster({ capabilities: ['machine-watchdog'], nodeCount: 3 })
   const { call, state, wait } = cluster
   const outcomes = (): readonly string[] =>

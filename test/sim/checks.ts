@@ -72,8 +72,8 @@ export function checkWorld(world: World, expectations: Expectations): string[] {
 }
 
 /**
- * Whether what was to be made could not be, and somebody was told: writes wait for snapshots only
- * for a moment, and a copy needs one.
+ * Whether a creation was abandoned and reported as such. Writes are suspended only briefly for a
+ * snapshot, and a clone needs a snapshot.
  */
 function gaveUp(state: StateView, subject: string): boolean {
   return [...state.operations.values()].some(
@@ -106,7 +106,7 @@ function checkMachine({ meta, spec, status }: VirtualMachine): string[] {
   return status.phase === wanted ? [] : [`machine ${meta.name} is ${status.phase}, not ${wanted}`]
 }
 
-/** What was lost is said to be lost, and nobody took it again from later data. */
+/** Checks that lost snapshots are reported as lost, and were not retaken from later data. */
 export function checkLosses(world: World, losses: readonly Loss[]): string[] {
   const { state } = world.coordinator()!().pipeline
   return losses.flatMap(({ host, uid }) => {

@@ -89,7 +89,7 @@ export async function runFaults(world: World, signal: AbortSignal): Promise<void
   }
 }
 
-/** Somebody stands in front of the host; the coordinator may not have missed it yet. */
+/** Confirms that a node is off, possibly before the coordinator has marked it offline. */
 export async function confirmOff(world: World, node: string): Promise<void> {
   const why = 'no light is on'
   const isSaid = await request(world, ({ admission }) =>
@@ -123,7 +123,7 @@ export async function heal(world: World): Promise<void> {
   world.note('everything is mended')
 }
 
-/** A snapshot whose data somebody removed. */
+/** A snapshot whose data a fault has removed. */
 export interface Loss {
   readonly host: SimulatedHost
   readonly uid: string

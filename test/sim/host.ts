@@ -90,7 +90,7 @@ export interface SimulatedHost {
   readonly bird: FakeBird
   /** What the agent is doing, for the story of a failed run. */
   story(): string
-  /** Somebody removes the data of the newest snapshot; its uid, or undefined if there is none. */
+  /** Removes the newest snapshot's data. Returns its uid, or undefined if there is none. */
   loseSnapshot(): string | undefined
   /** Data that was written to a volume and is not on it any more, and snapshots that changed. */
   lostData(): string[]
@@ -118,7 +118,7 @@ export function createHost(options: HostOptions): SimulatedHost {
   const bridges = simulateBridges(DEVICES)
   const bird = createFakeBird()
 
-  /** Volumes somebody wrote to, by uid. */
+  /** The uids of the volumes that have been written to. */
   const marked = new Set<string>()
 
   /** What each snapshot held when it was taken, by uid. */
@@ -334,7 +334,7 @@ export function createHost(options: HostOptions): SimulatedHost {
     return !unlinked && content !== (originals.volumes.get(uid) ?? content)
   }
 
-  /** Somebody writes to every device that is not replicated: something that stays, and news. */
+  /** Writes a permanent marker and a new counter value to every attached, unreplicated volume. */
   function mark(): void {
     for (const volume of volumes().filter(({ attached, backing }) => attached && !backing)) {
       if (volume.unlinked || isStale(volume)) continue
@@ -351,5 +351,5 @@ export function createHost(options: HostOptions): SimulatedHost {
 
 /** The join token of every simulated world. */
 export const TOKEN_ID = 'sim'
-/** Hash of its secret; nobody checks a secret here. */
+/** A placeholder for the hash of the token's secret, which the simulation never checks. */
 export const TOKEN_HASH = 'simulated'

@@ -90,8 +90,8 @@ export function createUsers(world: World): Users {
 }
 
 /**
- * Volumes of a host that was said to be off, and needed no majority: what it wrote alone before is
- * given up, and somebody was told.
+ * Volumes without a quorum requirement on a node that was confirmed off. The writes that only this
+ * node had are discarded, and an event has reported that.
  */
 function namesGivenUp({ events }: StateView): ReadonlySet<string> {
   const told = [...events.values()].filter(

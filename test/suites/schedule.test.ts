@@ -46,7 +46,7 @@ describe('the next part', () => {
   })
 })
 
-it('is given up for good when what it needs has failed', () => {
+it('gives up a part whose dependency has failed', () => {
   expect(lostPart(PARTS, at({ failed: ['image'] }))?.name).toBe('lab')
   expect(lostPart(PARTS, at({ failed: ['image', 'lab'] }))).toBeUndefined()
 })

@@ -4,11 +4,11 @@ import { selectParts, shortParts } from './select.ts'
 
 const namesOf = (word: string) => selectParts(PARTS, word).map(({ name }) => name)
 
-it('takes everything when no word is given', () => {
+it('selects all parts without a keyword', () => {
   expect(selectParts(PARTS, undefined)).toBe(PARTS)
 })
 
-it('takes the suites of a topic, what they need, and the tests whose path has the word', () => {
+it("selects a topic's suites, their dependencies, and the tests with the keyword in their path", () => {
   const names = namesOf('storage')
   expect(names).toEqual(expect.arrayContaining(['images', 'ZFS modules', 'units', 'lab: drbd']))
   expect(names).not.toContain('checks')
@@ -18,7 +18,7 @@ it('takes the suites of a topic, what they need, and the tests whose path has th
   expect(units?.tests?.every((path) => path.includes('storage'))).toBe(true)
 })
 
-it('takes nothing but tests for a room without suites, and all tests of a named part', () => {
+it('selects only unit tests for a module without suites, and all tests of a named part', () => {
   expect(namesOf('coordinator/src/kinds')).toEqual(['units'])
   expect(selectParts(PARTS, 'units')).toEqual([PARTS.find(({ name }) => name === 'units')])
 })
@@ -41,6 +41,6 @@ it.each(PARTS.filter(({ coreTests }) => coreTests))('runs the core of $name in C
   for (const file of part.coreTests!) expect(part.tests).toContain(file)
 })
 
-it('names the topics when nothing belongs to the word', () => {
+it('lists the topics when the keyword matches nothing', () => {
   expect(() => selectParts(PARTS, 'storrage')).toThrow(/"storrage".* storage/)
 })

@@ -12,7 +12,7 @@ const OUTCOME = {
   tests: [],
 }
 
-it('ends with what failed and why, then the sum', () => {
+it('ends with the failures and their causes, followed by the totals', () => {
   const tests = [
     { name: 'adds', durationMs: 2000, failure: '' },
     { name: 'divides', durationMs: 1000, failure: 'Error: 1\n  2\n  3\n  4\n  at file.ts' },
@@ -33,7 +33,7 @@ it('ends with what failed and why, then the sum', () => {
   ])
 })
 
-it('shows the last words of a program that failed as a whole', () => {
+it('shows the last output of a program that failed as a whole', () => {
   const output = ['  r1 is over', '  PROBLEM r2 holds ""', 'torture: see above', ''].join('\n')
   expect(summarize([{ ...OUTCOME, name: 'torture', output }], 1000).split('\n')).toEqual([
     'The failed tests:',

@@ -72,8 +72,8 @@ function isNamed(path: string, { meta }: HardwareSection): boolean {
     .some((field) => words.includes(field))
 }
 
-describe('a host that both describe', () => {
-  it('is the same in both reports, but for what Talos says it does not tell', async () => {
+describe('the hardware report from Talos', () => {
+  it("matches the agent's report, except for the gaps that it declares", async () => {
     const { code, stdout, stderr } = await keelson(
       'talos hardware --talosconfig talosconfig -o json',
     )
@@ -104,7 +104,7 @@ describe('a host that both describe', () => {
   })
 })
 
-describe('asking a host', () => {
+describe('talos hardware', () => {
   it.each([
     ['v1.10.9', ['BootIDs', 'LoadedKernelModules']],
     ['v1.11.6', ['BootIDs']],
@@ -117,13 +117,13 @@ describe('asking a host', () => {
     expect(stdout.match(/(?<=does not list )\w+/g)?.sort() ?? []).toEqual(types)
   })
 
-  it('without the right role names it', async () => {
+  it('names the required role if the client lacks it', async () => {
     host.role = 'os:etcd:backup'
     const { code, stderr } = await keelson('talos hardware --talosconfig talosconfig')
     expect([code, stderr]).toEqual([8, expect.stringContaining('needs the role os:reader')])
   })
 
-  it('that the endpoint does not know says so', async () => {
+  it('reports a node that the endpoint cannot reach', async () => {
     const { code, stderr } = await keelson(
       'talos hardware --talosconfig talosconfig --node 10.9.9.9',
     )
@@ -132,7 +132,7 @@ describe('asking a host', () => {
     expect(stderr).toMatch(/no route to that node/)
   })
 
-  it('with a certificate of another cluster is refused by either side', async () => {
+  it('fails with the certificates of another cluster', async () => {
     using other = await startFakeTalos(host.nodes)
     const config = other.talosconfig.replace(other.address, host.address)
     writeFileSync(join(directory, 'other'), config)

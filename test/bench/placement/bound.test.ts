@@ -10,7 +10,7 @@ const STD = request(8192, 81920, 4)
 const WIDE = request(8192, 122880, 4)
 const { mem, disk, cpu } = generators.HOMOGENEOUS
 
-describe('the bound', () => {
+describe('the upper bound on placeable instances', () => {
   /** An integer program finds exactly as many, so none of these can be lower. */
   const known: readonly [string, () => GanetiCluster, Request, number][] = [
     ['hetero 20', () => generators.hetero(20, 1), STD, 279],
@@ -25,17 +25,17 @@ describe('the bound', () => {
     ['short of processors', () => generators.homogeneous('cpu', 20), cpu.std, 320],
   ]
 
-  it.each(known)('of %s', async (_, make, wanted, count) => {
+  it.each(known)('has the known value for %s', async (_, make, wanted, count) => {
     expect((await upperBound(make(), wanted)).count).toBe(count)
   })
 
-  it('from pairs is tighter than from nodes', async () => {
+  it('is tighter when computed from node pairs than from single nodes', async () => {
     const cluster = generators.hetero(20, 1)
     expect(await upperBound(cluster, STD, 0)).toEqual({ count: 290, from: 'nodes' })
     expect(await upperBound(cluster, STD)).toEqual({ count: 279, from: 'pairs' })
   })
 
-  it('is never below what fits, and meets it on tiny clusters', async () => {
+  it('is never below an exhaustive search, and equals it on most tiny clusters', async () => {
     let met = 0
     for (let seed = 1; seed <= 40; seed++) {
       const cluster = tiny(seed)
@@ -80,7 +80,7 @@ describe('the bound', () => {
     })
   })
 
-  it('of large ones beside small ones, as a fragmented cluster could hold at best', async () => {
+  it('for large instances falls as the number of small ones grows', async () => {
     const cluster = generators.hetero(20, 1, 0)
     const [small, large] = [request(4096, 40960, 2), request(49152, 491520, 8)]
     expect(await boundBeside(cluster, small, 308, large)).toBe(47)

@@ -37,8 +37,8 @@ function rulesOf(start: GanetiCluster, instances: readonly GanetiInstance[], cha
   return checkResult(start, result).violations.map(({ rule }) => rule)
 }
 
-describe('a good result', () => {
-  it('breaks no rule, and is counted', () => {
+describe('a valid placement result', () => {
+  it('has no violations, and its placements and moves are counted', () => {
     const start = withInstances(EMPTY, [vm('old', A, B)])
     const result = withInstances(start, [vm('old', C, A), vm('new', A, B)])
     expect(checkResult(start, result)).toMatchObject({
@@ -56,14 +56,14 @@ describe('a good result', () => {
     ['hetero', hetero(20, 2)],
     ['dense', dense(20, 5, 2)],
     ['racks', racks(20, 2)],
-  ])('is what the generator of %s made', (_, cluster) => {
+  ])('is produced by the generator of %s', (_, cluster) => {
     const start = withInstances(cluster, [])
     const { violations, placed } = checkResult(start, cluster)
     expect(violations).toEqual([])
     expect(placed).toBe(cluster.instances.length)
   })
 
-  it('may inherit what was broken before: instances on offline nodes', () => {
+  it('may inherit existing violations, such as instances on offline nodes', () => {
     const cluster = groups(20, 1)
     const { violations, inherited } = checkResult(cluster, cluster)
     expect(violations).toEqual([])
@@ -72,13 +72,13 @@ describe('a good result', () => {
   })
 })
 
-describe('a broken rule is found', () => {
+describe('the checker reports a violation for', () => {
   const start = withInstances(EMPTY, [vm('old', A, B)])
   const old = vm('old', A, B)
   const size = (memMib: number, diskMib: number, vcpus: number) => ({ memMib, diskMib, vcpus })
   const cases: readonly [string, string, readonly GanetiInstance[]][] = [
     ['a lost instance', 'lost', []],
-    ['one that is there twice', 'duplicate', [old, old]],
+    ['a duplicate instance', 'duplicate', [old, old]],
     ['a changed size', 'changed', [{ ...old, memMib: 3999 }]],
     ['a changed status', 'changed', [{ ...old, status: 'ADMIN_down' }]],
     ['a lost mirror', 'changed', [{ ...old, secondary: '' }]],
@@ -105,13 +105,13 @@ describe('a broken rule is found', () => {
     expect(rulesOf(start, instances)).toContain(rule)
   })
 
-  it('by one MiB: a node is never quite full', () => {
+  it('completely full memory or disk, but not with 1 MiB free', () => {
     expect(rulesOf(start, [old, vm('x', C, B, size(9999, 7999, 8))])).toEqual([])
     expect(rulesOf(start, [old, vm('x', C, B, size(10_000, 7999, 8))])).toEqual(['n+1', 'n+1'])
     expect(rulesOf(start, [old, vm('x', C, B, size(5999, 8000, 8))])).toEqual(['disk'])
   })
 
-  it('an offline node takes nothing new', () => {
+  it('a new instance on an offline node', () => {
     const dead = {
       ...EMPTY,
       nodes: nodes.map((node, at) => (at ? node : { ...node, role: 'offline' as const })),
@@ -121,7 +121,7 @@ describe('a broken rule is found', () => {
     expect(rulesOf(dead, [vm('x', B, A)])).toEqual([`offline ${A}`])
   })
 
-  it('an instance stays in one group, and a closed group takes nothing', () => {
+  it('an instance that spans two groups or is added to an unallocable group', () => {
     const two: GanetiCluster = {
       ...EMPTY,
       groups: [
@@ -135,7 +135,7 @@ describe('a broken rule is found', () => {
     expect(rulesOf(two, [vm('x', C, A)])).toContain('policy')
   })
 
-  it('instances with the same exclusion tag share no primary', () => {
+  it('instances with the same exclusion tag on one primary node', () => {
     const tagged: GanetiCluster = { ...EMPTY, tags: ['htools:iextags:web'] }
     const web = (name: string, on: string, to: string) => ({
       ...vm(name, on, to, size(100, 100, 1)),
@@ -155,14 +155,14 @@ describe('a broken rule is found', () => {
     expect(rulesOf(cluster, [web('x', A, B), web('y', B, A)])).toEqual([])
   })
 
-  it('a wrong free column, and anything else that changed', () => {
+  it('a wrong free-memory column or changed cluster tags', () => {
     expect(
       rulesOf(start, [old], { nodes: start.nodes.map((node) => ({ ...node, freeMemMib: 1 })) }),
     ).toContain('column')
     expect(rulesOf(start, [old], { tags: ['new'] })).toEqual(['cluster'])
   })
 
-  it('exclusive spindles run out', () => {
+  it('exhausted exclusive spindles', () => {
     const exclusive: GanetiCluster = {
       ...EMPTY,
       nodes: nodes.map((node) => ({ ...node, exclusiveStorage: true, freeSpindles: 3 })),

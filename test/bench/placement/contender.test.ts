@@ -10,7 +10,7 @@ import { gibToReach, scoreAt, trajectory } from './rebalancing.ts'
 import { toJson } from './report.ts'
 import { copiedGibOf, type Step, statesOf, swapsOf } from './steps.ts'
 
-describe("Ganeti's choice in this process", () => {
+describe("the reimplementation of Ganeti's allocator", () => {
   /** Counts and scores of hspace 3.0.2 for the same files. */
   const filled: readonly [string, () => GanetiCluster, number, string][] = [
     ['hetero 20', () => generators.hetero(20, 1), 271, '80.56516083'],
@@ -59,7 +59,7 @@ describe('steps of a rebalancing', () => {
     { instance: one!.name, moves: [`r:${other.name}`, 'f'] },
   ]
 
-  it('give the cluster after each move', () => {
+  it('yield the cluster state after each move', () => {
     const nodes = statesOf(cluster, steps).map((states) =>
       states.map(({ instances }) => [instances[0]!.primary, instances[0]!.secondary]),
     )
@@ -79,7 +79,7 @@ describe('steps of a rebalancing', () => {
     expect(swapsOf(steps)).toBe(2)
   })
 
-  it('are compared by score for what was copied', () => {
+  it('are compared by the score reached for the amount of data copied', () => {
     const points = trajectory(cluster, steps)
     expect(points.map(({ copiedGib }) => copiedGib)).toEqual([0, 0, one!.diskMib / 1024])
     expect(points[0]!.score).toBe(ganetiScore(cluster))
@@ -104,7 +104,7 @@ describe('steps of a rebalancing', () => {
   })
 })
 
-it('the result file has null for what was not run', () => {
+it('the result file has null for measurements that were not run', () => {
   const row = { task: 'capacity', case: 'x', goals: [], notes: ['why'] }
   expect(toJson({ ...row, ours: { placed: 3, score: 1.5 }, peer: {}, bound: 4 })).toEqual({
     case: 'x',

@@ -19,7 +19,7 @@ const PRINTED: readonly [string, () => GanetiCluster, string][] = [
   ['extreme shapes', () => generators.extremes(20, 1), '12.47759538'],
 ]
 
-describe('the score is what Ganeti prints', () => {
+describe('the score equals the one that Ganeti prints', () => {
   it.each(PRINTED)('%s', (_, make, printed) => {
     expect(ganetiScore(make()).toFixed(8)).toBe(printed)
   })
@@ -35,7 +35,7 @@ describe('the score is what Ganeti prints', () => {
     ['uses its disks seven times as much', { spindleUse: 7 }, '17.79591964'],
   ]
 
-  // The columns of the nodes stay as they are, so what is missing is memory nobody accounts for.
+  // The node columns are unchanged, so any difference counts as unaccounted memory.
   it.each(odd)('when one instance %s', (_, changes, printed) => {
     const cluster = generators.hetero(20, 1)
     const instances = cluster.instances.with(0, { ...cluster.instances[0]!, ...changes })
@@ -54,7 +54,7 @@ describe('the score is what Ganeti prints', () => {
   })
 })
 
-it('a cluster without nodes has none', () => {
+it('a cluster without nodes scores 0', () => {
   const empty = { ...generators.hetero(20, 1), nodes: [], instances: [] }
   expect(ganetiScore(withInstances(empty, []))).toBe(0)
 })

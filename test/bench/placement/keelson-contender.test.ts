@@ -42,14 +42,14 @@ describe.each(CLUSTERS)('the engine keeps the rules of Ganeti: %s', (_, make) =>
   const start = make()
   const wanted = standardRequest(start)
 
-  it('when it fills', async () => {
+  it('when it fills the cluster', async () => {
     const pairs = keelsonContender.fill(start, wanted)
     const verdict = checkResult(start, withNew(start, wanted, pairs))
     expect(verdict.violations).toEqual([])
     expect(pairs.length).toBeLessThanOrEqual((await upperBound(start, wanted)).count)
   })
 
-  it('when it decides one by one, and together', () => {
+  it('when it places instances one by one or as a batch', () => {
     const sequence = generators.flavours(7, 200)
     const placer = keelsonContender.place(start)
     const online = sequence.map((one) => placer.allocate(one))

@@ -62,7 +62,7 @@ function rescueSteps(cluster: GanetiCluster): Step[] {
   return steps
 }
 
-/** The survivor runs it, its mirror is made anew, and then they may swap. */
+/** Fails over to the surviving node, rebuilds the mirror, and swaps the roles if needed. */
 function movesBetween(before: GanetiInstance, after: GanetiInstance, dead: string): Move[] {
   const survivor = before.primary === dead ? before.secondary : before.primary
   const first: Move[] = before.primary === dead ? ['f'] : []

@@ -55,7 +55,7 @@ export function createLedger(cluster: GanetiCluster): Ledger {
 
   for (const [index, one] of nodes.entries()) {
     const { totalMemMib, nodeMemMib, freeMemMib } = one.node
-    // More free than the books say does not count; less free is memory nobody can account for.
+    // Use the lower of the computed and the reported free memory. A shortfall is unaccounted use.
     one.freeMemMib = Math.min(totalMemMib - nodeMemMib - memMib[index]!, freeMemMib)
   }
 

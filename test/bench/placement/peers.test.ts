@@ -5,8 +5,8 @@ import { dense } from './generators.ts'
 import { hailJson, parseHailJson } from './hail-request.ts'
 import { parseFacts, parseHail, parseHbal, parseHinfo } from './peers.ts'
 
-describe('what the programs print is read', () => {
-  it('hspace: facts by name', () => {
+describe("parsing the output of Ganeti's htools", () => {
+  it('hspace: values by key', () => {
     const facts = parseFacts('HTS_INI_SCORE=17.8\nHTS_ALLOC_INSTANCES=271\nHTS_TSPEC=\nHTS_OK=1\n')
     expect(Object.fromEntries(facts)).toEqual({
       INI_SCORE: '17.8',
@@ -46,7 +46,7 @@ describe('what the programs print is read', () => {
     expect(() => parseHinfo('Error: failed to load data\n')).toThrow('failed to load data')
   })
 
-  it('hail: the answer, and what is none', () => {
+  it('hail: a JSON answer, and an error for other output', () => {
     const answer = '{"success":true,"info":"Request successful","result":["n1","n2"]}\n'
     expect(parseHail(answer)).toEqual({
       success: true,

@@ -123,7 +123,7 @@ function knownNote({ copiedGib, score }: Point): string {
   return `hbal's whole run ends at ${score} after ${copiedGib} GiB, known from before`
 }
 
-/** Where hbal ends; undefined when it was stopped before and nobody knows. */
+/** The final result of hbal, or undefined if it was stopped early. */
 function endOf(
   peer: { readonly whole: boolean } | string | undefined,
   points: readonly Point[],

@@ -11,8 +11,8 @@ const row = (task: string, more: Partial<Row>): Row => ({
   ...more,
 })
 
-describe('the cases of files', () => {
-  it('are one per file: counts of filling, moves and scores of rebalancing', () => {
+describe('the report cases for cluster files', () => {
+  it('are one per file, with fill counts and rebalancing moves and scores', () => {
     const filled = row('capacity', { ours: { placed: 9, score: 1 }, peer: { placed: 8, score: 2 } })
     const balanced = row('rebalance', {
       ours: { score: 0.5, moves: 3, copiedGib: 10 },
@@ -36,7 +36,7 @@ describe('the cases of files', () => {
     ])
   })
 
-  it('keep the scores of filling where there was nothing to rebalance', () => {
+  it('keep the fill scores if there was nothing to rebalance', () => {
     const filled = row('capacity', { ours: { placed: 9, score: 1 }, peer: { placed: 8, score: 2 } })
     const [one] = byFile([filled, row('rebalance', {})].map(toJson))
     expect(one).toMatchObject({ score: 1, peerScore: 2, moves: null })

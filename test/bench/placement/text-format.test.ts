@@ -18,8 +18,8 @@ function file(changes: Partial<Record<'group' | 'node' | 'instance' | 'tags' | '
   )
 }
 
-describe('a file', () => {
-  it('comes back as it was', () => {
+describe('an htools cluster file', () => {
+  it('is unchanged after parsing and writing', () => {
     for (const text of [file({}), file({ tags: 'htools:iextags:a\nhtools:nlocation:b' })]) {
       expect(formatCluster(parseCluster(text))).toBe(text)
     }
@@ -55,7 +55,7 @@ describe('a file', () => {
     expect(policies[0]!.std.spindleUse).toBe(1)
   })
 
-  it('says offline for a node marked so, and for one that did not answer', () => {
+  it('has a node as offline if it is marked so or did not answer', () => {
     for (const node of [NODE.replace('|M|', '|Y|'), NODE.replace('1000', '?')]) {
       expect(parseCluster(file({ node })).nodes[0]!.role).toBe('offline')
     }
@@ -86,7 +86,7 @@ describe('a malformed file is refused with its line', () => {
     ['one node for both', file({ instance: INSTANCE.replace('n2', 'n1') }), 'line 6: instance vm'],
     ['an unknown status', file({ instance: INSTANCE.replace('running', 'up') }), 'line 6: status'],
     ['an unknown template', file({ instance: INSTANCE.replace('drbd', 'zip') }), 'line 6: disk t'],
-    ['a policy of nobody', file({ policy: `x${POLICY}` }), 'line 9: the policy belongs to'],
+    ['a policy of no group', file({ policy: `x${POLICY}` }), 'line 9: the policy belongs to'],
     [
       'a bound without its pair',
       file({ policy: `|${SPEC}|${SPEC}|drbd|4|32` }),
@@ -100,13 +100,13 @@ describe('a malformed file is refused with its line', () => {
   })
 })
 
-describe('what a file asks for', () => {
-  it('is the standard instance of the cluster', () => {
+describe('the standard request of a cluster file', () => {
+  it("has the size of the cluster's standard instance", () => {
     const cluster = parseCluster(file({}))
     expect(standardRequest(cluster)).toEqual({ memMib: 128, vcpus: 1, diskMib: 1024 })
   })
 
-  it('is not taken by a closed group, nor outside the bounds of its policy', () => {
+  it("is refused by an unallocable group, and outside the policy's bounds", () => {
     const std = { memMib: 128, vcpus: 1, diskMib: 1024 }
     const open = parseCluster(file({}))
     const closed = parseCluster(file({ group: 'default|u-1|unallocable||' }))
@@ -116,7 +116,7 @@ describe('what a file asks for', () => {
   })
 })
 
-describe('made clusters', () => {
+describe('generated clusters', () => {
   /** As other measurements of Ganeti make them, so that figures can be compared. */
   const known: readonly [string, () => ReturnType<typeof generators.hetero>, string][] = [
     ['hetero 20', () => generators.hetero(20, 1), '01b657c88e86742456defc4ef5d08da3'],
@@ -127,7 +127,7 @@ describe('made clusters', () => {
     ['homogeneous', () => generators.homogeneous('mem', 80), 'f14fe1117173407d0a3eba0e272c920e'],
   ]
 
-  it.each(known)('%s is byte for byte the known one', (_, make, md5) => {
+  it.each(known)('%s has its recorded checksum', (_, make, md5) => {
     expect(createHash('md5').update(formatCluster(make())).digest('hex')).toBe(md5)
   })
 
@@ -144,7 +144,7 @@ describe('made clusters', () => {
     expect(make().instances.length).toBeGreaterThan(20)
   })
 
-  it('draw the numbers of mulberry32', () => {
+  it('use the random sequence of mulberry32', () => {
     const draw = generators.mulberry32(1)
     expect(Array.from({ length: 3 }, () => Math.floor(draw() * 2 ** 32))).toEqual([
       2693262067, 11749833, 2265367787,

@@ -20,7 +20,7 @@ export interface Sessions {
   stillMs(): number
   /** Why sessions have ended, one for each process in which any has. */
   lastEnds(): readonly string[]
-  /** Resolves when all are connected anew, to how long that took. */
+  /** Resolves to the elapsed time once all nodes have reconnected. */
   connected(): Promise<number>
   stop(): void
 }

@@ -17,7 +17,7 @@ import { hostName, largeCluster } from './state.ts'
 const HOSTS = 10_000
 const ROUNDS = 5
 const PAUSE_MS = 100
-/** Nobody dials it. */
+/** Placeholder credentials: no client connects to this cluster. */
 const FOUNDERS = {
   clusterId: 'bench',
   authority: { certificatePem: '', privateKeyPem: '' },
@@ -34,18 +34,18 @@ export async function benchJoining(note: Note): Promise<void> {
   }
 
   const model = fleetView(state).nodes[0]!
-  const [keptMs, anewMs]: [number[], number[]] = [[], []]
+  const [incrementalMs, rebuildMs]: [number[], number[]] = [[], []]
   for (let round = 0; round < ROUNDS; round++) {
     const name = `a-${round}`
     write({ kind: 'node', id: name, value: { ...model, meta: { ...model.meta, name } } })
-    keptMs.push(await timed(() => fleetView(state)))
-    anewMs.push(await timed(() => createFleetView(state)))
+    incrementalMs.push(await timed(() => fleetView(state)))
+    rebuildMs.push(await timed(() => createFleetView(state)))
   }
 
   note({
     name: 'placement takes in a host beside 10,000, and reads all records anew',
-    value: median(keptMs),
-    peer: median(anewMs),
+    value: median(incrementalMs),
+    peer: median(rebuildMs),
     unit: 'ms',
     better: 'lower',
   })

@@ -4,7 +4,7 @@ import { replicationDriverConformance } from '../../../agent/src/storage/drbd/co
 import { createLabHarness } from '../drbd/harness.ts'
 import { type Lab, startLab } from '../index.ts'
 
-describe('on hosts with their own kernels', () => {
+describe('on nodes with their own kernels', () => {
   let lab: Lab
   beforeAll(async () => {
     lab = await startLab({ name: 'drbd', hosts: 2 })

@@ -48,7 +48,7 @@ const TWINS: readonly DiskSpec[] = ['twin1', 'twin2'].map((name) => ({
   identity: { serial: name.toUpperCase(), wwn: 0x5000c500aa000000 },
 }))
 
-describe('a bare host', () => {
+describe('a freshly installed server', () => {
   let lab: Lab
   let cluster: LabCluster
   let host: LabHost
@@ -103,7 +103,7 @@ describe('a bare host', () => {
     await lab?.[Symbol.asyncDispose]()
   })
 
-  it('is looked at without being touched', async () => {
+  it('is checked but not changed by a dry run', async () => {
     const { code, stdout, stderr } = await enroll('--dry-run')
     expect([code, stderr]).toEqual([0, ''])
     expect(stdout).toMatch(/agent +ok +none yet/)
@@ -111,7 +111,7 @@ describe('a bare host', () => {
     expect(await host.ok('ls /opt /etc/keelson 2>/dev/null || true')).not.toContain('keelson')
   })
 
-  it('becomes a member, and is what its profile says', async () => {
+  it('enrolls as a node, and conforms to its hardware profile', async () => {
     const label = ['--label', 'topology.kubernetes.io/rack=a']
     const { code, stdout, stderr } = await enroll('--profile', 'lab-r660', ...label)
     expect([code, stderr]).toEqual([0, expect.stringContaining('conforms to profile lab-r660')])
@@ -123,7 +123,7 @@ describe('a bare host', () => {
       .toMatch(/Conformant +True/)
   })
 
-  it('reports what kind of server it is', async () => {
+  it('reports its hardware inventory', async () => {
     const { hardware } = await cluster.ask('node', 'hardware', 'n1')
     const section = (name: string) =>
       hardware.sections.find((each: { meta: { name: string } }) => each.meta.name === name)
@@ -143,13 +143,13 @@ describe('a bare host', () => {
       .toMatch(/IPMI/i)
   })
 
-  it('knows the ports at the other end of its cables, and tells when they are swapped', async () => {
+  it('reports the switch ports that it is cabled to, and notices swapped cables', async () => {
     await cabled(['Ethernet1', 'Ethernet2'], /Ethernet1[\s\S]*Ethernet2/)
     await cabled(['Ethernet2', 'Ethernet1'], /Ethernet2[\s\S]*Ethernet1/)
     expect(await changes()).toMatch(/Ethernet1.*→.*Ethernet2/)
   })
 
-  it('is left as it is when it is enrolled again', async () => {
+  it('is unchanged by a repeated enrollment', async () => {
     const before = await pid()
     const { code, stderr } = await enroll()
     expect([code, stderr]).toEqual([0, expect.stringContaining('nothing to do')])
@@ -206,9 +206,9 @@ describe('a bare host', () => {
     expect(await host.ok(`sha256sum ${AGENT}`)).toBe(digest)
   })
 
-  it('gets nothing new on a disk that is pulled, within 20 seconds', async () => {
+  it('refuses new volumes in a pool within 20 seconds after its disk is pulled', async () => {
     const serial = 'S5G0NE0R400001'
-    // An agent that began anew looks into disks when it finds the time.
+    // A restarted agent probes the disks in the background.
     await cluster.untilDisksAreKnown('n1')
     await cluster.ask(
       'pool',
@@ -237,7 +237,7 @@ describe('a bare host', () => {
     await cluster.ask('pool', 'delete', 'n1/fast', '--lost')
   })
 
-  it('has a disk replaced, and the pool of the old one on the new', async () => {
+  it('has its pool on the new disk after a disk replacement', async () => {
     const [old, fresh] = ['OLD0001', 'NEW0001'].map(
       (serial): DiskSpec => ({
         name: serial.toLowerCase(),
@@ -274,7 +274,7 @@ describe('a bare host', () => {
     expect([code, stdout]).toEqual([0, expect.stringMatching(/^bulk +n1 +LVM_THIN +Ready/m)])
   })
 
-  it('has a used disk erased and taken into the pool, which grows by it', async () => {
+  it('grows a pool by wiping and adding a used disk', async () => {
     const serial = 'S64HNE0R500123'
 
     const sizeOf = async () => {
@@ -296,14 +296,14 @@ describe('a bare host', () => {
     await expect.poll(sizeOf).toBeGreaterThan(before * 1.5)
   })
 
-  it('is told from its twin when two disks have one world-wide id', async () => {
+  it('reports two disks with the same WWID', async () => {
     for (const disk of TWINS) await host.plugDisk(disk)
     await expect
       .poll(async () => (await cluster.run('node', 'hardware', 'n1', '--section', 'disks')).stdout)
       .toMatch(/wwid: .*is also on/)
   })
 
-  it('comes back with less memory, which is told, and gets nothing new', async () => {
+  it('is reported and blocked for placement after it reboots with less memory', async () => {
     host.setMemory(R660_MEMORY_MIB / 2)
     await host.reboot()
     await expect.poll(changes).toMatch(/memory.*2 GiB.*→.*1 GiB/)
@@ -312,7 +312,7 @@ describe('a bare host', () => {
       .toMatch(/Conformant +False.*Blocked/)
   })
 
-  it('does not leave with volumes, and leaves nothing behind', async () => {
+  it('cannot be unenrolled while it has volumes, and keeps no Keelson files afterwards', async () => {
     const refused = await cluster.run('node', 'unenroll', 'n1', ...login)
     expect([refused.code, refused.stderr]).toEqual([
       6,

@@ -52,13 +52,13 @@ async function probed(): Promise<string[]> {
   return names.split('\n').filter(Boolean)
 }
 
-it('does not activate what guests have written', async () => {
+it('does not activate LVM or RAID that guests have created inside volumes', async () => {
   expect(await probed()).toEqual([])
   expect(await n1.ok(ACTIVATED)).toBe('')
   expect(await n1.ok('zfs list -H -t volume -o volmode')).toBe('dev\ndev')
 })
 
-it('does not activate it after a reboot, before or after the agent starts', async () => {
+it('activates no guest LVM or RAID after a reboot, before or after the agent starts', async () => {
   // As in a pool that was created without the setting.
   await n1.ok('zfs inherit volmode tank/keelson')
   await n1.reboot()

@@ -19,7 +19,7 @@ resource r0 {
 
 const SUM = 'dd if=/dev/drbd1000 bs=1M count=8 iflag=direct status=none | sha256sum'
 
-describe('three hosts', () => {
+describe('three lab nodes', () => {
   let lab: Lab
   let n1: LabHost
   let n2: LabHost

@@ -43,16 +43,16 @@ function withPool(kind: 'LVM' | 'LVM_THIN', origin: 'made' | 'adopted'): void {
 
 const groups = () => h.run('vgs', '--noheadings', '-o', 'name')
 
-describe('a volume group made of disks', () => {
+describe('a volume group created from disks', () => {
   withPool('LVM', 'made')
 
-  it('goes with its pool and leaves the disks free', async () => {
+  it('is removed with its pool, which frees the disks', async () => {
     await driver.preparePool(pool)
     await driver.removePool(pool)
     expect(await groups()).not.toContain(h.group)
     expect(await h.areDisksFree()).toBe(true)
   })
-  it('is not made of a disk that holds something, unless that may go', async () => {
+  it('is created on a non-empty disk only with wipe', async () => {
     await h.run('mkfs.ext4', '-q', h.disks[1] ?? '')
     const refused = await expectError(driver.preparePool(pool), { code: 'FAILED_PRECONDITION' })
     expect(refused.message).toBe(`disk ${h.disks[1]} is not empty: it has ext4 at offset 1080`)
@@ -66,14 +66,14 @@ describe('a volume group made of disks', () => {
     const refused = await expectError(driver.preparePool(other), { code: 'FAILED_PRECONDITION' })
     expect(refused.details).toContain(`volume group ${h.group} is a pool of Keelson`)
   })
-  itInFull('is not taken for another that is there already', async () => {
+  itInFull('is refused if another of that name already exists', async () => {
     await driver.preparePool(pool)
     const message = `volume group ${h.group} already exists`
     await h.run('vgchange', '--deltag', 'keelson.pool=pool-a', h.group)
     const other = { ...pool, uid: 'pool-b' }
     await expectError(driver.preparePool(other), { code: 'FAILED_PRECONDITION', message })
   })
-  itInFull('is refused when two have its name', async () => {
+  itInFull('is refused if two volume groups have its name', async () => {
     await driver.preparePool(pool)
     const [ours = '', theirs = ''] = h.disks
     await h.run('vgreduce', h.group, theirs)
@@ -85,7 +85,7 @@ describe('a volume group made of disks', () => {
     await expectError(driver.listPool(pool), { code: 'FAILED_PRECONDITION', message })
     await h.run('vgremove', '--config', filter, h.group)
   })
-  itInFull('works on without a disk, and says so', async () => {
+  itInFull('keeps working with a missing disk, and reports it', async () => {
     await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, DATA)
     await h.write(volume, 0, TEXT)
@@ -101,10 +101,10 @@ describe('a volume group made of disks', () => {
   })
 })
 
-describe('a volume that owns its space', () => {
+describe('a thick volume', () => {
   withPool('LVM', 'made')
 
-  it('never shows what was on the disks, neither new nor grown', async () => {
+  it('never exposes old disk contents, when new or after growing', async () => {
     await driver.preparePool(pool)
     const all = `${h.group}/all`
     await h.run('lvcreate', '--yes', '-l', '100%FREE', '-n', 'all', h.group)
@@ -123,7 +123,7 @@ describe('a volume that owns its space', () => {
     expect(await h.run('cmp', '-n', '16M', next.devicePath, '/dev/zero')).toBe('')
     expect(await h.names()).toEqual([`volume.${DATA.uid}`, `volume.${OTHER.uid}`])
   })
-  itInFull('is copied as it was at one moment while it is written', async () => {
+  itInFull('is copied at a single point in time while it is being written', async () => {
     await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, { ...DATA, sizeBytes: 64 * MIB })
     await h.write(volume, 60 * MIB, TEXT)
@@ -152,10 +152,10 @@ describe('a volume that owns its space', () => {
   })
 })
 
-describe('a volume below a replicated device', () => {
+describe('the backing volume of a replicated device', () => {
   withPool('LVM_THIN', 'adopted')
 
-  it('has no path for consumers, and gets one when it is replicated no more', async () => {
+  it('has no path for consumers until it is no longer replicated', async () => {
     await driver.preparePool(pool)
     const plain = await driver.ensureVolume(pool, DATA)
     const backing = await driver.ensureVolume(pool, { ...DATA, backing: true })
@@ -173,7 +173,7 @@ describe('a volume below a replicated device', () => {
 describeInFull('a thin pool', () => {
   withPool('LVM_THIN', 'made')
 
-  it('fails writes when it is full, warns before, and works again with more room', async () => {
+  it('warns before it is full, fails writes when full, and recovers with more space', async () => {
     const { warnings } = await driver.preparePool(pool)
     expect(warnings.filter((text) => text.includes('thin pool'))).toEqual([])
 
@@ -197,7 +197,7 @@ describeInFull('a thin pool', () => {
 describeInFull('a pool that gets one more disk', () => {
   withPool('LVM_THIN', 'made')
 
-  it('grows by it, metadata included, also after crashes, and gives it back', async () => {
+  it('grows its data and metadata space despite crashes, and frees the disk on removal', async () => {
     const before = await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, DATA)
     await h.write(volume, 0, TEXT)
@@ -229,10 +229,10 @@ describeInFull('a pool that gets one more disk', () => {
   })
 })
 
-describeInFull('many volumes at once', () => {
+describeInFull('volumes created concurrently', () => {
   withPool('LVM_THIN', 'made')
 
-  it('take one command each, and few readings', async () => {
+  it('need one lvcreate each, and at most two other commands in total', async () => {
     await driver.preparePool(pool)
     await h.toolsRun()
 
@@ -258,7 +258,7 @@ for (const kind of ['LVM', 'LVM_THIN'] as const) {
 function testCrashes(kind: 'LVM' | 'LVM_THIN'): void {
   withPool(kind, 'made')
 
-  it('is made up for by the next call', async () => {
+  it('is recovered from by repeating the call', async () => {
     const larger = { ...DATA, sizeBytes: 24 * MIB }
     const life: ((driver: StorageDriver) => Promise<unknown>)[] = [
       (driver) => driver.preparePool(pool),
@@ -296,10 +296,10 @@ const OTHER_FROM_SNAP = { uid: OTHER.uid, name: OTHER.name, sourceSnapshotUid: S
 describe('a mounted volume', () => {
   withPool('LVM_THIN', 'adopted')
 
-  it('is kept with its files in a snapshot', () => expectFilesInSnapshot(h.run, driver, pool))
+  it('has its files in a snapshot', () => expectFilesInSnapshot(h.run, driver, pool))
 })
 
-describeInFull('the suite of all drivers', () => {
+describeInFull('the driver conformance suite', () => {
   storageDriverConformance('LVM_THIN in a thin pool that is there', 'LVM_THIN', () =>
     harnesses.lvm('LVM_THIN', 'adopted'),
   )

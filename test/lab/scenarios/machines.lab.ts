@@ -15,7 +15,7 @@ const ROUNDS = Number(process.env.FAULTS ?? 50)
 const rng = seededRng(Number(process.env.SEED ?? 1))
 const LONG = { timeout: 400_000, interval: 1_000 }
 
-describe('a guest on two hosts with DRBD', () => {
+describe('a VM on a two-node cluster with DRBD', () => {
   const started = new AsyncDisposableStack()
   let lab: Lab
   let cluster: LabCluster
@@ -114,7 +114,7 @@ describe('a guest on two hosts with DRBD', () => {
 
   const chosen = Array.from({ length: ROUNDS }, shuffled).flat().slice(0, ROUNDS)
 
-  it('moves while it runs', async () => {
+  it('live-migrates to the other node', async () => {
     for (let round = 0; round < 2; round++) {
       const [, to] = await settled()
       const before = await untilPhase(ask, 'web', 'RUNNING')
@@ -128,7 +128,7 @@ describe('a guest on two hosts with DRBD', () => {
   })
 
   it.each(chosen.map(([, name]) => [name, Math.floor(rng.next() * 100)] as const))(
-    'is on one host after %s at %i percent of a move',
+    'runs on one node after %s at %i percent of a migration',
     async (name, percent) => {
       const [from, to] = await settled()
       const { operation } = await ask(`vm move web --to ${to.name} --no-wait`)

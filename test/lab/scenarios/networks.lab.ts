@@ -19,7 +19,7 @@ const START_HOST = `
   [ -e /dev/kvm ] || mknod /dev/kvm c 10 232
   /usr/share/openvswitch/scripts/ovs-ctl --system-id=random start`
 
-describe('machines of two tenants with the same addresses', () => {
+describe('VMs of two tenants with the same addresses', () => {
   const started = new AsyncDisposableStack()
   let lab: Lab
   let cluster: LabCluster
@@ -75,7 +75,7 @@ describe('machines of two tenants with the same addresses', () => {
   }, 1_800_000)
   afterAll(() => started.disposeAsync())
 
-  it('reach each other between hosts, by the datapath of the kernel', async () => {
+  it('reach each other across nodes through the kernel datapath', async () => {
     await expect.poll(() => ask(n1, 'web', addressOf('db')), PATIENCE).toBe('db on n2')
     await expect.poll(() => ask(n2, 'db', addressOf('web')), PATIENCE).toBe('web on n1')
     expect(await n1.ok('ovs-vsctl get bridge br-keelson datapath_type')).toMatch(/^"?system"?$/)
@@ -88,13 +88,13 @@ describe('machines of two tenants with the same addresses', () => {
     expect((await cluster.run('network', 'trace', 'web', 'db', '--port', 'tcp:80')).code).toBe(0)
   })
 
-  it('do not reach those of the other tenant', async () => {
+  it("cannot reach the other tenant's VMs", async () => {
     expect(await ask(n1, 'spy', addressOf('web'))).toBe('')
     const { code, stderr } = await cluster.run('network', 'trace', 'spy', 'web')
     expect([code, stderr]).toEqual([6, expect.stringContaining('do not reach')])
   })
 
-  it('are reached where they were moved to', async () => {
+  it('are reachable on the new node after a move', async () => {
     for (const [from, to] of [
       [n2, n1],
       [n1, n2],
@@ -109,7 +109,7 @@ describe('machines of two tenants with the same addresses', () => {
     }
   })
 
-  it('are reached at once where they run on, while they move', async () => {
+  it('are reachable on the target as soon as a live migration switches over', async () => {
     const { authority, server, token } = await access(cluster.config)
     const client = connect(server, authority, token)
 
@@ -157,7 +157,7 @@ describe('machines of two tenants with the same addresses', () => {
     client.close()
   })
 
-  it('are reached after a power cut while no coordinator runs', async () => {
+  it('are reachable after a power cut while no coordinator runs', async () => {
     await cluster.coordinator.stop()
     await n2.powerCut()
     expect(await ask(n1, 'web', addressOf('db'))).toBe('')

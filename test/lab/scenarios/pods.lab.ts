@@ -70,7 +70,7 @@ describe('a database on a replicated volume', () => {
     expect(confirmed.filter((row) => !kept.has(row))).toEqual([])
   }
 
-  it('gets it on the host where it runs', async () => {
+  it('gets the volume on the node where its pod runs', async () => {
     await kubernetes.apply(DATABASE)
     await untilItWrites()
     expect(await user.ok(`findmnt -no SOURCE,FSTYPE ${POD_VOLUMES}`)).toMatch(
@@ -78,13 +78,13 @@ describe('a database on a replicated volume', () => {
     )
   })
 
-  it('has more room while it writes', async () => {
+  it('has its volume expanded while it writes', async () => {
     const resources = { requests: { storage: '512Mi' } }
     await kubernetes.ask('PATCH', CLAIM, { spec: { resources } })
     await user.waitFor(`test $(df -m --output=size ${POD_VOLUMES} | tail -n 1) -gt 400`)
   })
 
-  it('takes its rows to another host, although the agent died after it had mounted them', async () => {
+  it('keeps its rows on another node, although the agent died after mounting the volume', async () => {
     await cluster.stopAgent(user.name, 'KILL')
     await cluster.startAgent(user.name)
     await kubernetes.kubectl('cordon', user.name)
@@ -97,7 +97,7 @@ describe('a database on a replicated volume', () => {
     await kubernetes.kubectl('uncordon', left.name)
   })
 
-  it('waits when its host loses power, until somebody says that the host is off', async () => {
+  it('waits after its node loses power, until the node is confirmed off', async () => {
     const lost = user
     await lost.powerCut()
 
@@ -112,7 +112,7 @@ describe('a database on a replicated volume', () => {
     await expectEveryRow()
   })
 
-  it('writes nowhere else when all hosts come back before their agents', async () => {
+  it("writes nothing to the node's own disk when the kubelet starts before the agents", async () => {
     await Promise.all(lab.hosts.map((host) => host.powerCut()))
     await Promise.all(lab.hosts.map((host) => host.boot()))
     await startKubelet(user, kubernetes)
@@ -121,7 +121,7 @@ describe('a database on a replicated volume', () => {
     await untilItWrites(user)
     await expectEveryRow()
 
-    // What lies below the mounts, on the host's own disk.
+    // The bind mount reveals any files beneath the mount points, on the node's own disk.
     expect(await user.ok(`mount --bind / /mnt && find /mnt${POD_VOLUMES} -mindepth 1`)).toBe('')
   })
 })

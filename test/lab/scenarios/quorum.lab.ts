@@ -34,7 +34,7 @@ const untilNoQuorum = (volume: string, node: string) =>
 describe('three replicas', () => {
   let sum: string
 
-  it('begin as equal, and one of them is used', async () => {
+  it('start in sync, and accept a write on one node', async () => {
     await keelson('volume create data --size 256MiB --replicas 3 --pool fast')
     const volume = await cluster.untilVolume('data', isEqual)
     expect(volume.status.replicas).toHaveLength(3)
@@ -42,14 +42,14 @@ describe('three replicas', () => {
     sum = await write(host('n1'), 'data', 'first')
   })
 
-  it('are written on while one host has no power', async () => {
+  it('accept writes while one node has no power', async () => {
     await storage.whilePoweredOff('n3', async () => {
       sum = await write(host('n1'), 'data', 'two of three')
     })
     await cluster.untilVolume('data', isEqual)
   })
 
-  it('are not written by a host that sees neither of the others, until it does', async () => {
+  it('accept no writes from a partitioned node until it reconnects', async () => {
     lab.cut('n1', 'n2')
     lab.cut('n1', 'n3')
     await host('n1').waitFor('drbdsetup status data --verbose | grep -q quorum:no')
@@ -68,7 +68,7 @@ describe('three replicas', () => {
     await cluster.untilVolume('data', isEqual)
   })
 
-  it('are used elsewhere with all data when the host that used them has no power', async () => {
+  it('serve all data on another node after the primary loses power', async () => {
     // Its last report says that it lost its peers, which must not make their data count as old.
     isolate(lab, 'n1')
     await untilNoQuorum('data', 'n1')
@@ -158,8 +158,8 @@ describe('a mounted volume with a writer', () => {
   })
 })
 
-describe('two replicas and a witness', () => {
-  it('go on with one of them', async () => {
+describe('two replicas and a tiebreaker', () => {
+  it('keep working with only one of the replicas', async () => {
     await keelson('volume create pair --size 32MiB --class pair')
     const volume = await cluster.untilVolume('pair', isEqual)
     expect(volume.status.replicas).toHaveLength(3)

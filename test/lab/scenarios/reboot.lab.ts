@@ -12,7 +12,7 @@ import { type LabHost, startLab } from '../index.ts'
 /** Two hosts join and reboot: on a busy machine that is more than other scenarios take. */
 const TIMEOUT = { timeout: 1_200_000 }
 
-it('hosts reboot one after the other, and their volume is whole again', TIMEOUT, async () => {
+it('a replicated volume is healthy again after a rolling reboot', TIMEOUT, async () => {
   await using lab = await startLab({ name: 'reboot', hosts: 2, image: 'server', openPorts: [22] })
   await using cluster = await startLabCluster(lab, { joining: false })
   const key = join(lab.directory, 'key')

@@ -49,7 +49,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     }
   }
 
-  it('begins as equal on two hosts, without copying anything', async () => {
+  it('starts in sync on two nodes without an initial resync', async () => {
     // Without quorum DRBD 8.4 and 9 behave alike. `quorum.lab.ts` covers the tie-breaker.
     await keelson('volume create data --size 128MiB --replicas 2 --pool fast --no-tie-breaker')
     const { volume } = await keelson('volume show data')
@@ -57,7 +57,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect(diskfulNodes(volume).sort()).toEqual(['n1', 'n2'])
   })
 
-  it('is used on one host at a time', async () => {
+  it('is attached on one node at a time', async () => {
     await keelson('volume attach data --node n1')
     sum = await write(host('n1'), 'data', 'first')
     const second = await cluster.run('volume', 'attach', 'data', '--node', 'n2')
@@ -65,14 +65,14 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect(second.stderr).toContain('is attached on n1')
   })
 
-  it('fails over to the other host with its data', async () => {
+  it('fails over to the other node with its data', async () => {
     await keelson('volume detach data')
     await keelson('volume attach data --node n2')
     expect(await readSum(host('n2'), 'data')).toBe(sum)
     sum = await write(host('n2'), 'data', 'second')
   })
 
-  it('goes on when the link between its hosts is cut, and is equal again afterwards', async () => {
+  it('keeps working while the replication link is cut, and resyncs afterwards', async () => {
     lab.cut('n1', 'n2')
     sum = await write(host('n2'), 'data', 'while cut')
     await cluster.untilVolume('data', connectedTo('n1', false))
@@ -83,7 +83,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect(await readSum(host('n1'), 'data')).toBe(sum)
   })
 
-  it('survives the power cut of the host that uses it', async () => {
+  it('survives a power cut of its primary', async () => {
     sum = await write(host('n1'), 'data', 'before the cut')
     await host('n1').powerCut()
     await cluster.untilNode('n1', 'OFFLINE')
@@ -95,7 +95,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     sum = await write(host('n2'), 'data', 'without n1')
   })
 
-  it('is brought back on a host that boots with no coordinator in sight', async () => {
+  it('is brought up by a node that boots without a coordinator', async () => {
     await cluster.coordinator.stop()
     await host('n1').boot()
     await cluster.startAgent('n1')
@@ -115,7 +115,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await cluster.untilVolume('data', isEqual)
   })
 
-  it('returns to a snapshot, and can be copied from one', async () => {
+  it('can be rolled back to a snapshot, and copied from one', async () => {
     await takeSnapshot('before', 'data')
     const kept = sum
     await write(host('n2'), 'data', 'a mistake')
@@ -134,7 +134,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     await keelson('snapshot delete before')
   })
 
-  itInFull('begins with the data of a volume that had one copy', async () => {
+  itInFull('can be cloned from an unreplicated volume', async () => {
     await keelson('volume create alone --size 64MiB --node n1 --pool fast')
     const written = await write(host('n1'), 'alone', 'one copy')
     await keelson('volume clone alone --to safe --size 96MiB --replicas 2')
@@ -148,7 +148,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     }
   })
 
-  itInFull('is kept with its files in a snapshot while it is mounted', async () => {
+  itInFull('has its files in a snapshot that is taken while it is mounted', async () => {
     await keelson('volume create files --size 64MiB --replicas 2 --pool fast')
     await keelson('volume attach files --node n1')
 
@@ -173,7 +173,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     }
   })
 
-  itInFull('moves to another host, and the old one keeps nothing', async () => {
+  itInFull('moves a replica to another node, and leaves nothing on the old one', async () => {
     await makePool('n3')
     const began = Date.now()
     await keelson('volume move data --from n1 --to n3')
@@ -194,7 +194,7 @@ describe.each(KINDS)('a replicated volume in %s pools', (kind) => {
     expect(allocatedBytes).toBeLessThan(mostBytes)
   })
 
-  itInFull('is compared block by block', async () => {
+  itInFull('has its replicas verified block by block', async () => {
     await keelson('volume verify data')
     const { volume } = await keelson('volume show data')
     const { comparedNodes, finishedAt, outOfSyncBytes = 0 } = volume.status.verification

@@ -104,7 +104,7 @@ export async function unplug(host: LabHost, { virtualMachine: name }: Port): Pro
     ip netns pids ${name} | xargs kill && ip netns del ${name}`)
 }
 
-/** Who answers a machine at an address; "" if nobody does. */
+/** Connects from a stand-in VM to an address. Returns the responder's name, or "" if none. */
 export async function ask(host: LabHost, machine: string, address: string): Promise<string> {
   const { stdout } = await host.sh(`ip netns exec ${machine} perl ${CALL} ${address} 5`)
   return stdout.trim().replace(/^\S+ /, '')

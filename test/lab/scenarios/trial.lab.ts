@@ -11,7 +11,7 @@ const TIMEOUT = { timeout: 1_200_000 }
 const START_SWITCH = '/usr/share/openvswitch/scripts/ovs-ctl --system-id=random start'
 const WAY = 'ip -o route get 10.0.2.2'
 
-it('a host stays reachable over its bridge, after a boot too, or comes back', TIMEOUT, async () => {
+it('a bridged uplink survives a reboot, and a failed trial is rolled back', TIMEOUT, async () => {
   await using lab = await startLab({ name: 'trial', hosts: 1 })
   await using cluster = await startLabCluster(lab)
   const n1 = lab.host('n1')
@@ -33,14 +33,14 @@ it('a host stays reachable over its bridge, after a boot too, or comes back', TI
   await n1.boot()
   await cluster.startAgent('n1')
 
-  // From here on nobody hears the host until its agent has moved everything.
+  // From here on, the node is unreachable until its agent has moved its addresses to the bridge.
   await n1.ok(`(sleep 1; ${START_SWITCH}) </dev/null >/dev/null 2>&1 &`)
   await n1.waitFor(`${WAY} | grep br-host`)
   await cluster.untilNode('n1', 'ONLINE')
   await cluster.ask('bridge', 'rm', 'n1/br-host', '--timeout', '5m')
   expect(await n1.ok(`ip -4 -o address show ${link}; ip route show dev ${link}`)).toBe(before)
 
-  // Somebody pulls the cable of the bridge as soon as it is in.
+  // Take the link down as soon as it joins the bridge.
   await n1.ok(`(
     until ovs-vsctl list-ports br-host | grep ${link}; do sleep 0.1; done
     ip link set ${link} down

@@ -232,7 +232,7 @@ it('needs --force for the last of three replicas, because the others could retur
     expect(refusal?.details.join()).toContain('--force')
   }))
 
-it('does not override quorum on the word of a restored cluster state', () =>
+it('does not override quorum based on a restored cluster state', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, wait, world } = scenario
     const [a, b] = await createPair(scenario)

@@ -19,7 +19,7 @@ async function problemsOf(
   return (await simulateOverlapping(seed, 0, { mix, isSafetyOnly: true })).problems
 }
 
-it.each(Object.entries(LASTING_FAULTS))('shows the truth during %s', async (_, fault) => {
+it.each(Object.entries(LASTING_FAULTS))('status is accurate during %s', async (_, fault) => {
   expect(await problemsOf(2, (run) => outlastDelays(run, fault))).toEqual([])
 })
 

@@ -25,7 +25,7 @@ export function watchStatus(run: Run): void {
     const now = world.clock.now()
     const seen = new Map<string, number>()
 
-    // Each leader has to wait for the agents anew.
+    // Each new leader has to wait for the agents again.
     if (status?.state !== leader) firstSeen.clear()
 
     leader = status?.state

@@ -62,7 +62,7 @@ export function clickHouseTests(tenant: () => Tenant): void {
   describe.skipIf(isSkipped)('with its operator', () => {
     beforeAll(() => install(tenant().node))
 
-    it('serves its users according to their rights', async () => {
+    it('serves its users according to their permissions', async () => {
       await app.apply({
         clickhouseKeeper: { replicas: 1, size: '64Mi' },
         logStorageSize: '64Mi',

@@ -61,7 +61,7 @@ export function postgresTests(tenant: () => Tenant): void {
     }
   })
 
-  it('limits rights to the named database', async () => {
+  it('limits privileges to the named database', async () => {
     await sql(
       'ann',
       'ALTER TABLE items ADD price int; CREATE SCHEMA s; CREATE TABLE s.t AS SELECT 1',
