@@ -79,13 +79,13 @@ async function outcome(...args: Parameters<typeof wait>) {
   return { ...waiting, ...(await waiting.ended) }
 }
 
-describe('waiting until something is ready', () => {
-  it('does not watch what is ready already', async () => {
+describe('waiting until a resource is ready', () => {
+  it('opens no watch if the resource is already ready', async () => {
     const { last, opened } = await outcome('ready', thing('Ready'))
     expect([last?.state, opened]).toEqual(['Ready', []])
   })
 
-  it('watches from the state it knows, and returns the state it waited for', async () => {
+  it('watches from the known version, and returns the ready state', async () => {
     const { last, opened, told } = await outcome('ready', thing('Pending'), [
       step(WATCH_TYPE_MODIFIED, thing('Failed: no space')),
       step(WATCH_TYPE_MODIFIED, thing('Ready', 'another of the name')),
@@ -101,7 +101,7 @@ describe('waiting until something is ready', () => {
     ])
   })
 
-  it('gives up at the timeout with the last state, and says that the work goes on', async () => {
+  it('times out with the last state, and says that the work continues', async () => {
     const { error } = await outcome('ready', thing('Pending'), [
       step(WATCH_TYPE_MODIFIED, thing('Failed: no space')),
     ])
@@ -117,7 +117,7 @@ describe('waiting until something is ready', () => {
     })
   })
 
-  it('outlives a coordinator that restarts, and one that forgot the past', async () => {
+  it('resumes after a coordinator restart, and relists if its version is too old', async () => {
     const { last, opened } = await outcome(
       'ready',
       thing('Pending'),
@@ -129,7 +129,7 @@ describe('waiting until something is ready', () => {
     expect([last?.state, opened]).toEqual(['Ready', [4n, 4n, 0n]])
   })
 
-  it('says so when it was deleted meanwhile', async () => {
+  it('fails if the resource is deleted during the wait', async () => {
     const gone = [step(WATCH_TYPE_DELETED, thing('Pending'))]
     const { error } = await outcome('ready', thing('Pending'), gone)
     expect(error).toMatchObject({
@@ -138,7 +138,7 @@ describe('waiting until something is ready', () => {
     })
   })
 
-  it('stops when the user has seen enough', async () => {
+  it('stops when the user interrupts', async () => {
     const { stop, ended, told, clock } = await wait('ready', thing('Pending'), [])
     await clock.settle()
     stop.abort()
@@ -147,8 +147,8 @@ describe('waiting until something is ready', () => {
   })
 })
 
-describe('waiting until something is gone', () => {
-  it('ends when it is deleted', async () => {
+describe('waiting until a resource is deleted', () => {
+  it('returns when the watch reports the deletion', async () => {
     const { last } = await outcome('gone', thing('Deleting'), [
       step(WATCH_TYPE_MODIFIED, thing('Deleting: n1')),
       step(WATCH_TYPE_DELETED, thing('Deleting: n1')),
@@ -157,7 +157,7 @@ describe('waiting until something is gone', () => {
     expect(last?.state).toBe('Deleting: n1')
   })
 
-  it('ends when a list no longer has it, though it has another of the name', async () => {
+  it('returns when a relist finds the same name with a different UID', async () => {
     const { last, opened } = await outcome(
       'gone',
       thing('Deleting'),
@@ -168,7 +168,7 @@ describe('waiting until something is gone', () => {
     expect([last?.state, opened]).toEqual(['Deleting', [4n, 0n]])
   })
 
-  it('does not take the bookmark of a watch that lists nothing for the end', async () => {
+  it('does not treat a bookmark on a resumed watch as a deletion', async () => {
     const { error } = await outcome('gone', thing('Deleting'), [step(WATCH_TYPE_BOOKMARK)])
     expect(error).toMatchObject({ message: 'thing/t is not gone after 30s' })
   })

@@ -59,7 +59,7 @@ async function complete(...words: string[]): Promise<string[]> {
     .map((line) => line.split('\t')[0]!)
 }
 
-describe('what completion offers', () => {
+describe('shell completion', () => {
   it.each<[string, string[]]>([
     ['v', ['vm-snapshot', 'volume', 'vm', 'version']],
     ['volume re', ['replica', 'resolve']],
@@ -86,11 +86,11 @@ describe('what completion offers', () => {
     ['nonsense x', []],
     ['volume nonsense', []],
     ['volume show data more', []],
-  ])('%s', async (line, expected) => {
+  ])('completes "%s"', async (line, expected) => {
     expect((await complete(...line.split(' '))).sort()).toEqual([...expected].sort())
   })
 
-  it('all nouns and verbs where nothing is typed yet', async () => {
+  it('offers all nouns or verbs for an empty word', async () => {
     expect(await complete('')).toContain('volume')
     expect(await complete('volume', '')).toEqual([
       'list',
@@ -117,18 +117,18 @@ describe('what completion offers', () => {
     ])
   })
 
-  it('names of what is there, for arguments and for flags', async () => {
+  it('offers the names of existing resources for arguments and flags', async () => {
     expect(await complete('volume', 'show', 'da')).toEqual(['data', 'data-2'])
     expect(await complete('snapshot', 'create', 's', '--volume', 'd')).toContain('db')
     expect(await complete('volume', 'create', 'x', '--pool', '')).toEqual(['local'])
   })
 
-  it('files where a file is wanted', async () => {
+  it('offers files where a path is expected', async () => {
     expect(await complete('cluster', 'backup', '')).toEqual([':files'])
     expect(await complete('volume', 'list', '--ca', '/et')).toEqual([':files'])
   })
 
-  it('nothing, without a word, when the cluster is silent, refuses or is not there', async () => {
+  it('offers nothing if the coordinator hangs, refuses the call or is unreachable', async () => {
     const listVolumes = () => {
       giveUp()
       return new Promise<never>(() => undefined)
@@ -142,7 +142,7 @@ describe('what completion offers', () => {
   })
 })
 
-describe('the script for bash', () => {
+describe('the bash completion script', () => {
   const runner = createLocalRunner()
   let directory: string
 
@@ -175,12 +175,12 @@ describe('the script for bash', () => {
     return stdout.trimEnd().split('\n')
   }
 
-  it('hands over the words up to the cursor, spaces and empty ones included', async () => {
+  it('passes the words up to the cursor, including spaces and empty words', async () => {
     expect(await bash('volume', 'a b', '')).toEqual(['volume', 'a b'])
     expect(await bash('volume', 'show', 'da')).toEqual(['volume', 'show', 'da'])
   })
 
-  it('completes files by itself when told so', async () => {
+  it('completes file names itself when the CLI answers ":files"', async () => {
     expect(await bash('files', 'scr')).toEqual(['script'])
     expect(await bash('files', 'nothing-of-the-kind')).toEqual([''])
   })
@@ -193,7 +193,7 @@ describe('completion scripts', () => {
     expect(stdout).toContain('__complete')
   })
 
-  it('an unknown shell is a mistake', async () => {
+  it('an unknown shell is a usage error', async () => {
     const { code, stderr } = await cluster.run('completion tcsh')
     expect([code, stderr]).toEqual([2, expect.stringContaining('bash, zsh, fish')])
   })

@@ -39,8 +39,8 @@ function target(flags: ContextFlags = {}, env: Record<string, string> = {}) {
   return resolveTarget(flags, createTestTerminal({ directory, homeDirectory, env }))
 }
 
-describe('where a context comes from', () => {
-  it('the project here counts before the user’s own', async () => {
+describe('finding the context file', () => {
+  it('prefers the file in the working directory to the file in the home directory', async () => {
     await write('home/.config/keelson/config.yaml', file('home'))
     expect(await target()).toMatchObject({ servers: ['home:1', 'home:2'] })
     await write('.keelson/config.yaml', file('here'))
@@ -54,7 +54,7 @@ describe('where a context comes from', () => {
     })
   })
 
-  it('KEELSON_CONFIG counts alone, even when its file is missing', async () => {
+  it('uses only KEELSON_CONFIG if it is set, even when its file is missing', async () => {
     await write('.keelson/config.yaml', file('here'))
     await write('elsewhere.yaml', file('elsewhere'))
     const env = { KEELSON_CONFIG: 'elsewhere.yaml' }
@@ -65,7 +65,7 @@ describe('where a context comes from', () => {
     })
   })
 
-  it('may have been saved in another encoding', async () => {
+  it('reads a file that was saved in another encoding', async () => {
     const path = join(directory, '.keelson/config.yaml')
     await writeFile(path, Buffer.from(`\uFEFF${file('here')}`, 'utf16le'), { mode: 0o600 })
     expect(await target()).toMatchObject({ token: 'token of here' })
@@ -78,11 +78,11 @@ describe('where a context comes from', () => {
   })
 })
 
-describe('flags count before the environment, and that before the file', () => {
+describe('precedence of connection settings', () => {
   const env = { KEELSON_SERVER: 'env:1', KEELSON_TOKEN: 'token of env' }
   beforeEach(() => write('.keelson/config.yaml', file('here')))
 
-  it('environment', async () => {
+  it('the environment overrides the file', async () => {
     const ca = join(directory, 'ca.pem')
     expect(await target({}, { ...env, KEELSON_CA: ca })).toMatchObject({
       servers: ['env:1'],
@@ -91,7 +91,7 @@ describe('flags count before the environment, and that before the file', () => {
     })
   })
 
-  it('flags', async () => {
+  it('flags override the environment', async () => {
     const flags = { server: 'flag:1, flag:2', token: 'token of the flag', ca: 'ca.pem' }
     expect(await target(flags, env)).toMatchObject({
       servers: ['flag:1', 'flag:2'],
@@ -100,18 +100,18 @@ describe('flags count before the environment, and that before the file', () => {
     })
   })
 
-  it('a token file counts before a token, and loses its line end', async () => {
+  it('a token file overrides a token, and its trailing newline is removed', async () => {
     const flags = { tokenFile: 'token', token: 'x' }
     expect(await target(flags, env)).toMatchObject({ token: 'token of the file' })
   })
 
-  it('a token that was pasted or saved with more around it is the token', async () => {
+  it('extra characters around a pasted or saved token are removed', async () => {
     await write('token', '\uFEFF kut.secret \r\n# made on Monday\r\n')
     expect(await target({ tokenFile: 'token' })).toMatchObject({ token: 'kut.secret' })
     expect(await target({ token: 'kut.secret\n' })).toMatchObject({ token: 'kut.secret' })
   })
 
-  it('what is not given comes from the file all the same', async () => {
+  it('settings that are not overridden come from the file', async () => {
     expect(await target({ server: 'flag:1' })).toMatchObject({
       servers: ['flag:1'],
       token: 'token of here',
@@ -119,14 +119,14 @@ describe('flags count before the environment, and that before the file', () => {
     })
   })
 
-  it('a context may be chosen by name; without a token the caller is nobody', async () => {
+  it('a context can be selected by name, and is anonymous without a token', async () => {
     const chosen = await target({ context: 'other' })
     expect(chosen.servers).toEqual(['other:1'])
     expect(chosen).not.toHaveProperty('token')
   })
 })
 
-describe('what is refused, with what to do about it', () => {
+describe('invalid connection settings', () => {
   it.each<[string, string | undefined, ContextFlags, RegExp]>([
     ['no server', undefined, {}, /no coordinator address/],
     ['no CA', undefined, { server: 'a:1' }, /no CA/],
@@ -142,12 +142,12 @@ describe('what is refused, with what to do about it', () => {
     ['not a record', '- a', {}, /not a context file/],
     ['no list of contexts', 'contexts: 3', {}, /not a context file/],
     [
-      'servers that are not texts',
+      'servers that are not strings',
       'contexts: [{name: default, servers: [1]}]',
       {},
       /not a context/,
     ],
-  ])('%s', async (_, text, flags, message) => {
+  ])('are refused: %s', async (_, text, flags, message) => {
     if (text !== undefined) await write('.keelson/config.yaml', text)
 
     const code = 'INVALID_ARGUMENT'
@@ -157,7 +157,7 @@ describe('what is refused, with what to do about it', () => {
     })
   })
 
-  it('what cannot be understood is not quoted: it may be the token', async () => {
+  it('are not quoted in a parse error, because they may contain the token', async () => {
     await write('.keelson/config.yaml', 'token: kut.secret\n  x: [')
     const error = await target().catch((error) => error)
     expect(JSON.stringify([error.message, error.details, error.cause])).not.toContain('secret')

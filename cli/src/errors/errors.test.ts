@@ -24,11 +24,11 @@ const EXPECTED: Readonly<Record<Code, number>> = {
 }
 
 describe('exit codes', () => {
-  it.each(Object.entries(EXPECTED) as [Code, number][])('%s ends with %i', (code, expected) => {
+  it.each(Object.entries(EXPECTED) as [Code, number][])('%s exits with %i', (code, expected) => {
     expect(exitCodeForError(new KeelsonError(code, 'x'))).toBe(expected)
   })
 
-  it('no code is without an exit code', () => {
+  it('every error code has an exit code', () => {
     expect(Object.keys(EXPECTED).sort()).toEqual(Object.keys(CODES).sort())
   })
 
@@ -39,7 +39,7 @@ describe('exit codes', () => {
     ['RESOURCE_EXHAUSTED', 'breaks-redundancy', 4],
     ['FAILED_PRECONDITION', 'in-use', 6],
     ['OUT_OF_RANGE', 'compacted', 1],
-  ])('%s because of %s ends with %i', (code, reason, expected) => {
+  ])('%s with the reason %s exits with %i', (code, reason, expected) => {
     expect(exitCodeForError(new KeelsonError(code, 'x', { reason }))).toBe(expected)
   })
 })
@@ -52,7 +52,7 @@ describe('an error on stderr', () => {
     report: { placeable: false },
   })
 
-  it('is one line and indented details for people', () => {
+  it('is one line with indented details in text output', () => {
     expect(renderErrorText(error, noPaint)).toBe(
       [
         'error: cannot be placed: no room',
@@ -64,7 +64,7 @@ describe('an error on stderr', () => {
     )
   })
 
-  it('is an object for programs', () => {
+  it('is an object in JSON output', () => {
     expect(JSON.parse(renderErrorJson(error))).toEqual({
       code: 'RESOURCE_EXHAUSTED',
       message: 'cannot be placed: no room',

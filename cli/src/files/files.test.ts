@@ -32,7 +32,7 @@ describe('a file', () => {
     expect(await readDocument(await save(bytes))).toEqual({ name: 'Müller', size: 1 })
   })
 
-  it('is not read when it is far larger than anybody writes', async () => {
+  it('is refused if it exceeds the size limit', async () => {
     const path = await save('a: 1')
     await truncate(path, 3 * 1024 ** 3)
     await expect(readText(path, 'big.yaml')).rejects.toMatchObject({
@@ -41,7 +41,7 @@ describe('a file', () => {
     })
   })
 
-  it('may be as large as is read, whatever is in it', async () => {
+  it('with 60,000 keys is parsed and checked for duplicate keys', async () => {
     const keys = Array.from({ length: 60_000 }, (_, n) => `key-${n}: 1\n`)
     expect(Object.keys((await readDocument(await save(keys.join('')))) as object)).toHaveLength(
       60_000,
@@ -51,7 +51,7 @@ describe('a file', () => {
     await expect(readDocument(path, 'k.yaml')).rejects.toThrow('k.yaml:60003:1: duplicate key "a"')
   })
 
-  it('that is no YAML says where', async () => {
+  it('with invalid YAML is refused with the position of the error', async () => {
     const path = await save('a: 1\nb:\n\t- x\n')
     await expect(readDocument(path, 'b.yaml')).rejects.toThrow(/^b\.yaml:3:1: Tabs are not allowed/)
     await expect(readDocument(await save('a:\u00a01\nb: 2\n'), 'n.yaml')).rejects.toMatchObject({

@@ -24,7 +24,7 @@ afterAll(async () => {
 const ending = createServer((socket) => socket.destroy())
 const volume = (name: string) => Volume.fromPartial({ meta: { name } })
 
-it('goes on to a coordinator that answers, and fills in what a request leaves out', async () => {
+it('fails over to a reachable coordinator, and fills in defaults for omitted fields', async () => {
   const asked: unknown[] = []
   cluster.services.volumes = {
     async listVolumes(request) {
@@ -41,7 +41,7 @@ it('goes on to a coordinator that answers, and fills in what a request leaves ou
   expect(asked).toMatchObject([{ pageSize: 5, pageToken: '', labelSelector: '' }])
 })
 
-it('finds the cluster in a context file, and raises errors with what they carry', async () => {
+it('connects with a context file, and throws errors with their details', async () => {
   const configFile = join(cluster.directory, 'config.yaml')
   const context = { name: 'other', servers: [cluster.address], authority, token: TOKEN }
   await writeFile(configFile, JSON.stringify({ contexts: [context] }), { mode: 0o600 })
@@ -59,7 +59,7 @@ it('finds the cluster in a context file, and raises errors with what they carry'
   })
 })
 
-it('watches on where it was when its coordinator went away, until it is told to stop', async () => {
+it('resumes a watch after losing its coordinator, until the watch is stopped', async () => {
   const from: bigint[] = []
   const told: string[] = []
   const step = (type: WatchType, resourceVersion: bigint, name?: string) =>

@@ -7,7 +7,7 @@ const NOUNS = [
   { name: 'completion' },
 ] as const
 
-describe('a file', () => {
+describe('a manifest file', () => {
   it.each([
     ['what show prints', 'volume: {meta: {name: a, uid: x}, spec: {replicas: 2}, status: {}}'],
     ['what list prints', 'volumes: [{meta: {name: a}, spec: {replicas: 2}}]\nresourceVersion: "7"'],
@@ -19,7 +19,7 @@ describe('a file', () => {
     expect(manifests).toMatchObject([{ noun: NOUNS[1], name: 'a', spec: { replicas: 2 } }])
   })
 
-  it('may have sizes as people write them', async () => {
+  it('may have sizes with units', async () => {
     const text = 'volume: {meta: {name: a}, spec: {size_bytes: 1.5GiB}}'
     const [manifest] = await parseManifests(text, 'a.yaml', NOUNS)
     expect(manifest?.spec).toEqual({ sizeBytes: '1610612736' })
@@ -61,7 +61,7 @@ describe('a file', () => {
   })
 })
 
-it('what a file leaves out stays, null unsets, and items of lists are found by name', () => {
+it('merging keeps omitted fields, unsets null fields, and matches list items by name', () => {
   const base = {
     a: 1,
     b: { c: 2, d: 3 },
@@ -81,7 +81,7 @@ it('what a file leaves out stays, null unsets, and items of lists are found by n
   })
 })
 
-it('differences are told field by field, sizes as sizes', () => {
+it('a diff lists each changed field, and formats sizes with units', () => {
   const before = { sizeBytes: '1073741824', open: true, same: { a: 1 }, labels: { a: 'b' } }
   const after = { sizeBytes: '2147483648', same: { a: 1 }, labels: { c: 'd' }, count: 3 }
   expect(diffSpecs(before, after, 'spec').map(differenceText)).toEqual([

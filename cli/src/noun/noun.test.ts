@@ -39,14 +39,14 @@ beforeEach(() => {
   }
 })
 
-describe('several at once', () => {
-  it('one that fails keeps no other from its turn', async () => {
+describe('a command on several resources', () => {
+  it('continues with the other resources when one fails', async () => {
     const { code, stderr, stdout } = await cluster.run('volume rm a used b --no-wait')
     expect([code, stdout]).toEqual([6, 'volume/a is being deleted\nvolume/b is being deleted\n'])
     expect(stderr).toBe('error: 1 of 3 failed\n  volume "used" is used\n')
   })
 
-  it('are deleted by a selector only if somebody agrees', async () => {
+  it('deletes by selector only after confirmation', async () => {
     const line = 'volume delete -l app=db --no-wait'
     expect(await cluster.run(line)).toMatchObject({ code: 2 })
     expect(await cluster.run(line, { answer: 'n' })).toMatchObject({ code: 2 })
@@ -70,12 +70,12 @@ describe('several at once', () => {
     ['volume delete', "missing required argument 'name'"],
     ['volume show a -l b=c', 'names and --selector are mutually exclusive'],
     ['volume label a', 'missing changes'],
-  ])('%s is a mistake', async (line, message) => {
+  ])('%s is a usage error', async (line, message) => {
     const { code, stderr } = await cluster.run(line)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
 
-  it('are one list for programs, as list prints it', async () => {
+  it('prints a single JSON list, in the same format as the list command', async () => {
     const shown = JSON.parse((await cluster.run('volume show a b -o json')).stdout)
     expect(shown.volumes.map((one: { meta: { name: string } }) => one.meta.name)).toEqual([
       'a',
@@ -85,12 +85,12 @@ describe('several at once', () => {
   })
 })
 
-it('list --watch goes on with the changes, of one only if a name is given', async () => {
+it('--watch prints changes of all resources, or only of the named resource', async () => {
   expect((await cluster.run('volume list --watch -o name')).stdout).toBe('volume/a\nvolume/b\n')
   expect((await cluster.run('volume get b --watch -o name')).stdout).toBe('volume/b\n')
 })
 
-it('a refused change comes back in the editor with the reason, and may be given up', async () => {
+it('edit reopens a refused change with the reason, and lets the user cancel', async () => {
   const texts: string[] = []
 
   const edit = (text: string) => {
@@ -127,13 +127,13 @@ describe('list --where', () => {
     expect(requests).toMatchObject([{ where: ['spec.pool=a,b|c', 'status.phase!=Ready'] }])
   })
 
-  it('shows nothing of a coordinator that does not know conditions', async () => {
+  it('prints only an error if the coordinator is too old for --where', async () => {
     list({})
     const { stderr, stdout } = await cluster.run(line)
     expect([stdout, stderr]).toEqual(['', expect.stringContaining('is too old for --where')])
   })
 
-  it('chooses among all, not among those that are named', async () => {
+  it('cannot be combined with resource names', async () => {
     const { code, stderr } = await cluster.run('volume list a --where spec.pool=b')
     expect([code, stderr]).toEqual([2, expect.stringContaining('are mutually exclusive')])
   })
@@ -152,7 +152,7 @@ describe('completion', () => {
           ({ complete }) => (typeof complete === 'string' ? complete : []),
         )
 
-  it.each(nouns)('of $name asks for names that there are', async ({ load }) => {
+  it.each(nouns)('of $name refers only to known resource kinds', async ({ load }) => {
     expect(wordsOf(await load()).filter((word) => !known.has(String(word)))).toEqual([])
   })
 })

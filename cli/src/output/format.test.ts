@@ -14,7 +14,7 @@ describe('sizes', () => {
     [10_000_000_000, '9.3GiB'],
   ])('%s is "%s"', (bytes, text) => expect(size(bytes)).toBe(text))
 
-  it('come with exact bytes where there is room', () => {
+  it('include the byte count in the exact format', () => {
     expect(exactSize(1_610_612_736n)).toBe('1.5GiB (1610612736 bytes)')
   })
 })
@@ -34,7 +34,7 @@ describe('ages and durations', () => {
     [6_912_000, '80d'],
   ])('%s s ago is "%s"', (seconds, text) => expect(age(at(-seconds), NOW)).toBe(text))
 
-  it('a clock ahead of ours makes no negative age', () => {
+  it('a timestamp in the future gives no negative age', () => {
     expect(age(at(5), NOW)).toBe('0s')
   })
 
@@ -51,7 +51,7 @@ describe('ages and durations', () => {
   ])('%s s ahead is "%s"', (seconds, text) => expect(until(at(seconds), NOW)).toBe(text))
 })
 
-describe('words', () => {
+describe('enums, labels and unknown values', () => {
   it.each([
     ['VOLUME_PHASE_READY', 'VOLUME_PHASE_', 'Ready'],
     ['REPLICA_ROLE_TIE_BREAKER', 'REPLICA_ROLE_', 'TieBreaker'],
@@ -59,13 +59,13 @@ describe('words', () => {
     ['UNRECOGNIZED', 'VOLUME_PHASE_', 'Unrecognized'],
   ])('%s', (value, prefix, expected) => expect(enumLabel(value, prefix)).toBe(expected))
 
-  it('kinds stay as they are written on the command line', () => {
+  it('pool kinds keep their upper-case command-line spelling', () => {
     expect(upperCaseEnumLabel('STORAGE_POOL_KIND_FILE_THIN', 'STORAGE_POOL_KIND_')).toBe(
       'FILE_THIN',
     )
   })
 
-  it('what is not known is empty, and never a zero or a no', () => {
+  it('an unknown value is empty, never zero or "no"', () => {
     expect([count(undefined), yesNo(undefined), age(undefined, NOW), labels(undefined)]).toEqual([
       '',
       '',

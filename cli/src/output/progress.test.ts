@@ -13,7 +13,7 @@ function stream(isTTY: boolean, columns?: number) {
 }
 
 describe('progress', () => {
-  it('replaces its line on a terminal, and takes it away', () => {
+  it('overwrites its line on a terminal, and clears it at the end', () => {
     const to = stream(true)
     const progress = createProgress(to, noPaint, false)
     progress.show('one')
@@ -24,13 +24,13 @@ describe('progress', () => {
     expect(to.written).toEqual(['one', '\r\x1b[K', 'two', '\r\x1b[K'])
   })
 
-  it('never wraps, because a wrapped line cannot be taken away', () => {
+  it('never wraps, because a wrapped line cannot be cleared', () => {
     const to = stream(true, 5)
     createProgress(to, noPaint, false).show('123456789')
     expect(to.written).toEqual(['1234'])
   })
 
-  it('shows nothing in a pipe, but tells what asks for attention, once', () => {
+  it('prints only warnings to a pipe, each once', () => {
     const to = stream(false)
     const progress = createProgress(to, noPaint, false)
     progress.show('one')
@@ -40,7 +40,7 @@ describe('progress', () => {
     expect(to.written).toEqual(['warning: disk full\n', 'done\n'])
   })
 
-  it('is silent when a program reads the stream', () => {
+  it('is silent with machine-readable output', () => {
     const to = stream(false)
     const progress = createProgress(to, noPaint, true)
     progress.warn('disk full')

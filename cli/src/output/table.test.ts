@@ -24,7 +24,7 @@ const disks: readonly Disk[] = [
 ]
 
 describe('a table', () => {
-  it('aligns its columns, numbers to the right, and says "-" for what is not known', () => {
+  it('aligns its columns, right-aligns numbers, and prints "-" for unknown values', () => {
     expect(renderTable(columns, disks, plainTable)).toBe(
       [
         'NAME           SIZE  PHASE\n',
@@ -34,12 +34,12 @@ describe('a table', () => {
     )
   })
 
-  it('has its wide columns only when asked for, and no titles when they are not wanted', () => {
+  it('shows wide columns only on request, and can omit the header', () => {
     const style = { ...plainTable, wide: true, headers: false }
     expect(renderTable(columns, disks.slice(0, 1), style)).toBe('a  1GiB  S1  Ready\n')
   })
 
-  it('is nothing without items, not even titles', () => {
+  it('prints nothing without items, not even the header', () => {
     expect(renderTable(columns, [], plainTable)).toBe('')
   })
 
@@ -64,7 +64,7 @@ describe('a table', () => {
     expect(table.rows(disks.slice(0, 1))).toBe('a              1GiB  Ready\n')
   })
 
-  it('shows control characters of others instead of obeying them', () => {
+  it('escapes control characters in its cells', () => {
     const evil = { name: '\x1b]0;gone\x07', size: 'a\nb', phase: '\u202eReady' }
     const text = renderTable(columns, [evil], { ...plainTable, headers: false })
     expect(text).toBe('\\x1b]0;gone\\x07  a b  \\x202eReady\n')
@@ -86,7 +86,7 @@ describe('colours', () => {
 })
 
 describe('a description', () => {
-  it('aligns fields, leaves out what has no value, and indents sections', () => {
+  it('aligns fields, omits empty fields, and indents sections', () => {
     const to = description(noPaint)
     to.fields([
       ['Name', 'data'],
@@ -112,7 +112,7 @@ describe('a description', () => {
     )
   })
 
-  it('keeps a text of several lines on one', () => {
+  it('joins a multi-line value into one line', () => {
     expect(printable('a \n  b\r\nc')).toBe('a b c')
   })
 })

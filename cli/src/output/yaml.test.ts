@@ -44,7 +44,7 @@ it.each(WORDS)('%j is quoted, as a value and as a key', async (word) => {
   expect(parse(text)).toEqual(value)
 })
 
-it('everything else stays as it reads best', async () => {
+it('does not quote unambiguous values', async () => {
   const value = {
     name: 'web',
     note: 'two\nlines\n',

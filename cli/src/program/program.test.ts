@@ -27,7 +27,7 @@ async function allVerbs(): Promise<[path: string, verb: Verb][]> {
 }
 
 describe('help', () => {
-  it('without words it lists the nouns in groups and is a result, not an error', async () => {
+  it('without arguments lists the nouns in groups, and succeeds', async () => {
     const { code, stdout, stderr } = await run()
     expect([code, stderr]).toEqual([0, ''])
 
@@ -47,7 +47,7 @@ describe('help', () => {
     expect((await run(...command.split(' '), '--help')).stdout).toContain(text)
   })
 
-  it('of a noun it lists its verbs, and knows three ways to be asked', async () => {
+  it('of a noun lists its verbs, and can be requested in three ways', async () => {
     const [help, long, bare] = [
       await run('help', 'volume'),
       await run('volume', '--help'),
@@ -59,7 +59,7 @@ describe('help', () => {
     expect(bare).toEqual(help)
   })
 
-  it('of every verb has a summary, examples of that very verb, and the global flags', async () => {
+  it('of every verb has a summary, its own examples and the global flags', async () => {
     for (const [path, verb] of await allVerbs()) {
       const { code, stdout } = await run(...path.split(' '), '--help')
       expect([path, code]).toEqual([path, 0])
@@ -74,7 +74,7 @@ describe('help', () => {
     }
   })
 
-  it('every verb that changes something can be tried with --dry-run', async () => {
+  it('of every mutating verb offers --dry-run', async () => {
     const onlyPrinting = ['cluster restore', 'cluster backup create', 'tenant kubeconfig create']
     const changing = new Set(
       [
@@ -94,7 +94,7 @@ describe('help', () => {
   })
 })
 
-describe('mistakes end with exit code 2, and a suggestion where there is one', () => {
+describe('usage errors exit with 2, with a suggestion if possible', () => {
   it.each<[string, string, string?]>([
     ['vlume list', "unknown command 'vlume'", 'Did you mean volume?'],
     ['vol list', "unknown command 'vol'", 'Did you mean volume?'],
@@ -122,7 +122,7 @@ describe('mistakes end with exit code 2, and a suggestion where there is one', (
     expect([code, stdout]).toEqual([2, ''])
   })
 
-  it('are objects when the user asked for JSON, wherever that stands', async () => {
+  it('and are JSON if JSON output is requested anywhere on the command line', async () => {
     for (const words of [
       ['-o', 'json', 'volume', 'crate'],
       ['volume', 'crate', '--output=json'],
@@ -138,7 +138,7 @@ describe('mistakes end with exit code 2, and a suggestion where there is one', (
   })
 })
 
-describe('the wish for JSON', () => {
+describe('detecting a request for JSON output', () => {
   it.each([
     ['-o json', true],
     ['-ojson', true],
@@ -151,7 +151,7 @@ describe('the wish for JSON', () => {
 })
 
 describe('version', () => {
-  it('is a verb, a flag and JSON', async () => {
+  it('is available as a command, as a flag and as JSON', async () => {
     expect(await run('version')).toMatchObject({ code: 0, stdout: 'keelson 0.5.0\n' })
     expect(await run('--version')).toMatchObject({ code: 0, stdout: '0.5.0\n' })
     const { stdout } = await run('version', '-o', 'json')

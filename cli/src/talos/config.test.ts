@@ -15,7 +15,7 @@ contexts:
 `
 
 describe('a talosconfig', () => {
-  it('tells whom to ask, with the port of the machine API unless it names another', () => {
+  it('supplies endpoints, node and credentials, with 50000 as the default port', () => {
     expect(readTalosConfig(CONFIG)).toEqual({
       endpoints: ['10.0.0.1:50000', '[fd00::2]:50000', 'tor.example:5000'],
       node: '10.0.0.5',
@@ -42,7 +42,7 @@ describe('a talosconfig', () => {
     expect(() => readTalosConfig(CONFIG, { context })).toThrow(message)
   })
 
-  it('that is something else is refused', () => {
+  it('with unrelated content is refused', () => {
     expect(() => readTalosConfig('- a list')).toThrow('no context ""')
     expect(() => readTalosConfig('{')).toThrow('is not valid YAML')
   })

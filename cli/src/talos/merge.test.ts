@@ -51,7 +51,7 @@ kind: HostnameConfig
   expect(mergeMachineConfig(yaml, ROLE)).toEqual({ yaml, changes: [] })
 })
 
-it("keeps the operator's own entries, and drops a second CRI file", () => {
+it("keeps the administrator's own entries, and drops a second CRI file", () => {
   const own = { path: CRI_PATH, content: '[x]\ndevice_ownership_from_security_context = true' }
   const [lvm, cri] = merge({}).files
   const { files, kernel, sysctls } = merge({

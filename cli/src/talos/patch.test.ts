@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { patchDocuments, type TalosRole, talosPatch } from './patch.ts'
 import { parseTalosVersion } from './versions.ts'
 
-describe('the patch of a Talos host', () => {
+describe('the config patch for a Talos node', () => {
   const none: TalosRole = { kinds: [], replicated: false, coordinator: false }
 
   const needs = (role: Partial<TalosRole>) => {

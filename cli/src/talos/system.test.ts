@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { cpuFacts, memoryFacts } from './system.ts'
 import type { TalosView } from './view.ts'
 
-describe('processors', () => {
-  it('whose kernel names no sockets (ARM) are those of the firmware, without empty sockets', () => {
+describe('CPU sockets', () => {
+  it('come from the firmware if the kernel reports none (ARM), omitting empty sockets', () => {
     const socket = { manufacturer: 'Ampere(R)', productName: 'Altra Max', coreCount: '128' }
     const view: TalosView = {
       answers: { resources: {} as never, cpus: [CPUInfo.fromPartial({})], memoryBytes: undefined },

@@ -54,7 +54,7 @@ describe('values of flags', () => {
     expect(() => of.parse(text, undefined as never)).toThrow(message)
   })
 
-  it('lists are repeated or joined by commas', () => {
+  it('a list is given as a repeated flag or as comma-separated values', () => {
     const nodes = flag.texts('name', 'nodes')
     expect(nodes.parse('n2, n3', nodes.parse('n1', nodes.absent))).toEqual(['n1', 'n2', 'n3'])
     expect(() => nodes.parse('n1,,n2', [])).toThrow('empty')
@@ -64,7 +64,7 @@ describe('values of flags', () => {
     expect(() => kinds.parse('FILE,LVM', [])).toThrow('"LVM" is not one of')
   })
 
-  it('labels are checked as the coordinator does', () => {
+  it('labels are validated by the same rules as in the coordinator', () => {
     const labels = flag.labels('labels')
     const first = labels.parse('rack=a,tier=', labels.absent)
     expect(labels.parse('rack=b', first)).toEqual({ rack: 'b', tier: '' })

@@ -17,7 +17,7 @@ const SCHEMA: Schema = {
   },
 }
 
-it('makes fields of a schema, those of the spec itself first', () => {
+it('builds form fields from a schema, with top-level fields first', () => {
   const fields = fieldsOfSchema(SCHEMA, { replicas: 3, users: { ann: {} } })
   expect(fields.map(({ group, kind, label }) => [group, label, kind].join())).toEqual([
     ',replicas,text',
@@ -37,7 +37,7 @@ it('makes fields of a schema, those of the spec itself first', () => {
   ])
 })
 
-it('writes what was changed, and leaves the rest as it is', () => {
+it('writes only the changed fields to the spec', () => {
   const spec = { replicas: 3, unknown: 1, size: '10Gi' }
   const values = Object.fromEntries(
     fieldsOfSchema(SCHEMA, spec).map(({ initial = '', name }) => [name, initial]),

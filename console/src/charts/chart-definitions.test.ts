@@ -7,7 +7,7 @@ const series = (name: string, ...values: readonly number[]): ReadingSeries => ({
   points: values.map((value, minute) => ({ time: minute * 60_000, value })),
 })
 
-it('has a chart for each thing that is told, and none for the others', () => {
+it('has charts only for the metrics that are reported', () => {
   const found = selectCharts({ kind: 'node', name: 'a' }, [
     series('bmc.sensors[Inlet Temp].value', 21, 22),
     series('bmc.sensors[System Power].value', 212, 1_250),
@@ -28,7 +28,7 @@ it('has a chart for each thing that is told, and none for the others', () => {
   ])
 })
 
-it('shows the warmest disk of each time, also where one of them told nothing', () => {
+it('plots the hottest disk at each time, even if a disk has no sample', () => {
   const [disks] = selectCharts({ kind: 'node', name: 'a' }, [
     series('disks[a].temperatureCelsius', 30, 44),
     series('disks[b].temperatureCelsius', 35),
@@ -37,7 +37,7 @@ it('shows the warmest disk of each time, also where one of them told nothing', (
   expect(disks?.points.map(({ value }) => value)).toEqual([35, 44])
 })
 
-it('has the readings of volumes, pools and machines', () => {
+it('has charts for volumes, pools and VMs', () => {
   const written = (kind: 'volume' | 'pool' | 'vm', ...told: readonly ReadingSeries[]) =>
     selectCharts({ kind, name: 'a/data' }, told).map(
       ({ points, title, write }) => `${title}: ${write(points[0]!.value)}`,

@@ -7,7 +7,7 @@ describe.each([0, 1, 19, 20, 1_000, 100_000, 5_000_000])('a list of %i rows', (r
   const { heightPx } = visibleRowWindow(rowCount, VIEW_PX, 0)
   const farthestPx = Math.max(0, heightPx - VIEW_PX)
 
-  it('fills its view, wherever it is scrolled to', () => {
+  it('fills the viewport at every scroll position', () => {
     for (const part of [0, 0.1, 0.5, 0.999, 1]) {
       const scrolledPx = part * farthestPx
       const { end, first, topPx } = visibleRowWindow(rowCount, VIEW_PX, scrolledPx)
@@ -23,7 +23,7 @@ describe.each([0, 1, 19, 20, 1_000, 100_000, 5_000_000])('a list of %i rows', (r
     expect(visibleRowWindow(rowCount, VIEW_PX, farthestPx).end).toBe(rowCount)
   })
 
-  it('brings every row into sight', () => {
+  it('can scroll every row into view', () => {
     for (const row of [0, Math.floor(rowCount / 3), rowCount - 1].filter(
       (one) => one >= 0 && one < rowCount,
     )) {

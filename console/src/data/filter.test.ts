@@ -9,7 +9,7 @@ const grammar: FilterGrammar = {
   fields: { tenant: 'meta.tenant' },
 }
 
-describe('what is typed above a list', () => {
+describe('the filter text of a list', () => {
   it.each<[text: string, nameFilter: string, where: string[]]>([
     ['', '', []],
     ['  DB ', 'db', []],
@@ -18,7 +18,7 @@ describe('what is typed above a list', () => {
     ['-is:moving -tenant:shop', '', ['status.move.toNode=', 'meta.tenant!=shop']],
     ['tenant:shop|bank', '', ['meta.tenant=shop|bank']],
     ['spec.sizeBytes>=1TiB', '', ['spec.sizeBytes>=1TiB']],
-  ])('%j', (text, nameFilter, where) => {
+  ])('is parsed: %j', (text, nameFilter, where) => {
     expect(parseFilter(text, grammar)).toEqual({ nameFilter, where })
   })
 
@@ -27,12 +27,12 @@ describe('what is typed above a list', () => {
     (text) => expect(parseFilter(text, grammar).problem).toMatch(/\.$/),
   )
 
-  it('gets and loses a word', () => {
+  it('gains or loses a term when the term is toggled', () => {
     expect(toggleFilterTerm('db', 'is:short')).toBe('is:short db')
     expect(toggleFilterTerm('is:short db', 'is:short')).toBe('db')
   })
 
-  it('is a command that a shell takes as it is', () => {
+  it('converts to a CLI command with shell quoting', () => {
     const filter = parseFilter("meta.name=a';rm db", grammar)
     expect(filterToCliCommand('volume', filter, '-spec.sizeBytes')).toBe(
       "keelson volume list --match=db --where 'meta.name=a'\\'';rm' --sort-by=-spec.sizeBytes",

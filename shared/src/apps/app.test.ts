@@ -31,7 +31,7 @@ const dataOf = (object: object | undefined) =>
 describe.each(files)('%s', (file) => {
   const app = appOf(file)
 
-  it('knows all fields of its example, and makes objects of it', () => {
+  it('recognizes all fields of its example, and renders objects from it', () => {
     expect([
       unknownFields(app.example, app.schema),
       findIgnoredFields(app.example, app.schema),
@@ -56,17 +56,17 @@ describe.each(files)('%s', (file) => {
     expect(app.testStatus).toBe(row.exec(page.split('## Managed apps')[1]!)?.[1])
   })
 
-  it('makes something of a spec without any field', () => {
+  it('renders an empty spec', () => {
     expect(app.render(instanceOf(app, { spec: {} })).objects.size).toBeGreaterThan(0)
   })
 })
 
-it('has MySQL as it has MariaDB', () => {
+it('defines MySQL and MariaDB identically, apart from their headers', () => {
   const rest = (file: string) => readFileSync(`${APPS}/${file}`, 'utf8').split(/^prefix: .*$/m)[1]
   expect(rest('mysql.yaml')).toBe(rest('mariadb.yaml'))
 })
 
-it('keeps passwords that were made, and text of users as it is', () => {
+it('reuses generated passwords, and does not expand templates in given passwords', () => {
   const password = '"}\n$' + '{spec} {{ x }} : #'
   const users = { ann: {}, bob: { password } }
   const first = postgres.render(instanceOf(postgres, { spec: { users } }))
@@ -78,7 +78,7 @@ it('keeps passwords that were made, and text of users as it is', () => {
   expect(dataOf(again.objects.get('user-ann'))).toEqual({ username: 'ann', password: ann })
 })
 
-it('waits for what operators make, and says when all is ready', () => {
+it("waits for the operator's objects, and is ready once all servers are", () => {
   const spec = { replicas: 2 }
   const early = postgres.render(instanceOf(postgres, { spec }))
   expect([...early.waiting]).toEqual([['ca', 'live.operatorCa.data["ca.crt"]']])
@@ -97,20 +97,20 @@ it('waits for what operators make, and says when all is ready', () => {
   ])
 })
 
-it('takes lists that are left out as empty', () => {
+it('treats omitted lists as empty', () => {
   const databases = { shop: { roles: { admin: ['ann'] } } }
   const { objects } = postgres.render(instanceOf(postgres, { spec: { databases } }))
   expect(objects.has('database-shop')).toBe(true)
 })
 
-it('refuses names that would be one object', () => {
+it('refuses two user names that map to the same Secret', () => {
   const spec = { users: { Ann: {}, ann: {} } }
   expect(() => postgres.render(instanceOf(postgres, { spec }))).toThrow(
     'user-Ann and user-ann would both be the Secret "postgres-a-user-ann"',
   )
 })
 
-it('makes Kafka as its operator has it, and never changes how a cluster keeps its topics', () => {
+it("renders Kafka for the installed CRD version, and keeps a running cluster's metadata mode", () => {
   const kafka = appOf('kafka.yaml')
   const definition = { spec: { versions: [{ name: 'v1' }] } }
 
@@ -127,7 +127,7 @@ it('makes Kafka as its operator has it, and never changes how a cluster keeps it
   expect(kindsOf({ definition, running: { metadata: {} } })).toEqual([undefined, 'v1beta2 Kafka'])
 })
 
-it('begins with the backups of another, and says when the last one was made', () => {
+it("bootstraps Postgres from another app's backups, and reports the last backup time", () => {
   const backup = { enabled: true, destinationPath: 's3://backups/shop' }
   const bootstrap = { enabled: true, oldName: 'postgres-old' }
   const window = { 'postgres-a': { lastSuccessfulBackupTime: '2030-01-31T02:00:00Z' } }
@@ -148,7 +148,7 @@ it('begins with the backups of another, and says when the last one was made', ()
   })
 })
 
-it('takes disks that an operator has made', () => {
+it('adopts the volume claims that an operator has created', () => {
   const mariadb = appOf('mariadb.yaml')
   const live = { 'disk-0': { metadata: { name: 'storage-mariadb-a-0' } } }
   const { objects, waiting } = mariadb.render(instanceOf(mariadb, { spec: {}, live }))
@@ -156,7 +156,7 @@ it('takes disks that an operator has made', () => {
   expect([objects.has('disk-1'), waiting.size]).toEqual([false, 0])
 })
 
-it('counts servers of ClickHouse that run, whatever its operator completed, and keeps their disks', () => {
+it('counts ready ClickHouse servers even if the operator says Completed, and adopts their claims', () => {
   const clickhouse = appOf('clickhouse.yaml')
   const spec = { shards: 2, replicas: 1, clickhouseKeeper: { replicas: 1 } }
   const [first, second] = ['chi-clickhouse-a-clickhouse-0-0', 'chi-clickhouse-a-clickhouse-1-0']
@@ -186,7 +186,7 @@ it('counts servers of ClickHouse that run, whatever its operator completed, and 
   ])
 })
 
-it('puts settings of users over its own, and leaves the others', () => {
+it("merges the user's NATS settings over the defaults", () => {
   const nats = appOf('nats.yaml')
   const merge = { max_payload: 1024, jetstream: { max_memory_store: 0 } }
   const { objects } = nats.render(instanceOf(nats, { spec: { config: { merge } } }))
@@ -197,7 +197,7 @@ it('puts settings of users over its own, and leaves the others', () => {
   })
 })
 
-it('tells of fields that nobody knows, and of those that do nothing', () => {
+it('reports unknown fields and fields that have no effect', () => {
   const spec = { replicsa: 3, users: { ann: { pasword: 'x' } }, tls: { enabled: true } }
   expect(unknownFields(spec, postgres.schema)).toEqual([
     'spec.replicsa is not known; did you mean "replicas"?',
@@ -206,7 +206,7 @@ it('tells of fields that nobody knows, and of those that do nothing', () => {
   expect(findIgnoredFields(spec, postgres.schema)).toEqual(['spec.tls does nothing'])
 })
 
-it('names each mistake of a file with its place', () => {
+it('reports each error in an app definition with its position', () => {
   const text = `kind: Cache
 plural: caches
 prefix: cache-

@@ -33,7 +33,7 @@ it.each([
   expect(later!.objects.get(id)).toMatchObject({ spec: { managed: { roles } } })
 })
 
-it('takes the roles of a MongoDB user that is removed or in no database', () => {
+it('revokes the roles of a MongoDB user that is removed or in no database', () => {
   const databases = { shop: { roles: { admin: ['ann'] } } }
   const [, later] = history('mongodb', { ...ANN, databases }, { users: { bob: {} }, databases })
   const roles = [{ db: 'keelson-no-access' }]

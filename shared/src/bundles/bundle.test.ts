@@ -11,7 +11,7 @@ const read = (name: string) => readFileSync(`${BUNDLES}${name}.yaml`, 'utf8')
 const settings = { 'root-host': 'example.org', 'keelson-registry': 'registry.example' }
 
 it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted', 'platform'])(
-  '%s is whole',
+  '%s can enable all its components, in dependency order',
   (name) => {
     const bundle = loadBundle(name, read)
     const enable = [...bundle.components.keys()]
@@ -47,7 +47,7 @@ it('has the operators of all apps in a platform', () => {
   expect([...new Set(made)].filter((api) => !served(api))).toEqual([])
 })
 
-it('takes components from a bundle that takes its own from another', () => {
+it('inherits components through a chain of bundles', () => {
   const texts: Readonly<Record<string, string>> = {
     mine: 'from: distro-full\ncomponents: { cilium: {}, velero: { optional: false } }',
     round: 'from: round',
@@ -62,7 +62,7 @@ it('takes components from a bundle that takes its own from another', () => {
   expect(() => load('round')).toThrow('includes its own components recursively')
 })
 
-it('names every mistake with its place', () => {
+it('reports every error with its position', () => {
   const part = '{ chart: c, version: v, address: https://a.b, namespace: n'
   const load = (text: string) => () => loadBundle('own', () => text)
 

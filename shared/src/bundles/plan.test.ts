@@ -27,7 +27,7 @@ components:
 `,
 )
 
-const wishes = { ...NO_BUNDLE_OPTIONS, settings: { host: 'example.org' } }
+const baseOptions = { ...NO_BUNDLE_OPTIONS, settings: { host: 'example.org' } }
 const bare: BundleClusterState = {
   version: 'v1.34.3',
   nodes: [{ name: 'a', isReady: false, system: 'Talos (v1.13.6)' }],
@@ -44,12 +44,12 @@ const withFlux: BundleClusterState = {
   installed: new Set(['n/net', 'f/flux']),
 }
 
-const outcomes = (found: BundleClusterState, wanted = wishes) =>
+const outcomes = (found: BundleClusterState, wanted = baseOptions) =>
   planBundle(bundle, wanted, found).steps.map(({ action, component }) => `${component} ${action}`)
 
-it('chooses what is wanted, and nobody waits for what is left out', () => {
-  const names = (change: Partial<typeof wishes>) =>
-    selectComponents(bundle, { ...wishes, ...change }).map(
+it('selects the enabled components, and drops dependencies on disabled components', () => {
+  const names = (change: Partial<typeof baseOptions>) =>
+    selectComponents(bundle, { ...baseOptions, ...change }).map(
       ({ component, dependsOn }) => `${component.name}(${dependsOn.join()})`,
     )
 
@@ -71,14 +71,14 @@ it('chooses what is wanted, and nobody waits for what is left out', () => {
   )
 })
 
-it('has helm bring the network and Flux to a bare cluster, and Flux the rest', () => {
+it('installs the CNI plugin and Flux with Helm on a bare cluster, and the rest with Flux', () => {
   expect(outcomes(bare)).toEqual(['net first', 'flux first', 'db create', 'site create'])
   expect(outcomes(withFlux)).toEqual(['net create', 'flux create', 'db create', 'site create'])
 })
 
-it('leaves alone what others have, until somebody says otherwise', () => {
+it('skips components that other tools installed, unless asked to take them over', () => {
   const others = { ...withFlux, apis: new Set([...withFlux.apis, 'db.io']), installed: new Set('') }
-  const { releases, steps } = planBundle(bundle, wishes, others)
+  const { releases, steps } = planBundle(bundle, baseOptions, others)
   expect(steps.map(({ component, message }) => [component, message])).toEqual([
     ['flux', ''],
     ['site', ''],
@@ -90,12 +90,12 @@ it('leaves alone what others have, until somebody says otherwise', () => {
   expect(site?.spec.dependsOn).toBeUndefined()
 
   const consent = { takeOver: ['db'], replace: false }
-  const { steps: taken } = planBundle(bundle, wishes, others, consent)
+  const { steps: taken } = planBundle(bundle, baseOptions, others, consent)
   expect(taken.find(({ component }) => component === 'db')?.action).toBe('create')
 })
 
-it('changes nothing twice, and says what a change is', () => {
-  const { foundation, releases } = planBundle(bundle, wishes, withFlux)
+it('plans no changes for an applied bundle, and describes each later change', () => {
+  const { foundation, releases } = planBundle(bundle, baseOptions, withFlux)
   // The API server adds fields.
   const objects = [...foundation, ...releases].map(
     (object): KubeObject => ({
@@ -106,7 +106,7 @@ it('changes nothing twice, and says what a change is', () => {
   )
 
   const after = { ...withFlux, objects }
-  const again = planBundle(bundle, wishes, after)
+  const again = planBundle(bundle, baseOptions, after)
   expect([again.foundation, again.releases]).toEqual([[], []])
 
   const older = objects.map((object) =>
@@ -117,7 +117,7 @@ it('changes nothing twice, and says what a change is', () => {
 
   const { steps } = planBundle(
     bundle,
-    { ...wishes, disable: ['site'], values: { db: { size: 2 } } },
+    { ...baseOptions, disable: ['site'], values: { db: { size: 2 } } },
     { ...after, objects: older },
   )
 
@@ -129,7 +129,7 @@ it('changes nothing twice, and says what a change is', () => {
   ])
 })
 
-it('says what the cluster lacks', () => {
+it('lists the prerequisites that the cluster lacks', () => {
   const old = {
     ...bare,
     version: 'v1.30.9',
@@ -145,7 +145,7 @@ it('says what the cluster lacks', () => {
     ],
   }
 
-  expect(planBundle(bundle, wishes, old).lacks).toEqual([
+  expect(planBundle(bundle, baseOptions, old).lacks).toEqual([
     { what: 'Kubernetes is v1.30.9, and v1.31 is needed', isFatal: true },
     { what: 'a has Talos v1.9.5, not v1.10', isFatal: true },
     { what: 'the cluster has the bundle large: --replace changes it', isFatal: true },
@@ -153,7 +153,7 @@ it('says what the cluster lacks', () => {
   ])
 })
 
-it("reads Cozystack's answers, and its own", () => {
+it("reads settings in Cozystack's format and in its own", () => {
   const data = {
     'bundle-name': 'paas-full',
     'bundle-enable': 'store, dashboard',
@@ -173,7 +173,7 @@ it("reads Cozystack's answers, and its own", () => {
     ignored: ['telemetry-enabled', 'values-db: other', 'bundle-enable: dashboard'],
   })
 
-  const again = { ...wishes, enable: ['store'], values: { db: { size: 2 } }, mirror: 'm:5000' }
+  const again = { ...baseOptions, enable: ['store'], values: { db: { size: 2 } }, mirror: 'm:5000' }
   expect(readSettings(writeSettings('small', again), bundle, false)).toEqual({
     ...again,
     bundle: 'small',
@@ -182,7 +182,7 @@ it("reads Cozystack's answers, and its own", () => {
 })
 
 /** A cluster to which the bundle was applied with these options. */
-function appliedWith(options: typeof wishes, status: object): BundleClusterState {
+function appliedWith(options: typeof baseOptions, status: object): BundleClusterState {
   const { foundation, releases } = planBundle(bundle, options, withFlux)
   const objects = [...foundation, ...releases].map((object) => ({ ...object, status }))
   return { ...withFlux, objects }
@@ -191,8 +191,8 @@ function appliedWith(options: typeof wishes, status: object): BundleClusterState
 const ADOPTED = { lastAttemptedRevision: '1' }
 
 it("removes a release's last value, its last dependency, and plain HTTP", () => {
-  const before = { ...wishes, mirror: 'http://m.example', values: { net: { debug: true } } }
-  const after = { ...wishes, mirror: 'm.example', disable: ['db'] }
+  const before = { ...baseOptions, mirror: 'http://m.example', values: { net: { debug: true } } }
+  const after = { ...baseOptions, mirror: 'm.example', disable: ['db'] }
   const { releases, steps } = planBundle(bundle, after, appliedWith(before, ADOPTED))
   expect(steps.filter(({ action }) => action === 'change')).toMatchObject([
     { component: 'net', message: 'values' },
@@ -204,7 +204,7 @@ it("removes a release's last value, its last dependency, and plain HTTP", () => 
 })
 
 it('corrects values with Helm until Flux has adopted the release', () => {
-  const wrong = { ...wishes, values: { flux: { registry: 'typo' }, db: { size: 2 } } }
+  const wrong = { ...baseOptions, values: { flux: { registry: 'typo' }, db: { size: 2 } } }
   const unadopted = appliedWith(wrong, {})
   expect(outcomes(unadopted)).toEqual(['net keep', 'flux first', 'db change', 'site keep'])
   expect(outcomes(unadopted, wrong)).toContain('flux keep')
@@ -213,7 +213,7 @@ it('corrects values with Helm until Flux has adopted the release', () => {
 
 it('retries a failed release without uninstalling it, if Flux can', () => {
   const retries = (found: BundleClusterState) => {
-    const { install, upgrade } = planBundle(bundle, wishes, found).releases.at(-1)!.spec
+    const { install, upgrade } = planBundle(bundle, baseOptions, found).releases.at(-1)!.spec
     expect(upgrade).toEqual(install)
     return [install.strategy?.name, install.remediation?.retries]
   }

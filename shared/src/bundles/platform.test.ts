@@ -16,7 +16,7 @@ const CILIUM = 'HelmRelease cozy-cilium/cilium'
 const AGENTS = 'HelmRelease cozy-monitoring/monitoring-agents'
 
 function plan(
-  wishes: Partial<BundleOptions> = {},
+  options: Partial<BundleOptions> = {},
   name = 'paas-full',
   apis: string[] = [],
 ): BundlePlan {
@@ -30,7 +30,7 @@ function plan(
     objects: [],
   }
 
-  return planBundle(bundle, { ...NO_BUNDLE_OPTIONS, settings: HOST, ...wishes }, found)
+  return planBundle(bundle, { ...NO_BUNDLE_OPTIONS, settings: HOST, ...options }, found)
 }
 
 function find({ foundation, releases }: BundlePlan, key: string): KubeObject | undefined {

@@ -72,7 +72,7 @@ it("lists a source's error first, and the components that wait for it", () => {
   ])
 })
 
-it.each([NO_CHART, BLOCKED])('does not take $reason for a failure', (ready) => {
+it.each([NO_CHART, BLOCKED])('does not treat $reason as a failure', (ready) => {
   expect(rows(release('db', [ready], 'ok'), release('ok', [READY]))[0]).toMatch(/^db starting/)
 })
 

@@ -54,7 +54,7 @@ async function play(
 }
 
 describe('following a stream', () => {
-  it('continues where it broke off, and tells once', async () => {
+  it('resumes from the last version, and reports the interruption once', async () => {
     const played = await play([[[...list, { at: 6n }], lost], [[], lost], [[{ at: 7n }]]], {})
     expect(played.opened).toEqual([0n, 6n, 6n])
     expect(played.seen).toEqual([5n, 5n, 5n, 6n, 7n])
@@ -62,18 +62,18 @@ describe('following a stream', () => {
     expect(played.error).toBeUndefined()
   })
 
-  it('begins a list that broke off halfway again, or the rest of it would be missed', async () => {
+  it('restarts an interrupted initial list, so that no item is missed', async () => {
     const played = await play([[list.slice(0, 1), lost], [list]], {})
     expect(played.opened).toEqual([0n, 0n])
   })
 
-  it('begins anew when the steps in between are no longer kept', async () => {
+  it('lists again when the missed events have been compacted', async () => {
     const played = await play([[[{ at: 9n }], lost], [[], compacted], [list]], { from: 8n })
     expect(played.opened).toEqual([8n, 9n, 0n])
     expect(played.seen).toEqual([9n, 5n, 5n, 5n])
   })
 
-  it('says so when it cannot begin anew, rather than leaving a hole', async () => {
+  it('fails after a compaction if it cannot list again, instead of skipping events', async () => {
     const options = { from: 8n, lists: false }
     const played = await play(
       [
@@ -86,14 +86,14 @@ describe('following a stream', () => {
     expect(played.error).toBe(compacted)
   })
 
-  it('gives up at once when nobody is there at the start, unless it is patient', async () => {
+  it('fails if the first connection fails, unless the "patient" option is set', async () => {
     const script: Script = [[[], lost], [list]]
     expect((await play(script, {})).error).toBe(lost)
     const patient = await play(script, { patient: true })
     expect(patient).toMatchObject({ error: undefined, opened: [0n, 0n] })
   })
 
-  it('does not try again what trying again does not heal', async () => {
+  it('does not retry a permanent error', async () => {
     const refused = new KeelsonError('PERMISSION_DENIED', 'no')
     const played = await play([[list, refused]], { patient: true })
     expect(played).toMatchObject({ error: refused, opened: [0n] })

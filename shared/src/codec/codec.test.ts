@@ -37,9 +37,9 @@ const CODECS: Readonly<Record<string, unknown>> = {
 
 const GENERATED: Readonly<Record<string, unknown>> = { ...api, ...agent }
 
-describe('what was read is written as it came', () => {
+describe('reading and then writing a message', () => {
   const cases = MESSAGES.filter((message) => codecName(message) in CODECS)
-  it.each(cases)('$name', (message) => {
+  it.each(cases)('preserves $name', (message) => {
     const codec = CODECS[codecName(message)] as codecs.Codec<object, unknown>
     const { decode, encode } = GENERATED[message.name] as api.MessageFns<object>
     fc.assert(
@@ -51,7 +51,7 @@ describe('what was read is written as it came', () => {
     )
   })
 
-  it('and a list is the receiver’s own', () => {
+  it('copies lists instead of sharing them', () => {
     const capabilities = ['file']
     const status = { ...api.NodeStatus.fromPartial({ phase: 1 }), capabilities }
     const read = codecs.nodeStatusCodec.read(status, 'status')
@@ -60,7 +60,7 @@ describe('what was read is written as it came', () => {
   })
 })
 
-describe('reading is strict', () => {
+describe('reading a message', () => {
   const meta = () => ({ ...ObjectMeta.fromPartial({ name: 'a' }), createdAt: new Date(1) })
   const refused: [name: string, read: () => unknown, message: string][] = [
     [
@@ -68,7 +68,11 @@ describe('reading is strict', () => {
       () => int64.read(2n ** 53n, 'spec.sizeBytes'),
       'spec.sizeBytes: 9007199254740992 does not fit 53 bits',
     ],
-    ['one that is as far below zero', () => int64.read(-(2n ** 53n), 'x'), 'does not fit 53 bits'],
+    [
+      'a negative number beyond 53 bits',
+      () => int64.read(-(2n ** 53n), 'x'),
+      'does not fit 53 bits',
+    ],
     [
       'a number deep in a message, with its path',
       () => objectMetaCodec.read({ ...meta(), generation: 2n ** 60n }, 'volume.meta'),
@@ -147,24 +151,24 @@ describe('reading is strict', () => {
     ],
   ]
 
-  it.each(refused)('about %s', (_name, read, message) => {
+  it.each(refused)('refuses %s', (_name, read, message) => {
     expect(read).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
     expect(read).toThrow(message)
   })
 
-  it('and takes the largest number exactly', () => {
+  it('preserves the largest safe integer', () => {
     expect(int64.read(BigInt(Number.MAX_SAFE_INTEGER), 'x')).toBe(Number.MAX_SAFE_INTEGER)
     expect(int64.write(Number.MAX_SAFE_INTEGER)).toBe(9007199254740991n)
   })
 })
 
-describe('defaults and words', () => {
-  it('an unset failure-domain mode prefers different ones', () => {
+describe('defaults and enums', () => {
+  it('an unset failure-domain mode prefers different domains', () => {
     expect(failureDomainModeCodec.read(0, 'mode')).toBe('PreferDifferent')
     expect(failureDomainModeCodec.read(3, 'mode')).toBe('Same')
   })
 
-  it('of a machine and its rules are those of the contract', () => {
+  it('a VM and its rules get the defaults that the API documents', () => {
     const spec = virtualMachineSpecCodec.read(
       VirtualMachineSpec.fromPartial({
         compute: { devices: [{ resource: 'a.example/b' }] },
@@ -192,7 +196,7 @@ describe('defaults and words', () => {
     expect(bare.rules).toEqual(NO_RULES)
   })
 
-  it('of a policy are the cluster, one loss and Off', () => {
+  it('a placement policy defaults to cluster scope, one loss and mode Off', () => {
     const message = PlacementPolicy.fromPartial({ guarantees: [{}] })
     expect(placementPolicyCodec.read(message, 'policy')).toEqual({
       scope: 'Cluster',
@@ -203,12 +207,12 @@ describe('defaults and words', () => {
     })
   })
 
-  it('of a step in which hosts are added is one host', () => {
+  it('a what-if step that adds nodes defaults to one node', () => {
     const action = { $case: 'addNodes' as const, value: { profile: 'p', count: 0, labels: {} } }
     expect(whatIfStepCodec.read({ action }, 'step')).toMatchObject({ count: 1 })
   })
 
-  it('every kind of watch step has a number of its own', () => {
+  it('every watch event type has a distinct number', () => {
     const words = ['Added', 'Modified', 'Deleted', 'Bookmark'] as const
     const numbers = words.map((word) => watchTypeCodec.write(word))
     expect(new Set(numbers).size).toBe(words.length)

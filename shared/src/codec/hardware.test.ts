@@ -49,7 +49,7 @@ describe('the hardware codec', () => {
     expect(hardwareInventoryCodec.read({ ...MESSAGE, sections }, 'inventory')).toEqual(INVENTORY)
   })
 
-  it('refuses a section that comes twice', () => {
+  it('refuses a duplicate section', () => {
     const sections = [numa, memory, numa]
     expect(() => hardwareInventoryCodec.read({ ...MESSAGE, sections }, 'inventory')).toThrow(
       'names a section twice',
@@ -68,7 +68,7 @@ describe('the hardware codec', () => {
     expect(read.sections.map(({ name }) => name)).toEqual(SECTION_NAMES)
   })
 
-  it('writes proto3 JSON with names of enums and texts for 64-bit numbers', () => {
+  it('writes proto3 JSON with enum names, and 64-bit numbers as strings', () => {
     expect(hardwareInventoryToJson(INVENTORY)).toMatchObject({
       sections: [
         { meta: { status: 'SECTION_STATUS_PARTIAL' } },

@@ -40,7 +40,7 @@ const RESOURCES = MESSAGES.filter(
   ({ name, typeName }) => typeName === `keelson.v1.${name}` && `${name}ServiceService` in api,
 ).filter((message) => codecName(message) in CODECS)
 
-it.each(RESOURCES)('every field of a $name is read as JSON has it', (message) => {
+it.each(RESOURCES)('reads every field of a $name as it appears in JSON', (message) => {
   const codec = CODECS[codecName(message)] as codecs.Codec<object, unknown>
   const { toJSON } = API[message.name] as api.MessageFns<object>
   const paths = pathsOf(message.typeName)
@@ -67,7 +67,7 @@ it.each(RESOURCES)('every field of a $name is read as JSON has it', (message) =>
   )
 })
 
-it('what users call as they like is no field of the language', () => {
+it('reads labels by key, without finding inherited properties such as "constructor"', () => {
   const read = (path: string, record: object) =>
     createFieldReader(
       codecs.objectMetaCodec as codecs.Writer,

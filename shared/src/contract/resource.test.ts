@@ -17,7 +17,7 @@ const NOTHING = Buffer.alloc(0)
 describe.each(RESOURCES)('%s', (resource) => {
   const { get, item, items, list, remove, watch } = contractOf(resource)
 
-  it('is asked for in the words that all resources share', () => {
+  it('has requests with the field names that all resources share', () => {
     const page = {
       labelSelector: 'a=b',
       nameFilter: 'c',
@@ -41,7 +41,7 @@ describe.each(RESOURCES)('%s', (resource) => {
     if (remove) expect(remove.requestDeserialize(remove.requestSerialize(gone))).toMatchObject(gone)
   })
 
-  it('answers in fields that are named after it', () => {
+  it('has response fields that are named after the resource', () => {
     expect(list.responseDeserialize(NOTHING)).toMatchObject({ [items]: [], nextPageToken: '' })
     const { encode, fromJSON } = messagesOf(list).response
     const total = encode(fromJSON({ totalSize: 3 })).finish()

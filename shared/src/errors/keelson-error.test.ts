@@ -10,7 +10,7 @@ import {
 } from './index.ts'
 
 describe('an error', () => {
-  it('carries its code, and what a person and a program need', () => {
+  it('carries a code, a message and structured details', () => {
     const cause = new Error('ENOSPC')
     const error = new KeelsonError('RESOURCE_EXHAUSTED', 'no room', {
       cause,
@@ -39,14 +39,14 @@ describe('an error', () => {
   })
 })
 
-describe('any thrown value as an error', () => {
-  it('stays itself if it is one', () => {
+describe('converting a thrown value to a KeelsonError', () => {
+  it('returns a KeelsonError unchanged', () => {
     const error = new KeelsonError('NOT_FOUND', 'x')
     expect(KeelsonError.from(error, 'INTERNAL', 'y')).toBe(error)
   })
 
   it.each([[new Error('inner')], ['text'], [undefined], [null], [{ a: 1 }]])(
-    'becomes the cause of one: %o',
+    'wraps any other value as the cause: %o',
     (thrown) => {
       const error = KeelsonError.from(thrown, 'UNAVAILABLE', 'outer')
       expect(error).toMatchObject({ code: 'UNAVAILABLE', message: 'outer' })
@@ -69,15 +69,15 @@ describe('the chain of causes', () => {
     expect(errorChain(error)).toBe(text)
   })
 
-  it('ends, also when it is a circle', () => {
+  it('is finite even if the causes form a cycle', () => {
     const error = new Error('a')
     error.cause = error
     expect(errorChain(error).split(': ').length).toBe(16)
   })
 })
 
-describe('a call about what does not exist', () => {
-  it('gives nothing; every other failure stays one', async () => {
+describe('ifFound', () => {
+  it('returns undefined for NOT_FOUND, and rethrows other errors', async () => {
     const failing = (code: 'NOT_FOUND' | 'UNAVAILABLE') =>
       Promise.reject(new KeelsonError(code, 'no such volume'))
 
@@ -88,7 +88,7 @@ describe('a call about what does not exist', () => {
 })
 
 describe('assertions', () => {
-  it('stop what should never have begun', () => {
+  it('throw on a false condition and on an unreachable value', () => {
     expect(() => assert(true, 'never')).not.toThrow()
     expect(() => assert(0, 'a number is positive')).toThrow(AssertionError)
     expect(() => unreachable('word' as never)).toThrow('unreachable value "word"')

@@ -18,7 +18,7 @@ describe('writeFileDurably', () => {
     expect(await readFile(path, 'utf8')).toBe('second')
     expect(await readdir(directory)).toEqual(['record.json'])
   })
-  it('is private unless told otherwise, even over a public file', async () => {
+  it('writes a private file by default, even over a world-readable file', async () => {
     const path = join(directory, 'secret')
     await writeFile(path, 'old', { mode: 0o644 })
     await writeFileDurably(path, 'new')
@@ -26,7 +26,7 @@ describe('writeFileDurably', () => {
     await writeFileDurably(path, 'new', { mode: 0o644 })
     expect((await stat(path)).mode & 0o777).toBe(0o644)
   })
-  it('replaces what a crashed writer left, with none of its rights', async () => {
+  it("replaces a crashed writer's temporary file without inheriting its permissions", async () => {
     const path = join(directory, 'record.json')
     await writeFile(join(directory, '.record.json.tmp'), 'half of a rec', { mode: 0o666 })
     await writeFileDurably(path, 'whole')

@@ -51,7 +51,7 @@ describe('acquireFileLock', () => {
     expect(await readFile(path, 'utf8')).toBe(`${process.pid}\n`)
     await next.release()
   })
-  it('waits for the holder to let go', async () => {
+  it('waits until the holder releases the lock', async () => {
     const first = await acquireFileLock(path)
     const second = acquireFileLock(path, { waitMs: 300_000 })
     await waitForWaiter(path)

@@ -15,14 +15,14 @@ async function openShell() {
   return { ask, shell }
 }
 
-it('gets each answer by itself, from one process', async () => {
+it('returns a separate response for each request to the same process', async () => {
   const { ask, shell } = await openShell()
   expect(await ask('a=1; echo one; echo two >&2')).toEqual({ stdout: 'one\n.', stderr: 'two\n.' })
   expect(await ask('echo $a')).toEqual({ stdout: '1\n.', stderr: '.' })
   expect(shell.isSound()).toBe(true)
 })
 
-it('is over when the tool ends, hangs, or is not waited for', async () => {
+it('becomes unusable when the process exits, or a request times out or is aborted', async () => {
   const stop = new AbortController()
   for (const [line, more, expected] of [
     ['echo gone >&2; exit 3', {}, { message: 'sh ended with 3', details: ['gone'] }],
@@ -38,7 +38,7 @@ it('is over when the tool ends, hangs, or is not waited for', async () => {
   }
 })
 
-it('is not trusted once the tool complains unasked', async () => {
+it('becomes unusable when the process writes to stderr between requests', async () => {
   const { shell } = await openShell()
   const text = 'trap "echo lost >&2" USR1; echo $$; while :; do sleep 0.05; done\n'
   const isWhole = ({ stdout }: { stdout: string }) => stdout.endsWith('\n')

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { followLines } from './line-stream.ts'
 
-describe('a tool that is listened to', () => {
-  it('hands over its lines, and says how it ended', async () => {
+describe('streaming the output of a command', () => {
+  it('delivers each line, and reports how the command exited', async () => {
     const lines: string[] = []
     const script = 'echo one; echo two; echo broken >&2; exit 3'
     const stream = await followLines({ file: 'sh', args: ['-c', script] }, (line) =>
@@ -12,7 +12,7 @@ describe('a tool that is listened to', () => {
     expect(await stream.ended).toMatchObject({ message: 'sh ended with 3', details: ['broken'] })
     expect(lines).toEqual(['one', 'two'])
   })
-  it('ends when told', async () => {
+  it('ends when the caller stops it', async () => {
     let stop = () => {}
     const heard = new Promise<void>((resolve) => {
       stop = resolve
@@ -23,7 +23,7 @@ describe('a tool that is listened to', () => {
     stream.stop()
     expect((await stream.ended).message).toBe('sh was ended by SIGTERM')
   })
-  it('must be installed', async () => {
+  it('fails if the command is not installed', async () => {
     await expect(followLines({ file: 'no-such-tool', args: [] }, () => {})).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
     })

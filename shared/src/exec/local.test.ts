@@ -28,8 +28,8 @@ const waitUntilDead = async (pid: number): Promise<void> => {
   while (await isAlive(pid)) await delay(20)
 }
 
-describe('a run', () => {
-  it('returns both outputs and the exit code', async () => {
+describe('running a command', () => {
+  it('returns stdout, stderr and the exit code', async () => {
     const result = await runner.run(shell('echo out; echo err >&2'))
     expect(result).toMatchObject({ stdout: 'out\n', stderr: 'err\n', exitCode: 0 })
   })
@@ -50,14 +50,14 @@ describe('a run', () => {
     expect(stdout).toContain('LC_ALL=C\n')
     expect(stdout).not.toContain('hush')
   })
-  it('takes other exit codes as answers when told so', async () => {
+  it('returns a non-zero exit code if the caller allows it', async () => {
     const command = { ...shell('exit 3'), acceptExitCodes: [0, 3] }
     expect((await runner.run(command)).exitCode).toBe(3)
   })
 })
 
-describe('a failing run', () => {
-  it('raises the code of the caller with the end of stderr', async () => {
+describe('a failing command', () => {
+  it("throws the caller's failureCode with the last lines of stderr", async () => {
     const script = 'for i in $(seq 100); do echo line $i >&2; done; exit 5'
     const command = { ...shell(script), failureCode: 'NOT_FOUND' as const }
     const error = await rejection(runner.run(command))
@@ -66,7 +66,7 @@ describe('a failing run', () => {
     expect(error.details.at(-1)).toBe('line 100')
     expect(error.details.length).toBeLessThan(20)
   })
-  it('is UNKNOWN without one, and names a killing signal', async () => {
+  it('throws UNKNOWN without a failureCode, and names the signal that killed it', async () => {
     const error = await rejection(runner.run(shell('kill -9 $$')))
     expect(error).toMatchObject({ code: 'UNKNOWN', message: 'sh was killed by SIGKILL' })
   })
@@ -86,13 +86,13 @@ describe('a failing run', () => {
   })
 })
 
-describe('a run that does not end', () => {
+describe('a long-running command', () => {
   const pids: number[] = []
   afterEach(async () => {
     for (const pid of pids.splice(0)) await waitUntilDead(pid)
   })
 
-  it('is stalled when nothing moves, and its whole group is stopped', async () => {
+  it('counts as stalled without activity, and its process group is stopped', async () => {
     // The sleeping grandchild's id reaches us through stderr, hence through the details.
     const command = { ...shell('sleep 60 & echo $! >&2; wait'), stallMs: 400 }
     const error = await rejection(runner.run(command))
@@ -103,7 +103,7 @@ describe('a run that does not end', () => {
     pids.push(Number(error.details.at(-1)))
     expect(pids[0]).toBeGreaterThan(1)
   })
-  it('is slow when it works, and then only the overall limit counts', async () => {
+  it('runs until the overall timeout while it is busy', async () => {
     const busy = { ...shell('while :; do :; done'), stallMs: 5_000, timeoutMs: 300 }
     const error = await rejection(runner.run(busy))
     expect(error).toMatchObject({
@@ -111,13 +111,13 @@ describe('a run that does not end', () => {
       message: 'sh was still working after 0.3 s',
     })
   })
-  it('is killed when it ignores the polite signal', async () => {
+  it('is killed if it ignores SIGTERM', async () => {
     const stubborn = { ...shell('trap "" TERM; echo $$ >&2; while :; do sleep 1; done') }
     const error = await rejection(runner.run({ ...stubborn, timeoutMs: 300 }))
     expect(error.code).toBe('DEADLINE_EXCEEDED')
     pids.push(Number(error.details.at(-1)))
   })
-  it('ends with the reason of the signal', async () => {
+  it('fails with the abort reason when it is aborted', async () => {
     const abort = new AbortController()
     const run = runner.run({ ...shell('sleep 60'), signal: abort.signal })
     abort.abort(new KeelsonError('CANCELLED', 'operation cancelled'))
@@ -149,7 +149,7 @@ describe('a run that does not end', () => {
     await waitUntilDead(Number(stdout))
     expect(existsSync(pidFile)).toBe(false)
   })
-  it('finishes its work all the same when it must not stop half way', async () => {
+  it('outlives a killed parent if finishesAlone is set', async () => {
     const room = new URL('./index.ts', import.meta.url).pathname
     const program = `
       import { createLocalRunner } from '${room}'

@@ -24,13 +24,13 @@ afterAll(async () => {
 })
 
 describe('scripts over ssh', () => {
-  it('get what stdin has, and give back stdout', async () => {
+  it('receive stdin and return stdout', async () => {
     expect(await host.run(`printf "it's %s" "$(cat)"`, { input: 'here' })).toBe("it's here")
     const chunks = Readable.from([Buffer.alloc(300_000, 'a'), Buffer.alloc(300_000, 'b')])
     expect(await host.run('wc -c', { input: chunks })).toBe('600000\n')
   })
 
-  it('tell line by line until they are stopped', async () => {
+  it('stream their output line by line until they are stopped', async () => {
     const stop = new AbortController()
     const lines: string[] = []
 
@@ -48,7 +48,7 @@ describe('scripts over ssh', () => {
     expect(lines.slice(0, 2)).toEqual(['a', 'b'])
   })
 
-  it('fail with their last words', async () => {
+  it('fail with the end of their stderr', async () => {
     await expect(host.run('echo no room >&2; exit 3')).rejects.toMatchObject({
       code: 'UNKNOWN',
       message: 'a remote command exited with 3',
@@ -57,8 +57,8 @@ describe('scripts over ssh', () => {
   })
 })
 
-describe('a connection', () => {
-  it('is not made to a machine with another key', async () => {
+describe('an SSH connection', () => {
+  it('is refused if the host key differs', async () => {
     const isTrusted = async () => false
     await expect(connectSsh(server.address, options({ isTrusted }))).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
@@ -66,7 +66,7 @@ describe('a connection', () => {
     })
   })
 
-  it('is not made with a key that the machine does not know', async () => {
+  it('fails if the server does not accept the client key', async () => {
     const foreign = execFileSync(
       'sh',
       ['-c', 'd=$(mktemp -d); ssh-keygen -q -t ed25519 -N "" -f $d/k; cat $d/k; rm -r $d'],
@@ -78,7 +78,7 @@ describe('a connection', () => {
     ).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   })
 
-  it('says so when nobody listens', async () => {
+  it('reports that no server is listening', async () => {
     const address = { ...server.address, port: 1 }
     await expect(connectSsh(address, options())).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })

@@ -14,7 +14,7 @@ describe('a tool', () => {
     ['fallocate', 'fallocate is not installed (Debian package util-linux)'],
     ['mkfs.xfs', 'mkfs.xfs is not installed (Debian package xfsprogs)'],
     ['frobnicate', 'frobnicate is not installed'],
-  ])('that is missing, such as %s, names what to install', (file, message) => {
+  ])('that is missing, such as %s, is reported with the package to install', (file, message) => {
     expect(missingTool(file)).toMatchObject({ code: 'FAILED_PRECONDITION', message })
   })
 })

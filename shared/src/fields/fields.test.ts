@@ -4,7 +4,7 @@ import { expandEnumNames, findFieldProblem, findMissingUnit } from './index.ts'
 const VM = 'keelson.v1.VirtualMachineSpec'
 const POLICY = 'keelson.v1.PlacementPolicy'
 
-describe('what is wrong with a message', () => {
+describe('message validation', () => {
   it.each([
     [VM, { compute: { vcpus: 2, memoryBytes: '4294967296' }, runPolicy: 'halted' }, undefined],
     [VM, { run_policy: 'RUN_POLICY_ALWAYS', priority: 5 }, undefined],
@@ -58,7 +58,7 @@ it.each(['rerun-on-failure', 'RERUN_ON_FAILURE', 'RerunOnFailure'])(
   },
 )
 
-it('short words become those of the contract, wherever they stand', () => {
+it('expands short enum names to their protobuf names at any depth', () => {
   const policy = {
     scope: 'storage-class',
     name: 'cluster',

@@ -3,13 +3,13 @@ import { fieldAt, pathsOf } from './index.ts'
 
 const names = (path: string) => fieldAt('keelson.v1.Volume', path).steps.map(({ name }) => name)
 
-describe('a way into a volume', () => {
+describe('a field path in a volume', () => {
   it.each([
     ['status.phase', ['status', 'phase']],
     ['status.replicas.node', ['status', 'replicas', 'node']],
     ['status.replicas.0.node', ['status', 'replicas', '0', 'node']],
     ['meta.labels.example.com/a.b', ['meta', 'labels', 'example.com/a.b']],
-  ])('%s leads through %j', (path, steps) => {
+  ])('%s resolves to the steps %j', (path, steps) => {
     expect(names(path)).toEqual(steps)
   })
 
@@ -38,13 +38,13 @@ it.each([
   expect(fieldAt(`keelson.v1.${message}`, path)).toMatchObject({ type, hidesZero })
 })
 
-it('every path there is leads to a field', () => {
+it('every listed path resolves to a field', () => {
   const paths = pathsOf('keelson.v1.Volume')
   expect(paths).toEqual(expect.arrayContaining(['meta.name', 'status.replicas.node']))
   expect(paths.map((path) => fieldAt('keelson.v1.Volume', path).steps.length)).not.toContain(0)
 })
 
-it('words are known in any case, with or without hyphens and prefix', () => {
+it('enum values match in any case, with or without hyphens and prefix', () => {
   const { numberOf, words } = fieldAt('keelson.v1.StoragePool', 'spec.kind')
   expect(words).toContain('file-thin')
 

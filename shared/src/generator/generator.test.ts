@@ -21,8 +21,8 @@ const files = new Map(
   ),
 )
 
-describe('a new kind needs nothing but its contract', () => {
-  it('for its types', () => {
+describe('from the protobuf definition of a new kind, the generator', () => {
+  it('writes its types', () => {
     const [, ...types] = (files.get('model/note.ts') ?? '').split('\n\n')
     expect(`${types.join('\n\n')}`).toBe(`\
 /** Who may read a note. */
@@ -71,7 +71,7 @@ export interface Note {
 `)
   })
 
-  it('for its codec', () => {
+  it('writes its codec', () => {
     const code = stripTypeScriptTypes(files.get('codec/note.ts') ?? '')
       .replace(/^import .*$/gm, '')
       .replaceAll('export const', 'const')
@@ -98,13 +98,13 @@ export interface Note {
     )
   })
 
-  it('to be found in the rooms', () => {
+  it('exports it from the model and codec indexes', () => {
     expect(files.get('model/index.ts')).toBe("export * from './note.ts'\n")
     expect(files.get('codec/index.ts')).toBe("export * from './note.ts'\n")
   })
 })
 
-it('every exception is about something that the contract has', () => {
+it('every generator exception names an existing message, field or enum', () => {
   const fields = MESSAGES.flatMap((message) => message.fields)
   const enums = fields.flatMap((field) => field.enum ?? [])
   const known = new Set([
@@ -126,7 +126,7 @@ it('every exception is about something that the contract has', () => {
   expect(named.filter((name) => !known.has(name))).toEqual([])
 })
 
-it('what a released message got later may be absent: records of before lack it', () => {
+it('fields added to a released message are optional, because older records lack them', () => {
   const file = new URL('../../../proto/released.binpb', import.meta.url)
   const released = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(file)))
   const types = MESSAGES.filter(

@@ -16,8 +16,8 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close())
 
-/** An address where nobody listens. */
-async function nobody(): Promise<string> {
+/** Returns an address on which no server listens. */
+async function unusedAddress(): Promise<string> {
   const server = createTcpServer()
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -30,8 +30,8 @@ async function nobody(): Promise<string> {
 
 const echo = { say: async (text: string) => text }
 
-describe('trust', () => {
-  it('says when the authority is not the server’s', async () => {
+describe('TLS and credentials', () => {
+  it("reports a CA that did not sign the server's certificate", async () => {
     const { address } = await cluster.start(echo)
     const stranger = await createTestCluster()
     const authorityPem = stranger.authority.certificatePem
@@ -43,7 +43,7 @@ describe('trust', () => {
     })
   })
 
-  it('refuses a token that cannot be one without quoting it', async () => {
+  it('refuses a malformed token without quoting it', async () => {
     const { address } = await cluster.start(echo)
     for (const token of ['kut.secret\n', 'kut.secr\u00e9t', 'k\0u\0t\0']) {
       expect(() => cluster.channel({ servers: [address], token })).toThrow(
@@ -52,7 +52,7 @@ describe('trust', () => {
     }
   })
 
-  it('says when the certificate names another host', async () => {
+  it('reports a certificate for another hostname', async () => {
     const { authority } = cluster
     const cases: [hosts: { ip?: string[]; dns?: string[] }, called: string][] = [
       [{ ip: ['127.0.0.2'] }, '127.0.0.1'],
@@ -77,7 +77,7 @@ describe('trust', () => {
     expect(await callUnary(channel, TestService.say, 'hi')).toBe('hi')
   })
 
-  it('does not take an agent for a server', async () => {
+  it("does not accept an agent's certificate from a server", async () => {
     const certificates = createCertificateSource(
       cluster.authority.certificatePem,
       await cluster.agentCertificate('n1'),
@@ -100,9 +100,9 @@ describe('trust', () => {
   })
 })
 
-describe('several servers', () => {
-  it('names the one that cannot be reached', async () => {
-    const address = await nobody()
+describe('a client with several servers', () => {
+  it('names the unreachable server', async () => {
+    const address = await unusedAddress()
     await expect(
       callUnary(cluster.channel({ servers: [address] }), TestService.say, 'hi'),
     ).rejects.toMatchObject({
@@ -112,8 +112,8 @@ describe('several servers', () => {
     })
   })
 
-  it('names them all when none answers', async () => {
-    const [one, two] = [await nobody(), await nobody()]
+  it('names all servers when none answers', async () => {
+    const [one, two] = [await unusedAddress(), await unusedAddress()]
     const channel = cluster.channel({ servers: [one, two] })
     await expect(callUnary(channel, TestService.say, 'hi')).rejects.toMatchObject({
       code: 'UNAVAILABLE',
@@ -125,7 +125,7 @@ describe('several servers', () => {
     })
   })
 
-  it('goes to the next when one is down, silent, or says that it does not serve', async () => {
+  it('tries the next server when one is down, unresponsive or not serving', async () => {
     const silent = createTcpServer((socket) => socket.resume())
     silent.listen(0, '127.0.0.1')
     await once(silent, 'listening')
@@ -147,7 +147,7 @@ describe('several servers', () => {
     })
 
     const servers = [
-      await nobody(),
+      await unusedAddress(),
       `127.0.0.1:${typeof silentAddress === 'object' ? silentAddress?.port : 0}`,
       standby.address,
       leader.address,
@@ -164,7 +164,7 @@ describe('several servers', () => {
     silent.close()
   })
 
-  it('does not repeat a call that may have had its effect', async () => {
+  it('does not retry a call that may have taken effect', async () => {
     let calls = 0
     const arrived = Promise.withResolvers<void>()
     const port = startPortHere()
@@ -195,7 +195,7 @@ describe('several servers', () => {
     expect(calls).toBe(1)
   })
 
-  it('asks no other when the server does not know what became of the call', async () => {
+  it('does not try another server when the outcome of the call is unknown', async () => {
     const reason = 'outcome-unknown'
     const first = await cluster.start({
       say: () => Promise.reject(new KeelsonError('UNAVAILABLE', 'no answer', { reason })),
@@ -207,7 +207,7 @@ describe('several servers', () => {
     await expect(call).rejects.toMatchObject({ code: 'UNAVAILABLE', reason })
   })
 
-  it('does not ask another about any other error', async () => {
+  it('does not try another server after any other error', async () => {
     const first = await cluster.start({
       say: () => Promise.reject(new KeelsonError('NOT_FOUND', 'no such volume')),
     })
@@ -236,7 +236,7 @@ describe('cancelling', () => {
     )
   })
 
-  it('a closed channel calls nobody', async () => {
+  it('a closed channel makes no calls', async () => {
     const { address } = await cluster.start(echo)
     const channel = cluster.channel({ servers: [address] })
     channel.close()
@@ -247,7 +247,7 @@ describe('cancelling', () => {
 })
 
 describe('streams', () => {
-  it('give everything in order and end', async () => {
+  it('deliver all messages in order, and then end', async () => {
     const { address } = await cluster.start({
       async *count(to) {
         for (let n = 0; n < to; n++) yield { n }
@@ -297,7 +297,7 @@ describe('streams', () => {
       .toEqual({ n: 0 })
   })
 
-  it('end the server’s work when the loop ends, the signal aborts, or it fails', async () => {
+  it("stop the server's handler when the reader breaks or aborts, or the handler throws", async () => {
     const ended: string[] = []
     const finished = [0, 1, 2].map(() => Promise.withResolvers<void>())
     let calls = 0
@@ -336,7 +336,7 @@ describe('streams', () => {
     expect(ended).toEqual(['CANCELLED', 'CANCELLED', 'open'])
   })
 
-  it('do not run ahead of a slow reader', async () => {
+  it('apply backpressure for a slow reader', async () => {
     let produced = 0
     const { address } = await cluster.start({
       async *count() {
@@ -452,7 +452,7 @@ describe('sessions', () => {
     await expect(collect(client)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
 
-  it.each(['client', 'server'])('hold the %s back while nobody reads', async (sender) => {
+  it.each(['client', 'server'])('block the %s while its peer does not read', async (sender) => {
     const { open } = await sessions()
     const pair = await open()
     const [from, to] = sender === 'client' ? pair : [pair[1], pair[0]]
@@ -478,7 +478,7 @@ describe('sessions', () => {
     }
   })
 
-  it('are refused when they are opened, and move to another server when one lets go', async () => {
+  it('can be refused on opening, and reopen on the next server after UNAVAILABLE', async () => {
     const refusing = await cluster.start(
       {},
       {
@@ -506,7 +506,10 @@ describe('sessions', () => {
       },
     })
 
-    const channel = cluster.channel({ servers: [await nobody(), standby.address, leader.address] })
+    const channel = cluster.channel({
+      servers: [await unusedAddress(), standby.address, leader.address],
+    })
+
     const first = await openSession(channel, TestService.chat)
     await expect(collect(first)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
 

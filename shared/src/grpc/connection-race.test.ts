@@ -21,7 +21,7 @@ async function silentServer() {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-it('calls exactly one server, without waiting for a silent one', async () => {
+it('calls exactly one server, without waiting for an unresponsive server', async () => {
   let calls = 0
   const say = async () => String(++calls)
   const servers = [

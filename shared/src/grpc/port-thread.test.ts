@@ -18,7 +18,7 @@ afterAll(() => cluster.close())
 
 const onThread = () => ({ port: startPortThread({ debug: () => undefined }) })
 
-it('a port on a thread brings calls, streams and sessions, and who they are from', async () => {
+it("a listener thread forwards calls, streams and sessions with the caller's identity", async () => {
   const { address } = await cluster.start(
     {
       say: async (_, { identity }) => identity,
@@ -60,7 +60,7 @@ const ping = () => session.ping((error) => {
 session.on('connect', ping).on('error', () => undefined)
 `
 
-it('it answers no pings for a server that hangs, which knows that it is behind', async () => {
+it('a listener thread answers no pings while the main thread hangs, and reports the lag', async () => {
   const { address, server } = await cluster.start({}, onThread())
   const answers = new Int32Array(new SharedArrayBuffer(4))
   const count = () => Atomics.load(answers, 0)

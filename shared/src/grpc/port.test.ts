@@ -20,7 +20,7 @@ afterAll(() => cluster.close())
 
 const whoAmI: TestHandlers = { say: async (_, { identity }) => identity }
 
-describe('the port', () => {
+describe('the TLS listener', () => {
   it('refuses plaintext and TLS older than 1.2', async () => {
     const { address } = await cluster.start(whoAmI)
     const plain = new grpc.Client(address, grpc.credentials.createInsecure())
@@ -48,7 +48,7 @@ describe('the port', () => {
     expect(error.code).toMatch(/^ERR_SSL|ECONNRESET/)
   })
 
-  it('resumes no session: every connection shows its certificate', async () => {
+  it('disables session resumption, so every connection presents its certificate', async () => {
     const { address } = await cluster.start(whoAmI)
     const [host, port] = address.split(':')
     const to = { host: host!, port: Number(port), ca: cluster.authority.certificatePem }
@@ -60,7 +60,7 @@ describe('the port', () => {
     for (const socket of [first, second]) socket.destroy()
   })
 
-  it('lets a client wait behind the handshakes of its address, but not for their end', async () => {
+  it('queues a client behind stalled handshakes from its address until their slots expire', async () => {
     const { address } = await cluster.start(whoAmI)
     const [host, port] = address.split(':')
     const began = performance.now()
@@ -75,7 +75,7 @@ describe('the port', () => {
     for (const socket of stalled) socket.destroy()
   })
 
-  it('says why it cannot be had', async () => {
+  it('reports why it cannot listen', async () => {
     const { address } = await cluster.start(whoAmI)
     const refusals = [
       [address, 'another program is using this port (EADDRINUSE)'],
@@ -93,14 +93,14 @@ describe('the port', () => {
     }
   })
 
-  it('leaves complaints of the transport to our log', () => {
+  it('leaves the reporting of transport errors to the Keelson log', () => {
     const complaints: unknown[] = []
     adoptTransportLog({ debug: (...entry: unknown[]) => void complaints.push(entry) })
     grpc.Metadata.fromHttp2Headers({ 'no name': 'x' })
     expect(complaints).toEqual([[{ transport: expect.stringContaining('no name') }, 'grpc']])
   })
 
-  it('is open on every address of its name', async () => {
+  it('listens on every address that its hostname resolves to', async () => {
     const { address } = await cluster.start(whoAmI, { listen: 'localhost:0' })
     const port = address.split(':')[1]
     for (const { address: host } of await lookup('localhost', { all: true })) {
@@ -110,7 +110,7 @@ describe('the port', () => {
     }
   })
 
-  it('takes up a new certificate without a restart, and drops no connection for it', async () => {
+  it('loads a new certificate without restarting or dropping connections', async () => {
     const authorityPem = cluster.authority.certificatePem
     const first = await cluster.serverCertificate()
     const certificates = createCertificateSource(authorityPem, first)
@@ -134,7 +134,7 @@ describe('the port', () => {
     expect(await presented(address)).toBe(second.certificatePem)
   })
 
-  it('shows another certificate to who asks for its name', async () => {
+  it('selects another certificate by SNI', async () => {
     const other = await cluster.serverCertificate({ dns: ['console.example'] })
     const certificateFor = (name: string) => (name === 'console.example' ? other : undefined)
     const { address } = await cluster.start(whoAmI, { certificateFor })
@@ -142,7 +142,7 @@ describe('the port', () => {
     expect(await presented(address, 'localhost')).not.toBe(other.certificatePem)
   })
 
-  it('meets a renewed agent certificate on the agent’s next connection', async () => {
+  it("sees a renewed agent certificate on the agent's next connection", async () => {
     const { server, address } = await cluster.start(whoAmI)
     const certificates = createCertificateSource(
       cluster.authority.certificatePem,

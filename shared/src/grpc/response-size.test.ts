@@ -40,18 +40,23 @@ describe('a page', () => {
     ['large ones', Array(40).fill(300), []],
     ['one large one among small ones', [...Array(20).fill(10), 950, ...Array(20).fill(10)], []],
     ['items beside another list', Array(12).fill(200), Array(30).fill('aaaaaaaaaa')],
-  ])('of %s fits, and nothing is left out', async (_, sizes: number[], extra: string[]) => {
-    for (const pageSize of [0, 7, 1_000]) {
-      expect((await readAll(listing(sizes, extra), sizes.length, pageSize)).lengths).toEqual(sizes)
-    }
-  })
+  ])(
+    'of %s fits the size limit, and no item is lost',
+    async (_, sizes: number[], extra: string[]) => {
+      for (const pageSize of [0, 7, 1_000]) {
+        expect((await readAll(listing(sizes, extra), sizes.length, pageSize)).lengths).toEqual(
+          sizes,
+        )
+      }
+    },
+  )
 
-  it('is cut only when it has to be', async () => {
+  it('is shortened only if it exceeds the limit', async () => {
     expect((await readAll(listing(Array(40).fill(10)), 40, 0)).pages).toEqual([40])
   })
 })
 
-it('what cannot be cut is refused with its size', async () => {
+it('an oversized response that cannot be paged is refused with its size', async () => {
   const refused = (handler: ReturnType<typeof listing>, request: Request) =>
     expect(withResponseLimit({ responseSerialize }, handler, LIMIT)(request, {} as CallContext))
       .rejects

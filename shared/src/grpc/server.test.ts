@@ -43,8 +43,8 @@ async function seenAs(address: string, pair: KeyPairPem): Promise<unknown> {
   return callUnary(cluster.channel({ servers: [address], certificates }), TestService.say, 'hi')
 }
 
-describe('who is calling', () => {
-  it('a user with a token, a node with a certificate, or nobody', async () => {
+describe('authentication', () => {
+  it('identifies a user by token, a node by certificate, and other callers as anonymous', async () => {
     const { address } = await cluster.start(whoAmI)
     const say = (options: object) =>
       callUnary(cluster.channel({ servers: [address], ...options }), TestService.say, 'hi')
@@ -57,7 +57,7 @@ describe('who is calling', () => {
     })
   })
 
-  it('a token counts before a certificate', async () => {
+  it('prefers a token to a certificate', async () => {
     const { address } = await cluster.start(whoAmI)
     const pair = await cluster.agentCertificate('n1')
     const certificates = createCertificateSource(cluster.authority.certificatePem, pair)
@@ -68,7 +68,7 @@ describe('who is calling', () => {
   it.each([
     ['an unknown token', 'Bearer nonsense', 'unknown token'],
     ['no bearer token', 'Basic YTpi', 'the authorization header has no bearer token'],
-  ])('%s is refused, not taken for nobody', async (_, authorization, message) => {
+  ])('%s is refused, not treated as anonymous', async (_, authorization, message) => {
     const { address } = await cluster.start({
       ...whoAmI,
       async *count(n) {
@@ -85,7 +85,7 @@ describe('who is calling', () => {
     await expect(counting.next()).rejects.toMatchObject({ code: 'UNAUTHENTICATED', message })
   })
 
-  it('an expired certificate proves nothing', async () => {
+  it('does not accept an expired certificate', async () => {
     const past: Clock = {
       now: () => Date.now() - 2 * HOUR_MS,
       after: () => {
@@ -105,18 +105,18 @@ describe('who is calling', () => {
     expect(await seenAs(address, expired)).toEqual({ kind: 'anonymous' })
   })
 
-  it('a foreign authority’s certificate proves nothing, even under our names', async () => {
+  it('does not accept a certificate from another CA, even with matching names', async () => {
     const { address } = await cluster.start(whoAmI)
     const pair = await foreign.agentCertificate('n1')
     expect(await seenAs(address, pair)).toEqual({ kind: 'anonymous' })
   })
 
-  it('a server’s certificate does not make a client', async () => {
+  it('does not accept a server certificate from a client', async () => {
     const { address } = await cluster.start(whoAmI)
     expect(await seenAs(address, await cluster.serverCertificate())).toEqual({ kind: 'anonymous' })
   })
 
-  it('a certificate of another cluster under the same authority is refused', async () => {
+  it('refuses a certificate of another cluster from the same CA', async () => {
     const { address } = await cluster.start(whoAmI, {
       authenticator: {
         user: () => ({ kind: 'user', name: 'x', role: 'viewer' }),
@@ -131,8 +131,8 @@ describe('who is calling', () => {
   })
 })
 
-describe('answers', () => {
-  it('UNIMPLEMENTED for a method without a handler', async () => {
+describe('the server', () => {
+  it('returns UNIMPLEMENTED for a method without a handler', async () => {
     const { address } = await cluster.start({})
     const channel = cluster.channel({ servers: [address] })
     await expect(callUnary(channel, TestService.say, 'hi')).rejects.toMatchObject({
@@ -143,7 +143,7 @@ describe('answers', () => {
     })
   })
 
-  it('what a handler throws, with its details', async () => {
+  it('returns the error that a handler throws, with its details', async () => {
     const error = new KeelsonError('FAILED_PRECONDITION', 'pool p1 is full', {
       reason: 'not-placeable',
       details: ['needs 5 GiB, has 1 GiB'],
@@ -155,7 +155,7 @@ describe('answers', () => {
     expect(logged).toEqual([])
   })
 
-  it('INTERNAL with an id for what nobody foresaw; the rest stays in the log', async () => {
+  it('returns INTERNAL with an ID for an unexpected error, and only logs the details', async () => {
     const bug = new TypeError('cannot read password of undefined')
     const { address, logged } = await cluster.start({
       say: () => {
@@ -189,7 +189,7 @@ describe('answers', () => {
     }
   })
 
-  it('INTERNAL to a broken invariant, which then ends the process', async () => {
+  it('returns INTERNAL for a broken invariant, and then ends the process', async () => {
     const ended: AssertionError[] = []
     const { address } = await cluster.start(
       {
@@ -225,7 +225,7 @@ describe('answers', () => {
     ])
   })
 
-  it('INTERNAL to bytes that are no request, without a word in the log', async () => {
+  it('returns INTERNAL for an undecodable request, without logging it', async () => {
     const { address, logged } = await cluster.start({
       ...whoAmI,
       chat: (session) => session.each(async () => undefined),
@@ -243,7 +243,7 @@ describe('answers', () => {
     expect(logged).toEqual([])
   })
 
-  it('INTERNAL ends a session that is to say what cannot be encoded', async () => {
+  it('ends a session with INTERNAL if a message cannot be encoded', async () => {
     const { address, logged } = await cluster.start({
       async chat(session) {
         session.offer(5n as never)
@@ -255,7 +255,7 @@ describe('answers', () => {
     expect(logged).toEqual([[expect.anything(), 'response cannot be encoded']])
   })
 
-  it('RESOURCE_EXHAUSTED to a message over the limit, and goes on serving', async () => {
+  it('returns RESOURCE_EXHAUSTED for an oversized message, and keeps serving', async () => {
     const { address } = await cluster.start(
       { say: async (text) => (text === 'big' ? 'x'.repeat(2000) : text.length) },
       { maxMessageBytes: 1000 },
@@ -274,7 +274,7 @@ describe('answers', () => {
     expect(await callUnary(channel, TestService.say, 'x'.repeat(998))).toBe(998)
   })
 
-  it('RESOURCE_EXHAUSTED to five mebibytes by default', async () => {
+  it('returns RESOURCE_EXHAUSTED for a 5 MiB message by default', async () => {
     const { address } = await cluster.start({ say: async (text) => text.length })
     const channel = cluster.channel({ servers: [address], maxMessageBytes: 8 * 1024 * 1024 })
     await expect(
@@ -354,7 +354,7 @@ describe('the context of a call', () => {
   }
 })
 
-describe('a peer that falls silent', () => {
+describe('an unresponsive peer', () => {
   /** Forwards to `target` until it is frozen: then packets vanish and no connection closes. */
   async function proxy(target: string) {
     const [host, port] = target.split(':')
@@ -379,7 +379,7 @@ describe('a peer that falls silent', () => {
     }
   }
 
-  it('is given up by both sides', async () => {
+  it('is disconnected by both client and server', async () => {
     const keepalive = { idleMs: 50, timeoutMs: 2_000 }
     const seen = Promise.withResolvers<AbortSignal>()
     const { address } = await cluster.start(
@@ -410,7 +410,7 @@ describe('a peer that falls silent', () => {
     between.close()
   })
 
-  it('is noticed within ten seconds by default', () => {
+  it('is detected within ten seconds by default', () => {
     expect(KEEPALIVE.idleMs + KEEPALIVE.timeoutMs).toBeLessThan(10_000)
     expect(transportLimits({})).toMatchObject({
       'grpc.keepalive_time_ms': KEEPALIVE.idleMs,
@@ -419,8 +419,8 @@ describe('a peer that falls silent', () => {
   })
 })
 
-describe('closing', () => {
-  it('ends streams with UNAVAILABLE and lets a request under way finish', async () => {
+describe('closing the server', () => {
+  it('ends streams with UNAVAILABLE and lets a running request finish', async () => {
     const arrived = Promise.withResolvers<void>()
     const answer = Promise.withResolvers<string>()
     const { server, address } = await cluster.start({
@@ -450,7 +450,7 @@ describe('closing', () => {
     await closed
   })
 
-  it('cuts off what does not finish', async () => {
+  it('aborts calls that do not finish in time', async () => {
     const arrived = Promise.withResolvers<void>()
     const { server, address } = await cluster.start({
       say() {

@@ -52,7 +52,7 @@ describe('errors over the wire', () => {
     expect(fromServiceError(toServiceError(error, reports), 'host:1', other)).toEqual(plain)
   })
 
-  it('tell the chain as far as it is ours, and the name of a system error', () => {
+  it('include the messages of Keelson causes, but only the code of a system error', () => {
     const root = Object.assign(new Error('open /var/lib/secret failed'), { code: 'ENOSPC' })
     const inner = new KeelsonError('INTERNAL', 'cannot write the ledger', {
       cause: root,
@@ -68,13 +68,13 @@ describe('errors over the wire', () => {
     expect(received.cause).toBeUndefined()
   })
 
-  it('survive texts that are not well-formed', () => {
+  it('survive malformed Unicode', () => {
     const received = roundTrip(new KeelsonError('NOT_FOUND', 'a\ud800b', { details: ['\udfff'] }))
     expect(received.message).toBe('a\ufffdb')
     expect(received.details).toEqual(['\ufffd'])
   })
 
-  it('are shortened to what headers can carry, and say so', () => {
+  it('are truncated to fit the headers, and marked as truncated', () => {
     const error = new KeelsonError('NOT_FOUND', 'm'.repeat(50_000), {
       reason: 'in-use',
       details: Array.from({ length: 5000 }, (_, index) => `${index} ${'d'.repeat(1000)}`),
@@ -94,7 +94,7 @@ describe('errors over the wire', () => {
   })
 })
 
-describe('errors of the connection', () => {
+describe('connection errors', () => {
   const refused = local(
     status.UNAVAILABLE,
     'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. ' +
@@ -102,7 +102,7 @@ describe('errors of the connection', () => {
   )
 
   it.each<[string, ServiceError, Partial<KeelsonError>, boolean]>([
-    ['nobody there', refused, { code: 'UNAVAILABLE', message: 'cannot reach host:1' }, true],
+    ['refused', refused, { code: 'UNAVAILABLE', message: 'cannot reach host:1' }, true],
     [
       'connection lost',
       local(status.UNAVAILABLE, 'Connection dropped'),
@@ -122,7 +122,7 @@ describe('errors of the connection', () => {
       ],
     ),
     [
-      'deadline of this side',
+      'client deadline',
       local(status.DEADLINE_EXCEEDED, 'Deadline exceeded after 0.1s'),
       { code: 'DEADLINE_EXCEEDED', message: 'no answer from host:1 in time' },
       false,
@@ -134,7 +134,7 @@ describe('errors of the connection', () => {
       false,
     ],
     ['a code we do not know', local(77 as status, '?'), { code: 'UNKNOWN' }, false],
-  ])('%s', (_, error, expected, untouched) => {
+  ])('are translated and classified for retry: %s', (_, error, expected, untouched) => {
     expect(fromServiceError(error, 'host:1')).toMatchObject(expected)
     expect(isSafeToRetryElsewhere(error)).toBe(untouched)
   })
@@ -145,7 +145,7 @@ describe('errors of the connection', () => {
     })
   })
 
-  it('an UNAVAILABLE that the server itself answered may be asked elsewhere', () => {
+  it('an UNAVAILABLE from the server itself may be retried on another server', () => {
     expect(
       isSafeToRetryElsewhere(toServiceError(new KeelsonError('UNAVAILABLE', 'not the leader'))),
     ).toBe(true)

@@ -13,7 +13,7 @@ import {
 
 const told = ({ reasons, verdict }: PartHealth) => [verdict, ...reasons.map(({ code }) => code)]
 
-describe('the verdict on a disk', () => {
+describe('the health verdict of a disk', () => {
   const still = { mediaErrors: 0, reallocatedSectors: 0, crcErrors: 0 }
   const well: DiskEvidence = { states: ['live'], reading: {}, grown: still, wasHot: false }
   const cases: [what: string, evidence: Partial<DiskEvidence>, expected: readonly string[]][] = [
@@ -51,7 +51,7 @@ describe('the verdict on a disk', () => {
   })
 })
 
-describe('the verdict on other parts', () => {
+describe('the health verdict of other parts', () => {
   const module = { id: 'A1', correctableErrors: 900, uncorrectableErrors: 0, correctedWithinDay: 9 }
   const bmc: BmcEvidence = { critical: [], eventLogUsedPercent: 79 }
   const link = (more: Partial<NetworkLink>): NetworkLink => ({
@@ -95,7 +95,7 @@ describe('the verdict on other parts', () => {
     ],
     ['half duplex', port({ duplex: 'HALF' }), ['WARN', 'link-half-duplex']],
     ['a PCI device in a slot with fewer lanes than it has', pci(16, 8, 8), ['OK']],
-    ['one that lost lanes', pci(16, 4, 8), ['WARN', 'pci-link-narrow']],
+    ['a PCI device that lost lanes', pci(16, 4, 8), ['WARN', 'pci-link-narrow']],
     ['one that runs slower than it can', pci(8, 16, 16), ['WARN', 'pci-link-slow']],
     ['a management controller without complaints', assessBmc('bmc', bmc), ['OK']],
     [
@@ -116,17 +116,17 @@ describe('the growth of a counter', () => {
       undefined,
     )
 
-  it('is what came since it was first read, for a day', () => {
+  it('counts increases after the first sample, and forgets them after a day', () => {
     const known = after([0, 100], [1, 102], [20, 103])
     expect([1, 12, 24].map((hours) => grownWithin(known, hours * HOUR, 20 * HOUR))).toEqual([
       1, 1, 3,
     ])
     expect(grownWithin(after([0, 100], [1, 102], [25, 102]), 24 * HOUR, 25 * HOUR)).toBe(0)
   })
-  it('begins anew with a counter that does', () => {
+  it('starts again when the counter is reset', () => {
     expect(grownWithin(after([0, 100], [1, 3], [2, 5]), 24 * HOUR, 2 * HOUR)).toBe(2)
   })
-  it('takes one step for a storm, and none when nothing changed', () => {
+  it('records a burst as one step, and no step for an unchanged value', () => {
     const storm = after([0, 0], [0.01, 50], [0.02, 90], [0.03, 91])
     expect(storm?.steps).toHaveLength(1)
     expect(updateCounterGrowth(storm, 91, HOUR)).toBe(storm)

@@ -65,7 +65,7 @@ const echo: Volumes = {
 }
 
 describe('a call', () => {
-  it('is answered in proto3 JSON, to whoever has a token, a certificate or neither', async () => {
+  it('is answered in proto3 JSON, with a token, a certificate or no credentials', async () => {
     const { ask } = await serve(echo)
 
     const labelsFor = async (question: TestRequest) => {
@@ -85,13 +85,13 @@ describe('a call', () => {
     expect(await labelsFor({ cert, key, headers: AUTHORIZED })).toEqual(user)
   })
 
-  it('without a body is one with an empty message', async () => {
+  it('without a body is treated as an empty message', async () => {
     const { ask } = await serve(echo)
     const asked = ask(GET, { headers: { 'content-type': 'application/x-www-form-urlencoded' } })
     expect(await asked).toMatchObject({ status: 200 })
   })
 
-  it('gets headers that protect the answer', async () => {
+  it('is answered with security headers', async () => {
     const { ask } = await serve(echo)
     expect((await ask(GET)).headers).toMatchObject({
       'cache-control': 'no-store',
@@ -117,7 +117,7 @@ describe('a call', () => {
     late.reject(new KeelsonError('ABORTED', 'too late'))
   })
 
-  it('is given up when its client goes away', async () => {
+  it('is cancelled when its client disconnects', async () => {
     const arrived = Promise.withResolvers<AbortSignal>()
     const { logged, send } = await serve({
       getVolume(_, { signal }) {
@@ -138,7 +138,7 @@ describe('a call', () => {
     expect(logged).toEqual([])
   })
 
-  it('can be one of a thousand at once', async () => {
+  it('succeeds among a thousand concurrent calls', async () => {
     const { ask } = await serve(echo)
     const names = Array.from({ length: 1_000 }, (_, index) => `v${index}`)
     const agent = new Agent({ keepAlive: true, maxSockets: 100 })
@@ -149,7 +149,7 @@ describe('a call', () => {
 })
 
 describe('an error', () => {
-  it('has the status that fits, and says all that gRPC would', async () => {
+  it('has the matching HTTP status and the same details as over gRPC', async () => {
     const report = { summary: 'no host has room' }
     const typeUrl = 'type.googleapis.com/keelson.v1.PlacementReport'
     const { ask, logged } = await serve(
@@ -189,7 +189,7 @@ describe('an error', () => {
     expect(logged).toEqual([])
   })
 
-  it('that nobody foresaw stays in the log', async () => {
+  it('that is unexpected has its details only in the log', async () => {
     const bug = new TypeError('cannot read password of undefined')
     const { ask, logged } = await serve({ getVolume: () => Promise.reject(bug) })
     const { status, text } = await ask(GET)
@@ -199,7 +199,7 @@ describe('an error', () => {
   })
 })
 
-describe('a request is refused', () => {
+describe('a request', () => {
   const json = { 'content-type': 'application/json' }
   const refusals: [
     what: string,
@@ -208,19 +208,19 @@ describe('a request is refused', () => {
     status: number,
     why: string,
   ][] = [
-    ['nowhere', '/', {}, 404, 'there is nothing at this path'],
+    ['to an unknown path', '/', {}, 404, 'there is nothing at this path'],
     [
-      'near a method',
+      'to a misspelt method',
       GET.replace('Get', 'Gte'),
       {},
       404,
       `there is nothing at this path; did you mean "${GET}"?`,
     ],
-    ['at a method of others', '/test.Test/Say', {}, 404, 'there is nothing at this path'],
+    ['to another service', '/test.Test/Say', {}, 404, 'there is nothing at this path'],
     ['by GET', GET, { method: 'GET' }, 405, `${GET} takes POST only`],
-    ['from a page of others', GET, { headers: { origin: 'https://x.test' } }, 403, 'https://x.te'],
+    ['from another origin', GET, { headers: { origin: 'https://x.test' } }, 403, 'https://x.te'],
     [
-      'from a page of nobody',
+      'from a null origin',
       GET,
       { headers: { origin: 'null' } },
       403,
@@ -229,7 +229,7 @@ describe('a request is refused', () => {
     ['with a wrong token', GET, { headers: { authorization: 'Bearer x' } }, 401, 'unknown token'],
     ['as a form', GET, { body: 'a=b', headers: { 'content-type': 'x/y' } }, 415, 'the body is x/y'],
     [
-      'compressed',
+      'with a gzip body',
       GET,
       { body: 'x', headers: { 'content-encoding': 'gzip' } },
       415,
@@ -238,37 +238,40 @@ describe('a request is refused', () => {
     ['with half a body', GET, { body: '{"name":' }, 400, 'the body is not JSON: Unexpected end'],
     ['in Latin-1', GET, { body: Buffer.from('"\xe4"', 'latin1') }, 400, 'it is not in UTF-8'],
     ['with a list', GET, { body: '[]' }, 400, 'it is a list, not a mapping'],
-    ['with nothing', GET, { body: 'null' }, 400, 'the document is empty'],
-    ['misspelt', GET, { body: { nam: 'a' } }, 400, 'nam is not known; did you mean "name"?'],
+    ['with a null body', GET, { body: 'null' }, 400, 'the document is empty'],
+    ['with a typo', GET, { body: { nam: 'a' } }, 400, 'nam is not known; did you mean "name"?'],
     [
-      'with too much',
+      'with an oversized body',
       GET,
       { body: `"${'x'.repeat(5_000)}"` },
       413,
       'is larger than the limit of 4 KiB',
     ],
     [
-      'with too much, unannounced',
+      'with an oversized chunked body',
       GET,
       { body: `"${'x'.repeat(5_000)}"`, headers: { 'transfer-encoding': 'chunked' } },
       413,
       'is larger than the limit of 4 KiB',
     ],
-    ['with a strange time', GET, { headers: { 'grpc-timeout': 'soon' } }, 400, 'not a time such'],
+    ['with a bad timeout', GET, { headers: { 'grpc-timeout': 'soon' } }, 400, 'not a time such'],
   ]
 
-  it.each(refusals)('%s, and the next one is not', async (_, path, question, status, why) => {
-    const { ask } = await serve(echo, { maxMessageBytes: 4_096 })
-    const agent = new Agent({ keepAlive: true, maxSockets: 1 })
-    const headers = { ...json, ...(question.headers as object) }
-    const answer = await ask(path, { agent, ...question, headers })
-    expect(answer.status).toBe(status)
-    expect(JSON.parse(answer.text).message).toContain(why)
-    expect(await ask(GET, { agent })).toMatchObject({ status: 200 })
-    agent.destroy()
-  })
+  it.each(refusals)(
+    '%s is refused, and the next one works',
+    async (_, path, question, status, why) => {
+      const { ask } = await serve(echo, { maxMessageBytes: 4_096 })
+      const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+      const headers = { ...json, ...(question.headers as object) }
+      const answer = await ask(path, { agent, ...question, headers })
+      expect(answer.status).toBe(status)
+      expect(JSON.parse(answer.text).message).toContain(why)
+      expect(await ask(GET, { agent })).toMatchObject({ status: 200 })
+      agent.destroy()
+    },
+  )
 
-  it('not when it comes from a page of this server', async () => {
+  it('from the same origin is accepted', async () => {
     const { address, ask } = await serve(echo)
     const headers = { origin: `https://${address}` }
     expect(await ask(GET, { headers })).toMatchObject({ status: 200 })
@@ -276,7 +279,7 @@ describe('a request is refused', () => {
 })
 
 describe('a stream', () => {
-  it('is lines of JSON, also over HTTP/2, beside gRPC', async () => {
+  it('is sent as JSON lines, also over HTTP/2 on the gRPC port', async () => {
     const { address } = await serve({
       async *watchVolumes({ name }) {
         for (const resourceVersion of [1n, 2n]) {
@@ -326,7 +329,7 @@ describe('a stream', () => {
     })
   })
 
-  it('that has nothing to say yet lets its client in, and shows that it lives', async () => {
+  it('without messages sends its headers and keepalive newlines', async () => {
     const over = Promise.withResolvers<unknown>()
     const { send } = await serve(
       {
@@ -373,7 +376,7 @@ describe('a stream', () => {
 })
 
 describe('the server', () => {
-  it('tells whether it lives, and whether it answers', async () => {
+  it('reports liveness on /healthz and readiness on /readyz', async () => {
     let problem: KeelsonError | undefined = new KeelsonError('UNAVAILABLE', 'it stands by')
 
     const checkReady = () => {
@@ -388,7 +391,7 @@ describe('the server', () => {
     expect(await ask('/readyz?verbose', get)).toMatchObject({ status: 200, text: 'ready\n' })
   })
 
-  it('speaks HTTP/2 with who knows both versions, as some clients of gRPC do', async () => {
+  it('chooses HTTP/2 if a client offers both HTTP versions, as some gRPC clients do', async () => {
     const { address } = await serve(echo)
     const [host, port] = address.split(':')
     const both = { ...trust, ALPNProtocols: ['http/1.1', 'h2'] }
@@ -398,7 +401,7 @@ describe('the server', () => {
     socket.destroy()
   })
 
-  it('shows a renewed certificate to new connections and keeps the old ones', async () => {
+  it('presents a renewed certificate to new connections, and keeps existing connections', async () => {
     const first = await cluster.serverCertificate()
     const certificates = createCertificateSource(trust.ca, first)
     const { ask, send } = await serve(echo, { certificates })
@@ -419,7 +422,7 @@ describe('the server', () => {
     agent.destroy()
   })
 
-  it('ends streams when it closes, and lets a call under way finish', async () => {
+  it('ends streams when it closes, and lets a running call finish', async () => {
     const answer = Promise.withResolvers<{ volume: ReturnType<typeof volume> }>()
     const arrived = Promise.withResolvers<void>()
     const { send, server } = await serve({

@@ -29,7 +29,7 @@ describe('createLogger', () => {
     expect(new Date(String(written.time)).getTime()).toBeGreaterThan(0)
   })
 
-  it('keeps to its level', () => {
+  it('drops messages below its level', () => {
     expect(lines((log) => log.debug('x'))).toEqual([])
     expect(lines((log) => log.error('x'), { level: 'silent' })).toEqual([])
     expect(lines((log) => log.debug('x'), { level: 'debug' })).toHaveLength(1)
@@ -71,11 +71,11 @@ describe('errors in the log', () => {
     ['alone', (log) => log.error(error), 'err'],
     ['as err', (log) => log.error({ err: error }, 'x'), 'err'],
     ['under another name', (log) => log.error({ why: error }, 'x'), 'why'],
-  ])('carry the whole chain, %s', (_, act, field) => {
+  ])('include the whole chain of causes, %s', (_, act, field) => {
     expect(entry(act)[field]).toEqual(logged)
   })
 
-  it('carry a stack only when nobody foresaw them', () => {
+  it('include a stack trace only if they are unexpected', () => {
     const bug = KeelsonError.from(new TypeError('x is not a function'))
     const written = entry((log) => log.error(bug)).err
     expect(written).toMatchObject({
@@ -88,7 +88,7 @@ describe('errors in the log', () => {
 
 describe('secrets', () => {
   it.each(['token', 'secret', 'key', 'authorization', 'joinToken', 'privateKey', 'privateKeyPem'])(
-    'are cut out under the name %s, at any depth, in fields and in bindings',
+    'are redacted under the key %s, at any depth, in fields and in bindings',
     (name) => {
       const [line] = lines((log) =>
         log
@@ -109,7 +109,7 @@ describe('secrets', () => {
     ['a user token', `bad token ${user}`],
     ['a private key', `cannot parse ${pem}`],
     ['a private key cut short', `cannot parse ${pem.slice(0, 40)}`],
-  ])('are cut out of any text: %s', (_, text) => {
+  ])('are redacted in any text: %s', (_, text) => {
     for (const pretty of [false, true]) {
       const act = (log: Logger) => log.error({ note: text, err: new Error(text) }, text)
       const [line] = lines(act, { pretty })
@@ -120,7 +120,7 @@ describe('secrets', () => {
 })
 
 describe('values', () => {
-  it('that JSON cannot hold are written all the same, and stay bounded', () => {
+  it('that JSON cannot represent are still logged, with a bounded size', () => {
     const loop: Record<string, unknown> = {}
     loop.again = loop
     const written = entry((log) =>

@@ -79,8 +79,8 @@ const history = fc
     }),
   )
 
-describe('a delta', () => {
-  it('makes the next document of the one before, whatever changed', () => {
+describe('a desired-state delta', () => {
+  it('turns the previous state into the next state, for any change', () => {
     fc.assert(
       fc.property(history, ([first, ...later]) => {
         let held = first
@@ -94,7 +94,7 @@ describe('a delta', () => {
     )
   })
 
-  it('has only what differs', () => {
+  it('contains only the differences', () => {
     fc.assert(
       fc.property(history, ([document]) => {
         const { next, unnamed } = deltaBetween(document!, structuredClone(document!))
@@ -104,7 +104,7 @@ describe('a delta', () => {
     )
   })
 
-  it('is refused for any other document than its base', () => {
+  it('is refused for any state other than its base', () => {
     const document = (generation: number): DesiredState => ({
       clusterId: 'c1',
       node: 'n1',

@@ -12,7 +12,7 @@ describe('labels', () => {
     ['k'.repeat(63), 'v'.repeat(63)],
   ]
 
-  it.each(good)('%s=%s is one', (key, value) => {
+  it.each(good)('%s=%s is valid', (key, value) => {
     expect(checkLabels({ [key]: value })).toEqual({ [key]: value })
   })
 
@@ -33,12 +33,12 @@ describe('labels', () => {
     ['__proto__', 'a'],
   ]
 
-  it.each(bad)('%s=%s is none', (key, value) => {
+  it.each(bad)('%s=%s is invalid', (key, value) => {
     const labels = Object.fromEntries([[key, value]])
     expect(() => checkLabels(labels)).toThrow(invalid)
   })
 
-  it('are at most 64', () => {
+  it('are limited to 64', () => {
     const many = (count: number) =>
       Object.fromEntries(Array.from({ length: count }, (_, index) => [`k${index}`, 'v']))
 
@@ -99,7 +99,7 @@ describe('a selector', () => {
     expect(() => parseSelector(text)).toThrow(invalid)
   })
 
-  it('is not longer than anybody needs', () => {
+  it('is refused if it is too long', () => {
     expect(() => parseSelector('a'.repeat(4097))).toThrow('4097 characters, at most 4096')
     expect(() => parseSelector(`${'a,'.repeat(2047)}a`)).not.toThrow()
   })

@@ -105,7 +105,7 @@ describe('an operation', () => {
     message: 'growing',
   }
 
-  it('ends once, with its progress as it was unless it succeeded', () => {
+  it('finishes only once, and jumps to 100 percent only on success', () => {
     const failed = finishOperation(operation, 'Failed', 'no space', 9)
     expect(failed).toMatchObject({ phase: 'Failed', message: 'no space', finishedAt: 9 })
     expect(failed.progressPercent).toBe(40)
@@ -123,24 +123,24 @@ describe('setting a condition', () => {
   const other: Condition = { ...ready, type: 'Other', lastTransitionAt: 1 }
   const before: readonly Condition[] = [{ ...ready, lastTransitionAt: 5 }, other]
 
-  it('that is as it was gives the same array', () => {
+  it('returns the same array if nothing changes', () => {
     expect(setCondition(before, ready, 9)).toBe(before)
   })
 
-  it('moves the transition time only with the status', () => {
+  it('updates the transition time only when the status changes', () => {
     const [, kept] = setCondition(before, { ...ready, message: 'still' }, 9)
     expect(kept).toMatchObject({ message: 'still', lastTransitionAt: 5 })
     const [, moved] = setCondition(before, { ...ready, status: 'False' }, 9)
     expect(moved).toMatchObject({ status: 'False', lastTransitionAt: 9 })
   })
 
-  it('keeps the others and adds what is new', () => {
+  it('adds a new condition and keeps the others', () => {
     expect(setCondition(before, { ...ready, status: 'False' }, 9)).toContain(other)
     expect(setCondition([], ready, 9)).toEqual([{ ...ready, lastTransitionAt: 9 }])
   })
 })
 
-it('the message of an event is cut where it would fill lists, and stays text', () => {
+it('truncates an event message to 1,000 characters of well-formed Unicode', () => {
   expect(eventMessage('short')).toBe('short')
   const long = eventMessage(`${'x'.repeat(998)}😀${'y'.repeat(1_000_000)}`)
   expect([long.length, long.isWellFormed(), long.at(-1)]).toEqual([1_000, true, '…'])

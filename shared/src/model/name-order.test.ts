@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest'
 import { byName } from './name-order.ts'
 
 describe('the order of names', () => {
-  it('goes by the value of numbers', () => {
+  it('compares digits by their numeric value', () => {
     const names = ['dm-2', 'dm-10', 'nvme0n1p2', 'nvme0n1p10', 'nvme10n1', 'sda', 'sda2', 'sdaa']
     expect(names.toReversed().sort(byName)).toEqual(names)
   })
 
-  it("is that of Unicode's tables, also where they are not asked", () => {
+  it('matches Intl.Collator for any names, also on the fast path', () => {
     const { compare } = new Intl.Collator('en', { numeric: true })
     const unit = fc.constantFrom(...' _-:./+0019aAbZzé\u0301٢\0', '9007199254740992')
     const text = fc.string({ unit, maxLength: 4 })

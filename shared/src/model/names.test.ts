@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { checkName, checkNewVolumeName } from './names.ts'
 
 describe('a name', () => {
-  it.each(['a', '0', 'a-b', 'web-1', 'a'.repeat(63)])('"%s" is one', (name) => {
+  it.each(['a', '0', 'a-b', 'web-1', 'a'.repeat(63)])('"%s" is valid', (name) => {
     expect(checkName('volume', name)).toBe(name)
   })
 
@@ -19,25 +19,25 @@ describe('a name', () => {
     ['a'.repeat(64), 'has 64 characters, at most 63 are allowed'],
   ]
 
-  it.each(bad)('"%s" is none', (name, message) => {
+  it.each(bad)('"%s" is invalid', (name, message) => {
     expect(() => checkName('volume', name)).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT' }),
     )
     expect(() => checkName('volume', name)).toThrow(message)
   })
 
-  it('is not shown in full when it is a book', () => {
+  it('is truncated in the error message if it is very long', () => {
     const message = () => checkName('volume', 'x'.repeat(100_000))
     expect(message).toThrow(`"${'x'.repeat(80)}…" has 100000 characters`)
   })
 
-  it('may have to be shorter', () => {
+  it('can be checked against a lower length limit', () => {
     expect(() => checkName('pool', 'abc', 2)).toThrow('at most 2 are allowed')
   })
 })
 
 describe('a new volume', () => {
-  it.each(['all', 'global', 'minor-0', 'minor-1000'])('is not called %s', (name) => {
+  it.each(['all', 'global', 'minor-0', 'minor-1000'])('may not be called %s', (name) => {
     expect(() => checkNewVolumeName(name)).toThrow(`the volume name "${name}" is reserved`)
   })
   it.each(['all-1', 'minor', 'minor-a', 'resource'])('may be called %s', (name) => {

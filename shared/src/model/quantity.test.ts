@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { alignUp, formatSize, parseSize } from './quantity.ts'
 
-describe('reading a size', () => {
+describe('parsing a size', () => {
   const sizes: [text: string, sizeBytes: number][] = [
     ['0', 0],
     ['4096', 4096],
@@ -56,7 +56,7 @@ describe('reading a size', () => {
   })
 })
 
-describe('showing a size', () => {
+describe('formatting a size', () => {
   const sizes: [sizeBytes: number, text: string][] = [
     [0, '0 B'],
     [1, '1 B'],
@@ -76,7 +76,7 @@ describe('showing a size', () => {
     expect(formatSize(sizeBytes)).toBe(text)
   })
 
-  it('is what people would say: at most four digits, and off by less than a twentieth', () => {
+  it('uses at most four digits, with an error below 5 percent', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), (sizeBytes) => {
         const text = formatSize(sizeBytes)

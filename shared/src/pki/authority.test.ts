@@ -47,8 +47,8 @@ async function agentCertificate(from: CertificateAuthority, nodeName = 'n1', clu
   return signAgentCertificate(from, createSigningRequest(nodeName).csrPem, { nodeName, clusterId })
 }
 
-describe('authority', () => {
-  it('is a P-256 authority for leaves only, and survives being written to files', async () => {
+describe('the certificate authority', () => {
+  it('uses P-256, signs only leaf certificates, and can be saved and loaded', async () => {
     const pair = await createAuthority({ name: 'rack 1.a_b', ...options })
     const certificate = new X509Certificate(pair.certificatePem)
     expect(certificate.ca).toBe(true)
@@ -109,14 +109,14 @@ describe('authority', () => {
     })
   })
 
-  it('never signs beyond its own end', async () => {
+  it('never issues a certificate that outlives the CA', async () => {
     const pair = await createAuthority({ name: 'keelson', ...options })
     const { notAfter } = validityOf(pair.certificatePem)
     const late = await loadAuthority(pair, { clock: clockAt(notAfter - 1000), rng: systemRng })
     expect(validityOf(await agentCertificate(late)).notAfter).toBe(notAfter)
   })
 
-  it('gives every certificate another positive serial number, whatever the dice say', async () => {
+  it('gives every certificate a distinct positive serial number, for any random bytes', async () => {
     const pair = await createAuthority({ name: 'keelson', ...options })
     const zeros = { ...seededRng(1), hex: (count: number) => '00'.repeat(count) }
     const unlucky = await loadAuthority(pair, { clock: options.clock, rng: zeros })
@@ -132,7 +132,7 @@ describe('authority', () => {
 })
 
 describe('agent certificates', () => {
-  it('carry the requested key, one name, one use, and last a day', async () => {
+  it('have the requested key, one name and one key usage, and last a day', async () => {
     const ca = await authority()
     const request = createSigningRequest('n1')
     const pem = await signAgentCertificate(ca, request.csrPem, { nodeName: 'n1', clusterId: 'c1' })
@@ -149,7 +149,7 @@ describe('agent certificates', () => {
     expect(renewalTime(pem)).toBe(START + DAY_MS * (2 / 3))
   })
 
-  it('ignore what the request asks for', async () => {
+  it('ignore the name in the signing request', async () => {
     const request = createSigningRequest('admin')
     const pem = await signAgentCertificate(await authority(), request.csrPem, {
       nodeName: 'n2',
@@ -160,7 +160,7 @@ describe('agent certificates', () => {
     expect(identityOf(der(pem), 'c1', options.clock)).toEqual({ kind: 'node', node: 'n2' })
   })
 
-  /** A signed request with another key put into it: somebody asks for a stranger's certificate. */
+  /** A signed request whose public key was swapped, to obtain a certificate for another key. */
   function strangersKey(): string {
     const spki = ({ privateKeyPem }: { privateKeyPem: string }) =>
       createPublicKey(privateKeyPem).export({ type: 'spki', format: 'der' })
@@ -213,12 +213,12 @@ describe('agent certificates', () => {
 })
 
 describe('identityOf', () => {
-  it('tells the node', async () => {
+  it('returns the node that a certificate names', async () => {
     const pem = await agentCertificate(await authority(), 'n1.rack-2')
     expect(identityOf(der(pem), 'c1', options.clock)).toEqual({ kind: 'node', node: 'n1.rack-2' })
   })
 
-  it('refuses a certificate out of date, by the given clock', async () => {
+  it('refuses a certificate outside its validity period, by the given clock', async () => {
     const certificate = der(await agentCertificate(await authority()))
     const { notAfter } = { notAfter: START + DAY_MS }
     expect(() => identityOf(certificate, 'c1', clockAt(notAfter))).not.toThrow()
@@ -230,7 +230,7 @@ describe('identityOf', () => {
     )
   })
 
-  it('refuses the certificate of an earlier host of that name', async () => {
+  it('refuses the certificate of an earlier node with the same name', async () => {
     const certificate = der(await agentCertificate(await authority()))
     const joined = (createdAt: number) => () =>
       identityOf(certificate, 'c1', options.clock, () => ({ uid: 'u1', createdAt }))
@@ -239,7 +239,7 @@ describe('identityOf', () => {
     expect(joined(START + 2_000)).toThrow(/earlier node called n1/)
   })
 
-  it('knows an earlier host of that name whatever the clocks say', async () => {
+  it('detects an earlier node with the same name regardless of clock skew', async () => {
     const { csrPem } = createSigningRequest('n1')
     const request = { nodeName: 'n1', nodeUid: 'u1', clusterId: 'c1' }
     const certificate = der(await signAgentCertificate(await authority(), csrPem, request))
@@ -278,7 +278,7 @@ describe('identityOf', () => {
     ['a DNS name that looks like it', [{ type: 'dns', value: `x, URI:${NODE_URI}` }]],
     ['a path below it', [{ type: 'url', value: `${NODE_URI}/x` }]],
     ['nothing of ours', [{ type: 'dns', value: 'n1' }]],
-  ] as const)('refuses %s, even when the authority signed it', async (_, names) => {
+  ] as const)('refuses %s, even if the CA signed it', async (_, names) => {
     const ca = await authority()
     const { publicKey } = await crypto.subtle.generateKey(
       { name: 'ECDSA', namedCurve: 'P-256' },
@@ -297,7 +297,7 @@ describe('identityOf', () => {
     expect(() => identityOf(der(pem), 'c1', options.clock)).toThrow(/refused: it names/)
   })
 
-  it('refuses a server certificate and things that are no certificate', async () => {
+  it('refuses a server certificate, and data that is not a certificate', async () => {
     const ca = await authority()
     const pair = await issueServerCertificate(ca, {
       commonName: 'n1',
@@ -328,7 +328,7 @@ describe('identityOf', () => {
 })
 
 describe('a coordinator that calls another', () => {
-  it('is known as one of its cluster, as long as its certificate lasts, and is no host', async () => {
+  it('is identified as a coordinator, not as a node, while its certificate is valid', async () => {
     const pair = await issueCoordinatorClient(await authority(), 'c1', DAY_MS)
     const certificate = der(pair.certificatePem)
     expect(isCoordinatorCertificate(certificate, 'c1', options.clock)).toBe(true)
@@ -339,7 +339,7 @@ describe('a coordinator that calls another', () => {
     expect(() => identityOf(certificate, 'c1', options.clock)).toThrow(/refused: it names/)
   })
 
-  it('is not a host that is called coordinator', async () => {
+  it('cannot be impersonated by a node named "coordinator"', async () => {
     const host = der(await agentCertificate(await authority(), 'coordinator'))
     expect(isCoordinatorCertificate(host, 'c1', options.clock)).toBe(false)
   })

@@ -59,7 +59,7 @@ function withForgedSignature(pem: string): string {
 }
 
 describe('fetchPinnedAuthority', () => {
-  it('returns the pinned authority, whatever name the coordinator is reached under', async () => {
+  it("returns the pinned CA, regardless of the coordinator's hostname", async () => {
     const ours = await authority()
     const address = await coordinator(ours, ours.certificatePem)
     expect(await fetchPinnedAuthority(address, ours.fingerprint)).toBe(ours.certificatePem)
@@ -67,7 +67,7 @@ describe('fetchPinnedAuthority', () => {
     expect(await fetchPinnedAuthority(byName, ours.fingerprint)).toBe(ours.certificatePem)
   })
 
-  it('refuses another cluster’s coordinator and says which authority it has', async () => {
+  it("refuses another cluster's coordinator, and names its CA", async () => {
     const [ours, theirs] = [await authority(), await authority()]
     const address = await coordinator(theirs, theirs.certificatePem)
     await expect(fetchPinnedAuthority(address, ours.fingerprint)).rejects.toMatchObject({
@@ -78,7 +78,7 @@ describe('fetchPinnedAuthority', () => {
     })
   })
 
-  it('refuses a coordinator that shows no authority', async () => {
+  it('refuses a coordinator that presents no CA', async () => {
     const ours = await authority()
     const address = await coordinator(ours, '')
     await expect(fetchPinnedAuthority(address, ours.fingerprint)).rejects.toThrow(
@@ -86,7 +86,7 @@ describe('fetchPinnedAuthority', () => {
     )
   })
 
-  it('refuses the true authority under a leaf it did not sign', async () => {
+  it('refuses the pinned CA if it did not sign the leaf certificate', async () => {
     const [ours, theirs] = [await authority(), await authority()]
     const address = await coordinator(theirs, ours.certificatePem)
     await expect(fetchPinnedAuthority(address, ours.fingerprint)).rejects.toMatchObject({
@@ -106,7 +106,7 @@ describe('fetchPinnedAuthority', () => {
     }
   })
 
-  it('says UNAVAILABLE when nobody listens, hangs up, or never answers', async () => {
+  it('throws UNAVAILABLE if the server is down, disconnects or never answers', async () => {
     const refused = createTcpServer()
     const refusedAddress = await listen(refused)
     refused.close()

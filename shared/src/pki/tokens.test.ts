@@ -15,7 +15,7 @@ import {
 const FINGERPRINT = 'ab'.repeat(32)
 
 describe('tokens', () => {
-  it('reads back what it issued, and stores nothing that could be presented', () => {
+  it('parses an issued token, and stores no usable secret', () => {
     const join = createJoinToken(systemRng, FINGERPRINT)
     const parsed = parseJoinToken(` ${join.text}\n`)
     expect(parsed).toMatchObject({ id: join.id, fingerprint: FINGERPRINT })
@@ -57,7 +57,7 @@ describe('tokens', () => {
     expect(() => parseJoinToken(text)).not.toThrow(new RegExp(secret))
   })
 
-  it('refuses a join token where a user token belongs', () => {
+  it('refuses a join token in place of a user token', () => {
     const { text } = createJoinToken(systemRng, FINGERPRINT)
     expect(() => parseUserToken(text)).toThrow(/^not a user token/)
   })

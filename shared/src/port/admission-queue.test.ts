@@ -23,7 +23,7 @@ function slowWork() {
   return { ask, nextRound }
 }
 
-it('ends a round when its time is used up, and goes on in order', async () => {
+it('ends a round when its time budget is spent, and continues in order', async () => {
   const { ask, nextRound } = slowWork()
   ask('next', 'abcde')
   expect([await nextRound(), await nextRound(), await nextRound()]).toEqual(['abc', 'de', ''])
@@ -31,7 +31,7 @@ it('ends a round when its time is used up, and goes on in order', async () => {
   expect(await nextRound()).toBe('f')
 })
 
-it('serves those who are in before newcomers, of whom one gets in all the same', async () => {
+it('serves admitted clients first, but admits at least one new client per round', async () => {
   const { ask, nextRound } = slowWork()
   ask('last', '1234')
   ask('next', 'abcd')

@@ -15,7 +15,7 @@ function open() {
   return { hear, lane: stream, lanes: streams, sent }
 }
 
-it('asks for nothing before somebody reads, and for more only as it is taken', async () => {
+it('requests no data before the first read, and more only as data is consumed', async () => {
   const { hear, lane: stream, sent } = open()
   expect(sent).toEqual([])
 
@@ -37,7 +37,7 @@ it('asks for nothing before somebody reads, and for more only as it is taken', a
   )
 })
 
-it('takes nothing more after what was refused', async () => {
+it('delivers no more messages after the consumer fails', async () => {
   const { hear, lane: stream } = open()
   let count = 0
   const reading = stream.each(() => Promise.reject(new Error(`number ${++count}`)))
@@ -47,7 +47,7 @@ it('takes nothing more after what was refused', async () => {
   expect(count).toBe(1)
 })
 
-it.each(['the client', 'the server'])('never passes half for all when %s ends', async (who) => {
+it.each(['the client', 'the server'])('fails a partial read when %s ends the call', async (who) => {
   const { hear, lane: stream, lanes: streams } = open()
   const reading = text(stream.incoming())
   hear(['data', 7, '{"name":'])
@@ -58,7 +58,7 @@ it.each(['the client', 'the server'])('never passes half for all when %s ends', 
   expect(streams.size).toBe(0)
 })
 
-it('is full until the port has sent some, and says nothing after its end', () => {
+it('signals backpressure until the flow window reopens, and sends nothing after end()', () => {
   const { hear, lane: stream, sent } = open()
   const hadRoom = Array.from({ length: FLOW_WINDOW.out }, () => stream.write(Buffer.from([0, 255])))
   expect(hadRoom.indexOf(false)).toBe(FLOW_WINDOW.out - 1)

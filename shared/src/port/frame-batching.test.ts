@@ -16,7 +16,7 @@ function open() {
   return { after, send }
 }
 
-it('sends the notes of one turn together, and many in several bundles', () => {
+it('batches the frames of one event-loop turn, and splits large batches', () => {
   const { after, send } = open()
   const notes = Array.from({ length: 150 }, (_, number) => number)
   for (const note of notes) send(note)
@@ -25,7 +25,7 @@ it('sends the notes of one turn together, and many in several bundles', () => {
   expect(bundles.flat()).toEqual(notes)
 })
 
-it('holds back what can wait only behind others of its kind, and never changes the order', () => {
+it('delays a deferrable frame only after another deferrable frame, and keeps the order', () => {
   const { after, send } = open()
   send(1, true)
   expect(after(0)).toEqual([[1]])

@@ -6,7 +6,7 @@ import {
   MAX_HANDSHAKES_PER_ADDRESS,
 } from './handshakes.ts'
 
-it('begins few with one address, the next as one ends or hangs, and those of others at once', async () => {
+it('limits concurrent handshakes per address, and frees a slot on completion or timeout', async () => {
   const clock = createFakeClock()
   const handshakes = createHandshakeLimiter(clock)
   const begun: number[] = []

@@ -15,7 +15,7 @@ import { API_VERSION } from './schema.ts'
 
 const GIB = 2 ** 30
 
-describe('a wish', () => {
+describe('a hardware expectation', () => {
   it.each<[FactKind, FactExpectation, unknown, boolean, string]>([
     ['Number', { is: 16 }, 16, true, '16'],
     ['Number', { is: 100, tolerancePercent: 3 }, 97, true, '100 ± 3 %'],
@@ -30,9 +30,9 @@ describe('a wish', () => {
     ['Boolean', { is: true }, false, false, 'yes'],
     ['Words', { is: ['aes', 'avx2'] }, ['aes', 'avx', 'avx2'], true, 'aes, avx2'],
     ['Words', { is: ['aes', 'avx2'] }, ['aes'], false, 'aes, avx2'],
-  ])('%s %j about %j: %s', (kind, wish, value, expected, text) => {
-    expect(meetsExpectation(kind, wish, value)).toBe(expected)
-    expect(describeExpectation(kind, wish)).toBe(text)
+  ])('%s %j is met by %j: %s', (kind, expectation, value, expected, text) => {
+    expect(meetsExpectation(kind, expectation, value)).toBe(expected)
+    expect(describeExpectation(kind, expectation)).toBe(text)
   })
 
   it.each([
@@ -42,7 +42,7 @@ describe('a wish', () => {
     ['a*ab*b', 'aab', false],
     ['plain', 'plain text', false],
     ['*', '', true],
-  ])('of the pattern %s for "%s": %s', (pattern, text, expected) => {
+  ])('with the pattern %s is met by "%s": %s', (pattern, text, expected) => {
     expect(matchesWildcard(pattern, text)).toBe(expected)
   })
 })
@@ -69,22 +69,22 @@ const ROLES = { disks: { data: { transport: 'NVME' } } } as const
 const nvme = (kernelName: string, firmware?: string) =>
   ({ kernelName, transport: 'NVME', ...(firmware && { firmware }) }) as const
 
-describe('a host', () => {
+describe('comparing a node with profiles', () => {
   it.each<[string, FactExpectations, Parameters<typeof node>[0], string[]]>([
     [
-      'that cannot read its modules may have a little less than is installed',
+      'accepts slightly less usable memory if the DIMMs cannot be read',
       { 'memory.installedBytes': '64GiB' },
       { total: 62.5 * GIB },
       [],
     ],
     [
-      'that cannot read its modules is not excused for half of them',
+      'reports half the expected memory even if the DIMMs cannot be read',
       { 'memory.installedBytes': { is: '64GiB', severity: 'block' } },
       { total: 31 * GIB },
       ['block memory.installedBytes: 31 GiB usable, expected 64 GiB'],
     ],
     [
-      'is never kept from work for what it cannot tell',
+      'only warns about an unknown fact, even with severity block',
       { 'cpu.cores': { is: 8, severity: 'block' } },
       {},
       ['warn cpu.cores: not known, expected 8'],
@@ -102,19 +102,19 @@ describe('a host', () => {
       ['info disks.data.firmware: 0104 (nvme1n1), expected at least 0105'],
     ],
     [
-      'says how many have what when all should have the same',
+      'counts the devices per value if they should be identical',
       { 'memory.dimms.sizeBytes': { same: true } },
       { dimms: [{ sizeBytes: GIB }, { sizeBytes: 2 * GIB }, { sizeBytes: GIB }] },
       ['warn memory.dimms.sizeBytes: 2 × 1 GiB, 1 × 2 GiB, expected all the same'],
     ],
-  ])('%s', (_, wishes, changes, expected) => {
-    const found = findDeviations(ROLES, wishes, node(changes))
+  ])('%s', (_, expectations, changes, expected) => {
+    const found = findDeviations(ROLES, expectations, node(changes))
     expect(
       found.map((one) => `${one.severity} ${one.fact}: ${one.actual}, expected ${one.expected}`),
     ).toEqual(expected)
   })
 
-  it('matches the profile that is made of another, rather than that one', () => {
+  it('prefers a matching profile to the profile that it extends', () => {
     const specs = {
       wide: { match: { 'memory.dimms.count': { min: 1 } } },
       narrow: { extends: 'wide', match: { 'memory.dimms.count': 2 } },
@@ -134,14 +134,14 @@ describe('a host', () => {
   })
 })
 
-describe('a file', () => {
+describe('a profile file', () => {
   const file = (spec: unknown, metadata: object = { name: 'bad' }) =>
     checkProfileFile(
       { apiVersion: API_VERSION, kind: 'HardwareProfile', metadata, spec },
       'bad.yaml',
     )
 
-  it('is refused with every mistake, and what was meant', async () => {
+  it('is refused with all its errors and suggested corrections', async () => {
     const spec = {
       expects: {},
       expect: {
@@ -172,7 +172,7 @@ describe('a file', () => {
     })
   })
 
-  it('without anything in it says what is missing', async () => {
+  it('that is empty is refused with the missing fields', async () => {
     const found = (value: unknown) => checkProfileFile(value, 'bad.yaml').catch((error) => error)
     expect((await found(null)).details).toEqual(['must be a mapping'])
     expect((await found({ metadata: { name: 'a' } })).details).toEqual([
@@ -182,7 +182,7 @@ describe('a file', () => {
     ])
   })
 
-  it('has a limit, and so does its description', async () => {
+  it('has limits on its size, its description and the number of reported errors', async () => {
     const many = Object.fromEntries(Array.from({ length: 5_000 }, (_, n) => [`role-${n}`, {}]))
     await expect(file({ disks: many })).rejects.toThrow(
       /^bad.yaml has 7\d(\.\d)? KiB, but a hardware profile is limited to 64 KiB$/,

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { createFakeClock } from '../testing/index.ts'
 import { createSteadyClock, sleep, systemClock } from './clock.ts'
 
-it('a steady clock goes on when the wall clock is set back, and follows it forward', () => {
+it('a steady clock keeps advancing when the wall clock is set back, and follows it forward', () => {
   let [wallMs, elapsedMs] = [1_000, 0]
   const wall = { ...systemClock, now: () => wallMs, elapsed: () => elapsedMs }
   const clock = createSteadyClock(wall)
@@ -15,7 +15,7 @@ it('a steady clock goes on when the wall clock is set back, and follows it forwa
   expect(clock.now()).toBe(9_100)
 })
 
-it('waits for months, which is longer than a timer of Node can', () => {
+it('waits for months, beyond the limit of a Node.js timer', () => {
   vi.useFakeTimers()
 
   try {
@@ -55,14 +55,14 @@ describe('sleeping', () => {
     expect(clock.nextTimerAt()).toBeUndefined()
   })
 
-  it('does not begin when it is aborted already', async () => {
+  it('does not start if the signal is already aborted', async () => {
     const clock = createFakeClock({ now: 0 })
     const reason = new Error('stopped')
     await expect(sleep(clock, 100, AbortSignal.abort(reason))).rejects.toBe(reason)
     expect(clock.nextTimerAt()).toBeUndefined()
   })
 
-  it('that ended hears no abort any more', async () => {
+  it('ignores an abort after it has finished', async () => {
     const clock = createFakeClock({ now: 0 })
     const abort = new AbortController()
     const sleeping = sleep(clock, 1, abort.signal)
@@ -74,7 +74,7 @@ describe('sleeping', () => {
 })
 
 describe('the system clock', () => {
-  it('calls back, unless it is cancelled, as often as one likes', async () => {
+  it('fires a timer unless it is cancelled, and allows cancelling twice', async () => {
     const called: string[] = []
     const cancelled = systemClock.after(0, () => called.push('cancelled'))
     cancelled.cancel()

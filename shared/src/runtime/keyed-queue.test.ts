@@ -35,7 +35,7 @@ describe('tasks', () => {
     expect(log).toEqual(['+a', '-a', '+b', '-b'])
   })
 
-  it('of different keys run side by side, up to the limit', async () => {
+  it('of different keys run concurrently, up to the limit', async () => {
     const queue = createKeyedQueue(2)
     const log: string[] = []
     const tasks = ['a', 'b', 'c'].map((name) => createTask(log, name))
@@ -50,7 +50,7 @@ describe('tasks', () => {
     expect(await Promise.all(results)).toEqual(['a', 'b', 'c'])
   })
 
-  it('that fail tell their caller, and the next of the key runs all the same', async () => {
+  it('that fail reject for their caller, and the next task of the key still runs', async () => {
     const queue = createKeyedQueue(1)
     const log: string[] = []
     const error = new Error('no')
@@ -64,7 +64,7 @@ describe('tasks', () => {
     expect(await ran).toBe('good')
   })
 
-  it('that throw before they wait free their slot, too', async () => {
+  it('that throw synchronously also free their slot', async () => {
     const queue = createKeyedQueue(1)
     const thrown = queue.run('a', () => {
       throw new Error('at once')
@@ -75,8 +75,8 @@ describe('tasks', () => {
   })
 })
 
-describe('whatever is queued', () => {
-  it('no key overlaps itself, the limit holds, and everything runs once', async () => {
+describe('for any sequence of tasks', () => {
+  it('tasks of one key never overlap, the limit holds, and each task runs once', async () => {
     const key = fc.constantFrom('a', 'b', 'c', 'd')
     const tasks = fc.array(fc.record({ key, turns: fc.nat(3), fails: fc.boolean() }))
     await fc.assert(

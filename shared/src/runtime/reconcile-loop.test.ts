@@ -39,15 +39,15 @@ function gate() {
   }
 }
 
-describe('a loop', () => {
-  it('looks at once, then every period', async () => {
+describe('a reconcile loop', () => {
+  it('runs a pass immediately, and then once per period', async () => {
     const { clock, loop, startedAt } = start()
     await clock.advance(2_999)
     expect(startedAt).toEqual([0, 1_000, 2_000])
     await loop.stop()
   })
 
-  it('looks when it is triggered; triggers that come together are one', async () => {
+  it('runs a pass when triggered, and coalesces simultaneous triggers', async () => {
     const { clock, loop, startedAt } = start()
     await clock.advance(300)
     for (let i = 0; i < 5; i++) loop.trigger()
@@ -58,7 +58,7 @@ describe('a loop', () => {
     await loop.stop()
   })
 
-  it('never looks twice at a time, and once more if it was triggered meanwhile', async () => {
+  it('never overlaps passes, and runs again if triggered during a pass', async () => {
     const { pass, open } = gate()
     const { clock, loop, startedAt } = start(pass)
     await clock.advance(5_000)
@@ -79,7 +79,7 @@ describe('a loop', () => {
     await loop.stop()
   })
 
-  it('rests after a long look, however often it is triggered', async () => {
+  it('pauses after a long pass, however often it is triggered', async () => {
     const { pass, open } = gate()
     const { clock, loop, startedAt } = start(pass, 4)
     await clock.advance(100)
@@ -99,7 +99,7 @@ describe('a loop', () => {
 })
 
 describe('a pass that fails', () => {
-  it('is told of and tried again, later each time, and triggers do not hurry it', async () => {
+  it('is reported and retried with a backoff that triggers do not shorten', async () => {
     const { clock, loop, startedAt, errors } = start(async () => {
       throw new Error('no')
     })
@@ -122,7 +122,7 @@ describe('a pass that fails', () => {
     await loop.stop()
   })
 
-  it('keeps its own code and words', async () => {
+  it('keeps its error code and message', async () => {
     const error = new KeelsonError('UNAVAILABLE', 'no store')
     const { clock, loop, errors } = start(async () => {
       throw error
@@ -134,7 +134,7 @@ describe('a pass that fails', () => {
     await loop.stop()
   })
 
-  it('is forgotten by the next that does not', async () => {
+  it('has its error and backoff cleared by the next successful pass', async () => {
     let failing = true
     const { clock, loop, startedAt } = start(async () => {
       if (failing) throw new Error('no')
@@ -153,7 +153,7 @@ describe('a pass that fails', () => {
 })
 
 describe('stopping', () => {
-  it('aborts the pass under way, waits for its end, and begins no other', async () => {
+  it('aborts the running pass, waits for it, and starts no new pass', async () => {
     const { clock, loop, startedAt, errors } = start(
       (signal) =>
         new Promise((_resolve, reject) => {
@@ -170,7 +170,7 @@ describe('stopping', () => {
     expect(loop.status()).toMatchObject({ running: false, passes: 1, lastStartedAt: 0 })
   })
 
-  it('waits for a pass that does not listen', async () => {
+  it('waits for a pass that ignores the abort signal', async () => {
     const { pass, open } = gate()
     const { clock, loop } = start(pass)
     let stopped = false

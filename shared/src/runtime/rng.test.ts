@@ -6,7 +6,7 @@ const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{1
 const take = (rng: Rng) => [rng.next(), rng.uuid(), rng.hex(8), rng.next()]
 
 describe('a seeded generator', () => {
-  it('gives the same for the same seed and something else for another', () => {
+  it('repeats its sequence for the same seed, and differs for another seed', () => {
     expect(take(seededRng(7))).toEqual(take(seededRng(7)))
 
     for (let seed = 1; seed < 50; seed++) {
@@ -25,8 +25,8 @@ describe('a seeded generator', () => {
 describe.each([
   ['the system', systemRng],
   ['a seed', seededRng(3)],
-])('chance from %s', (_name, rng) => {
-  it('is in [0, 1), in UUIDs of version 4, in hex of the length asked for', () => {
+])('random values from %s', (_name, rng) => {
+  it('are numbers in [0, 1), version 4 UUIDs, and hex strings of the requested length', () => {
     const uuids = new Set<string>()
     for (let i = 0; i < 500; i++) {
       const value = rng.next()

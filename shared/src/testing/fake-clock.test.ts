@@ -3,7 +3,7 @@ import { seededRng, sleep, startReconcileLoop } from '../runtime/index.ts'
 import { createFakeClock } from './fake-clock.ts'
 
 describe('the fake clock', () => {
-  it('fires timers by time, then by age, each at its own moment', async () => {
+  it('fires timers at their due times, with ties in creation order', async () => {
     const clock = createFakeClock({ now: 0 })
     const fired: string[] = []
     const note = (name: string) => () => fired.push(`${name}@${clock.now()}`)
@@ -28,7 +28,7 @@ describe('the fake clock', () => {
     expect(clock.nextTimerAt()).toBeUndefined()
   })
 
-  it('does not fire what was cancelled, nor what is not due', async () => {
+  it('does not fire timers that are cancelled or not yet due', async () => {
     const clock = createFakeClock({ now: 0 })
     const fired: string[] = []
     const second = clock.after(5, () => fired.push('second'))
@@ -41,7 +41,7 @@ describe('the fake clock', () => {
     expect(fired).toEqual(['third'])
   })
 
-  it('lets chains of promises go on between timers', async () => {
+  it('lets promise chains settle between timers', async () => {
     const clock = createFakeClock({ now: 0 })
     const seen: number[] = []
 
@@ -85,7 +85,7 @@ describe('the fake clock', () => {
     await loop.stop()
   })
 
-  it('refuses timers that keep an instant from ending', async () => {
+  it('throws if timers keep rescheduling without time advancing', async () => {
     const clock = createFakeClock({ now: 0 })
     let count = 0
 

@@ -44,12 +44,12 @@ describe('replaying a script', () => {
     expect(await replayScript(text, echo)).toBe(`${text}\n----\n${output}\n`)
   })
 
-  it('prints nothing for a command that says nothing', async () => {
+  it('prints nothing for a command without output', async () => {
     expect(await replayScript('a\n', () => '')).toBe('a\n----\n')
   })
 
   const refused: [name: string, text: string, handler: ScriptHandler, message: string][] = [
-    ['a flag nobody reads', 'a --sise 1', echo, 'no command reads --sise'],
+    ['an unused flag', 'a --sise 1', echo, 'no command reads --sise'],
     ['a flag without its value', 'a --size', echo, '--size needs a value'],
     ['output with an empty line', 'a', () => 'x\n\ny', 'prints an empty line'],
   ]

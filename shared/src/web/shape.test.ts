@@ -29,7 +29,7 @@ function domainOf(response: (typeof MESSAGES)[number], message: Readonly<Record<
   return Object.fromEntries(values)
 }
 
-it('a page gets the same domain values of JSON as programs do of messages', () => {
+it('the browser decodes JSON to the same domain values as the protobuf codecs', () => {
   const all = web as unknown as Readonly<Record<string, Method<never, never>>>
   // The bytes of a backup are for programs.
   const methods = Object.entries(all).filter(([name]) => name !== 'backupCluster')
@@ -57,7 +57,7 @@ it('a page gets the same domain values of JSON as programs do of messages', () =
   expect(compared).toBeGreaterThan(100)
 })
 
-it('leaves out what is not known, and reads words that are newer than itself', () => {
+it('omits unset optional fields, and reads enum values from a newer release', () => {
   const shape = () => web.getNode.answer()
   const json = { node: { meta: { name: 'n1' }, status: { phase: 'NODE_PHASE_FAST_ASLEEP' } } }
   const { node } = readMessage(shape(), json) as { node: { status: object; meta: object } }

@@ -22,7 +22,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.close())
 
-it('lists apps page after page, and shows one', async () => {
+it('lists apps across pages, and shows a single app', async () => {
   const asked: string[] = []
   cluster.services.apps = {
     async listApps({ orderBy, pageToken, where }) {

@@ -19,7 +19,7 @@ function bridge(phase: BridgePhase, message = ''): Bridge {
 
 const { BRIDGE_PHASE_FAILED, BRIDGE_PHASE_PENDING, BRIDGE_PHASE_READY } = BridgePhase
 
-it('create asks for one on a host, waits for it, and tells what the host complains about', async () => {
+it("create requests a bridge on a node, waits for it, and prints the node's errors", async () => {
   const asked: object[] = []
   cluster.services = {
     bridges: {
@@ -45,7 +45,7 @@ it('create asks for one on a host, waits for it, and tells what the host complai
   expect(stdout).toMatch(/^br-vms +n1 +Ready +eth1 +System +- /m)
 })
 
-describe('what flags make of a bridge', () => {
+describe('bridge flags', () => {
   const before = {
     node: 'n1',
     ports: ['eth1', 'eth2'],
@@ -102,7 +102,7 @@ describe('what flags make of a bridge', () => {
   })
 })
 
-it('a dry run of a trial says what the host would do', async () => {
+it('a dry run of a trial prints the changes that the node would make', async () => {
   cluster.services = {
     bridges: {
       createBridge: async ({ name, spec }) => ({
@@ -117,7 +117,7 @@ it('a dry run of a trial says what the host would do', async () => {
   expect(stderr).toContain('n1 would move the addresses and routes of eth0 into the bridge')
 })
 
-it('is named by its host where several have one of the name', async () => {
+it('show accepts the node as NODE/NAME or with --node', async () => {
   const asked: object[] = []
   cluster.services = {
     bridges: {

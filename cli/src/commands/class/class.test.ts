@@ -63,13 +63,13 @@ describe('class create', () => {
   })
 })
 
-it('an option of DRBD has a section, a name and a value', async () => {
+it('a DRBD option needs a section, a name and a value', async () => {
   const { code, stderr } = await cluster.run('class create x --replicas 1 --drbd-option ping-int=1')
   expect([code, stderr]).toEqual([2, expect.stringContaining('not an option such as net.ping-int')])
 })
 
 describe('class show', () => {
-  it('says what holds where a rule is left open', async () => {
+  it('shows the defaults of unset fields', async () => {
     const storageClass = StorageClass.fromPartial({ meta: { name: 'gold' }, spec: { replicas: 2 } })
     cluster.services = { classes: { getStorageClass: async () => ({ storageClass }) } }
 

@@ -32,7 +32,7 @@ it.each([
   ['-----BEGIN OPENSSH PRIVATE KEY-----\nsecret\n', 'id is a private key'],
   ['PuTTY-User-Key-File-3: ssh-ed25519\nsecret\n', 'id is a private key'],
   ['# nothing\n', 'id contains no public key'],
-])('refuses what is no public key: %j', async (content, message) => {
+])('refuses content that is not a public key: %j', async (content, message) => {
   await writeFile(join(directory, 'id'), content)
   const refused = cloudInitOf(directory, { sshKey: ['id'], userData: undefined })
   await expect(refused).rejects.toThrow(message)

@@ -81,7 +81,7 @@ describe('cluster verify', () => {
     }
   }
 
-  it('ends with 0 when the cluster is sound', async () => {
+  it('exits with 0 when there are no violations', async () => {
     verified([])
     expect(await cluster.run('cluster verify')).toEqual({
       code: 0,
@@ -93,7 +93,7 @@ describe('cluster verify', () => {
     expect(JSON.parse(stdout)).toMatchObject({ violations: [], recordsChecked: '7' })
   })
 
-  it('ends with 1 and lists what is broken', async () => {
+  it('exits with 1 and lists the violations', async () => {
     verified([{ rule: 'minor-unique', subject: 'volume/data', message: 'n1: minor 1000 twice' }])
     const { code, stdout, stderr } = await cluster.run('cluster verify')
     expect(code).toBe(1)
@@ -119,7 +119,7 @@ describe('cluster backup', () => {
 
   const path = (name: string) => join(cluster.directory, name)
 
-  it('writes all pieces to a file that only its owner may read', async () => {
+  it('writes all chunks to a file that only its owner can read', async () => {
     sending('one ', 'two')
     const { code, stdout } = await cluster.run('cluster backup whole.backup')
     expect([code, stdout]).toEqual([0, 'whole.backup written: 7B (7 bytes), revision 42\n'])
@@ -140,7 +140,7 @@ describe('cluster backup', () => {
     ['breaks off', ['one ', new KeelsonError('INTERNAL', 'disk error')], 'disk error'],
     ['is empty', [], 'empty backup'],
   ])(
-    'leaves the old file, and nothing half done, when the stream %s',
+    'keeps the old file and leaves no partial file when the stream %s',
     async (_, pieces, message) => {
       await writeFile(path('kept.backup'), 'kept')
       sending(...pieces)
@@ -152,7 +152,7 @@ describe('cluster backup', () => {
     },
   )
 
-  it('says so when the file cannot be written', async () => {
+  it('reports a file that cannot be written', async () => {
     sending('x')
     const { code, stderr } = await cluster.run('cluster backup nowhere/x.backup')
     expect([code, stderr]).toEqual([1, expect.stringContaining('cannot write nowhere/x.backup')])
@@ -160,7 +160,7 @@ describe('cluster backup', () => {
 })
 
 describe('cluster restore', () => {
-  it('says what to run, because the store is the coordinator’s', async () => {
+  it('prints the command to run, because only the coordinator can restore its store', async () => {
     const { code, stderr } = await cluster.run('cluster restore /b --data /d')
     expect([code, stderr]).toEqual([
       1,
@@ -170,7 +170,7 @@ describe('cluster restore', () => {
 })
 
 describe('tokens', () => {
-  it('of users: the secret is shown once, with when it ends', async () => {
+  it('creating a user token prints its secret once, with the expiry time', async () => {
     let asked: object | undefined
     const userToken = {
       id: '5f3a',
@@ -207,7 +207,7 @@ describe('tokens', () => {
     expect([tried.code, tried.stderr]).toEqual([7, 'error: user token "none" does not exist\n'])
   })
 
-  it('of hosts: how many, which, until when', async () => {
+  it('a join token has a number of uses, a node and an expiry time', async () => {
     let asked: object | undefined
     const joinToken = { id: '77', expiresAt: new Date(NOW_MS + 3_600_000), usesLeft: 3, node: 'n7' }
     cluster.services = {
@@ -242,7 +242,7 @@ describe('cluster replication', () => {
     evacuateFailingDisks: true,
   }
 
-  it('set sends what was given, and shows what holds then', async () => {
+  it('set sends the given settings, and shows the resulting settings', async () => {
     const asked: object[] = []
     cluster.services = {
       replication: {

@@ -46,7 +46,7 @@ const failing = diskOf('sdb', {
 })
 
 describe('disk list and show', () => {
-  it('tell what a disk is used for, how it is, and whether it can be pulled', async () => {
+  it("show a disk's usage and health, and whether it is safe to remove", async () => {
     const disks = [diskOf('sda'), failing]
     cluster.services = { disks: { listDisks: async () => ({ disks, nextPageToken: '' }) } }
 
@@ -68,7 +68,7 @@ describe('disk list and show', () => {
     expect((await cluster.run('disk show sda')).code).toBe(2)
   })
 
-  it('say that the pool is still closed, and what opens it', async () => {
+  it("show that the disk's pool is closed, and the command that reopens it", async () => {
     const poolClosed = 'closed to new volumes; to open it: keelson pool resume n1/fast'
     const disks = [diskOf('sda', { pool: 'fast', poolClosed })]
     cluster.services = { disks: { listDisks: async () => ({ disks, nextPageToken: '' }) } }
@@ -78,7 +78,7 @@ describe('disk list and show', () => {
 })
 
 describe('disk wipe', () => {
-  it('says what is lost, and does it only when told so', async () => {
+  it('only does a dry run without --yes, and wipes the disk with --yes', async () => {
     const wiped: boolean[] = []
     cluster.services = {
       disks: {
@@ -98,7 +98,7 @@ describe('disk wipe', () => {
 })
 
 describe('disk replace', () => {
-  /** A cluster in which somebody exchanges the disk as soon as its LED is lit. */
+  /** A cluster in which the disk is replaced as soon as its LED is lit. */
   function exchanged(blocked: boolean) {
     const done: string[] = []
     const spec = { ...samplePool().spec!, disks: ['/dev/sdb', '/dev/sdd'] }
@@ -141,7 +141,7 @@ describe('disk replace', () => {
     return done
   }
 
-  it('goes from an emptied pool to the same one on the new disk', async () => {
+  it('drains and deletes the pool, then recreates it with the new disk', async () => {
     const done = exchanged(false)
     const { code, stderr } = await cluster.run('disk replace n1/sdb --yes')
     expect([code, done]).toEqual([
@@ -151,7 +151,7 @@ describe('disk replace', () => {
     expect(stderr).toContain('4. you exchange the disk (n1/sdb, serial number S-sdb)')
   })
 
-  it('takes nothing away as long as something cannot leave', async () => {
+  it('changes nothing and exits with 4 if a volume blocks the drain', async () => {
     const done = exchanged(true)
     const { code, stderr } = await cluster.run('disk replace n1/sdb --yes')
     expect([code, done]).toEqual([4, []])

@@ -34,7 +34,7 @@ describe('event list', () => {
     expect(lines).toHaveLength(3)
   })
 
-  it('shows groups with how many there were and since when', async () => {
+  it('shows grouped events with their count and first occurrence', async () => {
     cluster.services.events = {
       async listEvents(request) {
         asked.push(request)
@@ -52,7 +52,7 @@ describe('event list', () => {
     expect(await cluster.run('event list --grouped --follow')).toMatchObject({ code: 2 })
   })
 
-  it('--follow goes on after the list, over a restart, without a hole', async () => {
+  it('--follow continues after the list and across a restart without missing events', async () => {
     const streams = [
       [
         sampleEvent(5n, 'PoolReady'),

@@ -16,7 +16,7 @@ const diskFlag = (...values: string[]) =>
   values.reduce((all, value) => imageDiskFlags.disk.parse(value, all), imageDiskFlags.disk.absent)
 
 it.each([
-  ['a disk of its own', [], 'debian', [['root', 3n, 'debian']]],
+  ['a new root disk if no disk is given', [], 'debian', [['root', 3n, 'debian']]],
   [
     'the first disk',
     ['40GiB,replicas=2', '1GiB'],
@@ -26,8 +26,8 @@ it.each([
       ['disk1', 1n],
     ],
   ],
-  ['the disk that says so', ['1GiB,image=a-1,name=log'], undefined, [['log', 1n, 'a-1']]],
-])('%s begins with the image', async (_, values, name, expected) => {
+  ['the disk with an image= option', ['1GiB,image=a-1,name=log'], undefined, [['log', 1n, 'a-1']]],
+])('the image is the source of %s', async (_, values, name, expected) => {
   const disk = diskFlag(...(values as string[]))
   const disks = disksOf(await disksWithImage(session, { disk, image: name }), [])
   const shown = disks.map(({ name: called, source }) => {
@@ -39,7 +39,7 @@ it.each([
   expect(hasImage(VirtualMachineSpec.fromPartial({ disks }))).toBe(true)
 })
 
-it('is shown with its size and format', () => {
+it('shows an image with its size and format', () => {
   const cells = imageKind.columns(0).map(({ cell }) => cell(image))
   expect(cells.slice(0, 5)).toEqual(['debian', 'Ready', '3GiB', 'qcow2', '0'])
 })

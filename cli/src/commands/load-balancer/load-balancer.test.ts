@@ -43,7 +43,7 @@ beforeEach(() => {
   }
 })
 
-it('create asks for ports and machines', async () => {
+it('create sends the ports and the backend VMs', async () => {
   const line = 'load-balancer create web --router shop --select tier=web'
   const { stdout } = await cluster.run(`${line} --port tcp:443=8443 --port udp:53`)
   expect(asked).toMatchObject([
@@ -61,7 +61,7 @@ it('create asks for ports and machines', async () => {
   expect(stdout).toMatch(/^web +192.0.2.20 +tcp:443=8443 +1\/2 +shop +outside /m)
 })
 
-it('update leaves what is not named', async () => {
+it('update keeps the fields that no flag sets', async () => {
   await cluster.run('load-balancer update web --select tier=new')
   expect(asked).toMatchObject([{ ...BALANCER.spec, machineSelector: 'tier=new' }])
 })
@@ -75,7 +75,7 @@ it.each([
   expect([code, stderr, asked]).toEqual([2, expect.stringContaining(message), []])
 })
 
-it('show tells who gets nothing, and why', async () => {
+it('show explains why a backend receives no traffic', async () => {
   const { stdout } = await cluster.run('load-balancer show web')
   expect(stdout).toMatch(/web-2 +10.1.0.3 +it does not run/)
 })

@@ -66,7 +66,7 @@ beforeEach(() => {
 })
 
 describe('create', () => {
-  it('gives a network in tunnels DHCP, and keeps the first address for a router', async () => {
+  it('enables DHCP on an overlay network, and reserves the first address for a router', async () => {
     const { stdout } = await cluster.run(
       'network create lan --subnet 10.1.0.0/24 --subnet fd00::/64 --dns 10.1.0.2 --share',
     )
@@ -90,12 +90,12 @@ describe('create', () => {
     ['192.0.2.128/25', '192.0.2.129'],
     ['fd00:5::/64', 'fd00:5::1'],
     ['fd00::f0/124', 'fd00::f1'],
-  ])('takes the first address of %s for the gateway', async (cidr, gateway) => {
+  ])('uses the first address of %s as the gateway', async (cidr, gateway) => {
     await cluster.run(`network create out --physical public --subnet ${cidr}`)
     expect(asked).toMatchObject([{ kind: NETWORK_KIND_FLAT, subnets: [{ gateway }] }])
   })
 
-  it('asks for a VLAN, and for the bridges that lead there', async () => {
+  it('sends the VLAN ID and the bridge mappings', async () => {
     const line = 'network create out --physical public --bridge br-a:rack=a --bridge br-public'
     await cluster.run(`${line} --vlan 100 --subnet 192.0.2.0/24 --gateway none --no-dhcp`)
     await cluster.run(`${line} --vlan auto`)
@@ -138,13 +138,13 @@ describe('update', () => {
     ['--subnet fd00::/64', { subnets: [{ cidr: '10.1.0.0/24' }, { cidr: 'fd00::/64' }] }],
     ['--gateway none --no-dhcp', { subnets: [{ gateway: '', dhcp: undefined }] }],
     ['--exclude 10.1.0.9 --isolate', { isolatePorts: true, subnets: [{ cidr: '10.1.0.0/24' }] }],
-  ])('%s changes that, and leaves the rest', async (flags, spec) => {
+  ])('%s changes only the given fields', async (flags, spec) => {
     expect(await cluster.run(`network update lan ${flags}`)).toMatchObject({ code: 0 })
     expect(asked).toMatchObject([spec])
   })
 })
 
-it('ports are listed with all that it takes to plug them in', async () => {
+it('lists ports across pages, with node, MAC address, IP addresses and port ID', async () => {
   const port = { interface: 'eth0', node: 'n1', macAddress: '02:00:00:00:00:01', id: 'p1' }
   cluster.services.networks = {
     listNetworkPorts: async ({ pageToken }) => ({
@@ -161,14 +161,14 @@ it('ports are listed with all that it takes to plug them in', async () => {
   expect(ports).toMatchObject([{ virtualMachine: 'db' }, { virtualMachine: 'web' }])
 })
 
-it('show tells what machines are told, and what hosts complain about', async () => {
+it('show prints the subnet and DHCP settings, and the errors of nodes', async () => {
   const { stdout } = await cluster.run('network show lan')
   expect(stdout).toMatch(/10.1.0.0\/24 +10.1.0.1 +2\/253 +- +yes +60s/)
   expect(stdout).toMatch(/n1 +br-keelson +no +no OVN/)
 })
 
 describe('wait', () => {
-  it('ends when every host has it, and tells what one complains about', async () => {
+  it('prints node errors, and returns when the network is ready on every node', async () => {
     const phases = [NETWORK_PHASE_DEGRADED, NETWORK_PHASE_DEGRADED, NETWORK_PHASE_READY]
     cluster.services.networks = {
       getNetwork: async () => ({ network: network(LAN, phases.shift()) }),
@@ -179,7 +179,7 @@ describe('wait', () => {
     expect(stdout).toMatch(/^lan +Ready/m)
   })
 
-  it('is content with one that is gone already, if it is to be', async () => {
+  it('succeeds for an already deleted network only with --gone', async () => {
     cluster.services.networks = {
       async getNetwork() {
         throw new KeelsonError('NOT_FOUND', 'network "lan" does not exist')
@@ -208,13 +208,13 @@ describe('trace', () => {
     }
   })
 
-  it('tells what lets packets through', async () => {
+  it('shows why packets are allowed', async () => {
     const { code, stdout } = await cluster.run('network trace web db --port tcp:5432')
     expect([code, packets]).toEqual([0, [{ from: 'web', to: 'db', protocol: 2, port: 5432 }]])
     expect(stdout).toMatch(/^yes +node\/n1 +web is plugged into "lan"/m)
   })
 
-  it('fails after it has told what stops them', async () => {
+  it('shows why packets are dropped, and then fails', async () => {
     const { code, stderr, stdout } = await cluster.run('network trace web 192.0.2.1')
     expect([code, packets]).toMatchObject([6, [{ protocol: 1, port: 0 }]])
     expect(stdout).toMatch(/^no +router\/edge +it has no way out/m)

@@ -18,7 +18,7 @@ function clientOf(volumes: () => unknown[]): Client {
   return { call } as unknown as Client
 }
 
-describe('a host whose agent was started anew', () => {
+describe('a node whose agent was restarted', () => {
   const peer = (state: object) => replicatedVolume({ n1: { peers: { n2: state } } })
   const { REPLICA_PHASE_DELETING } = ReplicaPhase
 
@@ -33,29 +33,39 @@ describe('a host whose agent was started anew', () => {
 
   const failed = sampleReplica('n1', { phase: ReplicaPhase.REPLICA_PHASE_FAILED })
   const cases: [what: string, before: object, after: object, problem: string][] = [
-    ['is well with all as before', replicatedVolume(), replicatedVolume(), ''],
+    ['is healthy if its volumes are unchanged', replicatedVolume(), replicatedVolume(), ''],
     [
-      'has not found its peer again',
+      'is unhealthy until its DRBD peer reconnects',
       replicatedVolume(),
       peer({ connection: 'Connecting' }),
       '1 of 1 volumes are not ready: data',
     ],
     [
-      'is being made equal',
+      'is unhealthy during a resync',
       replicatedVolume(),
       peer({ replication: 'SyncTarget', outOfSyncBytes: 2n ** 30n }),
       '1 of 1 volumes are not ready: data, 1GiB to copy',
     ],
-    ['had lost that peer before', peer({ connection: 'Connecting' }), peer({ connection: '' }), ''],
     [
-      'has lost its replica',
+      'is healthy if the peer was already disconnected',
+      peer({ connection: 'Connecting' }),
+      peer({ connection: '' }),
+      '',
+    ],
+    [
+      'is unhealthy if its replica failed',
       sampleVolume(),
       sampleVolume('data', { status: { replicas: [failed] } }),
       '1 of 1 volumes are not ready: data',
     ],
-    ['has a volume that is being deleted', replicatedVolume(), without('n1', 'n2', 'n3'), ''],
-    ['has a volume that moves away', replicatedVolume(), without('n1'), ''],
-    ['has a volume that another host no longer uses', replicatedVolume(), without('n3'), ''],
+    [
+      'is healthy while a volume is being deleted',
+      replicatedVolume(),
+      without('n1', 'n2', 'n3'),
+      '',
+    ],
+    ['is healthy while its replica is removed', replicatedVolume(), without('n1'), ''],
+    ['is healthy while a peer replica is removed', replicatedVolume(), without('n3'), ''],
   ]
 
   it.each(cases)('%s', async (_, before, after, problem) => {
@@ -68,7 +78,7 @@ describe('a host whose agent was started anew', () => {
     expect(problems).toEqual(['the agent is not connected', 'the agent is not connected', problem])
   })
 
-  it('is well without a volume that was deleted meanwhile', async () => {
+  it('is healthy if a volume was deleted in the meantime', async () => {
     const volumes = [sampleVolume('data'), sampleVolume('log')]
     const client = clientOf(() => volumes)
     const look = watchHealth(client, 'n1', await readyVolumes(client, 'n1'))

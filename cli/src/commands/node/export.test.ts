@@ -63,7 +63,7 @@ afterAll(() => cluster.close())
 const lines = async (line: string) => (await cluster.run(line)).stdout.trimEnd().split('\r\n')
 
 describe('node export', () => {
-  it('has a row for each part, and no formula for a spreadsheet', async () => {
+  it('writes one row per part, and escapes spreadsheet formulas', async () => {
     expect(await lines('node export csv')).toEqual([
       'node,kind,place,vendor,model,serial,firmware,sizeBytes,speedMbps,address,switch,switchPort',
       'n1,machine,machine,Dell Inc.,PowerEdge R660,7XK2M04,,,,,,',
@@ -111,14 +111,14 @@ describe('node export', () => {
   })
 })
 
-describe('a cell', () => {
+describe('a CSV cell', () => {
   it.each([
     ['a "b"', '"a ""b"""'],
     ['two\nlines', '"two\nlines"'],
     ['-1', "'-1"],
     [-1, '-1'],
     [undefined, ''],
-  ])('%j is %j', (value, cell) => {
+  ])('with the value %j is written as %j', (value, cell) => {
     expect(csv([{ x: value, y: 1 }], true)).toBe(`x,y\r\n${cell},1\r\n`)
   })
 })

@@ -51,8 +51,8 @@ beforeEach(() => {
 
 const run = (line: string) => cluster.run(line, { clock })
 
-describe('the past of a host', () => {
-  it('is a list of changes with their times', async () => {
+describe("a node's hardware history", () => {
+  it('lists the changes with their times', async () => {
     const { stdout } = await run('node hardware n1 --history --since 30d --section memory')
     expect(stdout.trimEnd().split('\n').at(-1)).toBe(
       `${timestamp(ago(3))}  memory slot A2  64 GiB → 32 GiB`,
@@ -62,7 +62,7 @@ describe('the past of a host', () => {
     expect(wide.stdout).toContain(`64 GiB → 32 GiB  ${timestamp(ago(4))}\n`)
   })
 
-  it('is compared with today, as far as it is known', async () => {
+  it('is compared with the present by --diff, which skips sections without history', async () => {
     const { stderr, stdout } = await run('node hardware n1 --diff @yesterday')
     expect(stdout).toBe('PART            THEN    NOW\nmemory slot A2  64 GiB  32 GiB\n')
     expect(stderr).toContain(`skipped cpu: its history starts at ${timestamp(ago(2))}`)
@@ -75,7 +75,7 @@ describe('the past of a host', () => {
     expect(unknown.stderr).toContain(`its history starts at ${timestamp(ago(240))}`)
   })
 
-  it('has readings, drawn where there are any', async () => {
+  it('shows metrics, with a sparkline where there are samples', async () => {
     const { stdout } = await run('node hardware n1 --readings --since 4h')
     const [, row = ''] = stdout.split('\n')
     expect(row).toMatch(/^memory\.freeBytes +1GiB +1GiB +3GiB +·+█·{7}▁····$/)
@@ -92,10 +92,10 @@ describe('the past of a host', () => {
   })
 })
 
-describe('a line of values', () => {
+describe('a sparkline', () => {
   it.each([
     [[0, 7, undefined, 3.5], '▁█·▅'],
     [[5, 5], '▁▁'],
     [[undefined], '·'],
-  ])('%j is %s', (values, line) => expect(sparkline(values)).toBe(line))
+  ])('of %j is %s', (values, line) => expect(sparkline(values)).toBe(line))
 })

@@ -40,7 +40,7 @@ describe('node drain', () => {
     }
   }
 
-  it('tells what goes where, and waits until the host is empty', async () => {
+  it('prints the planned moves, and waits until the node is empty', async () => {
     draining([])
     const { code, stderr, stdout } = await cluster.run('node drain n1 --concurrency 4')
     expect(asked).toEqual([{ name: 'n1', concurrency: 4, dryRun: false }])
@@ -56,7 +56,7 @@ describe('node drain', () => {
     expect([code, stderr]).toEqual([0, 'node/n1 is empty\n'])
   })
 
-  it('shows how to approve a plan, and carries out the one that was', async () => {
+  it('shows how to approve a plan, and runs an approved plan', async () => {
     draining([])
     const { drainNode } = cluster.services.nodes!
     const expiresAt = new Date('2026-05-01T13:37:00Z')
@@ -81,7 +81,7 @@ describe('node drain', () => {
     expect(asked).toHaveLength(2)
   })
 
-  it('ends with 4 when something cannot leave, also when only tried', async () => {
+  it('exits with 4 when a resource cannot be moved, also in a dry run', async () => {
     draining([{ subject: 'volume/log', reason: 'its only copy is here' }])
     const { code, stderr, stdout } = await cluster.run('node drain n1 --dry-run')
     expect(stdout).toMatch(/Cannot be moved:\n.*\n {2}volume\/log +its only copy is here\n/)
@@ -89,7 +89,7 @@ describe('node drain', () => {
   })
 })
 
-describe('maintenance of several hosts', () => {
+describe('maintenance of several nodes', () => {
   const step = { nodes: ['n1'], reasons: [], exposedVolumes: ['data'], copyBytes: 2n ** 30n }
 
   const planning = (...steps: object[]) => {
@@ -107,7 +107,7 @@ describe('maintenance of several hosts', () => {
     }
   }
 
-  it('is planned before anything begins', async () => {
+  it('prints the steps and their estimated duration in a dry run', async () => {
     planning({ ...step, durationMs: 300_000n }, { ...step, nodes: ['n2'], durationMs: 0n })
     const { code, stdout } = await cluster.run('node drain n1 n2 --dry-run')
     expect(asked).toEqual([
@@ -118,14 +118,14 @@ describe('maintenance of several hosts', () => {
     expect(code).toBe(0)
   })
 
-  it('ends with 4 when something stands in the way', async () => {
+  it('exits with 4 when the plan has a blocker', async () => {
     planning(step, { ...step, nodes: ['n2'], reasons: ['vm/web cannot be moved: no room'] })
     const { code, stderr, stdout } = await cluster.run('node drain n1 n2 --dry-run')
     expect(stdout).toMatch(/Blockers:\n {2}n2: vm\/web cannot be moved: no room\n/)
     expect([code, stderr]).toEqual([4, 'error: maintenance of n2 is blocked\n'])
   })
 
-  it('is of named hosts or of a rack', async () => {
+  it('selects nodes by name or by rack', async () => {
     expect((await cluster.run('node drain --dry-run')).stderr).toMatch(
       /specify node names or --rack/,
     )
@@ -154,7 +154,7 @@ describe('node can-reboot', () => {
 })
 
 describe('node confirm-off', () => {
-  it('says what becomes of what was there', async () => {
+  it("reports the effect on the node's resources", async () => {
     cluster.services = {
       nodes: {
         async confirmNodeOff(request) {
@@ -190,7 +190,7 @@ describe('node confirm-off', () => {
 
 describe('node delete', () => {
   it.each(['delete', 'remove'])(
-    'as "%s" says which volumes a lost host took along',
+    '"node %s --lost" lists the lost and the degraded volumes',
     async (verb) => {
       cluster.services = {
         nodes: {
@@ -231,7 +231,7 @@ describe('node show', () => {
     return (await cluster.run('node show n1')).stdout
   }
 
-  it('says who knows that the host is off', async () => {
+  it('shows who confirmed that the node is off, when and why', async () => {
     const at = new Date('2026-05-01T12:30:00Z')
     const word = { actor: 'user/ada', reason: 'burnt', confirmedAt: at, offlineSince: at }
     expect(await showing({ confirmedOff: word })).toMatch(
@@ -239,7 +239,7 @@ describe('node show', () => {
     )
   })
 
-  it('says what replication can do, and its limits', async () => {
+  it("shows the node's replication capabilities and limits", async () => {
     const replication = {
       address: '10.0.0.1',
       moduleVersion: '8.4.11',

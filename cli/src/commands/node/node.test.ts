@@ -49,7 +49,7 @@ beforeEach(() => {
 })
 
 describe('node list', () => {
-  it('shows liveness, and nothing for what is not known', async () => {
+  it('shows liveness, and no value for unknown fields', async () => {
     const { stdout } = await cluster.run('node list', { clock })
     expect(stdout).toBe(
       [
@@ -63,7 +63,7 @@ describe('node list', () => {
 })
 
 describe('node show', () => {
-  it('has fields, resources, pools and a line of hardware', async () => {
+  it('prints fields, resources, pools and a hardware summary', async () => {
     const { stdout } = await cluster.run('node show n1', { clock })
     expect(stdout).toContain('Phase:          Online\n')
     expect(stdout).toContain('Capabilities:   file, kvm\n')
@@ -71,7 +71,7 @@ describe('node show', () => {
     expect(stdout).toContain('\nHardware:\n  256GiB, 2 disks\n')
   })
 
-  it('a host without a hardware report is shown all the same', async () => {
+  it('shows a node that has no hardware report', async () => {
     cluster.services.nodes = {
       ...cluster.services.nodes,
       async getNodeHardware() {
@@ -83,7 +83,7 @@ describe('node show', () => {
     expect([code, stdout]).toEqual([0, expect.stringContaining('no report yet')])
   })
 
-  it('as JSON it is the answer of the API alone, asked for once', async () => {
+  it('prints only the response of a single API call as JSON', async () => {
     const { stdout } = await cluster.run('node show n1 -o json')
     expect(Object.keys(JSON.parse(stdout))).toEqual(['node'])
     expect(asked).toEqual([])
@@ -91,7 +91,7 @@ describe('node show', () => {
 })
 
 describe('node hardware', () => {
-  it('shows sections in order, gaps with reasons, and no zero for what is missing', async () => {
+  it('shows sections in order, explains gaps, and never shows a missing value as zero', async () => {
     const { stdout } = await cluster.run('node hardware n1', { clock })
     // The table of disks is wide: its first eight words are enough here.
     const lines = stdout.split('\n').map((line) => {
@@ -119,7 +119,7 @@ describe('node hardware', () => {
     )
   })
 
-  it('asks for the sections that are wanted', async () => {
+  it('requests only the selected sections', async () => {
     await cluster.run('node hardware n1 --section disks,cpu --section os')
     expect(asked).toMatchObject([{ node: 'n1', sections: ['disks', 'cpu', 'os'] }])
     const { code, stderr } = await cluster.run('node hardware n1 --section disk')
@@ -127,7 +127,7 @@ describe('node hardware', () => {
   })
 })
 
-describe('hosts that should be alike', () => {
+describe('hardware comparison', () => {
   const kernels: Readonly<Record<string, string>> = { n1: '6.1.0', n2: '6.1.0', n3: '6.1.7' }
   const read = (name: string) => ({ name, status: 1 as const, collectedAt: new Date(NOW_MS) })
   const system = { vendor: 'QEMU', product: 'Standard PC' }
@@ -150,7 +150,7 @@ describe('hosts that should be alike', () => {
     }
   })
 
-  it('are compared with each other', async () => {
+  it('compares nodes with each other', async () => {
     const { stdout } = await cluster.run('node hardware n1 --diff n3')
     expect(stdout).toBe('PART    N1     N3\nkernel  6.1.0  6.1.7\n')
 
@@ -164,7 +164,7 @@ describe('hosts that should be alike', () => {
     expect(differences).toEqual([{ part: 'kernel', n1: '6.1.0', n3: '6.1.7' }])
   })
 
-  it('and the one that is not is found', async () => {
+  it('finds the node that differs from the rest', async () => {
     const { stderr, stdout } = await cluster.run('node outliers')
     expect(stderr).toBe('')
     expect(stdout.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
@@ -227,7 +227,7 @@ describe('node label, taint, cordon, uncordon', () => {
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
 
-  it('a value may end with a dash as far as labels may: it is not a removal', () => {
+  it('treats "a=b-" as an invalid label value, not as a removal', () => {
     expect(() => parseChanges(['a=b-'])).toThrow('value "b-" of label a')
   })
 })

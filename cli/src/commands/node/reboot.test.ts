@@ -27,7 +27,7 @@ describe('node reboot', () => {
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
 
-  it.each(['--dry-run', ''])('looks at all hosts before it touches one %s', async (flag) => {
+  it.each(['--dry-run', ''])('checks all nodes before it changes any %s', async (flag) => {
     cluster.services = {
       nodes: {
         async getNode({ name }) {
@@ -69,38 +69,38 @@ describe('the preflight of a reboot', () => {
   const offline = { ...fine.sight, isOnline: false }
   const harm = ['n1 uses volume data', 'n1 runs virtual machine web']
   const cases: [what: string, found: Partial<RebootPreflightFacts>, checks: string[]][] = [
-    ['a good host', {}, ['ok safe to reboot']],
-    ['one that is offline', { sight: offline }, ['fails offline: bring it back first']],
-    ['one without ssh', { hostProblem: 'no key' }, ['fails no key']],
-    ['one that others need', { reasons: harm }, harm.map((reason) => `fails ${reason}`)],
+    ['a healthy node', {}, ['ok safe to reboot']],
+    ['an offline node', { sight: offline }, ['fails offline: bring it back first']],
+    ['a node without SSH access', { hostProblem: 'no key' }, ['fails no key']],
+    ['a node that is in use', { reasons: harm }, harm.map((reason) => `fails ${reason}`)],
     [
-      'one that an earlier command rebooted',
+      'a node that is still recovering from the previous run',
       { sight: { ...offline, mark } },
       ['waits already rebooted by the previous run, but not yet recovered'],
     ],
     [
-      'one that an earlier command is done with',
+      'a node that the previous run completed',
       { sight: { ...fine.sight, mark: { ...mark, duty: 'done' } } },
       ['done already rebooted by the previous run'],
     ],
   ]
 
-  it.each(cases)('of %s', (_, found, checks) => {
+  it.each(cases)('reports on %s', (_, found, checks) => {
     const told = checkNodes([{ ...fine, ...found }])
     expect(told.map(({ result, text }) => `${result} ${text}`)).toEqual(checks)
   })
 
   it.each([
-    ['is away', offline, ['waits', 'waits']],
-    ['is being emptied', fine.sight, ['waits', 'ok']],
-  ])('puts up with reasons while a host of the command before %s', (_, sight, results) => {
+    ['is offline', offline, ['waits', 'waits']],
+    ['is being drained', fine.sight, ['waits', 'ok']],
+  ])('tolerates blockers while a node from the previous run %s', (_, sight, results) => {
     const other = { ...fine, name: 'n2', sight: { ...sight, mark } }
     const checks = checkNodes([{ ...fine, reasons: ['n2 is busy'] }, other])
     expect(checks.map(({ result }) => result)).toEqual(results)
     expect(() => requireChecksPassed(checks)).not.toThrow()
   })
 
-  it('ends with 4 if volumes or machines would suffer', () => {
+  it('fails with breaks-redundancy if volumes or VMs depend on the node', () => {
     const checks = checkNodes([{ ...fine, reasons: harm }])
     expect(() => requireChecksPassed(checks)).toThrow(
       expect.objectContaining({ reason: 'breaks-redundancy' }),

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { sampleNode } from '../../testing/index.ts'
 import { needsUpgrade } from './upgrade.ts'
 
-describe('an upgrade', () => {
+describe('an agent upgrade', () => {
   const found = {
     digest: 'new',
     unit: '',
@@ -17,28 +17,28 @@ describe('an upgrade', () => {
   const wanted = { clusterId: 'c1', digest: 'new' }
 
   it.each([
-    ['another agent', { digest: 'old' }, true],
-    ['one that was sent, but not started', { isCurrent: false }, true],
-    ['this agent', {}, false],
-  ])('of a host with %s (%j) is needed: %j', (_, changes, isNeeded) => {
+    ['an old agent', { digest: 'old' }, true],
+    ['the new agent installed but not started', { isCurrent: false }, true],
+    ['the new agent', {}, false],
+  ])('of a node with %s (%j) is needed: %j', (_, changes, isNeeded) => {
     expect(needsUpgrade('n1', sampleNode(), { ...found, ...changes }, wanted)).toEqual(isNeeded)
   })
 
   const offline = Node.fromPartial({ status: { phase: NodePhase.NODE_PHASE_OFFLINE } })
   it.each([
-    ['is not online, also if it has this agent', offline, 'n1', 'node/n1 is not online'],
-    ['is another', sampleNode(), 'n2', 'the server at the SSH address of node "n1" is n2'],
+    ['is offline, even with the new agent', offline, 'n1', 'node/n1 is not online'],
+    ['has another name', sampleNode(), 'n2', 'the server at the SSH address of node "n1" is n2'],
     [
       'is not enrolled',
       sampleNode(),
       '',
       'the server at the SSH address of node "n1" is not enrolled',
     ],
-  ])('is refused for a host that %s', (_, node, name, message) => {
+  ])('is refused for a node that %s', (_, node, name, message) => {
     expect(() => needsUpgrade('n1', node, { ...found, node: name }, wanted)).toThrow(message)
   })
 
-  it('is refused for a host of the same name in another cluster', () => {
+  it('is refused for a node of the same name in another cluster', () => {
     const other = { ...found, clusterId: 'c2' }
     expect(() => needsUpgrade('n1', sampleNode(), other, wanted)).toThrow(
       'the server at the SSH address of node "n1" is n1 of another cluster, c2',

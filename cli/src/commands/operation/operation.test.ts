@@ -26,8 +26,8 @@ function ending(last: Operation) {
   }
 }
 
-describe('operation watch of one', () => {
-  it('ends by itself, with 0, when it succeeded', async () => {
+describe('operation watch with a name', () => {
+  it('exits with 0 when the operation succeeds', async () => {
     ending(sampleOperation('op-1', 2))
     const { code, stdout } = await cluster.run('operation watch op-1')
     expect(code).toBe(0)
@@ -42,7 +42,7 @@ describe('operation watch of one', () => {
   it.each([
     ['failed', 3 as const, 'Failed'],
     ['was cancelled', 4 as const, 'Cancelled'],
-  ])('ends with 1 when it %s', async (_, phase, word) => {
+  ])('exits with 1 when the operation %s', async (_, phase, word) => {
     ending(sampleOperation('op-1', phase))
     const { code, stderr } = await cluster.run('operation watch op-1')
     expect([code, stderr]).toEqual([
@@ -51,7 +51,7 @@ describe('operation watch of one', () => {
     ])
   })
 
-  it('does not wait for one that does not exist', async () => {
+  it('does not wait for an operation that does not exist', async () => {
     cluster.services = {
       operations: {
         async getOperation() {
@@ -86,7 +86,7 @@ describe('operation list and cancel', () => {
   })
 })
 
-it.each(['list', 'show op-1'])('operation %s shows the wait and the way out', async (command) => {
+it.each(['list', 'show op-1'])('operation %s shows a wait and its remedy', async (command) => {
   const waiting = {
     reason: 'node n2, which is offline',
     node: 'n2',

@@ -33,7 +33,7 @@ const response = ExplainVolumeResponse.fromPartial({
 })
 
 describe('placement explain volume', () => {
-  it('shows the funnel, the verdicts with the parts of their scores, and what was rejected', async () => {
+  it('shows the filter funnel, the score breakdown of each node, and the rejections', async () => {
     let asked: unknown
     cluster.services = {
       placement: {
@@ -69,7 +69,7 @@ describe('placement explain volume', () => {
     expect(code).toBe(0)
   })
 
-  it('sends what a flavor says, and shows every filter of one host', async () => {
+  it("sends the flavor's requirements, and shows every filter result of a single node", async () => {
     let asked: unknown
     const filters = [
       { filter: 'node-online', passed: true, reason: '' },
@@ -107,7 +107,7 @@ describe('placement explain volume', () => {
   })
 })
 
-describe('verdicts', () => {
+describe('node verdicts', () => {
   const many = Array.from({ length: 8 }, (_, index) => ({
     node: `n${index}`,
     pool: 'nvme',
@@ -121,7 +121,7 @@ describe('verdicts', () => {
   it.each([
     ['', ['n6', 'n7', 'n5', 'n4', 'n3', 'n2', 'n9', '…']],
     ['--full', ['n6', 'n7', 'n5', 'n4', 'n3', 'n2', 'n1', 'n0', 'n9']],
-  ])('are told with %j from the chosen on, the best of the possible first', async (flag, order) => {
+  ])('with %j list chosen nodes first, then feasible nodes by score', async (flag, order) => {
     const report = { subject: 'volume/supposed', summary: '1 × 100 GiB on n6/nvme', nodes }
     cluster.services = {
       placement: { explainVolume: async () => ExplainVolumeResponse.fromPartial({ report }) },
@@ -136,8 +136,8 @@ describe('verdicts', () => {
   })
 })
 
-describe('a funnel', () => {
-  it('names the steps that left fewer, and says when nothing was chosen', () => {
+describe('the filter funnel', () => {
+  it('names the filters that removed candidates, and says when no node was chosen', () => {
     expect(funnelText([{ filter: 'candidates', remaining: 3 }], 1)).toBe('3 candidates -> 1 chosen')
     expect(
       funnelText(

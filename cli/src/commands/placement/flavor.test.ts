@@ -3,7 +3,7 @@ import { isFlavor, parseFlavor, parseVmDemand, parseVolumeDemand } from './flavo
 
 const GIB = 2n ** 30n
 
-describe('a word', () => {
+describe('a command-line argument', () => {
   it.each([
     ['100GiB', true],
     ['1.5TiB', true],
@@ -20,7 +20,7 @@ describe('a word', () => {
 })
 
 describe('a flavor', () => {
-  it('of a volume has a size, replicas, a class, a pool, a tenant', () => {
+  it('of a volume sets size, replicas, storage class, pool and tenant', () => {
     expect(parseVolumeDemand('100GiB,r3,class=fast,pool=nvme,tenant=blue')).toMatchObject({
       sizeBytes: 100n * GIB,
       replicas: 3,
@@ -31,7 +31,7 @@ describe('a flavor', () => {
     expect(parseVolumeDemand('1.5TiB')).toMatchObject({ sizeBytes: 1536n * GIB, replicas: 0 })
   })
 
-  it('of a machine has memory first, then volumes that share what is said of volumes', () => {
+  it('of a VM takes the first size as memory, and the rest as volumes with shared options', () => {
     const demand = parseVmDemand('4cpu,16GiB,100GiB,20GiB,r2,class=fast')
     expect(demand.compute).toMatchObject({ vcpus: 4, memoryBytes: 16n * GIB, cpuPolicy: 1 })
     expect(demand.volumeLocality).toBe(1)
@@ -41,7 +41,7 @@ describe('a flavor', () => {
     ])
   })
 
-  it('of a machine has what machines alone can have', () => {
+  it('of a VM accepts CPU pinning, huge pages, devices, existing volumes and networks', () => {
     const text =
       '8vcpu,32GiB,dedicated,local,hugepages=1GiB,device=10DE:1EB8,device=nvidia.com/T4,' +
       'volume=data,network=lan,network=wan:2Gbit/s'
@@ -64,7 +64,7 @@ describe('a flavor', () => {
     })
   })
 
-  it('is a machine if it has CPUs, and keeps its text as its name', () => {
+  it('describes a VM if it has CPUs, and keeps its text as its name', () => {
     expect(parseFlavor('4cpu,16GiB')).toMatchObject({
       name: '4cpu,16GiB',
       demand: { $case: 'virtualMachine' },
@@ -84,11 +84,11 @@ describe('a flavor', () => {
   })
 })
 
-describe('numbers of CPUs at the edges', () => {
+describe('limits on the CPU count', () => {
   it.each(['0cpu,1GiB', '1025cpu,1GiB', '4294967296cpu,1GiB'])('%s is refused', (text) => {
     expect(() => parseFlavor(text)).toThrow(': expected 1 to 1024')
   })
-  it('1 and 1024 are machines', () => {
+  it('1 and 1024 CPUs are accepted', () => {
     for (const text of ['1cpu,1GiB', '1024cpu,1GiB']) {
       expect(parseFlavor(text).demand?.$case).toBe('virtualMachine')
     }

@@ -63,7 +63,7 @@ function verifying(...checks: GuaranteeCheck[]) {
 }
 
 describe('placement verify', () => {
-  it('shows a line per domain, and ends with 0 if all hold', async () => {
+  it('prints a line per failure domain, and exits with 0 if all pass', async () => {
     verifying(check('a'), check('b'))
     const { code, stdout, stderr } = await cluster.run('placement verify --domain rack')
     expect([code, stderr]).toEqual([0, ''])
@@ -82,7 +82,7 @@ describe('placement verify', () => {
     ])
   })
 
-  it('shows what would break, and ends with 4', async () => {
+  it('shows what a failure would break, and exits with 4', async () => {
     verifying(BROKEN, check('a'))
     const { code, stdout, stderr } = await cluster.run('placement verify')
     expect(code).toBe(4)
@@ -105,7 +105,7 @@ describe('placement verify', () => {
     expect((await cluster.run('placement verify -o name')).stdout).toBe('rack=b\nrack=a\n')
   })
 
-  it('shows few of many that hold, unless all are asked for', async () => {
+  it('truncates a long list of passing domains unless all are requested', async () => {
     verifying(...Array.from({ length: 25 }, (_, index) => check(`r${index}`)))
     const lines = async (line: string) => (await cluster.run(line)).stdout.split('\n')
     const few = await lines('placement verify')
@@ -114,7 +114,7 @@ describe('placement verify', () => {
     expect(await lines('placement verify --full')).toHaveLength(28)
   })
 
-  it('says so when there is nothing to check', async () => {
+  it('reports that there is nothing to check', async () => {
     verifying()
     const { code, stdout } = await cluster.run('placement verify')
     expect([code, stdout]).toEqual([
@@ -123,7 +123,7 @@ describe('placement verify', () => {
     ])
   })
 
-  it('takes several domains, single hosts among them', async () => {
+  it('accepts several failure domains, including single nodes', async () => {
     verifying(check('a'))
     await cluster.run('placement verify --domain node,zone --losses 2 --tenant t1 --full')
     expect(asked[0]).toEqual({
@@ -166,7 +166,7 @@ describe('placement capacity', () => {
     }
   })
 
-  it('counts one flavor, with its domains', async () => {
+  it('shows the capacity for one flavor, by failure domain', async () => {
     const { code, stdout } = await cluster.run('placement capacity --vm 4cpu,16GiB,100GiB,r2')
     expect(code).toBe(0)
     expect(stdout).toBe(
@@ -195,7 +195,7 @@ describe('placement capacity', () => {
     })
   })
 
-  it('counts several, from flags and from a file', async () => {
+  it('shows the capacity for several flavors from flags and from a file', async () => {
     const path = join(cluster.directory, 'flavors.yaml')
     await writeFile(path, 'small: 1cpu,2GiB\nbulk: 1TiB,r3\n')
     const { stdout } = await cluster.run(
@@ -217,7 +217,7 @@ describe('placement capacity', () => {
     })
   })
 
-  it('counts a default table without any', async () => {
+  it('uses default flavors if none is given', async () => {
     const json = JSON.parse((await cluster.run('placement capacity -o json')).stdout)
     expect(json.flavors.length).toBeGreaterThan(3)
   })
@@ -332,11 +332,11 @@ describe('placement what-if', () => {
     ],
   ]
 
-  it.each(understood)('understands "%s"', async (line, expected) => {
+  it.each(understood)('parses "%s"', async (line, expected) => {
     expect(await actions(line)).toEqual(expected)
   })
 
-  it('takes flags for the one step that they can belong to', async () => {
+  it('assigns each flag to its step, and refuses ambiguous or unused flags', async () => {
     const flags = { profile: ['ax162'], count: ['2'], labels: { rack: 'd' } }
     expect(await actions('fail n1 then add nodes', flags)).toEqual([
       ['failNode', 'n1'],

@@ -19,7 +19,7 @@ const pending = {
 } as const
 
 describe('pool create', () => {
-  it('asks for what was said and waits until the host has prepared it', async () => {
+  it('sends the given spec and waits until the node has prepared the pool', async () => {
     cluster.services = {
       pools: {
         async createStoragePool(request) {
@@ -69,7 +69,7 @@ describe('pool create', () => {
     ])
   })
 
-  it('what the host has not reported yet is not shown as zero', async () => {
+  it('does not show values that the node has not reported yet as zero', async () => {
     cluster.services = {
       pools: { createStoragePool: async () => ({ storagePool: pending, diskPlans: [] }) },
     }
@@ -82,7 +82,7 @@ describe('pool create', () => {
   })
 })
 
-describe('pool create of disks', () => {
+describe('pool create from disks', () => {
   const GIB = 2n ** 30n
   const plans = (problem = ''): DiskPlan[] => [
     {
@@ -115,7 +115,7 @@ describe('pool create of disks', () => {
   const line = 'pool create fast --node n1 --kind LVM_THIN --disks /dev/nvme1n1,/dev/sdb'
   const disks = ['/dev/nvme1n1', '/dev/sdb']
 
-  it('a dry run shows what would happen to each', async () => {
+  it('a dry run shows the plan for each disk', async () => {
     answering(plans())
     const { code, stdout } = await cluster.run(`${line} --wipe --dry-run`)
     expect(asked).toEqual([{ dryRun: true, disks, wipe: true }])
@@ -131,7 +131,7 @@ describe('pool create of disks', () => {
     ])
   })
 
-  it.each(['', ' --dry-run'])('a disk that cannot be used ends it with 6%s', async (dryRun) => {
+  it.each(['', ' --dry-run'])('exits with 6 if a disk is unusable%s', async (dryRun) => {
     answering(plans('mounted at /srv'))
     const { code, stderr } = await cluster.run(`${line}${dryRun}`)
     expect(asked).toHaveLength(1)
@@ -147,7 +147,7 @@ describe('pool create of disks', () => {
     ['the name', '--wipe', 'fast', 0, 2, 'becomes part of'],
     ['--yes', '--wipe --yes', undefined, 0, 2, 'becomes part of'],
     ['nothing to wipe', '', undefined, 0, 2, 'becomes part of'],
-  ])('leave to wipe: %s', async (_, flags, answer, code, calls, told) => {
+  ])('confirmation of a wipe: %s', async (_, flags, answer, code, calls, told) => {
     answering(plans())
     const ended = await cluster.run(`${line} ${flags}`, answer === undefined ? {} : { answer })
     expect([ended.code, asked.length, ended.stderr]).toEqual([
@@ -158,7 +158,7 @@ describe('pool create of disks', () => {
   })
 })
 
-describe('a pool is named', () => {
+describe('a pool is addressed by name, with an optional node', () => {
   it.each([
     ['pool show local', { name: 'local', node: '' }],
     ['pool show local --node n1', { name: 'local', node: 'n1' }],
@@ -196,7 +196,7 @@ describe('pool show', () => {
 })
 
 describe('pool delete', () => {
-  it('--lost forgets what was there, and data only if told so', async () => {
+  it('--lost deletes a lost pool, and --accept-data-loss requires --lost', async () => {
     cluster.services = {
       pools: {
         async deleteStoragePool(request) {
@@ -214,7 +214,7 @@ describe('pool delete', () => {
     expect((await cluster.run('pool delete n1/local --accept-data-loss')).code).toBe(2)
   })
 
-  it('waits until it is gone; a pool of the name on another host is another', async () => {
+  it('waits for the deletion, ignoring a pool of the same name on another node', async () => {
     const storagePool = { ...samplePool(), status: { ...samplePool().status!, phase: 4 as const } }
     cluster.services = {
       pools: {
@@ -234,7 +234,7 @@ describe('pool delete', () => {
   })
 })
 
-describe('a pool that stayed closed', () => {
+describe('a pool that is closed to new volumes', () => {
   const closed = 'closed to new volumes; to open it: keelson pool resume n1/local'
   const pool = samplePool()
   const storagePool = {
@@ -243,7 +243,7 @@ describe('a pool that stayed closed', () => {
     status: { ...pool.status!, closed },
   }
 
-  it('says so wherever it is shown, with the command that opens it', async () => {
+  it('is flagged by pool list, pool show and node show, with the command to reopen it', async () => {
     const storagePools = [storagePool]
     cluster.services = {
       pools: {
@@ -263,7 +263,7 @@ describe('a pool that stayed closed', () => {
     expect((await cluster.run('node show n1')).stdout).toContain(`pool/n1/local: ${closed}`)
   })
 
-  it('is opened by that command', async () => {
+  it('is reopened by pool restore', async () => {
     cluster.services = {
       pools: {
         async restoreStoragePool(request) {

@@ -38,7 +38,7 @@ const has = (profile: string, labels = {}) =>
   Node.fromPartial({ meta: { name: 'n1', labels }, spec: { profile } })
 
 describe('the plan of a profile', () => {
-  it('is all of it for a new host', () => {
+  it('applies the whole profile to a new node', () => {
     expect(shown()).toEqual([
       '+ profile p',
       '+ label tier gold',
@@ -47,7 +47,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('makes bridges of the ports of a role, where there is an Open vSwitch', () => {
+  it('creates bridges from the ports of a role if the node has Open vSwitch', () => {
     const spec = {
       links: { fast: { speedMbps: 25_000 } },
       bridges: { 'br-vms': { links: 'fast' } },
@@ -82,7 +82,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('takes the rack from the names of the switches, if they agree', () => {
+  it('derives the rack from the switch names if they agree', () => {
     const spec = { switchLabels: { rack: 'tor-*-?' } }
 
     const cabled = (...names: string[]) => {
@@ -98,12 +98,12 @@ describe('the plan of a profile', () => {
     expect(cabled('spine1')).toEqual(['! label rack no LLDP switch name matches tor-*-?'])
   })
 
-  it('is empty for a host that has it', () => {
+  it('is empty for a node that already matches the profile', () => {
     const node = { node: has('p', { tier: 'gold' }), reserve: SPEC.reserve }
     expect(shown({ ...node, pools: new Set(['nvme']) })).toEqual([])
   })
 
-  it('says what is replaced and what goes', () => {
+  it('lists replacements and removals', () => {
     const before = { node: has('old', { tier: 'tin' }), reserve: SPEC.reserve }
     expect(shown(before, { labels: { tier: 'gold' } })).toEqual([
       '~ profile old p',
@@ -112,7 +112,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('takes free disks of the role only, by what they are called for ever', () => {
+  it('uses only free disks of the role, by their stable IDs', () => {
     const sections = [
       disks(
         disk('nvme0n1'),
@@ -131,7 +131,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('makes no pool of nothing', () => {
+  it('creates no pool if no disk of the role is free', () => {
     const { changes, pools } = plan({ sections: [disks(disk('nvme0n1', { usage: 'OS' }))] })
     expect(changes.at(-1)).toMatchObject({
       sign: '!',

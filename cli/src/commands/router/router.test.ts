@@ -43,7 +43,7 @@ beforeEach(() => {
   }
 })
 
-it('create joins networks and asks for addresses outside', async () => {
+it('create connects networks and requests external addresses', async () => {
   const line = 'router create edge --network lan --network db --exit public'
   const { stdout } = await cluster.run(`${line} --floating web=192.0.2.9 --floating mail`)
   const floatingAddresses = [FLOATING, { virtualMachine: 'mail', address: '' }]
@@ -67,12 +67,12 @@ it.each([
     '--floating-ip a --floating b',
     { exit: { floatingAddresses: [{ virtualMachine: 'a' }, { virtualMachine: 'b' }] } },
   ],
-])('update %s leaves the rest', async (flags, spec) => {
+])('update %s keeps the other fields', async (flags, spec) => {
   expect(await cluster.run(`router update edge ${flags}`)).toMatchObject({ code: 0 })
   expect(asked).toMatchObject([spec])
 })
 
-it('refuses a floating address without a way out', async () => {
+it('refuses a floating IP without an external network', async () => {
   const { code, stderr } = await cluster.run('router create edge --network lan --floating web')
   expect([code, stderr, asked]).toEqual([
     2,
@@ -81,7 +81,7 @@ it('refuses a floating address without a way out', async () => {
   ])
 })
 
-it('show tells who has which address outside, and which peers are missing', async () => {
+it('show lists the external addresses with their owners, and the missing peers', async () => {
   const { stdout } = await cluster.run('router show edge')
   expect(stdout).toMatch(/192.0.2.9 +web/)
   expect(stdout).toMatch(/Peers: +lab, office \(pending until it peers with edge\)/)

@@ -30,7 +30,7 @@ beforeEach(() => {
   }
 })
 
-it('rules are read as they are shown', async () => {
+it('parses rules in the same syntax that it prints', async () => {
   const rules = '--in tcp:80-81 --in tcp:5432=web,10.0.0.0/8 --in icmp=fd00::1 --out any=self'
   const { stdout } = await cluster.run(`security-group create web --select tier=web ${rules}`)
   expect(asked).toMatchObject([

@@ -11,14 +11,14 @@ import {
 } from '../../testing/index.ts'
 import { checkProfile, waitForProfileCheck } from './enroll-profile.ts'
 
-describe('a profile that nobody has', () => {
+describe('an unknown profile', () => {
   let cluster: FakeCluster
   beforeAll(async () => {
     cluster = await createFakeCluster()
   })
   afterAll(() => cluster.close())
 
-  it('is refused before anybody looks at the host', async () => {
+  it('is refused before the server is contacted', async () => {
     cluster.services = {
       profiles: {
         async getHardwareProfile({ name }) {
@@ -32,39 +32,39 @@ describe('a profile that nobody has', () => {
   })
 })
 
-describe('the check of the profile', () => {
+describe('the preflight check of the profile', () => {
   const member = (profile: string) => Node.fromPartial({ ...sampleNode(), spec: { profile } })
   const apply = 'keelson profile apply n1 --profile dell'
   it.each([
-    ['a new host', undefined, 'ok', 'dell, once it has joined'],
-    ['a member that has it', member('dell'), 'ok', 'dell'],
+    ['a new node', undefined, 'ok', 'dell, once it has joined'],
+    ['an enrolled node with the same profile', member('dell'), 'ok', 'dell'],
     [
-      'one with another',
+      'an enrolled node with another profile',
       member('hpe'),
       'warning',
       `the node is already enrolled and keeps its profile (hpe): ${apply}`,
     ],
     [
-      'one without',
+      'an enrolled node without a profile',
       member(''),
       'warning',
       `the node is already enrolled and keeps its profile (none): ${apply}`,
     ],
-  ])('of %s', (_, node, result, text) => {
+  ])('reports on %s', (_, node, result, text) => {
     expect(checkProfile('dell', node)).toEqual({ name: 'profile', result, text })
   })
 })
 
-describe('the comparison of a new member', () => {
+describe('waiting for the profile check of a new node', () => {
   const { CONDITION_STATUS_FALSE, CONDITION_STATUS_TRUE, CONDITION_STATUS_UNKNOWN } =
     ConditionStatus
 
   const more = '; see keelson profile explain n1'
   type Told = readonly [atSeconds: number, status: ConditionStatus, message: string]
   const cases: [what: string, told: Told[], endsAtSeconds: number, stderr: string][] = [
-    ['is as expected', [[2, CONDITION_STATUS_TRUE, 'as expected']], 2, 'node/n1: as expected\n'],
+    ['ends on a match', [[2, CONDITION_STATUS_TRUE, 'as expected']], 2, 'node/n1: as expected\n'],
     [
-      'deviates only until tools have told the rest',
+      'ignores a deviation that a later report clears',
       [
         [1, CONDITION_STATUS_FALSE, 'speed is not known'],
         [5, CONDITION_STATUS_TRUE, 'as expected'],
@@ -73,18 +73,18 @@ describe('the comparison of a new member', () => {
       'node/n1: as expected\n',
     ],
     [
-      'deviates for good, which is no failure',
+      'only warns about a lasting deviation',
       [[1, CONDITION_STATUS_FALSE, '8 disks, expected 10']],
       11,
       `warning: node/n1: 8 disks, expected 10${more}\n`,
     ],
     [
-      'does not report its hardware',
+      'warns after 60 s if no hardware is reported',
       [[1, CONDITION_STATUS_UNKNOWN, 'nothing reported yet']],
       60,
       `warning: node/n1: nothing reported yet${more}\n`,
     ],
-    ['is not judged at all', [], 60, `warning: node/n1: not compared yet${more}\n`],
+    ['warns after 60 s without a result', [], 60, `warning: node/n1: not compared yet${more}\n`],
   ]
 
   it.each(cases)('%s', async (_, told, endsAtSeconds, stderr) => {

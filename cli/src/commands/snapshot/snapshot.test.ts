@@ -37,7 +37,7 @@ const taken = Snapshot.fromPartial({
 })
 
 describe('snapshot create', () => {
-  it('shows on a terminal how far the copy is, and then how it was kept', async () => {
+  it('shows the copy progress on a terminal, and then the snapshot with its method', async () => {
     cluster.services = {
       snapshots: {
         createSnapshot: async () => ({ snapshot: taking, operation: 'op-1' }),
@@ -62,7 +62,7 @@ describe('snapshot create', () => {
   })
 })
 
-describe('snapshots of one moment', () => {
+describe('group snapshots', () => {
   const moment = {
     uid: 'm',
     stage: SnapshotStage.SNAPSHOT_STAGE_TAKEN,
@@ -76,7 +76,7 @@ describe('snapshots of one moment', () => {
     return Snapshot.fromPartial({ ...sampleSnapshot(name), spec: { volume }, status })
   }
 
-  it('several volumes are a group, whose operation is waited for', async () => {
+  it('create with several volumes makes a group, and waits for its operation', async () => {
     const asked: object[] = []
     let phase = OperationPhase.OPERATION_PHASE_SUCCEEDED as OperationPhase
     cluster.services = {
@@ -104,7 +104,7 @@ describe('snapshots of one moment', () => {
     expect([code, stderr]).toEqual([6, expect.stringContaining('n2 went offline')])
   })
 
-  it('show tells how long writes were held back', async () => {
+  it('show prints how long writes were suspended', async () => {
     cluster.services = { snapshots: { getSnapshot: async () => ({ snapshot: ofVolume('db') }) } }
     const { stdout } = await cluster.run('snapshot show monday-db')
     expect(stdout).toMatch(
@@ -171,7 +171,7 @@ describe('snapshot rollback', () => {
 })
 
 describe('snapshot restore', () => {
-  it('asks for a new volume and shows it', async () => {
+  it('requests a new volume and shows it', async () => {
     const asked: object[] = []
     cluster.services = {
       snapshots: {

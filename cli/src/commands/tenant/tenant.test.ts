@@ -17,7 +17,7 @@ const tenant = (quota: DeepPartial<TenantResources>, used: DeepPartial<TenantRes
     status: { used, usedInTree: used, available: quota, ancestors: ['root'] },
   })
 
-it('create hands down what the flags say', async () => {
+it('create sends the quota and the allowed storage classes from its flags', async () => {
   const asked: object[] = []
   cluster.services = {
     tenants: {
@@ -55,7 +55,7 @@ it('create hands down what the flags say', async () => {
   expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('the form nvidia.com')])
 })
 
-it('quota changes what is named, and leaves the rest', async () => {
+it('quota changes only the given limits', async () => {
   const asked: object[] = []
   cluster.services = {
     tenants: {
@@ -73,7 +73,7 @@ it('quota changes what is named, and leaves the rest', async () => {
   expect([quota.storageBytes, quota.cpuMillis]).toEqual([2n * GIB, undefined])
 })
 
-it('show has a row for each sort of resources', async () => {
+it('show has a row for each resource type', async () => {
   const quota = { storageBytes: 10n * GIB, extended: { pods: 9n } }
   cluster.services = {
     tenants: { getTenant: async () => ({ tenant: tenant(quota, { storageBytes: GIB }) }) },
@@ -84,7 +84,7 @@ it('show has a row for each sort of resources', async () => {
   expect(stdout).toMatch(/pods +9 +- +- +- +9/)
 })
 
-it('usage is a table, for spreadsheets too', async () => {
+it('usage prints a table or CSV', async () => {
   const row = {
     tenant: 'shop',
     day: '2026-12-24',

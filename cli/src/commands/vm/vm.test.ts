@@ -64,7 +64,7 @@ function askedSpec(): VirtualMachineSpec {
 }
 
 describe('vm create', () => {
-  it('asks for what was said, and shows the row', async () => {
+  it("sends the given spec, and prints the VM's row", async () => {
     const { code, stdout, stderr } = await run(
       'vm create web --cpu 4 --memory 16GiB --disk 100GiB,replicas=2,class=fast ' +
         '--disk 1GiB,name=log,keep --volume data,ro --network lan --label app=web --tenant t1 ' +
@@ -99,7 +99,7 @@ describe('vm create', () => {
     ])
   })
 
-  it('plugs it into networks, with addresses of its own where it is told to', async () => {
+  it('connects the VM to networks, with static addresses if given', async () => {
     const line = 'vm create web --cpu 1 --memory 1GiB --network lan=10.1.0.5,02:00:00:00:00:AB'
     await run(`${line} --network public`)
     expect(askedSpec().interfaces).toMatchObject([
@@ -116,7 +116,7 @@ describe('vm create', () => {
     expect(stderr).toContain('"there" is neither an IP nor a MAC address')
   })
 
-  it('understands every word about hosts, others and hardware', async () => {
+  it('parses all flags for node selection, affinity and hardware', async () => {
     await run(
       'vm create web --cpu 8 --memory 64GiB --dedicated --hugepages 1GiB --numa single ' +
         '--device 10de:1eb8=2 --device a.example/gpu --node-selector tier=gold ' +
@@ -182,12 +182,12 @@ describe('vm create', () => {
       `vm create ${'m'.repeat(57)} --cpu 1 --memory 1GiB --disk 1GiB --count 10`,
       'volume name "mmm',
     ],
-  ])('%s is refused before anything is asked', async (line, message) => {
+  ])('%s is refused before any API call', async (line, message) => {
     const { code, stderr } = await run(line)
     expect([code, stderr, asked]).toEqual([2, expect.stringContaining(message), []])
   })
 
-  it('says why there is no place, with the report for programs, and ends with 3', async () => {
+  it('explains a failed placement, includes the report in JSON, and exits with 3', async () => {
     const report = PlacementReport.fromPartial({
       subject: 'vm/web',
       nodes: [{ node: 'n1', rejectedBy: 'memory' }],
@@ -207,7 +207,7 @@ describe('vm create', () => {
     expect(JSON.parse(json.stderr).report.nodes).toEqual([{ node: 'n1', rejectedBy: 'memory' }])
   })
 
-  it('of a dry run shows the report, its volumes as parts', async () => {
+  it("prints the placement report in a dry run, including the VM's volumes", async () => {
     cluster.services.machines = {
       createVirtualMachine: async () => ({
         virtualMachine: sampleVm(),
@@ -224,7 +224,7 @@ describe('vm create', () => {
     expect(stdout).toContain('Dry run: nothing was changed.\n')
   })
 
-  it('takes a spec from a file, and adds what flags say', async () => {
+  it('reads a spec from a file, and applies the flags on top', async () => {
     const file = join(cluster.directory, 'web.yaml')
     const lines = [
       'compute:',
@@ -249,7 +249,7 @@ describe('vm create', () => {
     ])
   })
 
-  it('makes many as one batch; what was refused is told, and ends with 3', async () => {
+  it('creates several VMs in one batch, reports the refused VMs, and exits with 3', async () => {
     cluster.services.machines = {
       async batchCreateVirtualMachines({ requests }) {
         asked.push(...requests.map((request) => ({ ...request })))
@@ -275,7 +275,7 @@ describe('vm create', () => {
 })
 
 describe('vm update', () => {
-  it('of labels and the run policy asks for these alone', async () => {
+  it('sends only labels and run policy if nothing else changes', async () => {
     await run('vm update web --label a=b --remove-label c --run-policy manual')
     expect(asked).toMatchObject([
       {
@@ -289,7 +289,7 @@ describe('vm update', () => {
     ])
   })
 
-  it('of the spec is based on the version it has read', async () => {
+  it('bases a spec change on the resource version that it read', async () => {
     const line = 'vm update web --cpu 8 --volume data --detach root --run-policy halted'
     expect((await run(line)).code).toBe(0)
     expect(asked).toMatchObject([{ expectedResourceVersion: 7n, runPolicy: undefined }])
@@ -300,7 +300,7 @@ describe('vm update', () => {
     expect(runPolicy).toBe(RunPolicy.RUN_POLICY_HALTED)
   })
 
-  it('takes what show has printed, edited, and its version', async () => {
+  it('accepts the edited output of show, with its resource version', async () => {
     const file = join(cluster.directory, 'edited.yaml')
     const { stdout } = await run('vm show web -o yaml')
     await writeFile(file, stdout.replace('vcpus: 4', 'vcpus: 5').replace('"7"', '"6"'))
@@ -309,7 +309,7 @@ describe('vm update', () => {
     expect(askedSpec().compute).toMatchObject({ vcpus: 5, memoryBytes: 16n * GIB })
   })
 
-  it('plugs in and out, and calls what is new by the first free name', async () => {
+  it('adds and removes NICs, and gives a new NIC the first free name', async () => {
     const interfaces = ['eth0', 'eth1'].map((name) => ({ name, network: 'old' }))
     cluster.services.machines = {
       ...cluster.services.machines,
@@ -326,13 +326,13 @@ describe('vm update', () => {
     expect([code, stderr]).toEqual([2, expect.stringContaining('no interface "eth7"')])
   })
 
-  it('cannot take away a disk that is not there', async () => {
+  it('refuses to remove a disk that does not exist', async () => {
     const { code, stderr } = await run('vm update web --detach ghost')
     expect([code, stderr]).toEqual([2, expect.stringContaining('the VM has no disk "ghost"')])
   })
 })
 
-describe('the other verbs', () => {
+describe('other vm commands', () => {
   const phase = VirtualMachinePhase.VIRTUAL_MACHINE_PHASE_RUNNING
 
   it.each<[line: string, expected: object, stdout: RegExp]>([
@@ -351,7 +351,7 @@ describe('the other verbs', () => {
     expect(outcome.stdout).toMatch(stdout)
   })
 
-  it('show tells place, reservation and disks', async () => {
+  it('show prints placement, reservation and disks', async () => {
     const { stdout } = await run('vm show web')
     expect(stdout).toMatch(/\nNode: +n1\n/)
     expect(stdout).toMatch(
@@ -363,7 +363,7 @@ describe('the other verbs', () => {
     )
   })
 
-  it('list and show tell what its engine says, and where it is changed', async () => {
+  it("list and show print the engine's status and the managing Kubernetes object", async () => {
     const kubernetes = { kind: 'VMInstance', namespace: 'shop', name: 'web', uid: 'u' }
     const addresses = [{ interface: 'eth0', ipAddresses: ['10.0.0.7', 'fe80::1'] }]
     const engine = { name: 'KubeVirt', phase, node: 'n1', message: 'no agent', addresses }
@@ -450,14 +450,14 @@ describe('the other verbs', () => {
     expect(stdout).toMatch(/^Added +web +Starting .*\nDeleted +web /)
   })
 
-  it('names are completed', async () => {
+  it('shell completion offers VM names', async () => {
     const { stdout } = await run(['__complete', 'vm', 'show', ''])
     expect(stdout).toBe('db\t\nweb\t\n')
   })
 })
 
 describe('volume create with rules', () => {
-  it('asks for rules, replica rules, tie-breaker and tenant', async () => {
+  it('sends placement rules, replica rules, tiebreaker and tenant', async () => {
     cluster.services.volumes = {
       async createVolume(request) {
         asked.push({ ...request })

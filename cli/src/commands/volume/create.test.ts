@@ -66,7 +66,7 @@ function runUntilToldOf(text: string, line: string) {
 }
 
 describe('volume create', () => {
-  it('asks for what was said, waits until the hosts have made it, and shows the row', async () => {
+  it('sends the given spec, waits until the nodes have created the volume, and prints its row', async () => {
     creating(pendingVolume(), sampleVolume())
     const { code, stdout, stderr } = await run(
       'volume create data --size 1GiB --class gold --replicas 2 --node n1,n2 --label app=db',
@@ -96,7 +96,7 @@ describe('volume create', () => {
     expect([code, stderr]).toEqual([0, ''])
   })
 
-  it('prints the response with the final state as JSON, and a name as a name', async () => {
+  it('prints the final state with -o json, and only the name with -o name', async () => {
     creating(pendingVolume(), sampleVolume())
     const { stdout } = await run('volume create data --size 1GiB -o json')
     expect(JSON.parse(stdout).volume.status).toMatchObject({
@@ -114,7 +114,7 @@ describe('volume create', () => {
     expect(stdout).toMatch(/^data +1GiB +Pending +0\/1/)
   })
 
-  it('shows a failing replica, goes on waiting, and ends with 5 and the last state', async () => {
+  it('reports a failing replica, keeps waiting, and exits with 5 and the last state', async () => {
     const failing = pendingVolume('data', { message: 'no space left (ENOSPC)' })
     creating(pendingVolume(), failing)
     const ended = await runUntilToldOf('still waiting', 'volume create data --size 1GiB')
@@ -132,13 +132,13 @@ describe('volume create', () => {
     })
   })
 
-  it('ends with 6 when somebody deletes it meanwhile', async () => {
+  it('exits with 6 if the volume is deleted during the wait', async () => {
     creating(pendingVolume(), deletingVolume())
     const { code, stderr } = await run('volume create data --size 1GiB')
     expect([code, stderr]).toEqual([6, 'error: volume "data" is being deleted\n'])
   })
 
-  it('says why there is no place, with the report for programs, and ends with 3', async () => {
+  it('explains a failed placement, includes the report in JSON, and exits with 3', async () => {
     const report = PlacementReport.fromPartial({
       subject: 'volume/data',
       nodes: [{ node: 'n1', rejectedBy: 'space' }],
@@ -171,7 +171,7 @@ describe('volume create', () => {
     })
   })
 
-  it('with --dry-run it shows where the volume would go, and waits for nothing', async () => {
+  it('shows the placement with --dry-run, without waiting', async () => {
     const placementReport = PlacementReport.fromPartial({
       placeable: true,
       summary: '1 × 1 GiB fits',

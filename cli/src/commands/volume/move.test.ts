@@ -51,7 +51,7 @@ function moving(phase: OperationPhase): void {
 }
 
 describe('volume move', () => {
-  it('waits for the operation and shows where the volume is then', async () => {
+  it("waits for the operation and shows the volume's new nodes", async () => {
     moving(OPERATION_PHASE_SUCCEEDED)
     const { code, stdout } = await cluster.run('volume move data --from n1 --to n4 --no-headers')
     expect(code).toBe(0)
@@ -68,7 +68,7 @@ describe('volume move', () => {
     ])
   })
 
-  it('ends with 6 and the reason when the move is given up', async () => {
+  it('exits with 6 and the reason when the move is abandoned', async () => {
     moving(OPERATION_PHASE_FAILED)
     const { code, stderr } = await cluster.run('volume move data --from n1')
     expect(code).toBe(6)
@@ -76,21 +76,21 @@ describe('volume move', () => {
     expect(stderr).toContain('n4: no DRBD')
   })
 
-  it('does not wait when told so', async () => {
+  it('returns immediately with --no-wait', async () => {
     moving(OPERATION_PHASE_RUNNING)
     const { code, stdout } = await cluster.run('volume move data --from n1 --no-wait -o json')
     expect(code).toBe(0)
     expect(JSON.parse(stdout)).toMatchObject({ operation: 'op-1' })
   })
 
-  it('needs the host to leave', async () => {
+  it('requires the source node', async () => {
     const { code, stderr } = await cluster.run('volume move data')
     expect([code, stderr.includes('--node')]).toEqual([2, true])
   })
 })
 
 describe('volume show', () => {
-  it('shows a move under way', async () => {
+  it('shows a move in progress', async () => {
     const move = { fromNode: 'n1', toNode: 'n4', operation: 'op-1' }
     const volume = sampleVolume('data', { status: { phase: 2, move } })
     cluster.services = { volumes: { getVolume: async () => ({ volume }) } }

@@ -87,7 +87,7 @@ async function drawing(volume: Volume): Promise<string[]> {
 }
 
 describe('volume show of a replicated volume', () => {
-  it('draws each connection once, with what is copied and how long it takes', async () => {
+  it('draws each connection once, with resync progress and remaining time', async () => {
     expect(await drawing(copying)).toEqual([
       'Replicas:',
       '  NODE  POOL  ROLE               PHASE  DISK          ALLOCATED  ID  MINOR  PORT',
@@ -101,7 +101,7 @@ describe('volume show of a replicated volume', () => {
     ])
   })
 
-  it('says how to mend a split brain, and proposes to keep the side in use', async () => {
+  it('explains how to resolve a split brain, and suggests keeping the side in use', async () => {
     expect((await drawing(apart)).slice(5)).toEqual([
       'Connections:',
       '  n1 ─╳╳─ n2  StandAlone on n1, Connecting on n2, 1GiB differ',
@@ -113,7 +113,7 @@ describe('volume show of a replicated volume', () => {
     ])
   })
 
-  it('what an offline host last said is told as old', async () => {
+  it('marks the last report of an offline node as stale', async () => {
     const volume = replicatedVolume()
     const replicas = volume.status!.replicas.map((one) =>
       one.node === 'n2' ? { ...one, phase: 4 as const, message: 'n2 is offline' } : one,
@@ -133,7 +133,7 @@ describe('volume show of a replicated volume', () => {
     ],
     ['quorum', {}, 'Quorum: yes\n'],
     [
-      'a comparison',
+      'the last verification',
       { verification: { operation: 'op-1', outOfSyncBytes: 4096n, finishedAt: new Date(NOW_MS) } },
       'Compared: 4KiB differ, ',
     ],
@@ -142,12 +142,12 @@ describe('volume show of a replicated volume', () => {
       { rollback: { snapshot: 'monday', operation: 'op-2' } },
       'snapshot/monday (op-2)',
     ],
-  ])('tells %s', async (_, status, expected) => {
+  ])('shows %s', async (_, status, expected) => {
     const text = await shown(replicatedVolume({}, status))
     expect(text.replace(/ +/g, ' ')).toContain(expected)
   })
 
-  it('tells where writes wait, and why', async () => {
+  it('shows the nodes on which writes are suspended, and why', async () => {
     const volume = replicatedVolume()
     const [first, ...others] = volume.status!.replicas
     const replication = { ...first!.replication!, quorum: false, suspended: ['quorum'] }
@@ -158,7 +158,7 @@ describe('volume show of a replicated volume', () => {
 })
 
 describe('volume watch of one volume on a terminal', () => {
-  it('draws it anew in the same place, until it is gone', async () => {
+  it('redraws the volume in place until it is deleted', async () => {
     cluster.services = {
       volumes: {
         watchVolumes: fakeVolumeWatch(asked, [
@@ -200,7 +200,7 @@ describe('volume attach and detach', () => {
     }
   }
 
-  it('attach waits until the host may write, and tells the device', async () => {
+  it('attach waits until the node can write, and prints the device path', async () => {
     answering(detached, detached, replicatedVolume())
     const { code, stdout } = await cluster.run('volume attach data --node n1 --shared 60s')
     expect([code, stdout]).toEqual([0, 'volume/data attached to n1 at /dev/keelson/data\n'])
@@ -209,7 +209,7 @@ describe('volume attach and detach', () => {
     ])
   })
 
-  it('attach does not take a host that cannot tell its role for one that may write', async () => {
+  it('attach keeps waiting while the node reports no DRBD role', async () => {
     const [first, ...others] = detached.status!.replicas
     const replicas = [{ ...first!, replication: undefined }, ...others]
     answering({ ...detached, status: { ...detached.status!, replicas } })
@@ -220,14 +220,14 @@ describe('volume attach and detach', () => {
     expect([code, stderr]).toEqual([5, expect.stringContaining('is not usable on n1 after 45s')])
   })
 
-  it('detach waits until the host has let go', async () => {
+  it('detach waits until the node has released the volume', async () => {
     answering(replicatedVolume(), detached)
     const { code, stdout } = await cluster.run('volume detach data')
     expect([code, stdout]).toEqual([0, 'volume/data detached\n'])
     expect(asked).toEqual([{ volume: 'data', node: '', dryRun: false }])
   })
 
-  it('when patience ends it says who keeps the volume in use', async () => {
+  it('a timeout reports why the volume is still in use', async () => {
     const volume = replicatedVolume()
     const [first, ...others] = volume.status!.replicas
     const replicas = [{ ...first!, message: 'in use: mounted at /srv' }, ...others]
@@ -246,7 +246,7 @@ describe('volume attach and detach', () => {
     ])
   })
 
-  it('a refusal ends with 6', async () => {
+  it('a refused request exits with 6', async () => {
     cluster.services = {
       volumes: {
         async attachVolume() {
@@ -258,7 +258,7 @@ describe('volume attach and detach', () => {
   })
 })
 
-describe('replicas, copies, comparisons', () => {
+describe('volume replica, resolve, clone, resync and verify', () => {
   const operation = 'op-1'
   beforeEach(() => {
     const noting =
@@ -343,7 +343,7 @@ describe('replicas, copies, comparisons', () => {
   it.each([
     [0n, 0, 'volume/data is equal everywhere\n'],
     [8192n, 1, 'volume/data differs in 8KiB\n'],
-  ])('verify with %s bytes that differ ends with %s', async (outOfSyncBytes, code, stdout) => {
+  ])('verify with %s bytes out of sync exits with %s', async (outOfSyncBytes, code, stdout) => {
     const volume = replicatedVolume({}, { verification: { operation, outOfSyncBytes } })
     cluster.services.volumes = {
       ...cluster.services.volumes,
@@ -352,7 +352,7 @@ describe('replicas, copies, comparisons', () => {
     expect(await cluster.run('volume verify data')).toMatchObject({ code, stdout })
   })
 
-  it('the queue is a table in its order', async () => {
+  it('resync lists the queue in order', async () => {
     const { stdout, stderr } = await cluster.run('volume resync', { clock })
     expect(stdout).toBe(
       [

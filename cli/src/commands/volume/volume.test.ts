@@ -44,7 +44,7 @@ describe('volume resize', () => {
     }
   }
 
-  it('waits until every replica has the size', async () => {
+  it('waits until every replica has the new size', async () => {
     resizing([WATCH_TYPE_MODIFIED, growing(2n ** 31n)])
     const { code, stdout } = await run('volume resize data --size 2GiB -o json')
     expect(code).toBe(0)
@@ -54,7 +54,7 @@ describe('volume resize', () => {
     })
   })
 
-  it('ends with 6 when the operation is cancelled', async () => {
+  it('exits with 6 when the operation is cancelled', async () => {
     resizing([WATCH_TYPE_MODIFIED, sampleVolume()])
     const { code, stderr } = await run('volume resize data --size 2GiB')
     expect([code, stderr]).toEqual([6, 'error: growing volume "data" was cancelled\n'])
@@ -125,7 +125,7 @@ describe('volume list', () => {
     expect(json.volumes).toHaveLength(2)
   })
 
-  it('an empty list is a list', async () => {
+  it('prints an empty result as an empty list', async () => {
     listing(0)
     expect(JSON.parse((await run('volume list -o json')).stdout)).toEqual({
       volumes: [],
@@ -179,8 +179,8 @@ describe('volume show', () => {
   })
 })
 
-describe('a tie-breaker', () => {
-  it('is not counted among the replicas, and is told apart from them', async () => {
+describe('a tiebreaker', () => {
+  it('is not counted as a replica, and is marked as a tiebreaker', async () => {
     const witness = { pool: '', role: 3, devicePath: '', kernelDevice: '', sizeBytes: 0n } as const
     const volumeWith = (phase: 2 | 4) =>
       sampleVolume('data', {
@@ -222,7 +222,7 @@ describe('a tie-breaker', () => {
 })
 
 describe('volume watch', () => {
-  it('of one that is not there says so', async () => {
+  it('reports a volume that does not exist', async () => {
     cluster.services = {
       volumes: { watchVolumes: fakeVolumeWatch(asked, [[WATCH_TYPE_BOOKMARK]]) },
     }
@@ -231,7 +231,7 @@ describe('volume watch', () => {
     expect([code, stderr]).toEqual([7, 'error: volume "nothing" does not exist\n'])
   })
 
-  it('shows what is there as one table, then every change, until interrupted', async () => {
+  it('prints existing volumes as one table, then every change until interrupted', async () => {
     cluster.services = {
       volumes: {
         watchVolumes: fakeVolumeWatch(asked, [
@@ -271,18 +271,18 @@ describe('volume watch', () => {
   })
 })
 
-describe('a cluster that cannot be asked', () => {
+describe('a failed API call prints its cause and sets the exit code', () => {
   it.each([
-    ['nobody there', 'volume list --server 127.0.0.1:1', 9, /^error: cannot reach 127.0.0.1:1/],
+    ['no server', 'volume list --server 127.0.0.1:1', 9, /^error: cannot reach 127.0.0.1:1/],
     ['a wrong token', 'volume list --token nope', 8, /^error: unknown token/],
-    ['a verb without an engine', 'volume list', 1, /^error: the test has no listVolumes/],
+    ['an unimplemented method', 'volume list', 1, /^error: the test has no listVolumes/],
   ])('%s', async (_, line, code, message) => {
     const ended = await run(line)
     expect(ended.stderr).toMatch(message)
     expect([ended.code, ended.stdout]).toEqual([code, ''])
   })
 
-  it('an authority that is not the server’s', async () => {
+  it("a CA that did not sign the server's certificate", async () => {
     const other = await createFakeCluster()
     try {
       const ca = other.env.KEELSON_CA!

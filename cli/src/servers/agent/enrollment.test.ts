@@ -53,8 +53,8 @@ const membership = {
   presence: 'unknown' as Presence,
 }
 
-describe('a survey', () => {
-  it('tells disks with everything that is on them', () => {
+describe('a server survey', () => {
+  it('lists the disks and their contents', () => {
     expect(survey().disks).toMatchObject([
       { name: 'sda', sizeBytes: 480, model: 'BOSS', content: 'gpt, ext4 on /' },
       { name: 'sdb', sizeBytes: 960, model: '', content: 'LVM2_member' },
@@ -72,7 +72,7 @@ describe('a survey', () => {
 })
 
 describe('the preflight', () => {
-  it('has nothing against a good host', () => {
+  it('passes on a suitable server', () => {
     expect(preflight(survey(), membership).filter(({ result }) => result !== 'ok')).toEqual([])
   })
 
@@ -94,19 +94,22 @@ describe('the preflight', () => {
     [{ cluster: 'c1', node: 'n9', running: 'yes' }, 'agent', 'ok', 'deleted member n9, running'],
   ]
 
-  it.each(cases)('of %j says %s %s: %s', (changes, name, result, text) => {
-    const check = preflight(survey(changes), membership).find((each) => each.name === name)
-    expect(check).toMatchObject({ result, text: expect.stringContaining(text) })
-  })
+  it.each(cases)(
+    'of a server with %j reports the check %s as %s: %s',
+    (changes, name, result, text) => {
+      const check = preflight(survey(changes), membership).find((each) => each.name === name)
+      expect(check).toMatchObject({ result, text: expect.stringContaining(text) })
+    },
+  )
 
   const names: [what: string, cluster: string, presence: Presence, result: string][] = [
-    ['a name that nobody has', '', 'unknown', 'ok'],
+    ['an unused name', '', 'unknown', 'ok'],
     ['the name of a host that is online', '', 'online', 'fails'],
     ['the name of a node that is away, maybe this host', '', 'away', 'warning'],
     ['the name of the member itself', 'c1', 'online', 'ok'],
   ]
 
-  it.each(names)('of %s', (_, cluster, presence, result) => {
+  it.each(names)('checks the node name for %s', (_, cluster, presence, result) => {
     const checks = preflight(survey({ cluster }), { ...membership, presence })
     expect(checks.find(({ name }) => name === 'name')).toMatchObject({ result })
   })
@@ -118,7 +121,7 @@ it.each<[string, Presence, string, Step[]]>([
   ['', 'unknown', 'fails', ['token']],
   ['c1', 'away', 'ok', ['token']],
 ])('a reinstalled server of cluster "%s" whose node is %s', (cluster, presence, result, steps) => {
-  const wish = {
+  const desired = {
     ...membership,
     presence,
     reinstalled: true,
@@ -127,12 +130,12 @@ it.each<[string, Presence, string, Step[]]>([
     installPackages: false,
   }
 
-  expect(preflight(survey({ cluster }), wish).at(-1)).toMatchObject({ name: 'name', result })
-  expect(stepsToJoin(survey({ cluster }), wish)).toEqual(['agent', 'service', ...steps, 'start'])
+  expect(preflight(survey({ cluster }), desired).at(-1)).toMatchObject({ name: 'name', result })
+  expect(stepsToJoin(survey({ cluster }), desired)).toEqual(['agent', 'service', ...steps, 'start'])
 })
 
-describe('the steps to a member', () => {
-  const wish = { ...membership, unit: 'unit', settings: 'new', installPackages: true }
+describe('the enrollment steps', () => {
+  const desired = { ...membership, unit: 'unit', settings: 'new', installPackages: true }
   const base64 = (text: string) => Buffer.from(text).toString('base64')
   const files = { digest: 'd1', unit: base64('unit'), settings: base64('new') }
   const member = { ...files, cluster: 'c1', running: 'yes' }
@@ -151,10 +154,10 @@ describe('the steps to a member', () => {
   ]
 
   it.each(cases)('from %j are %j', (found, steps, presence = 'unknown') => {
-    expect(stepsToJoin(survey(found), { ...wish, presence })).toEqual(steps)
+    expect(stepsToJoin(survey(found), { ...desired, presence })).toEqual(steps)
   })
 
-  it('end in settings that the agent reads', () => {
+  it("write the coordinators, node name and labels to the agent's settings", () => {
     const settings = { servers: ['a:1', 'b:2'], node: 'n1', labels: { 'example.com/rack': 'a' } }
     expect(renderSettings(settings)).toBe(
       'KEELSON_SERVER=a:1,b:2\n' +
@@ -163,12 +166,12 @@ describe('the steps to a member', () => {
   })
 })
 
-describe('a line of the log', () => {
+describe('an agent log line', () => {
   it.each([
     ['{"level":"warn","msg":"not joined","err":{"message":"no route"}}', 'not joined: no route'],
     ['{"msg":"serving"}', 'serving'],
     ['Started Keelson agent.', 'Started Keelson agent.'],
-  ])('%s reads "%s"', (line, text) => {
+  ])('%s is shown as "%s"', (line, text) => {
     expect(logText(line)).toBe(text)
   })
 })

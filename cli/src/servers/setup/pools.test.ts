@@ -48,7 +48,7 @@ describe('a server without a blank disk', () => {
 
   it('cancels on an empty reply', () => expect(planWith()).rejects.toThrow('no pool was chosen'))
 
-  it('fails with the list of its disks if nobody is asked', () => {
+  it('fails with the list of its disks in a non-interactive run', () => {
     const report = createReport()
     planInit(servers, NO_ANSWERS, report)
     expect(problemLines(report.problems, 'fails').join()).toMatch(

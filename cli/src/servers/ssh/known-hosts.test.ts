@@ -6,13 +6,13 @@ import { createTestTerminal } from '../../testing/index.ts'
 import { parseSshAddress, sshUrl } from './address.ts'
 import { readKnownHosts, recordNode, rememberHost } from './known-hosts.ts'
 
-describe('the address of a host', () => {
+describe('an SSH address', () => {
   it.each([
     ['10.0.0.5', 'ssh://10.0.0.5'],
     ['ssh://10.0.0.5/', 'ssh://10.0.0.5'],
     ['admin@n7.example:2222', 'ssh://admin@n7.example:2222'],
     ['ssh://root@[fd00::5]:22', 'ssh://root@[fd00::5]:22'],
-  ])('%s is %s', (text, url) => {
+  ])('%s is parsed as %s', (text, url) => {
     expect(sshUrl(parseSshAddress(text))).toBe(url)
   })
 
@@ -23,7 +23,7 @@ describe('the address of a host', () => {
     'https://10.0.0.5',
     'ssh://root:secret@10.0.0.5',
     'ssh://10.0.0.5/etc',
-  ])('is not "%s"', (text) => {
+  ])('"%s" is refused', (text) => {
     expect(() => parseSshAddress(text)).toThrow('is not an address such as')
   })
 })

@@ -24,7 +24,7 @@ const node = (name: string, ...links: readonly NetworkLink[]): WiredNode => ({
 const pair = (name: string, ...switches: readonly [string, string]) =>
   node(name, link('a', switches[0]), link('b', switches[1]))
 
-it('has switches together that bonds share, in spite of a cable in a wrong one', () => {
+it('groups the switches that share bonds, despite one miscabled link', () => {
   const { groups, withProblems, unknown } = buildFabric([
     pair('n10', 's1', 's2'),
     pair('n2', 's2', 's1'),
@@ -53,7 +53,7 @@ it.each([
   ['administratively down', { adminUp: false }],
   ['it comes and goes', { carrier: undefined }],
   ['1 Gbit/s', { speedMbps: 1_000 }],
-] as const)('says of a leg: %s', (problem, over) => {
+] as const)('reports the problem of a bond member: %s', (problem, over) => {
   const second = { ...link('b', 's2'), ...over } as NetworkLink
   const { withProblems } = buildFabric([node('n1', link('a', 's1'), second)])
   expect(withProblems.map(({ legs }) => legs.map((leg) => leg.problem))).toEqual([
@@ -61,7 +61,7 @@ it.each([
   ])
 })
 
-it('says that a bond hangs on one switch, and what nobody knows', () => {
+it('reports a bond without switch redundancy, and nodes with unknown cabling', () => {
   const { groups, withProblems, unknown } = buildFabric([
     pair('n1', 's1', 's1'),
     node('n2', link('a'), link('b')),
@@ -83,7 +83,7 @@ it('says that a bond hangs on one switch, and what nobody knows', () => {
   ])
 })
 
-it('knows bonds of Open vSwitch, and tells no trouble of a host that is off', () => {
+it('recognizes Open vSwitch bonds, and omits offline nodes from the problem list', () => {
   const ovs = { bridge: 'br', port: 'uplink' }
   const links = [
     link('a', 's1', { master: 'ovs-system', ovs }),

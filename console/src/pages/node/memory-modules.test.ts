@@ -22,7 +22,7 @@ it.each([
   ['ports', 2, ['P0-DIMMA1', 'P1-DIMMA1'], [['P0-DIMMA1'], ['P1-DIMMA1']]],
   ['channels of one processor', 1, ['A1', 'B1'], [['A1', 'B1']]],
   ['more letters than processors', 2, ['A1', 'B1', 'C1'], [['A1', 'B1', 'C1']]],
-  ['names that tell nothing', 2, ['DIMM 0', 'DIMM 1'], [['DIMM 0', 'DIMM 1']]],
-])('knows the processor of a module by %s', (_, nodeCount, locators, expected) => {
+  ['no socket information', 2, ['DIMM 0', 'DIMM 1'], [['DIMM 0', 'DIMM 1']]],
+])('groups DIMMs by CPU socket, given locators with %s', (_, nodeCount, locators, expected) => {
   expect(sides(nodeCount, ...locators)).toEqual(expected)
 })

@@ -36,17 +36,17 @@ it.each([
   ['written', ['warn', '85 %', '53%']],
   ['promised', ['warn', '140 %', '62%']],
   ['state', ['', 'Online', '0%']],
-])('colours a host by %s', (by, expected) => {
+])('colours a node by %s', (by, expected) => {
   expect(look(by)).toEqual(expected)
 })
 
-it('never takes what is not known for nothing', () => {
+it('shows an unknown value as a dash, not as zero', () => {
   for (const by of ['wear', 'inlet', 'power', 'loss']) expect(look(by)).toEqual(['', '–', '0%'])
   expect(look('loss', {}, 0)).toEqual(['', '0', '0%'])
   expect(look('loss', {}, 2)).toEqual(['warn', '2', '21%'])
 })
 
-it('shows a silent host as silent, whatever is asked', () => {
+it('shows an offline node as offline in every colour mode', () => {
   for (const by of Object.keys(COLOURINGS)) {
     expect(look(by, { phase: 'Offline', trouble: 'HostOffline' })).toEqual(['bad', 'Offline', '0%'])
   }

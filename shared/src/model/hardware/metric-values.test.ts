@@ -3,7 +3,7 @@ import type { HardwareReadings } from '../../gen/model/index.ts'
 import { eachMetric, flattenMetrics } from './metric-values.ts'
 import { NO_METRICS } from './metrics.ts'
 
-it('finds every number of the readings, under the name it has there', () => {
+it('flattens every numeric metric under its original name', () => {
   const metrics: HardwareReadings = {
     ...NO_METRICS,
     node: 'n1',
@@ -29,7 +29,7 @@ it('finds every number of the readings, under the name it has there', () => {
   })
 })
 
-it('leaves out what is beyond a sensible number of links', () => {
+it('keeps the metrics of at most 64 links', () => {
   const links = Array.from({ length: 300 }, (_, n) => ({ name: `tap${n}`, carrierChanges: 1 }))
   const metrics = { node: 'n1', collectedAt: 1, ...NO_METRICS, links }
   expect(flattenMetrics(metrics)).toHaveLength(64)

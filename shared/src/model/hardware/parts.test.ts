@@ -39,8 +39,8 @@ function build({ dimms = [64, 64], firmware = ['0105', '0105'], ...rest }: Build
   return listHardwareParts(list as unknown as readonly HardwareSection[])
 }
 
-describe('what a host is built of', () => {
-  it('is counted where it is equal', () => {
+describe("a node's parts list", () => {
+  it('groups and counts identical parts', () => {
     const parts = build({ firmware: ['0105', '0104', '0105'], speedMbps: 100 })
     expect(Object.fromEntries(parts)).toEqual({
       machine: 'Dell Inc. PowerEdge R660',
@@ -61,17 +61,17 @@ describe('memory slots', () => {
 
   const module = (bank: string) => ({ locator: 'DIMM 0', bank, sizeBytes: 2 ** 34 })
 
-  it('are told apart by their bank where the board numbers them anew in each', () => {
+  it('include the bank in their name if slot names repeat across banks', () => {
     const both = ['memory slot BANK 0 DIMM 0', 'memory slot BANK 1 DIMM 0']
     expect(partsOfMemory([module('BANK 0'), module('BANK 1')], [])).toEqual(both)
     expect(partsOfMemory([module('BANK 0')], ['DIMM 0'])).toEqual(both.slice(0, 1))
   })
-  it('go without it elsewhere', () => {
+  it('omit the bank if slot names are unique', () => {
     expect(partsOfMemory([module('BANK 0')], ['DIMM 1'])).toEqual(['memory slot DIMM 0'])
   })
 })
 
-describe('the difference of two hosts', () => {
+describe('comparing the parts of two nodes', () => {
   const cases: [what: string, other: Build, found: readonly string[]][] = [
     ['serial numbers', { serial: 'S2' }, []],
     ['a smaller module', { dimms: [64, 32] }, ['memory', 'memory slot A2']],
@@ -80,10 +80,10 @@ describe('the difference of two hosts', () => {
     ['firmware', { firmware: ['0105', '0104'] }, ['disks CD8']],
   ]
 
-  it.each(cases)('in %s', (_, other, found) => {
+  it.each(cases)('lists the differing parts, if any, for: %s', (_, other, found) => {
     expect(partDifferences(build(), build(other)).map(({ part }) => part)).toEqual(found)
   })
-  it('names what is missing', () => {
+  it('names missing parts', () => {
     expect(partDifferences(build(), build({ dimms: [64] }))[1]).toEqual({
       part: 'memory slot A2',
       here: '64 GiB',

@@ -6,7 +6,7 @@ describe('a taint', () => {
     ['gpu=yes:NoSchedule', { key: 'gpu', value: 'yes', effect: 'NoSchedule' }],
     ['a.example/spare:NoExecute', { key: 'a.example/spare', value: '', effect: 'NoExecute' }],
     ['old:PreferNoSchedule', { key: 'old', value: '', effect: 'PreferNoSchedule' }],
-  ])('%s is read and written', (text, taint) => {
+  ])('%s is parsed and formatted', (text, taint) => {
     expect(parseTaint(text)).toEqual(taint)
     expect(formatTaint(parseTaint(text))).toBe(text)
   })
@@ -22,7 +22,7 @@ describe('a taint', () => {
     expect(() => parseTaint(text)).toThrow(message)
   })
 
-  it('is unique by key and effect, and there are not too many', () => {
+  it('must be unique by key and effect, and the number of taints is limited', () => {
     const taint = parseTaint('a=1:NoSchedule')
     expect(() => checkTaints([taint, parseTaint('a=1:NoExecute')])).not.toThrow()
     expect(() => checkTaints([taint, parseTaint('a=2:NoSchedule')])).toThrow('is listed twice')
@@ -41,7 +41,7 @@ describe('a toleration', () => {
     ['gpu=yes', { key: 'gpu', value: 'yes' }],
     ['gpu:NoExecute', { key: 'gpu', effect: 'NoExecute' }],
     ['gpu=yes:NoSchedule', { key: 'gpu', value: 'yes', effect: 'NoSchedule' }],
-  ])('%s is read', (text, toleration) => {
+  ])('%s is parsed', (text, toleration) => {
     expect(parseToleration(text)).toStrictEqual(toleration)
   })
 

@@ -16,7 +16,7 @@ const volume = (name: string, driver: string): KubeObject => ({
   spec: { csi: { driver } },
 })
 
-it('takes tenants over, and says of machines and disks what they need', () => {
+it('adopts tenants, and reports the migration that each VM and disk needs', () => {
   const labels = {
     'apps.cozystack.io/application.kind': 'Postgres',
     'apps.cozystack.io/application.name': 'db',

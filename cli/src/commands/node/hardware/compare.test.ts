@@ -2,7 +2,7 @@ import { SERVER_MODEL_PART } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { findHardwareOutliers } from './compare.ts'
 
-describe('outliers', () => {
+describe('hardware outliers', () => {
   const find = (...kernels: string[]) =>
     findHardwareOutliers(
       new Map(
@@ -13,7 +13,7 @@ describe('outliers', () => {
       ),
     )
 
-  it('are those that differ from more than half', () => {
+  it('are the nodes that differ from the majority', () => {
     const usual = { machine: 'R660', part: 'kernel', usual: '6.1', count: 3, of: 5 }
     expect(find('6.1', '6.1', '6.6', '6.1', '')).toEqual([
       { node: 'n3', has: '6.6', ...usual },
@@ -21,7 +21,7 @@ describe('outliers', () => {
     ])
   })
   it.each([[['6.1', '6.6']], [['6.1', '6.6', '6.12']], [['6.1']]])(
-    'are not named where nobody can say what is usual: %s',
+    'are not reported without a majority to compare with: %s',
     (kernels) => {
       expect(find(...kernels)).toEqual([])
     },

@@ -90,8 +90,8 @@ function fleetOf({ isDraining = false, moveVms = false } = {}) {
   })
 }
 
-describe('a host of the cluster', () => {
-  it('is cordoned, rebooted, and used again', async () => {
+describe('a node in a rolling reboot', () => {
+  it('is cordoned, rebooted and uncordoned', async () => {
     const fleet = fleetOf()
     await fleet.begin('n1')
     expect([node.spec?.schedulable, duty()]).toEqual([false, 'uncordon'])
@@ -119,7 +119,7 @@ describe('a host of the cluster', () => {
     expect(log).toEqual(drains)
   })
 
-  it('stays cordoned if it was before', async () => {
+  it('stays cordoned if it was cordoned before the run', async () => {
     const fleet = fleetOf()
     node.spec!.schedulable = false
     await fleet.begin('n1')
@@ -128,19 +128,19 @@ describe('a host of the cluster', () => {
     expect([node.spec?.schedulable, duty(), log]).toEqual([false, 'done', []])
   })
 
-  it('is used again also if the command that cordoned it was broken off', async () => {
+  it('stays marked for uncordoning when an interrupted run is repeated', async () => {
     await fleetOf().begin('n1')
     await fleetOf().begin('n1')
     expect(duty()).toBe('uncordon')
   })
 
-  it('is not restarted while that would do harm', async () => {
+  it('is not rebooted while a reboot is unsafe', async () => {
     reasons = ['n1 uses volume data']
     expect(await fleetOf().reboot('n1')).toEqual(reasons)
     expect(log).toEqual([])
   })
 
-  it('is well when its volumes are, and its agent has given several signs of life', async () => {
+  it('counts as recovered only after several heartbeats from its agent', async () => {
     const fleet = fleetOf()
     await fleet.begin('n1')
     await fleet.reboot('n1')
@@ -154,7 +154,7 @@ describe('a host of the cluster', () => {
     expect(pending).toEqual(['the agent is not connected', 'the agent is not connected', ''])
   })
 
-  it('is emptied first where that is wanted, and waited for', async () => {
+  it('is drained first on request, and is pending until the drain succeeds', async () => {
     const fleet = fleetOf({ isDraining: true })
     const { OPERATION_PHASE_FAILED, OPERATION_PHASE_RUNNING, OPERATION_PHASE_SUCCEEDED } =
       OperationPhase
@@ -171,7 +171,7 @@ describe('a host of the cluster', () => {
     await expect(fleet.look('n1')).rejects.toThrow('node/n1 could not be drained')
   })
 
-  it('is not begun with when something cannot leave it, or it is offline', async () => {
+  it('is refused if it is offline or a resource blocks its drain', async () => {
     blockers = [{ subject: 'volume/log', reason: 'its only copy is here' }]
     await expect(fleetOf({ isDraining: true }).begin('n1')).rejects.toThrow(
       '1 resources cannot be moved off n1',

@@ -9,25 +9,25 @@ import {
 
 const HOUR_MS = 3_600_000
 
-describe('the mark on a node', () => {
+describe('the reboot mark on a node', () => {
   const mark: RebootMarker = { bootId: 'b0-01', beganAt: 1_000_000, duty: 'uncordon' }
   const read = (one: RebootMarker, now: number) =>
     readRebootMarker({ [REBOOT_LABEL]: formatRebootMarker(one) }, 'b0-02', now)
 
-  it('is read as it was written', () => {
+  it('is read back as it was written', () => {
     expect(read(mark, 1_000_000 + HOUR_MS)).toEqual(mark)
     expect(readRebootMarker({}, 'b0-01', 0)).toBeUndefined()
     expect(readRebootMarker({ [REBOOT_LABEL]: 'mine' }, 'b0-01', 0)).toBeUndefined()
   })
 
-  it('means a new reboot after a day, and still that the host is to be used again', () => {
+  it('requires a new reboot after a day, but keeps the pending uncordon', () => {
     const later = 1_000_000 + 25 * HOUR_MS
     expect(read(mark, later)).toEqual({ ...mark, bootId: 'b0-02' })
     expect(read({ ...mark, duty: 'done' }, later)).toBeUndefined()
   })
 })
 
-describe('the stage of a host', () => {
+describe('the reboot stage of a node', () => {
   const mark: RebootMarker = { bootId: 'old', beganAt: 0, duty: 'uncordon' }
   const seen: NodeObservation = { bootId: 'old', isOnline: true, mark, pending: '' }
   const cases: [stage: RebootStage, orders: string, change: Partial<NodeObservation>][] = [
@@ -46,13 +46,13 @@ describe('the stage of a host', () => {
     ['back', '', { bootId: 'new' }],
   ]
 
-  it.each(cases)('is %s after the orders "%s" with %j', (stage, orders, changed) => {
+  it.each(cases)('is %s after the steps "%s" with the state %j', (stage, orders, changed) => {
     const given = { isBegun: orders.includes('begun'), isTold: orders.includes('told') }
     expect(currentRebootStage({ ...seen, ...changed }, given)).toBe(stage)
   })
 })
 
-describe('the next step', () => {
+describe('the next step of a rolling reboot', () => {
   const cases: [hosts: string, maxUnavailable: number, step: string, isStopping?: true][] = [
     ['waiting waiting', 1, 'begin n1'],
     ['cordoned waiting', 1, 'reboot n1'],
@@ -73,13 +73,16 @@ describe('the next step', () => {
     ['away waiting', 2, 'wait', true],
   ]
 
-  it.each(cases)('of %s with %d at once is %s', (stages, maxUnavailable, text, isStopping) => {
-    const nodes = stages
-      .split(' ')
-      .map((stage, index) => ({ name: `n${index + 1}`, stage: stage as RebootStage }))
+  it.each(cases)(
+    'for the stages %s with maxUnavailable %d is %s',
+    (stages, maxUnavailable, text, isStopping) => {
+      const nodes = stages
+        .split(' ')
+        .map((stage, index) => ({ name: `n${index + 1}`, stage: stage as RebootStage }))
 
-    const step = nextStep(nodes, { isStopping: isStopping ?? false, maxUnavailable })
-    const about = 'hosts' in step ? step.hosts : 'host' in step ? [step.host] : []
-    expect([step.type, ...about].join(' ')).toBe(text)
-  })
+      const step = nextStep(nodes, { isStopping: isStopping ?? false, maxUnavailable })
+      const about = 'hosts' in step ? step.hosts : 'host' in step ? [step.host] : []
+      expect([step.type, ...about].join(' ')).toBe(text)
+    },
+  )
 })

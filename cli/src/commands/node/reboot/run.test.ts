@@ -21,18 +21,18 @@ interface FakeNode {
   toldAt?: number
 }
 
-/** What may be wrong in a fake fleet, by host. */
-interface Troubles {
-  /** Never come back. */
+/** Faults to inject into a fake fleet. */
+interface Faults {
+  /** Nodes that never come back from a reboot. */
   readonly dead?: readonly string[]
-  /** Why a reboot does harm whatever the others do. */
+  /** By node, a reason why its reboot is unsafe regardless of the other nodes. */
   readonly harm?: Readonly<Record<string, string>>
   /** Seconds in which the coordinator does not answer. */
   readonly silent?: readonly [from: number, to: number]
 }
 
-/** Hosts that keep the copies of each other: two that are not as before at once would do harm. */
-function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
+/** Fakes nodes that share replicas, so that only one at a time may be down or recovering. */
+function createFakeFleet(names: readonly string[], faults: Faults = {}) {
   const clock = createFakeClock({ now: 0 })
   const hosts = new Map(names.map((name): [string, FakeNode] => [name, { bootId: `${name}-1` }]))
   const log: string[] = []
@@ -43,7 +43,7 @@ function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
     const { toldAt } = hosts.get(name)!
     const seconds = secondsSince(toldAt)
     if (toldAt === undefined) return true
-    return seconds < SHUTDOWN || (seconds >= BOOT && !troubles.dead?.includes(name))
+    return seconds < SHUTDOWN || (seconds >= BOOT && !faults.dead?.includes(name))
   }
 
   const isWell = (name: string) => {
@@ -55,7 +55,7 @@ function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
   const isOnline = (name: string) => isUp(name) || secondsSince(hosts.get(name)!.toldAt) < NOTICED
 
   const ask = (name: string) => {
-    const [from, to] = troubles.silent ?? [0, 0]
+    const [from, to] = faults.silent ?? [0, 0]
     if (clock.now() >= from * SECOND_MS && clock.now() < to * SECOND_MS) {
       throw new KeelsonError('UNAVAILABLE', 'no coordinator answers')
     }
@@ -79,7 +79,7 @@ function createFakeFleet(names: readonly string[], troubles: Troubles = {}) {
     },
     async reboot(name) {
       const node = ask(name)
-      if (troubles.harm?.[name]) return [troubles.harm[name]]
+      if (faults.harm?.[name]) return [faults.harm[name]]
 
       const known = names.filter((other) => other !== name && (!isOnline(other) || !isWell(other)))
       if (known.length > 0) return [`${known.join()} lacks changes`]
@@ -127,7 +127,7 @@ async function run(
 }
 
 describe('a rolling reboot', () => {
-  it('lets a host go when the one before is as it was', async () => {
+  it('reboots the next node only after the previous node has recovered', async () => {
     const fake = createFakeFleet(['n1', 'n2'])
     const { failure, stderr } = await run(fake)
     expect(failure).toBeUndefined()
@@ -150,7 +150,7 @@ describe('a rolling reboot', () => {
     )
   })
 
-  it('never has two away that need each other, however many may be', async () => {
+  it('never reboots nodes that share replicas together, even if maxUnavailable allows it', async () => {
     const fake = createFakeFleet(['n1', 'n2', 'n3'])
     const { failure } = await run(fake, { maxUnavailable: 3 })
     expect(failure).toBeUndefined()
@@ -161,14 +161,14 @@ describe('a rolling reboot', () => {
     ])
   })
 
-  it('outlives a coordinator that is away for a while', async () => {
+  it('survives a temporary coordinator outage', async () => {
     const fake = createFakeFleet(['n1', 'n2'], { silent: [3, 120] })
     const { failure } = await run(fake, { maxUnavailable: 2 })
     expect(failure).toBeUndefined()
     expect(fake.log.at(-1)).toBe('200 release n2')
   })
 
-  const endings: [what: string, troubles: Troubles, maxUnavailable: number, told: string[]][] = [
+  const endings: [what: string, faults: Faults, maxUnavailable: number, lines: string[]][] = [
     [
       'does not come back',
       { dead: ['n2'] },
@@ -191,7 +191,7 @@ describe('a rolling reboot', () => {
       ],
     ],
     [
-      'can never go',
+      'is never safe to reboot',
       { harm: { n1: 'n1 uses volume data' } },
       1,
       [
@@ -200,7 +200,7 @@ describe('a rolling reboot', () => {
       ],
     ],
     [
-      'is asked about in vain',
+      'cannot be checked because no coordinator answers',
       { silent: [20, 9_999] },
       1,
       [
@@ -211,21 +211,19 @@ describe('a rolling reboot', () => {
     ],
   ]
 
-  it.each(endings)('stops when a host %s', async (_, troubles, maxUnavailable, told) => {
-    const fake = createFakeFleet(['n1', 'n2', 'n3'], troubles)
+  it.each(endings)('stops when a node %s', async (_, faults, maxUnavailable, lines) => {
+    const fake = createFakeFleet(['n1', 'n2', 'n3'], faults)
     const { failure, rest } = await run(fake, { maxUnavailable })
     const message = [failure?.message, (failure?.cause as Error | undefined)?.message]
     const last = 'repeat the command to resume; completed nodes are skipped'
-    expect([message.filter(Boolean).join(': '), ...rest]).toEqual([...told, last])
+    expect([message.filter(Boolean).join(': '), ...rest]).toEqual([...lines, last])
 
     const cordoned = [...fake.hosts].filter(([, { mark }]) => mark && mark.duty !== 'done')
-    expect(cordoned.map(([name]) => name)).toEqual(
-      troubles.harm ? [] : [...(troubles.dead ?? ['n1'])],
-    )
+    expect(cordoned.map(([name]) => name)).toEqual(faults.harm ? [] : [...(faults.dead ?? ['n1'])])
   })
 
   it.each([0, 3, 10, 40, 70, 80, 90, 100, 150])(
-    'broken off after %d seconds goes on with the same command, and reboots each host once',
+    'resumes after an interruption at %d seconds, and reboots each node once',
     async (interruptAt) => {
       const fake = createFakeFleet(['n1', 'n2', 'n3'])
       await run(fake, { interruptAt })

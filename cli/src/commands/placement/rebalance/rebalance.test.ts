@@ -125,7 +125,7 @@ describe('placement rebalance plan', () => {
     ])
   })
 
-  it('says it in JSON', async () => {
+  it('prints the plan as JSON', async () => {
     serve(OPERATION_PHASE_RUNNING)
     const { stdout } = await cluster.run('placement rebalance plan -o json')
     expect(JSON.parse(stdout)).toMatchObject({ plan: { id: 'plan-1', moves: [{}, {}] } })
@@ -146,7 +146,7 @@ describe('placement rebalance apply', () => {
     })
   })
 
-  it('plans, shows and applies at once', async () => {
+  it('plans, prints and applies the moves in one command', async () => {
     serve(OPERATION_PHASE_SUCCEEDED)
     const { stdout } = await cluster.run('placement rebalance apply --budget 5GiB --no-wait')
     expect(stdout).toContain('plan plan-1 expires in')
@@ -160,13 +160,13 @@ describe('placement rebalance apply', () => {
     expect(asked).toHaveLength(1)
   })
 
-  it('ends with 6 when moves failed', async () => {
+  it('exits with 6 when moves failed', async () => {
     serve(OPERATION_PHASE_FAILED)
     const { code, stderr } = await cluster.run('placement rebalance apply plan-1')
     expect([code, stderr.includes('0 of 2 moves done')]).toEqual([6, true])
   })
 
-  it('takes either a plan or wishes', async () => {
+  it('refuses planning flags together with a plan ID', async () => {
     serve(OPERATION_PHASE_SUCCEEDED)
     const { code } = await cluster.run('placement rebalance apply plan-1 --budget 1GiB')
     expect([code, asked]).toEqual([2, []])

@@ -238,7 +238,7 @@ it.each<[string, SourceVm, Partial<ImportFlags>?]>([
   if (remedy) expect(bootOf(vm, remedy).cannotBoot).toEqual([])
 })
 
-it('tells a skipped system disk from a skipped data disk', () => {
+it('distinguishes a skipped system disk from a skipped data disk', () => {
   const vm = proxmox(
     'boot: order=virtio1;hostpci0',
     'hostpci0: 04:00',
