@@ -18,7 +18,7 @@ export type Tone = 'ok' | 'work' | 'warn' | 'bad' | 'off' | 'hold'
 export type StatusLabel = readonly [tone: Tone, word: string]
 
 /** By the reason of the finding. */
-const TROUBLES: Readonly<Record<string, StatusLabel>> = {
+const PROBLEM_LABELS: Readonly<Record<string, StatusLabel>> = {
   HostOffline: ['bad', 'Offline'],
   HostUnsound: ['bad', 'Failing part'],
   PoolUnsound: ['bad', 'Disk failing'],
@@ -41,7 +41,7 @@ const PHASES: Readonly<Record<NodePhase, StatusLabel>> = {
 
 /** A node's most severe condition. */
 export function nodeState({ phase, schedulable, trouble }: NodeSummary): StatusLabel {
-  const found = TROUBLES[trouble]
+  const found = PROBLEM_LABELS[trouble]
   if (found) return found
   if (phase === 'Online' && !schedulable) return ['hold', 'Cordoned']
   return PHASES[phase]

@@ -52,15 +52,15 @@ export interface Wait<T extends Resource> {
 export interface WaitOptions {
   readonly timeoutMs: number
   readonly clock: Clock
-  /** The user's wish to stop. */
+  /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal
   readonly progress: Progress
 }
 
 /**
- * Waits, and returns the last state seen. Raises DEADLINE_EXCEEDED with the last state in its
- * details, what the verdict gives, NOT_FOUND when the resource goes away instead, and CANCELLED on
- * the user's wish; the work goes on in every case.
+ * Waits, and returns the last state seen. Throws DEADLINE_EXCEEDED with the last state in its
+ * details, the verdict's error, NOT_FOUND if the resource is deleted instead, or CANCELLED if the
+ * user interrupts. The cluster continues the work in every case.
  */
 export async function waitFor<T extends Resource>(wait: Wait<T>, options: WaitOptions): Promise<T> {
   const { clock, progress } = options
@@ -102,7 +102,7 @@ function settled<T extends Resource>(wait: Wait<T>, item: T, progress: Progress)
   if (verdict instanceof KeelsonError) throw verdict
   if (verdict === 'done') return true
 
-  for (const trouble of problems) progress.warn(`${wait.subject}: ${trouble}; still waiting`)
+  for (const problem of problems) progress.warn(`${wait.subject}: ${problem}; still waiting`)
   progress.show(`${wait.subject}: ${summary}`)
   return false
 }

@@ -43,7 +43,7 @@ export async function completeCommandLine(
 }
 
 async function liveNames(
-  wish: NameQuery,
+  query: NameQuery,
   globals: Readonly<Record<string, string>>,
   terminal: Terminal,
 ) {
@@ -56,7 +56,7 @@ async function liveNames(
   const signal = AbortSignal.any([terminal.signal, enough.signal])
   const client = createClient(target, { timeoutMs: DEFAULT_TIMEOUT_MS, signal })
   try {
-    return await namesOf(wish, client)
+    return await namesOf(query, client)
   } finally {
     timer.cancel()
     client.close()

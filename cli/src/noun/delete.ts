@@ -56,7 +56,7 @@ export function deleteVerb<R extends ResourceName>(definition: Resource<R>): Ver
 /** Asks for one to be deleted; what is returned waits until it is gone, if anybody is to. */
 async function begin<R extends ResourceName>(
   session: Session,
-  { address, kind, remove: wishes = {}, resource, wait }: Resource<R>,
+  { address, kind, remove: removal = {}, resource, wait }: Resource<R>,
   name: string,
   values: Values,
 ) {
@@ -65,7 +65,7 @@ async function begin<R extends ResourceName>(
   if (!remove) throw new Error(`${resource} cannot be deleted`)
 
   const dryRun = values.dryRun === true
-  const own = Object.keys(wishes.flags ?? {}).map((flag) => [flag, values[flag]])
+  const own = Object.keys(removal.flags ?? {}).map((flag) => [flag, values[flag]])
   const asked = {
     ...(address?.request(name, values) ?? { name }),
     dryRun,
@@ -75,13 +75,13 @@ async function begin<R extends ResourceName>(
   const answer = await client.call(remove, requestFor(remove, asked))
   const marked = (answer as Readonly<Record<string, MessageOf<R> | undefined>>)[item]
   const subject = marked === undefined ? `${kind.singular}/${name}` : subjectOf(kind, marked)
-  const isGone = wishes.isGone?.(values) === true
+  const isGone = removal.isGone?.(values) === true
   const waits = wait !== undefined && values.wait === true && !dryRun && !isGone
 
   const viewOf = (last: object) => {
     const outcome = { dryRun, gone: waits || isGone || wait === undefined }
     const view = deletionView(subject, responseToJson(remove, { ...answer, ...last }), outcome)
-    return wishes.view?.(view, answer) ?? view
+    return removal.view?.(view, answer) ?? view
   }
 
   if (!waits || marked === undefined) return viewOf({})

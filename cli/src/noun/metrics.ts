@@ -48,8 +48,8 @@ function showVerb({ example, kind: { singular: noun } }: Measured): Verb {
     examples: [`${noun} metrics show ${example}`, `${noun} metrics show ${example} --since 7d`],
     async run({ args: { name }, flags: { filter = '', since = HOUR_MS }, session }) {
       const client = await session.client()
-      const wish = { kind: noun, name, nameFilter: filter, periodSeconds: toPeriodSeconds(since) }
-      const answer = await client.call(ResourceServiceService.getResourceReadings, wish)
+      const query = { kind: noun, name, nameFilter: filter, periodSeconds: toPeriodSeconds(since) }
+      const answer = await client.call(ResourceServiceService.getResourceReadings, query)
       await printMetrics(session, answer, since)
     },
   })

@@ -11,7 +11,7 @@ export interface Column<T> {
   readonly cell: (item: T) => string
   /** Shown with `-o wide` only. */
   readonly wide?: boolean
-  /** Numbers stand right. */
+  /** Right-aligns the column, for numbers. */
   readonly right?: boolean
   /** From the cell's own text. */
   readonly tone?: (text: string) => Tone

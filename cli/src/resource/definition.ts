@@ -121,7 +121,7 @@ export interface ManifestHandling {
   readonly changes?: Readonly<Record<string, FieldChange>>
   /** Subjects and specs of the resources that are created with it, such as "volume/web-root". */
   makes?(name: string, spec: Values): readonly (readonly [string, Values])[]
-  /** Fields of the spec that are no wish for what it is; files may have them, to no effect. */
+  /** Spec fields that are not desired state. A manifest may contain them, to no effect. */
   ignores?(spec: Values): readonly string[]
   /** Commands that change other fields of the spec. */
   readonly verbs?: Readonly<Record<string, string>>

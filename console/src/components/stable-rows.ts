@@ -23,14 +23,14 @@ export function useStableRows<Row extends Named>(rows: Rows<Row>): StableRows<Ro
   const { key } = rows
   const held = useRef<{ readonly key: string; readonly places: Map<number, Row> }>(undefined)
 
-  const holdAnew = () => {
+  const resetHeldRows = () => {
     held.current = { key, places: new Map() }
   }
 
-  if (held.current && held.current.key !== key) holdAnew()
+  if (held.current && held.current.key !== key) resetHeldRows()
   return {
     hold() {
-      holdAnew()
+      resetHeldRows()
       redraw()
     },
     release() {
@@ -38,7 +38,7 @@ export function useStableRows<Row extends Named>(rows: Rows<Row>): StableRows<Ro
       redraw()
     },
     scrolled() {
-      if (held.current) holdAnew()
+      if (held.current) resetHeldRows()
 
       redraw()
     },

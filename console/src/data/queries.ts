@@ -149,8 +149,8 @@ async function fetchAnswer(entry: Entry): Promise<void> {
   }
 
   const tookMs = Date.now() - began
-  const wishedMs = Math.max(SOONEST_MS, costMs * REST, tookMs * REST_OF_HELPERS)
-  const restMs = Math.min(LONGEST_REST_MS, wishedMs)
+  const uncappedRestMs = Math.max(SOONEST_MS, costMs * REST, tookMs * REST_OF_HELPERS)
+  const restMs = Math.min(LONGEST_REST_MS, uncappedRestMs)
   entry.nextAt = Date.now() + restMs
 
   // Who may not know something may not know it later either.

@@ -99,14 +99,14 @@ function Wired({
           )}
         </div>
         <aside class="about wrong" aria-label="Link problems">
-          <Troubles of={withProblems} isKnown={isKnown} />
+          <CablingProblems of={withProblems} isKnown={isKnown} />
         </aside>
       </div>
     </>
   )
 }
 
-function Troubles({
+function CablingProblems({
   isKnown,
   of: withProblems,
 }: {

@@ -30,7 +30,7 @@ export function Kubernetes() {
     ({ violations }) => violations.filter(({ rule }) => rule === DISAGREEMENT),
   )
 
-  const isHeard = components.value !== undefined && components.error === undefined
+  const hasComponentStatus = components.value !== undefined && components.error === undefined
   return (
     <div class="page">
       <header class="verdict">
@@ -41,7 +41,7 @@ export function Kubernetes() {
             : components.error
               ? 'The Kubernetes layer is not connected.'
               : '…'}{' '}
-          {isHeard && disagreements.value && agreementOf(disagreements.value)}
+          {hasComponentStatus && disagreements.value && agreementOf(disagreements.value)}
         </h1>
         {components.value && components.error && (
           <State tone="warn">Showing stale data: {components.error.message}</State>
@@ -55,11 +55,11 @@ export function Kubernetes() {
       <div class="grid grow">
         <Section
           title="Where Keelson and Kubernetes disagree"
-          note={isHeard ? disagreements.value?.length : undefined}
+          note={hasComponentStatus ? disagreements.value?.length : undefined}
           aside={<CopyCommand command="keelson cluster verify" look="small" />}
         >
           <QueryView of={disagreements} computes>
-            {(all) => <Disagreements of={all} isHeard={isHeard} />}
+            {(all) => <Disagreements of={all} isHeard={hasComponentStatus} />}
           </QueryView>
         </Section>
       </div>

@@ -9,7 +9,7 @@ const commits = (part: string) =>
 /** Every process has these metrics. */
 const OURS = 'and on (job, instance) keelson_coordinator_leading'
 
-/** Whether somebody leads, and how well. */
+/** Shows whether the cluster has a leader, and how the leader performs. */
 export const coordinator: Dashboard = {
   uid: 'keelson-coordinator',
   title: 'coordinator',

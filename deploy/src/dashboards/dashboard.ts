@@ -1,21 +1,21 @@
 /** Lays out rows of panels and renders them as a Grafana dashboard's JSON. */
 import { type Panel, queryRefId } from './panels.ts'
 
-/** What somebody looks at together. */
+/** The definition of a Grafana dashboard. */
 export interface Dashboard {
-  /** Part of its address, for ever: links and bookmarks have it. */
+  /** Part of the dashboard's URL. Never change it: links and bookmarks contain it. */
   readonly uid: string
   readonly title: string
   /** The question that it answers. */
   readonly description: string
-  /** Where its queries are asked. */
+  /** The type of data source to query (default: prometheus). */
   readonly source?: 'prometheus' | 'loki'
-  /** What can be chosen above it: a name, and the query for its values. */
+  /** The variables at the top of the dashboard, by name. */
   readonly choices?: Readonly<Record<string, DashboardVariable>>
   readonly rows: readonly PanelRow[]
 }
 
-/** What stands for "$name" in the queries. */
+/** A variable that queries refer to as "$name". */
 export type DashboardVariable =
   | {
       readonly title: string
@@ -24,9 +24,9 @@ export type DashboardVariable =
       /** Whether several, and all, can be chosen. */
       readonly isMany?: boolean
     }
-  /** Values by what they are called; the first one holds until another is chosen. */
+  /** Fixed values by display name. The first is the default. */
   | { readonly title: string; readonly options: Readonly<Record<string, string>> }
-  /** What somebody types. */
+  /** A free-text field. */
   | { readonly title: string; readonly typed: true }
 
 /** Panels beside each other, equally wide; the height is in Grafana's steps of 38 pixels. */

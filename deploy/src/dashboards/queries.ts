@@ -1,7 +1,7 @@
 /** Query fragments and value formats that several dashboards share. */
 import { FILL_LEVEL, type ValueFormat } from './panels.ts'
 
-/** Parts that somebody should look at. */
+/** Matches hardware parts that need attention. */
 export const UNHEALTHY_PARTS = 'verdict=~"WARN|FAILING|FAILED"'
 
 /** Used endurance of a disk. */

@@ -88,7 +88,7 @@ export interface Consent {
 /** Plans a bundle. Throws as `selectComponents` does. */
 export function planBundle(
   bundle: Bundle,
-  wishes: BundleOptions,
+  options: BundleOptions,
   found: BundleClusterState,
   { replace, takeOver }: Consent = { replace: false, takeOver: [] },
 ): BundlePlan {
@@ -100,7 +100,7 @@ export function planBundle(
     }),
   )
 
-  const chosen = selectComponents(bundle, wishes, new Set(left.keys()))
+  const chosen = selectComponents(bundle, options, new Set(left.keys()))
   const first = chosen.filter((one) => needsHelm(one, found, live))
   const settings: KubeObject = {
     apiVersion: 'v1',
@@ -110,7 +110,7 @@ export function planBundle(
       namespace: BUNDLE_NAMESPACE,
       labels: { [BUNDLE_LABEL]: bundle.name },
     },
-    data: writeSettings(bundle.name, wishes),
+    data: writeSettings(bundle.name, options),
   }
 
   const differs = (object: KubeObject) => !isUpToDate(live.get(kubeObjectKey(object)), object)
@@ -130,7 +130,7 @@ export function planBundle(
     return { ...step, action: 'change', message: changesOf(before, after) }
   })
 
-  const wished = requiredComponentNames(bundle, wishes)
+  const requiredNames = requiredComponentNames(bundle, options)
   return {
     lacks: [...lacksOf(bundle, found, replace), ...storageLacks(bundle, chosen, found)],
     first,
@@ -141,7 +141,7 @@ export function planBundle(
       ...[...left].flatMap(([name, message]): ComponentStep[] => {
         const component = bundle.components.get(name)!
         const { namespace, version } = component
-        if (!wished.has(name)) return []
+        if (!requiredNames.has(name)) return []
         return [{ component: name, namespace, version, action: 'leave', message }]
       }),
       ...sparesOf(found, wanted),

@@ -34,14 +34,14 @@ export interface SelectedComponent {
  */
 export function selectComponents(
   bundle: Bundle,
-  wishes: BundleOptions,
+  options: BundleOptions,
   present: ReadonlySet<string> = new Set(),
 ): readonly SelectedComponent[] {
   const { components } = bundle
-  const names = [...wishes.enable, ...wishes.disable, ...Object.keys(wishes.values)]
+  const names = [...options.enable, ...options.disable, ...Object.keys(options.values)]
   refuseUnknown(names, [...components.keys()], `component of ${bundle.name}`)
 
-  for (const [name, values] of Object.entries(wishes.values)) {
+  for (const [name, values] of Object.entries(options.values)) {
     if (!isMap(values)) {
       throw new KeelsonError(
         'INVALID_ARGUMENT',
@@ -50,8 +50,8 @@ export function selectComponents(
     }
   }
 
-  const settings = settingsOf(bundle, wishes.settings)
-  const wanted = requiredComponentNames(bundle, wishes, present)
+  const settings = settingsOf(bundle, options.settings)
+  const wanted = requiredComponentNames(bundle, options, present)
   const scope = { settings, chosen: [...wanted] }
   const parts = [...wanted].flatMap((name) => {
     const component = components.get(name)
@@ -77,7 +77,7 @@ export function selectComponents(
       const component = components.get(name)!
       const values = deepMergeMaps(
         component.values({ settings, chosen }),
-        wishes.values[name] ?? {},
+        options.values[name] ?? {},
       ) as Scope
 
       const registry = component.registry && settings[component.registry]
@@ -87,7 +87,7 @@ export function selectComponents(
         values,
         place: registry
           ? registryLocation(registry)
-          : resolveChartLocation(component.address, wishes.mirror),
+          : resolveChartLocation(component.address, options.mirror),
         patches: component.patches({ settings, chosen, values }) as readonly Scope[],
         objects: component.objects({ settings, chosen }) as readonly Scope[],
       }

@@ -84,8 +84,8 @@ export function readSettings(
 }
 
 /** What `readSettings` reads. */
-export function writeSettings(bundle: string, wishes: BundleOptions): Settings {
-  const { disable, enable, mirror, settings, values } = wishes
+export function writeSettings(bundle: string, options: BundleOptions): Settings {
+  const { disable, enable, mirror, settings, values } = options
   return {
     [KEYS.name]: bundle,
     ...(enable.length > 0 && { [KEYS.enable]: enable.join(',') }),

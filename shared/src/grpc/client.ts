@@ -178,7 +178,7 @@ async function onFirstServer<T>(
     try {
       return await onAnyServer(channel, options, deadline, attempt)
     } catch (error) {
-      if (!(error instanceof NobodyThere) || Date.now() + AGAIN_MS > giveUpAt) throw error
+      if (!(error instanceof NoServerError) || Date.now() + AGAIN_MS > giveUpAt) throw error
 
       await delay(AGAIN_MS, undefined, options.signal && { signal: options.signal }).catch(() => {
         throw cancelled(options.signal)
@@ -188,7 +188,7 @@ async function onFirstServer<T>(
 }
 
 /** No server can have begun to act on the call. */
-class NobodyThere extends KeelsonError {}
+class NoServerError extends KeelsonError {}
 
 async function onAnyServer<T>(
   channel: Channel,
@@ -240,7 +240,7 @@ async function onAnyServer<T>(
   const details = failures.map((failure) => errorChain(failure))
   const problem = `none of ${failures.length} servers answered`
   if (distrusted) throw new KeelsonError('UNAUTHENTICATED', problem, { details })
-  throw new NobodyThere('UNAVAILABLE', problem, { details })
+  throw new NoServerError('UNAVAILABLE', problem, { details })
 }
 
 /**

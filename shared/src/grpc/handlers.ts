@@ -39,7 +39,7 @@ export interface CallDispatchDeps {
 /** How a call comes; the request of a session is empty. */
 export type CallArrival = [
   head: CallHead,
-  lane: PortCallStream,
+  stream: PortCallStream,
   request: Buffer,
   way?: ForwardingLink,
 ]
@@ -51,10 +51,10 @@ const UNREADABLE = 'Error deserializing request'
 export async function dispatchCall(
   taking: CallDispatchDeps,
   { method, session, stream, unary }: ServedMethod,
-  [head, lane, bytes, way]: CallArrival,
+  [head, callStream, bytes, way]: CallArrival,
 ): Promise<void> {
   const { calls, reports } = taking
-  const call = incoming(head, lane, way)
+  const call = incoming(head, callStream, way)
   const addresses = addressHeader(taking, call)
 
   function end(error?: KeelsonError): void {
@@ -62,10 +62,10 @@ export async function dispatchCall(
       error && toPortFailure(error, reports, trailerLimit(call.header(TRAILER_LIMIT_HEADER)))
 
     const hint = error?.code === 'UNAVAILABLE' && addresses
-    lane.end(failure && { ...failure, trailers: { ...failure.trailers, ...hint } })
+    callStream.end(failure && { ...failure, trailers: { ...failure.trailers, ...hint } })
   }
 
-  if (session) return hold(taking, session, { call, end, stream: lane, method })
+  if (session) return hold(taking, session, { call, end, stream: callStream, method })
 
   let request: unknown
   let reduced: ReducedRequest<Buffer> | undefined
@@ -76,22 +76,24 @@ export async function dispatchCall(
     request = method.requestDeserialize(reduced?.encoded ?? bytes)
   } catch (error) {
     if (error instanceof KeelsonError) return end(error)
-    return lane.end({ code: CODES.INTERNAL, details: UNREADABLE, trailers: {} })
+    return callStream.end({ code: CODES.INTERNAL, details: UNREADABLE, trailers: {} })
   }
 
   if (stream) {
     return calls.stream(stream, request, call, {
-      write: (response) => lane.write(method.responseSerialize(response)),
-      drained: (signal) => waitForDrain(lane, signal),
+      write: (response) => callStream.write(method.responseSerialize(response)),
+      drained: (signal) => waitForDrain(callStream, signal),
       end,
     })
   }
 
   try {
     const answer = await calls.answer(unary!, request, call)
-    if (addresses) lane.head(200, addresses)
+    if (addresses) callStream.head(200, addresses)
 
-    lane.answer(reduced ? method.responseSerialize(reduced.complete(answer.answer)) : answer.bytes)
+    callStream.answer(
+      reduced ? method.responseSerialize(reduced.complete(answer.answer)) : answer.bytes,
+    )
   } catch (error) {
     end(KeelsonError.from(error))
   }

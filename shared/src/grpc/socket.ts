@@ -32,7 +32,7 @@ export interface SocketServer {
   close(graceMs: number): Promise<void>
 }
 
-const NOBODY = new KeelsonError(
+const CREDENTIALS_REFUSED = new KeelsonError(
   'UNAUTHENTICATED',
   'this local socket does not accept tokens or certificates',
 )
@@ -40,7 +40,7 @@ const NOBODY = new KeelsonError(
 /** Makes a server; nothing listens yet. */
 export function createSocketServer({ log, path, rng }: SocketServerOptions): SocketServer {
   const refuse = (): never => {
-    throw NOBODY
+    throw CREDENTIALS_REFUSED
   }
 
   const calls = createCallRunner({ authenticator: { user: refuse, node: refuse }, log, rng })

@@ -5,9 +5,9 @@
  * One handshake happens here with Node's own verification off. That is safe for four reasons, and
  * only together: (1) nothing is sent on the connection, neither the token nor anything else, and it
  * is closed at once; (2) the only thing taken from it is a certificate whose key hashes to the pin,
- * so a liar can at most send us the true authority; (3) it must carry that key's own signature, so
- * nobody can dress the right key in another certificate; (4) the caller enrols on a second
- * connection, which verifies everything in the ordinary way with this authority as its only root.
+ * so an attacker can at most send the real CA; (3) the certificate must be signed by that same key,
+ * so the pinned key cannot be wrapped in a forged certificate; (4) the caller enrols on a second
+ * connection, which verifies everything in the ordinary way with this CA as its only root.
  */
 
 import { X509Certificate } from 'node:crypto'

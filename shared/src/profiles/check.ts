@@ -70,12 +70,12 @@ function checkWords(spec: HardwareProfileSpec): HardwareProfileSpec {
   const made = [...Object.values(pools), ...Object.values(bridges)]
   for (const set of [labels, ...made.map((one) => one.labels ?? {})]) checkLabels(set)
   const roles = Object.values(disks).map(({ sizeBytes }) => sizeBytes)
-  const facts = Object.entries({ ...match, ...expect }).flatMap(([path, wish]) =>
-    findFact(path)?.kind === 'Bytes' ? [wish] : [],
+  const facts = Object.entries({ ...match, ...expect }).flatMap(([path, expectation]) =>
+    findFact(path)?.kind === 'Bytes' ? [expectation] : [],
   )
 
-  for (const wish of [...roles, ...facts]) {
-    if (wish) describeExpectation('Bytes', normalizeExpectation(wish))
+  for (const expectation of [...roles, ...facts]) {
+    if (expectation) describeExpectation('Bytes', normalizeExpectation(expectation))
   }
 
   if (reserve) parseSize(reserve.memory)

@@ -42,47 +42,51 @@ const KERNEL_LACK_PERCENT = 4
 const RANK: Readonly<Record<Severity, number>> = { block: 0, warn: 1, info: 2 }
 
 /**
- * Every wish of `wishes` that does not hold, the worst first. `spec` says which devices have which
- * role; it must have passed `checkRoles`.
+ * Returns the unmet expectations, the most severe first. `spec` assigns devices to roles, and must
+ * have passed `checkRoles`.
  */
 export function findDeviations(
   spec: HardwareProfileSpec,
-  wishes: FactExpectations,
+  expectations: FactExpectations,
   sections: readonly HardwareSection[],
 ): readonly Deviation[] {
-  const found = Object.keys(wishes)
+  const found = Object.keys(expectations)
     .sort()
     .flatMap((path) => {
-      const wish = normalizeExpectation(wishes[path]!)
+      const expectation = normalizeExpectation(expectations[path]!)
       const fact = findFact(path)
-      const actual = fact && difference(fact, path, wish, spec, sections)
+      const actual = fact && difference(fact, path, expectation, spec, sections)
       if (!fact || actual === undefined) return []
 
-      const { severity: asked = 'warn' } = wish
+      const { severity: asked = 'warn' } = expectation
       const severity = actual === NOT_KNOWN && asked === 'block' ? 'warn' : asked
-      return [{ fact: path, expected: describeExpectation(fact.kind, wish), actual, severity }]
+      return [
+        { fact: path, expected: describeExpectation(fact.kind, expectation), actual, severity },
+      ]
     })
 
   return found.sort((a, b) => RANK[a.severity] - RANK[b.severity])
 }
 
-/** What is there instead of what is wished; undefined if the wish holds. */
+/** Describes the actual value, or returns undefined if it meets the expectation. */
 function difference(
   fact: Fact,
   path: string,
-  wish: FactExpectation,
+  expectation: FactExpectation,
   spec: HardwareProfileSpec,
   sections: readonly HardwareSection[],
 ): string | undefined {
   if (fact.of === 'Host') {
     const value = valueAtPath(sections, path)
     if (value !== undefined) {
-      return meetsExpectation(fact.kind, wish, value) ? undefined : describeValue(fact.kind, value)
+      return meetsExpectation(fact.kind, expectation, value)
+        ? undefined
+        : describeValue(fact.kind, value)
     }
 
     const total = path === 'memory.installedBytes' && valueAtPath(sections, 'memory.totalBytes')
     if (typeof total !== 'number') return NOT_KNOWN
-    if (meetsExpectation(fact.kind, wish, total, KERNEL_LACK_PERCENT)) return undefined
+    if (meetsExpectation(fact.kind, expectation, total, KERNEL_LACK_PERCENT)) return undefined
     return `${describeValue(fact.kind, total)} usable`
   }
 
@@ -90,10 +94,12 @@ function difference(
   if (!devices) return NOT_KNOWN
 
   if (fact.field === 'count') {
-    return meetsExpectation('Number', wish, devices.length) ? undefined : String(devices.length)
+    return meetsExpectation('Number', expectation, devices.length)
+      ? undefined
+      : String(devices.length)
   }
 
-  return deviceDifference(fact, wish, devices)
+  return deviceDifference(fact, expectation, devices)
 }
 
 /** The devices that the fact applies to; undefined if the node has not reported their list. */
@@ -116,26 +122,29 @@ export function hasRole(
   role: FactExpectations,
 ): boolean {
   const kinds: Readonly<Record<string, Fact['kind']>> = ROLE_FACTS[devices]
-  return Object.entries(role).every(([field, wish]) => {
+  return Object.entries(role).every(([field, expectation]) => {
     const value = (device as Device)[field]
-    return value !== undefined && meetsExpectation(kinds[field]!, normalizeExpectation(wish), value)
+    return (
+      value !== undefined &&
+      meetsExpectation(kinds[field]!, normalizeExpectation(expectation), value)
+    )
   })
 }
 
 /** "0104 (nvme3n1)" for each device that differs, or how many have what if they should agree. */
 function deviceDifference(
   { field, kind }: Fact & { of: 'Devices' },
-  wish: FactExpectation,
+  expectation: FactExpectation,
   devices: readonly Device[],
 ): string | undefined {
   const known = devices.filter((device) => device[field] !== undefined)
-  const wrong = known.filter((device) => !meetsExpectation(kind, wish, device[field]))
+  const wrong = known.filter((device) => !meetsExpectation(kind, expectation, device[field]))
   if (wrong.length > 0) {
     return wrong.map((one) => named(one, describeValue(kind, one[field]))).join(', ')
   }
 
   const values = known.map((device) => describeValue(kind, device[field]))
-  if (wish.same && new Set(values).size > 1) return formatValueCounts(values)
+  if (expectation.same && new Set(values).size > 1) return formatValueCounts(values)
   return known.length < devices.length ? NOT_KNOWN : undefined
 }
 

@@ -10,10 +10,10 @@ import {
 import type { FactKind } from './facts.ts'
 
 /** An expectation in its full form. */
-export function normalizeExpectation(wish: FactExpectations[string]): FactExpectation {
-  return typeof wish === 'object' && !Array.isArray(wish)
-    ? (wish as FactExpectation)
-    : { is: wish as Scalar }
+export function normalizeExpectation(expectation: FactExpectations[string]): FactExpectation {
+  return typeof expectation === 'object' && !Array.isArray(expectation)
+    ? (expectation as FactExpectation)
+    : { is: expectation as Scalar }
 }
 
 /**
@@ -22,11 +22,11 @@ export function normalizeExpectation(wish: FactExpectations[string]): FactExpect
  */
 export function meetsExpectation(
   kind: FactKind,
-  wish: FactExpectation,
+  expectation: FactExpectation,
   value: unknown,
   lackPercent = 0,
 ): boolean {
-  const { is, max, min, tolerancePercent = 0 } = wish
+  const { is, max, min, tolerancePercent = 0 } = expectation
   if (kind === 'Number' || kind === 'Bytes') {
     const actual = value as number
     const most = actual / (1 - lackPercent / 100)
@@ -78,8 +78,8 @@ function isVersionFrom(lowest: string, version: string): boolean {
 }
 
 /** Such as "512 GiB ± 3 %", "8 to 10", "Dell* or HPE" or "all the same". */
-export function describeExpectation(kind: FactKind, wish: FactExpectation): string {
-  const { is, max, min, same, tolerancePercent } = wish
+export function describeExpectation(kind: FactKind, expectation: FactExpectation): string {
+  const { is, max, min, same, tolerancePercent } = expectation
   const parts: string[] = []
   if (is !== undefined) {
     const all = (Array.isArray(is) ? is : [is]) as readonly Scalar[]

@@ -25,8 +25,10 @@ function object(
   return { description, type: 'object', properties, required, additionalProperties: false }
 }
 
-/** What can be wished of each kind of fact, besides a plain value. */
-const WISHES: Readonly<Record<FactKind, { readonly plain: Schema; readonly full: Schema }>> = {
+/** For each kind of fact, the schema of a plain value and the extra keys of the object form. */
+const SCHEMAS_BY_KIND: Readonly<
+  Record<FactKind, { readonly plain: Schema; readonly full: Schema }>
+> = {
   Number: {
     plain: { type: 'number', minimum: 0 },
     full: { min: { type: 'number' }, max: { type: 'number' } },
@@ -54,17 +56,17 @@ const SEVERITY = {
     'Severity of a deviation: `warn` (the default), or `block` to prevent new placements.',
 }
 
-/** What a wish may say besides the value. */
-interface WishUse {
-  /** It is about every device of a list. */
+/** Selects the optional keys that an expectation may have. */
+interface ExpectationUse {
+  /** The expectation applies to every device in a list, so it may have `same`. */
   readonly ofMany?: boolean
-  /** It is expected, not only looked for. */
+  /** The expectation is under `expect`, so it may have `severity`. */
   readonly judged?: boolean
 }
 
-/** A wish: a plain value, or an object that says more. Every keyword is about one type only. */
-function wishSchema(kind: FactKind, { judged, ofMany }: WishUse): Schema {
-  const { full, plain } = WISHES[kind]
+/** The schema of an expectation: a plain value or an object. Each keyword applies to one type. */
+function expectationSchema(kind: FactKind, { judged, ofMany }: ExpectationUse): Schema {
+  const { full, plain } = SCHEMAS_BY_KIND[kind]
   const isNumber = kind === 'Number' || kind === 'Bytes'
   return {
     ...plain,
@@ -83,10 +85,10 @@ function wishSchema(kind: FactKind, { judged, ofMany }: WishUse): Schema {
 
 const definitions: Record<string, Schema> = {}
 
-/** Refers to the wish of that kind, which stands once in the schema. */
-function wish(kind: FactKind, use: WishUse = {}): Schema {
+/** Returns a `$ref` to the expectation's schema, and adds its definition on first use. */
+function expectationRef(kind: FactKind, use: ExpectationUse = {}): Schema {
   const name = `${use.judged ? 'expected' : 'matched'}${use.ofMany ? 'Devices' : ''}${kind}`
-  definitions[name] ??= wishSchema(kind, use)
+  definitions[name] ??= expectationSchema(kind, use)
   return { $ref: `#/$defs/${name}` }
 }
 
@@ -95,7 +97,7 @@ function roles(devices: RoleDevices, description: string): Schema {
   const fields = Object.entries<FactKind>(ROLE_FACTS[devices])
   const role = object(
     'All conditions must hold.',
-    Object.fromEntries(fields.map(([field, kind]) => [field, wish(kind)])),
+    Object.fromEntries(fields.map(([field, kind]) => [field, expectationRef(kind)])),
   )
 
   return {
@@ -106,15 +108,19 @@ function roles(devices: RoleDevices, description: string): Schema {
   }
 }
 
-/** Wishes by the path of their fact. */
-function wishes(description: string, judged: boolean): Schema {
-  const node = Object.entries(NODE_FACTS).map(([path, kind]) => [path, wish(kind, { judged })])
+/** The schema of a map from fact paths to expectations. */
+function expectationMap(description: string, judged: boolean): Schema {
+  const node = Object.entries(NODE_FACTS).map(([path, kind]) => [
+    path,
+    expectationRef(kind, { judged }),
+  ])
+
   const devices = Object.entries(DEVICE_FACTS).flatMap(([list, fields]) =>
-    deviceWishes(fields, judged).map(([field, schema]) => [`${list}.${field}`, schema]),
+    deviceExpectations(fields, judged).map(([field, schema]) => [`${list}.${field}`, schema]),
   )
 
   const inRoles = Object.entries(ROLE_FACTS).flatMap(([list, fields]) =>
-    deviceWishes(fields, judged).map(([field, schema]) => [
+    deviceExpectations(fields, judged).map(([field, schema]) => [
       `^${list}\\.${NAME}\\.${field}$`,
       schema,
     ]),
@@ -129,15 +135,15 @@ function wishes(description: string, judged: boolean): Schema {
   }
 }
 
-function deviceWishes(
+function deviceExpectations(
   fields: Readonly<Record<string, FactKind>>,
   judged: boolean,
 ): readonly (readonly [string, Schema])[] {
   const facts = Object.entries(fields).map(
-    ([field, kind]) => [field, wish(kind, { judged, ofMany: true })] as const,
+    ([field, kind]) => [field, expectationRef(kind, { judged, ofMany: true })] as const,
   )
 
-  return [['count', wish('Number', { judged })], ...facts]
+  return [['count', expectationRef('Number', { judged })], ...facts]
 }
 
 const POOL: { readonly [K in keyof Required<ProfilePool>]: Schema } = {
@@ -174,8 +180,11 @@ const SPEC: { readonly [K in keyof Required<HardwareProfileSpec>]: Schema } = {
   },
   disks: roles('disks', 'Disk roles. A disk has every role whose conditions it meets.'),
   links: roles('links', 'Roles of network ports.'),
-  match: wishes('Conditions that identify nodes of this type. Omit them in a base profile.', false),
-  expect: wishes("Expected hardware, checked whenever a node's hardware changes.", true),
+  match: expectationMap(
+    'Conditions that identify nodes of this type. Omit them in a base profile.',
+    false,
+  ),
+  expect: expectationMap("Expected hardware, checked whenever a node's hardware changes.", true),
   pools: {
     description: 'Storage pools by name; `profile apply` creates the missing ones.',
     type: 'object',

@@ -76,7 +76,7 @@ export async function prepareBundlePlan(
     session.progress.warn(`ignoring unsupported settings: ${ignored.join(', ')}`)
   }
 
-  const wishes = mergeBundleOptions(before, now)
-  const plan = planBundle(bundle, wishes, await readCluster(kubectl), flags)
+  const options = mergeBundleOptions(before, now)
+  const plan = planBundle(bundle, options, await readCluster(kubectl), flags)
   return { plan, kubectl }
 }

@@ -15,8 +15,8 @@ export const render = defineVerb({
   examples: ['bundle render paas-full --set root-host=example.org > platform.yaml'],
   async run({ args, flags, session }) {
     const bundle = await readBundle(session, args.bundle)
-    const wishes = await bundleOptionsFromFlags(session, bundle, flags)
-    const chosen = selectComponents(bundle, wishes)
+    const options = await bundleOptionsFromFlags(session, bundle, flags)
+    const chosen = selectComponents(bundle, options)
     const objects = [...prerequisiteObjects(bundle, chosen), ...renderFluxObjects(bundle, chosen)]
     const texts = await Promise.all(objects.map(toYaml))
     await session.print({

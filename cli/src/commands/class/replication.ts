@@ -76,9 +76,9 @@ export interface ReplicationFlagValues {
 
 /** The policy as the API has it; undefined if all of it is left open. */
 export function replicationPolicyFromFlags(
-  wishes: ReplicationFlagValues,
+  flags: ReplicationFlagValues,
 ): ReplicationPolicy | undefined {
-  const { alwaysReplicated, drbdOption, onNoQuorum, protocol, quorum, tieBreaker } = wishes
+  const { alwaysReplicated, drbdOption, onNoQuorum, protocol, quorum, tieBreaker } = flags
   const given = protocol ?? quorum ?? onNoQuorum ?? tieBreaker
   if (given === undefined && drbdOption.length === 0 && !alwaysReplicated) return undefined
   return ReplicationPolicy.fromPartial({

@@ -66,8 +66,8 @@ export const hardware = defineVerb({
 
     const client = await session.client()
     if (readings) {
-      const wish = { node: name, nameFilter: '', periodSeconds: toPeriodSeconds(since ?? HOUR_MS) }
-      const answer = await client.call(NodeServiceService.getReadings, wish)
+      const query = { node: name, nameFilter: '', periodSeconds: toPeriodSeconds(since ?? HOUR_MS) }
+      const answer = await client.call(NodeServiceService.getReadings, query)
       return printMetrics(session, answer, since ?? HOUR_MS)
     }
 

@@ -27,7 +27,7 @@ export async function describeNode(session: Session, node: Node) {
     nodeKind.describe(node, to, nowMs)
     to.section('Pools:', (inner) => {
       inner.table(poolKind.columns(nowMs), pools)
-      for (const trouble of pools.flatMap(poolProblems)) inner.line(trouble, 'warning')
+      for (const problem of pools.flatMap(poolProblems)) inner.line(problem, 'warning')
     })
     to.section('Hardware:', (inner) => inner.line(summary))
 

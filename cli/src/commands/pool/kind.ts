@@ -105,8 +105,8 @@ export const poolKind: Kind<StoragePool> = {
 export function poolProblems(pool: StoragePool): string[] {
   const space = pool.status?.conditions.find(({ type }) => type === HAS_SPACE)
   const isShort = space?.status === ConditionStatus.CONDITION_STATUS_FALSE
-  const troubles = [closedOf(pool), isShort ? space.message : '', lockOf(pool), keyReminder(pool)]
-  return troubles.filter(Boolean).map((trouble) => `pool/${poolKind.id(pool)}: ${trouble}`)
+  const problems = [closedOf(pool), isShort ? space.message : '', lockOf(pool), keyReminder(pool)]
+  return problems.filter(Boolean).map((problem) => `pool/${poolKind.id(pool)}: ${problem}`)
 }
 
 /** Why an encrypted pool is locked; empty for any other pool. */

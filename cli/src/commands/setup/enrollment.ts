@@ -33,7 +33,7 @@ export async function runEnrollment(
   session: Session,
   host: RemoteHost,
   { node, steps, survey }: { node: string; steps: readonly Step[]; survey: EnrollmentSurvey },
-  wish: DesiredInstallation,
+  desired: DesiredInstallation,
 ): Promise<Node> {
   const { progress, terminal } = session
   const client = await session.client()
@@ -41,8 +41,8 @@ export async function runEnrollment(
   const done = new AbortController()
   const actions: Readonly<Record<Step, () => Promise<void>>> = {
     packages: () => aptInstall(host, survey.missingPackages, progress.show),
-    agent: () => deliverAgent(session, host, wish.agent),
-    service: () => writeService(host, wish),
+    agent: () => deliverAgent(session, host, desired.agent),
+    service: () => writeService(host, desired),
     async revoke() {
       // The earlier steps take minutes, in which the real owner of the name may have returned.
       if (presenceOf(await findNode(client, node)) === 'online') {

@@ -43,7 +43,7 @@ export const tenantKind: Kind<Tenant> = {
     { title: 'MEMORY', cell: (one) => share(one, ({ memoryBytes }) => memoryBytes, size) },
     { title: 'STORAGE', cell: (one) => share(one, ({ storageBytes }) => storageBytes, size) },
     { title: 'CHILDREN', cell: ({ status }) => count(status?.childCount), right: true },
-    { title: 'MESSAGE', cell: trouble },
+    { title: 'MESSAGE', cell: problemText },
     ...metaColumns<Tenant>(nowMs),
   ],
   describe(item, to, nowMs) {
@@ -52,7 +52,7 @@ export const tenantKind: Kind<Tenant> = {
       ...identityFields(meta),
       ['Below', status?.ancestors.at(-1) ?? ''],
       ['Managed by', managerOf(item)],
-      ['Problem', trouble(item), 'warning'],
+      ['Problem', problemText(item), 'warning'],
       ['Classes', spec?.allowedStorageClasses.join(', ') || 'all'],
       ['Nodes', spec?.nodeSelector || 'all'],
       [
@@ -81,7 +81,7 @@ export const tenantKind: Kind<Tenant> = {
   },
 }
 
-function trouble(tenant: Tenant): string {
+function problemText(tenant: Tenant): string {
   const { status } = tenant
   if (status?.phase === TenantPhase.TENANT_PHASE_DELETING) return 'being deleted'
 

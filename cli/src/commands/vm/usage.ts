@@ -69,8 +69,8 @@ async function tellByHistory(client: Client, vms: readonly VirtualMachine[]) {
   const found = new Map<string, CurrentVmUsage>()
   for (const { meta } of vms) {
     const name = meta?.name ?? ''
-    const wish = { kind: 'vm', name, nameFilter: '', periodSeconds: NOW_SECONDS }
-    const { series } = await client.call(ResourceServiceService.getResourceReadings, wish)
+    const query = { kind: 'vm', name, nameFilter: '', periodSeconds: NOW_SECONDS }
+    const { series } = await client.call(ResourceServiceService.getResourceReadings, query)
     const last = new Map(series.map((one) => [one.name, one.points.at(-1)?.value]))
     const known = Object.entries(HISTORY).flatMap(([field, [reading, unit]]) => {
       const value = last.get(reading)

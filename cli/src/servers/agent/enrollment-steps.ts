@@ -32,25 +32,29 @@ export interface DesiredInstallation extends Membership {
  */
 export function stepsToJoin(
   { agent, missingPackages }: EnrollmentSurvey,
-  wish: DesiredInstallation,
+  desired: DesiredInstallation,
 ): Step[] {
-  const isMember = agent.clusterId === wish.clusterId && wish.presence !== 'unknown'
+  const isMember = agent.clusterId === desired.clusterId && desired.presence !== 'unknown'
   const lacks = (own: string, wanted: string) => own === '' || (!isMember && own !== wanted)
   const steps: Step[] = []
-  if (wish.installPackages && missingPackages.length > 0) steps.push('packages')
-  if (lacks(agent.digest, wish.agent.digest)) steps.push('agent')
-  if (lacks(agent.unit, wish.unit) || lacks(agent.settings, wish.settings)) steps.push('service')
-  if (wish.reinstalled && !isMember && wish.presence === 'away') steps.push('revoke')
-  if (!isMember || wish.presence !== 'online') steps.push('token')
+  if (desired.installPackages && missingPackages.length > 0) steps.push('packages')
+  if (lacks(agent.digest, desired.agent.digest)) steps.push('agent')
+
+  if (lacks(agent.unit, desired.unit) || lacks(agent.settings, desired.settings)) {
+    steps.push('service')
+  }
+
+  if (desired.reinstalled && !isMember && desired.presence === 'away') steps.push('revoke')
+  if (!isMember || desired.presence !== 'online') steps.push('token')
   return steps.length === 0 && agent.isRunning ? [] : [...steps, 'start']
 }
 
 /** Writes unit and settings, and orders DRBD's shutdown after the guests. */
-export async function writeService(host: RemoteHost, wish: DesiredInstallation): Promise<void> {
+export async function writeService(host: RemoteHost, desired: DesiredInstallation): Promise<void> {
   await drbdShutdownOrder.apply(host)
   await writeFiles(host, [
-    { path: UNIT_FILE, content: wish.unit, mode: '644' },
-    { path: SETTINGS_FILE, content: wish.settings, mode: '600' },
+    { path: UNIT_FILE, content: desired.unit, mode: '644' },
+    { path: SETTINGS_FILE, content: desired.settings, mode: '600' },
   ])
   await host.run('systemctl daemon-reload')
 }

@@ -110,11 +110,11 @@ function legOf(
     at: neighbour?.systemName ?? neighbour?.chassisId,
     port: neighbour?.portId,
     speedMbps,
-    ...troubleOf(link, bond, gaps),
+    ...linkProblem(link, bond, gaps),
   }
 }
 
-function troubleOf(
+function linkProblem(
   { adminUp, carrier, name, speedMbps }: NetworkLink,
   bond: readonly NetworkLink[],
   gaps: WiredNode['gaps'],

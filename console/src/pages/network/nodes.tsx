@@ -9,8 +9,8 @@ const MOST = 50
 
 /** The network's nodes, with those that lack it first. */
 export function NetworkNodes({ of: nodes }: { readonly of: readonly NetworkNode[] }) {
-  const troubled = nodes.filter(({ ready }) => !ready)
-  const rows = [...troubled, ...nodes.filter(({ ready }) => ready)].slice(0, MOST)
+  const notReady = nodes.filter(({ ready }) => !ready)
+  const rows = [...notReady, ...nodes.filter(({ ready }) => ready)].slice(0, MOST)
   const note = rows.length < nodes.length ? `${rows.length} of ${count(nodes.length)}` : undefined
   return (
     <Section title="Nodes" note={note}>

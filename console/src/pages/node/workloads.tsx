@@ -52,7 +52,7 @@ function Pool({ hasName, of: pool }: { readonly of: StoragePool; readonly hasNam
   const { freeBytes, promisedBytes, totalBytes } = status
   const isThin = spec.kind.endsWith('THIN')
   const promisable = isThin ? (totalBytes * (spec.overcommitPercent || 200)) / 100 : totalBytes
-  const troubles = status.conditions.filter((one) => one.status === 'False')
+  const failedConditions = status.conditions.filter((one) => one.status === 'False')
   return (
     <div class="pool">
       {hasName && <h3>{meta.name}</h3>}
@@ -64,7 +64,7 @@ function Pool({ hasName, of: pool }: { readonly of: StoragePool; readonly hasNam
         most={MOST.promised}
         isSoft
       />
-      {troubles.map(({ message, type }) => (
+      {failedConditions.map(({ message, type }) => (
         <p key={type}>
           <State tone="warn">{message}</State>
         </p>

@@ -27,7 +27,7 @@ function Planned({ bytesPerSecond, node }: Props) {
         const drain = async () => {
           await callApi(drainNode, { name: node, planId, bandwidthBytesPerSecond: bytesPerSecond })
 
-          // What is left to plan would look like trouble: it waits for what has begun.
+          // Leave the page: a refreshed plan would show the running moves as blockers.
           location.hash = routeHref('hosts', node)
           return `${node} is being drained.`
         }

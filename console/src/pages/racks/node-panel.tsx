@@ -92,16 +92,16 @@ export function worstOf(nodes: readonly NodeSummary[]): NodeSummary | undefined 
 
 /** Where to look first among very many. */
 export function RacksWithProblems({ of: racks }: { readonly of: readonly DomainSummary[] }) {
-  const troubled = racks
+  const unhealthyRacks = racks
     .filter(({ troubledCount }) => troubledCount > 0)
     .toSorted((a, b) => b.troubledCount - a.troubledCount)
 
   return (
     <>
-      <h2>{troubled.length === 0 ? 'All racks are healthy' : 'Racks with problems'}</h2>
-      {troubled.length === 0 && <p class="dim">Select a node to see its details.</p>}
+      <h2>{unhealthyRacks.length === 0 ? 'All racks are healthy' : 'Racks with problems'}</h2>
+      {unhealthyRacks.length === 0 && <p class="dim">Select a node to see its details.</p>}
       <ul class="troubled">
-        {troubled.slice(0, MOST_LISTED).map(({ domain, nodeCount, troubledCount }) => (
+        {unhealthyRacks.slice(0, MOST_LISTED).map(({ domain, nodeCount, troubledCount }) => (
           <li key={domain}>
             <button type="button" class="plain" onClick={() => showRack(domain)}>
               {domain || 'No rack'}
@@ -112,8 +112,8 @@ export function RacksWithProblems({ of: racks }: { readonly of: readonly DomainS
           </li>
         ))}
       </ul>
-      {troubled.length > MOST_LISTED && (
-        <p class="dim">{countWithNoun(troubled.length - MOST_LISTED, 'more rack')}.</p>
+      {unhealthyRacks.length > MOST_LISTED && (
+        <p class="dim">{countWithNoun(unhealthyRacks.length - MOST_LISTED, 'more rack')}.</p>
       )}
     </>
   )

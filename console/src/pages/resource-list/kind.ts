@@ -25,7 +25,7 @@ export interface ListDefinition<Row extends Managed, Listed extends PagedListRes
   readonly hasInternal?: true
   /** Stands beside the filter. */
   readonly beside?: ComponentType
-  /** What is first in the list unless the user has another order: trouble. */
+  /** The default sort order, which puts resources with problems first. */
   readonly orderBy: string
   readonly columns: readonly ListColumn<Row, Notes>[]
   /** How many of them stay beside the detail. */

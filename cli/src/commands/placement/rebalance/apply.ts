@@ -76,9 +76,9 @@ export const apply = defineVerb({
 /** Id of a plan made and shown now; undefined if it has no moves, which is shown too. */
 async function planAndShow(
   session: Session,
-  wishes: RebalanceFlagValues,
+  flags: RebalanceFlagValues,
 ): Promise<string | undefined> {
-  const plan = await requestRebalancePlan(session, wishes)
+  const plan = await requestRebalancePlan(session, flags)
   const forPeople = session.format === 'table' || session.format === 'wide'
   const useless = plan.moves.length === 0
   if (forPeople || useless) {
