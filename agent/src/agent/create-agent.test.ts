@@ -92,7 +92,7 @@ function setup(disk: FakeDisk, ledger = createMemoryLedger('n1'), reachable = tr
 }
 
 describe('an agent', () => {
-  it('stores what it is told, does it, and says so', async () => {
+  it('stores the desired state, applies it, and reports the result', async () => {
     const { agent, clock, heard, peer } = setup(createFakeDisk({ totalBytes: 64 * MIB }))
     await clock.advance(10)
     peer()?.offer(welcome)
@@ -116,7 +116,7 @@ describe('an agent', () => {
     expect(await agent.ended).toBeUndefined()
   })
 
-  it('makes things of all kinds it knows, also from the ledger alone, and keeps the others', async () => {
+  it('reconciles known item kinds from the ledger alone, and keeps unknown kinds', async () => {
     const spec = { name: 'br-lan', ports: ['eno2'], datapath: 'System' }
     const items = [
       { kind: 'bridge', uid: 'b1', intent: 'Present' as const, spec },
@@ -181,7 +181,7 @@ describe('an agent', () => {
     await second.agent.stop()
   })
 
-  it('sends readings every 15 s, and nothing but heartbeats while nothing changes', async () => {
+  it('sends metrics every 15 s, and only heartbeats while nothing changes', async () => {
     const { agent, clock, heard, peer, readings } = setup(createFakeDisk({ totalBytes: MIB }))
     await clock.advance(10)
     peer()?.offer(welcome)

@@ -48,7 +48,7 @@ async function start(options: RunOptions): Promise<Agent> {
   return agent
 }
 
-describe('the agent of a real host', () => {
+describe('the agent of a real node', () => {
   it('discards its old WireGuard key when it enrolls', async () => {
     const directory = join(root, 'agent/wireguard')
     await mkdir(directory, { recursive: true })
@@ -58,7 +58,7 @@ describe('the agent of a real host', () => {
     expect(await readdir(directory)).toEqual([])
   })
 
-  it('joins, says hello, and is known by the same name ever after', async () => {
+  it('enrolls, sends a hello, and keeps its node name from then on', async () => {
     const first = await start(optionsOf(['--node', 'n1', '--label', 'rack=a']))
     await expect.poll(() => coordinator.sessions).toHaveLength(1)
 
@@ -82,7 +82,7 @@ describe('the agent of a real host', () => {
     expect((await readdir(directory)).sort()).toEqual(['identity.json', 'lock', 'machine.key'])
   })
 
-  it('shares its data directory with nobody', async () => {
+  it('does not share its data directory with a second agent', async () => {
     await start(optionsOf(['--node', 'n1']))
     await expect(start(optionsOf(['--node', 'n1']))).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
@@ -90,7 +90,7 @@ describe('the agent of a real host', () => {
     })
   })
 
-  it('does not take another host’s data directory for its own', async () => {
+  it('refuses the data directory of another node', async () => {
     const first = await start(optionsOf(['--node', 'n1']))
     await expect.poll(() => coordinator.sessions).toHaveLength(1)
     await first.stop()
@@ -106,7 +106,7 @@ describe('the agent of a real host', () => {
     })
   })
 
-  it('runs on when its identity cannot be read, and says why it has no session', async () => {
+  it('keeps running if its identity is unreadable, and says why it has no session', async () => {
     await mkdir(join(root, 'agent'))
     await writeFile(join(root, 'agent', 'identity.json'), 'rubbish')
     const agent = await start(optionsOf(['--node', 'n1']))
@@ -114,8 +114,8 @@ describe('the agent of a real host', () => {
   })
 })
 
-describe('what a host says of itself', () => {
-  it('comes from its own files', async () => {
+describe('the facts that a node reports about itself', () => {
+  it('are read from its system files', async () => {
     const files = {
       'proc/sys/kernel/random/boot_id': 'boot-1\n',
       'proc/sys/kernel/ostype': 'Linux\n',
@@ -138,7 +138,7 @@ describe('what a host says of itself', () => {
     })
   })
 
-  it('does not claim to replicate because a module is loaded', async () => {
+  it('do not include DRBD support merely because the module is loaded', async () => {
     for (const name of ['drbd', 'zfs', 'openvswitch', 'dm_thin_pool']) {
       await mkdir(join(root, 'sys/module', name), { recursive: true })
     }

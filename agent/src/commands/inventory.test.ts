@@ -60,7 +60,7 @@ describe('keelson-agent inventory', () => {
     else expect(stderr).toMatch(message)
   })
 
-  it('explains itself', async () => {
+  it('prints its usage', async () => {
     const { code, stdout } = await run('--help')
     expect(code).toBe(0)
     expect(stdout).toContain('usage: keelson-agent inventory')

@@ -93,7 +93,7 @@ not in the desired state, and left alone:
     expect(await readdir(root, { recursive: true })).toEqual(before)
   })
 
-  it('says that a host without a document is left alone', async () => {
+  it('says that a node without a desired state is left alone', async () => {
     expect(await planText()).toContain('nothing would be touched')
   })
 

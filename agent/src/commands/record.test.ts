@@ -19,7 +19,7 @@ async function run(...args: string[]) {
 }
 
 describe('keelson-agent record-fixture', () => {
-  it('records, and says how to look at it', async () => {
+  it('records a fixture, and prints how to view it', async () => {
     using tree = tempTree()
     const directory = join(tree.root, 'host')
     const { code, stdout } = await run(directory, '--redact', '--sysroot', fixture('no-dmi-vm'))

@@ -26,7 +26,7 @@ describe('the command line of the agent', () => {
     })
   })
 
-  it('reads flags before the environment', () => {
+  it('prefers flags to environment variables', () => {
     const env = {
       KEELSON_SERVER: 'a:1',
       KEELSON_JOIN_TOKEN: 'kjt.secret',
@@ -53,7 +53,7 @@ describe('the command line of the agent', () => {
     })
   })
 
-  it('gives agents with different data different device paths', () => {
+  it('gives agents with different data directories different device paths', () => {
     const [a, b] = [run('--data /srv/a'), run('--data /srv/b')]
     expect(a.deviceDirectory).toMatch(/^\/run\/keelson\/volumes-[0-9a-f]{8}$/)
     expect(a.deviceDirectory).not.toBe(b.deviceDirectory)
@@ -68,7 +68,7 @@ describe('the command line of the agent', () => {
     [['--version'], 'version'],
     [['plan', '--data', '/srv/a'], 'plan'],
     [['inventory', '-o', 'json', '--whatever'], 'inventory'],
-  ])('takes %j for %s', (args, command) => {
+  ])('parses %j as the command %s', (args, command) => {
     expect(parseInvocation(args).command).toBe(command)
   })
 
@@ -96,11 +96,11 @@ describe('the command line of the agent', () => {
     ['Rack1_N2.example', 'rack1-n2-example'],
     ['-odd-', 'odd'],
     ['x'.repeat(80), 'x'.repeat(63)],
-  ])('makes host name %s the node name %s', (host, node) => {
+  ])('converts the hostname %s to the node name %s', (host, node) => {
     expect(defaultNodeName(host)).toBe(node)
   })
 
-  it('refuses a host name without a letter or digit', () => {
+  it('refuses a hostname without a letter or digit', () => {
     expect(() => defaultNodeName('___')).toThrow('set one with --node')
   })
 })

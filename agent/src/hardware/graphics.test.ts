@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest'
 import { matchGpus, readGpuDetails } from './graphics.ts'
 import { tempTree } from './test-trees.ts'
 
-describe('the tools of GPUs', () => {
-  it('answer in a thread of their own, also where there is no GPU', async () => {
+describe('GPU tools', () => {
+  it('run in a worker thread, even if there is no GPU', async () => {
     expect(await readGpuDetails(['0000:17:00.0'])).toEqual(new Map())
   })
 
-  it('are the only ones that know its memory: a window on the PCI bus is none', async () => {
+  it('do not report the size of a PCI BAR as GPU memory', async () => {
     using tree = tempTree()
     const listing = [
       '17:00.0 3D controller: NVIDIA Corporation GA102GL [A10] (rev a1)',
@@ -32,7 +32,7 @@ describe('the tools of GPUs', () => {
     }
   })
 
-  it('that do not answer in time are given up', async () => {
+  it('are abandoned after the timeout', async () => {
     const clock = createFakeClock()
     const worker = new URL('data:text/javascript,setInterval(() => {}, 1000)')
     const details = readGpuDetails(['0000:17:00.0'], { clock, worker })
@@ -43,11 +43,11 @@ describe('the tools of GPUs', () => {
   it.each([
     ['data:text/javascript,throw new Error("boom")', 'systeminformation failed: boom'],
     ['data:text/javascript,', 'systeminformation ended without an answer'],
-  ])('that fail say why: %s', async (worker, reason) => {
+  ])('give the reason when they fail: %s', async (worker, reason) => {
     expect(await readGpuDetails(['0000:17:00.0'], { worker: new URL(worker) })).toBe(reason)
   })
 
-  it('are joined with PCI by the address without its domain', () => {
+  it('have their results matched to PCI devices by address, ignoring the domain', () => {
     const controller = {
       busAddress: '17:00.0',
       vendor: 'NVIDIA',

@@ -14,7 +14,7 @@ beforeAll(async () => {
   inventory = await collectInventory({ sysroot: '/', clock: systemClock, node: hostname() })
 })
 
-describe('the report of this host', () => {
+describe('the hardware report of the computer that runs the tests', () => {
   it('counts the CPUs the kernel has online', () => {
     const online = execFileSync('getconf', ['_NPROCESSORS_ONLN'], { encoding: 'utf8' })
     expect(sectionFacts(inventory, 'cpu')?.threads).toBe(Number(online))
@@ -26,7 +26,7 @@ describe('the report of this host', () => {
     expect(sectionFacts(inventory, 'memory')?.totalBytes).toBe(Number(kib) * 1024)
   })
 
-  it('has the kernel that runs', () => {
+  it('has the running kernel', () => {
     expect(sectionFacts(inventory, 'os')).toMatchObject({
       kernelRelease: release(),
       hostname: hostname(),
@@ -62,7 +62,7 @@ describe('the report of this host', () => {
     expect(found).toEqual(expect.arrayContaining(links.filter((name) => /^(lo|e)/.test(name))))
   })
 
-  it('says why something is missing, always', () => {
+  it('gives a reason for every missing value', () => {
     for (const { name, meta } of inventory.sections) {
       expect(meta.gaps.length > 0, name).toBe(meta.status !== 'OK')
       for (const gap of meta.gaps) expect(gap.reason, `${name} ${gap.path}`).not.toBe('')
@@ -77,7 +77,7 @@ describe('the report of this host', () => {
     expect(hashes(again)).toEqual(hashes(inventory))
   })
 
-  it('has readings', () => {
+  it('has metrics', () => {
     const metrics = createCollector({ sysroot: '/', clock: systemClock }).readings('n')
     expect(metrics.memory?.availableBytes).toBeGreaterThan(0)
     expect(metrics.uptimeSeconds).toBeGreaterThan(0)

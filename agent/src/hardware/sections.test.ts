@@ -8,7 +8,7 @@ const SERVER = fixture('r660-2s')
 const GiB = 2 ** 30
 
 describe('section system', () => {
-  it('of a server', async () => {
+  it('describes a server', async () => {
     const { facts, section } = await readSection(SERVER, 'system')
     expect(facts).toEqual({
       vendor: 'Dell Inc.',
@@ -39,7 +39,7 @@ describe('section system', () => {
     expect(section.meta.status).toBe('OK')
   })
 
-  it('without DMI: gaps with a reason, no empty texts', async () => {
+  it('has gaps with a reason instead of empty strings if DMI is missing', async () => {
     const { facts, gaps, section } = await readSection(fixture('no-dmi-vm'), 'system')
     expect(facts).toEqual({ hypervisor: 'kvm' })
     expect(gaps).toContainEqual({ path: 'serial', reason: '/sys/class/dmi/id does not exist' })
@@ -164,7 +164,7 @@ describe('section memory', () => {
     expect(section.meta.status).toBe('OK')
   })
 
-  it('without a table: no modules, no sum, a gap', async () => {
+  it('has a gap instead of modules and their total if the DMI table is missing', async () => {
     const { facts, gaps } = await readSection(fixture('no-dmi-vm'), 'memory')
     expect(facts).not.toHaveProperty('installedBytes')
     expect(facts).not.toHaveProperty('slots')
@@ -173,7 +173,7 @@ describe('section memory', () => {
 })
 
 describe('section pci', () => {
-  it('has driver, group, slot, and fewer lanes in use than there are', async () => {
+  it('has the driver, IOMMU group, slot, and a link width below the maximum', async () => {
     const { facts } = await readSection(SERVER, 'pci')
     expect(facts.iommu).toBe(true)
     expect(facts.devices.find((each) => each.address === '0000:98:00.0')).toEqual({
@@ -198,7 +198,7 @@ describe('section pci', () => {
     expect(facts.gpus).toEqual([{ pciAddress: '0000:03:00.0' }])
   })
 
-  it('has the memory of a GPU whose driver tells it', async () => {
+  it('has the memory of a GPU whose driver reports it', async () => {
     using tree = tempTree('r660-2s')
     tree.write('/sys/bus/pci/devices/0000:03:00.0/mem_info_vram_total', `${2 ** 34}\n`)
     const { facts } = await readSection(tree.root, 'pci')
@@ -207,7 +207,7 @@ describe('section pci', () => {
 })
 
 describe('section os', () => {
-  it('of a server', async () => {
+  it('describes a server', async () => {
     const { facts, section } = await readSection(SERVER, 'os')
     expect(facts).toMatchObject({
       hostname: 'r660-2s',
@@ -235,7 +235,7 @@ describe('section os', () => {
     })
   })
 
-  it('without an index of modules it does not call them missing', async () => {
+  it('does not report modules as missing if there is no module index', async () => {
     const { facts, gaps } = await readSection(fixture('no-dmi-vm'), 'os')
     const states = Object.fromEntries(facts.modules.map((each) => [each.name, each.state]))
     expect(states).toMatchObject({ kvm: 'BUILT_IN', drbd: undefined })
@@ -252,8 +252,8 @@ describe('section os', () => {
   })
 })
 
-describe('readings', () => {
-  it('of a server', () => {
+describe('metrics', () => {
+  it('are collected from a server', () => {
     const metrics = createCollector({ sysroot: SERVER, clock: systemClock }).readings('n1')
     expect(metrics).toMatchObject({
       node: 'n1',
@@ -275,7 +275,7 @@ describe('readings', () => {
     expect(metrics.gaps.map((gap) => gap.path)).toEqual(['clock.offsetUs'])
   })
 
-  it('of an empty tree are gaps', () => {
+  it('are gaps if sysfs is empty', () => {
     using tree = tempTree()
     const metrics = createCollector({ sysroot: tree.root, clock: systemClock }).readings('n1')
     expect(metrics).not.toHaveProperty('load')

@@ -102,7 +102,7 @@ it('reports everything first, then nothing while nothing changes', async () => {
   await watch.stop()
 })
 
-it('reads lively sections often and the others seldom, tools with them', async () => {
+it('reads volatile sections often, and the other sections and tools rarely', async () => {
   const { clock, script, watch } = await watching()
   script.asked.length = 0
   await clock.advance(590_000)
@@ -118,7 +118,7 @@ it('reads lively sections often and the others seldom, tools with them', async (
   await watch.stop()
 })
 
-it('passes on only what changed, in facts or in what is missing', async () => {
+it('reports only sections whose facts or gaps have changed', async () => {
   const { clock, script, changes, watch } = await watching()
   script.change('disks')
   await clock.advance(15_000)
@@ -137,7 +137,7 @@ it('reads everything at once when asked to', async () => {
   await watch.stop()
 })
 
-it('looks soon when a disk comes or goes, and not for a volume', async () => {
+it('rescans soon when a disk is added or removed, but not for a volume', async () => {
   using tree = tempTree()
   tree.write('/dev/sda', '')
 
@@ -156,7 +156,7 @@ it('looks soon when a disk comes or goes, and not for a volume', async () => {
   await watch.stop()
 })
 
-it('says that facts are stale while a pass does not end, and that they are fresh again', async () => {
+it('marks facts as stale while a scan hangs, and as fresh afterward', async () => {
   const { clock, script, changes, statuses, watch } = await watching()
   const { promise, resolve } = Promise.withResolvers<void>()
   script.hangUntil(promise)
@@ -173,7 +173,7 @@ it('says that facts are stale while a pass does not end, and that they are fresh
   await watch.stop()
 })
 
-it('stops while a pass is under way', async () => {
+it('can be stopped during a scan', async () => {
   const { clock, script, changes, watch } = await watching()
   const { promise, resolve } = Promise.withResolvers<void>()
   script.hangUntil(promise)

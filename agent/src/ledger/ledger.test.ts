@@ -34,7 +34,7 @@ describe.each([
   ['the file ledger', open],
   ['the memory ledger', async () => createMemoryLedger('n1')],
 ])('%s', (_, create) => {
-  it('takes a newer document and the same one, and refuses the rest as it is', async () => {
+  it('stores an equal or newer generation, and refuses an older or foreign state', async () => {
     const ledger = await create()
     expect(ledger.current()).toBeUndefined()
     await ledger.store(documentOf(5))
@@ -94,14 +94,14 @@ describe.each([
   }
 
   it.each<[string, DesiredState, readonly ProvisionedItem[], boolean[]]>([
-    ['both', both(5), made, [true, true]],
+    ['a replica and a snapshot', both(5), made, [true, true]],
     ['one of two', both(5), made.slice(1), [false, true]],
     ['nothing', both(5), [], [false, false]],
-    ['what is to go', both(5, { intent: 'Absent' }), made, [false, false]],
-    ['what is wanted in another pool', both(5, { poolUid: 'p2' }), made, [false, false]],
-    ['what was marked', both(5, { provisioned: true }), made, [true, true]],
-    ['what no document names', documentOf(5), made, []],
-  ])('records as made: %s', async (_, document, items, expected) => {
+    ['items to be deleted', both(5, { intent: 'Absent' }), made, [false, false]],
+    ['items desired in another pool', both(5, { poolUid: 'p2' }), made, [false, false]],
+    ['items that are already marked', both(5, { provisioned: true }), made, [true, true]],
+    ['items that are not in the desired state', documentOf(5), made, []],
+  ])('marks only desired items as provisioned: %s', async (_, document, items, expected) => {
     const ledger = await create()
     await ledger.recordMade(items)
     expect(ledger.current()).toBeUndefined()
@@ -112,23 +112,26 @@ describe.each([
   })
 
   it.each<[string, readonly DesiredState[], boolean]>([
-    ['the same document', [both(5)], true],
-    ['a newer one', [both(6), both(7, { sizeBytes: 8192 })], true],
-    ['one that says so itself', [both(6, { provisioned: true }), both(7)], true],
-    ['one that wants it gone', [both(6, { intent: 'Absent' })], false],
-    ['one that wants it back', [both(6, { intent: 'Absent' }), both(7)], false],
-    ['one that wants it elsewhere', [both(6, { poolUid: 'p2' })], false],
-    ['one that names it again', [documentOf(6), both(7)], false],
-    ['one that names others', [both(6, { volumeUid: 'v2', uid: 's2' })], false],
-  ])('knows what was made: %s', async (_, documents, expected) => {
-    const ledger = await create()
-    await ledger.store(both(5))
-    await ledger.recordMade(made)
-    for (const document of documents) await ledger.store(document)
-    expect(marks(ledger)).toEqual([expected, expected])
-  })
+    ['the same desired state', [both(5)], true],
+    ['a newer desired state', [both(6), both(7, { sizeBytes: 8192 })], true],
+    ['a desired state that has the mark itself', [both(6, { provisioned: true }), both(7)], true],
+    ['a deletion', [both(6, { intent: 'Absent' })], false],
+    ['a deletion and recreation', [both(6, { intent: 'Absent' }), both(7)], false],
+    ['a change of pool', [both(6, { poolUid: 'p2' })], false],
+    ['an omission and return', [documentOf(6), both(7)], false],
+    ['a replacement by other items', [both(6, { volumeUid: 'v2', uid: 's2' })], false],
+  ])(
+    'keeps the provisioned mark only while the item stays desired: %s',
+    async (_, documents, expected) => {
+      const ledger = await create()
+      await ledger.store(both(5))
+      await ledger.recordMade(made)
+      for (const document of documents) await ledger.store(document)
+      expect(marks(ledger)).toEqual([expected, expected])
+    },
+  )
 
-  it('keeps the newest of documents that come at once', async () => {
+  it('keeps the newest of desired states that come at once', async () => {
     const ledger = await create()
     const results = await Promise.allSettled(
       [3, 1, 4].map((each) => ledger.store(documentOf(each))),
@@ -139,8 +142,8 @@ describe.each([
   })
 })
 
-describe('the file of the ledger', () => {
-  it('outlives the process', async () => {
+describe('the ledger file', () => {
+  it('survives a restart', async () => {
     await (await open()).store(documentOf(5))
     const ledger = await open()
     expect(ledger.current()).toEqual(documentOf(5))
@@ -165,7 +168,7 @@ describe('the file of the ledger', () => {
       },
       6,
     ],
-  ])('holds one whole document after a crash %s', async (_, write, survivor) => {
+  ])('holds one whole desired state after a crash %s', async (_, write, survivor) => {
     await (await open()).store(documentOf(5))
     const crashing = await openFileLedger({ path, node: 'n1', write })
     await expect(crashing.store(documentOf(6))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -178,7 +181,7 @@ describe('the file of the ledger', () => {
     expect((await open()).current()?.generation).toBe(8)
   })
 
-  it('has the marks of what was made on the disk, and is written only for new ones', async () => {
+  it('persists provisioned marks, and is rewritten only for new marks', async () => {
     const snapshots = [
       { uid: 's1', name: 's', volumeUid: 'v1', poolUid: 'p1', intent: 'Present' as const },
     ].map((each) => ({ ...each, provisioned: false }))
@@ -212,7 +215,7 @@ describe('the file of the ledger', () => {
     expect((await open()).current()).toEqual(ledger.current())
   })
 
-  it('never loses a document that was acknowledged, whenever the process is killed', async () => {
+  it('never loses a desired state that was acknowledged, whenever the process is killed', async () => {
     const module = new URL('./file-ledger.ts', import.meta.url).href
     const program = `
       const { openFileLedger } = await import(${JSON.stringify(module)})
@@ -259,19 +262,22 @@ describe('the file of the ledger', () => {
     ['null', () => 'null', 'no version'],
   ]
 
-  it.each(damaged)('puts %s aside and goes on without a document', async (_, damage, problem) => {
-    await (await open()).store(documentOf(5))
-    const text = damage(await readFile(path, 'utf8'))
-    await writeFile(path, text)
+  it.each(damaged)(
+    'sets %s aside and continues without a desired state',
+    async (_, damage, problem) => {
+      await (await open()).store(documentOf(5))
+      const text = damage(await readFile(path, 'utf8'))
+      await writeFile(path, text)
 
-    const ledger = await open()
-    expect(ledger.current()).toBeUndefined()
-    expect(ledger.damage).toMatchObject({ code: 'DATA_LOSS' })
-    expect(ledger.damage?.message).toContain(problem)
-    expect(await readFile(`${path}.damaged-1`, 'utf8')).toBe(text)
-    await ledger.store(documentOf(2))
-    expect((await open()).current()?.generation).toBe(2)
-  })
+      const ledger = await open()
+      expect(ledger.current()).toBeUndefined()
+      expect(ledger.damage).toMatchObject({ code: 'DATA_LOSS' })
+      expect(ledger.damage?.message).toContain(problem)
+      expect(await readFile(`${path}.damaged-1`, 'utf8')).toBe(text)
+      await ledger.store(documentOf(2))
+      expect((await open()).current()?.generation).toBe(2)
+    },
+  )
 
   it('keeps every damaged file', async () => {
     for (const content of ['one', 'two']) {
@@ -285,7 +291,7 @@ describe('the file of the ledger', () => {
     ])
   })
 
-  it('is not touched when a newer agent wrote it, or when it is another host’s', async () => {
+  it('is left untouched if a newer agent wrote it or it belongs to another node', async () => {
     await (await open()).store(documentOf(5))
     await expect(openFileLedger({ path, node: 'n2' })).rejects.toThrow('belongs to node "n1"')
 

@@ -77,8 +77,8 @@ function lamp(uid: string, colour: string, intent: DesiredItem['intent'] = 'Pres
   return { kind: 'image', uid, intent, spec: { url: `https://example.com/${colour}` } }
 }
 
-describe('things', () => {
-  it('are made, changed and removed; of other kinds nothing is said', async () => {
+describe('items', () => {
+  it('are created, changed and removed, and unknown kinds are not reported', async () => {
     const { clock, runner, steps } = setup()
     runner.offer([lamp('a', 'red'), { ...lamp('b', 'red'), kind: 'horn' }])
     expect(runner.observed()).toEqual([])
@@ -95,7 +95,7 @@ describe('things', () => {
     await runner.stop()
   })
 
-  it('that are not named any more stay', async () => {
+  it('are kept when the desired state omits them', async () => {
     const { clock, lamps, runner } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(1)
@@ -106,7 +106,7 @@ describe('things', () => {
     await runner.stop()
   })
 
-  it('are put right at once, but not in a tight loop with whoever undoes it', async () => {
+  it('are repaired at once, but not in a tight loop if the repair keeps being undone', async () => {
     const { clock, lamps, runner, news, steps } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(10_000)
@@ -127,7 +127,7 @@ describe('things', () => {
     await runner.stop()
   })
 
-  it('that are as they should be are no news', async () => {
+  it('cause no change notification while they match their spec', async () => {
     const { changes, clock, runner } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(1)
@@ -140,8 +140,8 @@ describe('things', () => {
   })
 })
 
-describe('what fails', () => {
-  it('says why, holds nobody up, and is tried again later each time', async () => {
+describe('a failure', () => {
+  it('is reported, blocks no other item, and is retried with growing backoff', async () => {
     let isBroken = true
     const { clock, runner, steps } = setup((uid) => {
       if (isBroken && uid === 'a') throw new KeelsonError('FAILED_PRECONDITION', 'no bulb')
@@ -164,7 +164,7 @@ describe('what fails', () => {
     await runner.stop()
   })
 
-  it('does not wait when something has changed on the host', async () => {
+  it('is retried without backoff when something changes on the node', async () => {
     let isBroken = true
     const { clock, runner, news } = setup(() => {
       if (isBroken) throw new KeelsonError('FAILED_PRECONDITION', 'no bulb')
@@ -179,7 +179,7 @@ describe('what fails', () => {
     await runner.stop()
   })
 
-  it('a look at the host, takes away neither the thing nor what is known of it', async () => {
+  it('to scan the node keeps the item and its last known status', async () => {
     const { away, clock, runner } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(1)

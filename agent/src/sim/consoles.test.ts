@@ -11,7 +11,7 @@ const vm = (isRunning: boolean): DesiredItem => ({
   spec: { name: 'web', isRunning },
 })
 
-it('a machine that does not exist says so, repeats what it is told, and stops', async () => {
+it('the console of a simulated VM says that it is simulated, echoes input, and ends', async () => {
   const clock = createFakeClock()
   let items = [vm(true)]
   const consoles = simulateConsoles(() => items, { clock, node: 'sim-a-01' })
@@ -32,7 +32,7 @@ it('a machine that does not exist says so, repeats what it is told, and stops', 
   type(2, '')
   expect(said.find(({ ended }) => ended !== '')).toMatchObject({ id: 1 })
 
-  // What was on its way when somebody else came opens nothing.
+  // Late input for a console that another client has taken over does not reopen it.
   const before = said.length
   type(1, 'ls\r')
   expect(said).toHaveLength(before)

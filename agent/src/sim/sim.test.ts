@@ -36,7 +36,7 @@ function run(...args: string[]): SimOptions {
 }
 
 describe('the command line of the simulation', () => {
-  it('spreads hosts over racks', () => {
+  it('spreads nodes over racks', () => {
     expect(simulatedNodeNames(run('--count', '4', '--racks', '3'))).toEqual([
       { name: 'sim-a-01', rack: 'rack-a' },
       { name: 'sim-b-01', rack: 'rack-b' },
@@ -83,8 +83,8 @@ describe('the command line of the simulation', () => {
   })
 })
 
-describe('invented hardware', () => {
-  it('is the same for the same name, and not for another', () => {
+describe('simulated hardware', () => {
+  it('is the same for the same node name, and differs between names', () => {
     const sections = (name: string) => simulateHardware(name, 0).inventory.sections
     expect(sections('sim-a-01')).toEqual(sections('sim-a-01'))
     expect(sections('sim-a-01')).not.toEqual(sections('sim-a-02'))
@@ -95,7 +95,7 @@ describe('invented hardware', () => {
     expect(new Set(vms.map(({ cpuCount }) => cpuCount)).size).toBeGreaterThan(1)
   })
 
-  it('goes over the wire and adds up', () => {
+  it('survives wire encoding and has consistent totals', () => {
     for (const { name } of simulatedNodeNames(run('--count', '12'))) {
       const { inventory, cpuCount, memoryBytes } = simulateHardware(name, 1_000)
       expect(inventory.sections.map((section) => section.name)).toEqual(SECTION_NAMES)
@@ -117,22 +117,22 @@ describe('invented hardware', () => {
   })
 })
 
-describe('a host in trouble', () => {
+describe('hardware fault injection', () => {
   const { allMetrics, inventory, inventoryWith } = simulateHardware('sim-a-01', 0)
 
-  const factsWith = (...troubles: readonly HardwareFault[]) => {
-    const { sections } = inventoryWith(new Set(troubles), 1)
+  const factsWith = (...faults: readonly HardwareFault[]) => {
+    const { sections } = inventoryWith(new Set(faults), 1)
     return Object.assign(
       {},
       ...sections.map(({ facts, name }) => ({ [name]: facts })),
     ) as FactsBySection
   }
 
-  it('reports the same as ever without one', () => {
+  it('changes nothing if no fault is injected', () => {
     expect(inventoryWith(new Set(), 0)).toEqual(inventory)
   })
 
-  it('has a failing disk below its pools', () => {
+  it('makes a disk underneath the pools fail', () => {
     const { disks, health } = factsWith('wear')
     const failing = health.disks.filter(({ verdict }) => verdict === 'FAILING')
     const below = disks.disks.find(({ mountPoint }) => mountPoint === '/pool')
@@ -140,9 +140,9 @@ describe('a host in trouble', () => {
     expect(below?.bay).toMatchObject({ slot: '0' })
   })
 
-  it('counts errors of the memory module that its health names', () => {
-    const counted = (...troubles: readonly HardwareFault[]) =>
-      allMetrics(0, 0, new Set(troubles)).memoryModules.filter((one) => one.correctableErrors > 0)
+  it('counts errors on the DIMM that the health report names', () => {
+    const counted = (...faults: readonly HardwareFault[]) =>
+      allMetrics(0, 0, new Set(faults)).memoryModules.filter((one) => one.correctableErrors > 0)
 
     const warned = factsWith('ecc').health.memoryModules.filter(({ verdict }) => verdict === 'WARN')
     expect(warned).toHaveLength(1)
@@ -154,15 +154,15 @@ describe('a host in trouble', () => {
     ['unplug', 'link-lost-in-bond', { carrier: false }],
     ['slow', 'link-slow-in-bond', { carrier: true, speedMbps: 100 }],
     ['flap', 'link-flaps', { name: 'eno2' }],
-  ] as const)('has a link that its health names: %s', (trouble, code, facts) => {
-    const { health, nics } = factsWith(trouble)
+  ] as const)('degrades a link, which the health report names: %s', (fault, code, facts) => {
+    const { health, nics } = factsWith(fault)
     const [bad, ...others] = health.links.filter(({ verdict }) => verdict !== 'OK')
     expect(others).toEqual([])
     expect(bad?.reasons.map((one) => one.code)).toEqual([code])
     expect(nics.links.find(({ name }) => name === bad?.id)).toMatchObject(facts)
   })
 
-  it('hangs on one switch instead of two', () => {
+  it('connects a node to one switch instead of two', () => {
     const switches = ({ nics }: FactsBySection) =>
       new Set(nics.links.flatMap(({ neighbour }) => neighbour?.systemName ?? []))
 
@@ -171,7 +171,7 @@ describe('a host in trouble', () => {
   })
 })
 
-describe('what users have written', () => {
+describe('simulated disk usage', () => {
   const thin = { uid: 'p1', name: 'sim', kind: 'FILE_THIN', path: '/pool', clusterId: 'c' } as const
   const volume = { uid: '0a1b-ffff', name: 'data', sizeBytes: 100 * GIB }
 
@@ -189,23 +189,23 @@ describe('what users have written', () => {
     }
   }
 
-  it('takes space of volume and pool alike', async () => {
+  it('counts against both the volume and its pool', async () => {
     expect(await read(40, false)).toEqual({ usedBytes: 60 * GIB, volumeBytes: 60 * GIB })
     expect(await read(0, false)).toEqual({ usedBytes: 0, volumeBytes: 0 })
   })
 
-  it('is the whole size of a thick volume, whatever users do', async () => {
+  it('is always the full size for a thick volume', async () => {
     const thick = { ...thin, kind: 'FILE' } as const
     expect(await read(40, true, thick)).toEqual({ usedBytes: 100 * GIB, volumeBytes: 100 * GIB })
   })
 
-  it('leaves little in a pool that somebody fills', async () => {
+  it('reaches 96 percent of a pool with the fill fault', async () => {
     const { usedBytes } = await read(40, true)
     expect(usedBytes / 2 ** 40).toBeCloseTo(0.96)
   })
 })
 
-describe('a disk that is kept', () => {
+describe('a persistent simulated disk', () => {
   const pool: PoolConfig = {
     uid: 'p1',
     name: 'local',
@@ -214,7 +214,7 @@ describe('a disk that is kept', () => {
     clusterId: 'c1',
   }
 
-  it('has everything again after a restart', async () => {
+  it('keeps its contents across a restart', async () => {
     const path = join(root, 'disk.bin')
     const first = await openPersistentFakeDisk(path, GIB)
     const driver = createFakeStorage({
@@ -244,7 +244,7 @@ describe('a disk that is kept', () => {
   })
 })
 
-describe('simulated hosts', () => {
+describe('simulated nodes', () => {
   const log = createLogger({ process: 'sim-agent', level: 'silent' })
   const parts = { clock: systemClock, rng: systemRng, log }
   let coordinator: TestCoordinator
@@ -285,7 +285,7 @@ describe('simulated hosts', () => {
     expect(coordinator.enrolled).toHaveLength(3)
   })
 
-  it('lose their power and get it back from another process', async () => {
+  it('can be powered off and on from another process', async () => {
     await start(coordinator.token)
     await expect.poll(nodes).toHaveLength(3)
 
@@ -300,8 +300,8 @@ describe('simulated hosts', () => {
     await sendControlRequest(root, { command: 'start', host: 'sim-b-01' })
     await expect.poll(nodes).toHaveLength(4)
 
-    const troubled = await sendControlRequest(root, { command: 'ecc', host: 'sim-b-01' })
-    expect(troubled).toMatchObject([{ troubles: ['ecc'] }])
+    const faulty = await sendControlRequest(root, { command: 'ecc', host: 'sim-b-01' })
+    expect(faulty).toMatchObject([{ troubles: ['ecc'] }])
 
     const mended = await sendControlRequest(root, { command: 'mend', host: 'sim-b-01' })
     expect(mended).toMatchObject([{ troubles: [] }])

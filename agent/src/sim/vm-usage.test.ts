@@ -25,7 +25,7 @@ const vm = (uid: string, isRunning: boolean): DesiredItem => ({
   },
 })
 
-it('counters of a machine that runs only grow, and its port has what it sent', () => {
+it('the counters of a running VM only grow, and its port counts the bytes that it sent', () => {
   const useOf = simulateVmUsage()
   const items = [vm(UID, true), vm('off', false)]
   let last = { cpuSeconds: -1, sentBytes: -1, diskReads: -1 }

@@ -62,8 +62,8 @@ async function stored(): Promise<Identity> {
   return identity
 }
 
-describe('the credentials of a host', () => {
-  it('are got with a join token, and kept where only their owner can read them', async () => {
+describe('the credentials of a node', () => {
+  it('are obtained with a join token, and stored readable only by their owner', async () => {
     const source = await start().source(signal)
     const { machineKey, ...request } = coordinator.enrolled[0]!
     expect(request).toMatchObject({ node: 'n1', labels: { rack: 'a' }, joinToken: token })
@@ -75,7 +75,7 @@ describe('the credentials of a host', () => {
     }
   })
 
-  it('need no token once they are there', async () => {
+  it('need no join token after enrollment', async () => {
     const first = await start().source(signal)
     token = undefined
     const second = await start().source(signal)
@@ -98,7 +98,7 @@ describe('the credentials of a host', () => {
     })
   })
 
-  it('never show the token to a coordinator that it does not pin', async () => {
+  it('never send the token to a coordinator whose CA the token does not pin', async () => {
     const options = { clock: systemClock, rng: systemRng }
     const other = await loadAuthority(await createAuthority({ name: 'other', ...options }), options)
     token = createJoinToken(systemRng, other.fingerprint).text
@@ -108,18 +108,18 @@ describe('the credentials of a host', () => {
 
   it.each([
     [
-      'a token nobody issued',
+      'a token that was never issued',
       () => createJoinToken(systemRng, coordinator.authority.fingerprint).text,
       'UNAUTHENTICATED',
     ],
-    ['a text that is no token', () => 'hello', 'INVALID_ARGUMENT'],
+    ['a malformed token', () => 'hello', 'INVALID_ARGUMENT'],
   ])('are refused for %s', async (_, text, code) => {
     token = text()
     await expect(start().source(signal)).rejects.toMatchObject({ code })
     expect(await store().load()).toBeUndefined()
   })
 
-  it('are not taken from another cluster than the one whose data is here', async () => {
+  it('are refused from a cluster other than the one that owns the local data', async () => {
     heldCluster = 'cluster-9'
     await expect(start().source(signal)).rejects.toThrow(
       'this node holds data of cluster cluster-9',
@@ -155,7 +155,7 @@ describe('the credentials of a host', () => {
     await expect.poll(() => coordinator.renewed).toContain('n1')
   })
 
-  it('say what to do when they have expired, and come anew with a token, as the same machine', async () => {
+  it('report their expiry, and are reissued for the same machine key with a token', async () => {
     await start().source(signal)
     token = undefined
     await clock.advance(2 * HOUR_MS)
@@ -174,7 +174,7 @@ describe('the credentials of a host', () => {
     expect(second?.machineKey).toBe(first?.machineKey)
   })
 
-  it('come anew for a host that was deleted, if it is given a new token', async () => {
+  it('are reissued to a deleted node that is given a new token', async () => {
     const credentials = start()
     await credentials.source(signal)
     credentials.disowned()
@@ -188,7 +188,7 @@ describe('the credentials of a host', () => {
     expect(coordinator.enrolled).toHaveLength(2)
   })
 
-  it('do not miss the file of the token once they are there', async () => {
+  it('do not need the token file after enrollment', async () => {
     const joinTokenFile = join(directory, 'join-token')
     const credentials = start(undefined, () =>
       readJoinToken({ joinToken: undefined, joinTokenFile }),
@@ -209,7 +209,7 @@ describe('the credentials of a host', () => {
     ['{}', 'is damaged'],
     ['not JSON', 'is damaged'],
     ['', 'is damaged'],
-  ])('of %j are reported as damaged and left where they are', async (text, problem) => {
+  ])('containing %j are reported as damaged and left in place', async (text, problem) => {
     const path = join(directory, 'identity.json')
     await writeFile(path, text)
 

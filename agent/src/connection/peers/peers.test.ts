@@ -23,7 +23,7 @@ const address = `127.${2 + (process.pid % 250)}.${(process.pid >> 8) % 250}.9`
 const n2: PeerEndpoint = { node: 'n2', uid: 'uid-n2', address }
 const { signal } = new AbortController()
 
-describe('hosts of a cluster', () => {
+describe('peer nodes', () => {
   let authority: CertificateAuthority
   let door: PeerListener
   let doorProof: Promise<PeerCredentials> | undefined
@@ -66,7 +66,7 @@ describe('hosts of a cluster', () => {
   })
   afterAll(() => door.close())
 
-  it('ask each other, and hear why not', async () => {
+  it('exchange calls and streams, and pass errors to the caller', async () => {
     expect(await askAs(proofOf('n1'))).toEqual({ node: 'n1', path: '/machines/web/take' })
     const call = { proof: await proofOf('n1'), clock, signal }
     const refusal = { code: 'NOT_FOUND', message: 'n2: the VM is not on the target node' }
@@ -100,7 +100,7 @@ describe('hosts of a cluster', () => {
     await expect(askAs(issued('n1', authority, both))).rejects.toThrow('n2 does not answer')
   })
 
-  it('pass on more than is read ahead, and nothing that is forbidden', async () => {
+  it('stream more than the read-ahead buffer, and never forward forbidden data', async () => {
     const call = { proof: await proofOf('n1'), clock, signal }
     const way = await openPeerStream(n2, '/machines/web/libvirt', call)
     const much = 'memory'.repeat(2 ** 20)
@@ -116,22 +116,30 @@ describe('hosts of a cluster', () => {
   })
 
   it.each([
-    ['who is not expected', 'PERMISSION_DENIED', () => proofOf('n3')],
-    ['an earlier host of that name', 'PERMISSION_DENIED', () => proofOf('n1', { nodeUid: 'old' })],
-    ['a host of another cluster', 'UNAUTHENTICATED', () => proofOf('n1', { clusterId: 'other' })],
-    ['who made an authority', 'UNAVAILABLE', async () => proofOf('n1', {}, await newAuthority())],
-  ])('do not let in %s', async (_, code, proof) => {
+    ['an unexpected node', 'PERMISSION_DENIED', () => proofOf('n3')],
+    [
+      'a former node of the same name',
+      'PERMISSION_DENIED',
+      () => proofOf('n1', { nodeUid: 'old' }),
+    ],
+    ['a node of another cluster', 'UNAUTHENTICATED', () => proofOf('n1', { clusterId: 'other' })],
+    [
+      'a certificate from another CA',
+      'UNAVAILABLE',
+      async () => proofOf('n1', {}, await newAuthority()),
+    ],
+  ])('reject %s', async (_, code, proof) => {
     await expect(askAs(proof())).rejects.toMatchObject({ code })
   })
 
-  it('say nothing to another host than they mean', async () => {
+  it('fail a call unless the intended node answers at the address', async () => {
     const wrong = { code: 'UNAUTHENTICATED', message: 'n2 answers at the address of n4' }
     await expect(askAs(proofOf('n1'), { ...n2, node: 'n4' })).rejects.toMatchObject(wrong)
 
     const old = { ...n2, uid: 'uid-before' }
     await expect(askAs(proofOf('n1'), old)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
 
-    const nobody = { ...n2, address: address.replace(/9$/, '8') }
-    await expect(askAs(proofOf('n1'), nobody)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+    const unreachable = { ...n2, address: address.replace(/9$/, '8') }
+    await expect(askAs(proofOf('n1'), unreachable)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
 })

@@ -118,7 +118,7 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
 const kinds = (messages: readonly AgentMessage[]) => messages.map((message) => message.type)
 
 describe('a session', () => {
-  it('says hello, then what the coordinator lacks, then everything, then only what is new', async () => {
+  it('sends a hello, the missing inventory, a full report, and then only changes', async () => {
     const { clock, inside, session, take, welcome } = setup()
     inside.sections = [section('cpu', 'known'), section('disks', 'new')]
     inside.replicas = new Map([
@@ -163,7 +163,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('does not report before the host was looked at', async () => {
+  it('sends no report before the node has been scanned', async () => {
     const { clock, inside, session, take, welcome } = setup()
     await clock.settle()
     welcome()
@@ -176,7 +176,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('begins anew when other kinds of things can be made, since only a hello says so', async () => {
+  it('reconnects when the supported item kinds change, since only a hello lists them', async () => {
     const { clock, inside, peers, session, take, welcome } = setup()
     await clock.settle()
     welcome()
@@ -190,7 +190,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('beats at the interval, with readings only when there are fresh ones', async () => {
+  it('sends heartbeats at the interval, with metrics only when they are fresh', async () => {
     const { clock, inside, session, take, welcome } = setup()
     await clock.settle()
     welcome()
@@ -205,7 +205,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('says soon that a document was stored, and never before', async () => {
+  it('acknowledges a desired state promptly, but only after storing it', async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     await clock.settle()
     welcome()
@@ -228,7 +228,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('says that a document was stored by reporting that it was carried out', async () => {
+  it('sends no separate acknowledgement for a desired state reported as applied', async () => {
     const { clock, inside, session, take, welcome } = setup()
     inside.replicas = new Map()
     await clock.settle()
@@ -243,7 +243,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('stays when a document is refused, and comes anew when the disk fails', async () => {
+  it('survives a refused desired state, but reconnects when the disk fails', async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     await clock.settle()
     welcome()
@@ -271,7 +271,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('takes a document as what differs from the one before, stored or refused', async () => {
+  it('applies a delta to the previous desired state, even if that was refused', async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     await clock.settle()
     expect(take()).toMatchObject([{ hello: { takesDeltas: true } }])
@@ -299,7 +299,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('begins anew, and so gets the whole document, when a delta is for another one', async () => {
+  it('reconnects to get the full desired state when a delta has the wrong base', async () => {
     const { clock, inside, session, peers, welcome } = setup()
     await clock.settle()
     welcome()
@@ -312,7 +312,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('tells a new session everything again', async () => {
+  it('sends a full report again after reconnecting', async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     inside.replicas = new Map([['v1', replica('v1')]])
     inside.sections = [section('cpu', 'a')]
@@ -328,7 +328,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('will not speak with another cluster’s coordinator', async () => {
+  it('refuses the coordinator of another cluster', async () => {
     const { clock, session, peers, take, welcome } = setup({ clusterId: 'mine' })
     await clock.settle()
     take()
@@ -362,7 +362,7 @@ describe('a session', () => {
     expect(peers).toHaveLength(3)
   })
 
-  it('gives a connection up that is never welcomed', async () => {
+  it('abandons a connection that never gets a welcome', async () => {
     const { clock, session, peers } = setup()
     await clock.advance(119_999)
     expect(peers).toHaveLength(1)
@@ -374,7 +374,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('stops for good, and closes its link', async () => {
+  it('stops permanently, and closes its connection', async () => {
     const { clock, session, peers, welcome } = setup()
     await clock.settle()
     welcome()
@@ -387,7 +387,7 @@ describe('a session', () => {
     expect(clock.nextTimerAt()).toBeUndefined()
   })
 
-  it('comes back in time although the clock is set back meanwhile', async () => {
+  it('reconnects on time even if the clock is set back meanwhile', async () => {
     let refuse = true
     const { clock, inside, session, peers, take, welcome } = setup({
       accept() {
@@ -415,7 +415,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('tries again at once when it is told to hurry', async () => {
+  it('skips the backoff when it is told to hurry', async () => {
     let refuse = true
     const { clock, session, peers } = setup({
       accept() {

@@ -47,8 +47,8 @@ function play(script: string): string {
   return `\n${lines.join('\n')}\n`
 }
 
-describe('the connection machine', () => {
-  it('connects, beats, and comes back soon after a good connection', () => {
+describe('the connection state machine', () => {
+  it('connects, sends heartbeats, and reconnects quickly after a stable session', () => {
     expect(
       play(`
         0     start
@@ -70,7 +70,7 @@ describe('the connection machine', () => {
 `)
   })
 
-  it('doubles its waits up to the limit, also when it is welcomed and dropped at once', () => {
+  it('doubles its backoff up to the limit, even if sessions open and drop at once', () => {
     expect(
       play(`
         0     start
@@ -102,7 +102,7 @@ describe('the connection machine', () => {
 `)
   })
 
-  it('gives up a try that is never welcomed', () => {
+  it('abandons an attempt that never gets a welcome', () => {
     expect(
       play(`
         0     start
@@ -115,7 +115,7 @@ describe('the connection machine', () => {
 `)
   })
 
-  it('asks rarely where the answer will stay the same, and at once when told to hurry', () => {
+  it('backs off for 30 s after a permanent error, unless it is told to hurry', () => {
     expect(
       play(`
         0     start
@@ -132,7 +132,7 @@ describe('the connection machine', () => {
 `)
   })
 
-  it('leaves the field to another agent after three lost contests', () => {
+  it('closes after another agent has displaced its session three times in a row', () => {
     expect(
       play(`
         0     start
@@ -156,7 +156,7 @@ describe('the connection machine', () => {
 `)
   })
 
-  it('does not take a lost contest after a long session for a second agent', () => {
+  it('keeps reconnecting if it is displaced only after long sessions', () => {
     const machine = createConnectionStateMachine(longest)
     machine.start(0)
 
@@ -168,7 +168,7 @@ describe('the connection machine', () => {
     }
   })
 
-  it('spreads the tries of many agents', () => {
+  it('spreads the retries of many agents with jitter', () => {
     const waits = Array.from({ length: 100 }, (_, seed) => {
       const machine = createConnectionStateMachine(seededRng(seed))
       machine.start(0)
@@ -182,7 +182,7 @@ describe('the connection machine', () => {
     expect(new Set(waits).size).toBeGreaterThan(40)
   })
 
-  it('ignores what comes too late', () => {
+  it('ignores events that do not apply to its current state', () => {
     const machine = createConnectionStateMachine(longest)
     machine.failed(0, 'UNAVAILABLE')
     machine.welcomed(0, 1_000)

@@ -38,7 +38,7 @@ afterEach(async () => {
 })
 
 describe('the session over gRPC', () => {
-  it('shows whose it is, and carries messages both ways', async () => {
+  it('authenticates the node, and carries messages both ways', async () => {
     const link = await transport.connect(signal)
     await link.send({ type: 'heartbeat', ledgerGeneration: 7 })
 
@@ -79,7 +79,7 @@ describe('the session over gRPC', () => {
       .toEqual([true, true])
   })
 
-  it('tells the credentials when the coordinator does not know this host', async () => {
+  it('notifies the credentials when the coordinator does not know this node', async () => {
     coordinator.refuse = new KeelsonError('PERMISSION_DENIED', 'node "n1" is not enrolled here')
 
     const refusal = async () => {
@@ -93,7 +93,7 @@ describe('the session over gRPC', () => {
     expect(disowned).toBeGreaterThan(0)
   })
 
-  it('makes a new connection to show a new certificate', async () => {
+  it('opens a new connection to present a new certificate', async () => {
     await transport.connect(signal)
     await transport.connect(signal)
     source.replace(await certificate())
@@ -104,13 +104,13 @@ describe('the session over gRPC', () => {
     expect(third).not.toBe(first)
   })
 
-  it('says that nobody answers', async () => {
+  it('fails when no coordinator answers', async () => {
     await coordinator.close()
     await expect(transport.connect(signal)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
 })
 
-it('spreads hosts evenly over the orders of three coordinators, however they are listed', () => {
+it('spreads nodes evenly over the orderings of three coordinators, however they are listed', () => {
   const servers = ['a:7443', 'b:7443', 'c:7443']
   const orders = Array.from({ length: 3_000 }, (_, number) => {
     const node = `n${number}`

@@ -49,14 +49,14 @@ describe('the locate LED of a disk', () => {
     [NVME, 'bay 21 of this node has no LED'],
     [BOOT, 'the bay of sda of this node has no LED'],
     ['serial:gone', 'disk serial:gone is not in this node any more'],
-  ])('of %s is missed with what helps to find the disk', async (uid, message) => {
+  ])('of %s is reported as missing, with a hint for finding the disk', async (uid, message) => {
     using tree = tempTree('r660-2s')
     await expect(disksOf(tree).findLed(uid)).rejects.toThrow(message)
   })
 })
 
 describe('the LED of a disk that only ledctl knows', () => {
-  it('is switched without a change to others', async () => {
+  it('is switched without changing other LEDs', async () => {
     const lines: string[] = []
     const runner: CommandRunner = {
       async run({ args, file }) {
@@ -76,7 +76,7 @@ describe('the LED of a disk that only ledctl knows', () => {
 })
 
 describe('wiping a disk', () => {
-  it('is refused before anything starts when the system is on it, or it is gone', async () => {
+  it('is refused up front for a system disk or a missing disk', async () => {
     using tree = tempTree('r660-2s')
     const { signal } = new AbortController()
     const { wipe } = disksOf(tree)

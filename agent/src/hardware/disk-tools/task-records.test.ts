@@ -8,7 +8,7 @@ import { createDiskTaskStore } from './task-records.ts'
 
 const note: DiskTaskRecord = { id: 'w1', until: 1_000, state: 'Done', message: '' }
 
-describe('notes on disk tasks', () => {
+describe('disk task records', () => {
   let parent: string
   let directory: string
   beforeEach(async () => {
@@ -17,7 +17,7 @@ describe('notes on disk tasks', () => {
   })
   afterEach(() => rm(parent, { recursive: true }))
 
-  it('outlive the agent until they are forgotten', async () => {
+  it('survive an agent restart until they are removed', async () => {
     const clock = createFakeClock({ now: 0 })
     expect(await createDiskTaskStore(directory, clock).list()).toEqual([])
     expect(await createDiskTaskStore(directory, clock).read('w1')).toBeUndefined()
@@ -38,7 +38,7 @@ describe('notes on disk tasks', () => {
     expect(await notes.read('w1')).toMatchObject({ state: 'Begun' })
   })
 
-  it('go a year after their time, but not while an LED may be lit', async () => {
+  it('expire after a year, unless an LED may still be lit', async () => {
     const lit: DiskTaskRecord = { ...note, id: 't1', state: 'Begun', led: '/sys/led' }
     const clock = createFakeClock({ now: 400 * 86_400_000 })
     const notes = createDiskTaskStore(directory, clock)

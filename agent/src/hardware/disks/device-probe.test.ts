@@ -60,7 +60,7 @@ it.each<[string, (tree: TempTree) => void, string]>([
   expect(await probe.examine(request('sda'))).toHaveProperty('content')
 })
 
-it('refuses a node that is not the block device it should be', async () => {
+it('refuses a device file that is not the expected block device', async () => {
   using tree = tempTree()
   tree.device('sda', SIZE)
   const probe = probeOf(tree, systemClock, true)
@@ -69,7 +69,7 @@ it('refuses a node that is not the block device it should be', async () => {
   })
 })
 
-it('gives up on a disk that does not answer, once, and leaves others alone after two', async () => {
+it('times out on a hung disk without rereading it, and skips all disks once two hang', async () => {
   using tree = tempTree()
   const clock = createFakeClock()
   const release = ['sda', 'sdb'].map((name) => hangingDevice(tree, name))
@@ -95,7 +95,7 @@ it('gives up on a disk that does not answer, once, and leaves others alone after
   await Promise.all(release.map((each) => each()))
 })
 
-it('takes the answer that came late', async () => {
+it('uses the result of a read that returns after the timeout', async () => {
   using tree = tempTree()
   const clock = createFakeClock()
   const release = hangingDevice(tree, 'sda')

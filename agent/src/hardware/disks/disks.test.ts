@@ -20,7 +20,7 @@ async function disksOf(root: string) {
 }
 
 describe('the disks of a two-socket server', () => {
-  it('are the physical ones, without what is made of them', async () => {
+  it('are the physical disks, without the virtual devices on top of them', async () => {
     const { disks } = await disksOf(fixture('r660-2s'))
     expect(disks.map((each) => each.kernelName)).toEqual([
       'nvme0n1',
@@ -31,7 +31,7 @@ describe('the disks of a two-socket server', () => {
     ])
   })
 
-  it('NVMe: identity, place, sectors, volume group', async () => {
+  it('NVMe: identity, location, sectors, volume group', async () => {
     const { disk } = await disksOf(fixture('r660-2s'))
     expect(disk('nvme0n1')).toEqual({
       uid: 'serial:KIOXIA_KCD8XRUG3T84:7350A0QDT0A1:ns1',
@@ -117,7 +117,7 @@ describe('the disks of a two-socket server', () => {
     })
   })
 
-  it('a volume of a RAID controller is told from a disk', async () => {
+  it('a logical drive of a RAID controller is distinguished from a physical disk', async () => {
     const { disk } = await disksOf(fixture('r660-2s'))
     expect(disk('sdc')).toMatchObject({ transport: 'RAID', raid: { driver: 'megaraid_sas' } })
   })
@@ -133,7 +133,7 @@ describe('the disks of a two-socket server', () => {
 const SIZE = 3_840_755_982_336
 const EXT4 = Buffer.from('53ef', 'hex')
 
-describe('the usage of a disk nothing holds', () => {
+describe('the usage of a disk without holders', () => {
   it.each<[string, readonly (readonly [number, Buffer])[], Partial<PhysicalDisk>]>([
     ['zeros', [], { usage: 'FREE', signature: '' }],
     [
@@ -200,7 +200,7 @@ describe('mounts and swap', () => {
     expect(disk('sda')).toMatchObject({ usage: 'OS', signature: '/var on sda2' })
   })
 
-  it('btrfs is found by its source, for its mounts have numbers of their own', async () => {
+  it('btrfs is matched by mount source, because its device numbers are virtual', async () => {
     using tree = tempTree('r660-2s')
     mountinfo(tree, '22 1 0:30 /@ / rw - btrfs /dev/sda2 rw')
     const { disk } = await disksOf(tree.root)
@@ -229,7 +229,7 @@ describe('mounts and swap', () => {
 })
 
 describe('identity', () => {
-  it('our label goes first, doubtful ids give way to the next source', async () => {
+  it('prefers the Keelson label, and skips invalid or duplicate IDs', async () => {
     const { disks, reasons } = await disksOf(fixture('doubtful-ids'))
     expect(disks.map((each) => [each.kernelName, each.uid])).toEqual([
       ['sda', 'serial:HGST_HUS726T6TAL:V8G0AAA1'],
@@ -251,7 +251,7 @@ describe('identity', () => {
     })
   })
 
-  it('refused ids are absent from the facts', async () => {
+  it('omits rejected IDs from the facts', async () => {
     const { disk } = await disksOf(fixture('doubtful-ids'))
     expect(disk('sda')).not.toHaveProperty('wwid')
     expect(disk('sdg')).not.toHaveProperty('serial')
@@ -285,7 +285,7 @@ describe('identity', () => {
     })
   })
 
-  it('NVMe joins its paths itself', async () => {
+  it('a native NVMe multipath device is one disk with two paths', async () => {
     const { disk } = await disksOf(fixture('multipath'))
     expect(disk('nvme0n1')).toMatchObject({
       model: 'SAMSUNG MZWLR7T6HBLA-00A07',

@@ -91,13 +91,13 @@ describe('signatures the real tools wrote', () => {
     })
   })
 
-  it('takes no boot sector of a file system for an MBR', () => {
+  it('does not mistake the boot sector of a file system for an MBR', () => {
     for (const name of ['vfat', 'fat16', 'ntfs']) {
       expect(readPartitionTable(captured(name)), name).toBeUndefined()
     }
   })
 
-  it('finds a GPT by the copy at the end when the first is gone', () => {
+  it('finds a GPT by its backup header when the primary is gone', () => {
     const sample = captured('gpt')
     const header = Buffer.from(sample.head.subarray(512, 604))
     const end = sampleOf(sample.sizeBytes, [[sample.sizeBytes - 512, header]])
@@ -149,7 +149,7 @@ describe('signatures by their published offsets', () => {
     expect(findSignatures(sampleOf(sizeBytes, pieces))).toEqual([signature])
   })
 
-  it('names the owner before the file system it carries', () => {
+  it('lists DRBD before the file system inside it', () => {
     const ext4 = captured('ext4')
     const withDrbd = sampleOf(ext4.sizeBytes, [
       [0, ext4.head],
@@ -160,7 +160,7 @@ describe('signatures by their published offsets', () => {
   })
 })
 
-describe('a device made by a tool of this host', () => {
+describe('a device formatted by a locally installed tool', () => {
   it.each([
     ['ext4', 'mkfs.ext4', ['-q', '-F']],
     ['swap', 'mkswap', ['-q']],
@@ -179,8 +179,8 @@ describe('a device made by a tool of this host', () => {
   })
 })
 
-describe('blankness', () => {
-  it('holds for zeros of any size and for nothing else', () => {
+describe('the check for a blank device', () => {
+  it('accepts all-zero content of any size, and nothing else', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 * SAMPLE_BYTES }),

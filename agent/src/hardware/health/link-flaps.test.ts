@@ -46,7 +46,7 @@ function watching() {
   }
 }
 
-it('a link that is lost is told of until it is back, or nobody misses it', async () => {
+it('reports a lost carrier until it returns or the loss is over a week old', async () => {
   using node = watching()
   await node.pass()
   expect(node.said()).toEqual([])
@@ -63,7 +63,7 @@ it('a link that is lost is told of until it is back, or nobody misses it', async
   expect(node.said()).toEqual([])
 })
 
-it('one that comes and goes is told of once, with a count, until it was steady for an hour', async () => {
+it('reports a flapping link once, with a count, until it is stable for an hour', async () => {
   using node = watching()
   await node.pass()
 

@@ -46,7 +46,7 @@ const enclosure = { scsi_product: 'Expander', device_type: { scsi_value: 13, nam
 describe('disks behind a controller', () => {
   it.each<[string, (tree: TempTree) => void, object, readonly string[]]>([
     [
-      'hpsa, of which one is dead',
+      'hpsa with one dead disk',
       (tree) => addHost(tree, 2, 'hpsa', { '2:1:0:0': [0, 'sg0'], '2:0:0:0': [12, 'sg1'] }),
       { 'cciss,0': disk, 'cciss,3': disk, 'cciss,4': enclosure, 'cciss,30': disk },
       ['/dev/sg1 cciss,0', '/dev/sg1 cciss,3'],
@@ -69,7 +69,7 @@ describe('disks behind a controller', () => {
       ['/dev/sdc cciss,0'],
     ],
     [
-      'aacraid, the second of them',
+      'two aacraid controllers',
       (tree) => {
         addHost(tree, 2, 'aacraid', { '2:1:7:0': [0, 'sg0'] })
         addHost(tree, 3, 'aacraid', { '3:0:0:0': [0, 'sg1'], '3:1:4:0': [0, 'sg2'] })
@@ -85,7 +85,7 @@ describe('disks behind a controller', () => {
     ],
     ['3w-9xxx', (tree) => addHost(tree, 2, '3w-9xxx'), { '3ware,5': disk }, ['/dev/twa0 3ware,5']],
     [
-      'megaraid_sas, and not those that the kernel shows',
+      'megaraid_sas, excluding disks that the kernel sees',
       (tree) => addHost(tree, 2, 'megaraid_sas'),
       {
         '--scan': {
@@ -161,33 +161,39 @@ describe('one disk', () => {
     ['SAS, 7.3', { scsi_vendor: sas.vendor, scsi_product: sas.product }, 'ST2400MM0129'],
     ['SAS, 7.5', { scsi_product: sas.product, model_name: 'SEAGATE ST2400MM0129' }, 'ST2400MM0129'],
     ['SATA', { model_name: 'Samsung SSD 870 EVO 4TB' }, 'Samsung SSD 870'],
-  ])('has the same uid behind its controller as before it: %s', async (_, names, kernelModel) => {
-    const watch = await watched({ ...status, ...names })
-    expect(watch.controllerDisks().map(({ uid }) => uid)).toEqual([direct(kernelModel)])
-  })
+  ])(
+    'has the same UID behind a RAID controller as when attached directly: %s',
+    async (_, names, kernelModel) => {
+      const watch = await watched({ ...status, ...names })
+      expect(watch.controllerDisks().map(({ uid }) => uid)).toEqual([direct(kernelModel)])
+    },
+  )
 
-  it.each([undefined, 'fast'])('that is seen both ways is there once; label %s', async (label) => {
-    const model = 'Samsung SSD 870 EVO 4TB'
-    const uid = direct('Samsung SSD 870', label)
-    const rest = { paths: [], links: [], partitions: [], holders: [], signature: '' }
-    const shown = {
-      uid,
-      identity: 'SERIAL',
-      kernelName: 'sdb',
-      model,
-      serial: 'S9',
-      ...rest,
-    } as const
+  it.each([undefined, 'fast'])(
+    'seen by kernel and controller is listed once; label %s',
+    async (label) => {
+      const model = 'Samsung SSD 870 EVO 4TB'
+      const uid = direct('Samsung SSD 870', label)
+      const rest = { paths: [], links: [], partitions: [], holders: [], signature: '' }
+      const shown = {
+        uid,
+        identity: 'SERIAL',
+        kernelName: 'sdb',
+        model,
+        serial: 'S9',
+        ...rest,
+      } as const
 
-    const watch = await watched({ ...status, model_name: model, temperature: { current: 30 } }, [
-      shown,
-    ])
+      const watch = await watched({ ...status, model_name: model, temperature: { current: 30 } }, [
+        shown,
+      ])
 
-    expect(watch.controllerDisks()).toEqual([])
-    expect(watch.readings().map((reading) => reading.uid)).toEqual([uid])
-  })
+      expect(watch.controllerDisks()).toEqual([])
+      expect(watch.readings().map((reading) => reading.uid)).toEqual([uid])
+    },
+  )
 
-  it('that only its controller can ask is judged by that answer', async () => {
+  it('whose SMART data only its controller can read gets its health from that data', async () => {
     const uid = direct('ST2400MM0129', 'fast')
     const rest = { paths: [], links: [], partitions: [], holders: [], signature: '' }
     const disk = { uid, identity: 'LABEL', kernelName: 'sdb', transport: 'RAID', ...rest } as const

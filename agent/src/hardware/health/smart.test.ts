@@ -7,11 +7,11 @@ import { createSysReader } from '../sysfs/reader.ts'
 import { parseSmart } from './smart.ts'
 import { createSmartPoller } from './smart-poller.ts'
 
-describe('smartctl', () => {
+describe('smartctl output', () => {
   const read = (answer: object) => parseSmart(JSON.stringify(answer))
   const nvme = { critical_warning: 0, percentage_used: 3, available_spare: 100, media_errors: '0' }
 
-  it('of an NVMe disk, with counters as texts and a temperature in Kelvin', () => {
+  it('is parsed for an NVMe disk, with string counters and a temperature in Kelvin', () => {
     const log = { ...nvme, available_spare_threshold: 10, data_units_written: '2000000' }
     const answer = read({
       smart_status: { passed: true },
@@ -37,7 +37,7 @@ describe('smartctl', () => {
     })
   })
 
-  it('of a SATA disk, whose maker packs more into the raw values', () => {
+  it('is parsed for a SATA disk whose vendor packs extra data into raw values', () => {
     const raw = (id: number, value: number) => ({ id, raw: { value } })
     const table = [raw(5, 8), raw(187, 2 ** 32 * 7 + 1), raw(197, 2), raw(199, 40)]
     const valid = { valid: true }
@@ -66,7 +66,7 @@ describe('smartctl', () => {
     expect(JSON.stringify(answer)).not.toContain('wear')
   })
 
-  it('of a SAS disk, which has names of its own', () => {
+  it('is parsed for a SAS disk, which has its own field names', () => {
     const answer = read({
       scsi_vendor: 'SEAGATE',
       scsi_product: 'ST2400MM0129',
@@ -95,7 +95,7 @@ describe('smartctl', () => {
       '/dev/vdb: Unable to detect device type',
     ],
     ['an empty answer', '{}', 'the disk does not report its health'],
-  ])('with %s tells nothing, and why', (_, output, reason) => {
+  ])('with %s yields a reason instead of data', (_, output, reason) => {
     expect(parseSmart(output)).toEqual({ kind: 'silence', reason })
   })
 })
@@ -124,7 +124,7 @@ async function verdictOn(...answers: readonly object[]) {
   return [verdict, ...reasons.map(({ code }) => code)]
 }
 
-describe('the verdict on a disk', () => {
+describe('the health verdict', () => {
   const scsi = (asc: number, ascq: number) => ({
     smart_status: { passed: false, scsi: { asc, ascq, ie_string: 'as the release words it' } },
     temperature: { current: 41, drive_trip: 60 },
@@ -152,44 +152,44 @@ describe('the verdict on a disk', () => {
     ['too warm for its own limit', scsi(0x0b, 0x01), ['WARN', 'disk-hot']],
     ['beyond its critical temperature', scsi(0x0b, 0x0a), ['WARN', 'disk-hot']],
     ['in a degraded enclosure', scsi(0x0b, 0x02), ['WARN', 'disk-warns']],
-    ['that failed its own test', scsi(0x0b, 0x03), ['WARN', 'disk-warns']],
+    ['that failed its self-test', scsi(0x0b, 0x03), ['WARN', 'disk-warns']],
     ['with a warning of a later standard', scsi(0x0b, 0x7e), ['WARN', 'disk-warns']],
     ['that predicts a failure', scsi(0x5d, 0x00), ['FAILING', 'disk-predicts-failure']],
     ['whose servo is about to fail', scsi(0x5d, 0x43), ['FAILING', 'disk-predicts-failure']],
-    ['that only tries its alarm', scsi(0x5d, 0xff), ['WARN', 'disk-warns']],
+    ['that only tests its failure prediction', scsi(0x5d, 0xff), ['WARN', 'disk-warns']],
     [
       'at its trip temperature',
       { smart_status: { passed: true }, temperature: { current: 60, drive_trip: 60 } },
       ['WARN', 'disk-hot'],
     ],
-  ])('of SCSI %s', async (_, answer, expected) => {
+  ])('of a SCSI disk %s', async (_, answer, expected) => {
     expect(await verdictOn(answer)).toEqual(expected)
   })
 
   it.each<[string, number, readonly string[]]>([
     ['too warm', 0b10, ['WARN', 'disk-hot']],
-    ['without a sound memory region', 0b10_0000, ['WARN', 'disk-warns']],
+    ['with an unreliable persistent memory region', 0b10_0000, ['WARN', 'disk-warns']],
     ['that is read-only', 0b1000, ['FAILING', 'disk-predicts-failure']],
-  ])('of NVMe %s', async (_, bits, expected) => {
+  ])('of an NVMe disk %s', async (_, bits, expected) => {
     expect(await verdictOn(nvme(bits))).toEqual(expected)
   })
 
   it.each<[string, readonly string[], readonly string[]]>([
     ['its background self-test', [], ['FAILING', 'disk-predicts-failure']],
-    ['it by heat alone', ['Airflow_Temperature_Cel'], ['WARN', 'disk-hot']],
+    ['only a temperature attribute', ['Airflow_Temperature_Cel'], ['WARN', 'disk-hot']],
     [
-      'it by heat among others',
+      'a temperature attribute and another attribute',
       ['Temperature_Celsius', 'Reallocated_Sector_Ct'],
       ['FAILING', 'disk-predicts-failure'],
     ],
-  ])('of ATA that fails %s', async (_, names, expected) => {
+  ])('of an ATA disk that fails %s', async (_, names, expected) => {
     const flags = { prefailure: true }
     const failed = names.map((name) => ({ name, when_failed: 'now', flags }))
     const answer = { ...ata(...failed), smart_status: { passed: false } }
     expect(await verdictOn(answer)).toEqual(expected)
   })
 
-  it('does not take what one maker counts for the errors of another', async () => {
+  it('identifies error counters by name, because attribute IDs vary by vendor', async () => {
     const day = (used: number) =>
       ata(row(199, 'Host_Writes_GiB', 100, used), row(187, 'Total_Unc_NAND_Reads', 100, used))
 
@@ -198,7 +198,7 @@ describe('the verdict on a disk', () => {
     expect(await verdictOn(errors(1), errors(2))).toEqual(['WARN', 'disk-crc-errors-grow'])
   })
 
-  it('does not take another place of the same count for new errors', async () => {
+  it('does not see new errors when a counter is read from another source', async () => {
     const flags = { valid: true }
     const statistic = { name: 'Number of Reported Uncorrectable Errors', value: 2, flags }
     const attributes = ata(row(187, 'Reported_Uncorrect', 95, 5))
@@ -217,7 +217,7 @@ describe('the verdict on a disk', () => {
   })
 })
 
-describe('the numbers of a disk', () => {
+describe('the metrics of a disk', () => {
   const row = (id: number, name: string, value: number, raw = 0, thresh = 0) => ({
     id,
     name,

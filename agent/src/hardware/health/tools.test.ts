@@ -21,7 +21,7 @@ describe('lldpcli', () => {
     ],
   })
 
-  it('tells the port at the other end of each cable', () => {
+  it('yields the switch port at the other end of each cable', () => {
     const output = JSON.stringify({
       lldp: [{ interface: [heard('eth0', 'Et1'), heard('eth1', 'Et2')] }],
     })
@@ -40,14 +40,14 @@ describe('lldpcli', () => {
       },
     ])
   })
-  it('hears nobody, or is not understood', () => {
+  it('yields an empty map without neighbors, and an error for unreadable output', () => {
     expect(parseNeighbours('{"lldp":[{}]}')).toEqual(new Map())
     expect(parseNeighbours('')).toBe('lldpcli gave no readable answer')
   })
 })
 
 describe('ipmitool', () => {
-  it('tells what the controller is and where it is reached', () => {
+  it('yields the identity and address of the BMC', () => {
     const controller = `Firmware Revision         : 7.00
 IPMI Version              : 2.0
 Manufacturer ID           : 674
@@ -72,7 +72,7 @@ MAC Address             : D0:8E:79:00:00:01
     })
   })
 
-  it('tells measures and what they belong to', () => {
+  it('yields sensor values and the components that they belong to', () => {
     const output = `Inlet Temp       | 05h | ok  |  7.1 | 21 degrees C
 Temp             | 0Eh | ok  |  3.1 | 55 degrees C
 Temp             | 0Fh | ok  |  3.2 | 57 degrees C
@@ -115,12 +115,12 @@ Fan2             | 31h | ns  |  7.1 | No Reading
     ['PS Redundancy | 77h | ok | 7.1', 'Fully Redundant', undefined],
     ['PS Redundancy | 77h | ok | 7.1', 'Redundancy Lost', 'PS Redundancy: Redundancy Lost'],
     ['ROMB Battery | 17h | ok | 11.1', 'Failed', 'ROMB Battery of add-in card 1: Failed'],
-  ])('tells what is beyond its limits or broken: %s | %s', (sensor, reading, critical) => {
+  ])('flags a sensor that is out of range or failed: %s | %s', (sensor, reading, critical) => {
     expect(parseSensors(`${sensor} | ${reading}`).critical).toEqual(critical ? [critical] : [])
   })
 })
 
-describe('errors of memory', () => {
+describe('memory errors', () => {
   const errorsOf = (files: Readonly<Record<string, string | number>>) => {
     using tree = tempTree()
 
@@ -149,7 +149,7 @@ describe('errors of memory', () => {
     [`${name}/ue_noinfo_count`]: unplaced,
   })
 
-  it('go by the label of the module, and by its place where labels are not unique', () => {
+  it('are listed by DIMM label, or by location if labels are not unique', () => {
     const modules = {
       ...module('mc0/dimm0', 'A1', 3),
       ...module('mc0/dimm10', 'same', 0),
@@ -163,7 +163,7 @@ describe('errors of memory', () => {
     ])
   })
 
-  it('whose module is not told are those of the controller', () => {
+  it('without a known DIMM are attributed to the memory controller', () => {
     const files = { ...module('mc0/dimm0', 'A1', 0), ...controller('mc0', 5, 5) }
     expect(errorsOf(files)).toEqual([
       ['A1', 0, 0],
@@ -171,7 +171,7 @@ describe('errors of memory', () => {
     ])
   })
 
-  it('are all of the controller where modules count none', () => {
+  it('are all attributed to the memory controller if there are no DIMM counters', () => {
     expect(errorsOf(controller('mc0', 2, 0))).toEqual([['mc0', 2, 2]])
   })
 })

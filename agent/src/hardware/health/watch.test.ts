@@ -52,7 +52,7 @@ const healthy = (mediaErrors: number) => ({
   nvme_smart_health_information_log: { critical_warning: 0, media_errors: mediaErrors },
 })
 
-describe('the watch over disks', () => {
+describe('the disk health monitor', () => {
   const watching = () => {
     const clock = createFakeClock()
     const script = scripted()
@@ -61,7 +61,7 @@ describe('the watch over disks', () => {
     return { clock, ...script, watch: createSmartPoller({ ...script, clock, reader, history }) }
   }
 
-  it('asks all at first, then one at a time when its turn has come', async () => {
+  it('polls all disks at the start, then one at a time in rotation', async () => {
     const { asked, clock, watch } = watching()
     const disks = facts('sda', 'sdb', 'sdc')
     expect(watch.isComplete()).toBe(false)
@@ -76,7 +76,7 @@ describe('the watch over disks', () => {
     expect(asked).toEqual(['sdb'])
   })
 
-  it('leaves a sleeping disk asleep, and believes what it said before', async () => {
+  it('does not wake a sleeping disk, and keeps its last result', async () => {
     const { answers, clock, watch } = watching()
     answers.set('sdb', 3)
     await watch.ask(facts('sda', 'sdb'))
@@ -88,7 +88,7 @@ describe('the watch over disks', () => {
     expect(watch.readings().map(({ uid }) => uid)).toEqual(['serial:sda'])
   })
 
-  it('says why a disk tells nothing, and forgets one that left', async () => {
+  it('says why a disk has no health data, and forgets a removed disk', async () => {
     const { answers, watch } = watching()
     answers.set('sda', new KeelsonError('DEADLINE_EXCEEDED', 'smartctl took longer than 30000 ms'))
     await watch.ask(facts('sda', 'sdb'))
@@ -97,7 +97,7 @@ describe('the watch over disks', () => {
     expect(watch.readings()).toEqual([])
   })
 
-  it('does not take a failing disk for sound when it falls silent', async () => {
+  it('does not consider a failing disk healthy when it stops answering', async () => {
     const { answers, clock, watch } = watching()
     answers.set('sda', {
       nvme_smart_health_information_log: { critical_warning: 0b100, media_errors: 0 },
@@ -113,8 +113,8 @@ describe('the watch over disks', () => {
   })
 })
 
-describe('the memory of growth', () => {
-  it('outlasts a restart, and a damaged file', async () => {
+describe('the counter history', () => {
+  it('survives a restart, and starts empty if its file is damaged', async () => {
     using tree = tempTree()
     const path = `${tree.root}/growth.json`
     const clock = createFakeClock()
@@ -134,7 +134,7 @@ describe('the memory of growth', () => {
   })
 })
 
-it('a PCI link at rest is no slow one, until it was not seen faster for a day', async () => {
+it('reports the highest PCIe link speed of the last day, not the idle speed', async () => {
   using tree = tempTree()
   const device = (address: string, file: string, text: string) =>
     tree.write(`/sys/bus/pci/devices/${address}/${file}`, text)

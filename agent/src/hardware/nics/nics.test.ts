@@ -18,7 +18,7 @@ async function linksOf(root: string) {
 }
 
 describe('the links of a two-socket server', () => {
-  it('are all there, with or without an address, but those of guests and pods', async () => {
+  it('are all listed, with or without an address, except those of guests and pods', async () => {
     const { links } = await linksOf(fixture('r660-2s'))
     expect(links.map((each) => [each.name, each.kind])).toEqual([
       ['bond0', 'BOND'],
@@ -35,7 +35,7 @@ describe('the links of a two-socket server', () => {
     ])
   })
 
-  it('slaves of a bond share an address and keep their own', async () => {
+  it('members of a bond share a MAC address and keep their permanent ones', async () => {
     const { link } = await linksOf(fixture('r660-2s'))
     expect(link('ens1f0np0')).toEqual({
       name: 'ens1f0np0',
@@ -92,7 +92,7 @@ describe('the links of a two-socket server', () => {
     expect(port.driverVersion).toBe('3.137')
   })
 
-  it('a bridge shows its lasting ports; a VLAN its parent; a function its adapter', async () => {
+  it('a bridge lists its permanent ports, a VLAN its parent, a VF its PF', async () => {
     const { link } = await linksOf(fixture('r660-2s'))
     expect(link('br0').bridge).toEqual({
       ports: ['eno8303'],
@@ -110,7 +110,7 @@ describe('the links of a two-socket server', () => {
     expect((await linksOf(tree.root)).link('br-data').kind).toBe('OVS_INTERNAL')
   })
 
-  it('without the database an Open vSwitch port is still one, with a gap', async () => {
+  it('without OVSDB, an Open vSwitch port is still recognized, with a gap', async () => {
     using tree = tempTree('r660-2s')
     tree.write('/etc/openvswitch/conf.db', 'not a database')
     const { link, gaps } = await linksOf(tree.root)
@@ -121,7 +121,7 @@ describe('the links of a two-socket server', () => {
     })
   })
 
-  it('a virtual adapter that does not know its speed says none', async () => {
+  it('a virtual adapter of unknown speed reports no speed', async () => {
     const { link } = await linksOf(fixture('no-dmi-vm'))
     expect(link('eth0')).toMatchObject({ kind: 'PHYSICAL', driver: 'virtio_net', carrier: true })
 
@@ -135,7 +135,7 @@ describe('the database of Open vSwitch', () => {
   // Written by ovs-vsctl 3.1.0: bridges, a bond, a tunnel, a port added and deleted, a tag changed.
   const log = readFileSync(new URL('../testdata/ovs-3.1.0-conf.db', import.meta.url), 'utf8')
 
-  it('is replayed with its differences', () => {
+  it('is replayed from its diff records', () => {
     const links = parseOvsDatabase(log)
     expect(Object.fromEntries(links?.ports ?? [])).toEqual({
       'br-data': { bridge: 'br-data', port: 'br-data' },
@@ -174,7 +174,7 @@ describe('the database of Open vSwitch', () => {
 describe('ethtool', () => {
   const output = 'driver: mlx5_core\nversion: 6.1.0-25-amd64\nfirmware-version: 22.41.1000 (MT_1)\n'
 
-  it('tells driver version and firmware', () => {
+  it('yields the driver and firmware versions', () => {
     expect(parseAdapterInfo(output)).toEqual({
       driverVersion: '6.1.0-25-amd64',
       firmware: '22.41.1000 (MT_1)',
@@ -185,7 +185,7 @@ describe('ethtool', () => {
     })
   })
 
-  it('is asked per link; one that fails is left out, a missing tool is the reason for all', async () => {
+  it('runs per link, omits a link that fails, and gives one reason if not installed', async () => {
     const answer = { stdout: output, stderr: '', exitCode: 0, durationMs: 3 }
     const infos = await readAdapterInfos(
       {

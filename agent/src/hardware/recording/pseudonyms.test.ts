@@ -5,26 +5,29 @@ import { trimFile } from './trim.ts'
 
 const veil = createPseudonymizer('key')
 
-describe('a veiled text', () => {
-  it('is another of the same kind, and the same for the same', () => {
+describe('a pseudonym', () => {
+  it('keeps the format of the original, and is stable for the same input and key', () => {
     const serial = veil.word('WD-WCC4E1')
     expect(serial).toMatch(/^[A-Z]{2}-[A-Z]{3}\d[A-Z]\d$/)
     expect(serial).not.toBe('WD-WCC4E1')
     expect(veil.word('wd_wcc4e1')).toBe(serial.toLowerCase().replace('-', '_'))
     expect(createPseudonymizer('another').word('WD-WCC4E1')).not.toBe(serial)
   })
-  it('stays a neighbour of its neighbours', () => {
+  it('keeps the common prefix of adjacent MAC addresses', () => {
     const ports = ['b8:ce:f6:00:00:10', 'b8:ce:f6:00:00:11'].map((mac) => veil.hex(mac, 6))
     expect(ports[0]).toMatch(/^b8:ce:f6:/)
     expect(ports[0]?.slice(0, -1)).toBe(ports[1]?.slice(0, -1))
     expect(veil.hex('b8cef6000010', 6)).toBe(ports[0]?.replaceAll(':', ''))
   })
-  it.each(['10.0.12.255', '192.168.1.100', 'fe80::1:2ff'])('is an address like %s', (address) => {
-    const veiled = veil.ip(address)
-    expect(veiled).toHaveLength(address.length)
-    expect(veiled.split(/[.:]/)[0]).toBe(address.split(/[.:]/)[0])
-    for (const group of veiled.split('.')) expect(Number(group) > 255).toBe(false)
-  })
+  it.each(['10.0.12.255', '192.168.1.100', 'fe80::1:2ff'])(
+    'is a valid address for %s',
+    (address) => {
+      const veiled = veil.ip(address)
+      expect(veiled).toHaveLength(address.length)
+      expect(veiled.split(/[.:]/)[0]).toBe(address.split(/[.:]/)[0])
+      for (const group of veiled.split('.')) expect(Number(group) > 255).toBe(false)
+    },
+  )
 })
 
 describe('a redactor', () => {
@@ -45,22 +48,22 @@ describe('a redactor', () => {
     const code = (text: string) => Buffer.from(text).toString('hex')
     expect(redact(`nvme.144d-${code('S6NA 001')}-00`)).toBe(`nvme.144d-${code(serial)}-00`)
   })
-  it('takes a name only where it stands alone', () => {
+  it('replaces a name only as a whole word', () => {
     expect(redact('nvme0n1 on n1.example')).toBe(`nvme0n1 on ${veil.word('n1')}.example`)
   })
 })
 
-describe('what is recorded of a file', () => {
+describe('a recorded file', () => {
   const trimmed = (path: string, text: string) => trimFile(path, Buffer.from(text)).toString()
-  it('has no password of the command line', () => {
+  it('omits passwords on the kernel command line', () => {
     expect(trimmed('/proc/cmdline', 'ro admin_password=hush')).toBe('ro admin_password=(hidden)')
   })
-  it('has the mounts of disks alone', () => {
+  it('keeps only the mounts of disks', () => {
     const disk = '25 1 8:2 / / rw - ext4 /dev/sda2 rw'
     const share = '30 1 0:50 / /mnt rw - nfs files.example:/export rw'
     expect(trimmed('/proc/1/mountinfo', `${disk}\n${share}\n`)).toBe(disk)
   })
-  it('has no keys of tunnels', () => {
+  it('omits tunnel keys', () => {
     const row = { name: 'gre0', type: 'gre', options: ['map', [['psk', 'hush']]] }
     const log = `OVSDB JSON 9 0\n{"name":"Open_vSwitch"}\nOVSDB JSON 9 0\n`
     const slim = trimmed(

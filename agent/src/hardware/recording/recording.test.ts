@@ -38,7 +38,7 @@ function everythingIn(directory: string): string {
   return texts.join('\n').toLowerCase()
 }
 
-describe('a recorded host', () => {
+describe('a recorded node', () => {
   it.each(['r660-2s', 'multipath', 'doubtful-ids', 'no-dmi-vm'])(
     'gives the same report: %s',
     async (name) => {
@@ -48,7 +48,7 @@ describe('a recorded host', () => {
     },
   )
 
-  it('has nothing in it that tells which machine it is, when it is redacted', async () => {
+  it('contains nothing that identifies the server when it is redacted', async () => {
     using copy = tempTree()
     await record(fixture('r660-2s'), copy.root, true)
 
@@ -75,7 +75,7 @@ describe('a recorded host', () => {
     expect(secrets.filter((one) => everything.includes(one.toLowerCase()))).toEqual([])
   })
 
-  it('keeps what belongs together when it is redacted', async () => {
+  it('keeps serial numbers and device links consistent when it is redacted', async () => {
     using copy = tempTree()
     await record(fixture('r660-2s'), copy.root, true)
 
@@ -103,7 +103,7 @@ describe('a recorded host', () => {
     }
   })
 
-  it('says again what tools said, without passwords and addresses', async () => {
+  it('replays the output of tools, without passwords and addresses', async () => {
     using copy = tempTree()
     using node = tempTree('r660-2s')
     node.write('/dev/ipmi0', '')
@@ -130,7 +130,7 @@ describe('a recorded host', () => {
     expect(everythingIn(copy.root)).not.toMatch(/10\.20\.30\.40|12:34:56|hush/)
   })
 
-  it('is not written over something', async () => {
+  it('does not overwrite existing files', async () => {
     using copy = tempTree('no-dmi-vm')
     await expect(record(fixture('r660-2s'), copy.root, false)).rejects.toThrow('is not empty')
   })

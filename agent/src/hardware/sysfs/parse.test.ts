@@ -46,7 +46,7 @@ describe('sizeBytes', () => {
   ])('%s → %s', (text, value) => expect(sizeBytes(text)).toBe(value))
 })
 
-it('assignments take the quotes of os-release away', () => {
+it('assignments strips the quotes in os-release', () => {
   const values = parseKeyValueLines('ID=debian\nPRETTY_NAME="Debian \\"12\\""\n# comment\nEMPTY=\n')
   expect(Object.fromEntries(values)).toEqual({
     ID: 'debian',
@@ -82,7 +82,7 @@ describe('parseVolumeGroupName', () => {
 })
 
 describe('vital product data', () => {
-  it('of the wrong page, too short or absent says nothing', () => {
+  it('yields nothing if the page is wrong, too short or absent', () => {
     for (const page of [undefined, Buffer.alloc(3), Buffer.alloc(700)]) {
       expect(vpdSerial(page)).toBeUndefined()
       expect(vpdAta(page)).toBeUndefined()

@@ -12,7 +12,7 @@ const reader = createSysReader(fixture('no-dmi-vm'))
 const options = { reader, clock: systemClock }
 
 describe('a section', () => {
-  it('has a hash of its facts alone', async () => {
+  it('has a hash that depends only on its facts', async () => {
     const facts = { nodes: [] }
     const plain = await collectSection('numa', async () => facts, options)
     const gapped = await collectSection(
@@ -44,7 +44,7 @@ describe('a section', () => {
     })
   })
 
-  it('tells how long it took although the clock is set meanwhile', async () => {
+  it('reports its duration correctly even if the clock is set meanwhile', async () => {
     const clock = createFakeClock()
 
     const setBack = async () => {
@@ -58,7 +58,7 @@ describe('a section', () => {
     expect(meta.collectMs).toBeLessThan(60_000)
   })
 
-  it('lists no more gaps than a person reads', async () => {
+  it('limits the number of gaps that it lists', async () => {
     const section = await collectSection(
       'numa',
       async ({ gap }) => {

@@ -61,33 +61,33 @@ describe('the memory table', () => {
   })
 
   it.each<[string, Record<number, number>, number | undefined]>([
-    ['as much as the module says', { 52: 0, 54: 0x3000 }, 0x3000 * 65_536],
-    ['all of one of that kind', { 40: 7 }, GiB],
-    ['none of one that is set up as memory', { 40: 7, 62: 0x4000 }, undefined],
-    ['none of plain memory', { 40: 3, 62: 0x4000 }, undefined],
-  ])('takes for persistent %s', (_, words, persistentBytes) => {
+    ['the size that the module reports', { 52: 0, 54: 0x3000 }, 0x3000 * 65_536],
+    ['the whole of a persistent module', { 40: 7 }, GiB],
+    ['nothing of a module in memory mode', { 40: 7, 62: 0x4000 }, undefined],
+    ['nothing of ordinary DRAM', { 40: 3, 62: 0x4000 }, undefined],
+  ])('counts as persistent %s', (_, words, persistentBytes) => {
     expect(only(device({ 12: 1024, ...words }))?.persistentBytes).toBe(persistentBytes)
   })
 
   it.each<[string, use: number, handle: number, modules: number | undefined]>([
-    ['of the array of memory', 3, 0x20, 1],
-    ['of an array whose use the firmware does not say', 2, 0x20, 1],
-    ['of an array that is not there', 3, 0x99, 1],
-    ['of an array of flash memory', 5, 0x20, undefined],
-  ])('has the modules %s', (_, use, handle, modules) => {
+    ['a system memory array', 3, 0x20, 1],
+    ['an array of unknown use', 2, 0x20, 1],
+    ['a missing array', 3, 0x99, 1],
+    ['a flash memory array', 5, 0x20, undefined],
+  ])('lists modules unless they are flash memory: %s', (_, use, handle, modules) => {
     const array = structure(16, Buffer.from([3, use, 6, ...Buffer.alloc(8)]), [])
     array.writeUInt16LE(0x20, 2)
     const table = parseMemoryTable(Buffer.concat([array, device({ 4: handle, 12: 1024 }), END]))
     expect(table?.dimms.length).toBe(modules)
   })
 
-  it('reads a speed past the range of its word', () => {
+  it('reads a speed that exceeds the 16-bit field', () => {
     const fast = only(device({ 12: 1, 21: 0xffff, 84: 0x1_0100 % 65_536, 86: 1, 32: 0 }))
     expect(fast?.speedMts).toBe(65_792)
     expect(fast).not.toHaveProperty('configuredMts')
   })
 
-  it('takes unknown widths and placeholder texts for not known', () => {
+  it('treats unknown widths and placeholder strings as absent', () => {
     const dimm = only(device({ 12: 1, 8: 0xffff, 10: 64, 23: 0x0202 }, ['A1', 'Not Specified']))
     expect(dimm).toEqual({ locator: 'A1', sizeBytes: 2 ** 20 })
   })

@@ -45,7 +45,7 @@ function setUp() {
   return { apply, node }
 }
 
-it('stops a BIRD that it finds only once a coordinator has confirmed that none is wanted', async () => {
+it('stops a running BIRD only after a coordinator confirms that BGP is not desired', async () => {
   const { apply, node } = setUp()
   await apply()
   expect(node.config).toBe('from the previous agent')
@@ -65,7 +65,7 @@ it('makes its routes less preferred while it has no coordinator', async () => {
   expect(node.config).toContain('bgp_med = 0;')
 })
 
-it('is ready with one session, and names the other', async () => {
+it('is ready with one of two BGP sessions established, and names the other', async () => {
   expect(await setUp().apply(SPEC)).toMatchObject({
     phase: 'Ready',
     message: 'no session with 192.0.2.2 (Socket: Connection refused)',
@@ -75,7 +75,7 @@ it('is ready with one session, and names the other', async () => {
 it.each<[Partial<BgpSpec>, RegExp]>([
   [{ password: 'a"; import all; #' }, /^the BGP password has unsupported characters$/],
   [{ routes: [{ destination: '10.0.0.0/8; }', nextHop: '10.0.0.1' }] }, /is not a valid CIDR/],
-])('lets no text into the configuration: %j', async (changes, message) => {
+])('refuses values that would inject text into the configuration: %j', async (changes, message) => {
   const { apply, node } = setUp()
   await expect(apply({ ...SPEC, ...changes })).rejects.toThrow(message)
   expect(node.config).toBe('from the previous agent')

@@ -53,7 +53,7 @@ afterEach(async () => {
 afterAll(() => node.stop())
 
 describe('a bond', () => {
-  it('comes, changes and goes as the document says', async () => {
+  it('is created, changed and removed according to the desired state', async () => {
     const runner = agent()
     runner.offer([withPorts(bond())])
     await seen(runner, { phase: 'Ready', message: '' })
@@ -71,7 +71,7 @@ describe('a bond', () => {
     expect(node.vsctl('list-br')).toBe('')
   })
 
-  it('agrees with a switch by LACP, and says so while it does not', async () => {
+  it('negotiates LACP with a switch, and warns until that succeeds', async () => {
     const runner = agent()
     runner.offer([withPorts(bond({ mode: 'BalanceTcp', lacp: 'Active' }))])
 
@@ -96,7 +96,7 @@ describe('a bond', () => {
     await seen(runner, { phase: 'Ready', message: '' })
   })
 
-  it('says which link is down or gone, and that a device takes no larger packets', async () => {
+  it('reports a link that is down or missing, and an MTU that a device rejects', async () => {
     const runner = agent()
     // It takes no more than the link below it.
     node.ip('link', 'add', 'eth4', 'link', 'eth3', 'type', 'macvlan')
@@ -121,7 +121,7 @@ describe('a bond', () => {
 })
 
 describe('the VLAN of a port', () => {
-  it('is set and cleared for the document alone', async () => {
+  it('is enforced and cleared only where the desired state has set it', async () => {
     const runner = agent()
     runner.offer([withPorts({ name: 'eth1', vlanId: 100 }, 'eth2')])
     await seen(runner, { phase: 'Ready' })
@@ -134,7 +134,7 @@ describe('the VLAN of a port', () => {
   })
 })
 
-it('leaves alone what OVN has made, also when our own bridge goes', async () => {
+it('leaves the objects of OVN alone, even when a managed bridge is removed', async () => {
   const patch = (name: string, peer: string) => [
     'set',
     'Interface',

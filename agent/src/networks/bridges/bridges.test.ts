@@ -44,7 +44,7 @@ afterAll(() => node.stop())
 describe('a bridge', () => {
   const lan = bridge('u1', 'br-lan', ['eth1', 'eth2'])
 
-  it('waits for a database that nobody has set up yet', async () => {
+  it('waits for an OVSDB that is not initialized yet', async () => {
     const runner = agent()
     runner.offer([lan])
 
@@ -54,7 +54,7 @@ describe('a bridge', () => {
     await seen(runner, { phase: 'Ready', message: '' })
   })
 
-  it('is made with its marks, its links are switched on, and it goes without a trace', async () => {
+  it('is created with ownership marks and its links up, and is removed completely', async () => {
     const links = () => node.ip('-brief', 'link').match(/^\S+/gm)
     node.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
 
@@ -77,7 +77,7 @@ describe('a bridge', () => {
     await expect.poll(() => [node.vsctl('show'), links()]).toEqual(before)
   })
 
-  it('is put right when somebody changes it, and changed when the document does', async () => {
+  it('is repaired after a manual change, and follows the desired state', async () => {
     const runner = agent()
     runner.offer([lan])
     await seen(runner, { phase: 'Ready' })
@@ -98,7 +98,7 @@ describe('a bridge', () => {
     await seen(runner, { phase: 'Absent' })
   })
 
-  it('says which link is missing, and takes it in when it comes', async () => {
+  it('reports a missing link, and adds it when it appears', async () => {
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', ['eth1', 'eth9'])])
 
@@ -110,7 +110,7 @@ describe('a bridge', () => {
     node.ip('link', 'delete', 'eth9')
   })
 
-  it('outlives the death of agent, daemon and server', async () => {
+  it('survives crashes of the agent, ovs-vswitchd and ovsdb-server', async () => {
     const first = agent()
     first.offer([lan])
     await seen(first, { phase: 'Ready' })
@@ -134,8 +134,8 @@ describe('a bridge', () => {
   })
 })
 
-describe('what is not ours', () => {
-  it('is named in the refusal and stays as it is, byte by byte', async () => {
+describe('configuration that Keelson does not own', () => {
+  it('is named in the error and left unchanged', async () => {
     node.vsctl(
       'add-br',
       'br-ext',
@@ -192,7 +192,7 @@ describe('what is not ours', () => {
     expect(readBridgeSettings(node, 'br-ext')).toBe(before)
   })
 
-  it('is no longer in the way as soon as somebody has removed it', async () => {
+  it('stops blocking a bridge as soon as it is removed', async () => {
     node.vsctl('add-br', 'br-lan')
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', [])])
@@ -202,8 +202,8 @@ describe('what is not ours', () => {
   })
 })
 
-describe('the way to the coordinator', () => {
-  it('stays outside of bridges', async () => {
+describe('the management link', () => {
+  it('is refused as a bridge port without --trial', async () => {
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', ['eth0'])])
 
@@ -213,7 +213,7 @@ describe('the way to the coordinator', () => {
     expect(node.vsctl('list-br')).toBe('')
   })
 
-  it('is found in what the kernel tells', async () => {
+  it("is found from the kernel's links, addresses and routes", async () => {
     node.ip('link', 'add', 'br-host', 'type', 'bridge')
     node.ip('link', 'set', 'eth3', 'master', 'br-host')
     node.ip('link', 'set', 'br-host', 'up')

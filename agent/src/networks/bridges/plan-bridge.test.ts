@@ -40,16 +40,16 @@ const CASES: readonly [
   step: BridgeStep | undefined,
 ][] = [
   [
-    'nothing is there',
+    'the bridge does not exist',
     {},
     undefined,
     { type: 'Make', uid: 'u1', spec: { ...spec, ports: spec.ports.map(link) } },
   ],
-  ['all is as it should be', {}, there(both), undefined],
+  ['the bridge matches its spec', {}, there(both), undefined],
   ['the kernel’s datapath has no name', {}, there(both, { datapathType: '' }), undefined],
   ['a port is gone', {}, there([port('eth1')]), { ...added, set: [link('eth2')] }],
   [
-    'a port was put in by hand: it gets our mark',
+    'a port was added by hand and lacks the ownership mark',
     {},
     there([port('eth1'), { ...port('eth2'), uid: undefined }]),
     { ...added, set: [link('eth2')] },
@@ -61,18 +61,18 @@ const CASES: readonly [
     { type: 'Change', uid: 'u1', set: [], remove: ['eth2'] },
   ],
   [
-    'the datapath is another one',
+    'the datapath differs',
     {},
     there(both, { datapathType: 'netdev' }),
     { ...added, set: [], datapath: 'System' },
   ],
   [
-    'a link is switched off',
+    'a link is administratively down',
     {},
     there([port('eth1', { isDown: true }), port('eth2')]),
     { type: 'SwitchOn', links: ['eth1'] },
   ],
-  ['a bond is as it should be', wantsBond, there([bondRow()]), undefined],
+  ['a bond matches its spec', wantsBond, there([bondRow()]), undefined],
   [
     'two links are to be a bond',
     wantsBond,
@@ -80,7 +80,7 @@ const CASES: readonly [
     { type: 'Change', uid: 'u1', set: [bondSpec], remove: ['eth1', 'eth2'] },
   ],
   [
-    'somebody has changed the mode of a bond',
+    'the mode of a bond was changed by hand',
     wantsBond,
     there([bondRow({ bondMode: 'active-backup' })]),
     { ...added, set: [bondSpec] },
@@ -92,7 +92,7 @@ const CASES: readonly [
     { ...added, set: [bondSpec] },
   ],
   [
-    'somebody has set a VLAN and a packet size that nobody asked for',
+    'a VLAN and an MTU that the spec omits were set by hand',
     {},
     there([{ ...port('eth1', { wantedMtuBytes: 9_000 }), vlanId: 7 }, port('eth2')]),
     undefined,
@@ -110,15 +110,20 @@ const CASES: readonly [
     { ...added, set: [{ ...link('eth1'), vlanId: 8 }] },
   ],
   [
-    'a link is to take larger packets',
+    'a link needs a larger MTU',
     { ports: [{ name: 'eth1', mtuBytes: 9_000 }] as never },
     there([{ ...port('eth1', { wantedMtuBytes: 1_500 }), asked: 'mtu' }]),
     { ...added, set: [{ ...link('eth1'), mtuBytes: 9_000 }] },
   ],
   ['a link is missing', {}, there([port('eth1', { number: -1 }), port('eth2')]), undefined],
-  ['it has another name', {}, there(both, { name: 'br-old' }), { type: 'Remove', uid: 'u1' }],
-  ['it is to go', 'Absent', there(both), { type: 'Remove', uid: 'u1' }],
-  ['it is gone', 'Absent', undefined, undefined],
+  [
+    'the bridge has another name',
+    {},
+    there(both, { name: 'br-old' }),
+    { type: 'Remove', uid: 'u1' },
+  ],
+  ['the bridge is to be deleted', 'Absent', there(both), { type: 'Remove', uid: 'u1' }],
+  ['the bridge is already deleted', 'Absent', undefined, undefined],
 ]
 
 describe('the next step', () => {
@@ -152,7 +157,7 @@ describe('the next step', () => {
   })
 })
 
-describe('with the link that leads to the coordinator', () => {
+describe('the next step for a bridge with the management link', () => {
   const trial = { uid: 'u1', link: 'eth1', state: 'Confirmed', isAstray: false } as const
   const wanted = { ...item, spec: { ...spec, trial: true } }
   const without = { ...item, spec: { ...spec, ports: ['eth2'] } }
@@ -162,14 +167,20 @@ describe('with the link that leads to the coordinator', () => {
   it.each<
     [string, DesiredItem, SwitchBridge[], Partial<typeof trial> | object, object | undefined]
   >([
-    ['it is in', wanted, [there(both)], {}, undefined],
-    ['the host has booted', wanted, [there(both)], { isAstray: true }, { type: 'Enter' }],
-    ['it is put back', wanted, [there([])], { state: 'Trying' }, undefined],
-    ['it was put back', wanted, [there([])], { state: 'Undone' }, { type: 'Change', trial: true }],
-    ['somebody has deleted the bridge', wanted, [], { isAstray: true }, { type: 'Make' }],
-    ['it is not wanted any more', without, [there(both)], {}, leave],
-    ['the bridge is to go', gone, [there(both)], {}, leave],
-    ['the bridge is to go, and somebody has deleted it', gone, [], {}, leave],
+    ['the link is in the bridge', wanted, [there(both)], {}, undefined],
+    ['the node has rebooted', wanted, [there(both)], { isAstray: true }, { type: 'Enter' }],
+    ['the trial is being rolled back', wanted, [there([])], { state: 'Trying' }, undefined],
+    [
+      'the trial was rolled back',
+      wanted,
+      [there([])],
+      { state: 'Undone' },
+      { type: 'Change', trial: true },
+    ],
+    ['the bridge was deleted by hand', wanted, [], { isAstray: true }, { type: 'Make' }],
+    ['the link is no longer in the spec', without, [there(both)], {}, leave],
+    ['the bridge is to be deleted', gone, [there(both)], {}, leave],
+    ['the bridge is to be deleted, but is already gone', gone, [], {}, leave],
   ])('when %s', (_what, desired, bridges, over, step) => {
     const seen = observeBridges(bridges, new Map(), { ...trial, ...over }).get('u1')
     const next = planBridge(desired, seen)
@@ -178,10 +189,10 @@ describe('with the link that leads to the coordinator', () => {
   })
 })
 
-describe('how a bridge fares', () => {
+describe('the status of a bridge', () => {
   const fate = (...ports: SwitchPort[]) => observeBridges([there(ports)]).get('u1')
 
-  it('names the ports that Open vSwitch could not take in', () => {
+  it('names the ports that Open vSwitch could not add', () => {
     expect(fate(port('eth1'), port('eth2', { number: -1, error: 'no such device' }))).toMatchObject(
       {
         status: { ports: [{ name: 'eth1' }, { name: 'eth2', error: 'no such device' }] },
@@ -190,14 +201,14 @@ describe('how a bridge fares', () => {
     )
   })
 
-  it('waits for a daemon that has not looked yet', () => {
+  it('waits until ovs-vswitchd has processed the bridge', () => {
     const message = 'ovs-vswitchd has not applied the configuration yet'
     const waiting = { ...port('eth1'), links: [{ ...port('eth1').links[0]!, number: undefined }] }
     expect(fate(waiting)?.finding).toEqual({ phase: 'Pending', message })
     expect(fate(port('eth1'))).not.toHaveProperty('finding')
   })
 
-  it('tells nothing of bridges that are not ours', () => {
+  it('is not reported for bridges that Keelson does not own', () => {
     expect(observeBridges([there([], { uid: undefined })]).size).toBe(0)
   })
 })

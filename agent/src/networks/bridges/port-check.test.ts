@@ -100,7 +100,7 @@ describe('a port', () => {
   })
 })
 
-describe('a bridge that the host itself uses', () => {
+describe('a bridge that the node itself uses', () => {
   const own = portRow('br-lan', [linkRow('br-lan', { isInternal: true })], { uid: undefined })
   const ports = [own, portRow('eth2')]
   const ours = { row: 'r', name: 'br-lan', datapathType: 'system', uid: 'u1', ports }
@@ -120,7 +120,7 @@ describe('a bridge that the host itself uses', () => {
     ).not.toThrow()
   })
 
-  it('keeps what is below its ports out of other bridges', () => {
+  it('keeps the links underneath its ports out of other bridges', () => {
     const lower = new Map([['eth2', ['eth3']]])
     expect(refusal({ ...links, lower }, 'eth3', [ours])).toBe(
       `port eth3 ${leads('192.0.2.1', 'br-lan → eth2 → eth3')}`,
@@ -129,7 +129,7 @@ describe('a bridge that the host itself uses', () => {
 })
 
 describe('on Talos', () => {
-  it('refuses a link below an address, even without a route to a coordinator', () => {
+  it('refuses a link that underlies an address, even without a coordinator route', () => {
     const links = { coordinators: ['10.244.0.5'], routes: [way('10.244.0.0', 16, 'ovn0')] }
 
     expect(refusal(links, 'bond0')).toBeUndefined()

@@ -7,7 +7,7 @@ const to = (chassisId: string, systemName?: string) => [
   { chassisId, portId: '1', ...(systemName && { systemName }) },
 ]
 
-const NOBODY: Cabling = new Map()
+const NO_NEIGHBORS: Cabling = new Map()
 
 /** A bond of eth1 and eth2, its links and settings with these differences. */
 function bond(
@@ -21,34 +21,34 @@ function bond(
 const lacp = { lacp: 'active' }
 
 it.each<[string, SwitchPort, Cabling, string[]]>([
-  ['a bond that is well', bond(), NOBODY, []],
-  ['a cable that is out', bond({ hasCarrier: false }), NOBODY, ['bond bond0: eth1 is down']],
+  ['a healthy bond', bond(), NO_NEIGHBORS, []],
+  ['one unplugged cable', bond({ hasCarrier: false }), NO_NEIGHBORS, ['bond bond0: eth1 is down']],
   [
-    'both cables out',
+    'two unplugged cables',
     bond({ hasCarrier: false }, { hasCarrier: false }),
-    NOBODY,
+    NO_NEIGHBORS,
     ['bond bond0 carries no traffic: eth1 and eth2 are down'],
   ],
-  ['LACP that is agreed on', bond({ isAgreed: true }, { isAgreed: true }, lacp), NOBODY, []],
+  ['negotiated LACP', bond({ isAgreed: true }, { isAgreed: true }, lacp), NO_NEIGHBORS, []],
   [
     'one end without LACP',
     bond({ isAgreed: false }, { isAgreed: true }, lacp),
-    NOBODY,
+    NO_NEIGHBORS,
     ['bond bond0: LACP negotiation has failed on eth1'],
   ],
   [
     'one end without LACP, the other without a cable',
     bond({ isAgreed: false }, { hasCarrier: false, isAgreed: true }, lacp),
-    NOBODY,
+    NO_NEIGHBORS,
     ['bond bond0 carries no traffic: eth2 is down, LACP negotiation has failed on eth1'],
   ],
   [
     'members of different speed',
     bond({ speedBps: 25e9 }, { speedBps: 1e9 }),
-    NOBODY,
+    NO_NEIGHBORS,
     ['bond bond0: eth1 has 25 Gbit/s, eth2 has 1 Gbit/s'],
   ],
-  ['a speed that nobody knows', bond({ speedBps: undefined }), NOBODY, []],
+  ['an unknown speed', bond({ speedBps: undefined }), NO_NEIGHBORS, []],
   [
     'both cables at one switch',
     bond(),
@@ -67,9 +67,9 @@ it.each<[string, SwitchPort, Cabling, string[]]>([
     ]),
     [],
   ],
-  ['one end that nobody knows', bond(), new Map([['eth1', to('00:01')]]), []],
+  ['one unknown LLDP neighbor', bond(), new Map([['eth1', to('00:01')]]), []],
   [
-    'a link that hears several switches',
+    'a link with several LLDP neighbors',
     bond(),
     new Map([
       ['eth1', [...to('00:01'), ...to('00:02')]],
@@ -78,12 +78,12 @@ it.each<[string, SwitchPort, Cabling, string[]]>([
     [],
   ],
   [
-    'smaller packets than asked for',
+    'an MTU below the requested value',
     portRow('eth1', [linkRow('eth1', { wantedMtuBytes: 9_000 })]),
-    NOBODY,
+    NO_NEIGHBORS,
     ['eth1 has MTU 1500, not 9000'],
   ],
-])('%s', (_what, port, cabling, messages) => {
+])('computes the warnings for %s', (_what, port, cabling, messages) => {
   const remarks = findPortWarnings(port, cabling)
   expect(remarks.map(({ message }) => message)).toEqual(messages)
   expect(remarks.some(({ isDead }) => isDead)).toBe(messages.join().includes('carries no traffic'))

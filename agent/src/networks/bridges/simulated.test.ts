@@ -4,7 +4,7 @@ import { simulateBridges } from './simulated.ts'
 const spec = { name: 'br-lan', ports: ['eno2'], datapath: 'System' } as const
 const item = { kind: 'bridge', uid: 'u1', intent: 'Present', spec } as const
 
-it('has the same bridges, errors and refusals as a real host', async () => {
+it('a simulated node has the same bridges, errors and refusals as a real node', async () => {
   const driver = simulateBridges(['eno1', 'eno2'])
   const { signal } = new AbortController()
   const call = { signal, onProgress: () => undefined }

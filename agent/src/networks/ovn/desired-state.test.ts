@@ -9,7 +9,7 @@ const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 const read = (...items: DesiredItem[]) => readDesiredNetworking(items, 'h1')
 
-it('gives each network its ports, and says which are here', () => {
+it('groups ports by network, and identifies the local ports', () => {
   const leaving: DesiredItem = { kind: 'network', uid: 'gone', intent: 'Absent', spec: {} }
   const other: DesiredItem = { kind: 'bridge', uid: 'b', intent: 'Present', spec: {} }
   const ports = [red.port(11, h1), red.port(12, h2), blue.port(11, h2)]
@@ -32,14 +32,14 @@ it('gives each network its ports, and says which are here', () => {
   expect([absent, refusals.size]).toEqual([['gone'], 0])
 })
 
-it('says which port of another host a network does not reach', () => {
+it('reports a remote port as unreachable if its tunnel address belongs to another node', () => {
   const stranger = red.port(12, { ...h1, node: 'h3' })
   expect([...read(red.network(h1), stranger).unreached]).toEqual([
     [red.uid, 'port red-12: tunnels to 10.77.0.1 lead to node "h1"'],
   ])
 })
 
-it('has a router without its exit when that is not reached', () => {
+it('keeps a router but drops its gateway if the gateway node is unreachable', () => {
   const exit = gatewayVia({ ...h1, node: 'h3' }, 81)
   const { routers, unreached } = read(red.network(h1), routerItem(71, [red], h1, exit))
   expect(routers.map(({ interfaces, spec }) => [interfaces.length, spec.exit])).toEqual([
@@ -74,7 +74,7 @@ it.each<[why: string, wrong: DesiredItem]>([
   ['its network is not on this node', blue.port(12, h1)],
   ['tunnels to 10.77.0.1 lead to node "h1"', red.port(12, { ...h1, node: 'h3' })],
   ['tunnels to 10.77.0.2 lead to node "h2"', red.port(13, { ...h2, node: 'h3' })],
-])('refuses with "%s", and keeps the rest', (why, wrong) => {
+])('refuses an invalid item with "%s", and keeps the other items', (why, wrong) => {
   const good = [red.network(h1), red.port(11, h1), red.port(21, h2)]
   const { networks, refusals } = read(...good, wrong)
   expect([...refusals]).toEqual([[wrong.uid, expect.stringContaining(why)]])

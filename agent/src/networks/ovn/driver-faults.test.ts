@@ -13,7 +13,7 @@ import {
 const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 
-describe('networks of two hosts', () => {
+describe('networks of two nodes', () => {
   let world: TestNodes
   let [h1, h2]: readonly TestNode[] = []
   let guests: readonly Guest[]
@@ -51,7 +51,7 @@ describe('networks of two hosts', () => {
     await expect.poll(reached).toEqual(NAMES)
   })
 
-  it('get a daemon back that has died', async () => {
+  it('restart a daemon that has crashed', async () => {
     const before = h1!.daemons()
     process.kill(Number(before.get('northd')), 'SIGKILL')
     await expect.poll(() => h1!.daemons().get('northd')).not.toBe(undefined)
@@ -60,7 +60,7 @@ describe('networks of two hosts', () => {
     await h1!.settled()
   })
 
-  it('go on while a daemon makes way for a newer one', async () => {
+  it('work after ovn-controller is restarted for a package upgrade', async () => {
     const [program, old] = [join(h1!.programs, 'ovn-controller'), h1!.daemons().get('controller')!]
     copyFileSync('/usr/bin/ovn-controller', program)
     process.kill(Number(old), 'SIGKILL')
@@ -82,14 +82,14 @@ describe('networks of two hosts', () => {
     await expect.poll(reached).toEqual(NAMES)
   })
 
-  it('come back with everything else after a loss of power, without a coordinator', async () => {
+  it('recover from a power loss without a coordinator', async () => {
     await h2!.crash()
     await h2!.boot()
     h2!.want(document(h2!))
     await expect.poll(reached).toEqual(NAMES)
   })
 
-  it('outlive a restart of Open vSwitch', async () => {
+  it('survive a restart of Open vSwitch', async () => {
     await h2!.vswitch.kill('daemon')
     expect(await reached()).toEqual(['', ''])
     await h2!.vswitch.kill('server')
@@ -100,7 +100,7 @@ describe('networks of two hosts', () => {
     await expect.poll(() => h2!.told().kinds).toHaveLength(5)
   })
 
-  it('follow a port to another host', async () => {
+  it('follow a port to another node', async () => {
     await guests[1]!.unplug()
     const moved = (node: TestNode) => [
       red.network(node),
@@ -115,7 +115,7 @@ describe('networks of two hosts', () => {
     guests = [guests[0]!, guest]
     await expect.poll(reached).toEqual(NAMES)
 
-    // Nobody whom the first host would need a tunnel to is left.
+    // The first node has no remote port left, so it needs no tunnel.
     await expect.poll(() => h1!.vswitch.vsctl('list-ports', 'br-keelson')).not.toContain('ovn-h2')
     await guest.unplug()
     await world.want(document)
@@ -123,7 +123,7 @@ describe('networks of two hosts', () => {
     await expect.poll(reached).toEqual(NAMES)
   })
 
-  it('follow a host to another address', async () => {
+  it('follow a node to another address', async () => {
     const [before, after] = [h2!.tunnelAddress, '10.77.0.22']
 
     const move = (from: string, to: string) => {
@@ -146,7 +146,7 @@ describe('networks of two hosts', () => {
     await expect.poll(reached).toEqual(NAMES)
   })
 
-  it('leave nothing behind', async () => {
+  it('leave nothing behind when they are deleted', async () => {
     const leaving = ({ uid }: { uid: string }): DesiredItem => ({
       kind: 'network',
       uid,
@@ -175,7 +175,7 @@ describe('networks of two hosts', () => {
     await expect.poll(() => running.filter((pid) => existsSync(`/proc/${pid}`))).toEqual([])
   })
 
-  it('leave an Open vSwitch to another OVN, unless both are wanted', async () => {
+  it('refuse an Open vSwitch that another OVN controls, unless sharing is enabled', async () => {
     h1!.vswitch.vsctl('set', 'Open_vSwitch', '.', 'external_ids:ovn-remote=unix:/other.sock')
     h1!.want([red.network(h1!)])
 

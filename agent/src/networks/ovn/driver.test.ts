@@ -5,7 +5,7 @@ import { createTenant, createTestNodes, type Guest, type TestNodes } from './tes
 const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 
-describe('two tenants with the same addresses on three hosts', () => {
+describe('two tenants with the same addresses on three nodes', () => {
   let world: TestNodes
   let reds: readonly Guest[]
   let blues: readonly Guest[]
@@ -43,14 +43,14 @@ describe('two tenants with the same addresses on three hosts', () => {
     }
   })
 
-  it('reach nobody else', async () => {
+  it("cannot reach the other tenant's guests", async () => {
     for (const address of ['10.1.0.21', 'fd00:1::21']) {
       for (const from of blues) await expect.poll(() => from.ask(address)).toBe(lonelyBlue.name)
       expect(await Promise.all(reds.map((from) => from.ask(address)))).toEqual(['', '', ''])
     }
   })
 
-  it('tell a guest everything about its address', async () => {
+  it('give a guest its complete address configuration', async () => {
     const guest = await red.plug(31, world.hosts[1]!, true)
     const told = { ip: '10.1.0.31', subnet: '255.255.255.0', router: '10.1.0.1', mtu: '1442' }
     expect(await guest.askDhcp()).toMatchObject({
@@ -64,7 +64,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     await guest.unplug()
   })
 
-  it('drop what comes from an address that is not the own, unless that is allowed', async () => {
+  it('drop packets with a spoofed source address, unless spoofing is allowed', async () => {
     const [first, second] = reds
     await first!.run('ip', 'address', 'add', '10.1.0.99/24', 'dev', 'eth0')
     await first!.run('ip', 'route', 'add', '10.1.0.12', 'dev', 'eth0', 'src', '10.1.0.99')
@@ -82,7 +82,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     await expect.poll(() => first!.ask('10.1.0.12')).toBe(second!.name)
   })
 
-  it('keep guests from each other where that is wanted', async () => {
+  it('isolate guests from each other if port isolation is on', async () => {
     const [first, second] = reds
     const [alike, other] = [await red.plug(31, world.hosts[1]!), '10.1.0.11']
     await expect.poll(() => alike.ask(other)).toBe(first!.name)
@@ -96,7 +96,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     await alike.unplug()
   })
 
-  it('are not harmed by items that are wrong', async () => {
+  it('are not affected by invalid items', async () => {
     const [node] = world.hosts
     const good = [red.network(node!), red.port(11, node!)]
     const bad = createTenant('bad', 53)
@@ -118,7 +118,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     ])
   })
 
-  it('may be on a wire, among others who are there', async () => {
+  it('can use a physical network, and reach only devices in the same VLAN', async () => {
     const node = world.hosts[2]!
     const green = createTenant('green', 54)
     const physical = { bridge: 'br-lan', vlanId: 7 }
@@ -145,7 +145,7 @@ describe('two tenants with the same addresses on three hosts', () => {
     await expect.poll(() => guest.ask('10.1.0.7')).toBe('vlan-7')
     expect(await guest.ask('10.1.0.8')).toBe('')
   })
-  it('go on while nobody names them, until another has their number', async () => {
+  it('keep a network that the desired state omits, until its tunnel key is reused', async () => {
     const node = world.hosts[2]!
     const other = createTenant('other', 55)
     node.want([other.network(node)])

@@ -53,7 +53,7 @@ function plugAt(node: TestNode): Promise<Guest> {
 const answers = () =>
   Promise.all(callers.flatMap((caller) => ADDRESSES.map((address) => caller.ask(address))))
 
-it('a guest is reached where it runs on, before any host is told that it has moved', async () => {
+it('a migrated guest is reachable before any node gets the new desired state', async () => {
   const [before, after] = places
   await expect.poll(answers).toEqual(Array(6).fill(before!.name))
   await before!.run('ip', 'link', 'set', 'eth0', 'down')

@@ -93,7 +93,7 @@ function passes(
   )
 }
 
-it('pass exactly as the groups of both ends say, also through a router', async () => {
+it('packets pass exactly as the security groups of both ends allow, also when routed', async () => {
   const world = await createTestNodes(1)
   const [node] = world.hosts
 
@@ -139,7 +139,7 @@ it('pass exactly as the groups of both ends say, also through a router', async (
             passes(groups, one.to, one.from, 'Ingress', one),
         )
 
-        // Nobody says when a group that is not named any more has gone.
+        // Polls, because the removal of a group that is no longer desired is not reported.
         await expect.poll(() => Promise.all(real.map(arrives))).toEqual(expected)
       },
     )

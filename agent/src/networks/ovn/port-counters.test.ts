@@ -25,12 +25,12 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true })
 })
 
-it('tells nothing of a host without a switch', async () => {
+it('reports nothing on a node without Open vSwitch', async () => {
   await counters.probe.ask()
   expect([counters.take(), counters.problem()]).toEqual([undefined, undefined])
 })
 
-it('counts as the machine sees it, and tells each count once', async () => {
+it("counts traffic from the VM's point of view, and reports each sample once", async () => {
   mkdirSync(join(root, 'run/openvswitch'), { recursive: true })
   symlinkSync(node.socket, join(root, 'run/openvswitch/db.sock'))
 
@@ -46,7 +46,7 @@ it('counts as the machine sees it, and tells each count once', async () => {
     ),
   )
 
-  // Only the first sends so much: hardly anybody answers for a port that nobody reads.
+  // Only the first guest sends this much: packets to a port without a listener get few replies.
   const flood = 'for i in {1..50}; do head -c 1000 /dev/zero >/dev/udp/10.9.0.2/9; done'
   await one!.run('busybox', 'ping', '-c1', '-W5', '10.9.0.2')
   await one!.run('bash', '-c', flood)
@@ -70,7 +70,7 @@ it('counts as the machine sees it, and tells each count once', async () => {
   await Promise.all([one!.unplug(), other!.unplug()])
 })
 
-it('says why when the switch does not answer', async () => {
+it('gives the reason when Open vSwitch does not answer', async () => {
   await node.kill('server')
   await counters.probe.ask()
   expect(counters.take()).toBeUndefined()

@@ -22,7 +22,7 @@ const run = promisify(execFile)
 const [red, redToo] = [createTenant('red', 51, 1), createTenant('red-too', 52, 2)]
 const [blue, blueToo] = [createTenant('blue', 61, 1), createTenant('blue-too', 62, 2)]
 
-describe('routers of two tenants on three hosts', () => {
+describe('routers of two tenants on three nodes', () => {
   let world: TestNodes
   let [h1, h2, h3]: readonly TestNode[] = []
   let [first, second, third, outside]: readonly Guest[] = []
@@ -77,7 +77,7 @@ describe('routers of two tenants on three hosts', () => {
     }
   })
 
-  it('lead outside from every host, by the one that has the exit', async () => {
+  it('route external traffic from every node through the gateway node', async () => {
     connectBridges(h1!, h2!)
     await world.want((node) => items(node, h1))
     outside = await h1!.plug({
@@ -165,7 +165,7 @@ describe('routers of two tenants on three hosts', () => {
     await expect.poll(() => first!.shownTo('192.0.2.1')).toBe('192.0.2.10')
   })
 
-  it('lead outside again when another host has the exit', async () => {
+  it('route external traffic again after the gateway moves to another node', async () => {
     await world.want((node) => items(node, h2))
 
     for (const from of [first!, second!]) {
@@ -175,7 +175,7 @@ describe('routers of two tenants on three hosts', () => {
     await expect.poll(() => outside!.ask('192.0.2.11')).toBe(third!.name)
   })
 
-  it('are no way round the isolation of ports', async () => {
+  it('cannot be used to bypass port isolation', async () => {
     const isolated = (node: TestNode) => [
       red.network(node, { isolatePorts: true }),
       ...items(node, h2).slice(1),
@@ -189,7 +189,7 @@ describe('routers of two tenants on three hosts', () => {
     await first!.run('ip', 'route', 'del', '10.1.0.12')
   })
 
-  it('go when nobody names them', async () => {
+  it('are removed when the desired state omits them', async () => {
     await world.want((node) => items(node).filter(({ uid }) => uid !== 'router-71'))
     const ask = () =>
       Promise.all([
@@ -202,7 +202,7 @@ describe('routers of two tenants on three hosts', () => {
     await expect.poll(ask).toEqual(['', '', '', second!.name])
   })
 
-  it('leave nothing in bridges of others', async () => {
+  it('leave nothing behind in bridges that they do not own', async () => {
     await world.want((node) => items(node, h2))
     const portsOutside = () => h2!.vswitch.vsctl('list-ports', 'br-ext').trim().split('\n')
     await expect.poll(portsOutside).toHaveLength(2)

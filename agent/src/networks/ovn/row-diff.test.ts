@@ -116,7 +116,7 @@ function content(): readonly string[] {
     .toSorted()
 }
 
-it('comes to the same, whatever the document said before', async () => {
+it('converges to the same rows regardless of the previous desired state', async () => {
   await expect.poll(() => database.tables()).toBeDefined()
   await fc.assert(
     fc.asyncProperty(document, document, async (before, after) => {

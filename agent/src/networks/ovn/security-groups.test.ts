@@ -19,7 +19,7 @@ const http = { protocol: 'Tcp', fromPort: 80, toPort: 80 } as const
 const everything = { protocol: 'Tcp', fromPort: 1, toPort: 65_535 } as const
 
 /** Guest 11 is guarded, 12 is on the same host, 13 on another; neither of these is in a group. */
-describe('the groups of a port', () => {
+describe('the security groups of a port', () => {
   let world: TestNodes
   let [h1, h2]: readonly TestNode[] = []
   let [guarded, near, far]: readonly Guest[] = []
@@ -55,40 +55,40 @@ describe('the groups of a port', () => {
 
   // From the same host to 80 and 8080, from the other to 80, the same over IPv6; then outwards.
   it.each<[what: string, answers: string, ...groups: (readonly GroupRuleSpec[])[]]>([
-    ['let everything pass where there are none', 'xxxxxxxx'],
+    ['allow all traffic if the port has no group', 'xxxxxxxx'],
     ['let nothing in without a rule, and everything out', '------xx', []],
     ['let in one port', 'x-xx-xxx', [rule('Ingress', http)]],
     [
-      'let in what any of them does',
+      'allow the union of their ingress rules',
       'xxxx--xx',
       [rule('Ingress', { ...everything, peers: ['10.1.0.12'] })],
       [rule('Ingress', { ...http, peers: ['10.1.0.0/24', 'fd00:1::12'] })],
     ],
     ['let out one port, and the answers in', '------x-', [rule('Egress', http)]],
     [
-      'let out what is for some',
+      'allow egress only to the listed peers',
       '------x-',
       [rule('Egress', { peers: ['10.1.0.13/32', 'fd00:1::12'] })],
     ],
     [
-      'let nothing pass that a rule of another protocol allows',
+      'do not allow TCP through rules for other protocols',
       '------xx',
       [rule('Ingress', { protocol: 'Udp' }), rule('Ingress', { protocol: 'Icmp' })],
     ],
-    ['let in nobody where a rule names nobody', '------xx', [rule('Ingress', { peers: [] })]],
+    ['allow no ingress by a rule without peers', '------xx', [rule('Ingress', { peers: [] })]],
   ])('%s', async (_, expected, ...groups) => {
     await want(...groups)
     await expect.poll(answers).toBe(expected)
   })
 
-  it('let a guest have its address, and those who ask hear its MAC address', async () => {
+  it('always allow DHCP and ARP', async () => {
     await want([rule('Egress', http)])
     expect(await guarded!.askDhcp()).toMatchObject({ ip: '10.1.0.11' })
     await near!.run('ip', 'neigh', 'flush', 'dev', 'eth0')
     await near!.run('busybox', 'arping', '-c1', '-w2', '-I', 'eth0', '10.1.0.11')
   })
 
-  it('let nothing in when one of them is wrong', async () => {
+  it('block all ingress if one group is invalid', async () => {
     await want([rule('Ingress', { protocol: 'Tcp', fromPort: 90, toPort: 80 })])
     expect(h1!.told().observed.at(-1)).toMatchObject({
       phase: 'Failed',

@@ -45,7 +45,7 @@ function withProbes(item: DesiredItem): DesiredItem {
   return { ...item, spec: { ...spec, interfaces } }
 }
 
-describe('what networks do for their guests, on two hosts', () => {
+describe('network services on two nodes', () => {
   let world: TestNodes
   let [h1, h2]: readonly TestNode[] = []
   let [first, second, third, stranger]: readonly Guest[] = []
@@ -96,7 +96,7 @@ describe('what networks do for their guests, on two hosts', () => {
     return [...answers].sort()
   }
 
-  it('an address of several guests is answered by all of them', async () => {
+  it('a load balancer spreads connections over all its backends', async () => {
     const all = [first!.name, second!.name]
     // From the network that it is in, by one of those that answer, and from another network.
     for (const address of ['10.1.0.200', 'fd00:1::200']) {
@@ -106,7 +106,7 @@ describe('what networks do for their guests, on two hosts', () => {
     }
   })
 
-  it('an address outside, too', async () => {
+  it('a load balancer also works on an external address', async () => {
     const outside = await h2!.plug({
       name: 'outside',
       bridge: 'br-ext',
@@ -119,7 +119,7 @@ describe('what networks do for their guests, on two hosts', () => {
     await expect.poll(() => answersTo(third!, '192.0.2.12')).toEqual(all)
   })
 
-  it('who does not answer gets nothing on its host, which tells', async () => {
+  it('a backend that fails its health check is reported and gets no local traffic', async () => {
     // Its answers get lost.
     const lose = ['route', 'add', 'blackhole']
     await second!.run('ip', ...lose, '10.1.0.250')
@@ -134,7 +134,7 @@ describe('what networks do for their guests, on two hosts', () => {
     await expect.poll(told).toEqual({})
   })
 
-  it('who is no member any more is not asked', async () => {
+  it('a removed backend gets no traffic', async () => {
     members = [12]
     await world.want(items)
     await expect.poll(() => answersTo(third!, '10.1.0.200')).toEqual([second!.name])
@@ -143,7 +143,7 @@ describe('what networks do for their guests, on two hosts', () => {
     await expect.poll(() => answersTo(third!, '10.1.0.200')).toEqual([''])
   })
 
-  it('routers reach each other once both say so', async () => {
+  it('routers are peered once both sides request it', async () => {
     expect(await third!.ask('10.3.0.21')).toBe('')
     peers = ['router-72']
     await world.want(items)
@@ -158,7 +158,7 @@ describe('what networks do for their guests, on two hosts', () => {
     await expect.poll(() => third!.ask('10.3.0.21')).toBe('')
   })
 
-  it('guests find each other by name', async () => {
+  it('guests resolve each other by name', async () => {
     const lookUp = (name: string) =>
       third!.run('busybox', 'nslookup', name, '10.2.0.1').catch(String)
 

@@ -18,22 +18,22 @@ const items = (...settled: DesiredItem[]) => ({ settled: new Set(settled) })
 it.each<
   [what: string, item: DesiredItem, known: Partial<ObservedNetworking>, fate: object | undefined]
 >([
-  ['new', network, {}, { phase: 'Pending', message: 'being set up' }],
+  ['a new network', network, {}, { phase: 'Pending', message: 'being set up' }],
   [
-    'new for a long time',
+    'a network whose setup is overdue',
     network,
     { isLate: true },
     { message: expect.stringContaining('journalctl') },
   ],
-  ['there', network, items(network), { phase: 'Ready', message: '', status: {} }],
+  ['a ready network', network, items(network), { phase: 'Ready', message: '', status: {} }],
   [
-    'without its bridge',
+    'a network without its bridge',
     network,
     { ...items(network), missing: new Map([[red.uid, 'br-lan']]) },
     { phase: 'Pending', message: 'there is no bridge br-lan yet' },
   ],
-  ['leaving', leaving, {}, { phase: 'Pending', message: 'being removed' }],
-  ['gone', leaving, items(leaving), { phase: 'Absent' }],
+  ['a network that is being removed', leaving, {}, { phase: 'Pending', message: 'being removed' }],
+  ['a removed network', leaving, items(leaving), { phase: 'Absent' }],
   ['a port', port, items(port), { phase: 'Ready', status: { plugged: false } }],
   [
     'a port in use',
@@ -42,15 +42,15 @@ it.each<
     { status: { plugged: true } },
   ],
   [
-    'a port that is wrong',
+    'an invalid port',
     red.port(11, h1!, { key: 0 }),
     {},
     { phase: 'Failed', message: 'port refused: key 0 is below 1' },
   ],
-  ['a port of another host', red.port(12, h2!), {}, undefined],
-])('%s', (_, item, known, fate) => {
+  ['a port of another node', red.port(12, h2!), {}, undefined],
+])('derives the status of %s', (_, item, known, expected) => {
   const document = readDesiredNetworking(item.kind === 'port' ? [network, item] : [item], 'h1')
   const told = buildNetworkItemReport(item, document, { ...NO_OBSERVED_NETWORKING, ...known }, 'h1')
-  if (fate === undefined) expect(told).toBeUndefined()
-  else expect(told).toMatchObject(fate)
+  if (expected === undefined) expect(told).toBeUndefined()
+  else expect(told).toMatchObject(expected)
 })

@@ -26,7 +26,7 @@ function open(path: string): OvsDatabase {
 
 afterEach(() => database?.stop())
 
-describe('a real server', () => {
+describe('the client of a real ovsdb-server', () => {
   let host: TestSwitch
   beforeAll(async () => {
     host = await createTestSwitch()
@@ -39,7 +39,7 @@ describe('a real server', () => {
   const marks = (db: OvsDatabase) => [...(db.tables()?.get('Open_vSwitch')?.values() ?? [])]
   const marked = (value: string) => [{ external_ids: mapOf({ mark: value }) }]
 
-  it('tells what others change, and has what we changed before it answers', async () => {
+  it('sees external changes, and its own changes as soon as they are acknowledged', async () => {
     const db = open(host.socket)
     host.vsctl('--no-wait', 'set', 'Open_vSwitch', '.', 'external_ids:mark=theirs')
     await expect.poll(() => marks(db)).toEqual(marked('theirs'))
@@ -47,7 +47,7 @@ describe('a real server', () => {
     expect(marks(db)).toEqual(marked('ours'))
   })
 
-  it('does nothing of a transaction that it refuses in part', async () => {
+  it('applies nothing of a transaction in which one operation fails', async () => {
     const db = open(host.socket)
     await db.tried
 
@@ -66,7 +66,7 @@ describe('a real server', () => {
   })
 })
 
-describe('a server that is played by the test', () => {
+describe('the client of a fake ovsdb-server', () => {
   const directory = mkdtempSync(join(tmpdir(), 'keelson-ovsdb-'))
   const path = join(directory, 'db.sock')
   const server = createServer()
@@ -79,7 +79,7 @@ describe('a server that is played by the test', () => {
   const connection = async () => (await once(server, 'connection'))[0] as Socket
   const heard = async (socket: Socket) => JSON.parse(String((await once(socket, 'data'))[0]))
 
-  it('may tell the whole and a change of it in one breath', async () => {
+  it('handles the initial contents and an update that arrive in one chunk', async () => {
     const next = connection()
     const db = open(path)
     const socket = await next
@@ -92,7 +92,7 @@ describe('a server that is played by the test', () => {
     expect(db.tables()?.get('Open_vSwitch')?.get('a')).toEqual({ external_ids: 'new' })
   })
 
-  it('gets its echoes back, and is left when it talks rubbish', async () => {
+  it('answers echo requests, and disconnects after a malformed message', async () => {
     const first = connection()
     const db = open(path)
     const socket = await first

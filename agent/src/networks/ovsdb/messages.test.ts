@@ -18,7 +18,7 @@ it('finds every message, wherever the stream is cut', () => {
   )
 })
 
-it('is not misled by braces, quotes and escapes in texts', () => {
+it('is not misled by braces, quotes and escapes inside strings', () => {
   const split = createMessageSplitter()
   const odd = { 'a}"': '{\\', b: ['"}', { c: '\\"' }] }
   const text = JSON.stringify(odd)

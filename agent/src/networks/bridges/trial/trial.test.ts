@@ -18,7 +18,7 @@ const item = (uid: string, ports: unknown[], rest = {}) =>
 
 const onBridge = () => before.map((line) => line.replaceAll('eth0', 'br-host')).sort()
 
-/** Everything is as if nobody had ever tried. */
+/** Checks that the trial has left no trace. */
 async function isBack(): Promise<void> {
   await expect.poll(() => node.carriedBy('eth0')).toEqual(before)
   await expect.poll(() => portsOf('br-host')).toEqual([])
@@ -38,7 +38,7 @@ beforeAll(async () => {
 })
 afterAll(() => node.stop())
 
-it('goes into the bridge with all it has, and comes back when it is not wanted there', async () => {
+it('moves the management link into a bridge with its addresses and routes, and back', async () => {
   expect(node.reaches()).toBe(true)
   node.startAgent()
   node.want([item('u1', ['eth0'], { trial: false })])
@@ -74,7 +74,7 @@ it('goes into the bridge with all it has, and comes back when it is not wanted t
   await node.endAgent()
 })
 
-it('may be one link of a bond, if nobody else has the others', async () => {
+it('moves the management link into a bond only if the other members are unused', async () => {
   const { ip, vsctl } = node.vswitch
   ip('link', 'add', 'eth1', 'type', 'veth', 'peer', 'name', 'eth1-far')
   ip('address', 'add', '203.0.113.7/24', 'dev', 'eth1')
@@ -97,7 +97,7 @@ it('may be one link of a bond, if nobody else has the others', async () => {
   await node.endAgent()
 })
 
-it('comes back when no coordinator answers, and is not tried again by itself', async () => {
+it('rolls back when no coordinator answers, and does not retry automatically', async () => {
   node.startAgent()
   node.want([item('u2', [])])
   await seen({ phase: 'Ready' })
@@ -124,7 +124,7 @@ it('comes back when no coordinator answers, and is not tried again by itself', a
   await node.endAgent()
 })
 
-describe('a host that has booted', () => {
+describe('a rebooted node', () => {
   const wanted = item('u3', ['eth0'])
   afterAll(() => node.endAgent())
 
@@ -141,7 +141,7 @@ describe('a host that has booted', () => {
 
   const isIn = () => expect.poll(() => node.carriedBy('br-host')).toEqual(onBridge())
 
-  it('moves everything again, and waits for a coordinator that comes later', async () => {
+  it('moves the management link into the bridge again once a coordinator answers', async () => {
     node.startAgent()
     node.want([wanted])
     await seen({ phase: 'Ready' })
@@ -164,7 +164,7 @@ describe('a host that has booted', () => {
     await isIn()
   })
 
-  it('has what a renewed lease gives the link moved, without a coordinator too', async () => {
+  it('moves the addresses of a renewed lease to the bridge without a coordinator', async () => {
     node.cut()
     node.configure()
     await expect.poll(() => node.carriedBy('eth0')).toEqual([])
@@ -174,7 +174,7 @@ describe('a host that has booted', () => {
     expect(node.reaches()).toBe(true)
   })
 
-  it('may have been told to forget the port, and is reached without an agent then', async () => {
+  it('is reachable without an agent once the transient port is removed', async () => {
     await boot()
     const transient = ['--bare', '--columns=name', 'find', 'Port', 'other_config:transient=true']
     expect(node.vswitch.vsctl(...transient)).toBe('eth0\n')
@@ -186,7 +186,7 @@ describe('a host that has booted', () => {
     await isIn()
   })
 
-  it('has its addresses again when somebody deletes the bridge', async () => {
+  it('gets its addresses back when the bridge is deleted by hand', async () => {
     node.vswitch.vsctl('del-br', 'br-host')
     await expect.poll(() => node.vswitch.vsctl('list-br')).toBe('br-host\n')
     await seen({ phase: 'Ready', message: '' })
@@ -199,7 +199,7 @@ describe('a host that has booted', () => {
   })
 })
 
-it('comes back when the agent is stopped on the way', async () => {
+it('rolls back when the agent is stopped during the trial', async () => {
   node.startAgent()
   node.want([item('u4', [])])
   await seen({ phase: 'Ready' })
@@ -213,7 +213,7 @@ it('comes back when the agent is stopped on the way', async () => {
   await seen({ phase: 'Absent' })
 })
 
-it('comes back when agents die on the way, and on the way back', async () => {
+it('rolls back even if the agent crashes during both the trial and the rollback', async () => {
   const empty = item('u5', [])
   node.startAgent()
   node.want([empty])
