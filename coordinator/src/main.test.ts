@@ -54,7 +54,7 @@ describe('restoring a backup', () => {
     await rm(root, { recursive: true })
   })
 
-  it('on a disk too small fails, says where the store before is, and can be done again', async () => {
+  it('fails on a disk that is too small, names the old store, and can be retried', async () => {
     const before = await openLmdbStore({ directory: join(data, 'store') })
     await before.close()
 

@@ -10,14 +10,14 @@ const as = (identity: Identity) => ({ identity, method }) as CallContext
 const ADMIN: Identity = { kind: 'user', name: 'ada', role: 'admin' }
 const VIEWER: Identity = { kind: 'user', name: 'ben', role: 'viewer' }
 const NODE: Identity = { kind: 'node', node: 'n1' }
-const NOBODY: Identity = { kind: 'anonymous' }
+const ANONYMOUS: Identity = { kind: 'anonymous' }
 
-describe('who may call', () => {
+describe('authorization', () => {
   const allowed: [name: string, call: () => unknown, result: unknown][] = [
-    ['an admin changes things', () => requireWriteAccess(as(ADMIN)), 'user/ada'],
-    ['an admin reads', () => requireReadAccess(as(ADMIN)), undefined],
-    ['a viewer reads', () => requireReadAccess(as(VIEWER)), undefined],
-    ['a host speaks for itself', () => requireAgentCaller(as(NODE)), 'n1'],
+    ['an admin may write', () => requireWriteAccess(as(ADMIN)), 'user/ada'],
+    ['an admin may read', () => requireReadAccess(as(ADMIN)), undefined],
+    ['a viewer may read', () => requireReadAccess(as(VIEWER)), undefined],
+    ['a node may call as its own agent', () => requireAgentCaller(as(NODE)), 'n1'],
   ]
 
   it.each(allowed)('%s', (_name, call, result) => {
@@ -26,44 +26,39 @@ describe('who may call', () => {
 
   const refused: [name: string, call: () => unknown, code: string, message: string][] = [
     [
-      'a viewer changes nothing',
+      'a viewer may not write',
       () => requireWriteAccess(as(VIEWER)),
       'PERMISSION_DENIED',
       'viewer "ben" may not call CreateVolume: it needs the role admin or kubernetes',
     ],
     [
-      'a host changes nothing',
+      'a node may not write',
       () => requireWriteAccess(as(NODE)),
       'PERMISSION_DENIED',
       'node "n1" may not call CreateVolume: it needs the role admin or kubernetes',
     ],
+    ['a node may not read', () => requireReadAccess(as(NODE)), 'PERMISSION_DENIED', 'a user token'],
     [
-      'a host does not read',
-      () => requireReadAccess(as(NODE)),
-      'PERMISSION_DENIED',
-      'a user token',
-    ],
-    [
-      'a user is no host',
+      'a user may not call as an agent',
       () => requireAgentCaller(as(ADMIN)),
       'PERMISSION_DENIED',
       'valid node certificate',
     ],
     [
-      'nobody changes nothing',
-      () => requireWriteAccess(as(NOBODY)),
+      'an anonymous caller may not write',
+      () => requireWriteAccess(as(ANONYMOUS)),
       'UNAUTHENTICATED',
       'needs the role admin',
     ],
     [
-      'nobody reads nothing',
-      () => requireReadAccess(as(NOBODY)),
+      'an anonymous caller may not read',
+      () => requireReadAccess(as(ANONYMOUS)),
       'UNAUTHENTICATED',
       'needs a user token',
     ],
     [
-      'nobody is no host',
-      () => requireAgentCaller(as(NOBODY)),
+      'an anonymous caller may not call as an agent',
+      () => requireAgentCaller(as(ANONYMOUS)),
       'UNAUTHENTICATED',
       'valid node certificate',
     ],

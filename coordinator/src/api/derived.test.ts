@@ -26,7 +26,7 @@ function without(record: object, paths: readonly string[]): object {
   return copy
 }
 
-it('what is not said to be derived is shown as it is stored, for lists are chosen by that', async () => {
+it('returns non-derived fields exactly as stored, since lists filter on them', async () => {
   const { ask, report, state } = await startCluster()
   const disks = [{ name: 'd', newVolume: { spec: { sizeBytes: String(2 ** 30), replicas: 1 } } }]
   const compute = { vcpus: 1, memoryBytes: String(2 ** 30) }

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { withDurableNotFound } from './durable-not-found.ts'
 import type { Term } from './term.ts'
 
-it('what is not there is said to be gone when that is durable', async () => {
+it('returns NOT_FOUND only once the deletion is durable', async () => {
   const flushed = Promise.withResolvers<void>()
   const term = { pipeline: { settled: () => flushed.promise } } as unknown as Term
 

@@ -42,7 +42,7 @@ const table: ScriptHandler = async () => {
   return lines.join('\n')
 }
 
-it('every method is for those that the table names', async () => {
+it('every method allows exactly the roles that the table lists', async () => {
   const { actual, expected } = await playScript(TESTDATA, 'roles.txt', table)
   expect(actual).toBe(expected)
 })

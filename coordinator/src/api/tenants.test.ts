@@ -74,7 +74,7 @@ const grant = (enforced: bigint, used: bigint) =>
     used: { storageBytes: used * GIB },
   })
 
-it('holds whoever asks to one quota, and asks back what Kubernetes does not use', async () => {
+it('shares one quota between the API and Kubernetes, and reclaims unused grants', async () => {
   const { tenants, volumes } = await start()
   await tenants.createTenant(tenant('shop', { storageBytes: 10n * GIB }), ADMIN)
 
@@ -106,7 +106,7 @@ it('holds whoever asks to one quota, and asks back what Kubernetes does not use'
   })
 })
 
-it('tells what was used by day, in pages', async () => {
+it('reports daily usage, in pages', async () => {
   const { clock, count, tenants, volumes } = await start()
   for (const name of ['shop', 'bank']) await tenants.createTenant(tenant(name, {}), ADMIN)
 

@@ -15,7 +15,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }))
 const modeOf = (path: string) => (statSync(path).mode & 0o777).toString(8)
 
 describe('the command line', () => {
-  it('runs on a directory, on loopback, unless told otherwise', () => {
+  it('defaults to a local store directory and the loopback address', () => {
     expect(parseInvocation(['run', '--data', '/d'])).toEqual({
       command: 'run',
       options: {
@@ -50,7 +50,7 @@ describe('the command line', () => {
     expect(invocation).toMatchObject({ options: { metricsListen } })
   })
 
-  it('shares an etcd with others', () => {
+  it('accepts a shared etcd as the store', () => {
     const tls = ['--store-ca', 'ca', '--store-cert', 'cert', '--store-key', 'key']
     const user = ['--store-user', 'keelson', '--store-password-file', 'word']
     const url = 'etcd://10.0.0.1:2379,[::1]:2379/racks/a/'
@@ -76,7 +76,7 @@ describe('the command line', () => {
     ],
   ]
 
-  it.each(others)('%j', (args, invocation) => {
+  it.each(others)('parses %j', (args, invocation) => {
     expect(parseInvocation(args)).toEqual(invocation)
   })
 
@@ -107,7 +107,7 @@ describe('the command line', () => {
 })
 
 describe('a data directory', () => {
-  it('is made for its owner only, and one coordinator has it', async () => {
+  it('is accessible only to its owner, and locked by one coordinator', async () => {
     const path = join(directory, 'deep', 'data')
     const data = await openDataDirectory(path)
     expect(modeOf(path)).toBe('700')
@@ -117,7 +117,7 @@ describe('a data directory', () => {
     await again.close()
   })
 
-  it('remembers which cluster lives there', async () => {
+  it('records which cluster it belongs to', async () => {
     const first = await openDataDirectory(directory)
     expect(first.clusterId).toBeUndefined()
     await first.remember('c1')
@@ -129,7 +129,7 @@ describe('a data directory', () => {
     await second.close()
   })
 
-  it('sets a store aside and never over another', async () => {
+  it('sets a store aside without overwriting an earlier one', async () => {
     const data = await openDataDirectory(directory)
     const now = Date.UTC(2026, 0, 2, 3, 4, 5)
     expect(await data.setStoreAside(now)).toBeUndefined()
@@ -155,7 +155,7 @@ describe('the first user’s context', () => {
   })
 
   it.each(['', 'contexts: []', 'contexts:\n  - name: other\n    token: x', 'a: 1'])(
-    'is not in a file that says %j',
+    'is not found in a file that contains %j',
     async (text) => {
       const path = join(directory, 'config.yaml')
       writeFileSync(path, text)

@@ -8,7 +8,7 @@ import { expireAttachments } from './attachments.ts'
 
 const SHARED_MS = 60_000
 
-it('two hosts have a volume until the time is over, whoever leads by then', async () => {
+it('a dual attachment lasts until its deadline, even if the leader changes', async () => {
   const clock = createFakeClock()
   const admission = createAdmission({ clock, rng: seededRng(1) })
   const disk = createMemoryDisk()

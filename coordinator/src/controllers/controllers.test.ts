@@ -90,7 +90,7 @@ afterEach(() => running?.stop())
 const ALL = ['n0', 'n1', 'n2', 'n3']
 
 describe('node liveness', () => {
-  it('judges nobody in the time after a start, then who has not come back', async () => {
+  it('marks absent nodes offline only after the startup grace period', async () => {
     const { clock, phases, expelled } = await start()
     await clock.advance(GRACE_MS - 1)
     expect(phases()).toEqual(Array(4).fill('Online'))
@@ -99,7 +99,7 @@ describe('node liveness', () => {
     expect(expelled).toEqual(ALL)
   })
 
-  it('leaves hosts that time also when somebody sets the clock', async () => {
+  it('keeps the full grace period even if the clock is set', async () => {
     const { clock, phases, seen, standStill } = await start()
     standStill(-3600 * SECOND)
     await clock.advance(5 * SECOND)
@@ -110,7 +110,7 @@ describe('node liveness', () => {
     expect(phases()).toEqual(Array(4).fill('Online'))
   })
 
-  it('finds a silent host within the timeout and one look more', async () => {
+  it('detects an unreachable node within the timeout plus one check interval', async () => {
     const { clock, phases, seen, expelled, pipeline } = await start()
     for (let second = 0; second < 20; second++) {
       for (const node of ALL) seen(node)
@@ -133,7 +133,7 @@ describe('node liveness', () => {
   })
 })
 
-describe('a host that is heard while another one is judged', () => {
+describe('a node whose heartbeat arrives while another node is being marked offline', () => {
   it('stays Online', async () => {
     const { clock, phases, pipeline, seen, standStill } = await start()
     await clock.advance(GRACE_MS - SECOND)
@@ -147,7 +147,7 @@ describe('a host that is heard while another one is judged', () => {
   })
 })
 
-describe('a coordinator that stood still', () => {
+describe('a coordinator that has stalled', () => {
   /** Hosts were heard until now; then nothing runs for a while, and the next look comes late. */
   async function stalledFor(stallMs: number) {
     const parts = await start()
@@ -162,7 +162,7 @@ describe('a coordinator that stood still', () => {
     return parts
   }
 
-  it('judges nobody by heartbeats that it has not read yet', async () => {
+  it('marks no node offline while its heartbeats are still unread', async () => {
     const { clock, phases, seen } = await stalledFor(60 * SECOND)
     expect(phases()).toEqual(Array(4).fill('Online'))
 
@@ -178,9 +178,9 @@ describe('a coordinator that stood still', () => {
   })
 
   it.each([
-    ['the coordinator stood still', 60 * SECOND],
-    ['somebody set the clock back', -3600 * SECOND],
-  ])('finds a host that stays silent within the timeout after %s', async (_what, stallMs) => {
+    ['the coordinator stalled', 60 * SECOND],
+    ['the clock was set back', -3600 * SECOND],
+  ])('detects an unreachable node within the timeout after %s', async (_what, stallMs) => {
     const { clock, phases, seen } = await stalledFor(stallMs)
     for (let second = 0; second < TIMEOUT_MS / SECOND + 2; second++) {
       for (const node of ['n0', 'n2', 'n3']) seen(node)
@@ -191,8 +191,8 @@ describe('a coordinator that stood still', () => {
   })
 })
 
-describe('machine states', () => {
-  it('a machine on a silent host is Unknown, and starts again when it is back', async () => {
+describe('VM states', () => {
+  it('a VM on an unreachable node is Unknown, and starts again when the node returns', async () => {
     const { clock, seen, submit, pipeline } = await start()
     const { virtualMachines } = pipeline.state
     await submit('CreateVirtualMachine', {
@@ -221,7 +221,7 @@ describe('machine states', () => {
     expect(phase()).toBe('Starting')
   })
 
-  it('what an engine ran on a host that is off for certain starts on another', async () => {
+  it('a VM on a node that is confirmed off restarts on another node', async () => {
     const { clock, seen, submit, pipeline } = await start()
     const { virtualMachines } = pipeline.state
     const on = (name: string) => virtualMachines.get(name)?.status.node
@@ -253,7 +253,7 @@ describe('machine states', () => {
     expect(virtualMachines.get('web')?.status.phase).toBe('Starting')
   })
 
-  it('rules that no longer hold where it is are told, and move nothing', async () => {
+  it('a VM whose node no longer meets its rules is marked noncompliant, not moved', async () => {
     const { clock, seen, submit, pipeline } = await start()
     const { virtualMachines } = pipeline.state
     const rules = { ...NO_RULES, nodeSelector: `${RACK_LABEL}=r0` }
@@ -305,7 +305,7 @@ describe('volume phases', () => {
 
   const offline = { phase: 'Offline', reason: 'silent' }
 
-  it('follow a host that goes, at once', async () => {
+  it('change at once when a node goes offline', async () => {
     const { clock, submit, phase, pipeline } = await withVolume()
     await submit('SetNodePhase', { node: 'n2', ...offline })
     await clock.advance(100)
@@ -318,7 +318,7 @@ describe('volume phases', () => {
     expect(replica).toMatchObject({ phase: 'Unknown', message: 'node n2 is offline' })
   })
 
-  it('stay as they are while a host that is back has not reported', async () => {
+  it('stay unchanged until a returning node has reported', async () => {
     const { clock, submit, phase, pipeline } = await withVolume()
     await submit('SetNodePhase', { node: 'n2', ...offline })
     await clock.advance(100)
@@ -345,7 +345,7 @@ describe('volume phases', () => {
 })
 
 describe('history', () => {
-  it('is cut to its length, in as many transactions as it takes', async () => {
+  it('is trimmed to its limit, in as many transactions as needed', async () => {
     const { clock, submit, pipeline } = await start({ keepEvents: 7 })
     for (let i = 0; i < 60; i++) {
       for (const schedulable of [false, true]) {
@@ -363,8 +363,8 @@ describe('history', () => {
   })
 })
 
-describe('standbys', () => {
-  it('are assigned when a guarantee is turned on, told once if impossible, dropped after', async () => {
+describe('failover nodes', () => {
+  it('are assigned only while a guarantee is on, with one event if none is possible', async () => {
     const { clock, seen, submit, pipeline } = await start()
     const { events, virtualMachines } = pipeline.state
 
@@ -415,7 +415,7 @@ describe('standbys', () => {
 })
 
 describe('a controller that cannot write', () => {
-  it('says so, shows it in its status, and tries again', async () => {
+  it('reports the error, shows it in its status, and retries', async () => {
     const { clock, controllers, errors, breakStore } = await start()
     breakStore(new KeelsonError('UNAVAILABLE', 'disk gone'))
     await clock.advance(GRACE_MS + SECOND)
@@ -429,7 +429,7 @@ describe('a controller that cannot write', () => {
     expect(status().passes).toBeGreaterThan(passes)
   })
 
-  it('does not go on after it was stopped', async () => {
+  it('does not retry after it was stopped', async () => {
     const { clock, controllers, phases } = await start()
     await controllers.stop()
 

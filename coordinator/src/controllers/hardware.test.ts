@@ -21,7 +21,7 @@ const memory = (gib: number): HardwareSection => ({
   facts: { installedBytes: gib * 2 ** 30, dimms: [], emptySlots: [], hugePages: [] },
 })
 
-it('hosts are judged when they or their profile change, and nothing is written otherwise', async () => {
+it('checks a node against its profile when either changes, and writes only then', async () => {
   const state = createClusterState()
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: true, onFailure: () => undefined })

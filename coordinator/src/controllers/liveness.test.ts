@@ -56,7 +56,7 @@ it('waits for as long as the setting node.offline-after says', async () => {
   expect(expelled).toEqual(names)
 })
 
-it('waits for hosts while crowds of others are still being let in, and no longer', async () => {
+it('extends the grace period only while many nodes are still connecting', async () => {
   const heard = new Set<string>()
   const { clock, expelled, judge, names } = await start((node) =>
     heard.has(node) ? { ...PRESENT, lastSeenAt: clock.now() } : undefined,
@@ -72,7 +72,7 @@ it('waits for hosts while crowds of others are still being let in, and no longer
   expect(expelled).toEqual(names.slice(100))
 })
 
-it('does not take a host that is heard while it looks for one from the future', async () => {
+it('does not mistake a heartbeat that arrives during the check for a clock jump', async () => {
   let [nowMs, lookingMs] = [0, 0]
 
   const timeOf = (now: number) => {
@@ -95,7 +95,7 @@ it('does not take a host that is heard while it looks for one from the future', 
   expect(expelled).toEqual([])
 })
 
-it('gives hosts whose standby is lost the time of a start, and more while they crowd in', async () => {
+it('gives nodes that lose their standby coordinator an extensible grace period', async () => {
   let cutOffAt: number | undefined
   let nowMs = 0
   const back = new Set<string>()

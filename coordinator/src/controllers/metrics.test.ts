@@ -18,7 +18,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(directory, { recursive: true }))
 
-it('every minute of a host is kept while it is connected, however late the looks are', async () => {
+it('records every minute of a connected node, however late the controller runs', async () => {
   const state = createClusterState()
   const node = { meta: { name: 'n0', uid: 'u0' } }
   state.apply([{ kind: 'node', id: 'n0', value: node } as never], 1)

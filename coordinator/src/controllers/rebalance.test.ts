@@ -97,8 +97,8 @@ const PLAN: CommandOf<'ApplyRebalance'>['plan'] = {
   summary: '2 moves',
 }
 
-describe('the controller of rebalances', () => {
-  it('begins what the limits allow, notes what has ended, and ends with numbers', async () => {
+describe('the rebalance controller', () => {
+  it('starts moves within the limits, records finished moves, and ends with totals', async () => {
     const { advance, phases, record, report, state } = await start()
     await advance()
     expect(phases()).toEqual(['Running', 'Waiting'])
@@ -135,7 +135,7 @@ describe('the controller of rebalances', () => {
     expect(pipeline.state.revision).toBe(revision)
   })
 
-  it('a paused one lets its move end and begins no other until it is resumed', async () => {
+  it('finishes the running move when paused, and starts no other until resumed', async () => {
     const { admission, advance, phases, pipeline, record, report } = await start()
     await advance()
     await pipeline.submit(admission.plain('PauseRebalance', 'user/ada', { operation: '' }))
@@ -149,7 +149,7 @@ describe('the controller of rebalances', () => {
     expect([record().phase, ...phases()]).toEqual(['Running', 'Done', 'Running'])
   })
 
-  it('a cancelled one begins nothing more, and another may begin', async () => {
+  it('starts no more moves after a cancellation, and allows a new rebalance', async () => {
     const { admission, advance, apply, phases, pipeline, record, report } = await start()
     await advance()
     await expect(pipeline.submit(apply)).rejects.toThrow('is in progress')
@@ -164,7 +164,7 @@ describe('the controller of rebalances', () => {
     await pipeline.submit(admission.plain('ApplyRebalance', 'user/ada', apply))
   })
 
-  it('skips what would break a rule by now, and says why', async () => {
+  it('skips a move that would now violate a rule, and says why', async () => {
     const { admission, advance, pipeline, record } = await start()
     const away = { node: 'n2', setLabels: {}, removeLabels: [], schedulable: false }
     await pipeline.submit(admission.plain('UpdateNode', 'user/ada', away))

@@ -68,14 +68,14 @@ function lacking(replica: ObservedReplica, outOfSyncBytes: number): ObservedRepl
   return { ...replica, replication: { ...rest, disk: 'Inconsistent', peers: copied } }
 }
 
-describe('the controller of copies', () => {
+describe('the resync controller', () => {
   // MiB that are left, by the second of the report; then MiB a second.
   it.each([
-    ['knows no pace from one report', { 0: 900 }, 0],
-    ['takes the pace between reports', { 0: 900, 10: 800 }, 10],
-    ['forgets what was a minute ago', { 0: 900, 50: 800, 100: 750 }, 1],
-    ['goes by the last two if they are rare', { 0: 900, 100: 700 }, 2],
-    ['has no pace while more is written than copied', { 0: 500, 10: 600 }, 0],
+    ['computes no rate from a single report', { 0: 900 }, 0],
+    ['computes the rate between reports', { 0: 900, 10: 800 }, 10],
+    ['ignores reports older than a minute', { 0: 900, 50: 800, 100: 750 }, 1],
+    ['uses the last two reports if reports are rare', { 0: 900, 100: 700 }, 2],
+    ['computes no rate while the backlog grows', { 0: 500, 10: 600 }, 0],
   ] as const)('%s', async (_name, told, mibPerSecond) => {
     const reports = Object.entries(told)
     const { clock, keeper, pass, report } = await start()
@@ -102,7 +102,7 @@ describe('the controller of copies', () => {
     ])
   })
 
-  it('lets two go on at once, and the third when one is done', async () => {
+  it('runs two resyncs at once, and starts the third when one finishes', async () => {
     const { keeper, pass, pipeline, report } = await start()
     const states = () => keeper.list().map(({ state, volume }) => `${volume} ${state}`)
     await report('n1', { a: 100, b: 300, c: 200 })

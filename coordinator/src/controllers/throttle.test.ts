@@ -2,7 +2,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createThrottle } from './throttle.ts'
 
-it('acts at once, and once more for all who ask while it rests', async () => {
+it('runs at once, and coalesces all requests during the cooldown into one more run', async () => {
   const clock = createFakeClock()
   const began = clock.now()
   const acts: number[] = []

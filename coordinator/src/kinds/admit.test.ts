@@ -32,7 +32,7 @@ const refused = (call: () => unknown, message: string, code = 'INVALID_ARGUMENT'
 }
 
 describe('every command', () => {
-  it('is stamped with the time, who asked, and a fresh id', () => {
+  it('is stamped with the time, the actor, and a fresh ID', () => {
     const first = admission.plain('DeleteVolume', 'user/ada', { name: 'data' })
     const second = admission.plain('DeleteVolume', 'user/ada', { name: 'data' })
     expect(first).toMatchObject({ type: 'DeleteVolume', name: 'data' })
@@ -144,7 +144,7 @@ describe('sizes', () => {
     )
   })
 
-  it('of a restore may be left to the snapshot', () => {
+  it('may be omitted in a restore, to use the size of the snapshot', () => {
     const request = { ...named, snapshot: 's1', volume: 'copy' }
     expect(restoreSnapshotCommand(admission, 'a', { ...request, sizeBytes: 0 }).sizeBytes).toBe(0)
     refused(
@@ -155,7 +155,7 @@ describe('sizes', () => {
 })
 
 describe('a volume', () => {
-  it('has hosts in order and once, and leaves replicas to the class', () => {
+  it('has its nodes sorted and deduplicated, and leaves the replica count to its class', () => {
     const nodes = ['b', 'a', 'b']
     const { spec } = createVolumeCommand(admission, 'a', named, { ...VOLUME, nodes })
     expect([spec.nodes, spec.replicas]).toEqual([['a', 'b'], 0])
@@ -169,12 +169,12 @@ describe('a volume', () => {
     refused(() => create(9), '9 replicas requested, at most 8 are possible')
   })
 
-  it('does not say which snapshot it is made of', () => {
+  it('cannot set source_snapshot in a create request', () => {
     const spec = { ...VOLUME, sourceSnapshot: 's1' }
     refused(() => createVolumeCommand(admission, 'a', named, spec), 'source_snapshot is set by')
   })
 
-  it('has labels as Kubernetes has them', () => {
+  it('has labels that follow the Kubernetes syntax', () => {
     const labels = { 'bad key': 'x' }
     refused(
       () => createVolumeCommand(admission, 'a', { ...named, labels }, VOLUME),
@@ -183,8 +183,8 @@ describe('a volume', () => {
   })
 })
 
-describe('a class', () => {
-  it('has one replica, spread over racks, unless it says otherwise', () => {
+describe('a storage class', () => {
+  it('defaults to one replica and to spreading over racks', () => {
     const { spec } = createClassCommand(admission, 'a', named, CLASS)
     expect(spec).toMatchObject({ replicas: 1, failureDomain: RACK_LABEL })
   })
@@ -255,7 +255,7 @@ describe('pool paths', () => {
   })
 })
 
-describe('options of replication', () => {
+describe('replication options', () => {
   const options: [name: string, value: string, message: string][] = [
     ['net.ping-int', '15', ''],
     ['net.protocol', 'A', 'must be set through protocol'],
@@ -271,7 +271,7 @@ describe('options of replication', () => {
     else refused(make, message)
   })
 
-  it('are left out where they say what holds anyway', () => {
+  it('are omitted if they equal the defaults', () => {
     const replication = { protocol: 'C', quorum: 'Auto', options: {} } as const
     const command = createClassCommand(admission, 'a', named, { ...CLASS, replication })
     expect(command.spec).not.toHaveProperty('replication')
@@ -302,7 +302,7 @@ describe('overcommit', () => {
 })
 
 describe('tokens', () => {
-  it('for joining expire, and have a number of uses and a host only if asked for', () => {
+  it('for joining always expire, and have a use limit and a node only on request', () => {
     const request = { validForMs: 500, uses: 0, node: '' }
     const any = createJoinTokenCommand(admission, 'a', TOKEN, request)
     expect(any).toMatchObject({ id: 't1', secretSha256: 'hash', expiresAt: 1_500, node: '' })

@@ -60,7 +60,7 @@ const recordsOf = (state: StateView) =>
     return table.sortedIds().map((id) => ({ kind, id, value: table.get(id) as Newer }))
   })
 
-it('what a newer version has added to records stays when this one changes them', () => {
+it('an update preserves record fields that a newer version has added', () => {
   const keeps = fc.property(arbitraryWalks(30), (actions) => {
     const world = createPopulatedWorld()
     for (const action of actions) {

@@ -16,7 +16,7 @@ function report(world: World): void {
   }
 }
 
-it('events and operations say whose they are, also when what they are about is gone', () => {
+it('events and operations keep their tenant after their subject is deleted', () => {
   const world = createPopulatedWorld()
   const { state } = world
   const first = state.lastEventSequence

@@ -12,7 +12,7 @@ import { type Command, decide, planVirtualMachines } from './index.ts'
 import { type RandomCluster, randomCluster } from './random-fixture.ts'
 
 const CLUSTERS = 1_200
-const WISHES = 14
+const REQUESTS = 14
 
 /** Carries a command out; false if it is refused for a reason that users may see. */
 function attempt(cluster: RandomCluster, command: Command): boolean {
@@ -57,12 +57,12 @@ function broken(cluster: RandomCluster, name: string): string[] {
   ]
 }
 
-/** Fills a cluster; how many wishes came true. */
+/** Sends random create requests to a cluster, and returns how many were granted. */
 function fill(cluster: RandomCluster, seed: number): number {
   let granted = 0
-  for (let wish = 0; wish < WISHES; wish++) {
+  for (let index = 0; index < REQUESTS; index++) {
     const volume = cluster.chance() < 0.4
-    const name = `${volume ? 'v' : 'm'}${wish}`
+    const name = `${volume ? 'v' : 'm'}${index}`
     const command = volume ? cluster.wantVolume(name) : cluster.wantVm(name)
     if (!attempt(cluster, command)) continue
 
@@ -73,25 +73,25 @@ function fill(cluster: RandomCluster, seed: number): number {
   return granted
 }
 
-describe('no rule is ever broken', () => {
-  it('by things that come one by one', () => {
+describe('no placement rule is ever violated', () => {
+  it('by VMs and volumes that are created one at a time', () => {
     let granted = 0
     for (let seed = 1; seed <= CLUSTERS; seed++) granted += fill(begin(seed), seed)
-    expect(granted / (CLUSTERS * WISHES), 'part of wishes that come true').toBeGreaterThan(0.2)
+    expect(granted / (CLUSTERS * REQUESTS), 'share of granted requests').toBeGreaterThan(0.2)
   })
 
-  it('by machines that are planned together', () => {
+  it('by VMs that are planned together', () => {
     let granted = 0
     for (let seed = 1; seed <= CLUSTERS / 3; seed++) {
       const cluster = begin(seed)
-      const wishes = Array.from({ length: WISHES }, (_, wish) => cluster.wantVm(`m${wish}`))
-      const plans = planVirtualMachines(cluster.state, wishes)
-      for (const [index, wish] of wishes.entries()) {
+      const requests = Array.from({ length: REQUESTS }, (_, index) => cluster.wantVm(`m${index}`))
+      const plans = planVirtualMachines(cluster.state, requests)
+      for (const [index, request] of requests.entries()) {
         const plan = plans[index]!
-        if (plan.node === '' || !attempt(cluster, { ...wish, plan })) continue
+        if (plan.node === '' || !attempt(cluster, { ...request, plan })) continue
 
         granted++
-        expect(broken(cluster, wish.name), `seed ${seed}, ${wish.name}`).toEqual([])
+        expect(broken(cluster, request.name), `seed ${seed}, ${request.name}`).toEqual([])
       }
     }
 

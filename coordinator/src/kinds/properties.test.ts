@@ -452,7 +452,7 @@ const REPEATABLE: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'RefreshVolumes',
 ])
 
-describe('at every step of every walk', () => {
+describe('at every step of a random command sequence', () => {
   it.each(Object.entries(PROPERTIES))('%s', (_name, property) => {
     fc.assert(
       fc.property(arbitraryWalks(100), (actions) => void walk(actions, property)),
@@ -461,8 +461,8 @@ describe('at every step of every walk', () => {
   })
 })
 
-describe('at the end of every walk', () => {
-  it('hosts that do what they are told finish everything', () => {
+describe('at the end of a random command sequence', () => {
+  it('all pending work finishes once the nodes apply their desired state', () => {
     fc.assert(
       fc.property(arbitraryWalks(100), (actions) => {
         const world = walk(actions, () => () => undefined)
@@ -529,7 +529,7 @@ function settle(world: World): void {
   world.run('RefreshVirtualMachines', 'all', { machines })
 }
 
-describe('the fullest report', () => {
+describe('the largest possible report', () => {
   it('fits one transaction', () => {
     const world = createPopulatedWorld()
     const nodes = ['n0', 'n1', 'n2', 'n3']

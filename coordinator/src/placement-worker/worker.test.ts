@@ -55,8 +55,8 @@ const answers = async (ask: RunPlacementQuery, { state }: PlacementFixture) => [
   await ask(state, 'rebalance', rebalance),
 ]
 
-describe('a thread aside', () => {
-  it('answers as this one does, also after changes', async () => {
+describe('the placement worker', () => {
+  it('gives the same answers as the main thread, also after state changes', async () => {
     aside = createPlacementWorker()
     const scene = sceneOf(6)
     expect(await answers(aside.ask, scene)).toEqual(await answers(runQueryInline, scene))
@@ -73,7 +73,7 @@ describe('a thread aside', () => {
     expect(await answers(aside.ask, other)).toEqual(await answers(runQueryInline, other))
   })
 
-  it('thinks once about what is asked twice, until something has changed', async () => {
+  it('computes a repeated query only once, until the state changes', async () => {
     aside = createPlacementWorker()
     const scene = sceneOf(3)
     const ask = async () => (await aside.ask(scene.state, 'guarantees', guarantees)).answer
@@ -83,7 +83,7 @@ describe('a thread aside', () => {
     expect(await ask()).not.toBe(first)
   })
 
-  it('leaves this one to others meanwhile', async () => {
+  it('does not block the main thread', async () => {
     aside = createPlacementWorker()
     let turns = 0
 
@@ -98,7 +98,7 @@ describe('a thread aside', () => {
     expect(turns).toBeGreaterThan(10)
   })
 
-  it('leaves a question that nobody waits for any more', async () => {
+  it('abandons a query that no caller waits for any more', async () => {
     aside = createPlacementWorker()
     const { state } = sceneOf(3)
     const gone = new AbortController()
@@ -115,7 +115,7 @@ describe('a thread aside', () => {
     expect(read).not.toHaveBeenCalled()
   })
 
-  it('raises what the question raises, and goes on', async () => {
+  it('passes on the error of a query, and keeps running', async () => {
     aside = createPlacementWorker()
     const { state } = sceneOf(3)
     const unknown: WhatIfStep[] = [{ type: 'FailNode', node: 'nobody' }]

@@ -95,7 +95,7 @@ describe('signing in', () => {
     expect(again.answer.message).toMatch(/^the sign-in link has expired/)
   })
 
-  it('is as who has the token, and no more', async () => {
+  it('grants the identity and role of the token, and no more', async () => {
     const headers = { authorization: `Bearer ${admin}` }
     const wanted = { user: 'eve', role: 'viewer' }
     const made = await openBrowser()(`${CLUSTER}/CreateUserToken`, wanted, headers)
@@ -108,7 +108,7 @@ describe('signing in', () => {
     expect(await ask(`${CLUSTER}/CreateUserToken`, wanted)).toMatchObject({ status: 403 })
   })
 
-  it('ends when somebody signs out, for that browser alone', async () => {
+  it('is undone by signing out, for that browser only', async () => {
     const [ask, other] = [openBrowser(), openBrowser()]
     for (const one of [ask, other]) await one(`${CLUSTER}/SignIn`, { code: await codeFor(admin) })
     expect(await ask(`${CLUSTER}/SignOut`)).toMatchObject({ status: 200 })
@@ -170,7 +170,7 @@ describe('access through a token', () => {
   })
 })
 
-it('says which kinds have changed, and begins with where it stands', async () => {
+it('WatchChanges sends the current revision first, then the kinds that change', async () => {
   const headers = { authorization: `Bearer ${admin}` }
   const origin = `https://127.0.0.1:${coordinator.port}`
   const watch = await send(`${origin}${CLUSTER}/WatchChanges`, { ca, headers }, {})
@@ -192,7 +192,7 @@ it('says which kinds have changed, and begins with where it stands', async () =>
   watch.destroy()
 })
 
-it('shows the certificate for browsers to who comes by its name, and nobody else', async () => {
+it('presents the browser certificate only to clients that connect by its name', async () => {
   const issuerFor = (servername?: string) =>
     new Promise<string | undefined>((resolve, reject) => {
       const options = { host: '127.0.0.1', port: coordinator.port, rejectUnauthorized: false }
@@ -210,7 +210,7 @@ it('shows the certificate for browsers to who comes by its name, and nobody else
   expect(await issuerFor()).toMatch(/^Keelson /)
 })
 
-it('refuses a certificate for a name that hosts use', async () => {
+it('refuses a browser certificate for a name that nodes use', async () => {
   const files = ['cert', 'key'].flatMap((one) => [
     `--console-${one}`,
     join(site.path, `${one}.pem`),
@@ -220,7 +220,7 @@ it('refuses a certificate for a name that hosts use', async () => {
   await expect(started).rejects.toThrow(`the console certificate covers ${CONSOLE}`)
 })
 
-it('any of several coordinators answers a page, by asking the one that leads', async () => {
+it("any coordinator answers a browser's calls, by forwarding them to the leader", async () => {
   await using etcd = await startEtcd()
   const store = ['--store', `etcd://${etcd.endpoint}/pages`]
   const [first, second] = [await freePort(), await freePort()]

@@ -16,7 +16,7 @@ const probe = (port: number) =>
     )
   })
 
-it('the probe finds a coordinator that leads or stands by, and none where there is none', async () => {
+it('the probe succeeds for a leader or a standby, and fails without a coordinator', async () => {
   const parts = { clock: systemClock, rng: systemRng }
   const authority = await loadAuthority(await createAuthority({ name: 'test', ...parts }), parts)
   const request = {

@@ -58,7 +58,7 @@ async function ask(path: string, body: object, token?: string) {
   return { status: response.statusCode, answer: JSON.parse(await text(response)) }
 }
 
-it('every method of the contract is there, and needs a token unless it signs a user in', async () => {
+it('serves every API method, and requires a token except for signing in', async () => {
   expect(METHODS.length).toBeGreaterThan(80)
 
   for (const path of METHODS) {
@@ -80,7 +80,7 @@ it('describes every method in its OpenAPI document', async () => {
   }
 })
 
-it('an admin changes things, a viewer reads them', async () => {
+it('an admin can write, and a viewer can only read', async () => {
   const classes = '/keelson.v1.StorageClassService'
   const token = await ask(
     '/keelson.v1.ClusterService/CreateUserToken',
@@ -111,7 +111,7 @@ it('an admin changes things, a viewer reads them', async () => {
   ])
 })
 
-it('the token of a tenant sees what the tenant owns, and is told of nothing else', async () => {
+it("a tenant token sees only the tenant's own resources", async () => {
   const createTenant = () =>
     ask('/keelson.v1.TenantService/CreateTenant', { name: 'shop', spec: { quota: {} } }, admin)
 
@@ -134,7 +134,7 @@ it('the token of a tenant sees what the tenant owns, and is told of nothing else
     answer: { code: 7 },
   })
 
-  // The next tenant of that name is somebody else.
+  // A new tenant with the same name is a different tenant.
   await ask('/keelson.v1.TenantService/DeleteTenant', { name: 'shop' }, admin)
   await createTenant()
 
@@ -142,7 +142,7 @@ it('the token of a tenant sees what the tenant owns, and is told of nothing else
   expect(late).toMatchObject({ status: 401 })
 })
 
-it('a refusal has the report of the placement', async () => {
+it('a placement error includes the placement report', async () => {
   const spec = { sizeBytes: 1024 ** 3, replicas: 1 }
   const path = '/keelson.v1.VolumeService/CreateVolume'
   const { answer, status } = await ask(path, { name: 'data', spec }, admin)
@@ -155,7 +155,7 @@ it('a refusal has the report of the placement', async () => {
   ])
 })
 
-it('one that stands by says so, and tells what it last knew to who takes that', async () => {
+it('a standby answers 503, but serves stale reads to clients that accept them', async () => {
   await using etcd = await startEtcd()
   const store = ['--store', `etcd://${etcd.endpoint}/http`]
   const leader = await start('leader', ...store, '--cli-context', contextFile)

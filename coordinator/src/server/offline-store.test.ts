@@ -71,7 +71,7 @@ it('makes watches list again after a restore, and after a second one of the same
   }
 })
 
-it('moves a cluster into etcd and back, and leaves none behind that could be used', async () => {
+it('moves a cluster into etcd and back, and leaves no usable copy behind', async () => {
   const dataDirectory = join(root, 'data')
   const own = await openLmdbStore({ directory: join(dataDirectory, 'store') })
   await put(own, 'volume/a')

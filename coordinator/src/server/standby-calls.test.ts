@@ -54,12 +54,12 @@ beforeAll(async () => {
 })
 afterAll(() => cleanup.disposeAsync())
 
-it('is served once the standby knows the leader', async () => {
+it('a client of a standby is served once the standby knows the leader', async () => {
   const { volumes } = clientOf(admin)
   await expect.poll(() => volumes.listVolumes()).toMatchObject({ volumes: [] })
 })
 
-it('is authorized and audited as itself', async () => {
+it('a forwarded call is authorized and audited as the original client', async () => {
   const { audit, cluster } = clientOf(admin)
   const { token } = await cluster.createUserToken({ user: 'eve', role: api.Role.ROLE_VIEWER })
   const create = (by?: string) => clientOf(by).storageClasses.createStorageClass(classNamed('a'))
@@ -77,7 +77,7 @@ it('is authorized and audited as itself', async () => {
     .toEqual(['', 'admin', 'viewer'].map((role) => `${role}@${CLIENT_ADDRESS}`))
 })
 
-it("gets the leader's error details and reflection, but the standby's health", async () => {
+it('error details and reflection come from the leader, health from the standby', async () => {
   const request = { name: 'data', spec: { sizeBytes: 2n ** 30n, replicas: 1 } }
   await expect(clientOf(admin).volumes.createVolume(request)).rejects.toMatchObject({
     reason: 'not-placeable',
@@ -95,11 +95,11 @@ it("gets the leader's error details and reflection, but the standby's health", a
   })
 })
 
-it('is refused if it looks for the leader by itself', async () => {
+it('a standby refuses a client that looks for the leader by itself', async () => {
   await expect(clientOf(admin, false).volumes.listVolumes()).rejects.toThrow('is a standby')
 })
 
-it('keeps its watch and its idempotency keys when the standby takes over', async () => {
+it('a client keeps its watch and its idempotency keys when the standby takes over', async () => {
   const { storageClasses } = clientOf(admin)
   // More than the flow control window.
   const names = Array.from({ length: 80 }, (_, index) => `c${index}`)

@@ -98,7 +98,7 @@ afterEach(async () => {
 const classes = ({ pipeline }: Term) => pipeline.state.classes.sortedIds()
 
 describe('the first term', () => {
-  it('gives an empty store its cluster, once', async () => {
+  it('creates the cluster in an empty store, only once', async () => {
     const first = bench()
     const { cluster, authority } = (await first.start()).current().pipeline.state
     expect(authority.get('ca')?.certificatePem).toBe('certificate')
@@ -125,7 +125,7 @@ describe('the first term', () => {
     expect(cluster.get('info')?.forms?.written).toBe(RECORD_SCHEMAS.newest)
   })
 
-  it('that cannot begin is the caller’s failure, and nothing goes on behind it', async () => {
+  it('throws to the caller if it cannot begin, and is not retried in the background', async () => {
     const { faults, start, clock, opened } = bench()
     faults.open = new KeelsonError('DATA_LOSS', 'page 7 is damaged')
     await expect(start()).rejects.toBe(faults.open)
@@ -144,7 +144,7 @@ describe('a store with records of a newer version', () => {
   const NEWER = createRecordSchemas([{ adds: ['settings'] }])
   const newer = { code: 'FAILED_PRECONDITION', reason: 'newer-records' }
 
-  it('begins with them in a new cluster, and is refused to the version before', async () => {
+  it('is created by the newer version, and refused by the older version', async () => {
     const { disk, start } = bench()
     const { current } = await start(NEWER)
     expect(current().pipeline.state.cluster.get('info')?.forms?.written).toBe(2)
@@ -159,7 +159,7 @@ describe('a store with records of a newer version', () => {
     await expect(bench(disk).start(OLDER)).rejects.toMatchObject(newer)
   })
 
-  it('is not tried again and again by who has led before', async () => {
+  it('is not reopened in a loop by an older former leader', async () => {
     const { clock, createClass, faults, opened, outdated, start } = bench()
     const { current } = await start(OLDER)
     const { store, pipeline } = current()
@@ -177,7 +177,7 @@ describe('a store with records of a newer version', () => {
 })
 
 describe('when the store refuses a transaction', () => {
-  it('the next term begins with what is durable, and nothing else', async () => {
+  it('the next term begins with only the durable records', async () => {
     const { clock, faults, serving, start, createClass } = bench()
     const { current } = await start()
     const first = current()
@@ -224,7 +224,7 @@ describe('when the store refuses a transaction', () => {
     await expect(said).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
 
-  it('what was begun in the term is done in the next one', async () => {
+  it('an interrupted request is retried in the next term', async () => {
     const { clock, faults, start, createClass } = bench()
     const leading = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the leader lease was lost')
@@ -238,7 +238,7 @@ describe('when the store refuses a transaction', () => {
     expect(classes(leading.current())).toEqual(['wanted'])
   })
 
-  it('a full disk is said to be full, until there is space', async () => {
+  it('a full disk is reported until space is freed', async () => {
     const { clock, faults, start, createClass } = bench()
     const { current } = await start()
     faults.commit = new KeelsonError('RESOURCE_EXHAUSTED', '0 B free')
@@ -253,7 +253,7 @@ describe('when the store refuses a transaction', () => {
     await current().pipeline.submit(createClass('later'))
   })
 
-  it('is tried again until the store opens, less and less often', async () => {
+  it('opening the store is retried with growing backoff', async () => {
     const { clock, faults, lines, start, createClass, opened } = bench()
     const { current } = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the cable is out')
@@ -274,7 +274,7 @@ describe('when the store refuses a transaction', () => {
     expect(opened()).toBe(2)
   })
 
-  it('a store that does not even close well does not keep the next term from beginning', async () => {
+  it('an error while closing the store does not prevent the next term', async () => {
     const { clock, faults, lines, start, createClass } = bench()
     const { current } = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the cable is out')

@@ -87,7 +87,7 @@ const looks = ({ current }: Terms, passes: number) =>
     )
     .toBeGreaterThanOrEqual(passes)
 
-it('lead by turns, until all know the new form; then the old one does not stand', async () => {
+it('an old coordinator can take turns as leader until the schema is upgraded', async () => {
   const first = await start('old', OLD)
   await createClass(first, 'a')
 

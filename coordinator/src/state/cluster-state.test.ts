@@ -10,8 +10,8 @@ function operation(name: string, phase: Operation['phase']): Write & { kind: 'op
   return { kind: 'operation', id: name, value: { meta, kind: 'VolumeResize', phase, ...rest } }
 }
 
-describe('applying', () => {
-  it('stamps the revision on records that show one, and on no others', () => {
+describe('applying writes', () => {
+  it('stamps the revision only on records that have a resource version', () => {
     const state = createClusterState()
     const write = operation('op-1', 'Running')
     state.apply([write, { kind: 'generation', id: 'n1', value: { generation: 3 } }], 7)
@@ -21,7 +21,7 @@ describe('applying', () => {
     expect(write.value?.meta.resourceVersion, 'the write itself is not touched').toBe(0)
   })
 
-  it('of the same writes gives equal states, in one go or one by one', () => {
+  it('gives the same state in one batch as one by one', () => {
     const source = createPopulatedWorld()
     const writes: Write[] = []
     for (const name of ['v1', 'v2']) {
@@ -76,7 +76,7 @@ describe('the running operation', () => {
 })
 
 describe('events', () => {
-  it('go on from the newest, also when older ones are removed', () => {
+  it('are numbered after the newest, even when older events are removed', () => {
     const state = createClusterState()
     const event = (sequence: number, value = true): Write => ({
       kind: 'event',

@@ -89,13 +89,13 @@ function tamper<K extends RecordKind>(
 
 const remove = () => undefined
 
-describe('a sound state', () => {
-  it('breaks no rule', () => {
+describe('a consistent state', () => {
+  it('violates no invariant', () => {
     expect(checkInvariants(soundWorld().state)).toEqual([])
   })
 })
 
-describe('a state that is not sound', () => {
+describe('an inconsistent state', () => {
   type Replicas = RecordTypes['volume']['status']['replicas']
   const replicas = (change: (all: Replicas) => Replicas) => (volume: RecordTypes['volume']) => ({
     ...volume,
@@ -269,7 +269,7 @@ describe('a state that is not sound', () => {
     }
   }
 
-  it.each(broken)('breaks %s', (rule, break_) => {
+  it.each(broken)('violates %s', (rule, break_) => {
     const world = soundWorld()
     break_(world)
     expect(checkInvariants(world.state).map((violation) => violation.rule)).toContain(rule)

@@ -9,7 +9,7 @@ describe('keys', () => {
     }
   })
 
-  it('are of one kind each: no kind is the beginning of another', () => {
+  it("are unambiguous: no kind's prefix begins another kind's keys", () => {
     for (const kind of RECORD_KINDS) {
       for (const other of RECORD_KINDS) {
         if (kind !== other) expect(`${other}/`.startsWith(`${kind}/`)).toBe(false)
@@ -17,16 +17,16 @@ describe('keys', () => {
     }
   })
 
-  it.each(['volume', 'volume/', '', '/a'])('"%s" is none', (key) => {
+  it.each(['volume', 'volume/', '', '/a'])('do not include the malformed "%s"', (key) => {
     expect(() => parseRecordKey(key)).toThrow(expect.objectContaining({ code: 'DATA_LOSS' }))
   })
 
-  it('of a kind not known tell that a newer version has been here', () => {
+  it('of an unknown kind are attributed to a newer version', () => {
     const newer = { code: 'FAILED_PRECONDITION', reason: 'newer-records' }
     expect(() => parseRecordKey('zebra/a')).toThrow(expect.objectContaining(newer))
   })
 
-  it('of events sort as their numbers do', () => {
+  it('of events sort by sequence number', () => {
     const numbers = [0, 9, 10, 99, 100, 123_456_789, Number.MAX_SAFE_INTEGER]
     const ids = numbers.map(eventId)
     expect(ids.toSorted()).toEqual(ids)

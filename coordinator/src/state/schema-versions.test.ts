@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import type { RecordKind } from './records.ts'
 import { createRecordSchemas, RECORD_KINDS, RECORD_SCHEMAS } from './schema-versions.ts'
 
-describe('texts', () => {
-  it('say which form they have', () => {
+describe('encoded records', () => {
+  it('include their schema version', () => {
     const text = RECORD_SCHEMAS.encode({ kind: 'generation', value: { generation: 7 } }, 1)
     expect(text).toBe('{"v":1,"r":{"generation":7}}')
     expect(RECORD_SCHEMAS.decode('generation', 'n1', text)).toEqual({ generation: 7 })
@@ -23,7 +23,7 @@ describe('texts', () => {
     ],
   ]
 
-  it.each(unreadable)('with %s are refused by name', (_name, text, code, message) => {
+  it.each(unreadable)('with %s are refused, naming the record', (_name, text, code, message) => {
     const read = () => RECORD_SCHEMAS.decode('generation', 'n1', text)
     expect(read).toThrow(expect.objectContaining({ code }))
     expect(read).toThrow(message)
@@ -43,7 +43,7 @@ it('a token of a role that older versions do not know waits for all coordinators
   expect(token('viewer', 2)).toBe('{"v":2,"r":{"role":"viewer"}}')
 })
 
-it('a token of one tenant waits for all coordinators: older ones take it for an unlimited one', () => {
+it('a tenant token needs all coordinators upgraded: older ones would ignore its scope', () => {
   const token = (form: number, limit: object) =>
     RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role: 'admin', ...limit } }, form)
 
@@ -54,7 +54,7 @@ it('a token of one tenant waits for all coordinators: older ones take it for an 
   expect(token(3, {})).toBe('{"v":3,"r":{"role":"admin"}}')
 })
 
-it('a machine is taken to another host once all coordinators know such operations', () => {
+it('a VM migration needs all coordinators to know that kind of operation', () => {
   const operation = (kind: string, form: number) =>
     RECORD_SCHEMAS.encode({ kind: 'operation', value: { kind } }, form)
 
@@ -65,7 +65,7 @@ it('a machine is taken to another host once all coordinators know such operation
   expect(operation('VolumeMove', 3)).toBe('{"v":3,"r":{"kind":"VolumeMove"}}')
 })
 
-it('a bridge with bonds waits for all coordinators: older ones would have them taken away', () => {
+it('a bridge with bonds needs all coordinators upgraded: older ones would remove the bonds', () => {
   const bridge = (form: number, more: object) =>
     RECORD_SCHEMAS.encode({ kind: 'ovsBridge', value: { spec: { node: 'n1', ...more } } }, form)
 
@@ -74,7 +74,7 @@ it('a bridge with bonds waits for all coordinators: older ones would have them t
   expect(bridge(7, {})).toBe('{"v":7,"r":{"spec":{"node":"n1"}}}')
 })
 
-describe('forms that follow each other', () => {
+describe('successive schema versions', () => {
   // First a number, then its text, then an object with it.
   const forms = createRecordSchemas([
     {
@@ -100,7 +100,7 @@ describe('forms that follow each other', () => {
     expect(forms.decode('generation', 'n1', text)).toEqual(value)
   })
 
-  it('differ in the kinds that were changed between them', () => {
+  it('list the kinds that changed between them', () => {
     expect(forms.newest).toBe(3)
     expect(forms.changedKinds(1, 2)).toEqual(['generation'])
     expect(forms.changedKinds(1, 3)).toEqual(['generation', 'machine'])
@@ -121,7 +121,7 @@ describe('kinds that older versions do not know', () => {
 
   const value = { in: {} }
 
-  it('are not written before all coordinators do', () => {
+  it('are not written until all coordinators know them', () => {
     expect(() => forms.encode({ kind: 'settings', value }, 1)).toThrow(
       'no settings can be stored until all coordinators are upgraded',
     )
@@ -129,7 +129,7 @@ describe('kinds that older versions do not know', () => {
     expect(forms.encode({ kind: 'settings', value }, 3)).toBe('{"v":3,"r":{"in":{}}}')
   })
 
-  it('leave the others as they are', () => {
+  it('do not change the encoding of other kinds', () => {
     expect(forms.encode({ kind: 'machine', value: {} }, 1)).toBe('{"v":1,"r":{}}')
     expect(forms.changedKinds(1, 2)).toEqual([])
   })
@@ -161,7 +161,7 @@ describe('kinds that older versions do not know', () => {
 
   const added = RECORD_KINDS.filter((kind) => !FIRST.includes(kind))
 
-  it('each have the form that adds them', () => {
+  it('each have a schema version that adds them', () => {
     const writable = (kind: RecordKind) => {
       try {
         return RECORD_SCHEMAS.encode({ kind, value: {} }, 1) !== ''
@@ -174,7 +174,7 @@ describe('kinds that older versions do not know', () => {
     expect(FIRST.filter((kind) => !RECORD_KINDS.includes(kind))).toEqual([])
   })
 
-  it('are met after cluster/info, which says that they are there', () => {
+  it('sort after cluster/info, so that the schema version is read first', () => {
     expect(added.filter((kind) => kind < 'cluster')).toEqual([])
   })
 })

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { createSelection, createTally } from './selections.ts'
 import { createTable } from './table.ts'
 
-it('says what a look at all records would, whatever was written since the first question', () => {
+it('matches a full scan of the records after any writes since the first query', () => {
   const rng = seededRng(1)
   const table = createTable<number>()
   let looks = 0

@@ -16,7 +16,7 @@ function createNodes() {
   }
 }
 
-it('keeps equal facts once, as long as a host has them', () => {
+it('keeps one copy of equal facts for as long as a node has them', () => {
   const report = createNodes()
   const first = report('n1', '0-7')
   expect(report('n2', '0-7')).toBe(first)
@@ -26,13 +26,13 @@ it('keeps equal facts once, as long as a host has them', () => {
   expect(report('n4', '0-7')).not.toBe(first)
 })
 
-it('gives no host the facts of another that tells the same hash', () => {
+it('does not share different facts between nodes that report the same hash', () => {
   const report = createNodes()
   report('n1', '0-1')
   expect(report('n2', '0-7')).toEqual({ nodes: [{ cpus: '0-7' }] })
 })
 
-it('reads the facts that stored sections have in common once', () => {
+it('parses facts that several stored sections share only once', () => {
   const read = (node: string, cpus: string) => {
     const value = { name: 'numa', meta: { sha256: node }, facts: { nodes: [{ cpus }] } }
     const text = RECORD_SCHEMAS.encode({ kind: 'inventory', value }, RECORD_SCHEMAS.newest)
@@ -53,7 +53,7 @@ it.each([
   ['the word deeper down, and last', { facts: { c: 3 }, meta: { a: 1, facts: { b: 2 } } }],
   ['the word in a text', { name: ',"facts":1}}', facts: null }],
   ['no facts', { meta: {} }],
-])('reads a section with %s as JSON has it, again and again', (_, r) => {
+])('parses a section with %s like JSON.parse, also the second time', (_, r) => {
   const parse = createSectionParser()
   const text = JSON.stringify({ v: 1, r })
   expect([parse('n1/cpu', text), parse('n2/cpu', text)]).toEqual([
@@ -62,7 +62,7 @@ it.each([
   ])
 })
 
-it('takes damaged facts for data loss', () => {
+it('reports damaged facts as data loss', () => {
   const damaged = () =>
     RECORD_SCHEMAS.decode('inventory', 'n1/cpu', '{"v":1,"r":{"a":1,"facts":{}}')
 

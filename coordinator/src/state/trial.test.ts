@@ -85,8 +85,8 @@ function vm(key: number): Write {
   return { kind: 'virtualMachine', id: `m${key}`, value: value as unknown as VirtualMachine }
 }
 
-describe('a trial', () => {
-  it('is what its origin would become on any walk, and leaves that alone', () => {
+describe('a trial state', () => {
+  it('applies any writes as its base state would, and leaves the base unchanged', () => {
     fc.assert(
       fc.property(arbitraryWalks(60), fc.nat(), (actions, cut) => {
         const world = createPopulatedWorld()
@@ -112,7 +112,7 @@ describe('a trial', () => {
     )
   })
 
-  it('does the same with ports and with what tenants use', () => {
+  it('also isolates ports and tenant usage from its base state', () => {
     const gone: Write = { kind: 'virtualMachine', id: 'm1', value: undefined }
     const all = [vm(1), vm(2), gone].map((write, at): Transaction => [[write], at + 1])
     expectTrialOf(all.slice(0, 2), 1)
@@ -120,7 +120,7 @@ describe('a trial', () => {
     expectTrialOf(all, 2)
   })
 
-  it('ends when its origin changes', () => {
+  it('becomes invalid when its base state changes', () => {
     const origin = createClusterState()
     const trial = createTrialState(origin)
     origin.apply([vm(1)], 1)

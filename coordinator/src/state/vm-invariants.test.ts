@@ -42,8 +42,8 @@ const spec = (fields: Partial<Vm['spec']>) => (vm: Vm) => ({
   spec: { ...vm.spec, ...fields },
 })
 
-describe('machines', () => {
-  it('of a sound state break no rule', () => {
+describe('VM invariants', () => {
+  it('hold in a consistent state', () => {
     expect(checkInvariants(soundWorld().state)).toEqual([])
   })
 
@@ -95,7 +95,7 @@ describe('machines', () => {
     ],
   ]
 
-  it.each(broken)('that are not: %s', (rule, break_) => {
+  it.each(broken)('detect a violation of %s', (rule, break_) => {
     const world = soundWorld()
     break_(world)
     expect(checkInvariants(world.state).map((violation) => violation.rule)).toContain(rule)

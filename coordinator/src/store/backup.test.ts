@@ -59,7 +59,7 @@ describe('backups', () => {
     expect(await withoutRevisions(other)).toEqual(await withoutRevisions(store))
   })
 
-  it('show one revision while commits go on', async () => {
+  it('capture a single revision while commits continue', async () => {
     await fill()
     const expected = await withoutRevisions(store)
     const writing = writeBackup(store, path, systemClock)
@@ -105,7 +105,7 @@ describe('backups', () => {
     expect(await outcomeOf(restoreBackup(`${path}.none`, other))).toBe('NOT_FOUND')
   })
 
-  it('that are damaged are refused with the line and change nothing', async () => {
+  it('that are damaged are refused with the line number, and change nothing', async () => {
     await store.commit(writes(...['a', 'b', 'c'].map((key) => put(key, `value ${key}`))))
     await writeBackup(store, path, systemClock)
 
@@ -144,7 +144,7 @@ describe('backups', () => {
     }
   })
 
-  it('are told from any other file at once, however large it is', async () => {
+  it('are distinguished from other files at once, however large the file is', async () => {
     await writeFile(path, '')
     await truncate(path, 64 * 1024 ** 3)
     await expect(verifyBackup(path)).rejects.toThrow('line 1 is not the beginning')

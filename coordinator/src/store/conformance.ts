@@ -112,7 +112,7 @@ function describeTransactions({ store, reopen }: Use): void {
     }
   })
 
-  it('judges a guard after the transactions called before it', async () => {
+  it('evaluates a guard after all earlier transactions', async () => {
     const outcomes = await Promise.all([
       outcomeOf(store().commit(guarded([absent('name')], put('name', 'first')))),
       outcomeOf(store().commit(guarded([absent('name')], put('name', 'second')))),
@@ -157,7 +157,7 @@ function describeTransactions({ store, reopen }: Use): void {
     expect(await reopened.commit(writes(put('next', '1')))).toBeGreaterThan(before.revision)
   })
 
-  it('finishes what was committed before it is closed, and refuses everything after', async () => {
+  it('finishes pending commits when it is closed, and refuses later calls', async () => {
     const pending = store().commit(writes(put('a', '1')))
     const closing = store().close()
     expect(await outcomeOf(store().commit(writes(put('b', '1'))))).toBe('UNAVAILABLE')
@@ -180,7 +180,7 @@ function describeTransactions({ store, reopen }: Use): void {
     expect((await (await reopen()).get('a'))?.value).toBe('1')
   })
 
-  it('counts its records and tells its newest revision', async () => {
+  it('reports its record count and newest revision', async () => {
     await store().commit(writes(put('a', '1'), put('b', '1')))
     const revision = await store().commit(writes(put('a', '2'), remove('b'), put('c', '1')))
     const status = await store().status()
@@ -191,7 +191,7 @@ function describeTransactions({ store, reopen }: Use): void {
 }
 
 function describeSnapshots({ store }: Use): void {
-  it('gives the records under a prefix in the order of their keys', async () => {
+  it('returns the records under a prefix in key order', async () => {
     const keys = ['b/2', 'a', 'b/10', 'b/', 'b', 'b0', 'c/~', 'B/1', 'b/2/x']
     await store().commit(writes(...keys.map((key) => put(key, `value of ${key}`))))
 
@@ -205,7 +205,7 @@ function describeSnapshots({ store }: Use): void {
     expect(await under('d')).toEqual([])
   })
 
-  it('tells the revision of an empty range', async () => {
+  it('reports the revision of an empty range', async () => {
     const revision = await store().commit(writes(put('a', '1')))
     expect(await readAll(store(), 'none/')).toEqual({ revision, records: [] })
   })
@@ -239,7 +239,7 @@ function describeSnapshots({ store }: Use): void {
     expect((await store().get('k/0'))?.value).toBe('new')
   })
 
-  it('can be left early', async () => {
+  it('can be abandoned before the last record', async () => {
     await store().commit(writes(put('a', '1')))
 
     for await (const page of store().range('')) {

@@ -38,7 +38,7 @@ function start() {
 const turn = () => new Promise((resolve) => setImmediate(resolve))
 
 describe('group commit', () => {
-  it('gathers what is called while a group is under way', async () => {
+  it('batches the commits that arrive while a group is in flight', async () => {
     const { queue, groups } = start()
     const first = [queue.commit(put('a')), queue.commit(put('b'))]
     await turn()
@@ -76,7 +76,7 @@ describe('group commit', () => {
     expect(groups.map(({ keys }) => keys.length)).toEqual(expected)
   })
 
-  it('refuses everything behind a failed group until it is reopened', async () => {
+  it('refuses all commits after a failed group until it is reopened', async () => {
     const { queue, groups } = start()
     const failure = new KeelsonError('RESOURCE_EXHAUSTED', 'disk full')
     const first = queue.commit(put('a'))
@@ -107,7 +107,7 @@ describe('group commit', () => {
     expect(queue.revision).toBe(0)
   })
 
-  it('closes after what was called before', async () => {
+  it('finishes earlier commits before it closes', async () => {
     const { queue, groups } = start()
     const commit = queue.commit(put('a'))
     const closing = queue.close()
@@ -119,7 +119,7 @@ describe('group commit', () => {
     await queue.close()
   })
 
-  it('takes a commit called in the very turn in which it runs dry', async () => {
+  it('accepts a commit that arrives in the same tick in which the queue empties', async () => {
     const { queue, groups } = start()
     const done: number[] = []
 
@@ -137,7 +137,7 @@ describe('group commit', () => {
     expect(done).toEqual([1, 2, 3, 4, 5])
   })
 
-  it('turns what is not a KeelsonError into UNAVAILABLE with the cause', async () => {
+  it('wraps errors other than KeelsonError in UNAVAILABLE, with the cause', async () => {
     const { queue, groups } = start()
     const commit = queue.commit(put('a'))
     await turn()

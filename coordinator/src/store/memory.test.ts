@@ -92,7 +92,7 @@ describe('a fault in the memory engine', () => {
     expect(await reopened.commit(put('b', 'good'))).toBe(2)
   })
 
-  it('between commit and reply leaves a commit that nobody was told of', async () => {
+  it('between commit and reply leaves a durable but unacknowledged commit', async () => {
     const disk = createMemoryDisk()
     const store = openMemoryStore(disk, { faults: { afterCommit: () => void disk.crash() } })
     await expect(store.commit(put('a', '1'))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -101,7 +101,7 @@ describe('a fault in the memory engine', () => {
 })
 
 describe('a delayed memory store', () => {
-  it('acknowledges when the clock says so and gathers a group meanwhile', async () => {
+  it('acknowledges after the delay, and batches commits meanwhile', async () => {
     const timers: { at: number; run: () => void }[] = []
     let now = 0
     const clock = {

@@ -38,7 +38,7 @@ async function start(answers: Readonly<Record<string, object>>) {
   return { ...cluster, asked, events }
 }
 
-it('chooses, orders and pages apps like everything else', async () => {
+it('filters, sorts and pages apps like other resources', async () => {
   const apps = [appNamed('a', 'shop', 1), appNamed('b', 'shop-web', 4), appNamed('c', 'bank', 3)]
   const { ask, asked } = await start({ ListApps: { apps, nextPageToken: '' } })
 
@@ -53,7 +53,7 @@ it('chooses, orders and pages apps like everything else', async () => {
   expect(asked, 'one question for all of them').toHaveLength(1)
 })
 
-it('tells who has looked at a secret before it is shown, and nobody else of its contents', async () => {
+it('shows a secret only to admins, and records the access without the contents', async () => {
   const entries = [{ key: 'ann', value: 'correct horse' }]
   const { ask, events, state } = await start({ GetApp: {}, GetAppSecret: { entries } })
   const question = { ...DB, secret: 'postgres-db-credentials' }
@@ -79,7 +79,7 @@ it('tells who has looked at a secret before it is shown, and nobody else of its 
   expect(events().at(-1)?.message).toBe('The spec of Postgres db was shown')
 })
 
-it('holds the token of a tenant to its namespaces, and tells the layer', async () => {
+it('confines a tenant token to its namespaces, and passes the tenant to Kubernetes', async () => {
   const { ask, asked, events } = await start({ ApplyApp: { warnings: [] }, GetApp: {} })
   await ask('ApplyApp', { ...DB, namespace: '' }, SHOP)
   await ask('ApplyApp', { ...DB, namespace: 'tenant-shop-web', dryRun: true }, SHOP)

@@ -57,7 +57,7 @@ describe('a page of events', () => {
     expect(page('AABAA', request)).toEqual([events, first])
   })
 
-  it('joins nothing that differs in its type', () => {
+  it('does not merge events of different types', () => {
     const { events } = eventsOf('AA')
     events.set(eventId(2), { ...events.get(eventId(2))!, type: 'Warning' })
     const all = { grouped: true, limit: 9, matches: () => true, newestFirst: true }
@@ -73,7 +73,7 @@ it.each([
   [{ subject: 'volume/1', subjects: ['volume/4'] }, '1 4'],
   [{ subjects: ['vol'] }, ''],
   [{ warningsOnly: true }, '3'],
-])('%j asks for %s', (filter, expected) => {
+])('the filter %j matches the events %s', (filter, expected) => {
   const events = [...eventsOf('AAbAA').events.values()]
   const found = events.filter(eventMatcher({ ...ALL, ...filter }))
   expect(found.map(({ sequence }) => sequence).join(' ')).toBe(expected)

@@ -7,7 +7,7 @@ interface Page {
   readonly lastSequence: string
 }
 
-it('a page tells where the next ones begin, on both sides and in both directions', async () => {
+it('a page of events points to the previous and next pages, in both sort orders', async () => {
   const { ask, state } = await startCluster()
   const list = async (request: object) => (await ask('ListEvents', request)) as Page
   const sequences = ({ events }: Page) => events.map(({ sequence }) => Number(sequence))

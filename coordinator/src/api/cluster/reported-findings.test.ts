@@ -4,7 +4,7 @@ import { createReportedFindings } from './reported-findings.ts'
 
 const violation = (subject: string) => ({ rule: 'agrees', subject, message: 'is missing' })
 
-it('knows what each system said last, until it has been silent for long', async () => {
+it('keeps the latest findings of each reporter, until it stops reporting', async () => {
   const clock = createFakeClock()
   const reported = createReportedFindings(clock)
   const subjects = () => reported.all().map(({ subject }) => subject)

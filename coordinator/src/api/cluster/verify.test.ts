@@ -35,7 +35,7 @@ async function start() {
 }
 
 describe('comparing store and memory', () => {
-  it('finds nothing where nothing is wrong, and says how much it looked at', async () => {
+  it('finds no difference in a healthy store, and reports how much it checked', async () => {
     const { disk, store, pipeline } = await start()
     const { violations, recordsChecked, revision } = await verifyStore(store, pipeline)
     expect(violations).toEqual([])
@@ -43,7 +43,7 @@ describe('comparing store and memory', () => {
     expect(revision).toBe(disk.revision)
   })
 
-  it('finds what is damaged, missing, and too much', async () => {
+  it('finds damaged, missing and extra records', async () => {
     const { disk, store, state, pipeline } = await start()
     const node = disk.records.get('node/n0')!
     const text = node.value.replace('"schedulable":true', '"schedulable":false')
@@ -60,7 +60,7 @@ describe('comparing store and memory', () => {
     expect(new Set(violations.map(({ rule }) => rule))).toEqual(new Set(['store-equals-memory']))
   })
 
-  it('is not alarmed by writes that are under way, whenever they began', async () => {
+  it('reports no difference for writes in flight, whenever they began', async () => {
     const { clock, store, pipeline, cordon } = await start()
     const first = cordon('n0')
     const verifying = verifyStore(store, pipeline)

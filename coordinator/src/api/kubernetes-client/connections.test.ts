@@ -25,7 +25,7 @@ function start() {
   return { call, clock, layers }
 }
 
-it('asks the layer that came last, and the one before when that has gone', async () => {
+it('uses the newest Kubernetes layer, and the previous one after that disconnects', async () => {
   const { call, layers } = start()
   await expect(layers.ask(QUESTION)).rejects.toMatchObject({
     code: 'FAILED_PRECONDITION',
@@ -48,7 +48,7 @@ it('asks the layer that came last, and the one before when that has gone', async
   expect(older.asked).toHaveLength(1)
 })
 
-it('passes refusals on with what helps', async () => {
+it('passes errors on with their details', async () => {
   const { call, layers } = start()
   const layer = call()
 
@@ -64,7 +64,7 @@ it('passes refusals on with what helps', async () => {
   expect(await refused(99)).toMatchObject({ code: 'UNKNOWN' })
 })
 
-it('says that nobody knows what was done when no answer comes', async () => {
+it('reports an unknown outcome when no answer arrives', async () => {
   const { call, clock, layers } = start()
   const layer = call()
   const unknown = { code: 'UNAVAILABLE', reason: 'outcome-unknown' }
@@ -84,7 +84,7 @@ it('says that nobody knows what was done when no answer comes', async () => {
   expect([one.closed, other.closed]).toEqual([[over], [over]])
 })
 
-it('refuses more questions than people have, and those that nobody reads', async () => {
+it('refuses requests beyond 256 per top-level tenant, or if the layer stops reading', async () => {
   const { call, layers } = start()
   call()
   for (let count = 0; count < 256; count++) layers.ask(QUESTION).catch(() => undefined)

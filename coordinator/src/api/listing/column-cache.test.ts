@@ -5,7 +5,7 @@ import { getCachedRows } from './column-cache.ts'
 
 const field = { path: 'text', isStored: true, read: (record: { text: string }) => record.text }
 
-it('columns are what the table has, whatever came, went and changed between two looks', () => {
+it('columns match the table after any inserts, updates and deletes between two reads', () => {
   const id = fc.string({ minLength: 1, maxLength: 2, unit: fc.constantFrom('a', 'b', 'c') })
   const write = fc.record({ id, text: fc.option(fc.string({ maxLength: 2 }), { nil: undefined }) })
   fc.assert(
@@ -24,7 +24,7 @@ it('columns are what the table has, whatever came, went and changed between two 
   )
 })
 
-it('what was made of a table is kept until the table changes', () => {
+it('caches a value computed from a table until the table changes', () => {
   const table = createTable<{ text: string }>()
   const count = () => getCachedRows(table).keep('count', () => ({ count: table.size }))
   const first = count()
@@ -33,7 +33,7 @@ it('what was made of a table is kept until the table changes', () => {
   expect(count()).toEqual({ count: 1 })
 })
 
-it('only what has changed is read again, and what is derived each time', () => {
+it('rereads only changed records, but recomputes derived columns each time', () => {
   const table = createTable<{ text: string }>()
   for (const id of ['a', 'b', 'c']) table.set(id, { text: id })
   const reads: string[] = []

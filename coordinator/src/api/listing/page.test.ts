@@ -44,13 +44,18 @@ describe('a page', () => {
 
   const pages: [name: string, request: Partial<ListRequest>, names: string[], more: boolean][] = [
     ['everything in order', {}, ['a', 'b', 'c', 'd', 'data-1'], false],
-    ['the first of them', { pageSize: 2 }, ['a', 'b'], true],
-    ['exactly all', { pageSize: 5 }, ['a', 'b', 'c', 'd', 'data-1'], false],
-    ['by label', { labelSelector: 'rack=r1' }, ['a', 'b', 'c'], false],
-    ['by part of the name', { nameFilter: 'da' }, ['data-1'], false],
-    ['by both', { nameFilter: 'a', labelSelector: '!rack' }, ['data-1'], false],
+    ['the first items', { pageSize: 2 }, ['a', 'b'], true],
+    ['all items if they fit exactly', { pageSize: 5 }, ['a', 'b', 'c', 'd', 'data-1'], false],
+    ['the items that match a label', { labelSelector: 'rack=r1' }, ['a', 'b', 'c'], false],
+    ['the items that match part of a name', { nameFilter: 'da' }, ['data-1'], false],
     [
-      'with an end after what matches',
+      'the items that match both filters',
+      { nameFilter: 'a', labelSelector: '!rack' },
+      ['data-1'],
+      false,
+    ],
+    [
+      'a next token if more items match',
       { labelSelector: 'rack', pageSize: 3 },
       ['a', 'b', 'c'],
       true,
@@ -77,7 +82,7 @@ describe('a page', () => {
     ])
   })
 
-  it.each(['!', 'YQ==', 'a b'])('refuses the token "%s", which is not one of ours', (pageToken) => {
+  it.each(['!', 'YQ==', 'a b'])('refuses the invalid page token "%s"', (pageToken) => {
     expect(() => paginateTable(table, request({ pageToken }))).toThrow(
       'is invalid; list again from the first page',
     )
@@ -95,11 +100,11 @@ describe('a page', () => {
   })
 })
 
-describe('a part of a list', () => {
+describe('a page at an offset', () => {
   const table = tableOf(...['e', 'd', 'c', 'b', 'a'].map((name) => item(name)))
   const fits = ({ meta }: Item) => meta.name !== 'c'
 
-  it('can begin anywhere, and tells how many there are', () => {
+  it('can begin anywhere, and reports the total count', () => {
     const page = paginateTable(table, request({ skip: 1, pageSize: 2, countTotal: true }), { fits })
     expect(names(page.items)).toEqual(['b', 'd'])
     expect(page.totalSize).toBe(4)
@@ -111,7 +116,7 @@ describe('a part of a list', () => {
     expect(paginateTable(table, request(), { fits })).not.toHaveProperty('totalSize')
   })
 
-  it('begins behind a token or after some items, not both', () => {
+  it('takes a page token or an offset, but not both', () => {
     const { nextPageToken: pageToken } = paginateTable(table, request({ pageSize: 1 }))
     expect(() => paginateTable(table, request({ skip: 1, pageToken }))).toThrow(
       'skip: cannot be combined with page_token',
@@ -162,7 +167,7 @@ describe('paging through a table that changes', () => {
 
   const keyAt = (one: string) => read(item(one)) ?? 0
 
-  it('neither skips nor repeats what is there all the time', () => {
+  it('neither skips nor repeats records that exist throughout', () => {
     fc.assert(
       fc.property(scenario, ({ initial, changes, isByKey, order, size }) => {
         const table = tableOf(...initial.map((one) => item(one)))

@@ -15,7 +15,7 @@ const part = fc.record({
   isDescending: fc.boolean(),
 })
 
-it('a part is what ordering everything would show there', () => {
+it('a partial sort returns the same slice as a full sort', () => {
   fc.assert(
     fc.property(keys as fc.Arbitrary<SortKey[]>, part, (all, { isDescending, limit, skip }) => {
       const whole = all
@@ -33,7 +33,7 @@ it('a part is what ordering everything would show there', () => {
   )
 })
 
-it('what has no value comes last in both directions', () => {
+it('sorts items without a value last in both directions', () => {
   const all: SortKey[] = [undefined, 2, 1]
   const order = (isDescending: boolean) => partialSort(all, { isDescending, skip: 0, limit: 9 })
   expect([order(false), order(true)]).toEqual([

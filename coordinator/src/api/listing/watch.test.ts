@@ -12,7 +12,7 @@ interface Item {
   readonly meta: ObjectMeta
 }
 
-describe('watching', () => {
+describe('a watch', () => {
   /** A pipeline on a memory store whose flush takes 10 ms of a clock that stands still. */
   function start() {
     const clock = createFakeClock()
@@ -68,7 +68,7 @@ describe('watching', () => {
     return { steps, done, stop: () => abort.abort() }
   }
 
-  it('shows what is there, then a bookmark, then every change', async () => {
+  it('sends the existing records, then a bookmark, then every change', async () => {
     const bench = start()
     const { pipeline, create, remove, flush } = bench
     void pipeline.submit(create('a'))
@@ -91,7 +91,7 @@ describe('watching', () => {
     ])
   })
 
-  it('shows nothing of what is not durable', async () => {
+  it('sends no change before it is durable', async () => {
     const bench = start()
     void bench.pipeline.submit(bench.create('a'))
 
@@ -116,7 +116,7 @@ describe('watching', () => {
     expect(watcher.steps).toEqual(['Bookmark - @2', 'Added c @3'])
   })
 
-  it('leaves out what is not selected', async () => {
+  it('omits records that do not match its filter', async () => {
     const bench = start()
     const watcher = read(bench, 0, ({ meta }) => meta.labels.tier === 'gold')
     await bench.settle()
@@ -129,7 +129,7 @@ describe('watching', () => {
     expect(watcher.steps).toEqual(['Bookmark - @0', 'Added a @1'])
   })
 
-  it('from the future is refused', async () => {
+  it('from a future revision is refused', async () => {
     const bench = start()
     await expect(read(bench, 7).done).rejects.toMatchObject({
       code: 'OUT_OF_RANGE',

@@ -63,13 +63,13 @@ it.each([
   ['a=b\\c', 'a=b\\c'],
   ['\\', '\\\\'],
   ['<b>"$(x)`\n{y}\'; --', '<b>"$(x)`\n{y}\'; --'],
-])('%j is a text like any other, written %j', (text, written) => {
+])('matches %j as an ordinary string when it is written as %j', (text, written) => {
   const volume = { ...VOLUME, spec: { ...VOLUME.spec, pool: text } }
   const condition = `spec.pool=${written}`
   expect([isTrue(condition, volume), isTrue(condition, VOLUME)]).toEqual([true, false])
 })
 
-it('a flag is true or false', () => {
+it('compares a boolean field with true or false', () => {
   const isOpen = (schedulable: boolean) =>
     isTrue('spec.schedulable=True', { spec: { schedulable } }, 'Node', nodeCodec as never)
 

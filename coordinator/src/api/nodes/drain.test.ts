@@ -10,7 +10,7 @@ interface Drain {
 
 const GIB = 2 ** 30
 
-/** A host with a replica of volume "a", and the plan of its drain as somebody saw it. */
+/** A node with a replica of volume "a", and its drain plan as it was shown to the user. */
 async function show(
   prepare: (cluster: Cluster, node: string) => Promise<unknown> = async () => {},
 ) {
@@ -35,8 +35,8 @@ async function create({ ask, report }: Cluster, name: string, nodes?: readonly s
   await report()
 }
 
-describe('a drain that was approved', () => {
-  it('is carried out as it was shown, once', async () => {
+describe('an approved drain plan', () => {
+  it('runs exactly as it was shown, and only once', async () => {
     const { cluster, drain, planId, shown } = await show()
     expect(shown).toMatchObject({ planId: expect.stringMatching(/^drain-/) })
 
@@ -50,7 +50,7 @@ describe('a drain that was approved', () => {
       shown.steps!.map(({ subject, toNode }) => ({ subject, toNode })),
     )
 
-    // Somebody who heard no answer asks again.
+    // A client that got no response retries.
     expect((await drain({ planId })).operation).toBe(begun.operation)
     expect(cluster.state.rebalances.size).toBe(1)
   })
@@ -61,12 +61,12 @@ describe('a drain that was approved', () => {
     why: string,
   ][] = [
     [
-      'something has come',
+      'a volume was added',
       ({ cluster, host }) => create(cluster, 'late', [host]),
       'the plan does not include volume/late',
     ],
     [
-      'something is gone',
+      'a volume was deleted',
       async ({ cluster }) => {
         await cluster.ask('DeleteVolume', { name: 'a' })
         await cluster.report()
@@ -74,7 +74,7 @@ describe('a drain that was approved', () => {
       'volume/a is no longer on the node',
     ],
     [
-      'something has grown',
+      'a volume has grown',
       async ({ cluster }) => {
         await cluster.ask('ResizeVolume', { name: 'a', sizeBytes: String(2 * GIB) })
         await cluster.report()
@@ -82,7 +82,7 @@ describe('a drain that was approved', () => {
       'volume/a has 2 GiB to copy, not 1 GiB',
     ],
     [
-      'its place is closed',
+      'the target node is cordoned',
       ({ cluster, toNode }) => cluster.ask('UpdateNode', { name: toNode, schedulable: false }),
       'volume/a cannot move to n',
     ],
@@ -100,7 +100,7 @@ describe('a drain that was approved', () => {
     expect(scene.cluster.state.rebalances.size).toBe(0)
   })
 
-  it('is refused beside another drain, for another host, and when nobody knows it', async () => {
+  it('is refused during another drain, for another node, or if its ID is unknown', async () => {
     const { cluster, drain, planId, toNode } = await show()
     await expect(cluster.ask('DrainNode', { name: toNode, planId })).rejects.toThrow('is for n')
     await expect(drain({ planId: 'drain-0' })).rejects.toMatchObject({ code: 'NOT_FOUND' })
@@ -108,7 +108,7 @@ describe('a drain that was approved', () => {
     await expect(drain({ planId })).rejects.toThrow('is already being drained')
   })
 
-  it('waits for pods, and then goes where it was to go', async () => {
+  it('waits for pod eviction, and then keeps its planned moves', async () => {
     const { cluster, drain, host, planId, shown } = await show(({ ask }, name) =>
       ask('UpdateNode', { name, setLabels: { [EVICTS_LABEL]: 'true' } }),
     )

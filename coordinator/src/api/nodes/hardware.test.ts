@@ -38,8 +38,8 @@ async function start(kernels: readonly string[]) {
   return hardwareHandlers(() => term)
 }
 
-describe('the history of a host', () => {
-  it('has every change with its times, and the parts of today', async () => {
+describe('the hardware history of a node', () => {
+  it('lists every change with its times, and the current components', async () => {
     const service = await start(['6.1', '6.2', '6.3'])
     const ask = GetHardwareHistoryRequest.fromPartial({ node: 'n0' })
     const { sections } = await service.getHardwareHistory!(ask, VIEWER)
@@ -65,7 +65,7 @@ describe('the history of a host', () => {
 })
 
 it.each(['getNodeHardware', 'getHardwareHistory'] as const)(
-  '%s knows who asks, and for whom',
+  '%s refuses an anonymous caller and an unknown node',
   async (method) => {
     const service = await start([])
     const request = {

@@ -75,8 +75,8 @@ async function start() {
       memory.recent = createRecentMetrics()
     },
     /** Interval, and how many points each reading has. */
-    async count(wish: Partial<GetResourceReadingsRequest>) {
-      const ask = GetResourceReadingsRequest.fromPartial({ kind: 'node', name: 'n0', ...wish })
+    async count(request: Partial<GetResourceReadingsRequest>) {
+      const ask = GetResourceReadingsRequest.fromPartial({ kind: 'node', name: 'n0', ...request })
       const { intervalSeconds, series } = await service.getResourceReadings(ask, VIEWER)
       const points = series?.map((one) => [one.name, one.points?.length])
       return [intervalSeconds, Object.fromEntries(points ?? [])]
@@ -84,11 +84,11 @@ async function start() {
   }
 }
 
-describe('readings of a host', () => {
+describe('metrics of a node', () => {
   const one = { nameFilter: 'one' } as const
   const count = (points: number) => ({ 'load.oneMinute': points })
 
-  it('come by the minute for an hour, by the quarter for a week, then by two hours', async () => {
+  it('have steps of a minute for an hour, 15 minutes for a week, then two hours', async () => {
     const cluster = await start()
     await cluster.measure(90 * MINUTE_MS)
     expect(await cluster.count(one)).toEqual([60, count(59)])
@@ -100,7 +100,7 @@ describe('readings of a host', () => {
     expect(await cluster.count(weeks)).toEqual([7_200, count(1)])
   })
 
-  it('are still there when the memory of them is gone, and go on', async () => {
+  it('survive the loss of the in-memory copy, and continue', async () => {
     const cluster = await start()
     await cluster.measure(40 * MINUTE_MS)
     expect((await cluster.count({}))[1]).toHaveProperty('uptimeSeconds')
@@ -115,7 +115,7 @@ describe('readings of a host', () => {
     expect(series?.[0]?.points?.at(-1)?.value).toBe(9)
   })
 
-  it('are refused beyond what is kept', async () => {
+  it('are refused beyond the retention period', async () => {
     const { count } = await start()
     await expect(count({ periodSeconds: 35 * 24 * 3_600 + 1 })).rejects.toThrow(
       'period_seconds is 3024001: metrics are kept for 35 days (3024000 s)',
@@ -123,8 +123,8 @@ describe('readings of a host', () => {
   })
 })
 
-describe('readings of others', () => {
-  it('are those of their status', async () => {
+describe('metrics of other resources', () => {
+  it('are taken from the status of volumes and pools', async () => {
     const cluster = await start()
     const where = { storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
     const spec = { ...where, sizeBytes: 2 ** 30, replicas: 1 }
@@ -140,14 +140,14 @@ describe('readings of others', () => {
       { kind: 'pool', name: pool },
     ]
 
-    const found = await Promise.all(kinds.map((wish) => cluster.count(wish)))
+    const found = await Promise.all(kinds.map((request) => cluster.count(request)))
     expect(found).toEqual([
       [60, { actualSizeBytes: 2, allocatedBytes: 2 }],
       [60, { freeBytes: 2, promisedBytes: 2, totalBytes: 2 }],
     ])
   })
 
-  it('are not those of one that had the name before', async () => {
+  it('exclude those of a deleted resource with the same name', async () => {
     const cluster = await start()
     await cluster.measure(2 * MINUTE_MS)
 
@@ -163,7 +163,7 @@ describe('readings of others', () => {
     expect(await cluster.count({ name })).toEqual([60, {}])
   })
 
-  it('are refused for what has none', async () => {
+  it('are refused for a resource without metrics', async () => {
     const { count } = await start()
     await expect(count({ kind: 'class' })).rejects.toThrow(
       'kind: "class" has no metrics; use one of node, pool, volume, vm',
@@ -172,8 +172,8 @@ describe('readings of others', () => {
   })
 })
 
-describe('files of readings', () => {
-  it('are for other coordinators', async () => {
+describe('metrics history files', () => {
+  it('can be read only by other coordinators', async () => {
     const { measure, readings } = await start()
     await measure(MINUTE_MS)
 

@@ -9,7 +9,7 @@ const RACK = 'topology.kubernetes.io/rack'
 const context = { identity: { kind: 'user', name: 'ada', role: 'viewer' } } as CallContext
 const ALL = { domains: [] as string[], failureDomain: '', labelSelector: '', withNodes: true }
 
-/** Three hosts in two racks, and one of which nobody said where it stands. */
+/** Three nodes in two racks, and one node without a rack. */
 function summarize(request: Partial<typeof ALL> = {}) {
   const { run, state } = createPopulatedWorld()
   const racks = { n0: 'b', n1: 'a', n2: 'b', n3: undefined }
@@ -38,7 +38,7 @@ function summarize(request: Partial<typeof ALL> = {}) {
   return summaryHandlers(() => term).summarizeNodes!({ ...ALL, ...request }, context)
 }
 
-it('sums hosts up rack by rack, those without one last', async () => {
+it('summarizes nodes by rack, with the nodes that have no rack last', async () => {
   const { domains } = await summarize()
   expect(domains.map(({ domain, nodeCount }) => [domain, nodeCount])).toEqual([
     ['a', 1],
@@ -59,7 +59,7 @@ it('sums hosts up rack by rack, those without one last', async () => {
   expect(Number(on!.use!.poolBytes)).toBeGreaterThan(0)
 })
 
-it('tells of the racks that are asked for, and without hosts if nobody wants them', async () => {
+it('returns only the requested racks, and their nodes only on request', async () => {
   const { domains } = await summarize({ domains: ['a'], withNodes: false })
   expect(domains).toMatchObject([{ domain: 'a', nodeCount: 1, nodes: [] }])
   const one = await summarize({ failureDomain: 'no-such-label' })

@@ -81,7 +81,7 @@ const rule = {
   relation: RuleRelation.RULE_RELATION_APART,
 }
 
-describe('a demand that cannot be met anywhere is refused with the path of its field', () => {
+describe('an invalid demand is refused with the path of its field', () => {
   const vms: [what: string, demand: Vm, path: string][] = [
     ['no CPU', { compute: { ...small, vcpus: 0 } }, 'compute.vcpus: 0'],
     ['too many CPUs', { compute: { ...small, vcpus: 1025 } }, 'compute.vcpus: 1025'],
@@ -97,19 +97,19 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
       { compute: { ...small, devices: [{ resource: 'a/b', count: 4e9 }] } },
       'compute.devices[0].count',
     ],
-    ['a host that is no name', { rules: { nodes: ['Ä'] } }, 'rules.nodes[0]'],
-    ['a selector nobody reads', { rules: { nodeSelector: 'a in (' } }, 'rules.node_selector'],
+    ['an invalid node name', { rules: { nodes: ['Ä'] } }, 'rules.nodes[0]'],
+    ['a malformed selector', { rules: { nodeSelector: 'a in (' } }, 'rules.node_selector'],
     ...[Number.NaN, -1, Infinity, -Infinity].map((weight): [string, Vm, string] => [
       `a weight of ${weight}`,
       { rules: { affinities: [{ ...rule, weight }] } },
       'rules.affinities[0].weight',
     ]),
-    ['a network that is no name', { networks: ['a b'] }, 'networks[0]'],
-    ['a volume that is no name', { volumes: ['x'.repeat(64)] }, 'volumes[0]'],
+    ['an invalid network name', { networks: ['a b'] }, 'networks[0]'],
+    ['an invalid volume name', { volumes: ['x'.repeat(64)] }, 'volumes[0]'],
     ['a new volume without size', { newVolumes: [{}] }, 'new_volumes[0].size_bytes'],
   ]
 
-  it.each(vms)('a machine with %s', async (_what, demand, path) => {
+  it.each(vms)('a VM with %s', async (_what, demand, path) => {
     for (const ask of Object.values(askAboutVm(sceneOf(3), demand))) {
       await expect(ask()).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
@@ -125,7 +125,7 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
     ['2^64 - 1 bytes', { sizeBytes: UINT64_MAX }, 'sizeBytes'],
     ['nine replicas', { replicas: 9 }, 'replicas: 9'],
     ['billions of replicas', { replicas: 4_000_000_000 }, 'replicas: 4000000000'],
-    ['a domain that is no label', { replicaRules: [{ failureDomain: '', mode: 1 }] }, 'replica_ru'],
+    ['an empty failure domain', { replicaRules: [{ failureDomain: '', mode: 1 }] }, 'replica_ru'],
     [
       '33 groups',
       { rules: { groups: Array(33).fill({ name: 'g', relation: 2 }) } },
@@ -142,13 +142,13 @@ describe('a demand that cannot be met anywhere is refused with the path of its f
     }
   })
 
-  it('a size between blocks counts as whole blocks', async () => {
+  it('but a size that is not a whole number of blocks is accepted', async () => {
     const { explain } = askAboutVolume(sceneOf(3), { sizeBytes: MIB + 1n })
     expect((await explain()).report?.placeable).toBe(true)
   })
 })
 
-describe('a demand that only this cluster cannot meet is answered, not refused', () => {
+describe('a valid demand that this cluster cannot meet gets a report, not an error', () => {
   const cases: [what: string, demand: Vm][] = [
     [
       '1024 CPUs',
@@ -158,9 +158,9 @@ describe('a demand that only this cluster cannot meet is answered, not refused',
     ['hugepages', { compute: { ...small, memoryBytes: 2n ** 30n, hugepageSizeBytes: 2n ** 30n } }],
     ['devices', { compute: { ...small, devices: [{ resource: 'acme.com/lamp', count: 64 }] } }],
     ['one NUMA node', { compute: { ...small, vcpus: 1024, numaPolicy: 2 } }],
-    ['a host that is not there', { rules: { nodes: ['nowhere'] } }],
+    ['an unknown node', { rules: { nodes: ['nowhere'] } }],
     ['a selector that selects nothing', { rules: { nodeSelector: 'a=b' } }],
-    ['a host required and excluded', { rules: { nodes: ['n0'], excludedNodes: ['n0'] } }],
+    ['a node required and excluded', { rules: { nodes: ['n0'], excludedNodes: ['n0'] } }],
     ['8 replicas', { newVolumes: [{ sizeBytes: MIB, replicas: 8 }] }],
   ]
 
@@ -185,7 +185,7 @@ describe('a demand that only this cluster cannot meet is answered, not refused',
   })
 })
 
-describe('a play is bounded', () => {
+describe('a what-if simulation', () => {
   type Steps = NonNullable<DeepPartial<WhatIfRequest>['steps']>
   const play = (steps: Steps) =>
     serve(sceneOf(3)).whatIf!(WhatIfRequest.fromPartial({ steps }), VIEWER)
@@ -196,7 +196,7 @@ describe('a play is bounded', () => {
     action: { $case: 'addNodes' as const, value: { profile, count } },
   })
 
-  it('plays 32 steps', async () => {
+  it('accepts 32 steps', async () => {
     const { results } = await play(Array.from({ length: 16 }, () => [fail, back]).flat())
     expect(results).toHaveLength(32)
   })
@@ -204,20 +204,25 @@ describe('a play is bounded', () => {
   const refused: [what: string, steps: Steps, code: string, message: string][] = [
     ['33 steps', Array(33).fill(fail), 'INVALID_ARGUMENT', 'steps: got 33'],
     ['no step', [], 'INVALID_ARGUMENT', 'steps: got 0'],
-    ['100,000 hosts', [add(100_000)], 'INVALID_ARGUMENT', 'steps[0].add_nodes.count'],
-    ['1,200 hosts in parts', [add(600), add(600)], 'INVALID_ARGUMENT', 'steps: 1200 nodes'],
-    ['hosts of no profile', [add(1, '__proto__')], 'INVALID_ARGUMENT', 'steps[0]: there is no'],
-    ['hosts like nobody', [add(1, 'like:ghost')], 'NOT_FOUND', 'steps[0]: node "ghost"'],
+    ['100,000 nodes', [add(100_000)], 'INVALID_ARGUMENT', 'steps[0].add_nodes.count'],
+    ['1,200 nodes in parts', [add(600), add(600)], 'INVALID_ARGUMENT', 'steps: 1200 nodes'],
     [
-      'a host that is not there',
+      'nodes of an unknown profile',
+      [add(1, '__proto__')],
+      'INVALID_ARGUMENT',
+      'steps[0]: there is no',
+    ],
+    ['copies of an unknown node', [add(1, 'like:ghost')], 'NOT_FOUND', 'steps[0]: node "ghost"'],
+    [
+      'an unknown node',
       [fail, { action: { $case: 'drainNode', value: 'ghost' } }],
       'NOT_FOUND',
       'steps[1]: node "ghost" not found',
     ],
-    ['a host that failed', [fail, fail], 'FAILED_PRECONDITION', 'steps[1]: n0 has already failed'],
+    ['a node that failed', [fail, fail], 'FAILED_PRECONDITION', 'steps[1]: n0 has already failed'],
   ]
 
-  it.each(refused)('not %s', async (_what, steps, code, message) => {
+  it.each(refused)('refuses %s', async (_what, steps, code, message) => {
     await expect(play(steps)).rejects.toMatchObject({
       code,
       message: expect.stringContaining(message),
@@ -234,11 +239,11 @@ describe('guarantees and flavors are bounded', () => {
     )
   }
 
-  it('the loss of more domains than there are is the loss of all', async () => {
+  it('treats the loss of more domains than exist as the loss of all domains', async () => {
     const { checks } = await verify(16)
     expect(checks!.map(({ domains }) => domains)).toEqual([['r0', 'r1', 'r2']])
   })
-  it('not the loss of billions of domains, nor 17 guarantees', async () => {
+  it('refuses the loss of billions of domains, and 17 guarantees', async () => {
     await expect(verify(4_294_967_295)).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       message: expect.stringContaining('guarantees[0]: the guarantee about'),
@@ -254,7 +259,7 @@ describe('guarantees and flavors are bounded', () => {
       VIEWER,
     )
 
-  it('64 flavors are counted alike, 65 are refused', async () => {
+  it('accepts 64 flavors and refuses 65', async () => {
     const { flavors } = await count(64)
     expect(new Set(flavors!.map(({ now }) => now!.count)).size).toBe(1)
     await expect(count(65)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
@@ -262,7 +267,7 @@ describe('guarantees and flavors are bounded', () => {
 })
 
 describe('a large cluster', () => {
-  it('explains in less than 64 kB, and a refusal fits the trailer', async () => {
+  it('is explained in less than 64 kB, and a refusal fits the gRPC trailer', async () => {
     const scene = createPlacementFixture()
     const labels = Object.fromEntries(
       Array.from({ length: 50 }, (_, l) => [`l${l}`, 'x'.repeat(63)]),

@@ -39,13 +39,13 @@ describe('ExplainVolume', () => {
   const explain = (request: Partial<ExplainVolumeRequest>) =>
     handlers.explainVolume(ExplainVolumeRequest.fromPartial(request as never), context('viewer'))
 
-  it('explains what is only supposed', async () => {
+  it('explains the placement of a hypothetical volume', async () => {
     const demand = { sizeBytes: BigInt(2 ** 20) }
     const { report } = await explain({ subject: { $case: 'demand', value: demand } } as never)
     expect(report!.summary).toBe('1 × 1 MiB cannot be placed: there are no storage pools')
   })
 
-  it('refuses what is missing, unknown or no longer kept', async () => {
+  it('refuses a request whose subject is missing, unknown or no longer kept', async () => {
     const named = { $case: 'name', value: 'data' } as const
     await expect(explain({})).rejects.toEqual(withCode('INVALID_ARGUMENT', /subject/))
     await expect(explain({ subject: named })).rejects.toEqual(withCode('NOT_FOUND', /data/))
@@ -56,7 +56,7 @@ describe('ExplainVolume', () => {
 })
 
 describe('ExplainVirtualMachine', () => {
-  it('refuses a machine that does not exist', async () => {
+  it('refuses a VM that does not exist', async () => {
     const handlers = explainHandlers(termOf(createWorld()))
     const request = { subject: { $case: 'name', value: 'web' } }
     await expect(
@@ -69,7 +69,7 @@ describe('ExplainVirtualMachine', () => {
 })
 
 describe('policies', () => {
-  it('are set as a next version, and read by version or as they take effect', async () => {
+  it('get a new version when set, and are read by version or as effective values', async () => {
     const handlers = policyHandlers(termOf(createWorld()))
     const get = (request: object) =>
       handlers.getPolicy(GetPolicyRequest.fromPartial(request), context('viewer'))
@@ -99,7 +99,7 @@ describe('policies', () => {
     )
   })
 
-  it('are for admins to set', async () => {
+  it('can be set only by admins', async () => {
     const handlers = policyHandlers(termOf(createWorld()))
     await expect(
       handlers.setPolicy(SetPolicyRequest.fromPartial({ policy: {} }), context('viewer')),

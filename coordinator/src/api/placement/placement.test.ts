@@ -54,7 +54,7 @@ function serve(state: ClusterState = createTestState(FOUR, STANDING)) {
 const verifyRequest = (failureDomain: string) =>
   VerifyGuaranteesRequest.fromPartial({ guarantees: [{ failureDomain, losses: 0, mode: 3 }] })
 
-describe('who may ask', () => {
+describe('authorization', () => {
   const { handlers } = serve()
   const steps: WhatIfRequest = {
     steps: [{ action: { $case: 'failNode', value: 'n1' } }],
@@ -67,14 +67,14 @@ describe('who may ask', () => {
     ['WhatIf', (context) => handlers.whatIf!(steps, context)],
   ]
 
-  it.each(calls)('%s: any user, no host', async (_name, call) => {
+  it.each(calls)('%s is open to any user, but not to nodes', async (_name, call) => {
     await expect(call(VIEWER)).resolves.toBeDefined()
     await expect(call(NODE)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   })
 })
 
 describe('VerifyGuarantees', () => {
-  it('tells what breaks first, with numbers and the revision', async () => {
+  it('reports the first violation, with figures and the revision', async () => {
     const { handlers, state } = serve()
     const response = await handlers.verifyGuarantees!(verifyRequest(RACK), VIEWER)
     expect(response).toMatchObject({ allHold: false, resourceVersion: BigInt(state.revision) })
@@ -105,7 +105,7 @@ describe('VerifyGuarantees', () => {
     expect(checks!.every(({ holds }) => holds)).toBe(true)
   })
 
-  it('checks the guarantees of tenants for what they own', async () => {
+  it("checks a tenant's guarantees against the tenant's resources", async () => {
     const { handlers, state } = serve()
     const guarantees = [{ failureDomain: RACK, losses: 1, mode: 'Enforce' as const }]
     const policy = { scope: 'Tenant', name: 'blue', version: 1, weights: {}, guarantees } as const
@@ -129,7 +129,7 @@ describe('VerifyGuarantees', () => {
     expect(await verify('red')).toMatchObject({ allHold: true, checks: [] })
   })
 
-  it('looks at what one tenant owns', async () => {
+  it('can be limited to the resources of one tenant', async () => {
     const { handlers } = serve()
     const request = { ...verifyRequest(RACK), tenant: 'other' }
     const { allHold, checks } = await handlers.verifyGuarantees!(request, VIEWER)
@@ -139,7 +139,7 @@ describe('VerifyGuarantees', () => {
     )
   })
 
-  it('lists few breaks unless all are asked for', async () => {
+  it('lists only a few violations unless all are requested', async () => {
     const names = Array.from({ length: 30 }, (_, index) => `v${index}`)
     const volumes = Object.fromEntries(names.map((name) => [name, ['n1', 'n2']]))
     const { handlers } = serve(createTestState(FOUR, { volumes }))
@@ -150,7 +150,7 @@ describe('VerifyGuarantees', () => {
     expect(await first(true)).toMatchObject({ breakCount: 30, breaks: { length: 30 } })
   })
 
-  it('refuses labels that are none', async () => {
+  it('refuses invalid labels', async () => {
     const { handlers } = serve()
     await expect(handlers.verifyGuarantees!(verifyRequest('-x-'), VIEWER)).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
@@ -159,7 +159,7 @@ describe('VerifyGuarantees', () => {
 })
 
 describe('WhatIf', () => {
-  it('plays steps one after the other and changes nothing', async () => {
+  it('simulates steps in order and changes nothing', async () => {
     const { state, whatIf } = serve()
     const { revision } = state
     const { resourceVersion, results } = await whatIf(
@@ -178,7 +178,7 @@ describe('WhatIf', () => {
     expect([resourceVersion, state.revision]).toEqual([BigInt(revision), revision])
   })
 
-  it('explains the last thing that a step placed', async () => {
+  it('explains the last placement of a step', async () => {
     const flavor = {
       name: 'big',
       demand: {
@@ -238,7 +238,7 @@ describe('WhatIf', () => {
     await expect(call).rejects.toThrow(message)
   })
 
-  it('refuses no step and more than 32', async () => {
+  it('refuses zero steps and more than 32', async () => {
     const { whatIf } = serve()
     await expect(whatIf()).rejects.toThrow('steps: got 0, expected 1 to 32')
     const many = Array.from({ length: 33 }, () => ({ $case: 'failNode' as const, value: 'n1' }))
@@ -255,7 +255,7 @@ describe('GetCapacity', () => {
     demand: { $case: 'volume' as const, value: { sizeBytes: 100n * GIB, replicas } },
   })
 
-  it('counts each flavor by itself', async () => {
+  it('counts each flavor independently', async () => {
     const { handlers } = serve(createTestState(FOUR))
     const request = GetCapacityRequest.fromPartial({
       flavors: [volume('one', 1), volume('two', 2)],
@@ -293,7 +293,7 @@ describe('GetCapacity', () => {
 })
 
 describe('SetPolicy', () => {
-  it('tells which of its guarantees do not hold for what is placed', async () => {
+  it('reports the guarantees that existing placements violate', async () => {
     const state = createTestState(FOUR, STANDING)
     const policy = {
       scope: 'Cluster',

@@ -102,7 +102,7 @@ describe('planning', () => {
     expect(plan!.summary).toContain(`copying ${plan!.moves.length} GiB`)
   })
 
-  it('keeps budgets and selectors', async () => {
+  it('respects budgets and selectors', async () => {
     const { api } = await start()
     const cheap = { ...SPREAD, budgetBytes: BigInt(GIB) }
     expect((await api.planRebalance(cheap, VIEWER)).plan!.moves).toHaveLength(1)
@@ -133,8 +133,8 @@ describe('planning', () => {
   })
 })
 
-describe('carrying out', () => {
-  it('begins a plan once, for admins, while the plan is kept', async () => {
+describe('running a plan', () => {
+  it('starts a plan only once, only for admins, and only before it expires', async () => {
     const { api, clock } = await start()
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     const request = { planId: plan!.id, limits: undefined, dryRun: false }
@@ -183,7 +183,7 @@ describe('carrying out', () => {
     })
   })
 
-  it('pauses and goes on', async () => {
+  it('pauses and resumes', async () => {
     const { api } = await start()
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     await api.applyRebalance({ planId: plan!.id, limits: undefined, dryRun: false }, ADMIN)

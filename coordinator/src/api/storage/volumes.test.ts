@@ -63,7 +63,7 @@ async function start() {
   return { createVolume, moveReplica, request, state }
 }
 
-it('CreateVolume leaves its report out for who asks so, but not that of a refusal', async () => {
+it('CreateVolume omits the placement report on request, except from a refusal', async () => {
   const { createVolume } = await start()
   const create = (name: string, omitReport?: boolean, sizeBytes = 2n ** 30n) =>
     createVolume(
@@ -81,7 +81,7 @@ it('CreateVolume leaves its report out for who asks so, but not that of a refusa
 })
 
 describe('MoveReplica', () => {
-  it('only says where it would go in a dry run', async () => {
+  it('only reports the target in a dry run', async () => {
     const { moveReplica, request, state } = await start()
     const { revision } = state
     const answer = await moveReplica({ ...request, dryRun: true }, context('admin'))
@@ -114,7 +114,7 @@ describe('MoveReplica', () => {
     await expect(asked).rejects.toMatchObject({ code })
   })
 
-  it('is not for viewers', async () => {
+  it('is denied to viewers', async () => {
     const { moveReplica, request } = await start()
     await expect(moveReplica(request, context('viewer'))).rejects.toMatchObject({
       code: 'PERMISSION_DENIED',

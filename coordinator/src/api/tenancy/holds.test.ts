@@ -114,19 +114,19 @@ const BEYOND: Case[] = [
   ['another tree', 'CreateTenant', { name: 'bank-a' }, 'PERMISSION_DENIED', '"bank-a" is not one'],
 ]
 
-describe('the token of a tenant', () => {
+describe('a tenant token', () => {
   it.each(TAKEN)('shares no %s name during a rolling upgrade', async (_, method, ...rest) => {
     const [request, code, message] = rest
     const asked = (await start(SCOPED_NAMES_SCHEMA - 1)).ask(method, request, SHOP)
     await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
   })
 
-  it.each(BEYOND)('does not reach %s', async (_, method, request, code, message) => {
+  it.each(BEYOND)('is refused access to %s', async (_, method, request, code, message) => {
     const asked = (await start()).ask(method, request, SHOP)
     await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
   })
 
-  it('makes things that are the tenant’s, or of one below it', async () => {
+  it('creates resources that belong to the tenant or a descendant', async () => {
     const { ask, report, state } = await start()
     await ask('CreateVolume', { name: 'a', spec: SPEC }, SHOP)
     await ask('CreateVolume', { name: 'b', spec: SPEC, tenant: 'shop-web' }, SHOP)
@@ -146,7 +146,7 @@ describe('the token of a tenant', () => {
     expect(state.snapshots.get('shop-web/e')?.meta.tenant).toBe('shop-web')
   })
 
-  it('keeps what the operator has said of hosts when it changes a machine', async () => {
+  it('can update a VM, but not drop the node rules that an administrator has set', async () => {
     const { ask } = await start()
     const { virtualMachine } = (await ask('GetVirtualMachine', { name: 'till' }, SHOP)) as {
       virtualMachine: { meta: { resourceVersion: string }; spec: object }
@@ -171,7 +171,7 @@ describe('the token of a tenant', () => {
     })
   })
 
-  it('gets its labels as they are, whatever they are called', async () => {
+  it('gets its labels unredacted, even if their keys match redacted fields', async () => {
     const { ask } = await start()
     const labels = { message: 'vault', moment: 'teller', placementReport: 'n0' }
     const request = { kind: 'volume', name: 'cart', setLabels: labels }
@@ -181,7 +181,7 @@ describe('the token of a tenant', () => {
     })
   })
 
-  it('is told of a quota that it shares, and not with whom', async () => {
+  it('learns of a shared quota, but not which tenants share it', async () => {
     const { ask } = await start()
     for (const name of ['bank', 'shop']) await ask('CreateTenant', { name, spec: { quota: {} } })
     type Answer = { tenant: { meta: { resourceVersion: string }; spec: object } }
@@ -199,7 +199,7 @@ describe('the token of a tenant', () => {
     })
   })
 
-  it('makes and deletes tenants below its own', async () => {
+  it('creates and deletes descendant tenants', async () => {
     const { ask, state } = await start()
     await ask('CreateTenant', { name: 'shop', spec: { quota: {} } })
 
@@ -223,7 +223,7 @@ describe('the token of a tenant', () => {
     expect(state.table('tenant').get('shop')?.meta.labels).toEqual({})
   })
 
-  it('is none for the Kubernetes layer, which cares for all', async () => {
+  it('cannot have the kubernetes role, which is cluster-wide', async () => {
     const { ask } = await start()
     const layer = { user: 'layer', role: 'ROLE_KUBERNETES', tenant: 'shop' }
     await expect(ask('CreateUserToken', layer)).rejects.toMatchObject({
@@ -232,7 +232,7 @@ describe('the token of a tenant', () => {
     })
   })
 
-  it('of a viewer reads, and changes nothing', async () => {
+  it('with the viewer role can read but not write', async () => {
     const { ask } = await start()
     const viewer = { ...SHOP, role: 'viewer' } as const
     expect(await ask('GetVolume', { name: 'cart' }, viewer)).toHaveProperty('volume')

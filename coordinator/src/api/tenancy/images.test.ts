@@ -22,7 +22,7 @@ describe('CreateImage', () => {
     await expect(refused).rejects.not.toThrow('secret')
   })
 
-  it('is for the operator, and what there is may be seen by tenants', async () => {
+  it('from a URL is denied to tenants, who may still list images', async () => {
     const shop = { tenant: 'shop' }
     const refused = ask('CreateImage', { name: 'debian', spec: { url, sha256 } }, shop)
     await expect(refused).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
@@ -30,7 +30,7 @@ describe('CreateImage', () => {
   })
 })
 
-it('names of copies are kept for them', async () => {
+it('refuses a volume name that is reserved for cached images', async () => {
   const name = 'image-00000001-00000002'
   const refused = ask('CreateVolume', { name, spec: { sizeBytes: String(2 ** 20) } })
   await expect(refused).rejects.toThrow('is reserved for cached images')

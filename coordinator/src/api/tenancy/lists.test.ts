@@ -4,7 +4,7 @@ import { startCluster } from './fixture.ts'
 const SPEC = { sizeBytes: String(2 ** 30), replicas: 1 }
 const SHOP = { tenant: 'shop' }
 
-it('a tenant chooses, orders and counts among its own', async () => {
+it('a tenant filters, sorts and counts only its own resources', async () => {
   const { ask } = await startCluster()
   for (const [name, tenant] of [
     ['a', 'bank'],
@@ -37,7 +37,7 @@ it.each([
   { where: ['status.replicas.message=full'] },
   { where: ['meta.name=a', 'status.conditions.message!='] },
   { orderBy: '-status.conditions.message' },
-])('what a tenant is not told as it is cannot be found out by %j', async (request) => {
+])('a tenant cannot filter or sort by a redacted field: %j', async (request) => {
   const { ask } = await startCluster()
   await expect(ask('ListVolumes', request, SHOP)).rejects.toMatchObject({
     code: 'PERMISSION_DENIED',

@@ -18,7 +18,7 @@ const SCHEDULE = { action: 'SCHEDULE_ACTION_RESTORE_TEST', cron: '@daily', suspe
 const dryRun = true
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
-/** Names to ask about: things of the bank, or of nobody. */
+/** Names to use in requests: resources of the tenant "bank", or resources that do not exist. */
 interface Names {
   readonly volume: string
   readonly snapshot: string
@@ -35,7 +35,7 @@ const UPLINK = {
   subnets: [{ cidr: '192.0.2.0/24', gateway: '192.0.2.1' }],
 }
 
-const NOBODY: Names = {
+const NONEXISTENT: Names = {
   volume: 'vanished',
   snapshot: 'vanished-daily',
   machine: 'nowhere',
@@ -226,7 +226,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ],
   CreateSnapshot: ({ volume }) => [{ name: 'new', volume, dryRun }],
   CreateSnapshotGroup: ({ volume }) => [{ name: 'new', volumes: ['pages', volume], dryRun }],
-  ListSnapshots: ({ volume }) => [...page(NOBODY), { volume }],
+  ListSnapshots: ({ volume }) => [...page(NONEXISTENT), { volume }],
   GetSnapshot: ({ snapshot }) => [{ name: snapshot }],
   RestoreSnapshot: ({ snapshot, tenant }) => [
     { snapshot, volume: 'new', dryRun },
@@ -234,7 +234,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ],
   RollbackSnapshot: ({ snapshot }) => [{ snapshot, dryRun }],
   DeleteSnapshot: ({ snapshot }) => [{ name: snapshot, dryRun }],
-  ListVirtualMachines: ({ tenant }) => [...page(NOBODY), { tenant }],
+  ListVirtualMachines: ({ tenant }) => [...page(NONEXISTENT), { tenant }],
   GetVirtualMachine: ({ machine }) => [{ name: machine }],
   CreateVirtualMachine: (names) => [
     { name: 'new', spec: vmOn(names.volume), dryRun },
@@ -260,7 +260,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   ProtectVirtualMachine: ({ machine }) => [{ name: machine, enabled: true, dryRun }],
   ProtectVolume: ({ volume }) => [{ name: volume, enabled: true, dryRun }],
   CreateVmSnapshot: ({ machine }) => [{ name: 'new', virtualMachine: machine, dryRun }],
-  ListVmSnapshots: ({ machine }) => [...page(NOBODY), { virtualMachine: machine }],
+  ListVmSnapshots: ({ machine }) => [...page(NONEXISTENT), { virtualMachine: machine }],
   GetVmSnapshot: ({ machine }) => [{ name: machine }],
   DeleteVmSnapshot: ({ machine }) => [{ name: machine, dryRun }],
   ReinstallVirtualMachine: ({ machine }) => [{ name: machine, image: 'os', dryRun }],
@@ -358,7 +358,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
     { name: 'new', volume, dryRun },
     { name: 'new', virtualMachine: machine, dryRun },
   ],
-  ListBackups: ({ tenant }) => [...page(NOBODY), { tenant }],
+  ListBackups: ({ tenant }) => [...page(NONEXISTENT), { tenant }],
   GetBackup: one,
   VerifyBackup: one,
   DeleteBackup: one,
@@ -368,7 +368,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
     { name: 'new', spec: { ...SCHEDULE, sourceTenants: [tenant] }, dryRun },
   ],
   UpdateSchedule: ({ volume }) => [{ name: volume, spec: SCHEDULE, dryRun }],
-  ListSchedules: ({ tenant }) => [...page(NOBODY), { tenant }],
+  ListSchedules: ({ tenant }) => [...page(NONEXISTENT), { tenant }],
   GetSchedule: one,
   RunSchedule: one,
   DeleteSchedule: one,
@@ -417,7 +417,7 @@ function unnamed(text: string, names: Names): string {
 const isOpened = (method: string) => typeof RULES[method] === 'object'
 const isStream = (method: string) => method.startsWith('Watch')
 
-it('no answer and no refusal tells of a neighbour', async () => {
+it('no response or error reveals another tenant', async () => {
   const cluster = await startCluster()
   await furnish(cluster)
 
@@ -466,15 +466,15 @@ it('no answer and no refusal tells of a neighbour', async () => {
       expect(told(outcome, secrets, question), `${method}: ${outcome}`).toEqual([])
 
       // What is the bank's is as if it did not exist.
-      const other = await outcomeOf(twin.ask(method, about(NOBODY)[index]!, SHOP))
-      expect(unnamed(outcome, bank), method).toBe(unnamed(other, NOBODY))
+      const other = await outcomeOf(twin.ask(method, about(NONEXISTENT)[index]!, SHOP))
+      expect(unnamed(outcome, bank), method).toBe(unnamed(other, NONEXISTENT))
     }
   }
 
   expect(state.revision, 'nothing was changed').toBe(revision)
 })
 
-it('a stream tells nothing of a neighbour, not even of what goes', async () => {
+it('a stream reveals nothing about another tenant, not even deletions', async () => {
   const cluster = await startCluster()
   await furnish(cluster)
 

@@ -23,7 +23,7 @@ it('every method has a rule for tenants, and every rule a method', () => {
   expect(Object.keys(RULES).filter((name) => !names.includes(name))).toEqual([])
 })
 
-it('the token of a tenant opens what the table names', async () => {
+it('a tenant token can call exactly the methods that the table lists', async () => {
   const { actual, expected } = await playScript(TESTDATA, 'rules.txt', async () => {
     const lines: string[] = []
     for (const [service, methods] of servedMethods(NO_COORDINATOR)) {

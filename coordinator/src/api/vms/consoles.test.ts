@@ -66,7 +66,7 @@ beforeEach(() => {
   change({ phase: 'Running', node: 'n1', targetNode: '' })
 })
 
-it('goes along with a machine that changes hosts, until it stops', async () => {
+it('a console follows its VM to another node, and ends when the VM stops', async () => {
   const printed = read(start().openConsole!({ virtualMachine: 'web' }, as('ada')) as never)
   await expect.poll(() => opened).toEqual(['n1'])
   change({ phase: 'Migrating', targetNode: 'n2' })
@@ -91,7 +91,7 @@ it.each([
   expect(opened).toEqual(['n1'])
 })
 
-it('is typed into by who has opened it', async () => {
+it('a console accepts input only from the user who opened it', async () => {
   const service = start()
   const stream = service.openConsole!({ virtualMachine: 'web' }, as('ada')) as AsyncGenerator<{
     readonly console: string
@@ -115,7 +115,7 @@ it('is typed into by who has opened it', async () => {
 it.each<[string, Status]>([
   ['the console is available only while it is running', { phase: 'Stopped' }],
   ['VM "web" is run by KubeVirt', { engine: { name: 'KubeVirt', node: 'n1' } as never }],
-])('there is none: %s', async (why, status) => {
+])('refuses to open a console: %s', async (why, status) => {
   change(status)
   const stream = start().openConsole!({ virtualMachine: 'web' }, as('ada'))
   await expect(read(stream as never)).rejects.toThrow(why)

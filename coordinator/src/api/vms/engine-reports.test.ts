@@ -83,7 +83,7 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
 }
 
 describe('the report of an engine', () => {
-  it('shows in the machine, and writes nothing when it is said again', async () => {
+  it("updates the VM's status, and writes nothing when it is repeated", async () => {
     const { get, node, report, state } = await start()
     const startedAt = new Date('2026-01-01T00:00:00Z')
     const told = { phase: VIRTUAL_MACHINE_PHASE_RUNNING, startedAt }
@@ -100,7 +100,7 @@ describe('the report of an engine', () => {
     expect(state.revision).toBe(revision)
   })
 
-  it('brings addresses, and room for a guest that was started behind our back', async () => {
+  it('records addresses, and reserves capacity for a VM started outside Keelson', async () => {
     const spec = {
       runPolicy: RunPolicy.RUN_POLICY_HALTED,
       compute: { vcpus: 1, memoryBytes: 2n ** 30n },
@@ -130,7 +130,7 @@ describe('the report of an engine', () => {
     })
   })
 
-  it('comes from whoever may change machines, not from those who only read', async () => {
+  it('requires permission to change VMs', async () => {
     const { report } = await start()
     const phase = VIRTUAL_MACHINE_PHASE_RUNNING
     await report({ phase }, as('admin', 'ReportVirtualMachine'))
@@ -139,7 +139,7 @@ describe('the report of an engine', () => {
     })
   })
 
-  it('gives the room of a halted machine back once it has stopped', async () => {
+  it('releases the reservation of a halted VM once it has stopped', async () => {
     const { get, node, report, update } = await start()
     await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
 
@@ -150,7 +150,7 @@ describe('the report of an engine', () => {
   })
 })
 
-it('a guest that runs is taken to another host, which an operation tells', async () => {
+it('tracks the live migration of a running VM in an operation', async () => {
   const { get, node, report, service, state } = await start()
   const to = (fields: object) =>
     service.moveVirtualMachine(
@@ -173,7 +173,7 @@ it('a guest that runs is taken to another host, which an operation tells', async
   expect((await to({ toNode: targetNode })).operation).toBe('')
 })
 
-it('a machine that an engine runs is there until the engine has let go of it', async () => {
+it('keeps a deleted VM until its engine has released it', async () => {
   const { get, gone, remove, report, state } = await start()
   await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
 
@@ -185,11 +185,11 @@ it('a machine that an engine runs is there until the engine has let go of it', a
   await gone()
 })
 
-describe('a machine that Kubernetes manages', () => {
+describe('a VM that Kubernetes manages', () => {
   const kubernetes = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: 'u1' }
   const refusal = { code: 'FAILED_PRECONDITION', message: expect.stringContaining('Kubernetes') }
 
-  it('is changed and deleted from there; labels are free, and force deletes it', async () => {
+  it('is changed and deleted only through Kubernetes, except for labels and force', async () => {
     const { get, remove, state, update } = await start({ kubernetes })
     expect((await get()).meta?.kubernetes).toEqual(kubernetes)
 
@@ -205,7 +205,7 @@ describe('a machine that Kubernetes manages', () => {
     expect(state.virtualMachines.size).toBe(0)
   })
 
-  it('is changed here again when its object is taken from it', async () => {
+  it('can be changed directly again once its Kubernetes reference is cleared', async () => {
     const { get, update } = await start({ kubernetes })
     await update({ kubernetes: {} }, LAYER)
     expect((await get()).meta?.kubernetes).toBeUndefined()

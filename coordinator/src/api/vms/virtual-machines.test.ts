@@ -73,8 +73,8 @@ async function create(service: Service, request: CreateVirtualMachineRequest) {
   return virtualMachine!
 }
 
-describe('a machine', () => {
-  it('is made with its volumes; asked for again it is the same', async () => {
+describe('a VM', () => {
+  it('is created with its volumes, and a repeated request returns the same VM', async () => {
     const { service, state, report } = await start()
     const request = creation('web', { tenant: 't1', labels: { app: 'web' } })
     const { virtualMachine, placementReport } = await service.createVirtualMachine(request, ADMIN)
@@ -90,7 +90,7 @@ describe('a machine', () => {
     expect(again.placementReport).toBeUndefined()
   })
 
-  it('of a dry run is shown as it would be, and is not there', async () => {
+  it('is returned but not stored in a dry run', async () => {
     const { service, state } = await start()
     const { status } = await create(service, creation('web', { dryRun: true }))
     expect(status?.node).not.toBe('')
@@ -193,7 +193,7 @@ describe('a machine', () => {
 })
 
 describe('a batch', () => {
-  it('is placed as one; what is impossible or wrong takes nothing from the others', async () => {
+  it('is placed together, and an invalid or unplaceable VM does not affect the rest', async () => {
     const { service, state } = await start()
     const requests = [
       creation('a', {}, 4n),
@@ -219,7 +219,7 @@ describe('a batch', () => {
     expect(state.virtualMachines.sortedIds()).toEqual(['a', 'b', 'c'])
   })
 
-  it('of a dry run makes nothing, and counts what the others would take', async () => {
+  it('creates nothing in a dry run, but counts the capacity that its VMs would use', async () => {
     const { service, state } = await start()
     const requests = Array.from({ length: 6 }, (_, index) =>
       creation(`m${index}`, { dryRun: true }, 6n),
@@ -233,7 +233,7 @@ describe('a batch', () => {
     expect(state.virtualMachines.size).toBe(0)
   })
 
-  it('is all dry or all real', async () => {
+  it('cannot mix dry runs and real requests', async () => {
     const { service } = await start()
     const batch = (requests: CreateVirtualMachineRequest[]) =>
       service.batchCreateVirtualMachines({ requests }, ADMIN)
@@ -243,7 +243,7 @@ describe('a batch', () => {
 })
 
 describe('a listing', () => {
-  it('has pages, and filters by host, tenant, name and label', async () => {
+  it('has pages, and filters by node, tenant, name and label', async () => {
     const { service } = await start()
     const first = await create(service, creation('a', { tenant: 't1', labels: { x: 'y' } }))
     for (const name of ['b', 'c']) await create(service, creation(name))

@@ -3,7 +3,7 @@ import { admitKubernetesObject, refuseKubernetesOwned } from './kubernetes-owned
 
 const shop = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: 'u1' }
 
-it('what Kubernetes manages is changed by its layer only; others are told where', () => {
+it('only the Kubernetes layer may change its resources; other callers get a hint', () => {
   const change = (asker: { role?: 'admin' | 'kubernetes' }, kubernetes = shop) =>
     refuseKubernetesOwned('machine', { name: 'm', kubernetes }, asker, 'edit')
 
@@ -26,7 +26,7 @@ it('what Kubernetes manages is changed by its layer only; others are told where'
   expect(() => change({}, tenant)).toThrow(expect.objectContaining({ details }))
 })
 
-it('an object is one that Kubernetes can have, or none at all', () => {
+it('a Kubernetes object reference must be valid or empty', () => {
   expect(admitKubernetesObject(shop)).toBe(shop)
   const none = { kind: '', namespace: '', name: '', uid: '' }
   expect(admitKubernetesObject(none)).toBe(none)

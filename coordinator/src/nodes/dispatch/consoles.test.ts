@@ -18,7 +18,7 @@ function open(consoles: Consoles) {
   return { abort, console, over, read, sent }
 }
 
-it('what a machine prints is read in order, and what is typed is sent', async () => {
+it("delivers a VM's output in order, and forwards input", async () => {
   const consoles = createConsoles()
   const { abort, console, over, read, sent } = open(consoles)
   console.write(bytes('ls'))
@@ -33,7 +33,7 @@ it('what a machine prints is read in order, and what is typed is sent', async ()
   ])
 })
 
-it('a host speaks for its own machines only', async () => {
+it('accepts console output from a node only for its own VMs', async () => {
   const consoles = createConsoles()
   const { abort, over, read } = open(consoles)
   consoles.said(n2, { id: 1, data: bytes('no'), ended: 'no' })
@@ -43,7 +43,7 @@ it('a host speaks for its own machines only', async () => {
   await over
 })
 
-it('who reads is told why a console is over, after all that was printed', async () => {
+it('tells the reader why a console has closed, after all remaining output', async () => {
   const consoles = createConsoles()
   const { over, read } = open(consoles)
   consoles.said(n1, { id: 1, data: bytes('bye'), ended: 'the VM has stopped' })
@@ -54,7 +54,7 @@ it('who reads is told why a console is over, after all that was printed', async 
   expect(await other.over).toContain('has disconnected')
 })
 
-it('the end of a machine is no error', async () => {
+it('closes without an error when the VM stops', async () => {
   const consoles = createConsoles()
   const { over, read, sent } = open(consoles)
   const ended = 'the VM has stopped'
@@ -63,7 +63,7 @@ it('the end of a machine is no error', async () => {
   expect(sent).toHaveLength(1)
 })
 
-it('of what nobody reads the newest is kept', async () => {
+it('keeps the newest output when the reader falls behind', async () => {
   const consoles = createConsoles()
   const console = consoles.open(n1, 'm1', () => undefined)
   for (let part = 0; part < 40; part++) {

@@ -4,10 +4,10 @@ import { deriveDesiredState } from './desired-state.ts'
 import { createDesiredStateCache, type SentDesiredState } from './desired-state-cache.ts'
 import { type FakeAgent, startTestDispatcher } from './fixture.ts'
 
-describe('an agent that takes deltas', () => {
+describe('an agent that supports deltas', () => {
   const types = ({ messages }: FakeAgent) => messages.map(({ type }) => type)
 
-  it('gets the first document whole, then only what differs from the one before', async () => {
+  it('gets the full desired state first, and then only deltas', async () => {
     using cluster = await startTestDispatcher()
     const { connect, clock, create, pipeline } = cluster
     const agent = connect('n0')
@@ -26,7 +26,7 @@ describe('an agent that takes deltas', () => {
     expect(agent.document()).toEqual(deriveDesiredState(pipeline.state, 'n0'))
   })
 
-  it('is told of a new volume without a look at those that are made', async () => {
+  it('gets a new volume without its existing replicas being derived again', async () => {
     using cluster = await startTestDispatcher()
     const { clock, create, pipeline } = cluster
     const { state } = pipeline
@@ -48,7 +48,7 @@ describe('an agent that takes deltas', () => {
     expect(sent.replicas.get('v1')).toBe(before)
   })
 
-  it('gets it whole again on a new session, and after a long rest', async () => {
+  it('gets the full desired state again in a new session, and after a long idle time', async () => {
     using cluster = await startTestDispatcher()
     const { connect, clock, create } = cluster
     await connect('n0').hello({ takesDeltas: true })

@@ -24,12 +24,12 @@ function firstSyncs(pool: { readonly unzeroed?: boolean }): string[] {
   )
 }
 
-it('copies a new volume only where a pool may show what was there before', () => {
+it('skips the initial sync of a new volume unless a pool may expose old data', () => {
   expect(firstSyncs({})).toEqual(['Skip'])
   expect(firstSyncs({ unzeroed: true })).toEqual(['Full'])
 })
 
-it('connects two hosts of which one has another DRBD by now', () => {
+it('gives two nodes matching secrets after one has changed its DRBD major version', () => {
   const world = createPopulatedWorld()
 
   const has = (node: string, major: 8 | 9) => {

@@ -21,7 +21,7 @@ async function begin(): Promise<Bench> {
 const phaseOf = (pipeline: Pipeline, node: string) => pipeline.state.nodes.get(node)?.status.phase
 
 describe('a session', () => {
-  it('begins with hello, and answers with welcome and the whole document', async () => {
+  it('answers a hello with a welcome and the full desired state', async () => {
     const { connect, clock } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -35,7 +35,7 @@ describe('a session', () => {
     ])
   })
 
-  it('sends the document anew on every session, also one the agent has', async () => {
+  it('always gets the desired state, even if the agent already has it', async () => {
     const { connect, clock } = await begin()
     const first = connect('n0')
     await first.hello()
@@ -103,7 +103,7 @@ describe('a session', () => {
     expect(dispatcher.presence(node)).toBeUndefined()
   })
 
-  it('says hello once', async () => {
+  it('accepts only one hello', async () => {
     const { connect } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -111,7 +111,7 @@ describe('a session', () => {
     await expect(again).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
 
-  it('that does not read is ended', async () => {
+  it('is closed if the agent stops reading', async () => {
     const { connect, clock } = await begin()
     const agent = connect('n0', () => false)
     await agent.hello()
@@ -120,7 +120,7 @@ describe('a session', () => {
   })
 })
 
-describe('two sessions of a host', () => {
+describe('two sessions of a node', () => {
   it('the newer ends the older', async () => {
     const { connect, dispatcher } = await begin()
     const older = connect('n0')
@@ -136,7 +136,7 @@ describe('two sessions of a host', () => {
     expect(dispatcher.presence('n0')?.connected).toBe(true)
   })
 
-  it('only the newer is sent documents', async () => {
+  it('only the newer is sent desired states', async () => {
     const { connect, clock, create } = await begin()
     const older = connect('n0')
     await older.hello()
@@ -152,7 +152,7 @@ describe('two sessions of a host', () => {
     expect(newer.document()?.replicas.map(({ volume }) => volume)).toEqual(['v1'])
   })
 
-  it('what the older still says is not taken', async () => {
+  it('late messages of the older are ignored', async () => {
     const { connect, pipeline } = await begin()
     const older = connect('n0')
     await older.hello()
@@ -167,8 +167,8 @@ describe('two sessions of a host', () => {
   })
 })
 
-describe('a clone of a host', () => {
-  it('is kept out as long as the host lives, and is told of once', async () => {
+describe('a clone of a node', () => {
+  it('is rejected while the original is connected, with a single event', async () => {
     const { connect, clock, pipeline } = await begin()
     const node = connect('n0')
     await node.hello()
@@ -194,7 +194,7 @@ describe('a clone of a host', () => {
     expect(events[0]?.message).toMatch(/^two agents use this node's identity: 10\.0\.0\.1:1 stays/)
   })
 
-  it('is nobody when the host was silent: it was started anew', async () => {
+  it('is not suspected after heartbeats have stopped: a new boot ID means a reboot', async () => {
     const { connect, clock } = await begin()
     const before = connect('n0')
     await before.hello()
@@ -204,8 +204,8 @@ describe('a clone of a host', () => {
   })
 })
 
-describe('a document', () => {
-  it('leaves when all it was derived from is durable, not before', async () => {
+describe('a desired state', () => {
+  it('is sent only once all the records that it derives from are durable', async () => {
     const { connect, clock, submit } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -224,7 +224,7 @@ describe('a document', () => {
     expect(agent.document()?.replicas.map(({ volume }) => volume)).toEqual(['v1', 'v2'])
   })
 
-  it('never leaves when the store fails: the session ends instead', async () => {
+  it('is never sent if the store fails: the session ends instead', async () => {
     const { connect, clock, submit, breakStore } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -240,7 +240,7 @@ describe('a document', () => {
     expect(agent.closed.map(({ code }) => code)).toEqual(['UNAVAILABLE'])
   })
 
-  it('gathers the changes that come close together', async () => {
+  it('batches changes that occur close together', async () => {
     const { connect, clock, submit } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -252,7 +252,7 @@ describe('a document', () => {
     expect(agent.generations()).toEqual([generation, generation + 3])
   })
 
-  it('follows the first report that a thing was made, and marks it', async () => {
+  it('is sent again with the provisioned mark after an item is first reported', async () => {
     const { connect, clock, create, pipeline } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -270,7 +270,7 @@ describe('a document', () => {
     expect(agent.document()).toMatchObject(marked)
   })
 
-  it('goes only to the hosts it concerns', async () => {
+  it('goes only to the nodes it concerns', async () => {
     const { connect, clock, create } = await begin()
     const agent = connect('n1')
     await agent.hello()
@@ -281,7 +281,7 @@ describe('a document', () => {
   })
 })
 
-describe('the next document', () => {
+describe('the next desired state', () => {
   /** A host that has been sent a document and has not stored it, with another change waiting. */
   async function waiting() {
     const world = await begin()
@@ -295,7 +295,7 @@ describe('the next document', () => {
     return { ...world, agent, generation }
   }
 
-  it('waits until the one before is stored', async () => {
+  it('waits until the agent has stored the previous one', async () => {
     const { agent, clock, generation } = await waiting()
     expect(agent.generations()).toEqual([generation])
     await agent.stored(generation)
@@ -303,7 +303,7 @@ describe('the next document', () => {
     expect(agent.generations()).toEqual([generation, generation + 1])
   })
 
-  it('does not wait for ever', async () => {
+  it('is sent after a timeout even without an acknowledgement', async () => {
     const { agent, clock, generation } = await waiting()
     await clock.advance(9_000)
     expect(agent.generations()).toEqual([generation])
@@ -311,7 +311,7 @@ describe('the next document', () => {
     expect(agent.generations()).toEqual([generation, generation + 1])
   })
 
-  it('after one that had to wait goes out at once', async () => {
+  it('is sent at once when the agent has caught up', async () => {
     const { agent, clock, generation, create } = await waiting()
     await agent.stored(generation)
     await agent.stored(generation + 1)
@@ -322,7 +322,7 @@ describe('the next document', () => {
 })
 
 describe('reports', () => {
-  it('are taken when the message is taken, in pieces that fit a transaction', async () => {
+  it('are committed in transaction-sized parts before the message counts as handled', async () => {
     const { connect, clock, pipeline, submit } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -344,7 +344,7 @@ describe('reports', () => {
     expect(phases).toEqual(Array(40).fill('Ready'))
   })
 
-  it('and heartbeats keep what only memory knows', async () => {
+  it("and heartbeats update the node's in-memory presence", async () => {
     const { connect, clock, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -368,8 +368,8 @@ describe('reports', () => {
   })
 })
 
-describe('who uses a volume', () => {
-  it('is asked of the node, which may answer slowly', async () => {
+describe("the list of a volume's holders", () => {
+  it('is requested from the node, which may answer slowly', async () => {
     const { connect, dispatcher, clock } = await begin()
     const agent = connect('n0')
     await agent.hello({ tellsHolders: true })
@@ -388,7 +388,7 @@ describe('who uses a volume', () => {
     expect(await late).toEqual(['mounted at /srv/db'])
   })
 
-  it('is not known of hosts that are away, or too old to be asked', async () => {
+  it('is unknown if the node is disconnected or its agent is too old', async () => {
     const { connect, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -401,7 +401,7 @@ describe('who uses a volume', () => {
 })
 
 describe('a console', () => {
-  it('leads to the host, until that is gone', async () => {
+  it('is relayed to the node until the node disconnects', async () => {
     const { connect, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -419,8 +419,8 @@ describe('a console', () => {
   })
 })
 
-describe('a picture of a screen', () => {
-  it('comes from the host, with its refusal, or not at all', async () => {
+describe('a screenshot request', () => {
+  it("returns the node's image or error, and fails without an answer", async () => {
     const { clock, connect, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -447,8 +447,8 @@ describe('a picture of a screen', () => {
   })
 })
 
-describe('a host that says hello', () => {
-  it('counts as seen while that is being made durable', async () => {
+describe('a node that says hello', () => {
+  it('counts as seen while its hello is being committed', async () => {
     const { connect, clock, dispatcher } = await begin()
     expect(dispatcher.presence('n0')).toBeUndefined()
 
@@ -459,7 +459,7 @@ describe('a host that says hello', () => {
   })
 })
 
-describe('a host that was judged offline', () => {
+describe('a node that was marked offline', () => {
   const judge = (pipeline: Pipeline, node: string) =>
     pipeline.submit({
       type: 'SetNodePhase',
@@ -469,7 +469,7 @@ describe('a host that was judged offline', () => {
       reason: 'silent',
     })
 
-  it('is expelled, and is online again with its next hello', async () => {
+  it('loses its session, and is online again with its next hello', async () => {
     const { connect, dispatcher, pipeline, clock } = await begin()
     const first = connect('n0')
     await first.hello()
@@ -482,7 +482,7 @@ describe('a host that was judged offline', () => {
     expect(phaseOf(pipeline, 'n0')).toBe('Online')
   })
 
-  it('while its hello was being made durable must say it again', async () => {
+  it('while its hello was being committed must send another hello', async () => {
     const { connect, dispatcher, pipeline, clock } = await begin()
     const agent = connect('n0')
     const said = agent.say({ type: 'hello', hello: helloOf('n0', { bootId: 'boot-2' }) })
@@ -514,7 +514,7 @@ describe('stopping', () => {
     expect(clock.nextTimerAt()).toBeUndefined()
   })
 
-  it('refuses a session whose hello was under way: nobody would serve it', async () => {
+  it('refuses a session whose hello was in flight, since it would never be served', async () => {
     const { connect, dispatcher, clock } = await begin()
     const agent = connect('n0')
     const said = agent.say({ type: 'hello', hello: helloOf('n0', { bootId: 'boot-2' }) })

@@ -9,8 +9,8 @@ function setup(perSecond: number) {
   return { clock, pacer, served }
 }
 
-describe('turns', () => {
-  it('come within milliseconds for a host alone, once for many requests', async () => {
+describe('the pacer', () => {
+  it('serves a single node within milliseconds, once for many requests', async () => {
     const { clock, pacer, served } = setup(100)
     pacer.request('n1')
     pacer.request('n1')
@@ -20,7 +20,7 @@ describe('turns', () => {
     expect(served).toEqual(['n1'])
   })
 
-  it('are given in order and no faster than the rate when many wait', async () => {
+  it('serves many waiting nodes in order and within the rate limit', async () => {
     const { clock, pacer, served } = setup(100)
     for (let i = 0; i < 50; i++) pacer.request(`n${i}`)
     await clock.advance(205)
@@ -30,7 +30,7 @@ describe('turns', () => {
     expect(served).toEqual(Array.from({ length: 50 }, (_, i) => `n${i}`))
   })
 
-  it('are asked for anew while being served', async () => {
+  it('serves a node again if it is requested while being served', async () => {
     const clock = createFakeClock()
     let count = 0
     const pacer = createPacer({

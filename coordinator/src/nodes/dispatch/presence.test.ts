@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { helloOf } from '../../testing/index.ts'
 import { FLUSH_MS, startTestDispatcher } from './fixture.ts'
 
-it('no host is silent while the port is behind, but one whose session is over', async () => {
+it('counts connected nodes as seen while the listener has a backlog, but no others', async () => {
   using cluster = await startTestDispatcher()
   const { clock, dispatcher } = cluster
   let isBehind = false

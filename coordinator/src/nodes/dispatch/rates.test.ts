@@ -38,7 +38,7 @@ const told = (collectedAt: number, cpuSeconds: number, diskReads = 0) =>
 
 const ratesIn = ({ machines }: HardwareReadings) => machines?.machines[0]?.rates
 
-it('says how much of a processor a machine takes, from the second reading on', () => {
+it("computes a VM's CPU usage from the second sample on", () => {
   const first = mergeMetricsWithRates(undefined, told(1_000, 10))
   expect(ratesIn(first)).toBeUndefined()
 
@@ -48,11 +48,11 @@ it('says how much of a processor a machine takes, from the second reading on', (
   // A heartbeat may carry what the one before did.
   expect(ratesIn(mergeMetricsWithRates(second, told(16_000, 40, 30)))).toEqual(ratesIn(second))
 
-  // It was started anew.
+  // The VM was restarted.
   expect(ratesIn(mergeMetricsWithRates(second, told(31_000, 1)))).toMatchObject({ cpus: 0 })
 })
 
-it('keeps what was said of ports until it is too old, and trusts no rate of others', () => {
+it('keeps port counters until they expire, and ignores rates that the agent sends', () => {
   const rates = { receivedBytesPerSecond: 9e9, sentBytesPerSecond: 9e9 }
   const said = (collectedAt: number, sentBytes: number) =>
     at(collectedAt, { ports: { collectedAt, ports: [{ ...port(sentBytes), rates }] } })

@@ -11,7 +11,7 @@ import { createDispatcher } from './dispatcher.ts'
 
 const HOUR_MS = 3_600_000
 
-it('hardware that changed while a host was away was last seen when it went', async () => {
+it('hardware replaced on an offline node counts as last seen when the node left', async () => {
   const clock = createFakeClock()
   const state = createClusterState()
   const scene = { state, ...createStamps() }

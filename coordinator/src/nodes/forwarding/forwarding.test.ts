@@ -159,7 +159,7 @@ it('carries messages of every size both ways, whole and in order', async () => {
   }
 })
 
-it('runs out of room for a host that reads no more, and goes on with the others', async () => {
+it('bounds the buffer of a node that stops reading, and keeps serving other nodes', async () => {
   const { dial, host, leader, stream } = await startPair()
   await Promise.all([stream.send(Buffer.alloc(1)), host[Symbol.asyncIterator]().next()])
 
@@ -178,7 +178,7 @@ it('runs out of room for a host that reads no more, and goes on with the others'
   expect(taken).toBeLessThan(150)
 })
 
-it('leaves it to the leader who may speak, and passes its refusals on as they are', async () => {
+it('leaves authorization to the leader, and forwards its errors unchanged', async () => {
   const { forwarding, host, standby, stream } = await startPair()
   const dial = await nodeAt(standby.address, 'stranger')
   await expect(dial().then(take)).rejects.toMatchObject({
@@ -191,7 +191,7 @@ it('leaves it to the leader who may speak, and passes its refusals on as they ar
   expect(forwarding.sessionCount()).toBe(0)
 })
 
-it('tells a host that has left from one whose standby is lost', async () => {
+it('distinguishes a node that disconnects from the loss of its standby coordinator', async () => {
   const { context, dial, forwarding, host, leader, stream } = await startPair()
   await dial()
 
@@ -204,7 +204,7 @@ it('tells a host that has left from one whose standby is lost', async () => {
   expect(second.context.way!.isLost()).toBe(true)
 })
 
-it('lets the leader know how far behind the port of the standby is', async () => {
+it("reports the backlog of the standby's listener to the leader", async () => {
   const { context, standby } = await startPair()
   standby.role.behindMs = 3_600_000
   await vi.waitUntil(() => context.way!.behindMs() > 3_600_000, PATIENCE)
@@ -212,7 +212,7 @@ it('lets the leader know how far behind the port of the standby is', async () =>
   await vi.waitUntil(() => context.way!.behindMs() < 3_000, PATIENCE)
 })
 
-it.each(['another', 'itself'])('keeps the connection of a host until %s leads', async (who) => {
+it.each(['another', 'itself'])('keeps a node connected until %s leads', async (who) => {
   const { context, dial, host, leader, standby } = await startPair()
   const next = who === 'itself' ? standby : await startCoordinator()
   await leader.server.close(0)
@@ -227,7 +227,7 @@ it.each(['another', 'itself'])('keeps the connection of a host until %s leads', 
   expect((await next.sessionAt(0)).context.peer).toBe(context.peer)
 })
 
-it('sends hosts on after ten seconds without a leader that takes them, and says why', async () => {
+it('turns nodes away with a warning after ten seconds without a usable leader', async () => {
   const [older, standby] = [await startCoordinator({ forwards: false }), await startCoordinator()]
   const fake = createFakeClock()
   standby.standBy(older.address, { clock: fake })
@@ -244,7 +244,7 @@ it('sends hosts on after ten seconds without a leader that takes them, and says 
   expect(standby.warnings).toEqual([{ leader: older.address, problem: expect.any(String) }])
 })
 
-it('takes no hosts in a small cluster', async () => {
+it('forwards no sessions in a small cluster', async () => {
   const [leader, standby] = [await startCoordinator(), await startCoordinator()]
   standby.standBy(leader.address, { clock: createFakeClock(), isWanted: () => false })
   const dial = await nodeAt(standby.address)

@@ -2,8 +2,8 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { shareEmptyCollections } from './empty-collections.ts'
 
-describe('a record that shares its empty parts', () => {
-  it('has the text that it was parsed from', () => {
+describe('a record with shared empty collections', () => {
+  it('serializes to the text that it was parsed from', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = `{"__proto__":{},"value":${JSON.stringify(value)}}`
@@ -12,7 +12,7 @@ describe('a record that shares its empty parts', () => {
     )
   })
 
-  it('has them in common with another, and cannot change them for it', () => {
+  it('uses the same immutable instances as other records', () => {
     const parse = () => shareEmptyCollections(JSON.parse('{"labels":{},"disks":[{"tags":[]}]}'))
     const [one, other] = [parse(), parse()]
     expect(one.labels).toBe(other.labels)

@@ -19,8 +19,8 @@ function follower(feed: WritableFeed, after: number) {
 /** Lets everything that is ready go on. */
 const settle = () => new Promise((resolve) => setImmediate(resolve))
 
-describe('following', () => {
-  it('begins after the revision asked for, then waits for what comes', async () => {
+describe('following a feed', () => {
+  it('begins after the requested revision, then waits for new transactions', async () => {
     const feed = createFeed(10, 100)
     for (const revision of [11, 12, 13]) feed.publish(commit(revision))
     const fromStart = follower(feed, 10)
@@ -72,8 +72,8 @@ describe('following', () => {
   })
 })
 
-describe('a feed that has forgotten', () => {
-  it('says so to who asks for what is gone, at the start', async () => {
+describe('a feed that has dropped old revisions', () => {
+  it('fails a reader that starts at a dropped revision', async () => {
     const feed = createFeed(5, 2)
     await expect(follower(feed, 4).done).rejects.toMatchObject({
       code: 'OUT_OF_RANGE',
@@ -90,7 +90,7 @@ describe('a feed that has forgotten', () => {
     expect(kept.revisions).toEqual([8, 9])
   })
 
-  it('says so to a reader that is too slow, and keeps no more for it', async () => {
+  it('fails a reader that is too slow, instead of buffering for it', async () => {
     const feed = createFeed(0, 2)
     const reader = feed.follow(0, new AbortController().signal)
     feed.publish(commit(1))
@@ -99,7 +99,7 @@ describe('a feed that has forgotten', () => {
     await expect(reader.next()).rejects.toMatchObject({ reason: 'compacted' })
   })
 
-  it('shows every reader a run without gaps, or an error', async () => {
+  it('gives every reader a sequence without gaps, or an error', async () => {
     const steps = fc.array(fc.constantFrom('publish', 'read'), { maxLength: 60 })
     await fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 5 }), steps, async (capacity, sequence) => {
@@ -129,7 +129,7 @@ describe('a feed that has forgotten', () => {
 })
 
 describe('a feed that has ended', () => {
-  it('shows what there is, then raises why it ended', async () => {
+  it('delivers the remaining transactions, then throws the reason for the end', async () => {
     const feed = createFeed(0, 100)
     const end = new KeelsonError('UNAVAILABLE', 'loading anew')
     const waiting = follower(feed, 0)

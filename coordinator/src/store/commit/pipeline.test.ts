@@ -110,7 +110,7 @@ function watched<T>(promise: Promise<T>): { readonly outcome: () => string } {
 }
 
 describe('a reply', () => {
-  it('leaves when its transaction is durable, not before', async () => {
+  it('is sent only once its transaction is durable', async () => {
     const { pipeline, disk, published, settle, flush } = startPipeline()
     const reply = watched(pipeline.submit(createClass('gold')))
     await settle()
@@ -120,7 +120,7 @@ describe('a reply', () => {
     expect([reply.outcome(), disk.revision, published.length]).toEqual(['done', 1, 1])
   })
 
-  it('that nothing had to be written waits for what it saw', async () => {
+  it('to a command without writes waits until the state that it read is durable', async () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     await settle()
@@ -132,7 +132,7 @@ describe('a reply', () => {
     expect(again.outcome()).toBe('done')
   })
 
-  it('to a refused command waits for what it was refused for', async () => {
+  it('to a refused command waits until the cause of the refusal is durable', async () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     void pipeline.submit(deleteClass('gold'))
@@ -156,7 +156,7 @@ describe('a reply', () => {
     expect(pipeline.state.classes.has('gold')).toBe(false)
   })
 
-  it('to a dry run shows what would be, and changes nothing', async () => {
+  it('to a dry run shows the would-be result, and changes nothing', async () => {
     const { pipeline, disk, published, flush } = startPipeline()
     const { record, revision } = await pipeline.submit(createClass('gold', 3, true))
     await flush()
@@ -173,8 +173,8 @@ describe('a reply', () => {
   })
 })
 
-describe('a transaction the store could never take', () => {
-  it('is refused, changes nothing, and the next one is taken', async () => {
+describe('a transaction beyond the limits of the store', () => {
+  it('is refused, changes nothing, and does not block the next transaction', async () => {
     const { pipeline, failures, flush } = startPipeline()
     const large = { ...createClass('large'), labels: { note: 'x'.repeat(2_000_000) } } as Command
     for (const dryRun of [true, false]) {
@@ -192,7 +192,7 @@ describe('a transaction the store could never take', () => {
 })
 
 describe('readers', () => {
-  it('wait for everything they can see, and for no more', async () => {
+  it('wait until the writes that they can see are durable, but not for later writes', async () => {
     const { pipeline, settle, flush } = startPipeline()
     const idle = watched(pipeline.settled())
     await settle()
@@ -208,7 +208,7 @@ describe('readers', () => {
 })
 
 describe('followers', () => {
-  it('see transactions in order, each with what it replaced and what it left', async () => {
+  it('see transactions in order, each with the old and new values', async () => {
     const { pipeline, published, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     void pipeline.submit(deleteClass('gold'))
@@ -231,7 +231,7 @@ describe('followers', () => {
     ])
   })
 
-  it('never see what is decided but not durable, also in a record that is', async () => {
+  it('never see an uncommitted change, even to a record that is already durable', async () => {
     let commits = 0
     const { pipeline, published, settle, flush } = startPipeline({
       beforeCommit: () => (++commits > 2 ? new KeelsonError('UNAVAILABLE', 'gone') : undefined),
@@ -268,7 +268,7 @@ describe('a store that refuses a transaction', () => {
     return { beforeCommit: () => (++commits === nth ? error : undefined) }
   }
 
-  it('fails everything under way, and nothing later is acknowledged', async () => {
+  it('fails all transactions in flight, and nothing later is acknowledged', async () => {
     const error = new KeelsonError('UNAVAILABLE', 'the cable is out')
     const bench = startPipeline(faultAt(2, error))
     const { pipeline, failures, disk, settle, flush } = bench
@@ -293,7 +293,7 @@ describe('a store that refuses a transaction', () => {
     expect([...disk.records.keys()].filter((key) => key.startsWith('class/'))).toEqual(['class/a'])
   })
 
-  it('ends every watch, so that nobody waits for a feed without a writer', async () => {
+  it('ends every watch, so that no client waits on a feed without a writer', async () => {
     const { pipeline, flush } = startPipeline(faultAt(2, new KeelsonError('UNAVAILABLE', 'gone')))
     const seen: number[] = []
     const watching = (async () => {
@@ -321,7 +321,7 @@ describe('a store that refuses a transaction', () => {
     })
   })
 
-  it('may have taken it: what was not acknowledged can be there, and asking again is safe', async () => {
+  it('may still have committed it, and a retry is safe', async () => {
     const { pipeline, disk, flush } = startPipeline({
       afterCommit: () => new KeelsonError('UNAVAILABLE', 'the answer got lost'),
     })
@@ -353,7 +353,7 @@ describe('a store that refuses a transaction', () => {
 })
 
 describe('stopping', () => {
-  it('finishes what is under way and takes nothing more', async () => {
+  it('finishes the transactions in flight and accepts no more', async () => {
     const { pipeline, failures, flush } = startPipeline()
     const first = watched(pipeline.submit(createClass('a')))
     const stopped = watched(pipeline.stop())
@@ -383,7 +383,7 @@ describe('loading the state', () => {
     await expect(loading).rejects.toThrow(message)
   })
 
-  it('takes the revision of an empty store with a past', async () => {
+  it('keeps the revision of a store whose records were all deleted', async () => {
     const store = openMemoryStore(createMemoryDisk())
     await store.commit({ guards: [], operations: [{ type: 'put', key: 'class/a', value: '{}' }] })
     await store.commit({ guards: [], operations: [{ type: 'delete', key: 'class/a' }] })
@@ -397,7 +397,7 @@ interface Ending {
   readonly stamps: Stamps
   /** Fingerprint of the state in memory by revision. */
   readonly history: ReadonlyMap<number, string>
-  /** Revisions that somebody was told of. */
+  /** Revisions that were acknowledged to a caller. */
   readonly acknowledged: readonly number[]
   readonly published: readonly Commit[]
 }
@@ -446,9 +446,9 @@ async function walkUntilCrash(
   return { disk, state, stamps: scene, history, acknowledged, published }
 }
 
-describe('after a crash at any moment of any walk', () => {
+describe('after a crash at any point of a random command sequence', () => {
   it.each(['beforeCommit', 'afterCommit'] as const)(
-    'the state is one that was, with all that was acknowledged (%s)',
+    'the state equals an earlier state that has every acknowledged write (%s)',
     async (when) => {
       const crashAt = fc.integer({ min: 1, max: 80 })
       await fc.assert(
@@ -463,7 +463,7 @@ describe('after a crash at any moment of any walk', () => {
     },
   )
 
-  it('a coordinator that comes back decides as one that never went away', async () => {
+  it('a restarted coordinator makes the same decisions as one that never crashed', async () => {
     await fc.assert(
       fc.asyncProperty(arbitraryWalks(40), arbitraryWalks(20), async (actions, next) => {
         const { disk, state, stamps } = await walkUntilCrash(actions, 0, 'afterCommit')
@@ -479,7 +479,7 @@ describe('after a crash at any moment of any walk', () => {
 })
 
 describe('a state that follows the store', () => {
-  it('is that of the leader, although it hears only the last word on each record', async () => {
+  it("equals the leader's, although it gets only the latest value of each record", async () => {
     const together = fc.integer({ min: 1, max: 30 })
     await fc.assert(
       fc.asyncProperty(arbitraryWalks(60), together, async (actions, most) => {
@@ -507,7 +507,7 @@ describe('a state that follows the store', () => {
     )
   })
 
-  it('takes a name for another thing when its uid is another', () => {
+  it('treats a record with the same name but another UID as a new resource', () => {
     const { state } = createPopulatedWorld()
     const id = state.pools.sortedIds()[0]!
     const [pool, { hash }] = [state.pools.get(id)!, state.nodeIndex.candidate(id)!]

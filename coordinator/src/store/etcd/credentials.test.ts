@@ -44,7 +44,7 @@ async function put(name: string, content: string): Promise<string> {
 
 const read = (client: EtcdClient) => client.call(KVService.range, rangeRequest('/a'))
 
-describe('an etcd that asks for certificates', () => {
+describe('the client of an etcd that requires certificates', () => {
   let pair: KeyPairPem
   let tls: Required<TlsFiles>
   beforeEach(async () => {
@@ -85,7 +85,7 @@ describe('an etcd that asks for certificates', () => {
     }
   }
 
-  it('takes one that was renewed in its place, and the error before names it', async () => {
+  it('names an expired certificate in its error, and picks up the renewed file', async () => {
     await renew(2 * HOUR_MS)
     client = await createEtcdClient({ endpoints: [etcd.endpoint], tls })
     await expect(read(client)).rejects.toMatchObject({
@@ -98,7 +98,7 @@ describe('an etcd that asks for certificates', () => {
     await expect.poll(() => read(client!).then(() => 'served', String)).toBe('served')
   })
 
-  it('is not told of a key that does not belong to the certificate', async () => {
+  it('refuses a key that does not match the certificate', async () => {
     const { privateKeyPem } = createSigningRequest('coordinator')
     await put('own.key', privateKeyPem)
     const making = createEtcdClient({ endpoints: [etcd.endpoint], tls })
@@ -115,8 +115,8 @@ async function administer(path: string, body: object, token?: string): Promise<{
   return answer.json() as Promise<{ token?: string }>
 }
 
-describe('an etcd whose tokens end with every change of its users', () => {
-  it('is shown another one, and nothing is done twice', async () => {
+describe('the client of an etcd that invalidates tokens whenever its users change', () => {
+  it('gets a new token, and commits nothing twice', async () => {
     const keys = generateKeyPairSync('rsa', {
       modulusLength: 2048,
       publicKeyEncoding: { type: 'spki', format: 'pem' },

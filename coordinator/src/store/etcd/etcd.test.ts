@@ -41,7 +41,7 @@ const put = (key: string, value = 'x'): Transaction => ({
 })
 
 describe('two clusters in one etcd', () => {
-  it('count their revisions for themselves', async () => {
+  it('have independent revisions', async () => {
     const [one, other] = [
       await openEtcdStore(await connect(), parts),
       await openEtcdStore(await connect(), parts),
@@ -57,7 +57,7 @@ describe('two clusters in one etcd', () => {
 })
 
 describe('a cluster that two coordinators write to', () => {
-  it('obeys the one that came last, and the other one stops', async () => {
+  it('accepts the newer writer, and the older writer stops', async () => {
     const client = await connect()
     const first = await openEtcdStore(client, parts)
     await first.commit(put('a', 'first'))
@@ -73,7 +73,7 @@ describe('a cluster that two coordinators write to', () => {
   })
 })
 
-describe('a coordinator that stands by', () => {
+describe('a standby coordinator', () => {
   const { signal } = new AbortController()
   const copier: RecordCopier<Map<string, string | undefined>> = {
     async load(pages) {
@@ -92,7 +92,7 @@ describe('a coordinator that stands by', () => {
   const lead = (client: EtcdClient, name: string) =>
     createSharedStore(client, { ...parts, copier, name, version: '1.0.0' }).lead(signal)
 
-  it('has all records at hand when it takes over', async () => {
+  it('has all records loaded when it takes over', async () => {
     const client = await connect()
     const { store: first } = await lead(client, 'one')
     await first.commit(put('a', 'old'))
@@ -116,8 +116,8 @@ describe('a coordinator that stands by', () => {
   })
 })
 
-describe('a leader whose own thread is held up', () => {
-  it('keeps its lease by another thread', async () => {
+describe('a leader whose main thread is blocked', () => {
+  it('renews its lease from another thread', async () => {
     const client = await connect()
     const thread = { endpoints: [etcd.endpoint], prefix: client.prefix }
 
@@ -143,7 +143,7 @@ describe('a leader whose own thread is held up', () => {
     await leading.resign()
   })
 
-  it('loses it when it gives no sign of life', async () => {
+  it('loses its lease if the main thread stays unresponsive', async () => {
     const client = await connect()
     const { ID: lease } = await client.call(LeaseService.leaseGrant, { TTL: 600n, ID: 0n })
     const thread = startLeaseThread({ etcd: { endpoints: [etcd.endpoint] }, lease, leaseMs: 400 })
@@ -211,14 +211,14 @@ describe('a starved coordinator', () => {
 })
 
 describe('an etcd that does not answer for a while', () => {
-  it('is told of when a coordinator waits for it', async () => {
+  it('is reported while a coordinator waits for it', async () => {
     const client = await createEtcdClient({ endpoints: ['127.0.0.1:1'] })
     const stop = new AbortController()
-    const trouble = new Promise((onError) => {
+    const reportedError = new Promise((onError) => {
       campaign(client, { ...parts, name: 'c', onError }, stop.signal).catch(() => undefined)
     })
 
-    expect(await trouble).toMatchObject({ code: 'UNAVAILABLE' })
+    expect(await reportedError).toMatchObject({ code: 'UNAVAILABLE' })
     stop.abort()
     client.close()
   })

@@ -64,7 +64,7 @@ describe('an etcd with users', () => {
     return { user: { name: 'keelson', passwordFile } }
   }
 
-  it('serves one that may use nothing but what is below the prefix', async () => {
+  it('serves a user whose permissions cover only the key prefix', async () => {
     const client = await connect(await userWith('secret'))
     const shared = createSharedStore(client, { ...parts, name: 'one', version: '' })
     const { store } = await shared.lead(new AbortController().signal)
@@ -122,7 +122,7 @@ describe('an etcd without space', () => {
     await store.close()
   })
 
-  it('is told of before, takes nothing more, and goes on when there is room', async () => {
+  it('causes an early warning, refuses writes, and recovers when space is freed', async () => {
     etcd = await startEtcd('--quota-backend-bytes', '60000000')
     const client = await connect()
     const store = await openEtcdStore(client, parts)
@@ -159,7 +159,7 @@ describe('an etcd without space', () => {
 })
 
 describe('a lease that is lost during a commit', () => {
-  it('ends the right to write, and the commit happens once or not at all', async () => {
+  it('stops further writes, and the commit happens at most once', async () => {
     etcd = await startEtcd()
     const shared = createSharedStore(await connect(), { ...parts, name: 'one', version: '' })
     const { signal } = new AbortController()

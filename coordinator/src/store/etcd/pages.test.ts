@@ -23,18 +23,18 @@ function readAll(keys: readonly string[], prefix: string, most: number) {
   return { read, counted }
 }
 
-describe('pages of etcd', () => {
+describe('paged reads from etcd', () => {
   const keys = ['a', 'a.', 'a/1', 'a/2', 'a/3/x', 'a0', 'ab/1', 'ab/2', 'b', 'c/', 'c/1', '~/~']
 
   it.each(['', 'a', 'a/', 'a/3', 'ab', 'c/', 'x'])(
-    'have every record below "%s" once',
+    'return every record under "%s" once',
     (prefix) => {
       const wanted = keys.filter((key) => key.startsWith(prefix))
       for (const most of [1, 2, 3, 5, 100]) expect(readAll(keys, prefix, most).read).toEqual(wanted)
     },
   )
 
-  it('do not make it count all other kinds for each of them', () => {
+  it('bound their key range, so that etcd does not count all other kinds per page', () => {
     const many = [...'abcde'].flatMap((kind) =>
       Array.from({ length: 200 }, (_, index) => `${kind}/${100 + index}`),
     )

@@ -17,11 +17,11 @@ function etcd(knows: (at: number) => boolean): EtcdClient {
   return { call } as unknown as EtcdClient
 }
 
-describe('the revision of etcd that made one of the store', () => {
+describe('the etcd revision of a store revision', () => {
   const find = (client: EtcdClient, revision: number) =>
     findEtcdRevision(client, etcdKeyLayout('/keelson'), revision)
 
-  it('is found among those that are kept', async () => {
+  it('is found among the uncompacted revisions', async () => {
     expect(
       await find(
         etcd(() => true),
@@ -42,7 +42,7 @@ describe('the revision of etcd that made one of the store', () => {
     ).toBe(101)
   })
 
-  it('is not taken for a later one when something before is gone', async () => {
+  it('is reported as compacted if the revision before it is gone', async () => {
     const gone = { code: 'OUT_OF_RANGE', reason: 'compacted' }
     await expect(
       find(
@@ -52,7 +52,7 @@ describe('the revision of etcd that made one of the store', () => {
     ).rejects.toMatchObject(gone)
   })
 
-  it('is not taken for a later one when a member is asked that does not have it yet', async () => {
+  it('is not confused with a later revision when a lagging member answers', async () => {
     let asked = 0
     // The third question goes to a member that has come to 70 only.
     const client = etcd((at) => ++asked !== 3 || at <= 70)

@@ -62,7 +62,7 @@ it('shows every change from a revision on, old and new', async () => {
   ])
 })
 
-it('waits for a revision still to come', async () => {
+it('waits for a future revision', async () => {
   const future = store.revision + 2
   const changes = take(watch(future), 1)
   await store.commit(writes(put('a', '1')))
@@ -97,7 +97,7 @@ it('continues a snapshot without a gap or a repeat', async () => {
   expect([...state].sort()).toEqual(now.records.map(({ key, value }) => [key, value]))
 })
 
-it('never divides a revision', async () => {
+it('never splits the changes of one revision', async () => {
   const from = store.revision + 1
   for (let index = 0; index < 60; index++) {
     await store.commit(
@@ -113,7 +113,7 @@ it('never divides a revision', async () => {
   }
 })
 
-it('tells of a removal when it happened, though others ask for it again', async () => {
+it('reports a deletion once, at its first revision, even if it is repeated', async () => {
   const from = (await store.commit(writes(put('a', '1')))) + 1
   const [first = 0] = await Promise.all([
     store.commit(writes(remove('a'), put('b', '1'))),

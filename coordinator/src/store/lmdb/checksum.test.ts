@@ -36,7 +36,7 @@ describe('a stored record', () => {
     )
   })
 
-  it('is damaged under another key, cut short, or too short to be one', () => {
+  it('counts as damaged under another key, when truncated, or below the minimum size', () => {
     const bytes = encodeRecord('a', 1, 'value')
     expect(decodeRecord('b', bytes)).toBeUndefined()
 
@@ -47,7 +47,7 @@ describe('a stored record', () => {
 })
 
 describe('a digest', () => {
-  it('depends on which records there are and not on how they came there', () => {
+  it('depends on the set of records, not on the order of writes', () => {
     const checksums = ['x', 'y', 'z'].map((text) => storedChecksum(encodeRecord('k', 1, text)))
     const [x = 0, y = 0, z = 0] = checksums
     const add = (digest: typeof EMPTY_DIGEST, checksum: number) => countRecord(digest, checksum, 1)

@@ -1,4 +1,4 @@
-/** `kill -9` at moments nobody chose: what was acknowledged is there, and nothing is half there. */
+/** After `kill -9` at arbitrary moments, acknowledged commits survive and none is partial. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -39,7 +39,7 @@ describe('a store whose process is killed', () => {
   const acknowledged: number[] = []
 
   it.each([1, 7, 40, 230, 1100, 33, 410, 90])(
-    'after %i more acknowledged commits',
+    'loses nothing after %i more acknowledged commits',
     async (count) => {
       acknowledged.push(...(await writeAndKill(directory, count)))
       const store = await openLmdbStore({ directory, create: false })

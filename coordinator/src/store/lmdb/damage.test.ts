@@ -162,7 +162,7 @@ describe('a damaged store file', () => {
     expect(new Set(outcomes)).toEqual(new Set(['DATA_LOSS', 'harmless']))
   })
 
-  it('anywhere and of any kind is refused or harmless, and never a crash', async () => {
+  it('is refused or harmless, and never causes a crash, whatever the damage', async () => {
     const outcomes = new Map<string, number>()
     for (let seed = 1; seed <= 200; seed++) {
       const rng = seededRng(seed)

@@ -108,7 +108,7 @@ describe.each([
     }
   }
 
-  it('refuses without losing anything, and goes on when there is space', async () => {
+  it('refuses writes without losing data, and recovers when space is freed', async () => {
     const directory = join(mountPoint, 'store')
     let store = await openLmdbStore({ directory })
     fillUp(MIB)
@@ -145,7 +145,7 @@ describe.each([
     await store.close()
   })
 
-  it('is not made on a full disk', async () => {
+  it('is not created on a full disk', async () => {
     fillUp(0)
     const directory = join(mountPoint, 'store')
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
@@ -158,7 +158,7 @@ describe.each([
 })
 
 describe('a store on a disk that fails', () => {
-  it('stops, tells the cause and has lost nothing it acknowledged', async () => {
+  it('stops, reports the cause, and loses no acknowledged commit', async () => {
     // What the file system takes for a disk is a file, and the file system under that ends.
     const disk = join(root, 'disk')
     writeFileSync(disk, '')
@@ -202,7 +202,7 @@ describe('a store on a disk that fails', () => {
   })
 })
 
-describe('a store whose machine loses power', () => {
+describe('a store whose server loses power', () => {
   it('has everything it acknowledged, from the first commit on', async () => {
     // What the loop device's file holds is what reached the disk; the rest is in the page cache of
     // the file system above and is what a power cut takes away.

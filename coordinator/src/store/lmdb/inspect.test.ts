@@ -1,4 +1,4 @@
-/** One wrong field at a time, each in a file whose every other byte is right. */
+/** Corrupts one field at a time in an otherwise valid file. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -239,11 +239,11 @@ describe('inspecting a file', () => {
     ],
   ]
 
-  it.each(cases)('finds %s that is wrong', (_, edit, message) => {
+  it.each(cases)('detects corruption of %s', (_, edit, message) => {
     expect(inspectEdited(edit).join('\n')).toMatch(message)
   })
 
-  it('leaves to the digest what no single page can tell', async () => {
+  it('relies on the digest for damage that no single page reveals', async () => {
     const bytes = Buffer.from(whole)
     const { find, nodes, node, key } = fieldsOf(bytes)
     const { leaf } = find('k40')

@@ -48,7 +48,7 @@ describe("an lmdb store's directory", () => {
   })
   afterEach(() => rmSync(root, { recursive: true }))
 
-  it('is made with two files that only its owner can read', async () => {
+  it('is created with two files that only its owner can read', async () => {
     const store = await openLmdbStore({ directory })
     await store.close()
     expect(readdirSync(directory).sort()).toEqual(['data.mdb', 'lock.mdb'])
@@ -59,13 +59,13 @@ describe("an lmdb store's directory", () => {
     expect(modes).toEqual([0o700, 0o600, 0o600])
   })
 
-  it('is not made where there must be one', async () => {
+  it('is not created when an existing store is required', async () => {
     const opening = openLmdbStore({ directory, create: false })
     await expect(opening).rejects.toMatchObject({ code: 'NOT_FOUND' })
     expect(existsSync(directory)).toBe(false)
   })
 
-  it('without its data file is not taken for a new one', async () => {
+  it('without its data file is not mistaken for a new store', async () => {
     const store = await openLmdbStore({ directory })
     await put(store, 'a')
     await store.close()
@@ -78,14 +78,14 @@ describe("an lmdb store's directory", () => {
     })
   })
 
-  it('with an empty data file is not taken for a new one', async () => {
+  it('with an empty data file is not mistaken for a new store', async () => {
     await (await openLmdbStore({ directory })).close()
     truncateSync(join(directory, 'data.mdb'), 0)
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({ code: 'DATA_LOSS' })
     expect(statSync(join(directory, 'data.mdb')).size).toBe(0)
   })
 
-  it('left behind half made is made anew', async () => {
+  it('is recreated if its creation was interrupted', async () => {
     mkdirSync(join(directory, 'new'), { recursive: true })
     writeFileSync(join(directory, 'new', 'data.mdb'), 'half')
 
@@ -95,7 +95,7 @@ describe("an lmdb store's directory", () => {
     expect(readdirSync(directory)).not.toContain('new')
   })
 
-  it('is open once in a process', async () => {
+  it('cannot be opened twice in one process', async () => {
     const store = await openLmdbStore({ directory })
     const again = openLmdbStore({ directory: `${directory}/` })
     await expect(again).rejects.toMatchObject({ code: 'FAILED_PRECONDITION' })
@@ -104,7 +104,7 @@ describe("an lmdb store's directory", () => {
     await (await openLmdbStore({ directory })).close()
   })
 
-  it('needs nothing of an old lock file', async () => {
+  it('does not depend on an old lock file', async () => {
     const store = await openLmdbStore({ directory })
     await put(store, 'a', 'kept')
     await store.close()
@@ -130,14 +130,14 @@ describe("an lmdb store's directory", () => {
     })
   })
 
-  it('that cannot be read or made raises UNAVAILABLE', async () => {
+  it('that cannot be read or created raises UNAVAILABLE', async () => {
     writeFileSync(join(root, 'deep'), 'a file')
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
 })
 
 describe('an lmdb engine', () => {
-  it('writes nothing once somebody else has written, though the lock should prevent that', async () => {
+  it('stops writing once another writer has written despite the lock', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'keelson-lmdb-'))
     const options = { directory, mapSizeBytes: 1024 ** 2, pageRecords: 10, pageCharacters: 1000 }
     const one = await openLmdbEngine({ ...options, create: true })
@@ -165,7 +165,7 @@ describe('an lmdb store', () => {
   })
   afterEach(() => rmSync(directory, { recursive: true }))
 
-  it('outgrows the map it was opened with, also under a snapshot', async () => {
+  it('grows beyond its initial map size, even while a snapshot is open', async () => {
     const store = await openLmdbStore({ directory, mapSizeBytes: 128 * 1024, pageRecords: 2 })
     const value = 'x'.repeat(100_000)
     for (const key of ['a', 'b', 'c']) await put(store, key)
@@ -185,7 +185,7 @@ describe('an lmdb store', () => {
     await reopened.close()
   })
 
-  it('lets go of the snapshots it is closed under', async () => {
+  it('releases open snapshots when it is closed', async () => {
     const store = await openLmdbStore({ directory, pageRecords: 1 })
     await put(store, 'a')
     await put(store, 'b')

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createTable } from '../../state/index.ts'
 import { createCaseFinder } from './cases.ts'
 
-it('looks at all records once, then at those that have changed', () => {
+it('scans all records once, and then only changed records', () => {
   const seen: string[] = []
   const casesOf = createCaseFinder<number>((value, id) => {
     seen.push(id)

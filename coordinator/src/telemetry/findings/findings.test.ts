@@ -18,7 +18,7 @@ const well: ControlPlaneStatus = {
   controllers: [],
 }
 
-it('is silent while all is well', () => {
+it('reports nothing for a healthy cluster', () => {
   expect(findingsOf(createPopulatedWorld().state, well)).toEqual([])
 })
 
@@ -43,7 +43,7 @@ it('attributes a dead coordinator and etcd member to their offline node', () => 
   expect(causes('n1', 'n2')).toContainEqual(['StoreMemberUnwell', undefined])
 })
 
-it('tells of parts to look at, and of hosts that one switch cuts off', () => {
+it('reports suspect components, and nodes without switch redundancy', () => {
   const { state } = createPopulatedWorld()
   const fact = (section: string, facts: object) => ({
     kind: 'inventory' as const,
@@ -63,7 +63,7 @@ it('tells of parts to look at, and of hosts that one switch cuts off', () => {
   ])
 })
 
-it('tells of links apart from other parts, each by what is wrong with it', () => {
+it('reports links separately from other components, grouped by fault', () => {
   const { state } = createPopulatedWorld()
   const link = (id: string, ...codes: string[]) => ({
     id,
@@ -91,7 +91,7 @@ it('tells of links apart from other parts, each by what is wrong with it', () =>
   ])
 })
 
-it('tells the same trouble of many things once, the most urgent first', () => {
+it('groups the same problem of many resources into one finding, most urgent first', () => {
   const { run, state } = createPopulatedWorld()
   for (const node of ['n0', 'n1']) {
     run('SetNodePhase', node, { node, phase: 'Offline', reason: 'silent' })
@@ -128,7 +128,7 @@ it('tells the same trouble of many things once, the most urgent first', () => {
   expect(found[3]?.effect).toBe('in 30 days; after that no node can connect')
 })
 
-it('tells of a backup that is missing or old, not of one each week', () => {
+it('reports a missing or old backup, but accepts weekly backups', () => {
   const { run, state } = createPopulatedWorld()
   const { createdAt } = state.cluster.get('info')!
   const told = (now: number) =>
@@ -145,7 +145,7 @@ it('tells of a backup that is missing or old, not of one each week', () => {
   expect(told(lastBackupAt + 30 * DAY_MS)).toEqual([['No backup for 30 days', lastBackupAt]])
 })
 
-it('tells of networks that are full, and of hosts that cannot have theirs', () => {
+it('reports full networks, and nodes that cannot set up their networks', () => {
   const { run, state } = createPopulatedWorld()
   run('RecordHello', 'n0', { hello: helloOf('n0'), address: '10.0.0.1' })
 

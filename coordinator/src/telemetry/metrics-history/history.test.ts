@@ -32,7 +32,7 @@ const START_MS = Date.parse('2026-12-24T00:00:00Z')
 let directory: string
 let seed = 0
 /** As after a start of the coordinator. */
-const openAnew = (at = directory, levels = RETENTION_LEVELS) =>
+const openHistory = (at = directory, levels = RETENTION_LEVELS) =>
   createMetricsHistory(at, seededRng(++seed), levels)
 
 beforeEach(async () => {
@@ -66,10 +66,10 @@ async function valuesOf(
   return Object.fromEntries(points.map(({ at, value }) => [(at - START_MS) / MINUTE_MS, value]))
 }
 
-describe('readings in files', () => {
-  it('are there after a start, at each closeness', async () => {
-    await tell(openAnew(), START_MS, START_MS + 5 * HOUR_MS, 5 * MINUTE_MS)
-    const history = openAnew()
+describe('metrics history files', () => {
+  it('survive a restart, at each resolution', async () => {
+    await tell(openHistory(), START_MS, START_MS + 5 * HOUR_MS, 5 * MINUTE_MS)
+    const history = openHistory()
     const now = START_MS + 5 * HOUR_MS
     expect(await valuesOf(history, now, { since: now - 12 * MINUTE_MS })).toEqual({
       290: 290,
@@ -87,8 +87,8 @@ describe('readings in files', () => {
     })
   })
 
-  it('keep a week by the quarter and five by two hours, and no more files than that', async () => {
-    const history = openAnew()
+  it('keep one week at 15 minutes and five weeks at two hours, and nothing older', async () => {
+    const history = openHistory()
     const now = START_MS + 60 * DAY_MS
     await tell(history, START_MS, now, 2 * HOUR_MS)
 
@@ -102,18 +102,24 @@ describe('readings in files', () => {
     expect(await readdir(directory)).toHaveLength(spans)
   })
 
-  it('have a gap where a host said nothing, and where no coordinator ran', async () => {
-    const history = openAnew()
+  it('have a gap where a node sent nothing or no coordinator ran', async () => {
+    const history = openHistory()
     await tell(history, START_MS, START_MS + 3 * MINUTE_MS)
     await history.record(START_MS + 3 * MINUTE_MS, () => [])
     await tell(history, START_MS + 4 * MINUTE_MS, START_MS + 5 * MINUTE_MS)
-    await tell(openAnew(), START_MS + 9 * MINUTE_MS, START_MS + 10 * MINUTE_MS)
+    await tell(openHistory(), START_MS + 9 * MINUTE_MS, START_MS + 10 * MINUTE_MS)
     expect(await valuesOf(history, START_MS + HOUR_MS)).toEqual({ 0: 0, 1: 1, 2: 2, 4: 4 })
-    expect(await valuesOf(openAnew(), START_MS + HOUR_MS)).toEqual({ 0: 0, 1: 1, 2: 2, 4: 4, 9: 9 })
+    expect(await valuesOf(openHistory(), START_MS + HOUR_MS)).toEqual({
+      0: 0,
+      1: 1,
+      2: 2,
+      4: 4,
+      9: 9,
+    })
   })
 
-  it('have a host that came late in the interval', async () => {
-    const history = openAnew()
+  it('include a node that appeared late in the interval', async () => {
+    const history = openHistory()
     const both = [one('node/a', { load: 1 }), one('node/b', { load: 2 })]
     await history.record(START_MS, () => both.slice(0, 1))
     await history.record(START_MS + 5 * MINUTE_MS, () => both)
@@ -122,8 +128,8 @@ describe('readings in files', () => {
     expect(await valuesOf(history, START_MS + HOUR_MS, { level, of: 'node/b' })).toEqual({ 0: 2 })
   })
 
-  it('are found among those of many', async () => {
-    const history = openAnew()
+  it('return the metrics of one resource among many', async () => {
+    const history = openHistory()
     const load = (at: number, n: number) => (at * 7_919 + n) % 1_000
     const all = (at: number) =>
       Array.from({ length: 5_000 }, (_, n) => one(`node/${n}`, { load: load(at, n) }))
@@ -140,8 +146,8 @@ describe('readings in files', () => {
     expect(await valuesOf(history, START_MS + HOUR_MS, { of: 'node/5000' })).toEqual({})
   })
 
-  it('are for the coordinator alone', async () => {
-    await tell(openAnew(), START_MS, START_MS + MINUTE_MS)
+  it('are accessible only to their owner', async () => {
+    await tell(openHistory(), START_MS, START_MS + MINUTE_MS)
     expect((await stat(directory)).mode & 0o777).toBe(0o700)
 
     for (const name of await readdir(directory)) {
@@ -150,17 +156,17 @@ describe('readings in files', () => {
   })
 })
 
-describe('what goes wrong with files', () => {
+describe('metrics history under file faults', () => {
   const [now, first] = [START_MS + HOUR_MS, /-1m-/]
   /** The one file of minutes. */
   const file = async () =>
     join(directory, (await readdir(directory)).find((name) => first.test(name))!)
 
-  it('costs the last page when power fails at any byte of it', async () => {
-    await tell(openAnew(), START_MS, START_MS + 2 * MINUTE_MS)
+  it('loses only the last page if power fails at any byte of that page', async () => {
+    await tell(openHistory(), START_MS, START_MS + 2 * MINUTE_MS)
     const path = await file()
     const before = (await stat(path)).size
-    await tell(openAnew(), START_MS + 2 * MINUTE_MS, START_MS + 3 * MINUTE_MS)
+    await tell(openHistory(), START_MS + 2 * MINUTE_MS, START_MS + 3 * MINUTE_MS)
 
     const other = (await readdir(directory)).find(
       (name) => first.test(name) && !path.endsWith(name),
@@ -171,18 +177,18 @@ describe('what goes wrong with files', () => {
       await truncate(path, before)
       await appendFile(path, page.subarray(0, length))
       await rm(join(directory, other), { force: true })
-      expect(await valuesOf(openAnew(), now), `${length} bytes`).toEqual({ 0: 0, 1: 1 })
+      expect(await valuesOf(openHistory(), now), `${length} bytes`).toEqual({ 0: 0, 1: 1 })
     }
 
     // Some file systems give the file its length, and zeros.
     await truncate(path, before + 20)
     await appendFile(path, Buffer.alloc(4_096))
-    await tell(openAnew(), START_MS + 5 * MINUTE_MS, START_MS + 6 * MINUTE_MS)
-    expect(await valuesOf(openAnew(), now)).toEqual({ 0: 0, 1: 1, 5: 5 })
+    await tell(openHistory(), START_MS + 5 * MINUTE_MS, START_MS + 6 * MINUTE_MS)
+    expect(await valuesOf(openHistory(), now)).toEqual({ 0: 0, 1: 1, 5: 5 })
   })
 
-  it('never shows a value that nobody told, whatever bit is wrong', async () => {
-    await tell(openAnew(), START_MS, START_MS + 4 * MINUTE_MS)
+  it('never returns a false value, whichever bit is flipped', async () => {
+    await tell(openHistory(), START_MS, START_MS + 4 * MINUTE_MS)
     const path = await file()
     const whole = await readFile(path)
     const metrics = { load: { 0: 0, 1: 1, 2: 2, 3: 3 }, errors: { 0: 7, 1: 7, 2: 7, 3: 7 } }
@@ -192,15 +198,15 @@ describe('what goes wrong with files', () => {
       await writeFile(path, damaged)
 
       for (const [name, told] of Object.entries(metrics)) {
-        expect(told, `byte ${at}`).toMatchObject(await valuesOf(openAnew(), now, { name }))
+        expect(told, `byte ${at}`).toMatchObject(await valuesOf(openHistory(), now, { name }))
       }
     }
   })
 
-  it('leaves files of a newer format, and of others, alone', async () => {
+  it('leaves unrelated files and files of a newer format alone', async () => {
     const strange = ['2026-12-24T00-1m-00000000.readings-2', 'notes.txt']
     for (const name of strange) await writeFile(join(directory, name), 'x')
-    const history = openAnew()
+    const history = openHistory()
     await tell(history, START_MS, START_MS + DAY_MS, HOUR_MS)
     expect(await readdir(directory)).toEqual(expect.arrayContaining(strange))
 
@@ -208,11 +214,11 @@ describe('what goes wrong with files', () => {
     expect(names.filter((name) => strange.includes(name))).toEqual([])
   })
 
-  it('stops it while the disk is nearly full, and only then', async () => {
+  it('pauses only while the disk is nearly full', async () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'none', directory])
 
     try {
-      const history = openAnew(join(directory, 'readings'))
+      const history = openHistory(join(directory, 'readings'))
       await tell(history, START_MS, START_MS + 2 * MINUTE_MS)
       await writeFile(join(directory, 'store'), Buffer.alloc(1_900_000))
 
@@ -228,8 +234,8 @@ describe('what goes wrong with files', () => {
     }
   })
 
-  it('costs no more than one look when somebody deletes the files', async () => {
-    const history = openAnew()
+  it('fails only one write when its files are deleted', async () => {
+    const history = openHistory()
     await tell(history, START_MS, START_MS + 2 * MINUTE_MS)
     for (const name of await readdir(directory)) await rm(join(directory, name))
     const next = tell(history, START_MS + 2 * MINUTE_MS, START_MS + 3 * MINUTE_MS)
@@ -238,11 +244,11 @@ describe('what goes wrong with files', () => {
     expect(await valuesOf(history, now, { name: 'errors' })).toEqual({ 3: 7, 4: 7 })
   })
 
-  it('is tried again when there is no directory to write to', async () => {
+  it('retries if there is no directory to write to', async () => {
     const path = join(directory, 'readings')
     await writeFile(path, 'in the way')
 
-    const history = openAnew(path)
+    const history = openHistory(path)
     await expect(tell(history, START_MS, START_MS + 1)).rejects.toThrow('EEXIST')
     await rm(path)
     await tell(history, START_MS + MINUTE_MS, START_MS + 2 * MINUTE_MS)
@@ -250,9 +256,9 @@ describe('what goes wrong with files', () => {
   })
 })
 
-describe('a clock that is set', () => {
-  it('back, for an hour, keeps what was told before', async () => {
-    const history = openAnew()
+describe('setting the clock', () => {
+  it('back by an hour keeps the earlier samples', async () => {
+    const history = openHistory()
     await tell(history, START_MS + 2 * HOUR_MS, START_MS + 2 * HOUR_MS + 2 * MINUTE_MS)
     await tell(history, START_MS + HOUR_MS, START_MS + HOUR_MS + 2 * MINUTE_MS)
 
@@ -261,8 +267,8 @@ describe('a clock that is set', () => {
     expect(await valuesOf(history, START_MS + 90 * MINUTE_MS)).toEqual({ 60: 60, 61: 61 })
   })
 
-  it('years ahead or back, for a while, costs no more than a span', async () => {
-    const history = openAnew()
+  it('years ahead or back for a while loses at most the time span of one file', async () => {
+    const history = openHistory()
     const now = START_MS + 7 * DAY_MS
     await tell(history, START_MS, now, 2 * HOUR_MS)
     for (const wrong of [now + 3_650 * DAY_MS, 0]) await tell(history, wrong, wrong + MINUTE_MS)
@@ -283,8 +289,8 @@ describe('the size of files', () => {
   const sizeOf = async (history: MetricsHistory) =>
     (await history.files()).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 
-  it('has a bound: the oldest go first', async () => {
-    const history = openAnew(directory, [small])
+  it('is limited by deleting the oldest files first', async () => {
+    const history = openHistory(directory, [small])
     for (let hour = 0; hour < 12; hour++) {
       await history.record(START_MS + hour * HOUR_MS, () => many(hour))
       expect(await sizeOf(history)).toBeLessThanOrEqual(small.mostBytes)
@@ -296,8 +302,8 @@ describe('the size of files', () => {
     expect(kept.at(-1)).toBe(String(11 * 60))
   })
 
-  it('has a bound for the present span too: then nothing more is written, and it says so', async () => {
-    const history = openAnew(directory, [small, quarters])
+  it('is also limited for the current time span, by refusing further writes', async () => {
+    const history = openHistory(directory, [small, quarters])
 
     const hour = async () => {
       for (let at = 0; at < 60; at++) {
@@ -328,8 +334,8 @@ describe('another coordinator', () => {
   })
   afterEach(() => rm(copies, { recursive: true }))
 
-  it('has what the first one had, and goes on', async () => {
-    const [leader, standby] = [openAnew(), openAnew(copies)]
+  it("copies the leader's history, and continues it", async () => {
+    const [leader, standby] = [openHistory(), openHistory(copies)]
     await tell(leader, START_MS, START_MS + 3 * MINUTE_MS)
     await standby.copy(leader, START_MS + 3 * MINUTE_MS)
     await tell(leader, START_MS + 3 * MINUTE_MS, START_MS + 4 * MINUTE_MS)
@@ -337,10 +343,10 @@ describe('another coordinator', () => {
     await tell(standby, START_MS + 6 * MINUTE_MS, START_MS + 7 * MINUTE_MS)
 
     const all = { 0: 0, 1: 1, 2: 2, 3: 3, 6: 6 }
-    expect(await valuesOf(openAnew(copies), START_MS + HOUR_MS)).toEqual(all)
+    expect(await valuesOf(openHistory(copies), START_MS + HOUR_MS)).toEqual(all)
 
     // The first comes back, and learns what it has missed.
-    const back = openAnew()
+    const back = openHistory()
     await back.copy(standby, START_MS + 7 * MINUTE_MS)
     expect(await valuesOf(back, START_MS + HOUR_MS)).toEqual(all)
     expect((await back.files()).toSorted((a, b) => (a.name < b.name ? -1 : 1))).toEqual(
@@ -348,8 +354,8 @@ describe('another coordinator', () => {
     )
   })
 
-  it('takes large files in pieces, and none that it would not keep', async () => {
-    const leader = openAnew()
+  it('copies large files in chunks, and skips files that it would not retain', async () => {
+    const leader = openHistory()
     const at = START_MS + 10 * DAY_MS
     await tell(leader, START_MS, START_MS + 1)
 
@@ -369,7 +375,7 @@ describe('another coordinator', () => {
     }
 
     const own = { ...minutes, spans: 1 }
-    const standby = openAnew(copies, [own])
+    const standby = openHistory(copies, [own])
     await standby.copy(source, at)
     expect(asked.length).toBeGreaterThan(2)
     expect(new Set(asked).size).toBe(1)

@@ -31,18 +31,18 @@ function loads(log: ReturnType<typeof logOf>, now: number, period = hour) {
   return series.find(({ name }) => name === 'load.oneMinute')?.points.map(({ value }) => value)
 }
 
-describe('the readings of a host', () => {
-  it('are kept for an hour by the minute', () => {
+describe('the metrics of a node', () => {
+  it('are kept for an hour at one-minute resolution', () => {
     expect(loads(logOf(3), 3)).toEqual([1, 2, 3])
     expect(loads(logOf(200), 200)).toEqual(Array.from({ length: 60 }, (_, n) => 141 + n))
   })
 
-  it('are kept for a day by the quarter of an hour: the last value of each', () => {
+  it('are kept for a day as the last value of every 15 minutes', () => {
     expect(loads(logOf(44), 44, day)).toEqual([14, 29, 44])
     expect(loads(logOf(3000), 3000, day)).toHaveLength(96)
   })
 
-  it('are absent while the host was silent', () => {
+  it('have a gap while the node sent nothing', () => {
     const log = logOf(10)
     expect(loads(log, 65)).toEqual([6, 7, 8, 9, 10])
     log.add('n1', at(65), load(65))
@@ -51,13 +51,13 @@ describe('the readings of a host', () => {
     expect(loads(log, 9000)).toEqual([9000])
   })
 
-  it('begin anew when the clock is set back', () => {
+  it('start over when the clock is set back', () => {
     const log = logOf(100)
     log.add('n1', at(50), load(50))
     expect(loads(log, 50)).toEqual([50])
   })
 
-  it('have a bound, and make room when a link is gone for a day', () => {
+  it('are limited in number, and drop a link that has been gone for a day', () => {
     const log = createRecentMetrics()
     const names = (prefix: string) => Array.from({ length: 60 }, (_, n) => `${prefix}${n}`)
     const count = (minute: number) => log.read('n1', at(minute), day).length
@@ -70,7 +70,7 @@ describe('the readings of a host', () => {
     expect(count(1500)).toBe(63)
   })
 
-  it('are the last of each interval, however they come, stay, change and go', () => {
+  it('hold the last value of each interval, for any sequence of samples', () => {
     const report = fc.record({
       laterMinutes: fc.constantFrom(0, 0.5, 1, 1, 7, 70, 1_500),
       changes: fc.array(fc.constantFrom(1, 1, 1, 1, 1, 1, 2, undefined), { minLength: 3 }),
@@ -121,7 +121,7 @@ describe('the readings of a host', () => {
     expect(loads(log, 3)).toEqual([3, 4])
   })
 
-  it('go with the host', () => {
+  it('are removed with the node', () => {
     const log = logOf(3)
     log.forget('n1')
     expect(log.read('n1', at(3), hour)).toEqual([])

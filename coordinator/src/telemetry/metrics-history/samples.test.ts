@@ -25,7 +25,7 @@ const metrics: HardwareReadings = {
   },
 }
 
-it('of a host there is what somebody asks for, in seven digits; nothing while it is away', () => {
+it('samples selected node metrics to seven digits, and nothing for a disconnected node', () => {
   const state = createClusterState()
   const n0 = { meta: { name: 'n0', uid: 'u0' } }
   const n1 = { meta: { name: 'n1', uid: 'u1' } }
@@ -53,7 +53,7 @@ it('of a host there is what somebody asks for, in seven digits; nothing while it
   })
 })
 
-it('of a machine there is what its host says that it uses', () => {
+it("samples a VM's usage as its node reports it", () => {
   const { run, state } = createPopulatedWorld()
   run('RecordHello', 'n0', { hello: helloOf('n0'), address: '10.0.0.1' })
   run('CreateVirtualMachine', 'web', {

@@ -173,8 +173,8 @@ const rules = fileURLToPath(new URL('../../../../deploy/prometheus/', import.met
 const promtool = (...args: string[]) =>
   createLocalRunner().run({ file: 'promtool', args, timeoutMs: 300_000 })
 
-describe('the metrics of a coordinator that leads', () => {
-  it('say how the cluster is', async () => {
+describe('the metrics of the leader', () => {
+  it('describe the state of the cluster', async () => {
     const text = await leaderMetrics()
     for (const line of [
       'keelson_coordinator_leading 1',
@@ -199,7 +199,7 @@ describe('the metrics of a coordinator that leads', () => {
     expect(text).toMatch(/^keelson_pool_promised_bytes\{node="n0",pool="p0"\} \d+$/m)
   })
 
-  it('are well-formed, as promtool sees it', async () => {
+  it('are accepted by promtool', async () => {
     using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-metrics-'))
     const file = join(directory.path, 'metrics')
     writeFileSync(file, await leaderMetrics())
@@ -214,7 +214,7 @@ describe('the metrics of a coordinator that leads', () => {
     expect(stderr + stdout).toBe('')
   })
 
-  it('are all that alerts and dashboards ask for', async () => {
+  it('include every metric that alerts and dashboards use', async () => {
     const text = await leaderMetrics()
     const deploy = fileURLToPath(new URL('../../../../deploy/', import.meta.url))
     const files = globSync('{prometheus/keelson.rules.yaml,grafana/*.json}', { cwd: deploy })
@@ -231,7 +231,7 @@ describe('the metrics of a coordinator that leads', () => {
   })
 })
 
-it('a coordinator that stands by tells of itself only', async () => {
+it('a standby coordinator exports only its own metrics', async () => {
   const source = { version: '1.0', commits: timeCommits(), authorityExpiresAt: () => 0 }
   const text = await renderMetrics({ ...source, term: () => undefined, forwardedCount: () => 7 })
   expect(text).toContain('keelson_forwarded_sessions 7\n')
@@ -245,7 +245,7 @@ it('the alerts are accepted by promtool, and fire when they should', async () =>
   await promtool('test', 'rules', join(rules, 'keelson.rules.test.yaml'))
 })
 
-it('readings are named by where they stand, in base units', () => {
+it('hardware metrics are named after their field path, in base units', () => {
   expect(
     formatExposition(nodeHardwareMetrics([METRICS]))
       .split('\n')
@@ -275,14 +275,14 @@ it('readings are named by where they stand, in base units', () => {
   ])
 })
 
-it('labels and help cannot break a line', () => {
+it('escapes line breaks in labels and help texts', () => {
   const samples = [{ labels: { a: 'x"\\\ny' }, value: 1 }]
   expect(formatExposition([{ name: 'm', help: 'a\nb', type: 'gauge', samples }])).toBe(
     '# HELP m a\\nb\n# TYPE m gauge\nm{a="x\\"\\\\\\ny"} 1\n',
   )
 })
 
-it('commits are counted by how long they took', async () => {
+it('counts commits in a histogram by duration', async () => {
   let now = 0
   const commits = timeCommits(() => now)
   const store = openMemoryStore(createMemoryDisk())

@@ -43,14 +43,14 @@ async function start(listen: string, refused: unknown[] = []) {
     })
 }
 
-describe('the endpoint', () => {
-  it('is open on this machine', async () => {
+describe('the metrics endpoint', () => {
+  it('needs no token on the loopback address', async () => {
     const get = await start('127.0.0.1:0')
     expect(await get('/metrics')).toBe('200 up 1\n')
     expect(await get('/')).toBe('404 there is only /metrics\n')
   })
 
-  it('wants a token from everybody else, over TLS', async () => {
+  it('requires a token and TLS on other addresses', async () => {
     const refused: unknown[] = []
     const get = await start('0.0.0.0:0', refused)
     expect(await get('/metrics')).toBe('401 the token is not known\n')
@@ -60,7 +60,7 @@ describe('the endpoint', () => {
     expect(refused).toEqual([undefined, 'Bearer bad', 'Bearer limited'])
   })
 
-  it('says where it cannot listen', async () => {
+  it('names the address if it cannot listen', async () => {
     await start('127.0.0.1:0')
     const taken = `127.0.0.1:${server?.port}`
     const again = serveMetrics({ listen: taken } as Parameters<typeof serveMetrics>[0])

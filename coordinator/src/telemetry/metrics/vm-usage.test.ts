@@ -5,7 +5,7 @@ import { createPopulatedWorld, helloOf, vmSpec } from '../../testing/index.ts'
 import { formatExposition } from './exposition.ts'
 import { vmUsageMetrics } from './vm-usage.ts'
 
-it('names machines and ports as users do, and leaves out what nobody can name', () => {
+it('labels metrics with VM and port names, and omits unknown VMs and ports', () => {
   const { run, state } = createPopulatedWorld()
   run('RecordHello', 'n0', { hello: helloOf('n0'), address: '10.0.0.1' })
 
