@@ -36,15 +36,15 @@ const CORRECTED_ERRORS = 37
 /** The hardware facts of a node with these faults. */
 export function withHardwareFaults(
   facts: FactsBySection,
-  troubles: ReadonlySet<HardwareFault>,
+  faults: ReadonlySet<HardwareFault>,
 ): FactsBySection {
   let { health, nics } = facts
-  if (troubles.has('wear')) health = withWornDisk(health, facts.disks)
-  if (troubles.has('ecc')) health = withErrors(health, facts.memory)
-  if (troubles.has('one-switch')) nics = atOneSwitch(nics)
+  if (faults.has('wear')) health = withWornDisk(health, facts.disks)
+  if (faults.has('ecc')) health = withErrors(health, facts.memory)
+  if (faults.has('one-switch')) nics = atOneSwitch(nics)
 
-  for (const [trouble, { change, losses }] of Object.entries(LINK_TROUBLES)) {
-    if (troubles.has(trouble as HardwareFault)) {
+  for (const [fault, { change, losses }] of Object.entries(LINK_FAULTS)) {
+    if (faults.has(fault as HardwareFault)) {
       nics = withBadLink(nics, change)
       health = withBadLinkJudged(health, nics, losses)
     }
@@ -63,9 +63,9 @@ function wornDisk({ disks }: DiskFacts): string | undefined {
 export function withWear(
   metrics: readonly DiskReading[],
   disks: DiskFacts,
-  troubles: ReadonlySet<HardwareFault>,
+  faults: ReadonlySet<HardwareFault>,
 ): readonly DiskReading[] {
-  const worn = troubles.has('wear') ? wornDisk(disks) : undefined
+  const worn = faults.has('wear') ? wornDisk(disks) : undefined
   return metrics.map((disk) =>
     disk.uid === worn ? { ...disk, wearUsedPercent: 98, sparePercent: 9 } : disk,
   )
@@ -83,8 +83,8 @@ function withWornDisk(health: HealthFacts, disks: DiskFacts): HealthFacts {
 }
 
 /** Errors that were corrected, by the module's locator. */
-export function correctedErrors({ dimms }: MemoryFacts, troubles: ReadonlySet<HardwareFault>) {
-  const erring = troubles.has('ecc') ? dimms[Math.floor(dimms.length / 2)]?.locator : undefined
+export function correctedErrors({ dimms }: MemoryFacts, faults: ReadonlySet<HardwareFault>) {
+  const erring = faults.has('ecc') ? dimms[Math.floor(dimms.length / 2)]?.locator : undefined
   return dimms.map(({ locator }) => ({
     id: locator,
     uncorrectableErrors: 0,
@@ -103,7 +103,7 @@ function withErrors(health: HealthFacts, memory: MemoryFacts): HealthFacts {
 }
 
 /** What becomes of the second cable; as often it went away within the last hour. */
-const LINK_TROUBLES = {
+const LINK_FAULTS = {
   unplug: {
     losses: 1,
     change: ({ duplex: _, neighbour: _to, speedMbps: _speed, ...link }: NetworkLink) => ({

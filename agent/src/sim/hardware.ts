@@ -37,9 +37,9 @@ export interface SimulatedHardware {
   /** Metrics at `now` for a server that booted at `bootedAt`. */
   readings(now: number, bootedAt: number): HardwareReadings
   /** The same server's inventory with these faults. */
-  inventoryWith(troubles: ReadonlySet<HardwareFault>, now: number): HardwareInventory
+  inventoryWith(faults: ReadonlySet<HardwareFault>, now: number): HardwareInventory
   /** The metrics, including those of the BMC and the memory controllers. */
-  allMetrics(now: number, bootedAt: number, troubles: ReadonlySet<HardwareFault>): HardwareReadings
+  allMetrics(now: number, bootedAt: number, faults: ReadonlySet<HardwareFault>): HardwareReadings
 }
 
 const OS = 'Talos (v1.12.0, simulated)'
@@ -85,8 +85,8 @@ export function simulateHardware(
 
   return {
     inventory: { node, collectedAt: createdAt, sections },
-    inventoryWith(troubles, now) {
-      const changed = withHardwareFaults(facts, troubles)
+    inventoryWith(faults, now) {
+      const changed = withHardwareFaults(facts, faults)
       return {
         node,
         collectedAt: now,
@@ -100,10 +100,10 @@ export function simulateHardware(
     cpuCount: threadsOf(shape),
     memoryBytes,
     readings,
-    allMetrics: (now, bootedAt, troubles) => ({
+    allMetrics: (now, bootedAt, faults) => ({
       ...readings(now, bootedAt),
-      disks: withWear(simulateDiskMetrics(facts.disks, now), facts.disks, troubles),
-      memoryModules: correctedErrors(facts.memory, troubles),
+      disks: withWear(simulateDiskMetrics(facts.disks, now), facts.disks, faults),
+      memoryModules: correctedErrors(facts.memory, faults),
       bmc: simulateSensors(node, threadsOf(shape), now),
     }),
   }

@@ -77,7 +77,7 @@ export interface SimulatedNode extends SimulatedNodeName {
   /** Cuts its power; nothing if it has none. */
   stop(): Promise<void>
   /** Something goes wrong with it, until it is mended. */
-  injectFault(trouble: HardwareFault): void
+  injectFault(fault: HardwareFault): void
   mend(): void
 }
 
@@ -93,7 +93,7 @@ interface Running {
 export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNode {
   const { name, rack } = options
   let running: Running | undefined
-  const troubles = new Set<HardwareFault>()
+  const faults = new Set<HardwareFault>()
   let turn: Promise<unknown> = Promise.resolve()
 
   const inTurn = (act: () => Promise<void>): Promise<void> => {
@@ -111,23 +111,23 @@ export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNod
       power: running ? 'on' : 'off',
       session: running?.agent.status().session.state ?? '',
       volumes: running ? countVolumes(running.disk) : 0,
-      troubles: [...troubles].sort(),
+      troubles: [...faults].sort(),
     }),
     start: () =>
       inTurn(async () => {
-        running ??= await switchOn(options, troubles)
+        running ??= await switchOn(options, faults)
       }),
     stop: () =>
       inTurn(async () => {
         await running?.off()
         running = undefined
       }),
-    injectFault(trouble) {
-      troubles.add(trouble)
+    injectFault(fault) {
+      faults.add(fault)
       running?.look()
     },
     mend() {
-      troubles.clear()
+      faults.clear()
       running?.look()
     },
   }
@@ -150,7 +150,7 @@ function openDisk({
 
 async function switchOn(
   options: SimulatedNodeOptions,
-  troubles: ReadonlySet<HardwareFault>,
+  faults: ReadonlySet<HardwareFault>,
 ): Promise<Running> {
   const { name, rack, directory, servers, clock, rng } = options
   const log = options.log.child({ node: name })
@@ -166,7 +166,7 @@ async function switchOn(
   kernel.powerOn()
 
   let running: Agent | undefined
-  let inventory = hardware.inventoryWith(troubles, bootedAt)
+  let inventory = hardware.inventoryWith(faults, bootedAt)
   let tell: () => void = () => undefined
   const replication = kernel.createDriver({
     onChange() {
@@ -221,7 +221,7 @@ async function switchOn(
     replication,
     driver: withSimulatedFill(storage, {
       percent: options.writtenPercent,
-      isFilled: () => troubles.has('fill'),
+      isFilled: () => faults.has('fill'),
     }),
     abilities: { poolKinds: new Set(['FILE', 'FILE_THIN', 'LVM_THIN']), replication: true },
     disks: simulateDiskTools(inventory, createDiskTaskStore(join(directory, 'disk-tasks'), clock)),
@@ -235,7 +235,7 @@ async function switchOn(
       return {
         current: () => inventory,
         readings: () => ({
-          ...hardware.allMetrics(clock.now(), bootedAt, troubles),
+          ...hardware.allMetrics(clock.now(), bootedAt, faults),
           ...useOf(ledger.current()?.items ?? [], clock.now()),
         }),
         stop: async () => undefined,
@@ -255,7 +255,7 @@ async function switchOn(
     agent,
     disk,
     look() {
-      inventory = hardware.inventoryWith(troubles, clock.now())
+      inventory = hardware.inventoryWith(faults, clock.now())
       tell()
       agent.replan()
     },

@@ -53,7 +53,7 @@ Usage:
   keelson-sim-agent run --data DIR [flags]         run the nodes
   keelson-sim-agent stop HOST --data DIR           cut the power of a node
   keelson-sim-agent start HOST --data DIR          switch it on again
-${commandsOfTroubles()}
+${faultCommandsHelp()}
   keelson-sim-agent mend HOST --data DIR           it is well again
   keelson-sim-agent list --data DIR                show the nodes
 
@@ -75,7 +75,7 @@ what is in them exists in the simulation only. Everything is kept in DIR (unless
 nodes are the same after a restart.
 `
 
-function commandsOfTroubles(): string {
+function faultCommandsHelp(): string {
   const lines = Object.entries(HARDWARE_FAULTS).map(([name, meaning]) => {
     const usage = `keelson-sim-agent ${name} HOST --data DIR`
     return `  ${usage.padEnd(48)} ${meaning}`

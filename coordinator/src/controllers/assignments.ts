@@ -136,7 +136,7 @@ export function createAssignmentController(
   async function attachVolumes(signal: AbortSignal): Promise<void> {
     const now = clock.now()
     for (const item of state.table('hostItem').values()) {
-      const wishes = tryInspectRecord(deps, assignmentSubject(item), () => [
+      const attachments = tryInspectRecord(deps, assignmentSubject(item), () => [
         ...volumesToAttach(state, item).map((volume) => ({ volume, sharedMs: 0 })),
         ...volumesNeedingDualPrimary(state, item, now).map((volume) => ({
           volume,
@@ -144,7 +144,7 @@ export function createAssignmentController(
         })),
       ])
 
-      for (const { sharedMs, volume } of wishes ?? []) {
+      for (const { sharedMs, volume } of attachments ?? []) {
         if (signal.aborted) return
 
         await isolate(deps, `volume/${volume}`, () => attach(volume, item.node, sharedMs))
@@ -154,8 +154,8 @@ export function createAssignmentController(
 
   async function attach(volume: string, node: string, sharedMs: number): Promise<void> {
     try {
-      const wish = { volume, node, sharedMs, force: false }
-      await pipeline.submit(admission.plain('AttachVolume', ACTOR, wish))
+      const request = { volume, node, sharedMs, force: false }
+      await pipeline.submit(admission.plain('AttachVolume', ACTOR, request))
     } catch (error) {
       if (KeelsonError.from(error).code !== 'FAILED_PRECONDITION') throw error
     }

@@ -18,7 +18,7 @@ import {
 } from '../placement/fixture.ts'
 import type { CommandOf } from './common/command.ts'
 
-/** A cluster and a way to draw wishes for it. */
+/** A cluster with generators of random create requests. */
 export interface RandomCluster extends PlacementFixture {
   readonly chance: TestRandom
   /** "" for no guarantee, else its label or "hosts". */
@@ -53,7 +53,7 @@ function diceOf(seed: number): Dice {
 
 /**
  * A cluster of up to nine nodes: some cordoned, offline, tainted or without a rack. `neighbours`
- * says whether wishes speak of others.
+ * says whether the generated requests may have affinity rules and groups.
  */
 export function randomCluster(seed: number, neighbours = true): RandomCluster {
   const dice = diceOf(seed)
@@ -67,7 +67,7 @@ export function randomCluster(seed: number, neighbours = true): RandomCluster {
     })
   }
 
-  const { machineSpec, volumeSpec } = wishesOf(dice, nodeCount, neighbours)
+  const { machineSpec, volumeSpec } = specGenerators(dice, nodeCount, neighbours)
   const creation = (name: string) => ({
     name,
     labels: { app: pick(['x', 'y', 'z']) },
@@ -114,7 +114,7 @@ function addNodes(scene: PlacementFixture, { below, chance, pick }: Dice): numbe
 }
 
 /** Draws of what is wanted. */
-function wishesOf({ below, chance, pick }: Dice, nodeCount: number, neighbours: boolean) {
+function specGenerators({ below, chance, pick }: Dice, nodeCount: number, neighbours: boolean) {
   const some = (share: number, make: () => object) => (chance() < share ? make() : {})
   const affinity = (): AffinityRule => ({
     target: pick(KINDS),

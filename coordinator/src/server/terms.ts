@@ -218,7 +218,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
       const full = failure?.code === 'RESOURCE_EXHAUSTED'
       throw new KeelsonError(
         full ? 'RESOURCE_EXHAUSTED' : 'UNAVAILABLE',
-        whyNobody(term !== undefined, failure),
+        whyUnavailable(term !== undefined, failure),
         failure ? { cause: failure, details: [errorChain(failure)] } : {},
       )
     },
@@ -233,7 +233,7 @@ export async function startTerms(options: TermsOptions): Promise<Terms> {
   }
 }
 
-function whyNobody(hasTerm: boolean, failure: KeelsonError | undefined): string {
+function whyUnavailable(hasTerm: boolean, failure: KeelsonError | undefined): string {
   if (failure) return 'the coordinator cannot use its store and is retrying'
   if (hasTerm) return 'the coordinator is waiting for its store to respond'
   return 'this coordinator is a standby, not the leader'

@@ -70,20 +70,22 @@ function prefixesAreUnique(state: StateView, report: Report): void {
 }
 
 /** The index is maintained incrementally, and must match a full rebuild. */
-function indexIsRight(state: StateView, report: Report): void {
-  const anew = createNetworkIndex()
+function indexMatchesRebuild(state: StateView, report: Report): void {
+  const rebuilt = createNetworkIndex()
   for (const kind of NETWORK_MEMBER_KINDS) {
     for (const [id, value] of state.table(kind).entries()) {
-      anew.replace({ kind, id, value } as Parameters<typeof anew.replace>[0])
+      rebuilt.replace({ kind, id, value } as Parameters<typeof rebuilt.replace>[0])
     }
   }
 
   for (const name of state.table('network').sortedIds()) {
-    const [kept, right] = [state.plugged, anew].map((index) => {
+    const [actual, expected] = [state.plugged, rebuilt].map((index) => {
       const { addresses, keys, nodes, router } = index.of(name)
       return JSON.stringify([[...addresses].sort(), [...keys].sort(), nodes, router])
     })
-    if (kept !== right) report('network-index', `network/${name}`, `is ${kept}, not ${right}`)
+    if (actual !== expected) {
+      report('network-index', `network/${name}`, `is ${actual}, not ${expected}`)
+    }
   }
 }
 
@@ -92,5 +94,5 @@ export const NETWORK_INVARIANTS = [
   segmentsAreUnique,
   portsAreUnique,
   prefixesAreUnique,
-  indexIsRight,
+  indexMatchesRebuild,
 ] as const

@@ -70,7 +70,7 @@ export interface WritableTenantIndex extends TenantIndex {
 }
 
 const NOTHING: Amounts = new Map()
-const NOBODY: ReadonlySet<string> = new Set()
+const NO_CHILDREN: ReadonlySet<string> = new Set()
 const NO_STANDING: TenantAccount = {
   direct: NOTHING,
   drawn: NOTHING,
@@ -349,7 +349,7 @@ function indexOf(
     names: () => Array.from(standings.entries(), ([name]) => name),
     standing: (tenant) => standings.get(tenant) ?? NO_STANDING,
     load: (tenant, key) => loadOf(standings.get(tenant) ?? NO_STANDING, key),
-    childrenOf: (tenant) => children.get(tenant) ?? NOBODY,
+    childrenOf: (tenant) => children.get(tenant) ?? NO_CHILDREN,
     forTrial: () =>
       indexOf(
         createOverlayMap(standings, (own) => structuredClone(own)),

@@ -9,23 +9,23 @@ import { createTenantIndex, QUOTA_KINDS } from './tenant-index.ts'
 type Report = (rule: Violation['rule'], subject: string, message: string) => void
 
 /** Quotas are checked against incremental sums, which must match a full recount. */
-function sumsAreRight(state: StateView, report: Report): void {
+function sumsMatchRecount(state: StateView, report: Report): void {
   const { tenancy } = state
-  const anew = createTenantIndex()
+  const rebuilt = createTenantIndex()
   for (const kind of ['tenant', ...QUOTA_KINDS] as const) {
     for (const [id, value] of state.table(kind).entries()) {
-      anew.replace({ kind, id, value } as Parameters<typeof anew.replace>[0], undefined)
+      rebuilt.replace({ kind, id, value } as Parameters<typeof rebuilt.replace>[0], undefined)
     }
   }
 
-  for (const name of new Set([...anew.names(), ...tenancy.names()])) {
-    const [kept, right] = [tenancy, anew].map((index) => index.standing(name))
-    const keys = [kept!, right!].flatMap((one) =>
-      Object.values(one).flatMap((amounts) => [...amounts.keys()]),
+  for (const name of new Set([...rebuilt.names(), ...tenancy.names()])) {
+    const [actual, expected] = [tenancy, rebuilt].map((index) => index.standing(name))
+    const keys = [actual!, expected!].flatMap((standing) =>
+      Object.values(standing).flatMap((amounts) => [...amounts.keys()]),
     )
 
     for (const key of new Set(keys)) {
-      const [load, sum] = [tenancy, anew].map((index) => index.load(name, key))
+      const [load, sum] = [tenancy, rebuilt].map((index) => index.load(name, key))
       if (load !== sum) report('tenant-sums', `tenant/${name}`, `${key} is ${load}, not ${sum}`)
     }
   }
@@ -42,4 +42,4 @@ function ancestorsAreThere(state: StateView, report: Report): void {
 }
 
 /** Checked with all others. */
-export const TENANT_INVARIANTS = [sumsAreRight, ancestorsAreThere] as const
+export const TENANT_INVARIANTS = [sumsMatchRecount, ancestorsAreThere] as const

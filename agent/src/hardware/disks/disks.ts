@@ -22,8 +22,8 @@ import { stableDiskLocation } from './location.ts'
 import { type Mounts, readMounts } from './mounts.ts'
 import { readHolders, readPartitions } from './partitions.ts'
 
-/** Disks examined side by side: enough to hide one's latency, few enough to leave threads. */
-const LANES = 2
+/** Disks examined in parallel: enough to hide a slow disk, few enough to leave I/O threads free. */
+const CONCURRENCY = 2
 
 /** The disks behind RAID controllers, and why some could not be listed. */
 export interface RaidMemberDisks {
@@ -69,8 +69,8 @@ export async function collectDisks(
 
   const disks = new Array<PhysicalDisk>(identified.length)
 
-  const lane = async (first: number) => {
-    for (let index = first; index < identified.length; index += LANES) {
+  const runWorker = async (first: number) => {
+    for (let index = first; index < identified.length; index += CONCURRENCY) {
       const disk = identified[index]!
       const { raw } = disk.members[0]!
       const partitions = found.find((each) => each.raw === raw)?.partitions ?? []
@@ -79,7 +79,7 @@ export async function collectDisks(
     }
   }
 
-  await Promise.all(Array.from({ length: LANES }, (_, first) => lane(first)))
+  await Promise.all(Array.from({ length: CONCURRENCY }, (_, first) => runWorker(first)))
 
   for (const [index, problem] of behind.problems.entries()) {
     gap(`controllerDisks[${index}]`, problem)

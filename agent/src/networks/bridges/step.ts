@@ -6,9 +6,9 @@ export type BridgeStep =
   | {
       readonly type: 'Change'
       readonly uid: string
-      /** Absent if it is right. */
+      /** Absent if the bridge already has the desired datapath. */
       readonly datapath?: Datapath
-      /** Ports to make, to set right, or to mark as ours. */
+      /** Ports to create, correct, or mark as owned by Keelson. */
       readonly set: readonly PortSpec[]
       /** Names of ports. */
       readonly remove: readonly string[]

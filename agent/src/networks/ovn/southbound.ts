@@ -108,10 +108,10 @@ export function southboundChanges(
     return { uuid, port: String(row.logical_port), type: row.type, place, second }
   })
 
-  const wishes = new Map(ports.map((port) => [port.uid, port]))
+  const desiredPorts = new Map(ports.map((port) => [port.uid, port]))
   const places = new Set<unknown>(known.values())
   const changes = bindings.flatMap(({ place, port, second, type, uuid }) => {
-    const { also, main } = wishes.get(port) ?? {}
+    const { also, main } = desiredPorts.get(port) ?? {}
     const row: Record<string, unknown> = {}
     if (main) {
       const chassis = chassisOf(main.node)

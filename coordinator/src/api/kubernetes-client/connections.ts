@@ -110,7 +110,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
     },
     async ask(question) {
       const call = calls.at(-1)
-      if (!call) throw nobodyThere()
+      if (!call) throw notConnectedError()
 
       const owner = topLevelTenant(question.tenant)
       const pending = [...waiting.values()].filter((one) => one.owner === owner).length
@@ -139,7 +139,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
           )
         }
       } catch (error) {
-        // Nobody awaits the promise, so it must not be rejected later.
+        // The caller never gets the promise, so a later rejection would be unhandled.
         end(id)
         throw error
       }
@@ -156,7 +156,7 @@ export function createLayerConnections(clock: Clock): LayerConnections {
   }
 }
 
-function nobodyThere(): KeelsonError {
+function notConnectedError(): KeelsonError {
   return new KeelsonError('FAILED_PRECONDITION', 'no Kubernetes layer is connected', {
     details: [
       'apps and bundles live in Kubernetes: docs/tutorial/first-kubernetes-volume.md says how to connect one',

@@ -45,7 +45,7 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       }
 
       const controlPlane = await readControlPlane(current())
-      const wish = {
+      const planOptions = {
         nodes,
         controlPlane,
         isDrain: drain,
@@ -54,7 +54,7 @@ export function maintenanceHandlers(current: CurrentTerm): Pick<Handlers, 'planM
       }
 
       const steps = []
-      for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), wish)) {
+      for (const step of planMaintenance(pipeline.state, admission.stamp('reader'), planOptions)) {
         if (step) steps.push(shown(step))
 
         // Yields so that agent messages are processed.

@@ -44,7 +44,7 @@ const FOUND: Readonly<Record<string, (state: StateView, name: string) => ObjectM
   vm: (state, name) => findVm(state, name).meta,
 }
 
-interface Wish {
+interface MetricsQuery {
   readonly kind: string
   readonly name: string
   readonly nameFilter: string
@@ -59,8 +59,8 @@ type ReadingHandlers = Required<
 
 /** Handlers for the metrics of nodes and other resources. */
 export function metricsHandlers({ clock, current, readings }: MetricsApiOptions): ReadingHandlers {
-  async function answer({ dispatcher, pipeline }: Term, wish: Wish) {
-    const { kind, name, nameFilter } = wish
+  async function answer({ dispatcher, pipeline }: Term, query: MetricsQuery) {
+    const { kind, name, nameFilter } = query
     const find = Object.hasOwn(FOUND, kind) ? FOUND[kind] : undefined
     if (find === undefined) {
       throw new KeelsonError(
@@ -70,7 +70,7 @@ export function metricsHandlers({ clock, current, readings }: MetricsApiOptions)
     }
 
     const subject = metricsSubjectKey(kind, find(pipeline.state, name))
-    const seconds = wish.periodSeconds || HOUR_SECONDS
+    const seconds = query.periodSeconds || HOUR_SECONDS
     const level = levelFor(seconds)
     const now = clock.now()
     const since = now - seconds * 1_000
@@ -94,13 +94,13 @@ export function metricsHandlers({ clock, current, readings }: MetricsApiOptions)
   }
 
   return {
-    async getReadings({ node, ...wish }, context) {
+    async getReadings({ node, ...query }, context) {
       requireReadAccess(context)
-      return answer(current(context), { ...wish, kind: 'node', name: node })
+      return answer(current(context), { ...query, kind: 'node', name: node })
     },
-    async getResourceReadings(wish, context) {
+    async getResourceReadings(query, context) {
       requireReadAccess(context)
-      return answer(current(context), wish)
+      return answer(current(context), query)
     },
   }
 }

@@ -41,12 +41,12 @@ export function summaryHandlers(
         (name) => domains.length === 0 || domains.includes(name),
       )
 
-      const troubles = worstFindingByNode(state)
+      const findings = worstFindingByNode(state)
       const summaries = names.sort(namelessLast).map((domain) => {
         const inside = byDomain.get(domain)!.map((node) => {
           const presence = dispatcher.presence(node.meta.name)
           const metrics = presence?.connected ? presence.readings : undefined
-          return summaryOf(state, node, metrics, troubles.get(node.meta.name))
+          return summaryOf(state, node, metrics, findings.get(node.meta.name))
         })
 
         return domainSummaryCodec.write(together(domain, inside, withNodes))
@@ -116,7 +116,7 @@ function summaryOf(
   state: StateView,
   node: Node,
   metrics: HardwareReadings | undefined,
-  trouble: NodeFindingReason | undefined,
+  finding: NodeFindingReason | undefined,
 ): Summed {
   const { name } = node.meta
   const amounts = amountsOf(state, node)
@@ -128,8 +128,8 @@ function summaryOf(
     name,
     phase: node.status.phase,
     schedulable: node.spec.schedulable,
-    trouble: trouble?.reason ?? '',
-    message: trouble?.message ?? '',
+    trouble: finding?.reason ?? '',
+    message: finding?.message ?? '',
     amounts,
     use: useOf(amounts),
     machineCount: state.nodeIndex.vmsOn(name).size,

@@ -119,7 +119,7 @@ export function clusterFindings(
       effect: () => `in ${days} days; after that no node can connect`,
       cases: caExpiresAt - now < AUTHORITY_MS ? [{ subject: 'cluster/authority' }] : [],
     },
-    ...certificateTroubles(state),
+    ...certificateFindings(state),
     {
       reason: 'BackupOld',
       urgency: 'Soon',
@@ -132,7 +132,7 @@ export function clusterFindings(
   ]
 }
 
-function certificateTroubles(state: StateView): readonly FindingGroup[] {
+function certificateFindings(state: StateView): readonly FindingGroup[] {
   const command = 'keelson cluster ca status'
   const next = state.authority.get('ca')?.next
   return [

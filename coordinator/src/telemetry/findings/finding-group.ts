@@ -13,9 +13,9 @@ export interface FindingGroup extends Problem {
 /** Adds its cases to each group. */
 export function withCases(
   cases: CasesByReason,
-  troubles: readonly Omit<FindingGroup, 'cases'>[],
+  groups: readonly Omit<FindingGroup, 'cases'>[],
 ): readonly FindingGroup[] {
-  return troubles.map((trouble) => ({ ...trouble, cases: cases.get(trouble.reason) ?? [] }))
+  return groups.map((group) => ({ ...group, cases: cases.get(group.reason) ?? [] }))
 }
 
 const MAX_LISTED = 10

@@ -37,8 +37,8 @@ export function worstFindingByNode(state: StateView): ReadonlyMap<string, NodeFi
     /^(node|pool)\//.test(cases[0]!.subject),
   )
 
-  const troubles = [...diverged, ...nodeFindings(state), ...poolFindings(state)]
-  for (const { cases, reason } of inOrder(troubles)) {
+  const groups = [...diverged, ...nodeFindings(state), ...poolFindings(state)]
+  for (const { cases, reason } of inOrder(groups)) {
     for (const { message = '', subject } of cases) {
       const [, node = ''] = subject.split('/')
       if (!found.has(node)) found.set(node, { reason, message })
@@ -51,7 +51,7 @@ export function worstFindingByNode(state: StateView): ReadonlyMap<string, NodeFi
 /** All of them, the most urgent first. */
 export function findingsOf(state: StateView, around: ControlPlaneStatus): readonly Finding[] {
   const diverged = convergenceFindings(state, around.divergenceTimes, around.now)
-  const troubles = [
+  const groups = [
     clusterShutdown(state, around.now),
     ...diverged,
     ...nodeFindings(state),
@@ -70,17 +70,17 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     syncFinding(around.syncFaults ?? []),
   ]
 
-  const open = troubles.filter(({ cases }) => cases.length > 0)
+  const open = groups.filter(({ cases }) => cases.length > 0)
   return inOrder(explainFindings(state, open, diverged, around.now)).map(findingOf)
 }
 
-function inOrder(troubles: readonly ExplainedGroup[]): readonly ExplainedGroup[] {
+function inOrder(groups: readonly ExplainedGroup[]): readonly ExplainedGroup[] {
   const isNow = ({ urgency }: ExplainedGroup) => urgency === 'Now'
-  return [...troubles.filter(isNow), ...troubles.filter((trouble) => !isNow(trouble))]
+  return [...groups.filter(isNow), ...groups.filter((group) => !isNow(group))]
 }
 
-function findingOf(trouble: ExplainedGroup): Finding {
-  const { cases, command, commandOfMany = command, effect, many, one, reason, urgency } = trouble
+function findingOf(group: ExplainedGroup): Finding {
+  const { cases, command, commandOfMany = command, effect, many, one, reason, urgency } = group
   const [first] = cases
   const name = first?.name ?? first?.subject.slice(first.subject.indexOf('/') + 1) ?? ''
   const isOne = cases.length === 1
@@ -94,6 +94,6 @@ function findingOf(trouble: ExplainedGroup): Finding {
     subjects: cases.slice(0, SHOWN).map(({ subject }) => subject),
     command: (isOne ? command : commandOfMany).replace('{}', () => name),
     ...(times.length > 0 && { since: times.reduce((a, b) => Math.min(a, b)) }),
-    ...(trouble.causedBy !== undefined && { causedBy: trouble.causedBy }),
+    ...(group.causedBy !== undefined && { causedBy: group.causedBy }),
   }
 }

@@ -14,8 +14,8 @@ const PARTS: Readonly<Record<Parts, string>> = {
   pciDevices: 'PCI device',
 }
 
-/** Lost links have findings of their own: a switch that fails is one trouble, not many. */
-const LINK_TROUBLES: Readonly<Record<string, string>> = {
+/** Lost links have findings of their own, so that a failed switch is one finding, not many. */
+const LINK_FINDINGS: Readonly<Record<string, string>> = {
   'link-flaps': 'LinkUnsteady',
   'link-down': 'LinkDown',
   'link-lost-in-bond': 'LinkDown',
@@ -30,8 +30,8 @@ export const hardwareCases = createCaseFinder<HardwareSection>(({ facts }, id): 
   const caseOf = (message: string) => ({ subject: `node/${node}`, message })
   if (section === 'health') {
     const health = facts as HealthFacts
-    const byTrouble = Map.groupBy(health.links.filter(isSuspect), troubleOf)
-    const { PartSuspect: links = [], ...lost } = Object.fromEntries(byTrouble)
+    const byFinding = Map.groupBy(health.links.filter(isSuspect), linkFindingOf)
+    const { PartSuspect: links = [], ...lost } = Object.fromEntries(byFinding)
     const others = suspectParts({ ...health, links })
     return [
       ...(others.length > 0 ? ([['PartSuspect', caseOf(others.join('; '))]] as const) : []),
@@ -45,10 +45,10 @@ export const hardwareCases = createCaseFinder<HardwareSection>(({ facts }, id): 
   return said ? [['OneSwitch', caseOf(said)]] : []
 })
 
-/** The finding that a link belongs to; of several reasons the first that has one counts. */
-function troubleOf({ reasons }: PartHealth): string {
-  const known = Object.keys(LINK_TROUBLES).find((code) => reasons.some((one) => one.code === code))
-  return known === undefined ? 'PartSuspect' : LINK_TROUBLES[known]!
+/** The finding that a link belongs to. The first matching entry of `LINK_FINDINGS` wins. */
+function linkFindingOf({ reasons }: PartHealth): string {
+  const known = Object.keys(LINK_FINDINGS).find((code) => reasons.some((one) => one.code === code))
+  return known === undefined ? 'PartSuspect' : LINK_FINDINGS[known]!
 }
 
 /** Parts that are not about to fail, but not well either. */

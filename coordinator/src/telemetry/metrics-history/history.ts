@@ -49,8 +49,8 @@ const THINGS_AT_ONCE = 20
 /** The same of names that are only looked up. */
 const NAMES_AT_ONCE = 1_000
 
-/** The file that this process adds to, for one level. */
-interface Book {
+/** The file that this process appends to, for one retention level. */
+interface ActiveFile {
   readonly name: string
   /** When its span begins. */
   readonly from: number
@@ -65,7 +65,7 @@ interface Book {
 /** A page in the making. */
 interface Draft {
   readonly level: RetentionLevel
-  readonly book: Book
+  readonly book: ActiveFile
   /** Whether it is only for what was not there when the interval began. */
   readonly isLate: boolean
   readonly lines: PageLine[]
@@ -78,7 +78,7 @@ export function createMetricsHistory(
   levels: readonly RetentionLevel[] = RETENTION_LEVELS,
 ): MetricsHistory {
   const shelf = createMetricsFileStore(directory)
-  const books = new Map<RetentionLevel, Book>()
+  const activeFiles = new Map<RetentionLevel, ActiveFile>()
   let last: Promise<unknown> = Promise.resolve()
 
   /** Writes one thing after the other. */
@@ -93,29 +93,29 @@ export function createMetricsHistory(
     const interval = Math.floor(now / level.intervalMs)
     const look = Math.floor(now / level.lookMs)
     const from = spanStartTime(level, now)
-    const present = books.get(level)
+    const present = activeFiles.get(level)
     const isLate = present?.from === from && present.interval === interval
     if (isLate && present.look === look) return []
 
     // What cannot be written is not known: the next file begins with all there is.
-    books.delete(level)
+    activeFiles.delete(level)
 
     const known = present?.from === from ? present : undefined
     const name = known?.name ?? formatMetricsFileName({ from, level: level.name, mark: rng.hex(4) })
     const [sizeBytes, samples] = [known?.sizeBytes ?? 0, known?.known ?? new Map()]
-    const book = { name, from, interval, look, sizeBytes, known: samples }
-    return [{ level, book, isLate, lines: [] }]
+    const file = { name, from, interval, look, sizeBytes, known: samples }
+    return [{ level, book: file, isLate, lines: [] }]
   }
 
-  async function finish({ book, isLate, level, lines }: Draft, now: number): Promise<void> {
+  async function finish({ book: file, isLate, level, lines }: Draft, now: number): Promise<void> {
     if (!isLate || lines.length > 0) {
       const page = await packPage(now, lines)
-      if (!(await shelf.append(level, book.name, book.sizeBytes, page, now))) return
+      if (!(await shelf.append(level, file.name, file.sizeBytes, page, now))) return
 
-      book.sizeBytes += page.length
+      file.sizeBytes += page.length
     }
 
-    books.set(level, book)
+    activeFiles.set(level, file)
   }
 
   return {
@@ -192,8 +192,8 @@ function note(drafts: readonly Draft[], sample: MetricsSample): void {
   let last:
     | { readonly before: MetricsSample | undefined; readonly line: PageLine | undefined }
     | undefined
-  for (const { book, isLate, lines } of drafts) {
-    const before = book.known.get(sample.of)
+  for (const { book: file, isLate, lines } of drafts) {
+    const before = file.known.get(sample.of)
     if (isLate && before) continue
 
     if (!last || last.before !== before) {
@@ -204,7 +204,7 @@ function note(drafts: readonly Draft[], sample: MetricsSample): void {
     if (!last.line) continue
 
     lines.push(last.line)
-    book.known.set(sample.of, sample)
+    file.known.set(sample.of, sample)
   }
 }
 

@@ -1,4 +1,4 @@
-/** Deletes one resource of a tenant through the decision of its kind, with all its checks. */
+/** Deletes one resource of a tenant through its kind's regular delete command and checks. */
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Stamp, type StateView } from '../../../state/index.ts'
 import { giveToAdministrator } from '../../backups/backup/manifest.ts'
@@ -15,7 +15,7 @@ export interface DeletionOptions {
   readonly force: boolean
 }
 
-/** Raises the kind's refusal if the item cannot be deleted yet. */
+/** Decides the next step in deleting a resource. Throws if its kind refuses the deletion. */
 export function decideDeleteItem(
   state: StateView,
   stamp: Stamp,
@@ -27,7 +27,8 @@ export function decideDeleteItem(
     return decideRemoveTenant(state, { type: 'DeleteTenant', ...target, force }, [])
   }
 
-  // Its volumes follow once their snapshots are gone, and may have another owner.
+  // The VM's volumes are kept here: they may have another owner, and the tenant's own volumes are
+  // deleted later, after their snapshots.
   if (item.kind === 'virtualMachine') {
     return decideDeleteVirtualMachine(state, {
       type: 'DeleteVirtualMachine',
@@ -37,17 +38,21 @@ export function decideDeleteItem(
     })
   }
 
-  if (item.kind === 'securityGroup') return emptyOrDeleteGroup(state, target)
+  if (item.kind === 'securityGroup') return clearRulesOrDeleteGroup(state, target)
   if (isKeptBackup(state, item, deleteBackups)) return keepBackup(state, target)
-  return deletableKinds()
-    .find(({ kind }) => kind === item.kind)!
-    .decideDelete(state, target)
+
+  const deletableKind = deletableKinds().find(({ kind }) => kind === item.kind)!
+  return deletableKind.decideDelete(state, target)
 }
 
-/** The rules go first, because groups that name each other could never be deleted. */
-function emptyOrDeleteGroup(state: StateView, target: Target): Decision {
+/**
+ * Deletes a security group, or first clears its rules if they refer to groups. Otherwise groups
+ * that refer to each other could never be deleted.
+ */
+function clearRulesOrDeleteGroup(state: StateView, target: Target): Decision {
   const { spec } = state.table('securityGroup').get(target.name)!
-  if (spec.rules.every(({ groups }) => groups.length === 0)) {
+  const refersToGroups = spec.rules.some(({ groups }) => groups.length > 0)
+  if (!refersToGroups) {
     return decideDeleteGroup(state, { type: 'DeleteSecurityGroup', ...target })
   }
 
@@ -59,14 +64,16 @@ function emptyOrDeleteGroup(state: StateView, target: Target): Decision {
   })
 }
 
-/** Operations find a backup by its name, which changes with its owner. */
+/** Transfers a backup to the administrator, labelled with the name of the deleted tenant. */
 function keepBackup(state: StateView, { name, stamp }: Target): Decision {
+  // A change of owner renames the backup, and running operations refer to it by name.
   requireNoConflict(state, `backup/${name}`, 'change-owner', 'cannot change its owner')
 
   const draft = createDraft(state, stamp)
   const backup = state.table('dataBackup').get(name)!
   const labels = { ...backup.meta.labels, 'keelson.io/deleted-tenant': backup.meta.tenant! }
-  const kept = giveToAdministrator(draft, { ...backup, meta: { ...backup.meta, labels } })
-  draft.event('Normal', 'BackupKept', `backup/${kept}`, `was ${name}, whose tenant is deleted`)
-  return draft.decision({ name: kept })
+  const newName = giveToAdministrator(draft, { ...backup, meta: { ...backup.meta, labels } })
+
+  draft.event('Normal', 'BackupKept', `backup/${newName}`, `was ${name}, whose tenant is deleted`)
+  return draft.decision({ name: newName })
 }

@@ -47,7 +47,7 @@ function admitBond(bond: BridgeBond, path: string): BridgeBond {
   return { ...bond, links }
 }
 
-/** Names in order, each once, so that equal wishes are equal. */
+/** Validates, sorts and deduplicates interface names, so that equivalent specs compare equal. */
 function devices(names: readonly string[], path: string): readonly string[] {
   const odd = names.findIndex((name) => !INTERFACE_NAME.test(name))
   if (odd >= 0) refuseField(`${path}[${odd}]`, `"${names[odd]}" is not a valid interface name`)

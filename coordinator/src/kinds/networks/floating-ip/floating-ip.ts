@@ -108,7 +108,7 @@ function takeFromRouter(
 function allocate(
   draft: Draft,
   tenant: string,
-  { address: wish, network: name }: FloatingIpSpec,
+  { address: requested, network: name }: FloatingIpSpec,
 ): string {
   const found = draft.get('network', name)
   const network = requireFound(
@@ -128,7 +128,7 @@ function allocate(
     refusePrecondition(`network "${name}" has no IPv4 subnet with a gateway`)
   }
 
-  return takePublicAddress(draft, name, draft.state.plugged.of(name).addresses, wish)
+  return takePublicAddress(draft, name, draft.state.plugged.of(name).addresses, requested)
 }
 
 /** With two floating IPs in one network, the source of the VM's traffic would be undefined. */

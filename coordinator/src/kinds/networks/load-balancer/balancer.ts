@@ -114,16 +114,16 @@ function placeOf(state: StateView, router: RouterRecord, balancer: LoadBalancerS
 
 /** The router's network whose routed prefix has the address, or the first that has a prefix. */
 function routedPlace(state: StateView, { meta, spec }: RouterRecord, address: string): string {
-  const wish = parseIpAddress(address)
+  const requested = parseIpAddress(address)
   const place = spec.networks.find((name) => {
     const network = state.table('network').get(name)!.spec
     if (network.ipv6From !== spec.exit?.network) return false
-    return !wish || contains(parseCidrRange(routedPrefixOf(network)!)!, wish)
+    return !requested || contains(parseCidrRange(routedPrefixOf(network)!)!, requested)
   })
   if (place !== undefined) return place
 
   return refusePrecondition(
-    `no network of router "${meta.name}" has a routed IPv6 prefix${wish ? ` with ${address}` : ''}`,
+    `no network of router "${meta.name}" has a routed IPv6 prefix${requested ? ` with ${address}` : ''}`,
     `give one a prefix with --ipv6-from ${spec.exit?.network}`,
   )
 }
@@ -131,20 +131,20 @@ function routedPlace(state: StateView, { meta, spec }: RouterRecord, address: st
 function takeAddress(draft: Draft, place: string, spec: LoadBalancerSpec): string {
   const network = draft.get('network', place)!
   const taken = draft.state.plugged.of(place).addresses
-  const wish = spec.address
+  const requested = spec.address
   if (network.spec.kind !== 'Geneve') {
     if (!externalSubnet(network)) {
       refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
     }
 
-    return takePublicAddress(draft, place, taken, wish)
+    return takePublicAddress(draft, place, taken, requested)
   }
 
   // Of an internal network, only the routed prefix is reachable from outside.
-  const family = spec.ipv6 || spec.network === '' ? 6 : parseIpAddress(wish)?.family
+  const family = spec.ipv6 || spec.network === '' ? 6 : parseIpAddress(requested)?.family
   const subnet = network.spec.subnets.find(
     ({ cidr }) => !family || parseCidrRange(cidr)!.family === family,
   )
   if (!subnet) return refusePrecondition(`network "${place}" has no subnet for the virtual IP`)
-  return takeSubnetAddress(draft, place, subnet, taken, wish)
+  return takeSubnetAddress(draft, place, subnet, taken, requested)
 }

@@ -42,8 +42,8 @@ export function decideAddIpv6Addresses(
 
       const subnet = ipv6SubnetOf(spec)!
       const taken = new Set([...state.plugged.of(one.network).addresses, ...added])
-      const wish = spec.slaac ? slaacAddress(subnet.cidr, one.macAddress) : ''
-      const address = takeSubnetAddress(draft, one.network, subnet, taken, wish)
+      const requested = spec.slaac ? slaacAddress(subnet.cidr, one.macAddress) : ''
+      const address = takeSubnetAddress(draft, one.network, subnet, taken, requested)
       added.add(address)
       return { ...one, ipAddresses: [...one.ipAddresses, address] }
     })

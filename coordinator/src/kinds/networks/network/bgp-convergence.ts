@@ -37,8 +37,8 @@ export function bgpDivergences(state: StateView, network: NetworkRecord): readon
   if (!network.spec.bgp || network.meta.deletionRequestedAt !== undefined) return []
 
   const speakers = speakerStatuses(state, network)
-  const troubled = speakers.filter(({ message }) => message !== '')
-  const message = troubled
+  const unhealthy = speakers.filter(({ message }) => message !== '')
+  const message = unhealthy
     .slice(0, 3)
     .map((speaker) => `${speaker.node}: ${speaker.message}`)
     .join('; ')
@@ -49,7 +49,7 @@ export function bgpDivergences(state: StateView, network: NetworkRecord): readon
   }
 
   // An offline node has its own finding.
-  if (troubled.some(({ node }) => isOnline(state, node))) {
+  if (unhealthy.some(({ node }) => isOnline(state, node))) {
     return [{ problem: SESSION_DOWN, message, delayMs: OUTAGE_DELAY_MS }]
   }
 

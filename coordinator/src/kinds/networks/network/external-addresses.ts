@@ -13,11 +13,11 @@ export function takeSubnetAddress(
   name: string,
   subnet: Subnet,
   taken: ReadonlySet<string>,
-  wish = '',
+  requested = '',
 ): string {
   const network = draft.get('network', name)!
-  const address = chooseAddress(network, subnet, taken, wish)
-  if (wish !== '') return address
+  const address = chooseAddress(network, subnet, taken, requested)
+  if (requested !== '') return address
 
   const addresses = { ...network.last.addresses, [subnet.cidr]: address }
   draft.put('network', name, { ...network, last: { ...network.last, addresses } })
@@ -32,22 +32,22 @@ export function takePublicAddress(
   draft: Draft,
   name: string,
   taken: ReadonlySet<string>,
-  wish: string,
+  requested: string,
 ): string {
   const network = draft.get('network', name)!
-  if (wish === '' && routedRangesOf(network.spec, 4).length > 0) {
+  if (requested === '' && routedRangesOf(network.spec, 4).length > 0) {
     return takeFromRoutedRanges(draft, name, 4, (address) => taken.has(address))
   }
 
-  if (wish === '' || wish.includes(':') || !isInRoutedRange(network.spec, wish)) {
-    return takeSubnetAddress(draft, name, externalSubnet(network)!, taken, wish)
+  if (requested === '' || requested.includes(':') || !isInRoutedRange(network.spec, requested)) {
+    return takeSubnetAddress(draft, name, externalSubnet(network)!, taken, requested)
   }
 
-  if (taken.has(wish)) {
-    throw new KeelsonError('ALREADY_EXISTS', `${wish} is taken in network "${name}"`)
+  if (taken.has(requested)) {
+    throw new KeelsonError('ALREADY_EXISTS', `${requested} is taken in network "${name}"`)
   }
 
-  return wish
+  return requested
 }
 
 /**

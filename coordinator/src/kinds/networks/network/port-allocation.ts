@@ -102,14 +102,16 @@ function choosePort(
   const ipAddresses = spec.subnets.map((subnet) => {
     const { family } = parseCidrRange(subnet.cidr)!
     const requested = asked.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
-    const wish =
-      spec.slaac && family === 6 ? slaacWish(name, subnet.cidr, macAddress, requested) : requested
+    const fixedAddress =
+      spec.slaac && family === 6
+        ? requireSlaacAddress(name, subnet.cidr, macAddress, requested)
+        : requested
 
     const own = kept?.ipAddresses.find((one) => parseIpAddress(one)?.family === family)
-    if (own !== undefined && canonicalIpAddress(wish ?? own) === own) return own
+    if (own !== undefined && canonicalIpAddress(fixedAddress ?? own) === own) return own
 
-    const address = chooseAddress(network, subnet, taken, wish)
-    if (wish === undefined) addresses[subnet.cidr] = address
+    const address = chooseAddress(network, subnet, taken, fixedAddress)
+    if (fixedAddress === undefined) addresses[subnet.cidr] = address
     return address
   })
 
@@ -128,7 +130,7 @@ function choosePort(
 }
 
 /** With SLAAC the guest computes its address, so it could not use another. */
-function slaacWish(
+function requireSlaacAddress(
   network: string,
   cidr: string,
   macAddress: string,
@@ -144,16 +146,16 @@ function slaacWish(
 }
 
 /**
- * An address of the network's subnet: the one that is wished, or the next. INVALID_ARGUMENT for one
- * that is not given out, ALREADY_EXISTS for a taken one, RESOURCE_EXHAUSTED if none is left.
+ * Returns the requested address, or else the subnet's next free address. Throws INVALID_ARGUMENT
+ * outside the allocation range, ALREADY_EXISTS if taken, RESOURCE_EXHAUSTED if the subnet is full.
  */
 export function chooseAddress(
   { last, meta: { name } }: NetworkRecord,
   subnet: NetworkRecord['spec']['subnets'][number],
   taken: ReadonlySet<string>,
-  wish = '',
+  requested = '',
 ): string {
-  if (wish !== '') return wanted(name, subnet, canonicalIpAddress(wish), taken)
+  if (requested !== '') return wanted(name, subnet, canonicalIpAddress(requested), taken)
 
   const next = nextAddress(subnet, taken, last.addresses[subnet.cidr])
   if (next !== undefined) return next

@@ -11,7 +11,11 @@ const LAST_KEY = 2 ** 24 - 1
 const LAST_PORT_KEY = 32_766
 
 /** The lowest free keys, or the requested one; ALREADY_EXISTS if that is taken. */
-export function allocateTunnelKeys(state: StateView, count: number, wish = 0): readonly number[] {
+export function allocateTunnelKeys(
+  state: StateView,
+  count: number,
+  requestedKey = 0,
+): readonly number[] {
   const taken = new Map<number, string>()
   for (const { key, meta } of state.table('network').values()) {
     taken.set(key, `network "${meta.name}"`)
@@ -25,11 +29,11 @@ export function allocateTunnelKeys(state: StateView, count: number, wish = 0): r
     for (const key of unmanagedSegments) taken.set(key, 'a network that is not in the backup')
   }
 
-  if (wish === 0) return lowestFreeKeys(taken, { last: LAST_KEY, count, what: 'segment' })
+  if (requestedKey === 0) return lowestFreeKeys(taken, { last: LAST_KEY, count, what: 'segment' })
 
-  const owner = taken.get(wish)
-  if (owner === undefined) return [wish]
-  throw new KeelsonError('ALREADY_EXISTS', `segment ${wish} belongs to ${owner}`)
+  const owner = taken.get(requestedKey)
+  if (owner === undefined) return [requestedKey]
+  throw new KeelsonError('ALREADY_EXISTS', `segment ${requestedKey} belongs to ${owner}`)
 }
 
 /** The lowest numbers that are not taken; RESOURCE_EXHAUSTED if there are not so many. */

@@ -223,8 +223,8 @@ function openExit(
   const taken = new Set(state.plugged.of(exit.network).addresses)
   for (const address of own) taken.delete(address ?? '')
 
-  function choose(wish: string): string {
-    const address = takePublicAddress(draft, exit.network, taken, wish)
+  function choose(requested: string): string {
+    const address = takePublicAddress(draft, exit.network, taken, requested)
     taken.add(address)
     return address
   }
@@ -240,8 +240,8 @@ function openExit(
     if (reserved) forbid(`VM "${virtualMachine}" already has the reserved floating IP ${reserved}`)
 
     const earlier = had?.floatingAddresses.find((one) => one.virtualMachine === virtualMachine)
-    const wish = address || earlier?.address
-    return { virtualMachine, address: wish && choose(wish) }
+    const requested = address || earlier?.address
+    return { virtualMachine, address: requested && choose(requested) }
   })
 
   // The router's own address is the next hop of routed ranges, so it is always in the subnet.

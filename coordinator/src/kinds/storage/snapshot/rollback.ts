@@ -62,7 +62,7 @@ import {
 } from '../replica/volume-record.ts'
 import { deletionWait, replicaWaits } from '../replica/waits.ts'
 
-/** Begins to return a volume to a snapshot; what was written since is lost. */
+/** Starts to roll a volume back to a snapshot. Data written since the snapshot is lost. */
 export function decideRollbackSnapshot(
   state: StateView,
   command: CommandOf<'RollbackSnapshot'>,
@@ -72,9 +72,13 @@ export function decideRollbackSnapshot(
   const volume = findVolume(state, snapshot.spec.volume)
   const draft = createDraft(state, stamp)
   const subject = `volume/${volume.meta.name}`
-  const retried = retriedRollback(state, subject, requestId, snapshot)
-  if (retried) return draft.decision({ name: volume.meta.name, operation: retried })
 
+  const retriedOperation = retriedRollback(state, subject, requestId, snapshot)
+  if (retriedOperation) {
+    return draft.decision({ name: volume.meta.name, operation: retriedOperation })
+  }
+
+  // Without a request ID, a request for the rollback that is already running counts as a retry.
   const { rollback } = volume.status
   if (requestId === '' && rollback?.snapshot === name) {
     return draft.decision({ name: volume.meta.name, operation: rollback.operation })
@@ -90,11 +94,12 @@ export function decideRollbackSnapshot(
   putVolume(draft, startEmptying(draft, started))
   preemptOperations(draft, subject, 'rollback', `a rollback to snapshot "${name}"`)
   renewGenerationIds(draft, volume.meta.name)
+
   draft.event('Normal', 'VolumeRollback', subject, message)
   return draft.decision({ name: volume.meta.name, operation })
 }
 
-/** The volume is unusable during a rollback, so a node without data is not waited for long. */
+/** How long to wait for an offline diskless node. Short, since the volume is unusable meanwhile. */
 const DISKLESS_TIMEOUT_MS = 30_000
 
 /** Every node deletes its replica. Then all replicas are recreated from the snapshot. */
@@ -118,7 +123,7 @@ export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
     isClearingForRollback(volume)
       ? volume.status.replicas.filter(isEmptying).map(deletionWait)
       : replicaWaits(state, volume),
-  onNodeLost: { Emptying: onLossWhileEmptying, Making: onLossWhileMaking },
+  onNodeLost: { Emptying: onLossWhileEmptying, Making: onLossWhileRecreating },
   nodeTimeoutMs: (volume, node) =>
     findReplica(volume, node)?.role === 'Diskful' ? undefined : DISKLESS_TIMEOUT_MS,
   blocksWorkload: true,
@@ -126,6 +131,7 @@ export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
     `${subject} is ${message}; this can no longer be cancelled`,
 }
 
+/** Continues without an offline node, unless no online replica would have the snapshot. */
 function onLossWhileEmptying(
   draft: Draft,
   volume: Volume,
@@ -148,15 +154,20 @@ function onLossWhileEmptying(
   return { action: 'continue', record: recreateIfEmptied(draft, next) }
 }
 
-function onLossWhileMaking(
+/**
+ * Handles the loss of a node while the replicas are being recreated: continues without its replica,
+ * waits for the node, or starts over. Fails if the last source of the data was on a deleted node.
+ */
+function onLossWhileRecreating(
   draft: Draft,
   volume: Volume,
   { cause, message, node }: NodeLoss,
 ): Reaction<Volume> {
   const { state } = draft
   const lost = findReplica(volume, node)!
-  const others = dataReplicas(volume).filter((one) => one !== lost)
+  const others = dataReplicas(volume).filter((replica) => replica !== lost)
   const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
+
   if (cause === 'deleted') {
     if (isDispensable || !volume.status.initialized) return { action: 'continue', record: volume }
 
@@ -176,26 +187,31 @@ function onLossWhileMaking(
     waitForAgent(state, volume, node) ??
     (holdsLastSnapshot(state, volume, lost) && snapshotWait(state, volume, node))
 
-  // The others may have been syncing from the lost node, so they start over from the snapshot.
+  // The other replicas may have been syncing from the lost node, so they restart from the snapshot.
   return wait
     ? { action: 'wait', wait }
     : { action: 'continue', record: startEmptying(draft, volume) }
 }
 
+/** Describes the wait for an offline node when no online replica has the snapshot. */
 function snapshotWait(state: StateView, volume: Volume, node: string): Wait {
   const name = sourceOf(volume)
   const wait = offlineWait(node, `is needed because no online replica has snapshot "${name}"`)
+
   const copies = state.snapshots.get(name)?.status.replicas ?? []
-  if (!copies.some((copy) => copy.phase === 'Ready' && isOnline(state, copy.node))) return wait
+  const hasOnlineCopy = copies.some((copy) => copy.phase === 'Ready' && isOnline(state, copy.node))
+  if (!hasOnlineCopy) return wait
+
   return {
     ...wait,
     remedy: `bring ${node} back, or restore the snapshot to a new volume with keelson snapshot restore`,
   }
 }
 
-/** Tells all nodes to delete the current content. Replicas that were leaving are not recreated. */
+/** Tells all nodes to delete the current content. Replicas already Deleting are not recreated. */
 function startEmptying(draft: Draft, volume: Volume): Volume {
   touchNodes(draft, volume)
+
   const next = leaveBehind(
     volume,
     ({ node, phase, role }) =>
@@ -206,10 +222,10 @@ function startEmptying(draft: Draft, volume: Volume): Volume {
 }
 
 /** Takes replicas out of the rollback. Their nodes delete the old content when they return. */
-function leaveBehind(volume: Volume, isMeant: (replica: Replica) => boolean): Volume {
+function leaveBehind(volume: Volume, shouldLeave: (replica: Replica) => boolean): Volume {
   const leavingUid = contentUidOf(volume)
-  const replicas = volume.status.replicas.map((one) =>
-    isMeant(one) ? { staleContentUid: leavingUid, ...one } : one,
+  const replicas = volume.status.replicas.map((replica) =>
+    shouldLeave(replica) ? { staleContentUid: leavingUid, ...replica } : replica,
   )
 
   return withStatus(volume, { replicas, rollback: { ...volume.status.rollback!, leavingUid } })
@@ -219,12 +235,15 @@ function isEmptying({ phase, staleContentUid }: Replica): boolean {
   return phase === 'Deleting' && staleContentUid === undefined
 }
 
-/** FAILED_PRECONDITION unless the volume can be rolled back, once `stopping` has released it. */
+/**
+ * Throws FAILED_PRECONDITION unless the volume can be rolled back. Use of the volume by
+ * `stoppingVm` is allowed, because the caller stops that VM first.
+ */
 export function refuseRollback(
   state: StateView,
   volume: Volume,
   snapshot: Snapshot,
-  stopping?: VirtualMachine,
+  stoppingVm?: VirtualMachine,
 ): void {
   const { meta, status } = volume
   const refuse = (problem: string, ...details: string[]) =>
@@ -236,28 +255,30 @@ export function refuseRollback(
   requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
 
-  const user = nodeUsingVolume(state, volume)
-  const released = stopping?.status.node || stopping?.status.lastNode
-  if (user !== undefined && user !== released) {
-    refuse(`it is in use on ${user}`, `detach it from ${user} first`)
+  const usingNode = nodeUsingVolume(state, volume)
+  const releasingNode = stoppingVm?.status.node || stoppingVm?.status.lastNode
+  if (usingNode !== undefined && usingNode !== releasingNode) {
+    refuse(`it is in use on ${usingNode}`, `detach it from ${usingNode} first`)
   }
 
-  const vm = [...state.nodeIndex.vmsOf(meta.name)]
-    .filter((name) => name !== stopping?.meta.name)
+  const activeVm = [...state.nodeIndex.vmsOf(meta.name)]
+    .filter((name) => name !== stoppingVm?.meta.name)
     .sort()
     .map((name) => state.virtualMachines.get(name)!)
-    .find((one) => one.spec.runPolicy !== 'Halted' && !isAtRest(state, one))
-  if (vm) refuse(`VM "${vm.meta.name}" uses it`, 'stop the VM first')
+    .find((other) => other.spec.runPolicy !== 'Halted' && !isAtRest(state, other))
+  if (activeVm) refuse(`VM "${activeVm.meta.name}" uses it`, 'stop the VM first')
 
   const offline = status.replicas.find(
     ({ node, phase }) => phase !== 'Deleting' && !isOnline(state, node),
   )
   if (offline) refuse(`its replica on node ${offline.node} is offline`)
 
-  const leaving = status.replicas.find(
-    (one) => isDiskful(one) && one.phase === 'Deleting' && isOnline(state, one.node),
+  const deleting = status.replicas.find(
+    (replica) =>
+      isDiskful(replica) && replica.phase === 'Deleting' && isOnline(state, replica.node),
   )
-  if (leaving) refuse(`its replica on ${leaving.node} is still being deleted`, 'try again then')
+  if (deleting) refuse(`its replica on ${deleting.node} is still being deleted`, 'try again then')
+
   if (dataReplicas(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
 
   const holder = snapshotCopies(snapshot)[0]?.node
@@ -268,7 +289,7 @@ export function refuseRollback(
   )
 }
 
-/** A node where the volume is used, or was and has not let go of it yet. */
+/** A node where the volume is attached, or where its replica is still DRBD Primary. */
 export function nodeUsingVolume(state: StateView, { status }: Volume): string | undefined {
   const primary = status.replicas.find(
     ({ node, phase, replication }) =>
@@ -279,13 +300,13 @@ export function nodeUsingVolume(state: StateView, { status }: Volume): string | 
 }
 
 /**
- * Records that a node has removed its replica; the last one starts the recreation. Diskless clients
- * and replicas in lost pools are not recreated.
+ * Records that a node has deleted its replica, and starts the recreation after the last node.
+ * Diskless clients and replicas in lost pools are not recreated.
  */
 export function recordReplicaCleared(draft: Draft, volume: Volume, node: string): void {
-  const replicas = volume.status.replicas.flatMap((one) => {
-    if (one.node !== node) return one
-    return one.role === 'Diskless' ? [] : blankReplica(one)
+  const replicas = volume.status.replicas.flatMap((replica) => {
+    if (replica.node !== node) return replica
+    return replica.role === 'Diskless' ? [] : blankReplica(replica)
   })
 
   const next = withStatus(volume, { replicas })
@@ -295,32 +316,38 @@ export function recordReplicaCleared(draft: Draft, volume: Volume, node: string)
 
 /** Starts to create the replicas from the snapshot, once all nodes have deleted the old ones. */
 export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
-  const { replicas: all, rollback } = volume.status
-  if (all.some(isEmptying)) return volume
+  const { replicas: oldReplicas, rollback } = volume.status
+  if (oldReplicas.some(isEmptying)) return volume
 
-  const { operation: name = '', snapshot = '' } = rollback ?? {}
+  const { operation: operationName = '', snapshot = '' } = rollback ?? {}
 
   // A rollback that starts over needs another UID each time.
   const contentUid = derivedUid(
-    startUidOf(requireFound(draft.get('operation', name), 'operation', name)),
+    startUidOf(requireFound(draft.get('operation', operationName), 'operation', operationName)),
     contentUidOf(volume),
   )
 
-  const emptied = all.filter(({ phase }) => phase !== 'Deleting')
-  const leftBehind = all.filter(({ phase }) => phase === 'Deleting')
+  const emptied = oldReplicas.filter(({ phase }) => phase !== 'Deleting')
+  const leftBehind = oldReplicas.filter(({ phase }) => phase === 'Deleting')
   const replicas = [
     ...withSnapshotHoldersFirst(emptied, draft.get('snapshot', snapshot)),
     ...leftBehind,
   ]
 
-  const reset = { initialized: undefined, verification: undefined, discardingNode: undefined }
   touchNodes(draft, volume)
 
-  const recreated = withStatus(volume, { ...reset, contentUid, replicas })
+  const recreated = withStatus(volume, {
+    initialized: undefined,
+    verification: undefined,
+    discardingNode: undefined,
+    contentUid,
+    replicas,
+  })
+
   return withMarkAfterRollback(recreated, draft.get('snapshot', snapshot))
 }
 
-/** The replica as it was before it was made. */
+/** Resets a replica to Pending, keeping only its placement, role and DRBD numbers. */
 function blankReplica({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Replica): Replica {
   return {
     node,
@@ -339,8 +366,8 @@ function blankReplica({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Rep
 }
 
 function finishWhenRecreated(draft: Draft, volume: Volume): StepResult<Volume> {
-  const copies = dataReplicas(volume)
-  if (copies.length === 0 || !copies.every(({ phase }) => phase === 'Ready')) return undefined
+  const replicas = dataReplicas(volume)
+  if (replicas.length === 0 || !replicas.every(({ phase }) => phase === 'Ready')) return undefined
 
   touchNodes(draft, volume)
 

@@ -37,6 +37,7 @@ import { createBootVolume, createRescueVolume, requireDeletable } from './volume
 
 const IMAGE_LABEL = 'keelson.io/image-uid'
 
+/** Starts to replace a VM's boot volume with a new volume that is created from an image. */
 export function decideReinstall(
   state: StateView,
   command: CommandOf<'ReinstallVirtualMachine'>,
@@ -44,36 +45,41 @@ export function decideReinstall(
   const { graceSeconds, keepVolume, name, requestId, stamp } = command
   const vm = findVm(state, name)
   const draft = createDraft(state, stamp)
-  const retried = retriedReinstall(state, command)
-  if (retried) return draft.decision({ name, operation: retried })
+
+  const retriedOperation = retriedReinstall(state, command)
+  if (retriedOperation) return draft.decision({ name, operation: retriedOperation })
 
   requireChangeable(draft, vm, 'cannot be reinstalled', graceSeconds)
   refuseInRescue(vm)
 
   const image = findImage(state, command.image)
   const disk = bootDiskOf(vm)
-  const old = findVolume(state, volumeOf(disk))
+  const oldVolume = findVolume(state, volumeOf(disk))
   const keepsOldVolume = keepVolume || disk.source.type === 'Volume' || disk.source.newVolume.keep
-  if (!keepsOldVolume) requireDeletable(state, vm, old)
+  if (!keepsOldVolume) requireDeletable(state, vm, oldVolume)
 
   const cloudInit = reinstallCloudInit(state, vm, image, command)
-  const volume = createBootVolume(draft, vm, disk.name, old, image)
+  const volume = createBootVolume(draft, vm, disk.name, oldVolume, image)
   const goal: Reinstall = {
     type: 'Reinstall',
     image: command.image,
     volume: identityOf(volume),
-    oldVolume: identityOf(old),
+    oldVolume: identityOf(oldVolume),
     keepsOldVolume,
     ...(cloudInit && { cloudInit }),
   }
 
-  const operation = start(draft, vm, goal, graceSeconds)
+  const operation = startBootChange(draft, vm, goal, graceSeconds)
   labelRequest(draft, operation, requestId, {
     [IMAGE_LABEL]: image.meta.uid,
     [SUBJECT_LABEL]: vm.meta.uid,
   })
 
-  return draft.decision({ name, operation, temporaryVolume: keepsOldVolume ? undefined : old })
+  return draft.decision({
+    name,
+    operation,
+    temporaryVolume: keepsOldVolume ? undefined : oldVolume,
+  })
 }
 
 /** Starts to boot a rescue system. Repeating the request changes nothing. */
@@ -86,16 +92,17 @@ export function decideRescue(
   const draft = createDraft(state, stamp)
   const image = findImage(state, command.image)
   const cloudInit = rescueCloudInit(state, vm, image, command)
+
   const current = intendedRescue(vm)
   if (current?.image === command.image && sameData(current.cloudInit, cloudInit)) {
-    return draft.decision({ name, operation: runningRescue(state, name) })
+    return draft.decision({ name, operation: runningRescueOperation(state, name) })
   }
 
   requireChangeable(draft, vm, 'cannot be rescued', graceSeconds)
   refuseInRescue(vm)
 
-  const boot = findVolume(state, volumeOf(bootDiskOf(vm)))
-  if (boot.spec.image === command.image) {
+  const bootVolume = findVolume(state, volumeOf(bootDiskOf(vm)))
+  if (bootVolume.spec.image === command.image) {
     refuseVm(
       name,
       `was installed from image "${command.image}", so that cannot be its rescue image`,
@@ -106,7 +113,7 @@ export function decideRescue(
 
   requireStartable(state, vm, 'cannot be rescued')
 
-  const volume = createRescueVolume(draft, vm, boot, image)
+  const volume = createRescueVolume(draft, vm, bootVolume, image)
   const goal: Rescue = {
     type: 'Rescue',
     image: command.image,
@@ -116,25 +123,31 @@ export function decideRescue(
 
   return draft.decision({
     name,
-    operation: start(draft, vm, goal, graceSeconds),
+    operation: startBootChange(draft, vm, goal, graceSeconds),
     temporaryVolume: volume,
   })
 }
 
-/** Starts to leave rescue mode. Changes nothing if the VM is not in it. */
+/** Starts to leave rescue mode. Changes nothing unless the VM is in or entering rescue mode. */
 export function decideUnrescue(
   state: StateView,
   { graceSeconds, name, stamp }: CommandOf<'UnrescueVirtualMachine'>,
 ): Decision {
   const vm = findVm(state, name)
   const draft = createDraft(state, stamp)
-  if (!intendedRescue(vm)) return draft.decision({ name, operation: runningRescue(state, name) })
+  if (!intendedRescue(vm)) {
+    return draft.decision({ name, operation: runningRescueOperation(state, name) })
+  }
 
   requireChangeable(draft, vm, 'cannot leave rescue mode', graceSeconds)
-  return draft.decision({ name, operation: start(draft, vm, { type: 'Unrescue' }, graceSeconds) })
+  return draft.decision({
+    name,
+    operation: startBootChange(draft, vm, { type: 'Unrescue' }, graceSeconds),
+  })
 }
 
-function start(
+/** Records the boot change on the VM, validates it in a dry run, and returns the new operation. */
+function startBootChange(
   draft: Draft,
   vm: VirtualMachine,
   goal: BootChange['goal'],
@@ -142,9 +155,10 @@ function start(
 ): string {
   const { name } = vm.meta
   const bootChange: BootChange = { goal, ...(graceSeconds !== undefined && { graceSeconds }) }
-  const changing: VmRecord = { ...vm, bootChange }
-  draft.put('virtualMachine', name, changing)
-  dryRunDiskSwitch(stateAfter(draft), draft.stamp, changing)
+  const updatedVm: VmRecord = { ...vm, bootChange }
+  draft.put('virtualMachine', name, updatedVm)
+
+  dryRunDiskSwitch(stateAfter(draft), draft.stamp, updatedVm)
 
   const kind = goal.type === 'Reinstall' ? 'VirtualMachineReinstall' : 'VirtualMachineRescue'
   const message =
@@ -156,6 +170,10 @@ function start(
   return startOperation(draft, kind, `vm/${name}`, message)
 }
 
+/**
+ * The operation that an earlier request with the same ID started, if any. Throws if that request
+ * was not a reinstall from the same image.
+ */
 function retriedReinstall(
   state: StateView,
   { image, name, requestId }: CommandOf<'ReinstallVirtualMachine'>,
@@ -163,18 +181,18 @@ function retriedReinstall(
   const meta = operationOfRequest(state, `vm/${name}`, requestId)?.meta
   if (!meta) return undefined
 
-  const usedUid = meta.labels[IMAGE_LABEL]
+  const originalImageUid = meta.labels[IMAGE_LABEL]
 
-  // The image may have been deleted since.
-  const askedUid = state.table('image').get(image)?.meta.uid ?? usedUid
-  if (usedUid === undefined || usedUid !== askedUid) {
+  // A retry is still valid if the image has been deleted since the first request.
+  const requestedImageUid = state.table('image').get(image)?.meta.uid ?? originalImageUid
+  if (originalImageUid === undefined || originalImageUid !== requestedImageUid) {
     refuseInvalid(`request_id: "${requestId}" was used for another request; choose a new one`)
   }
 
   return meta.name
 }
 
-/** The rescue system that the VM has once its operation, if any, has ended. */
+/** The rescue system that the VM will have after its pending boot change, if any. */
 function intendedRescue({
   bootChange,
   status,
@@ -183,10 +201,12 @@ function intendedRescue({
   return bootChange.goal.type === 'Rescue' ? bootChange.goal : undefined
 }
 
-function runningRescue(state: StateView, name: string): string {
+/** The name of the VM's running rescue or unrescue operation, or "" if there is none. */
+function runningRescueOperation(state: StateView, name: string): string {
   return state.runningOperation('VirtualMachineRescue', `vm/${name}`)?.meta.name ?? ''
 }
 
+/** Throws unless the VM's boot disk can be changed now. `problem` goes into the error message. */
 function requireChangeable(
   { stamp, state }: Draft,
   vm: VmRecord,
@@ -209,7 +229,7 @@ function requireChangeable(
     }
   }
 
-  // Raises now what the shutdown would raise later.
+  // Tries the shutdown on a throwaway draft, so that its errors fail the request up front.
   updateKeepingNode(createDraft(state, stamp), name, { runPolicy: 'Halted', graceSeconds })
 }
 
