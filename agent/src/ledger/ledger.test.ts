@@ -215,7 +215,7 @@ describe('the ledger file', () => {
     expect((await open()).current()).toEqual(ledger.current())
   })
 
-  it('never loses a desired state that was acknowledged, whenever the process is killed', async () => {
+  it('never loses an acknowledged desired state, whenever the process is killed', async () => {
     const module = new URL('./file-ledger.ts', import.meta.url).href
     const program = `
       const { openFileLedger } = await import(${JSON.stringify(module)})
