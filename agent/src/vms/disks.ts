@@ -45,11 +45,11 @@ export function planDisks(
       const step = planAttached(disk, attached, sizeBytes)
       if (step) return { ...plan, step }
 
-      plan.isForStart ||= attached.bus !== disk.bus.toLowerCase()
-      plan.isForStart ||= attached.sectorSizeBytes !== disk.sectorSizeBytes
+      plan.needsRestart ||= attached.bus !== disk.bus.toLowerCase()
+      plan.needsRestart ||= attached.sectorSizeBytes !== disk.sectorSizeBytes
     } else if (disk.bus === 'Sata') {
       // SATA disks cannot be hotplugged.
-      plan.isForStart = true
+      plan.needsRestart = true
     } else if (sizeBytes === undefined) {
       plan.waitsFor = `waits for volume ${disk.volume}`
     } else {
@@ -70,7 +70,7 @@ export function planDisks(
     const xml = `<disk type='block' device='disk'>${sourceAndTarget}</disk>`
     if (bus !== 'sata') return { ...plan, step: { type: 'Unplug', device, xml } }
 
-    plan.isForStart = true
+    plan.needsRestart = true
   }
 
   return plan

@@ -2,8 +2,9 @@
  * Self-fencing for KubeVirt VMs. They are not in the node's desired state, so the watchdog finds
  * them by their disks: it kills each QEMU in a pod that has a volume without quorum open.
  */
-import { readdir, readFile, readlink, stat } from 'node:fs/promises'
+import { readlink, stat } from 'node:fs/promises'
 import { type ReconcileLoop, startReconcileLoop } from '@keelson/shared/runtime'
+import { listDescriptors, listPids, readProcessFile } from '../processes/index.ts'
 import type { ClusterView, Environment } from '../reconcile/index.ts'
 
 /** How long a KubeVirt VM keeps running without quorum. The coordinator waits twice as long. */
@@ -64,7 +65,7 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
     if (overdue.length === 0 || cluster.isCoordinatorConnected()) return
 
     const devices = await deviceIds(overdue.flatMap(([volume]) => deviceOf(volume) || []))
-    for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger)) {
+    for (const pid of await listPids()) {
       if (!(await isKubeVirtQemu(pid))) continue
       if (!(await openDevices(pid)).some((device) => devices.includes(device))) continue
 
@@ -75,15 +76,15 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
 }
 
 async function isKubeVirtQemu(pid: number): Promise<boolean> {
-  const read = (file: string): Promise<string> =>
-    readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => '')
-
   // Unlike the status, the command line of a process that hangs in I/O can block its reader.
-  return QEMU_IN_POD.test(await read('status')) && KUBEVIRT_DOMAIN.test(await read('cmdline'))
+  return (
+    QEMU_IN_POD.test(await readProcessFile(pid, 'status')) &&
+    KUBEVIRT_DOMAIN.test(await readProcessFile(pid, 'cmdline'))
+  )
 }
 
 async function openDevices(pid: number): Promise<readonly string[]> {
-  const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => [])
+  const descriptors = await listDescriptors(pid)
   return deviceIds(descriptors.map((fd) => `/proc/${pid}/fd/${fd}`))
 }
 

@@ -1,10 +1,11 @@
 /** Finds a VM's QEMU process. */
-import { readdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { listPids } from '../processes/index.ts'
 
 /** The PID of the VM's QEMU; undefined if it is not running. */
 export async function findQemuProcess(uid: string, sysroot: string): Promise<number | undefined> {
-  const pids = (await readdir(join(sysroot, 'proc'))).map(Number).filter(Number.isInteger)
+  const pids = await listPids(join(sysroot, 'proc'))
   for (const pid of pids) {
     if (await isVmProcess(uid, pid, sysroot).catch(() => false)) return pid
   }

@@ -54,7 +54,7 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
 
   try {
     const demand = demandOfVolume(volume)
-    const { moving: dynamicRules, standing: staticRules } = volumeRules(view, volume.meta, demand)
+    const { dynamicRules, staticRules } = volumeRules(view, volume.meta, demand)
     const rules = [...staticRules, ...dynamicRules].filter(
       ({ name }) => !ADMISSION_ONLY_RULES.has(name),
     )

@@ -1,7 +1,8 @@
 /** Checks that the kubelet will see the agent's mounts. */
-import { readdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
+import { findProcesses, readProcessFile } from '../../processes/index.ts'
 import { parseMountinfo } from '../pools/index.ts'
 
 /**
@@ -10,7 +11,7 @@ import { parseMountinfo } from '../pools/index.ts'
  */
 export async function requireSharedMounts(target: string): Promise<void> {
   const ownTable = await readFile('/proc/self/mountinfo', 'utf8')
-  if (propagates(target, ownTable, await readProcessFile('1', 'mountinfo'))) return
+  if (propagates(target, ownTable, await readProcessFile(1, 'mountinfo'))) return
 
   // The caller may share the agent's namespace, or be another program than a kubelet.
   const kubeletTables = await readKubeletMounts()
@@ -30,18 +31,11 @@ export async function requireSharedMounts(target: string): Promise<void> {
 
 async function readKubeletMounts(): Promise<string[]> {
   const tables: string[] = []
-  for (const pid of await readdir('/proc')) {
-    if ((await readProcessFile(pid, 'comm')) === 'kubelet\n') {
-      tables.push(await readProcessFile(pid, 'mountinfo'))
-    }
+  for await (const pid of findProcesses(/^kubelet$/)) {
+    tables.push(await readProcessFile(pid, 'mountinfo'))
   }
 
   return tables
-}
-
-/** Empty if there is no such process. */
-function readProcessFile(pid: string, name: string): Promise<string> {
-  return readFile(join('/proc', pid, name), 'utf8').catch(() => '')
 }
 
 /** Whether a new mount at `target` would appear in the namespace of the other mount table. */

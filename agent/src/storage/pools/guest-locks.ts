@@ -2,7 +2,8 @@
  * Finds a QEMU that expects to be the only writer of a device. QEMU locks its disks, but each pod
  * has its own device nodes, so the locks of two pods never conflict.
  */
-import { readdir, readFile, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
+import { findProcesses, listDescriptors, readProcessFile } from '../../processes/index.ts'
 
 /** QEMU locks byte 101 of a disk that it may write to, and byte 201 to exclude other writers. */
 const EXCLUSIVE_WRITE_BYTES = [101, 201]
@@ -11,10 +12,8 @@ const LOCKED_RANGE = /^lock:.* (\d+) (\d+)$/gm
 /** Returns the PID of a QEMU that holds an exclusive write lock on the device, if any. */
 export async function findExclusiveWriter(device: string): Promise<number | undefined> {
   const { rdev } = await stat(device)
-  for (const pid of (await readdir('/proc')).map(Number).filter(Number.isInteger)) {
-    if (!(await readProcessFile(pid, 'comm')).startsWith('qemu')) continue
-
-    for (const fd of await readdir(`/proc/${pid}/fd`).catch(() => [])) {
+  for await (const pid of findProcesses(/^qemu/)) {
+    for (const fd of await listDescriptors(pid)) {
       if (!isExclusiveWrite(await readProcessFile(pid, `fdinfo/${fd}`))) continue
 
       const file = await stat(`/proc/${pid}/fd/${fd}`).catch(() => undefined)
@@ -30,9 +29,4 @@ function isExclusiveWrite(fdinfo: string): boolean {
   return EXCLUSIVE_WRITE_BYTES.every((byte) =>
     ranges.some(([, first, last]) => Number(first) <= byte && byte <= Number(last)),
   )
-}
-
-/** Empty if the process has exited. */
-function readProcessFile(pid: number, file: string): Promise<string> {
-  return readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => '')
 }

@@ -2,6 +2,7 @@
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import { basename } from 'node:path'
 import { sleep, systemClock } from '@keelson/shared/runtime'
+import { listDescriptors, listPids, readProcessFile } from '../../processes/index.ts'
 import { findMounts, type Mount } from './mounts.ts'
 
 /** A brief probe of a device, such as udev's after each change, ends within this time. */
@@ -57,7 +58,7 @@ function describeSwapUse(swaps: string, devicePath: string): string[] {
 
 /** Processes that have the device open; only the host's root sees those in other containers. */
 export async function findOpeners(devicePath: string): Promise<string[]> {
-  const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
+  const pids = await listPids()
   const openers: string[] = []
   while (pids.length > 0) {
     const batch = pids.splice(0, PROCESSES_PER_BATCH).map((pid) => describeOpener(pid, devicePath))
@@ -67,15 +68,15 @@ export async function findOpeners(devicePath: string): Promise<string[]> {
   return openers
 }
 
-async function describeOpener(pid: string, devicePath: string): Promise<string[]> {
-  if (Number(pid) === process.pid) return []
+async function describeOpener(pid: number, devicePath: string): Promise<string[]> {
+  if (pid === process.pid) return []
 
-  const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => [])
+  const descriptors = await listDescriptors(pid)
   const targets = await Promise.all(
     descriptors.map((fd) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => '')),
   )
   if (!targets.includes(devicePath)) return []
 
-  const command = await readFile(`/proc/${pid}/comm`, 'utf8').catch(() => '?')
+  const command = (await readProcessFile(pid, 'comm')) || '?'
   return [`open by process ${pid} (${command.trim()})`]
 }

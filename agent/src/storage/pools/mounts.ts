@@ -4,6 +4,7 @@
  */
 import { readlinkSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
+import { listPids } from '../../processes/index.ts'
 import { ifExists } from './errno.ts'
 
 /** A mounted file system. */
@@ -111,7 +112,7 @@ async function readDiskAndPartitionNumbers(devicePath: string): Promise<string[]
 
 /** One table for each mount namespace, ours first. */
 async function readMountTables(): Promise<{ mountinfo: string; root: string }[]> {
-  const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
+  const pids = await listPids()
   const seenNamespaces = new Set<string>()
   const tables: { mountinfo: string; root: string }[] = []
   for (const pid of ['self', ...pids]) {
@@ -129,7 +130,7 @@ async function readMountTables(): Promise<{ mountinfo: string; root: string }[]>
 }
 
 /** Synchronous for speed: it runs for every process while a snapshot waits, and does no I/O. */
-function readMountNamespace(pid: string): string | undefined {
+function readMountNamespace(pid: number | string): string | undefined {
   try {
     return readlinkSync(`/proc/${pid}/ns/mnt`)
   } catch {

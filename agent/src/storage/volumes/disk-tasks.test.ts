@@ -27,7 +27,7 @@ type TestNode = ReturnType<typeof createNode>
 
 /** Starts an agent. `fault` runs before and after each of its calls, and may throw or hang. */
 function startAgent(node: TestNode, fault: () => Promise<void> = async () => undefined) {
-  const { clock, lit, notes: taskStore, wiped } = node
+  const { clock, lit, taskStore, wiped } = node
 
   const done = async <T>(act: () => T): Promise<T> => {
     await fault()
@@ -65,7 +65,7 @@ describe('locating a disk', () => {
     expect([...node.lit]).toEqual(['led-d1'])
     await node.clock.advance(1)
     expect(phases(tasks)).toEqual(['t1 Absent'])
-    expect(node.lit.size + node.notes.size).toBe(0)
+    expect(node.lit.size + node.taskStore.size).toBe(0)
     tasks.offer([locate])
     await node.clock.settle()
     expect(node.lit.size).toBe(0)

@@ -1,7 +1,8 @@
 /** The watchdog's access to a real node: its clock, the lease file and the QEMU processes. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { readdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { listPids } from '../../processes/index.ts'
 import type { Lease } from './watchdog.ts'
 
 /** The lease's name in the runtime directory of the VMs, which a reboot empties. */
@@ -44,15 +45,15 @@ export function readLeaseFile(path: string): Lease | undefined {
 
 /** Signals QEMU directly, because suspended disks can block every libvirt call about the VM. */
 async function killGuests(uids: readonly string[], proc: string): Promise<readonly string[]> {
-  const pids = (await readdir(proc)).filter((name) => /^\d+$/.test(name))
+  const pids = await listPids(proc)
 
-  async function killIfListed(pid: string): Promise<readonly string[]> {
+  async function killIfListed(pid: number): Promise<readonly string[]> {
     // Unlike its name, the command line of a process that hangs in I/O can block its reader.
-    if (!/^(qemu|kvm)/.test(readFileSync(join(proc, pid, 'comm'), 'utf8'))) return []
+    if (!/^(qemu|kvm)/.test(readFileSync(`${proc}/${pid}/comm`, 'utf8'))) return []
 
-    const commandLine = await readFile(join(proc, pid, 'cmdline'), 'utf8')
+    const commandLine = await readFile(`${proc}/${pid}/cmdline`, 'utf8')
     const matches = uids.filter((uid) => commandLine.includes(`\0guest=${uid},`))
-    if (matches.length > 0) process.kill(Number(pid), 'SIGKILL')
+    if (matches.length > 0) process.kill(pid, 'SIGKILL')
     return matches
   }
 

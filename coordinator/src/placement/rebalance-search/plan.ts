@@ -80,7 +80,7 @@ export function planRebalance(
   options: RebalanceOptions,
 ): RebalancePlan {
   const context = createSearchContext(fleet.clone(), rules, options)
-  const before = breakdownOf(context.board.parts())
+  const before = breakdownOf(context.searchState.parts())
   const finalPenalty = options.thrift ?? DEFAULT_COPY_PENALTY
   const copyPenalties = [
     ...EARLY_COPY_PENALTIES.filter((early) => early > finalPenalty),
@@ -98,7 +98,7 @@ export function planRebalance(
     before,
     after: breakdownOf(steps.at(-1)?.parts ?? before.terms),
     trajectory: checkpointsOf(steps, before.score),
-    evaluations: context.board.probes(),
+    evaluations: context.searchState.probes(),
   }
 }
 
@@ -153,7 +153,7 @@ function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceO
     searchState,
     allowedPlacements,
     movable,
-    chance: createSeededRandom(options.seed),
+    random: createSeededRandom(options.seed),
     evaluations:
       options.evaluations ??
       Math.min(EVALUATIONS_PER_PAIR * movable.length * fleet.nodeCount, MAXIMUM_EVALUATIONS),
@@ -173,7 +173,7 @@ function runStage(
   steps: RebalanceStep[],
   { stagesLeft, thrift }: { readonly thrift: number; readonly stagesLeft: number },
 ): void {
-  const { board: searchState, chance, evaluations, fleet, movable, options } = context
+  const { searchState, random, evaluations, fleet, movable, options } = context
   const spentBytes = steps.reduce((sum, step) => sum + step.copiedBytes, 0)
   const unpricedSearch: RebalanceSearch = {
     ...context,
@@ -192,7 +192,7 @@ function runStage(
   context.unitPrice ??= provisionedBytes > 0 ? Math.abs(searchState.score()) / provisionedBytes : 0
 
   const search = { ...unpricedSearch, price: context.unitPrice * thrift }
-  anneal(search, movable, (evaluations - searchState.probes()) / stagesLeft, chance)
+  anneal(search, movable, (evaluations - searchState.probes()) / stagesLeft, random)
 
   // Rewind to the start of the stage, to reach the result by direct moves.
   const targets = [...searchState.places]

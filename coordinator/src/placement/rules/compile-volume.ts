@@ -57,11 +57,11 @@ export function compileVolume(
   const ruleSet = volumeRules(view, subject, requested, options)
   const {
     demand,
-    moving: dynamicRules,
+    dynamicRules,
     neighbours: affinity,
     policy,
     shared: mergeUnlabelled,
-    standing: staticRules,
+    staticRules,
     wanted: resolved,
   } = ruleSet
 
