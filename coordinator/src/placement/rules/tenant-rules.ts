@@ -23,11 +23,11 @@ export function restrictToTenantNodes<T extends TenantDemand>(state: StateView, 
     (name) => state.table('tenant').get(name)?.spec.nodeSelector || [],
   )
 
-  // The demand may be restricted already, so skip the selectors that it has.
-  const missing = selectors.filter((selector) => !rules.nodeSelector.includes(selector))
-  if (missing.length === 0) return demand
+  // The demand may be restricted already. Only whole terms count: "!gpu" also contains "gpu".
+  const restriction = selectors.join(',')
+  if (restriction === '' || `,${rules.nodeSelector}`.endsWith(`,${restriction}`)) return demand
 
-  const nodeSelector = [rules.nodeSelector, ...missing].filter(Boolean).join(',')
+  const nodeSelector = [rules.nodeSelector, restriction].filter(Boolean).join(',')
   return { ...demand, rules: { ...rules, nodeSelector } }
 }
 
