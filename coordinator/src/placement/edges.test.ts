@@ -229,3 +229,48 @@ describe('batch placement', () => {
     expect(second!.report.summary).toContain('different rules for group "g"')
   })
 })
+
+describe('anti-affinity', () => {
+  const apartFrom = (target: 'Volume' | 'VirtualMachine', name: string) => ({
+    affinities: [
+      {
+        relation: 'Apart',
+        strength: 'Required',
+        failureDomain: '',
+        target,
+        weight: 0,
+        names: [name],
+        labelSelector: '',
+      } as const,
+    ],
+  })
+
+  it.each(['n0', 'n1', 'n2'])(
+    'places a VM on %s, the only node without its own new volume',
+    (freeNode) => {
+      const volume = volumeDemand({ replicas: 2, rules: { excludedNodes: [freeNode] } })
+      const demand = vmDemand({
+        newVolumes: [volume],
+        volumeLocality: 'Preferred',
+        rules: apartFrom('Volume', 'data'),
+      })
+
+      const { node } = placeVm(three().state, SUBJECT, demand, ['data'], BRIEF)
+
+      expect(node).toBe(freeNode)
+    },
+  )
+
+  it('restricts the failover of its target, but not of an otherwise equal VM', () => {
+    const { state } = three((scene) => {
+      scene.vm('plain', 'n0')
+      scene.vm('target', 'n0')
+      scene.vm('owner', 'n1', {}, apartFrom('VirtualMachine', 'target'))
+    })
+
+    const rules = placedRules(fleetView(state))
+
+    expect(rules.vm('plain').nodes?.[1]).not.toBe(0)
+    expect(rules.vm('target').nodes?.[1]).toBe(0)
+  })
+})

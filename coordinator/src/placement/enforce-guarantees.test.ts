@@ -2,7 +2,7 @@ import type { GuaranteeMode } from '@keelson/shared/model'
 import { describe, expect, it } from 'vitest'
 import { planFailoverNodes } from './failover-nodes.ts'
 import { createPlacementFixture, type PlacementFixture, vmDemand, volumeDemand } from './fixture.ts'
-import { placeVm, placeVolume } from './place.ts'
+import { placeVm, placeVms, placeVolume } from './place.ts'
 import { rescheduleVmOn } from './reschedule.ts'
 
 const RACK = 'topology.kubernetes.io/rack'
@@ -54,6 +54,22 @@ describe('guarantees about labels that cut across each other', () => {
 
     scene.vm('old', 'n1')
     expect(planFailoverNodes(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
+  })
+
+  it('also hold for VMs that are created in one batch', () => {
+    const scene = createCluster(four)
+    guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce' })
+    const batch = [...'abcdef'].map((name) => ({
+      subject: { name, uid: name },
+      demand: vmDemand(),
+      newVolumes: [],
+    }))
+
+    const pairs = placeVms(scene.state, batch).map(({ node, standbyNode }) =>
+      [node, standbyNode].sort().join(),
+    )
+
+    expect(pairs.filter((pair) => pair !== 'n1,n4' && pair !== 'n2,n3')).toEqual([])
   })
 
   it('reject a VM, with the reason, if no failover node is outside all its domains', () => {

@@ -31,10 +31,10 @@ export function chooseWithMutualAffinity(
   let refusal: string | undefined
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const result = chooseWithinGuarantees(view, fleet, chooser, { ...vm, request })
-    const violation = result.choice && firstViolation(view, vm, subjectsOf(result.choice))
-    if (!result.choice || !violation) {
-      return refusal === undefined ? result : { choice: null, refusal }
-    }
+    if (!result.choice) return refusal === undefined ? result : { choice: null, refusal }
+
+    const violation = firstViolation(view, vm, subjectsOf(result.choice))
+    if (!violation) return result
 
     refusal ??= violation
 

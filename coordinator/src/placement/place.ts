@@ -11,7 +11,7 @@ import type {
 import type { StateView } from '../state/index.ts'
 import { placeBatch } from './batch/index.ts'
 import { applyChoice, type Chooser, createChooser } from './choose/index.ts'
-import type { GuaranteedChoice } from './enforce-guarantees.ts'
+import { crossingLabels, type GuaranteedChoice } from './enforce-guarantees.ts'
 import { vmReport, volumeReport } from './explain/index.ts'
 import type { Fleet, PlacementChoice } from './fleet/index.ts'
 import { chooseWithMutualAffinity } from './mutual-affinity.ts'
@@ -144,9 +144,14 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
     }
   }
 
+  // The batch solver does not check guarantees that cut across the loss domains.
+  const hasCrossingGuarantees = crossingLabels(view, fleet).length > 0
+  const isSequential = ({ demand }: VmToPlace): boolean =>
+    hasCrossingGuarantees || needsSequentialPlacement(demand)
+
   const independent: { readonly index: number; readonly vm: CompiledVm }[] = []
   for (const [index, request] of requests.entries()) {
-    if (!needsSequentialPlacement(request.demand)) {
+    if (!isSequential(request)) {
       rejectOnError(index, () => independent.push({ index, vm: compile(request) }))
     }
   }
@@ -163,7 +168,7 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
 
   const choosers = new Map<string, Chooser>()
   for (const [index, request] of requests.entries()) {
-    if (needsSequentialPlacement(request.demand)) {
+    if (isSequential(request)) {
       rejectOnError(index, () => {
         const vm = compile(request)
 

@@ -173,9 +173,9 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
   }
 
   const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
-  const lacksDisklessClients = replicas.some(
-    ({ node }) => replicationProfileOf(state.nodes.get(node))?.quorum === false,
-  )
+  const withoutDisklessClients = replicas
+    .map(({ node }) => replicationProfileOf(state.nodes.get(node)))
+    .find((profile) => profile?.quorum === false)
 
   const liveReplicas = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
   const diskfulNodes = new Set(
@@ -201,13 +201,11 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
       const profile = replicationProfileOf(nodes[node])
       if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
 
-      if (!lacksDisklessClients && !needsLocalReplica(nodes[node])) {
+      if (!withoutDisklessClients && !needsLocalReplica(nodes[node])) {
         return replicationAddressProblem(nodes[node]) ?? null
       }
 
-      const { moduleVersion } = lacksDisklessClients
-        ? replicationProfileOf(state.nodes.get(replicas[0]!.node))!
-        : profile
+      const { moduleVersion } = withoutDisklessClients ?? profile
 
       return (
         `volume "${name}" is only on ${[...diskfulNodes].join(', ')}, and DRBD ${moduleVersion} does ` +

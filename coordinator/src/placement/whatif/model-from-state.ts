@@ -121,9 +121,11 @@ function vmRules(
   )
 
   const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
+
+  // An affinity rule also binds its targets, which need not have a rule of their own.
   const needsOwnMask =
     lacksDisklessClients ||
-    view.bound.has(`vm/${name}`) ||
+    view.bound.size > 0 ||
     hasAssignments ||
     !allUseDrbd ||
     sharesVolume(state, name)
@@ -200,7 +202,7 @@ function replicaConstraintsOf(
 
   const { labels, name, uid } = record.meta
   const demand = demandOfVolume(record)
-  const needsOwnMask = view.bound.has(`volume/${name}`)
+  const needsOwnMask = view.bound.size > 0
   const key = needsOwnMask ? `volume/${name}` : JSON.stringify({ ...demand, sizeBytes: 0 })
   return cached(key, () => compileVolume(view, { name, uid, labels }, demand).request)
 }
