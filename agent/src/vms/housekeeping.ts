@@ -81,7 +81,8 @@ export function createHousekeeping(
     timer = clock.after(FIRMWARE_POLL_MS, async () => {
       for (const { uid } of vmsWithFirmware) {
         const stamp = await firmware.stampOf(uid).catch(() => undefined)
-        if (stamp !== (await records.read(uid)).firmware?.stamp) onNews(uid)
+        const record = await records.read(uid).catch(() => undefined)
+        if (stamp !== record?.firmware?.stamp) onNews(uid)
       }
 
       timer = undefined

@@ -97,8 +97,12 @@ export function openVmRecordStore(directory: string): VmRecordStore {
 async function readRecordFile(file: string): Promise<VmRunRecord> {
   try {
     return Object(JSON.parse(await readFile(file, 'utf8')))
-  } catch {
-    return {}
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
+    if (isMissing || error instanceof SyntaxError) return {}
+
+    // An empty record would be written back, and forget an unfinished migration or disk copy.
+    throw error
   }
 }
 

@@ -48,7 +48,7 @@ const mountedAt = ({ mountPoint }: Mount) => `mounted at ${mountPoint}`
 const emptyOnError = (list: Promise<string[]>): Promise<string[]> => list.catch(() => [])
 
 async function describeStackedDevices(devicePath: string): Promise<string[]> {
-  const names = await readdir(`/sys/block/${basename(devicePath)}/holders`)
+  const names = await readdir(`/sys/class/block/${basename(devicePath)}/holders`)
   return names.map((name) => `used by block device ${name}`)
 }
 

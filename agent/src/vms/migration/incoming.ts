@@ -225,7 +225,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       taken: requireTakenOver,
     }
 
-    const handler = handlers[action]
+    const handler = Object.hasOwn(handlers, action) && handlers[action]
     if (!handler) throw new KeelsonError('UNIMPLEMENTED', `unknown migration request "${action}"`)
 
     const response = await run(guest.uid, () => handler(guest))

@@ -195,10 +195,9 @@ export function watchKernel(options: WatchOptions): KernelWatch {
         const timeout = clock.after(timeoutMs, () => finish(() => resolve(isTrue())))
 
         waiters.add(checkCondition)
+        signal?.addEventListener('abort', onAbort, { once: true })
         if (signal?.aborted) onAbort()
         else checkCondition()
-
-        signal?.addEventListener('abort', onAbort, { once: true })
       })
     },
     async stop() {

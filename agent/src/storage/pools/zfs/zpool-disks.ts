@@ -56,7 +56,10 @@ async function findZfsPartitions(disk: string): Promise<string[]> {
 
 /** Erases a device's ZFS labels. Returns false, and erases nothing, if it has other signatures. */
 async function eraseLabels(runner: CommandRunner, device: string): Promise<boolean> {
-  const signatures = await readSignatures(runner, device).catch(() => [])
+  const signatures = await readSignatures(runner, device).catch(() => undefined)
+  // An unreadable partition may hold other data, so its disk must keep the partition table.
+  if (!signatures) return false
+
   const hasOnlyZfsLabels = signatures.every((signature) => signature.type === 'zfs_member')
   if (signatures.length > 0 && hasOnlyZfsLabels) await eraseSignatures(runner, device)
   return hasOnlyZfsLabels
