@@ -71,9 +71,10 @@ describe('bandwidth debt', () => {
   })
 
   it('shrinks by the same amount in many small steps as in one step', () => {
-    let debt = { bytes: 50_000 * MIB, at: day(5, 30) }
+    let debt = { bytes: 500_000 * MIB, at: day(5, 30) }
     const whole = remainingDebt(debt, LIMITS, day(6, 30))
     for (let at = day(5, 30); at <= day(6, 30); at += 7_000) debt = remainingDebt(debt, LIMITS, at)
     expect(remainingDebt(debt, LIMITS, day(6, 30)).bytes).toBeCloseTo(whole.bytes, -3)
+    expect(whole.bytes).toBe(302_000 * MIB)
   })
 })

@@ -18,7 +18,9 @@ export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): 
     const name = id.slice(node.length + 1)
     const volumeCount = workloadsOn(state, { node, pool: name }).length
     const snapshotCount = [...state.nodeIndex.snapshotsOn(node)].filter((snapshot) =>
-      state.snapshots.get(snapshot)?.status.replicas.some((copy) => copy.pool === name),
+      state.snapshots
+        .get(snapshot)
+        ?.status.replicas.some((copy) => copy.node === node && copy.pool === name),
     ).length
     if (volumeCount > 0) {
       return `pool ${id} holds ${plural(volumeCount, 'volume')}; drain it: keelson disk drain ${diskId}`

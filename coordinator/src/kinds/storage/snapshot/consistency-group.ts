@@ -203,9 +203,12 @@ function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
   }
 
   const verb = moment.stage === 'Holding' ? 'suspend' : 'resume'
+  const isPending = (node: string): boolean =>
+    moment.stage === 'Holding' ? moment.heldMs[node] === undefined : !moment.heldMs[node]
+
   return members
     .flatMap(({ spec }) => suspendingNodes(state.volumes.get(spec.volume)!, moment))
-    .filter((node) => !moment.heldMs[node])
+    .filter(isPending)
     .map((node) => ({ reason: `${node} to ${verb} writes`, node }))
 }
 

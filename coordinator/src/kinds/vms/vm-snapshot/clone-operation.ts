@@ -63,7 +63,10 @@ export const vmClone: OperationType<VmRecord, 'Copying'> = {
 
     return Math.floor(percents.reduce((sum, percent) => sum + percent / percents.length, 0))
   },
-  whyNotCancellable: ({ meta }) => `VM "${meta.name}" may already be running; delete it instead`,
+  whyNotCancellable: ({ meta, spec }) =>
+    spec.deletionProtection
+      ? `cancelling would delete VM "${meta.name}"; turn off its deletion protection first`
+      : `VM "${meta.name}" may already be running; delete it instead`,
 }
 
 function volumesOf(state: StateView, { spec }: VmRecord): Volume[] {
@@ -270,7 +273,7 @@ function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmReco
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
-  if (!cannotHaveRun(draft.state, vm)) return undefined
+  if (vm.spec.deletionProtection || !cannotHaveRun(draft.state, vm)) return undefined
 
   finishVmDeletion(draft, vm)
   return [vm]
