@@ -93,3 +93,11 @@ it('refuses to delete the tenant of a protected volume', async () => {
     code: 'FAILED_PRECONDITION',
   })
 })
+
+it('refuses to cancel the creation of a protected clone, which would delete it', async () => {
+  await cluster.call('CloneVirtualMachine', { virtualMachine: 'web', name: 'copy' })
+  await cluster.call('ProtectVirtualMachine', { name: 'copy', enabled: true })
+  const { name } = cluster.state.runningOperation('VirtualMachineClone', 'vm/copy')!.meta
+
+  await expect(cluster.call('CancelOperation', { name })).rejects.toThrow('deletion protection')
+})

@@ -99,6 +99,7 @@ const COORDINATOR: Readonly<Record<string, readonly string[]>> = {
 /** The agent's folders, lowest first. Each may import only from those before it. */
 const AGENT_LAYERS: readonly string[] = [
   'config',
+  'processes',
   'ledger',
   'reconcile',
   'connection',

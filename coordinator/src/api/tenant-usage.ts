@@ -42,7 +42,7 @@ export function tenantUsageHandlers(
         since: Math.max(createdAt(tenant), createdAt(tenantOf(context))),
         fromDay,
         toDay: toDay || '9999',
-        isMeant: (name: string) => isWithin(name, tenant),
+        includesTenant: (name: string) => isWithin(name, tenant),
       }
 
       for (const row of usageRows(pipeline.state, query)) {

@@ -56,20 +56,14 @@ describe('guarantees about labels that cut across each other', () => {
     expect(planFailoverNodes(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
   })
 
-  it('also hold for VMs that are created in one batch', () => {
-    const scene = createCluster(four)
+  it('also reject a VM of a batch whose failover node would share a domain', () => {
+    const scene = createCluster(four.slice(0, 3))
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce' })
-    const batch = [...'abcdef'].map((name) => ({
-      subject: { name, uid: name },
-      demand: vmDemand(),
-      newVolumes: [],
-    }))
+    const demand = vmDemand({ rules: { nodes: ['n1', 'n3'] } })
 
-    const pairs = placeVms(scene.state, batch).map(({ node, standbyNode }) =>
-      [node, standbyNode].sort().join(),
-    )
+    const [placement] = placeVms(scene.state, [{ subject: SUBJECT, demand, newVolumes: [] }])
 
-    expect(pairs.filter((pair) => pair !== 'n1,n4' && pair !== 'n2,n3')).toEqual([])
+    expect(placement!.report.summary).toContain('a guarantee forbids')
   })
 
   it('reject a VM, with the reason, if no failover node is outside all its domains', () => {

@@ -53,8 +53,6 @@ function recalledTerm(
       commit: refuseLater,
       get: refuseLater,
       range: refuse,
-      watch: refuse,
-      compact: refuseLater,
       close: async () => undefined,
     },
     dispatcher: {

@@ -41,10 +41,8 @@ export async function createStoreOpener(deps: CoordinatorDeps): Promise<StoreOpe
   const { clock, data, log, options, rng } = deps
   const isNew = () => data.clusterId === undefined
   if (!options.etcd) {
-    // Client watches follow the pipeline's feed, so this store needs no change history.
-    const history = { maxChanges: 0 }
     const open = async () => ({
-      store: await openLmdbStore({ directory: data.storePath, create: isNew(), history }),
+      store: await openLmdbStore({ directory: data.storePath, create: isNew() }),
     })
 
     return { open, turnAt: () => undefined, leader: () => undefined, recall: () => undefined }

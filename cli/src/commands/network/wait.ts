@@ -60,7 +60,7 @@ const summaryOf = (network: Network) => `${networkPhase(network)}: ${networkErro
 
 function standing(network: Network) {
   const summary = networkPhase(network)
-  return { summary, troubles: summary === 'Degraded' ? [summaryOf(network)] : [] }
+  return { summary, problems: summary === 'Degraded' ? [summaryOf(network)] : [] }
 }
 
 function verdict({ meta, status }: Network): 'done' | 'waiting' | KeelsonError {
