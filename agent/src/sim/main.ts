@@ -73,13 +73,13 @@ async function run(options: SimOptions): Promise<number> {
 function table(nodes: readonly SimulatedNodeState[]): string {
   const rows = [
     ['NAME', 'RACK', 'POWER', 'SESSION', 'VOLUMES', 'FAULTS'],
-    ...nodes.map(({ name, rack, power, session, troubles, volumes }) => [
+    ...nodes.map(({ name, rack, power, session, faults, volumes }) => [
       name,
       rack,
       power,
       session || '-',
       String(volumes),
-      troubles.join(',') || '-',
+      faults.join(',') || '-',
     ]),
   ]
 

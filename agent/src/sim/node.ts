@@ -67,7 +67,7 @@ export interface SimulatedNodeState extends SimulatedNodeName {
   readonly session: string
   readonly volumes: number
   /** In order of their commands. */
-  readonly troubles: readonly HardwareFault[]
+  readonly faults: readonly HardwareFault[]
 }
 
 export interface SimulatedNode extends SimulatedNodeName {
@@ -111,7 +111,7 @@ export function createSimulatedNode(options: SimulatedNodeOptions): SimulatedNod
       power: running ? 'on' : 'off',
       session: running?.agent.status().session.state ?? '',
       volumes: running ? countVolumes(running.disk) : 0,
-      troubles: [...faults].sort(),
+      faults: [...faults].sort(),
     }),
     start: () =>
       inTurn(async () => {

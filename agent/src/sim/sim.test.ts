@@ -301,10 +301,10 @@ describe('simulated nodes', () => {
     await expect.poll(nodes).toHaveLength(4)
 
     const faulty = await sendControlRequest(root, { command: 'ecc', host: 'sim-b-01' })
-    expect(faulty).toMatchObject([{ troubles: ['ecc'] }])
+    expect(faulty).toMatchObject([{ faults: ['ecc'] }])
 
     const mended = await sendControlRequest(root, { command: 'mend', host: 'sim-b-01' })
-    expect(mended).toMatchObject([{ troubles: [] }])
+    expect(mended).toMatchObject([{ faults: [] }])
     await expect(sendControlRequest(root, { command: 'stop', host: 'x' })).rejects.toMatchObject({
       code: 'NOT_FOUND',
     })

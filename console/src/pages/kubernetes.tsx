@@ -59,7 +59,7 @@ export function Kubernetes() {
           aside={<CopyCommand command="keelson cluster verify" look="small" />}
         >
           <QueryView of={disagreements} computes>
-            {(all) => <Disagreements of={all} isHeard={hasComponentStatus} />}
+            {(all) => <Disagreements of={all} isConnected={hasComponentStatus} />}
           </QueryView>
         </Section>
       </div>
@@ -119,16 +119,16 @@ function Components({ of }: { readonly of: readonly BundleComponent[] }) {
 }
 
 function Disagreements({
-  isHeard,
+  isConnected,
   of,
 }: {
   readonly of: readonly Violation[]
-  readonly isHeard: boolean
+  readonly isConnected: boolean
 }) {
   if (of.length === 0) {
     return (
       <p class="dim">
-        {isHeard ? 'Nowhere.' : 'Volumes are not being compared with Kubernetes at present.'}
+        {isConnected ? 'Nowhere.' : 'Volumes are not being compared with Kubernetes at present.'}
       </p>
     )
   }

@@ -18,9 +18,9 @@ export const coordinator: Dashboard = {
     [
       4,
       stat('Leading', 'sum(keelson_coordinator_leading)', {
-        words: { 0: 'nobody', 1: 'yes', 2: 'changing' },
+        words: { 0: 'none', 1: 'yes', 2: 'changing' },
         colours: ['red', [1, 'green'], [2, 'orange']],
-        nothing: 'nobody',
+        nothing: 'none',
       }),
       stat('Standing by', 'sum(keelson_coordinator_leading == bool 0)'),
       stat('Nodes connected', 'max(keelson_agent_sessions)'),

@@ -52,13 +52,13 @@ export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers
       const wanted: Wanted = {
         name,
         source,
-        wish: parseClassParameters(request.parameters),
+        classParameters: parseClassParameters(request.parameters),
         ...forClaim(request.parameters),
         owner: resolveVolumeOwner(request.name, request.parameters, cluster.tenants.all()),
         sizeBytes: chooseSizeBytes(request.capacityRange, source?.sizeBytes),
       }
 
-      const { replicas, storageClass } = wanted.wish
+      const { replicas, storageClass } = wanted.classParameters
       const copies = replicas || (await storageClassRules(cluster, storageClass))?.replicas || 1
       const places = copies > 1 ? [[]] : candidateNodeSets(request.accessibilityRequirements)
       await make(cluster, wanted, places)
@@ -155,7 +155,7 @@ interface Wanted {
   readonly rules: DeepPartial<PlacementRules> | undefined
   readonly sizeBytes: bigint
   readonly source: Source | undefined
-  readonly wish: ClassParameters
+  readonly classParameters: ClassParameters
 }
 
 /** What follows from the claim that a volume is made for. */
@@ -172,8 +172,8 @@ async function make(
   [nodes = [], ...others]: readonly (readonly string[])[],
 ): Promise<void> {
   const { api } = cluster
-  const { labels, name, owner, rules, sizeBytes, source, wish } = wanted
-  const { pool, replicas, storageClass } = wish
+  const { labels, name, owner, rules, sizeBytes, source, classParameters } = wanted
+  const { pool, replicas, storageClass } = classParameters
   const copy = { ...owner, labels, replicas, sizeBytes, storageClass }
   try {
     if (source?.kind === 'snapshot') {
@@ -197,9 +197,12 @@ async function make(
   }
 }
 
-function isSame({ spec }: Volume, { sizeBytes, source, wish }: Wanted): boolean {
-  if (spec!.sizeBytes !== sizeBytes || spec!.storageClass !== wish.storageClass) return false
-  if (wish.replicas > 0 && spec!.replicas !== wish.replicas) return false
+function isSame({ spec }: Volume, { sizeBytes, source, classParameters }: Wanted): boolean {
+  if (spec!.sizeBytes !== sizeBytes || spec!.storageClass !== classParameters.storageClass) {
+    return false
+  }
+
+  if (classParameters.replicas > 0 && spec!.replicas !== classParameters.replicas) return false
   return source?.kind === 'volume' || spec!.sourceSnapshot === (source?.name ?? '')
 }
 

@@ -12,11 +12,11 @@ function open() {
     for (const note of notes) streams.get(7)?.(note)
   }
 
-  return { hear, lane: stream, lanes: streams, sent }
+  return { hear, stream, streams, sent }
 }
 
 it('requests no data before the first read, and more only as data is consumed', async () => {
-  const { hear, lane: stream, sent } = open()
+  const { hear, stream, sent } = open()
   expect(sent).toEqual([])
 
   const gate = Promise.withResolvers<void>()
@@ -38,7 +38,7 @@ it('requests no data before the first read, and more only as data is consumed', 
 })
 
 it('delivers no more messages after the consumer fails', async () => {
-  const { hear, lane: stream } = open()
+  const { hear, stream } = open()
   let count = 0
   const reading = stream.each(() => Promise.reject(new Error(`number ${++count}`)))
   hear(['data', 7, 'a'], ['data', 7, 'b'])
@@ -48,7 +48,7 @@ it('delivers no more messages after the consumer fails', async () => {
 })
 
 it.each(['the client', 'the server'])('fails a partial read when %s ends the call', async (who) => {
-  const { hear, lane: stream, lanes: streams } = open()
+  const { hear, stream, streams } = open()
   const reading = text(stream.incoming())
   hear(['data', 7, '{"name":'])
   if (who === 'the client') hear(['gone', 7])
@@ -59,7 +59,7 @@ it.each(['the client', 'the server'])('fails a partial read when %s ends the cal
 })
 
 it('signals backpressure until the flow window reopens, and sends nothing after end()', () => {
-  const { hear, lane: stream, sent } = open()
+  const { hear, stream, sent } = open()
   const hadRoom = Array.from({ length: FLOW_WINDOW.out }, () => stream.write(Buffer.from([0, 255])))
   expect(hadRoom.indexOf(false)).toBe(FLOW_WINDOW.out - 1)
 

@@ -80,13 +80,13 @@ function createMind(rng: Rng) {
 }
 
 /** A driver that is slow, fails, and checks that its callers keep the contract. */
-function createHardDriver(disk: FakeDisk, clock: FakeClock, rng: Rng, trouble: () => number) {
+function createHardDriver(disk: FakeDisk, clock: FakeClock, rng: Rng, faultRate: () => number) {
   const busy = new Set<string>()
   const inFlight = new Set<string>()
   const violations: string[] = []
 
   const fault = (when: string) => {
-    if (rng.next() < trouble()) throw new KeelsonError('UNAVAILABLE', `fault ${when} the effect`)
+    if (rng.next() < faultRate()) throw new KeelsonError('UNAVAILABLE', `fault ${when} the effect`)
   }
 
   const base = createFakeStorage({ disk, clock, trashHoldMs: 1_000 })

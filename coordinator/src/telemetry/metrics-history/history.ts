@@ -65,7 +65,7 @@ interface ActiveFile {
 /** A page in the making. */
 interface Draft {
   readonly level: RetentionLevel
-  readonly book: ActiveFile
+  readonly file: ActiveFile
   /** Whether it is only for what was not there when the interval began. */
   readonly isLate: boolean
   readonly lines: PageLine[]
@@ -104,10 +104,10 @@ export function createMetricsHistory(
     const name = known?.name ?? formatMetricsFileName({ from, level: level.name, mark: rng.hex(4) })
     const [sizeBytes, samples] = [known?.sizeBytes ?? 0, known?.known ?? new Map()]
     const file = { name, from, interval, look, sizeBytes, known: samples }
-    return [{ level, book: file, isLate, lines: [] }]
+    return [{ level, file, isLate, lines: [] }]
   }
 
-  async function finish({ book: file, isLate, level, lines }: Draft, now: number): Promise<void> {
+  async function finish({ file, isLate, level, lines }: Draft, now: number): Promise<void> {
     if (!isLate || lines.length > 0) {
       const page = await packPage(now, lines)
       if (!(await shelf.append(level, file.name, file.sizeBytes, page, now))) return
@@ -192,7 +192,7 @@ function note(drafts: readonly Draft[], sample: MetricsSample): void {
   let last:
     | { readonly before: MetricsSample | undefined; readonly line: PageLine | undefined }
     | undefined
-  for (const { book: file, isLate, lines } of drafts) {
+  for (const { file, isLate, lines } of drafts) {
     const before = file.known.get(sample.of)
     if (isLate && before) continue
 
@@ -209,7 +209,7 @@ function note(drafts: readonly Draft[], sample: MetricsSample): void {
 }
 
 /** Writes down which things are not there any more. */
-async function noteGone({ book: { known }, lines }: Draft, present: ReadonlySet<string>) {
+async function noteGone({ file: { known }, lines }: Draft, present: ReadonlySet<string>) {
   let looked = 0
   for (const of of known.keys()) {
     if (known.size === present.size) return

@@ -17,10 +17,10 @@ it.each([
     }
 
     const { node } = world.state.volumes.get('data')!.status.replicas[0]!
-    const wish = { node, concurrency: 0 }
-    const shown = world.run('DrainNode', node, { ...wish, dryRun: true }).drain!
+    const request = { node, concurrency: 0 }
+    const shown = world.run('DrainNode', node, { ...request, dryRun: true }).drain!
     const approved = isApproved ? { approved: { ...shown, id: 'drain-1' } } : {}
-    const operation = world.run('DrainNode', node, { ...wish, ...approved }).operation!
+    const operation = world.run('DrainNode', node, { ...request, ...approved }).operation!
     const { toNode } = shown.moves[0]!
     const closed = { node: toNode, schedulable: false, setLabels: {}, removeLabels: [] }
     world.run('UpdateNode', toNode, { ...closed, setTaints: [], removeTaints: [] })

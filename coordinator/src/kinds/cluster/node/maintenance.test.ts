@@ -11,8 +11,8 @@ it("estimates a node's downtime from its last reboot, excluding the uptime since
     world.run('SetNodePhase', 'n1', { node: 'n1', phase: 'Offline', reason: 'silent' })
 
   const tookMs = () => {
-    const wish = { nodes: ['n1'], isDrain: false, maximumAway: 1 }
-    return [...planMaintenance(world.state, world.stamp('plan'), wish)].find(Boolean)?.durationMs
+    const request = { nodes: ['n1'], isDrain: false, maximumAway: 1 }
+    return [...planMaintenance(world.state, world.stamp('plan'), request)].find(Boolean)?.durationMs
   }
 
   isBack('b1')
