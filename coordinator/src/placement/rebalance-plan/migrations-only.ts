@@ -21,7 +21,7 @@ export function cpuCapacityOf(state: StateView): ReadonlyMap<string, number> {
   return new Map(entries.filter(([, millis]) => millis > 0))
 }
 
-/** Pins all volumes, and the VMs without targets. */
+/** Marks every volume, and every VM that is not listed in `targets`, as immovable. */
 export function pinAllBut(fleet: Fleet, targets: MigrationTargets): void {
   for (const volume of [...fleet.volumes.values()]) fleet.putVolume({ ...volume, pinned: true })
 
@@ -39,6 +39,7 @@ export function limitedToTargets(rules: MoveRules, targets: MigrationTargets): M
       const { node } = fleet.vms.get(name)!
       const targetNames = Object.hasOwn(targets, name) ? targets[name]! : []
 
+      // 1 marks an allowed node. A target must still pass the VM's own rules, if it has any.
       const mask = new Uint8Array(fleet.nodeCount)
       for (const row of [node, ...targetNames.map((target) => fleet.nodeRow(target))]) {
         if (row >= 0) mask[row] = allowedByRules?.[row] ?? 1
@@ -50,8 +51,9 @@ export function limitedToTargets(rules: MoveRules, targets: MigrationTargets): M
 }
 
 /**
- * Search options with few evaluations, because the search space is small, and with no cost for
- * copying, because the caller has already decided which moves are worthwhile.
+ * The search options for a rebalance that is limited to given migration targets. Few evaluations
+ * suffice, because there are few possible moves. The penalty for copying data (`thrift`) is 0,
+ * because the caller has already decided which moves are worthwhile.
  */
 export function searchOptionsFor(targets: MigrationTargets): {
   readonly evaluations: number

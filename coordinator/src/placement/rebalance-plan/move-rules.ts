@@ -13,13 +13,14 @@ import { demandOfVm, demandOfVolume, type FleetView } from '../view/index.ts'
 import { preferenceLimits } from './preferences.ts'
 
 /**
- * The rebalance constraints of a view. Required affinities are evaluated against the current
- * placement of other workloads. A move that violates an affinity because of an earlier move is
- * detected before it starts, and skipped.
+ * Returns lookups that tell the rebalance search where each VM and volume may move. A workload's
+ * rules are compiled on first use. Required affinities are evaluated against current placements,
+ * not planned placements; a move that violates one because of an earlier move is detected before it
+ * starts, and skipped.
  */
 export function moveRules(view: FleetView): MoveRules {
   const { state } = view
-  const { hasPeers, narrow } = preferenceLimits(view)
+  const { hasPeers, narrow: narrowByPreferences } = preferenceLimits(view)
   const vmCache = new Map<string, CompiledVm>()
   const volumeCache = new Map<string, CompiledVolume>()
 
@@ -45,15 +46,17 @@ export function moveRules(view: FleetView): MoveRules {
 
   return {
     vmNodes: (name, fleet) =>
-      narrow({ kind: 'VirtualMachine', name }, compiledVm(name)?.mask.open, fleet),
+      narrowByPreferences({ kind: 'VirtualMachine', name }, compiledVm(name)?.mask.open, fleet),
     volumePools: (name, fleet) =>
-      narrow({ kind: 'Volume', name }, compiledVolume(name)?.mask.open, fleet),
+      narrowByPreferences({ kind: 'Volume', name }, compiledVolume(name)?.mask.open, fleet),
     volumeSpread: (name) => compiledVolume(name)?.request.spread ?? [],
     locality(name) {
+      // A running VM that prefers local replicas and has them must keep them.
       const locality = compiledVm(name)?.request.locality ?? 'Ignored'
       return locality === 'Preferred' && usesLocalReplicas(state, name) ? 'Required' : locality
     },
     failoverMode: (name) => compiledVm(name)?.request.failoverMode ?? 'None',
+    // The allowed nodes of a workload with preferred affinities change as its peers move.
     dynamic: (name) =>
       hasPeers({ kind: 'VirtualMachine', name }) || hasPeers({ kind: 'Volume', name }),
   }
@@ -107,7 +110,11 @@ function canMoveVolume(state: StateView, volume: Volume): boolean {
   )
 }
 
-/** A rebalance takes an unreplicated volume offline only if no VM or pod could want to start. */
+/**
+ * Whether a rebalance may move a volume without DRBD, which is unavailable while it is copied. No
+ * VM or Kubernetes PersistentVolume may refer to it, because a VM or pod could need it at any time.
+ * Its node must also have an address for the data transfer.
+ */
 function canMoveOffline(state: StateView, volume: Volume, node: string): boolean {
   const isClaimed = state.nodeIndex.vmsOf(volume.meta.name).size > 0 || isPersistentVolume(volume)
   return !isClaimed && state.nodes.get(node)?.status.transferAddress !== undefined

@@ -1,7 +1,7 @@
 /** Translates a requested rebalance objective into the function that the search minimizes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import type { RebalanceObjective } from '@keelson/shared/model'
-import { CPU, type Fleet } from '../fleet/index.ts'
+import { CPU, type Fleet, MEMORY } from '../fleet/index.ts'
 import {
   capacityObjective,
   loadObjective,
@@ -14,8 +14,9 @@ import type { FleetView } from '../view/index.ts'
 export type VmCpuLoads = ReadonlyMap<string, number>
 
 /**
- * Resolves an objective for this cluster, excluding unschedulable nodes. Raises FAILED_PRECONDITION
- * if its metrics are not collected.
+ * Converts the name of a rebalance objective to the function that the search minimizes. Offline,
+ * cordoned and witness nodes do not count toward the score. Raises FAILED_PRECONDITION if the
+ * objective needs metrics that are not collected.
  */
 export function resolveObjective(
   view: FleetView,
@@ -64,7 +65,7 @@ function meanWorkloadSize(fleet: Fleet): Parameters<typeof capacityObjective>[0]
   }
 
   return {
-    amounts: { memory: meanPerVm(0), cpu: meanPerVm(1) },
+    amounts: { memory: meanPerVm(MEMORY), cpu: meanPerVm(CPU) },
     storageBytes: totalVolumeBytes / vms.size,
   }
 }

@@ -117,7 +117,7 @@ function carryOut(world: World, plan: ReturnType<typeof planMoves>): string[] {
 }
 
 describe('a rebalance plan', () => {
-  it('can be executed completely, and produces the predicted result', () => {
+  it('completes every move when executed, and lowers the imbalance to the predicted value', () => {
     fc.assert(
       fc.property(draws, (draw) => {
         const world = lopsided(draw)
@@ -136,7 +136,7 @@ describe('a rebalance plan', () => {
     )
   })
 
-  it('does not move workloads that cannot move', () => {
+  it('does not move a volume that has a pending snapshot or a replica move in progress', () => {
     const world = lopsided({ sizes: [1, 1, 1, 1], classes: [], vms: 0 })
     world.run('CreateSnapshot', 's', { name: 's', labels: {}, volume: 'v0' })
     world.run('MoveReplica', 'v1', { volume: 'v1', fromNode: 'n0', toNode: 'n2', toPool: '' })

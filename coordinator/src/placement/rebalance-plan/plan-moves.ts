@@ -10,7 +10,7 @@ import {
   type RebalancePlan,
 } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
-import { CPU, type Fleet } from '../fleet/index.ts'
+import { CPU, type Fleet, MEMORY } from '../fleet/index.ts'
 import { applyMove, type PlannedMove, planRebalance } from '../rebalance-search/index.ts'
 import { type FleetView, fleetView } from '../view/index.ts'
 import {
@@ -63,9 +63,13 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   if (targets) pinAllBut(fleet, targets)
 
   const rules = targets ? limitedToTargets(moveRules(view), targets) : moveRules(view)
+
+  // Repairs move replicas that violate their rules, and are applied to `fleet`. A request with
+  // migration targets allows only VM migrations, so it gets no repairs.
   const repairs = targets ? [] : planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
   const repairBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
 
+  // Improve the objective with the moves and bytes that the repairs have left over.
   const { after, before, moves } = planRebalance(fleet, rules, {
     objective: resolveObjective(view, objective, loads),
     nodes,
@@ -103,13 +107,17 @@ function repairsText(count: number): string {
   return count === 1 ? '1 move fixes a rule violation' : `${count} moves fix rule violations`
 }
 
-/** The evaluation budget, so that planning never blocks for longer than the heartbeat timeout. */
+/**
+ * How many candidate placements the search may evaluate for this number of workloads. The cap keeps
+ * planning from blocking for longer than the heartbeat timeout. It is lower in large clusters,
+ * where reading each workload's rules uses part of that time.
+ */
 function evaluationsFor(workloads: number): number {
   const cap = Math.max(MIN_EVALUATION_CAP, MAX_EVALUATION_CAP - COST_OF_RULES * workloads)
   return Math.min(cap, EVALUATIONS_PER_WORKLOAD * workloads)
 }
 
-/** The selected online nodes: the only sources and targets of moves. */
+/** Marks with 1 each online node that matches the selector. Moves involve only these nodes. */
 function participatingNodes(view: FleetView, labelSelector: string): Uint8Array {
   const selects = parseSelector(labelSelector)
   return Uint8Array.from(view.nodes, (node) =>
@@ -145,6 +153,11 @@ function describeMoves(
   return describedMoves
 }
 
+/**
+ * Converts a planned replica or VM move to its API form, with names instead of indexes and a reason
+ * for the user. `fleet` must be in the state just before the move, because the reason compares the
+ * utilization of the source and target nodes.
+ */
 function describeMove(
   { state }: FleetView,
   fleet: Fleet,
@@ -180,6 +193,7 @@ function describeMove(
       subject: `volume/${subject}`,
       fromPool: fleet.pools[fromPool!]!.name,
       toPool: fleet.pools[toPool!]!.name,
+      // A repair carries its own reason: the rule violation that it fixes.
       reason:
         'why' in planned
           ? planned.why
@@ -204,6 +218,7 @@ function describeMove(
   }
 }
 
+/** Returns a function that gives the provisioned fraction of a node's total pool capacity. */
 function storageShare({ poolCapacity, poolProvisioned, poolsOf }: Fleet): (node: number) => number {
   return (node) => {
     const sum = (bytesByPool: Float64Array) =>
@@ -213,6 +228,9 @@ function storageShare({ poolCapacity, poolProvisioned, poolsOf }: Fleet): (node:
   }
 }
 
+/**
+ * Returns a function that gives the measured CPU load of a node's VMs as a fraction of capacity.
+ */
 function cpuLoadShare({ columns, vms }: Fleet, loads: VmCpuLoads): (node: number) => number {
   return (node) => {
     let millis = 0
@@ -224,8 +242,9 @@ function cpuLoadShare({ columns, vms }: Fleet, loads: VmCpuLoads): (node: number
   }
 }
 
+/** Returns a function that gives the fraction of a node's memory that its VMs reserve. */
 function memoryShare({ columns }: Fleet): (node: number) => number {
-  return (node) => columns[0]!.used[node]! / columns[0]!.capacity[node]!
+  return (node) => columns[MEMORY]!.used[node]! / columns[MEMORY]!.capacity[node]!
 }
 
 /**
@@ -237,9 +256,11 @@ function prerequisiteMoves(
   earlier: readonly Move[],
   { subject, toNode }: Pick<Move, 'subject' | 'toNode'>,
 ): number[] {
+  // Subjects have the form "vm/<name>" or "volume/<name>".
   const volumesOf = (vm: string) =>
-    state.virtualMachines.get(vm.slice(3))?.status.disks.map(({ volume }) => `volume/${volume}`) ??
-    []
+    state.virtualMachines
+      .get(vm.slice('vm/'.length))
+      ?.status.disks.map(({ volume }) => `volume/${volume}`) ?? []
 
   const subjectAndVolumes = new Set([subject, ...volumesOf(subject)])
   const isRelated = (other: string) =>
@@ -250,6 +271,7 @@ function prerequisiteMoves(
     .map(({ number }) => number)
 }
 
+/** Summarizes a plan for the user: its moves, the bytes copied, and the change in imbalance. */
 function summaryOf(
   objective: RebalanceObjective,
   moves: readonly Move[],

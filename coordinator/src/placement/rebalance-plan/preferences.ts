@@ -22,7 +22,11 @@ export interface PreferenceLimits {
   narrow(workload: Workload, allowed: Uint8Array | undefined, fleet: Fleet): Uint8Array | undefined
 }
 
-/** The limits for a plan that starts from the view. */
+/**
+ * Keeps a rebalance from making soft rules (preferred affinities, PreferNoSchedule taints) worse.
+ * `narrow` removes from a workload's allowed nodes or pools those where its penalty for violating
+ * soft rules would be higher than it is now. Peers are the other workloads in its affinity rules.
+ */
 export function preferenceLimits(view: FleetView): PreferenceLimits {
   const relations = Map.groupBy(preferredRelations(view), ({ subject }) =>
     affinitySubjectId(subject),
@@ -30,6 +34,7 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
 
   const maskCache = new Map<string, { readonly peerNodes: string; readonly mask: Uint8Array }>()
 
+  /** Returns a function that gives the workload's total penalty for soft rules on a node. */
   function penaltyFunction(workload: Workload, fleet: Fleet): (node: number) => number {
     const { tolerations } = findAffinitySubject(view, workload.kind, workload.name)!.rules
     const ownRelations = relations.get(affinitySubjectId(workload)) ?? []
@@ -42,17 +47,21 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
     return (node) => terms.reduce((sum, term) => sum + term(node), 0)
   }
 
-  function narrowMask(workload: Workload, allowed: Uint8Array, fleet: Fleet): Uint8Array {
+  /**
+   * Clears the entries of `allowed` (nodes for a VM, pools for a volume) where the workload's
+   * penalty in the planned fleet would exceed its penalty before the rebalance.
+   */
+  function narrowMask(workload: Workload, allowed: Uint8Array, plannedFleet: Fleet): Uint8Array {
     // Any of the replicas may move, so the replica with the lowest penalty sets the limit.
-    const limit = Math.min(
+    const currentPenalty = Math.min(
       ...nodesOf(view.fleet, workload).map(penaltyFunction(workload, view.fleet)),
     )
 
-    const penaltyOn = penaltyFunction(workload, fleet)
+    const penaltyOn = penaltyFunction(workload, plannedFleet)
 
     return allowed.map((isAllowed, row) => {
-      const node = workload.kind === 'Volume' ? fleet.poolNode[row]! : row
-      return isAllowed && Number(penaltyOn(node) <= limit)
+      const node = workload.kind === 'Volume' ? plannedFleet.poolNode[row]! : row
+      return isAllowed && Number(penaltyOn(node) <= currentPenalty)
     })
   }
 
@@ -76,12 +85,17 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
   }
 }
 
+/**
+ * Returns a function that gives the penalty for placing a workload on a node under one preferred
+ * affinity or anti-affinity with its peers. The penalty is 0 if the node satisfies the rule.
+ */
 function relationPenalty(
   view: FleetView,
   fleet: Fleet,
   { failureDomain, maximumPerDomain, peers, relation, weight }: PreferredRelation,
 ): (node: number) => number {
-  const domains = view.domains(failureDomain, true)
+  const mergeUnlabelled = true
+  const domains = view.domains(failureDomain, mergeUnlabelled)
   const peersByDomain = new Map<number, number>()
 
   for (const peer of peers) {
@@ -91,12 +105,16 @@ function relationPenalty(
   }
 
   return (node) => {
-    const count = peersByDomain.get(domains[node]!) ?? 0
-    const excess = relation === 'Apart' ? count + 1 - maximumPerDomain : 1 - count
+    const peerCount = peersByDomain.get(domains[node]!) ?? 0
+
+    // Apart: the number of workloads above the domain's limit, counting this workload. Together: 1
+    // if the domain has no peer.
+    const excess = relation === 'Apart' ? peerCount + 1 - maximumPerDomain : 1 - peerCount
     return weight * Math.max(0, excess)
   }
 }
 
+/** The nodes that hold a volume's replicas, or the node of a VM; empty if it is not placed. */
 function nodesOf({ poolNode, vms, volumes }: Fleet, { kind, name }: Workload): readonly number[] {
   if (kind === 'Volume') return volumes.get(name)?.pools.map((pool) => poolNode[pool]!) ?? []
 

@@ -43,6 +43,11 @@ export function planRepairs(view: FleetView, fleet: Fleet, limits: RepairLimits)
   return repairs
 }
 
+/**
+ * Returns a function that plans one replica move to fix a volume's first placement rule violation,
+ * and applies the move to `fleet`. Source and target nodes must be marked 1 in `participating`.
+ * That function returns undefined if the volume is pinned or compliant, or if no pool is suitable.
+ */
 function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array) {
   const rules = placedRules(view)
   const finder = createPoolFinder(fleet)
@@ -56,7 +61,7 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
     const [violation] = brokenVolumeRules(view.state, record)
     if (!violation) return undefined
 
-    // An attached replica moves last: its node is where the data is needed.
+    // Try replicas on nodes where the volume is attached last, because the data is in use there.
     const isAttachedOn = (node: string) =>
       status.attachments?.some((attachment) => attachment.node === node) ?? false
 

@@ -73,7 +73,11 @@ export interface AllowedPlacementOptions {
 
 const NO_VM_NODES: readonly VmNodePair[] = [{ node: -1, failoverNode: -1 }]
 
-/** Creates the placement rule checks for the units of a fleet. */
+/**
+ * Creates the checks for where the placement rules let a rebalance move each unit (a VM with its
+ * own volumes, or a single volume). Capacity is not checked here. Nodes and pools are indexes, and
+ * -1 means none. A mask has 1 for each allowed node or pool; an undefined mask allows all.
+ */
 export function createAllowedPlacements(options: AllowedPlacementOptions): AllowedPlacements {
   const { fleet, fullness, nodes, places, rules, units } = options
   const { nodeCount, lossDomains, poolNode } = fleet
@@ -81,12 +85,16 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
   const vmMasks = new Map<string, Uint8Array | undefined>()
   const poolMasks = new Map<string, Uint8Array | undefined>()
 
+  /** The nodes that a VM may use. Cached, unless they depend on other placements (`dynamic`). */
   function vmMask({ dynamic, vm }: MoveUnit): Uint8Array | undefined {
     const { name } = vm!
     if (dynamic || !vmMasks.has(name)) vmMasks.set(name, rules.vmNodes(name, fleet))
     return vmMasks.get(name)
   }
 
+  /**
+   * The pools that a volume may use. Cached, unless they depend on other placements (`dynamic`).
+   */
   function poolMask(unit: MoveUnit, volume: number): Uint8Array | undefined {
     const { dynamic, name } = unit.volumes[volume]!
     if (dynamic || !poolMasks.has(name)) poolMasks.set(name, rules.volumePools(name, fleet))
@@ -95,12 +103,16 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
 
   const participates = (node: number) => !nodes || nodes[node] === 1
 
+  /** The pools on a node that the unit's volume with this index may use. */
   function poolsFor(unit: MoveUnit, volume: number, node: number): readonly number[] {
     const mask = poolMask(unit, volume)
     return fleet.poolsOf(node).filter((pool) => !mask || mask[pool] === 1)
   }
 
-  /** Nodes with a replica of each of the VM's volumes. */
+  /**
+   * The nodes that have a replica of every volume of the VM: its own volumes, which are in `pools`,
+   * and those that it shares with other VMs. For a VM without volumes, all nodes.
+   */
   function nodesWithAllVolumes(unit: MoveUnit, pools: UnitPlacement['pools']): readonly number[] {
     const poolsByVolume = [...pools, ...unit.shared.map((row) => places[row]!.pools[0]!)]
     const [first, ...others] = poolsByVolume
@@ -110,11 +122,17 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       .filter((node) => others.every((rows) => rows.some((pool) => poolNode[pool] === node)))
   }
 
+  /**
+   * Lists the allowed pairs of node and failover node (-1 for none) for a VM that is now at
+   * `placement`, once its replicas are in `pools`. The VM may keep its current nodes even if its
+   * node filters now reject them.
+   */
   function vmNodePairs(
     unit: MoveUnit,
     placement: UnitPlacement,
     pools: UnitPlacement['pools'],
   ): readonly VmNodePair[] {
+    // A volume without its own VM gets one placeholder pair, or none if `pools` is not allowed.
     if (!unit.vm) return keepsLocalityOfSharingVms(unit, pools) ? NO_VM_NODES : []
 
     const dataNodes = nodesWithAllVolumes(unit, pools)
@@ -150,12 +168,17 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     return pairs
   }
 
+  /**
+   * The nodes to consider for a VM, given its data locality. `dataNodes` have a replica of all its
+   * volumes, and `replicasStay` is true if this step moves no replica.
+   */
   function candidateNodes(
     { locality, vm }: MoveUnit,
     { node }: UnitPlacement,
     dataNodes: readonly number[],
     replicasStay: boolean,
   ): readonly number[] {
+    // The VM cannot move, so the step must not take away local replicas that the VM requires.
     if (vm!.pinned || !participates(node)) {
       const canStay = locality !== 'Required' || dataNodes.includes(node) || replicasStay
       return canStay ? [node] : []
@@ -163,9 +186,16 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
 
     if (locality === 'Required') return dataNodes
     if (locality === 'Ignored') return replicasStay ? everyNode : [node]
+
+    // Preferred locality: the VM moves to its data, or stays where it is.
     return dataNodes.includes(node) ? dataNodes : [...dataNodes, node]
   }
 
+  /**
+   * The failover nodes to consider for a VM that would run on `node`; -1 means no failover node.
+   * `dataNodes` have a replica of all its volumes. `nothingElseMoves` is true if this step moves
+   * neither the VM nor a replica.
+   */
   function candidateFailoverNodes(
     { failoverMode }: MoveUnit,
     placement: UnitPlacement,
@@ -175,6 +205,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
   ): readonly number[] {
     if (failoverMode === 'None') return [-1]
 
+    // A VM that has no failover node yet may gain one, but does not have to.
     if (placement.failoverNode < 0) {
       return [-1, ...(failoverMode === 'Replica' ? dataNodes : everyNode)]
     }
@@ -188,7 +219,10 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       : [placement.failoverNode]
   }
 
-  /** Whether `pools` leaves a replica wherever the VMs that share the volume require local data. */
+  /**
+   * Whether a shared volume may move to `pools`: each VM that uses it must keep a replica on its
+   * node and on its failover node, if its rules require that. `pools[0]` is the only volume.
+   */
   function keepsLocalityOfSharingVms({ users }: MoveUnit, pools: UnitPlacement['pools']): boolean {
     const hasReplicaOn = (node: number) => pools[0]!.some((pool) => poolNode[pool] === node)
     return users.every((row) => {
@@ -199,7 +233,8 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     })
   }
 
-  function sources({ pools }: UnitPlacement): readonly number[] {
+  /** The distinct nodes that hold a replica of any volume in the placement. */
+  function replicaNodesOf({ pools }: UnitPlacement): readonly number[] {
     const replicaNodes: number[] = []
     for (const rows of pools) {
       for (const pool of rows) {
@@ -211,6 +246,11 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     return replicaNodes
   }
 
+  /**
+   * Returns each volume's pools after moving its replica from node `from` to the emptiest allowed
+   * pool on node `to`. Only the volume with index `volume` moves, or all if that is -1. Returns
+   * undefined if a rule forbids the move.
+   */
   function relocateReplicas(
     unit: MoveUnit,
     pools: UnitPlacement['pools'],
@@ -230,12 +270,13 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       if (pool < 0) return undefined
 
       after[volumeIndex] = rows.with(index, pool)
-      if (!allows(unit, volumeIndex, rows, after[volumeIndex]!)) return undefined
+      if (!allowsReplicaMove(unit, volumeIndex, rows, after[volumeIndex]!)) return undefined
     }
 
     return after
   }
 
+  /** The pool with the lowest provisioned fraction; -1 if the list is empty. */
   function emptiestPool(pools: readonly number[]): number {
     let best = -1
     for (const pool of pools) {
@@ -245,7 +286,12 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     return best
   }
 
-  function allows(
+  /**
+   * Whether a volume's replicas may move from the pools `before` to the pools `after`. The volume
+   * must not be pinned, each new pool must be allowed, no two replicas may share a node, and no
+   * failure domain rule may be violated more than before.
+   */
+  function allowsReplicaMove(
     unit: MoveUnit,
     volume: number,
     before: readonly number[],
@@ -277,6 +323,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       replicasByDomain.set(domain, (replicasByDomain.get(domain) ?? 0) + 1)
     }
 
+    // Nodes without the domain label have domain -1. Each replica there counts as a violation.
     const withoutDomain = replicasByDomain.get(-1) ?? 0
     replicasByDomain.delete(-1)
 
@@ -291,8 +338,8 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
   return {
     movable: ({ vm, volumes }) =>
       volumes.some(({ pinned }) => !pinned) || (vm !== undefined && !vm.pinned),
-    allows,
-    replicaNodes: sources,
+    allows: allowsReplicaMove,
+    replicaNodes: replicaNodesOf,
     hasReplicaOn: ({ pools }, node) =>
       pools.some((rows) => rows.some((pool) => poolNode[pool] === node)),
     relocateReplicas,

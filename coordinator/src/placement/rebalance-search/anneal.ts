@@ -43,7 +43,11 @@ interface Candidate {
 /** How many swap partners are tried for a step; the best is used. */
 const SWAP_PARTNERS = 6
 
-/** Tries random steps for `maxProbes` evaluations, then restores the best state found. */
+/**
+ * Improves the placements in `search` by simulated annealing: tries random moves and swaps of units
+ * (a VM with its volumes, or a single volume) for `maxProbes` evaluations, then restores the best
+ * state found. It minimizes the score plus `price` times the bytes that the moves transfer.
+ */
 export function anneal(
   search: RebalanceSearch,
   movable: readonly MoveUnit[],
@@ -52,19 +56,22 @@ export function anneal(
 ): void {
   const { searchState, budgetBytes, price } = search
   const initialProbes = searchState.probes()
+
+  // Running totals. Volume bytes count against the budget; the cost also includes VM memory.
   let score = searchState.score()
-  let bytes = movable.reduce(
+  let volumeBytes = movable.reduce(
     (sum, unit) => sum + bytesToCopy(search, unit, searchState.places[unit.row]!),
     0,
   )
-  const scale = Math.abs(score)
-  let cost = movable.reduce(
+  const temperatureScale = Math.abs(score)
+  let costBytes = movable.reduce(
     (sum, unit) => sum + moveCostBytes(search, unit, searchState.places[unit.row]!),
     0,
   )
-  let bestState = { total: score + price * cost, places: [...searchState.places] }
+  let bestState = { total: score + price * costBytes, places: [...searchState.places] }
   let temperature = 0
 
+  /** How the copied bytes and the cost change if the unit goes to `place` instead of staying. */
   function costDeltaOf(unit: MoveUnit, place: UnitPlacement): CostDelta {
     const current = searchState.places[unit.row]!
     return {
@@ -73,7 +80,11 @@ export function anneal(
     }
   }
 
-  /** The best placement for the lifted unit. `priorDelta` is the cost of a swap's first half. */
+  /**
+   * Picks the placement with the lowest loss (score increase plus copying cost); undefined if none
+   * fits. The unit's load must have been removed with `lift`. For the second half of a swap,
+   * `priorDelta` is the cost of the first half.
+   */
   function bestCandidate(
     unit: MoveUnit,
     placements: readonly UnitPlacement[],
@@ -81,8 +92,8 @@ export function anneal(
   ): Candidate | undefined {
     let best: Candidate | undefined
     for (const place of placements) {
-      const after = searchState.probe(place)
-      if (after === Number.POSITIVE_INFINITY) continue
+      const scoreAfter = searchState.probe(place)
+      if (scoreAfter === Number.POSITIVE_INFINITY) continue
 
       const change = costDeltaOf(unit, place)
       const totalDelta = {
@@ -90,26 +101,37 @@ export function anneal(
         cost: priorDelta.cost + change.cost,
       }
 
-      const loss = after - score + price * totalDelta.cost
-      if (!best || loss < best.loss) best = { unit, place, after, change: totalDelta, loss }
+      const loss = scoreAfter - score + price * totalDelta.cost
+      if (!best || loss < best.loss) {
+        best = { unit, place, after: scoreAfter, change: totalDelta, loss }
+      }
     }
 
     return best
   }
 
+  /**
+   * Whether to take a step. Within the copy budget, an improvement is always accepted, and a worse
+   * step with a probability that falls with its loss and as the temperature drops.
+   */
   function accepts({ change, loss }: Candidate): boolean {
-    if (change.bytes > 0 && bytes + change.bytes > budgetBytes) return false
+    if (change.bytes > 0 && volumeBytes + change.bytes > budgetBytes) return false
     return loss <= 0 || (temperature > 0 && random.next() < Math.exp(-loss / temperature))
   }
 
   /** Puts the lifted unit at the candidate placement, and updates the running totals. */
-  function commit({ after, change, place, unit }: Candidate): void {
+  function commit({ after: scoreAfter, change, place, unit }: Candidate): void {
     search.put(unit, place)
-    score = after
-    bytes += change.bytes
-    cost += change.cost
+    score = scoreAfter
+    volumeBytes += change.bytes
+    costBytes += change.cost
   }
 
+  /**
+   * Moves the unit to the best of `targets` if that step is accepted, alone or as part of a swap.
+   * Otherwise leaves all placements unchanged. `lift` removes a unit's load so that placements can
+   * be evaluated for it, and `put` adds the load back.
+   */
   function tryStep(unit: MoveUnit, targets: readonly UnitPlacement[]): void {
     const from = searchState.places[unit.row]!
     searchState.lift(unit)
@@ -122,6 +144,7 @@ export function anneal(
     const reverseDirection = findMoveDirection(search, singleMove.place, from)
     if (!reverseDirection) return searchState.put(from)
 
+    // Apply the first half of the swap tentatively, and evaluate several partners for the second.
     search.put(unit, singleMove.place)
 
     let bestSwap: Candidate | undefined
@@ -141,13 +164,15 @@ export function anneal(
       return commit(bestSwap)
     }
 
+    // No swap was accepted, so undo the first half.
     searchState.lift(unit)
     search.put(unit, from)
   }
 
+  // Cool down exponentially. `tries` ends the loop if most attempts find nothing to evaluate.
   for (let usedProbes = 0, tries = 0; usedProbes < maxProbes && tries < 4 * maxProbes; tries++) {
     temperature =
-      scale *
+      temperatureScale *
       INITIAL_TEMPERATURE *
       (FINAL_TEMPERATURE / INITIAL_TEMPERATURE) ** (usedProbes / maxProbes)
 
@@ -157,14 +182,17 @@ export function anneal(
 
     usedProbes = searchState.probes() - initialProbes
 
-    const total = score + price * cost
+    const total = score + price * costBytes
     if (total < bestState.total) bestState = { total, places: [...searchState.places] }
   }
 
   applyUnitPlacements(search, bestState.places)
 }
 
-/** Moves every unit to the placement that is listed for its row. */
+/**
+ * Moves every unit (VM or volume) in the search state to its entry in `placements`, by removing its
+ * load from the old placement (`lift`) and adding it at the new placement (`put`).
+ */
 export function applyUnitPlacements(
   { searchState, put, units }: RebalanceSearch,
   placements: readonly UnitPlacement[],

@@ -41,13 +41,20 @@ interface TermCounter {
   readonly spareVms: ((slot: number, node: number, after: LoadsAfterChange) => number) | undefined
 }
 
-/** Creates counters that start from the fleet's current placements. */
+/**
+ * Computes each objective term's measure (such as used memory) on every node, and returns these
+ * with methods that account for a candidate move. The methods update a scratch table of only the
+ * nodes that the move touches, indexed by term and by `slot`, the node's position in that table.
+ * `sign` is 1 to add a workload and -1 to remove it.
+ */
 export function createCounters(
   fleet: Fleet,
   units: readonly MoveUnit[],
   terms: readonly ObjectiveTerm[],
 ): Counters {
   const termCounters = terms.map(({ measure }) => termCounterOf(fleet, units, measure))
+
+  // Failover reserves and spare capacity ("room") are not sums, so `finish` recomputes them.
   const nonAdditiveTerms = termCounters.flatMap(({ of }, termIndex) =>
     of === 'reserve' || of === 'room' ? [termIndex] : [],
   )
@@ -85,6 +92,11 @@ export function createCounters(
   }
 }
 
+/**
+ * Describes how to compute a per-node measure of the objective: how much each VM (`byVm`), each
+ * failover reservation (`byFailoverNode`) and each provisioned byte (`byByte`) adds to it. `column`
+ * is the index of the measured resource, or -1 if the measure has none.
+ */
 function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): TermCounter {
   const counter: TermCounter = {
     of: measure.of,
@@ -110,12 +122,14 @@ function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measur
     case 'vms':
       return { ...counter, byVm: perVm(() => 1) }
     case 'places':
+      // The number of VMs on the node, plus those that would fail over to it.
       return { ...counter, byVm: perVm(() => 1), byFailoverNode: 1 }
     case 'load': {
       const { byVm } = measure
       return { ...counter, byVm: perVm(({ vm }) => byVm.get(vm!.name) ?? 0) }
     }
     case 'room':
+      // The number of additional VMs that would fit on the node.
       return { ...counter, spareVms: spareVmCounter(fleet, measure.needs) }
   }
 }
@@ -129,7 +143,10 @@ export function unitResourceAmount({ vm }: MoveUnit, column: number): number {
   return 0
 }
 
-/** How many more VMs fit; rises more steeply toward each whole VM, to defragment free capacity. */
+/**
+ * Returns a function that computes how many more VMs of the reference size fit on a node, limited
+ * by its scarcest resource. The function reads the node's load from `after`, at index `slot`.
+ */
 function spareVmCounter(
   fleet: Fleet,
   { amounts, storageBytes }: ReferenceVmSize,
@@ -152,6 +169,8 @@ function spareVmCounter(
 
     if (!(fittingVms > 0)) return 0
 
+    // Squaring the fraction makes one nearly VM-sized gap worth more than several small gaps, which
+    // leads the search to consolidate free capacity.
     const wholeVms = Math.floor(fittingVms)
     return wholeVms + (fittingVms - wholeVms) ** 2
   }
@@ -164,6 +183,7 @@ function storageCapacityByNode({ nodeCount, poolCapacity, poolNode }: Fleet): Fl
   return bytes
 }
 
+/** The per-node divisor that normalizes a measure: the capacity for a resource, and otherwise 1. */
 function defaultDivisors(fleet: Fleet, measure: Measure): Float64Array {
   if (measure.of === 'storage') return storageCapacityByNode(fleet)
 
@@ -174,11 +194,13 @@ function defaultDivisors(fleet: Fleet, measure: Measure): Float64Array {
   return new Float64Array(fleet.nodeCount).fill(1)
 }
 
+/** Computes one measure of the objective for every node, from the fleet's current placements. */
 function initialCounts(
   fleet: Fleet,
   units: readonly MoveUnit[],
   counter: TermCounter,
 ): Float64Array {
+  // Most measures are sums of contributions from VMs, failover reservations and replicas.
   const counts = new Float64Array(fleet.nodeCount)
   for (const { vm, row: unit } of units) {
     if (!vm) continue
@@ -191,19 +213,24 @@ function initialCounts(
     for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * counter.byByte
   }
 
+  // Spare capacity and failover reserves are instead derived from the node's total load.
   const { columns, poolNode, poolProvisioned } = fleet
   const bytes = new Float64Array(fleet.nodeCount)
   for (const [pool, node] of poolNode.entries()) bytes[node]! += poolProvisioned[pool]!
 
-  const after: LoadsAfterChange = {
+  const currentLoads: LoadsAfterChange = {
     used: (column, node) => columns[column]!.used[node]!,
     failoverReserve: (column, node) => columns[column]!.reserve?.byNode[node] ?? 0,
     bytes: (node) => bytes[node]!,
   }
 
   for (let node = 0; node < counts.length; node++) {
-    if (counter.spareVms) counts[node] = counter.spareVms(node, node, after)
-    else if (counter.of === 'reserve') counts[node] = after.failoverReserve(counter.column, node)
+    // `currentLoads` is indexed by node, so the node is also passed as the index into the loads.
+    if (counter.spareVms) {
+      counts[node] = counter.spareVms(node, node, currentLoads)
+    } else if (counter.of === 'reserve') {
+      counts[node] = currentLoads.failoverReserve(counter.column, node)
+    }
   }
 
   return counts

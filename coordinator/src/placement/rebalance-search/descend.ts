@@ -15,7 +15,10 @@ export function rankByGainPerByte(gain: number, extraBytes: number): number {
   return extraBytes > 0 ? gain / extraBytes : gain * Number.MAX_SAFE_INTEGER
 }
 
-/** Moves units until no single step is worth its copying, or for `maxProbes` evaluations. */
+/**
+ * Repeatedly applies the move with the highest score gain per copied byte, within the copy budget.
+ * Stops when no move is worth its copying, or after `maxProbes` evaluated placements.
+ */
 export function runGreedyDescent(
   search: RebalanceSearch,
   movable: readonly MoveUnit[],
@@ -28,6 +31,8 @@ export function runGreedyDescent(
     (sum, unit) => sum + bytesToCopy(search, unit, searchState.places[unit.row]!),
     0,
   )
+
+  // Each round queues the best move of every unit (VM or volume), then works through the queue.
   for (let moved = true; moved && searchState.probes() < probeLimit; ) {
     moved = false
 
@@ -47,6 +52,7 @@ export function runGreedyDescent(
         bytesToCopy(search, unit, place) - bytesToCopy(search, unit, searchState.places[unit.row]!)
       if (extraBytes > 0 && spentBytes + extraBytes > search.budgetBytes) continue
 
+      // Apply the move. That changes node loads, so the gains of all queued moves become stale.
       searchState.lift(unit)
       search.put(unit, place)
       spentBytes += extraBytes
@@ -57,6 +63,10 @@ export function runGreedyDescent(
   }
 }
 
+/**
+ * Finds the single move of a unit (VM or volume) with the highest score gain per copied byte.
+ * Returns undefined if no move gains more than its copying costs. Leaves the unit where it is.
+ */
 function bestStep(search: RebalanceSearch, unit: MoveUnit): MoveCandidate | undefined {
   const { searchState, price } = search
   const current = searchState.places[unit.row]!
@@ -67,6 +77,8 @@ function bestStep(search: RebalanceSearch, unit: MoveUnit): MoveCandidate | unde
   const currentBytes = bytesToCopy(search, unit, current)
   let best: UnitPlacement | undefined
   let bestRank = 0
+
+  // Remove the unit's load, so that `probe` can compute the score with the unit at each target.
   searchState.lift(unit)
 
   for (const placement of targets) {

@@ -15,7 +15,11 @@ export interface FailoverTable {
 /** The size limit of a flat table (32 MiB). Larger clusters keep the sparse representation. */
 const MAX_FLAT_CELLS = 4 * 2 ** 20
 
-/** Copies the sums of existing reservations. */
+/**
+ * Copies the failover reservations into a table that the search can modify: a fast array of nodes
+ * by failure domains or, if that would be too large, a sparse table. `lossDomains` gives each
+ * node's failure domain.
+ */
 export function createFailoverTable(
   lossDomains: Int32Array,
   source: FailoverReserve,
@@ -26,6 +30,10 @@ export function createFailoverTable(
     : flatTable(lossDomains, domainCount, source)
 }
 
+/**
+ * Adapts a `FailoverReserve` to the table interface. A node's reserve is the largest load that it
+ * would take over from any one failure domain; `reserveWith` previews it with `amount` added.
+ */
 function sparseTable(reserve: FailoverReserve): FailoverTable {
   return {
     byNode: reserve.byNode,
@@ -35,6 +43,11 @@ function sparseTable(reserve: FailoverReserve): FailoverTable {
   }
 }
 
+/**
+ * Builds a failover table on a dense array. `sums` holds the load that each node would take over
+ * from each failure domain, and a node's reserve is the largest of its sums. `reserveWith` previews
+ * the reserve with `amount` added, and `add` applies the change.
+ */
 function flatTable(
   lossDomains: Int32Array,
   domainCount: number,

@@ -48,7 +48,12 @@ interface TermState {
   squares: number
 }
 
-/** Reads `counts` (by term, then node) on creation and on each refresh. */
+/**
+ * Creates a scorer whose cost per change depends only on the nodes that the change touches. For
+ * each objective term, a node's value is its count plus an offset, divided by its total; `counts`
+ * and `totals` are indexed by term, then node. The scorer keeps running sums of the values and of
+ * their squares, from which the mean and standard deviation follow. `refresh` rereads `counts`.
+ */
 export function createIncrementalScore(
   terms: readonly ObjectiveTerm[],
   totals: readonly Float64Array[],
@@ -72,22 +77,25 @@ export function createIncrementalScore(
     score: () =>
       termStates.reduce((total, term) => total + termScore(term, term.sum, term.squares), 0),
     parts: () => termStates.map((term) => termScore(term, term.sum, term.squares)),
-    scoreWith({ count, counts: newCounts, nodes }) {
+    /** Computes the score with the new counts of the touched nodes, without storing anything. */
+    scoreWith({ count: touchedCount, counts: newCounts, nodes }) {
       let score = 0
       for (let termIndex = 0; termIndex < termStates.length; termIndex++) {
         const term = termStates[termIndex]!
-        const { besides, factor, reference, values } = term
+        const { besides: offsets, factor: inverseTotals, reference, values } = term
         let sum = term.sum
         let squares = term.squares
-        for (let slot = 0; slot < count; slot++) {
+        for (let slot = 0; slot < touchedCount; slot++) {
           const node = nodes[slot]!
-          if (factor[node] === 0) continue
+          if (inverseTotals[node] === 0) continue
 
           const value =
-            (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
+            (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + offsets[node]!) *
+            inverseTotals[node]!
 
           const change = value - values[node]!
           sum += change
+          // Equal to (new value - reference)² - (old value - reference)².
           squares += change * (value + values[node]! - 2 * reference)
         }
 
@@ -96,19 +104,22 @@ export function createIncrementalScore(
 
       return score
     },
-    apply({ count, counts: newCounts, nodes }) {
+    /** Stores the new values of the touched nodes, and updates each term's running sums. */
+    apply({ count: touchedCount, counts: newCounts, nodes }) {
       for (let termIndex = 0; termIndex < termStates.length; termIndex++) {
         const term = termStates[termIndex]!
-        const { besides, factor, reference, values } = term
-        for (let slot = 0; slot < count; slot++) {
+        const { besides: offsets, factor: inverseTotals, reference, values } = term
+        for (let slot = 0; slot < touchedCount; slot++) {
           const node = nodes[slot]!
-          if (factor[node] === 0) continue
+          if (inverseTotals[node] === 0) continue
 
           const value =
-            (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + besides[node]!) * factor[node]!
+            (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + offsets[node]!) *
+            inverseTotals[node]!
 
           const change = value - values[node]!
           term.sum += change
+          // Equal to (new value - reference)² - (old value - reference)².
           term.squares += change * (value + values[node]! - 2 * reference)
           values[node] = value
         }
@@ -117,8 +128,13 @@ export function createIncrementalScore(
   }
 }
 
+/**
+ * Creates the running statistics of an objective term, all zero until `recomputeTerm` fills them.
+ * `factor` normalizes a node's count by its total, and is 0 for nodes that are left out of the
+ * term. `members` is the number of included nodes, and `besides` an optional offset per node.
+ */
 function createTermState(
-  { besides, kind, weight }: ObjectiveTerm,
+  { besides: offsets, kind, weight }: ObjectiveTerm,
   totals: Float64Array,
   excluded?: Uint8Array,
 ): TermState {
@@ -128,7 +144,7 @@ function createTermState(
     weight,
     members: factor.reduce((members, inverse) => members + (inverse > 0 ? 1 : 0), 0),
     factor,
-    besides: besides ?? new Float64Array(totals.length),
+    besides: offsets ?? new Float64Array(totals.length),
     values: new Float64Array(totals.length),
     reference: 0,
     sum: 0,
@@ -136,20 +152,25 @@ function createTermState(
   }
 }
 
+/**
+ * Recomputes a term's normalized value for each node, and its running sums. The sums are of the
+ * differences from the mean (`reference`), which limits rounding errors. Nodes with an inverse
+ * total of 0 are not part of the term.
+ */
 function recomputeTerm(term: TermState, counts: Float64Array): void {
-  const { besides, factor, members, values } = term
+  const { besides: offsets, factor: inverseTotals, members: nodeCount, values } = term
   let total = 0
   for (let node = 0; node < values.length; node++) {
-    values[node] = (counts[node]! + besides[node]!) * factor[node]!
+    values[node] = (counts[node]! + offsets[node]!) * inverseTotals[node]!
     total += values[node]!
   }
 
-  term.reference = members === 0 ? 0 : total / members
+  term.reference = nodeCount === 0 ? 0 : total / nodeCount
   term.sum = 0
   term.squares = 0
 
   for (let node = 0; node < values.length; node++) {
-    if (factor[node] === 0) continue
+    if (inverseTotals[node] === 0) continue
 
     const difference = values[node]! - term.reference
     term.sum += difference
@@ -157,15 +178,19 @@ function recomputeTerm(term: TermState, counts: Float64Array): void {
   }
 }
 
+/**
+ * A term's weighted score: the sum, mean or standard deviation of its per-node values. `sum` and
+ * `squares` add up each value's difference from `reference`, and the square of that difference.
+ */
 function termScore(
-  { kind, members, reference, weight }: TermState,
+  { kind, members: nodeCount, reference, weight }: TermState,
   sum: number,
   squares: number,
 ): number {
-  if (members === 0) return 0
-  if (kind === 'sum') return weight * (sum + members * reference)
+  if (nodeCount === 0) return 0
+  if (kind === 'sum') return weight * (sum + nodeCount * reference)
 
-  const mean = sum / members
-  if (kind === 'mean') return weight * (mean + reference)
-  return weight * Math.sqrt(Math.max(0, squares / members - mean * mean))
+  const meanDifference = sum / nodeCount
+  if (kind === 'mean') return weight * (meanDifference + reference)
+  return weight * Math.sqrt(Math.max(0, squares / nodeCount - meanDifference * meanDifference))
 }

@@ -30,7 +30,10 @@ interface Entry {
 /** Replaced entries are purged when the queue exceeds this many entries per current candidate. */
 const MAX_ENTRIES_PER_CANDIDATE = 3
 
-/** Creates an empty queue. */
+/**
+ * Creates a priority queue that holds the best move of each unit (VM or volume). `invalidate` only
+ * marks all moves as stale; `take` recomputes a stale move when it reaches the top.
+ */
 export function createLazyQueue(
   bestMoveOf: (unit: MoveUnit) => MoveCandidate | undefined,
 ): LazyQueue {
@@ -39,6 +42,7 @@ export function createLazyQueue(
   const latest = new Map<MoveUnit, MoveCandidate>()
   let version = 0
 
+  /** Recomputes a unit's best move and queues it, superseding the unit's previous entry. */
   function refresh(unit: MoveUnit): void {
     const candidate = bestMoveOf(unit)
     latest.delete(unit)
@@ -46,10 +50,12 @@ export function createLazyQueue(
 
     latest.set(unit, candidate)
 
+    // Purge the superseded entries once they dominate the queue.
     if (entries.length > MAX_ENTRIES_PER_CANDIDATE * latest.size) {
       entries = entries.filter((entry) => latest.get(entry.candidate.unit) === entry.candidate)
     }
 
+    // Binary search for the position that keeps the entries sorted by rank.
     let low = 0
     let high = entries.length
     while (low < high) {
@@ -66,6 +72,7 @@ export function createLazyQueue(
     invalidate() {
       version++
     },
+    /** Removes and returns the best move. Skips superseded entries, and requeues stale entries. */
     take() {
       for (let entry = entries.pop(); entry; entry = entries.pop()) {
         const { candidate } = entry

@@ -20,7 +20,11 @@ export interface Loads {
   addLoad(unit: MoveUnit, placement: UnitPlacement, sign: 1 | -1): void
 }
 
-/** Starts from a copy of the fleet's current loads. */
+/**
+ * Tracks node and pool loads for the rebalance search, starting from a copy of the fleet's. The
+ * search lifts out one unit (a VM with its volumes, or a single volume) at a time, by subtracting
+ * its load, and then asks where it fits. A column is a resource, such as memory.
+ */
 export function createLoads(fleet: Fleet): Loads {
   const { columns, lossDomains, poolCapacity, poolNode } = fleet
   const used = columns.map((column) => column.used.slice())
@@ -32,6 +36,7 @@ export function createLoads(fleet: Fleet): Loads {
   const bytes = new Float64Array(fleet.nodeCount)
   for (const [pool, node] of poolNode.entries()) bytes[node]! += provisioned[pool]!
 
+  // Where the lifted unit was, and the loads of its two nodes before it was lifted.
   let liftedFrom: UnitPlacement = { node: -1, failoverNode: -1, pools: [] }
   const loadOnNode = new Float64Array(columns.length)
   const loadOnFailoverNode = new Float64Array(columns.length)
@@ -39,7 +44,11 @@ export function createLoads(fleet: Fleet): Loads {
   const loadOf = (column: number, node: number) =>
     node < 0 ? 0 : used[column]![node]! + (reserves[column]?.byNode[node] ?? 0)
 
-  /** The node's capacity. The lifted unit's own nodes may stay overloaded, but not get worse. */
+  /**
+   * The highest load of a resource (column) that a node may have: normally its capacity. If the VM
+   * being moved came from an overloaded node or failover node, the limit there is the previous
+   * load, so that the VM may stay but the overload cannot grow.
+   */
   function loadLimit(column: number, node: number): number {
     const capacity = columns[column]!.capacity[node]!
     if (node === liftedFrom.node) return Math.max(capacity, loadOnNode[column]!)
@@ -47,6 +56,7 @@ export function createLoads(fleet: Fleet): Loads {
     return capacity
   }
 
+  /** Whether every resource of the VM fits on `node`, and can be reserved on `failoverNode`. */
   function fitsNodes({ vm }: MoveUnit, { node, failoverNode }: UnitPlacement): boolean {
     if (!vm) return true
 
@@ -66,6 +76,7 @@ export function createLoads(fleet: Fleet): Loads {
     return true
   }
 
+  /** Adds (`sign` 1) or subtracts (-1) each volume's size in the pools that hold its replicas. */
   function addProvisionedBytes(
     { volumes }: MoveUnit,
     pools: UnitPlacement['pools'],
@@ -79,7 +90,12 @@ export function createLoads(fleet: Fleet): Loads {
     }
   }
 
+  /**
+   * Whether every pool that gains a replica has space for it. A replica may stay in its original
+   * pool even if that pool is overfull.
+   */
   function fitsPools(unit: MoveUnit, { pools }: UnitPlacement): boolean {
+    // Add all sizes temporarily, because several of the volumes may go to the same pool.
     addProvisionedBytes(unit, pools, 1)
 
     let fits = true

@@ -50,7 +50,10 @@ export interface RebalanceStep {
 
 type Move = Omit<PlannedMove, 'number' | 'step' | 'gain' | 'after'>
 
-/** Converts a step to a VM migration, to replica moves, or to a change of failover node. */
+/**
+ * Converts one search step, from placement `from` to `to`, to plan moves: a VM migration, one or
+ * more replica moves, or a 'Standby' move if only the VM's failover node changes.
+ */
 export function stepToMoves(
   fleet: Fleet,
   unit: MoveUnit,
@@ -76,6 +79,7 @@ export function stepToMoves(
     ]
   }
 
+  // The failover node changes with the last replica move, when all of the data has arrived.
   const replicas = replicaMoves(fleet, unit, from, to)
   const last = replicas.at(-1)
   if (last) return [...replicas.slice(0, -1), { ...last, ...failoverChange }]
@@ -94,6 +98,7 @@ export function stepToMoves(
   ]
 }
 
+/** Returns a move for each replica whose pool differs between the two placements. */
 function replicaMoves(
   { poolNode }: Fleet,
   unit: MoveUnit,

@@ -70,13 +70,18 @@ export function capacityObjective(needs: ReferenceVmSize): Objective {
   return {
     name: 'capacity',
     terms: [
+      // "room" counts the VMs that still fit. Its weight is negative because scores are minimized.
       { measure: { of: 'room', needs }, weight: -1, kind: 'mean' },
       { measure: { of: 'reserve', column: 'memory' }, weight: 1, kind: 'mean' },
     ],
   }
 }
 
-/** Equalizes measured CPU load relative to node capacity. Both arguments are in millicores. */
+/**
+ * An objective that evens out measured CPU load relative to capacity and, with less weight, memory
+ * use, by minimizing their standard deviations (`sd`) over the nodes. `byVm` is each VM's load and
+ * `cpuMillis` each node's capacity, both in millicores.
+ */
 export function loadObjective(
   byVm: ReadonlyMap<string, number>,
   cpuMillis: Float64Array,

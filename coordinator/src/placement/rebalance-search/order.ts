@@ -17,8 +17,9 @@ import {
 } from './units.ts'
 
 /**
- * Moves units toward their targets in at most `maximumMoves` moves, and returns the steps. A unit
- * whose target is unreachable stays where it is.
+ * Moves the units (VMs and volumes) in the search state toward their target placements, highest
+ * gain per copied byte first, and returns the steps in that order. Stays within `maximumMoves` and
+ * the copy budget. A unit whose target is unreachable stays where it is.
  */
 export function takeSteps(
   search: RebalanceSearch,
@@ -29,6 +30,8 @@ export function takeSteps(
   const { searchState, budgetBytes } = search
   const { poolNode } = fleet
   const pending = pendingTargets(search, targets)
+
+  // Index the units by the nodes that they involve, to find those that a move affects.
   const unitsByNode = createUnitIndex()
   for (const [unit, target] of pending) {
     unitsByNode.add(unit, nodesOf(poolNode, searchState.places[unit.row]!))
@@ -40,29 +43,31 @@ export function takeSteps(
 
   const steps: RebalanceStep[] = []
   const blocked = new Set<MoveUnit>()
-  let bytes = 0
-  let moves = 0
+  let spentBytes = 0
+  let moveCount = 0
   for (let candidate = queue.take(); candidate; candidate = queue.take()) {
     const { place, unit } = candidate
     const current = searchState.places[unit.row]!
-    if (bytes + copiedBytes(unit, current, place) > budgetBytes) continue
+    if (spentBytes + copiedBytes(unit, current, place) > budgetBytes) continue
 
+    // A unit without a valid route is retried after the next move, which may free capacity.
     const route = stepsTo(search, fleet, unit, place)
     if (!route) blocked.add(unit)
 
     const routeMoves = route?.reduce((sum, step) => sum + step.moves, 0) ?? 0
-    if (!route || moves + routeMoves > maximumMoves) continue
+    if (!route || moveCount + routeMoves > maximumMoves) continue
 
     for (const step of route) steps.push(applyStep(search, step))
-    bytes += copiedBytes(unit, current, place)
-    moves += routeMoves
+    spentBytes += copiedBytes(unit, current, place)
+    moveCount += routeMoves
     if (isSamePlacement(place, pending.get(unit)!)) pending.delete(unit)
 
+    // Loads have changed, so re-evaluate the units on the affected nodes, and the blocked units.
     queue.invalidate()
     unitsByNode.add(unit, nodesOf(poolNode, place))
 
-    const touched = [...nodesOf(poolNode, current), ...nodesOf(poolNode, place)]
-    for (const other of unitsByNode.of(touched, blocked)) {
+    const affectedNodes = [...nodesOf(poolNode, current), ...nodesOf(poolNode, place)]
+    for (const other of unitsByNode.of(affectedNodes, blocked)) {
       if (pending.has(other)) queue.refresh(other)
     }
 
@@ -72,7 +77,7 @@ export function takeSteps(
   return steps
 }
 
-/** Indexes units by their source, target and intermediate nodes. */
+/** Creates an index from each node to the units (VMs and volumes) whose moves involve that node. */
 function createUnitIndex() {
   const byNode = new Map<number, Set<MoveUnit>>()
   return {
@@ -108,7 +113,10 @@ function pendingTargets(
 
 type UnscoredStep = Pick<RebalanceStep, 'unit' | 'from' | 'to' | 'copiedBytes' | 'moves'>
 
-/** The steps that take a unit to a placement; undefined if every route would break a rule. */
+/**
+ * Plans the steps that take a unit (VM or volume) from its current placement to `to`, without
+ * applying them. Returns undefined if every route would break a rule or exceed capacity.
+ */
 function stepsTo(
   search: RebalanceSearch,
   fleet: Fleet,
@@ -117,6 +125,8 @@ function stepsTo(
 ): readonly UnscoredStep[] | undefined {
   const { searchState, allowedPlacements } = search
   const current = searchState.places[unit.row]!
+
+  // The route search needs the unit's own load removed; `put` restores it afterward.
   searchState.lift(unit)
 
   const groups = groupReplicaChanges(fleet.poolNode, current, to)
@@ -135,6 +145,7 @@ function stepsTo(
   })
 }
 
+/** Moves the step's VM or volume in the search state, and returns the step with the new score. */
 function applyStep({ searchState, put }: RebalanceSearch, step: UnscoredStep): RebalanceStep {
   searchState.lift(step.unit)
   put(step.unit, step.to)
@@ -146,7 +157,11 @@ function applyStep({ searchState, put }: RebalanceSearch, step: UnscoredStep): R
 /** Routes with more replica groups are not searched whole, because the orderings multiply. */
 const MAX_GROUPS_PER_ROUTE = 4
 
-/** A unit's best next placement: its target, or a waypoint with one group of replicas moved. */
+/**
+ * Chooses the next placement for a unit (VM or volume) on its way to `target`, by score gain per
+ * copied byte. The candidates are the target itself, and the placements after moving just one group
+ * of replicas (those with the same source and target node). Returns undefined if none fits.
+ */
 function bestWaypoint(
   search: RebalanceSearch,
   poolNode: Int32Array,
@@ -161,6 +176,7 @@ function bestWaypoint(
   let best: MoveCandidate | undefined
 
   const consider = (place: UnitPlacement) => {
+    // `probe` gives an infinite score for a placement that does not fit.
     const gain = currentScore - searchState.probe(place)
     if (gain === Number.NEGATIVE_INFINITY) return
 
@@ -169,6 +185,7 @@ function bestWaypoint(
     if (!best || rank > best.rank) best = { unit, place, rank }
   }
 
+  // Remove the unit's own load while candidates are evaluated; `put` restores it afterward.
   searchState.lift(unit)
   if (groups.length <= MAX_GROUPS_PER_ROUTE) consider(target)
 
@@ -185,6 +202,7 @@ function bestWaypoint(
   return best
 }
 
+/** The nodes that a placement uses: the VM's node and failover node, if any, and replica nodes. */
 function nodesOf(poolNode: Int32Array, { node, pools, failoverNode }: UnitPlacement): number[] {
   const replicaNodes = pools.flatMap((rows) => rows.map((pool) => poolNode[pool]!))
   return [node, failoverNode, ...replicaNodes].filter((node) => node >= 0)

@@ -97,11 +97,11 @@ describe.each(SHAPES)('a rebalance plan for $nodes nodes, seed $seed', (shape) =
   const objective = ganetiOf(fleet)
   const plan = planRebalance(fleet, STRICT_RULES, { objective, seed: 1, evaluations: 40_000 })
 
-  test('starts from a valid fleet and does not modify it', () => {
+  test('leaves the input cluster model unchanged and free of rule violations', () => {
     expect(brokenRules(fleet)).toEqual([])
     expect(fleet.vms.values()).toEqual(randomFleet(shape).vms.values())
   })
-  test('improves the score', () => {
+  test('lowers the imbalance score of the cluster', () => {
     expect(plan.moves.length).toBeGreaterThan(0)
     expect(plan.after.score).toBeLessThan(plan.before.score)
   })
@@ -156,13 +156,13 @@ describe.each(SHAPES)('a rebalance plan for $nodes nodes, seed $seed', (shape) =
     const again = planRebalance(fleet, STRICT_RULES, { objective, seed: 1, evaluations: 40_000 })
     expect(again).toEqual(plan)
   })
-  test.each([0, 20, 100])('copies at most a budget of %i bytes', (budgetBytes) => {
+  test.each([0, 20, 100])('copies no more data than a budget of %i bytes allows', (budgetBytes) => {
     const options = { objective, seed: 1, evaluations: 10_000, budgetBytes }
     const cheap = planRebalance(fleet, STRICT_RULES, options)
     expect(cheap.copiedBytes).toBeLessThanOrEqual(budgetBytes)
     expect(cheap.after.score).toBeLessThanOrEqual(cheap.before.score)
   })
-  test.each([0, 1, 7])('makes at most %i moves', (maximumMoves) => {
+  test.each([0, 1, 7])('stays within a limit of %i moves', (maximumMoves) => {
     const options = { objective, seed: 1, evaluations: 10_000, maximumMoves }
     const short = planRebalance(fleet, STRICT_RULES, options)
     expect(short.moves.length).toBeLessThanOrEqual(maximumMoves)

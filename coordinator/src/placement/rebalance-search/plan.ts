@@ -73,7 +73,10 @@ const DEFAULT_COPY_PENALTY = 1.5
 const EVALUATIONS_PER_PAIR = 150
 const MAXIMUM_EVALUATIONS = 10_000_000
 
-/** Plans the moves of a rebalance, without modifying `fleet`. */
+/**
+ * Plans the moves of a rebalance, without modifying `fleet`. The search runs in stages with a
+ * falling penalty for copying data (`thrift`), so that the most valuable moves come first.
+ */
 export function planRebalance(
   fleet: Fleet,
   rules: MoveRules,
@@ -102,6 +105,7 @@ export function planRebalance(
   }
 }
 
+/** The points in a plan at which the score reaches a new low, with the moves and bytes so far. */
 function checkpointsOf(
   steps: readonly RebalanceStep[],
   initialScore: number,
@@ -128,7 +132,10 @@ function breakdownOf(terms: readonly number[]): ScoreBreakdown {
 
 type SearchContext = ReturnType<typeof createSearchContext>
 
-/** Creates the state that all search stages share. */
+/**
+ * Creates the state that all search stages share: the units to move (a VM with its volumes, or a
+ * single volume), their loads and rules, and the total number of placements to evaluate.
+ */
 function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceOptions) {
   const { places, units } = buildMoveUnits(fleet, rules)
   const searchState = createRebalanceState(fleet, units, places, options.objective)
@@ -142,6 +149,8 @@ function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceO
   })
 
   const movable = units.filter(allowedPlacements.movable)
+
+  // Dynamic rules depend on where other workloads are, so they need `fleet` to follow every move.
   const hasDynamicRules = units.some(
     ({ dynamic, volumes }) => dynamic || volumes.some((volume) => volume.dynamic),
   )
@@ -167,7 +176,11 @@ function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceO
   }
 }
 
-/** Searches for a better placement, applies the worthwhile steps and appends them to `steps`. */
+/**
+ * Runs one stage of the rebalance search: finds better placements, applies the worthwhile steps
+ * toward them and appends these to `steps`. `thrift` scales the penalty for copying data. The
+ * remaining evaluations are shared among `stagesLeft` stages, including this stage.
+ */
 function runStage(
   context: SearchContext,
   steps: RebalanceStep[],
@@ -186,15 +199,19 @@ function runStage(
   const remainingEvaluations = evaluations - searchState.probes()
   if (movable.length === 0 || remainingEvaluations <= 0) return
 
+  // First improve the score greedily, as if copying were free.
   runGreedyDescent(unpricedSearch, movable, remainingEvaluations / 2)
 
+  // Then refine by annealing, with a price per copied byte. The base price is set once, such that
+  // copying all data would cost as much as the whole remaining score.
   const provisionedBytes = fleet.poolProvisioned.reduce((sum, bytes) => sum + bytes, 0)
   context.unitPrice ??= provisionedBytes > 0 ? Math.abs(searchState.score()) / provisionedBytes : 0
 
   const search = { ...unpricedSearch, price: context.unitPrice * thrift }
   anneal(search, movable, (evaluations - searchState.probes()) / stagesLeft, random)
 
-  // Rewind to the start of the stage, to reach the result by direct moves.
+  // The search may have taken detours. Keep only its final placements, rewind to the start of the
+  // stage, and find direct moves to them.
   const targets = [...searchState.places]
   applyUnitPlacements(search, search.start)
 
@@ -223,6 +240,8 @@ function countUsefulSteps(
   let cost = 0
   let best = { total: initialScore, steps: 0 }
   for (const [index, { score, to, unit }] of steps.entries()) {
+    // A workload's cost is measured from its starting placement, so it replaces the cost of any
+    // earlier step of the same workload.
     const unitCost = moveCostBytes(search, unit, to)
     cost += unitCost - (costByUnit.get(unit) ?? 0)
     costByUnit.set(unit, unitCost)

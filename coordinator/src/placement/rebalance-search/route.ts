@@ -58,8 +58,10 @@ interface Waypoint {
 }
 
 /**
- * Finds the shortest sequence of placements from `from` (excluded) to `to`, by breadth-first
- * search. The unit must be lifted. Returns undefined if every route would break a rule.
+ * Finds the shortest sequence of placements that takes a VM or volume from `from` (excluded) to
+ * `to`, by breadth-first search. `groups` are the sets of replicas that move together. The caller
+ * must have removed the unit's load with `searchState.lift`. Returns undefined if every route would
+ * break a rule or exceed capacity.
  */
 export function findShortestRoute(
   searchState: RebalanceState,
@@ -81,6 +83,7 @@ export function findShortestRoute(
 
       visited.add(key)
 
+      // `probe` gives an infinite score for a placement that does not fit.
       if (
         transitNodes.includes(next.place.node) &&
         searchState.probe(next.place) < Number.POSITIVE_INFINITY
@@ -93,6 +96,10 @@ export function findShortestRoute(
   return undefined
 }
 
+/**
+ * Yields the placements that the rules allow one step after `waypoint`. Each of `groups` is a set
+ * of replicas that move together, and `movedGroups` has a bit for each group that has moved.
+ */
 function* nextWaypoints(
   allowedPlacements: AllowedPlacements,
   groups: readonly ReplicaGroup[],
@@ -100,10 +107,13 @@ function* nextWaypoints(
   waypoint: Waypoint,
 ): Generator<Waypoint> {
   const { movedGroups, place } = waypoint
+
+  // Either change the VM's node or failover node, and leave the replicas in place.
   for (const vmNodes of allowedPlacements.vmNodePairs(unit, place, place.pools)) {
     yield { place: { ...vmNodes, pools: place.pools }, movedGroups, before: waypoint }
   }
 
+  // Or move one more group of replicas, while the VM stays on its node.
   for (const [index, group] of groups.entries()) {
     if (movedGroups & (1 << index)) continue
 
@@ -125,6 +135,7 @@ function* nextWaypoints(
   }
 }
 
+/** The placements that lead to a waypoint, in order, excluding the starting placement. */
 function pathTo(waypoint: Waypoint): readonly UnitPlacement[] {
   const placements: UnitPlacement[] = []
   for (let current: Waypoint | undefined = waypoint; current?.before; current = current.before) {

@@ -42,7 +42,11 @@ const IS_FAILOVER_NODE = 2
 /** The score is recomputed after this many changes, to discard accumulated rounding errors. */
 const REFRESH_AFTER = 4096
 
-/** Starts from the fleet's current placements. */
+/**
+ * Creates the working state of the rebalance search. To move a unit (a VM with its volumes, or a
+ * single volume), call `lift` to remove its load, `probe` to score any number of candidate
+ * placements, and `put` to add the load back at the chosen placement.
+ */
 export function createRebalanceState(
   fleet: Fleet,
   units: readonly MoveUnit[],
@@ -54,6 +58,9 @@ export function createRebalanceState(
   const counters = createCounters(fleet, units, objective.terms)
   const { counts, totals } = counters
   const scorer = createIncrementalScore(objective.terms, totals, counts, objective.excluded)
+
+  // Scratch space for the nodes that one placement touches, reused to avoid allocations. A slot is
+  // a node's position in `touched.nodes`, and also indexes `roles` and `addedBytes`.
   const touched: TouchedNodeCounts = {
     count: 0,
     nodes: new Int32Array(MAX_TOUCHED_NODES),
@@ -62,27 +69,32 @@ export function createRebalanceState(
 
   const roles = new Uint8Array(MAX_TOUCHED_NODES)
   const addedBytes = new Float64Array(MAX_TOUCHED_NODES)
-  let lifted: MoveUnit
+  let liftedUnit: MoveUnit
 
   /** The failure domain of the VM's node in the placement being probed. */
-  let domain = -1
-  let changes = 0
+  let probedDomain = -1
+  let changeCount = 0
   let probes = 0
 
+  // The loads that the touched nodes would have with the lifted unit added.
   const loadsAfter: LoadsAfterChange = {
     used: (column, slot) =>
       loads.used[column]![touched.nodes[slot]!]! +
-      (roles[slot]! & RUNS_VM ? unitResourceAmount(lifted, column) : 0),
+      (roles[slot]! & RUNS_VM ? unitResourceAmount(liftedUnit, column) : 0),
     failoverReserve(column, slot) {
       const reserve = loads.reserves[column]
       const node = touched.nodes[slot]!
       if (!reserve) return 0
       if (!(roles[slot]! & IS_FAILOVER_NODE)) return reserve.byNode[node]!
-      return reserve.reserveWith(node, domain, unitResourceAmount(lifted, column))
+      return reserve.reserveWith(node, probedDomain, unitResourceAmount(liftedUnit, column))
     },
     bytes: (slot) => loads.bytes[touched.nodes[slot]!]! + addedBytes[slot]!,
   }
 
+  /**
+   * Returns a node's position (slot) in the scratch table of nodes that a placement touches. On
+   * first use, adds the node with its current count for each objective term.
+   */
   function slotOf(node: number): number {
     for (let slot = 0; slot < touched.count; slot++) {
       if (touched.nodes[slot] === node) return slot
@@ -100,14 +112,17 @@ export function createRebalanceState(
     return slot
   }
 
-  /** Accounts for a placement on the nodes it affects. */
+  /**
+   * Refills the scratch table `touched` with the nodes of a placement, and with the objective
+   * counts that they would have if the unit being moved were added (`sign` 1) or removed (-1).
+   */
   function countOnAffectedNodes({ node, pools, failoverNode }: UnitPlacement, sign: 1 | -1): void {
     touched.count = 0
 
     if (node >= 0) {
       const slot = slotOf(node)
       roles[slot]! |= RUNS_VM
-      counters.addVm(touched, slot, lifted.row, sign)
+      counters.addVm(touched, slot, liftedUnit.row, sign)
     }
 
     if (failoverNode >= 0) {
@@ -117,7 +132,7 @@ export function createRebalanceState(
     }
 
     for (let volume = 0; volume < pools.length; volume++) {
-      const size = sign * lifted.volumes[volume]!.sizeBytes
+      const size = sign * liftedUnit.volumes[volume]!.sizeBytes
       const rows = pools[volume]!
       for (let i = 0; i < rows.length; i++) {
         const slot = slotOf(fleet.poolNode[rows[i]!]!)
@@ -127,15 +142,20 @@ export function createRebalanceState(
     }
   }
 
+  /**
+   * Adds (`sign` 1) or removes (-1) the unit being moved at a placement, and updates the loads, the
+   * per-node counts of the objective and the score.
+   */
   function applyPlacement(placement: UnitPlacement, sign: 1 | -1): void {
     countOnAffectedNodes(placement, sign)
-    loads.addLoad(lifted, placement, sign)
+    loads.addLoad(liftedUnit, placement, sign)
 
     // The loads now include the change, so `loadsAfter` must not add it again.
     roles.fill(0, 0, touched.count)
     addedBytes.fill(0, 0, touched.count)
     counters.finish(touched, loadsAfter)
 
+    // Copy the new counts from the scratch table back to the per-node arrays.
     for (let term = 0; term < counts.length; term++) {
       for (let slot = 0; slot < touched.count; slot++) {
         counts[term]![touched.nodes[slot]!] = touched.counts[term * MAX_TOUCHED_NODES + slot]!
@@ -143,7 +163,7 @@ export function createRebalanceState(
     }
 
     scorer.apply(touched)
-    if (++changes % REFRESH_AFTER === 0) scorer.refresh()
+    if (++changeCount % REFRESH_AFTER === 0) scorer.refresh()
   }
 
   return {
@@ -156,22 +176,22 @@ export function createRebalanceState(
     },
     probes: () => probes,
     lift(unit) {
-      lifted = unit
+      liftedUnit = unit
       loads.remember(places[unit.row]!)
       applyPlacement(places[unit.row]!, -1)
     },
     probe(placement) {
       probes++
-      if (!loads.fits(lifted, placement)) return Number.POSITIVE_INFINITY
+      if (!loads.fits(liftedUnit, placement)) return Number.POSITIVE_INFINITY
 
-      domain = placement.node < 0 ? -1 : fleet.lossDomains[placement.node]!
+      probedDomain = placement.node < 0 ? -1 : fleet.lossDomains[placement.node]!
       countOnAffectedNodes(placement, 1)
       counters.finish(touched, loadsAfter)
       return scorer.scoreWith(touched)
     },
     put(placement) {
       applyPlacement(placement, 1)
-      places[lifted.row] = placement
+      places[liftedUnit.row] = placement
     },
   }
 }

@@ -82,7 +82,8 @@ const CASES: readonly Case[] = [
     plan: [],
   },
   {
-    title: 'a VM migrates to its failover node, which needs no replica copy',
+    title:
+      'a rebalance evens out VM counts by migrating a VM to its failover node, without copying a replica',
     fleet: smallFleet(2, [
       [0, 1],
       [0, 1],
@@ -91,7 +92,7 @@ const CASES: readonly Case[] = [
     plan: ['Migrate a 0 > 1, standby of a 0'],
   },
   {
-    title: 'an empty node receives replicas',
+    title: 'a rebalance evens out storage by moving replicas to an empty node',
     fleet: smallFleet(3, [
       [0, 1],
       [0, 1],
@@ -127,7 +128,8 @@ const CASES: readonly Case[] = [
     plan: ['Replica a-data 1 > 2, standby of a 2'],
   },
   {
-    title: 'a dynamic node mask is re-evaluated, so VMs with anti-affinity end up apart',
+    title:
+      'a rebalance recomputes the allowed nodes after each move, so VMs with anti-affinity end up apart',
     fleet: smallFleet(2, [
       [0, 1],
       [0, 1],
@@ -139,7 +141,7 @@ const CASES: readonly Case[] = [
     plan: ['Migrate a 0 > 1, standby of a -1', 'Migrate c 0 > 1, standby of c -1'],
   },
   {
-    title: 'a VM does not migrate to a node that its mask excludes',
+    title: "a rebalance does not migrate a VM to a node that the VM's rules exclude",
     fleet: smallFleet(2, [
       [0, 1],
       [0, 1],
@@ -210,7 +212,7 @@ test('the capacity objective consolidates free capacity for a large VM', () => {
   expect(holes(after(fleet, capacityObjective(needs)))).toBe(1)
 })
 
-test('the load objective separates busy VMs', () => {
+test('a rebalance by CPU load puts busy VMs on different nodes', () => {
   const fleet = smallFleet(2, [
     [0, 1],
     [0, 1],
@@ -229,7 +231,7 @@ test('the load objective separates busy VMs', () => {
   expect(vms.get('a')!.node).not.toBe(vms.get('b')!.node)
 })
 
-test('a volume that no VM uses moves on its own', () => {
+test('a rebalance spreads volumes that no VM uses evenly over the pools', () => {
   const fleet = smallFleet(3, [])
   for (const name of ['x', 'y', 'z']) {
     fleet.putVolume({ name, sizeBytes: 10, pools: [0], pinned: false })
@@ -238,7 +240,7 @@ test('a volume that no VM uses moves on its own', () => {
   expect([...after(fleet, EVEN_STORAGE).poolProvisioned]).toEqual([10, 10, 10])
 })
 
-test('a shared volume stays local to all VMs that use it', () => {
+test('a shared volume keeps a replica on the node of each of its VMs after every rebalance move', () => {
   const fleet = smallFleet(4, [
     [0, 1],
     [0, 1],
@@ -263,7 +265,7 @@ test('a shared volume stays local to all VMs that use it', () => {
   }
 })
 
-test('a VM without data locality can move to any node, and gets a different failover node', () => {
+test('VMs that ignore data locality are spread over all nodes without their replicas, and each still has a failover node', () => {
   const fleet = smallFleet(3, [
     [0, 1],
     [0, 1],
@@ -279,7 +281,7 @@ test('a VM without data locality can move to any node, and gets a different fail
   expect([...end.poolProvisioned]).toEqual([30, 30, 0])
 })
 
-test('an overloaded node loses load and gains none', () => {
+test('a rebalance moves VMs off an overloaded node until its memory use is within capacity', () => {
   const fleet = smallFleet(3, [
     [0, 1],
     [0, 1],
@@ -292,7 +294,7 @@ test('an overloaded node loses load and gains none', () => {
   expect(end.columns[0]!.used[0]).toBeLessThanOrEqual(2)
 })
 
-test('an empty fleet has an empty plan', () => {
+test('a rebalance of a cluster without nodes plans no moves', () => {
   const plan = planRebalance(smallFleet(0, []), STRICT_RULES, {
     objective: SPREAD_OBJECTIVE,
     seed: 1,

@@ -45,13 +45,22 @@ export function moveCostBytes(
   return bytesToCopy(search, unit, placement) + (vmMigrates ? unitResourceAmount(unit, MEMORY) : 0)
 }
 
-/** The indexes of the volumes that can move separately; [-1] if all must move together. */
+/** Used instead of a volume index to move the replicas of all of a VM's volumes together. */
+const ALL_VOLUMES = -1
+
+/**
+ * The choices of which volume to move in a step: each volume's index, or only `ALL_VOLUMES` if
+ * there is at most one volume, or the VM needs all of them on its node or its failover node.
+ */
 function movingVolumes({ locality, failoverMode, volumes }: MoveUnit): readonly number[] {
   const moveTogether = volumes.length <= 1 || locality === 'Required' || failoverMode === 'Replica'
-  return moveTogether ? [-1] : volumes.map((_, volume) => volume)
+  return moveTogether ? [ALL_VOLUMES] : volumes.map((_, volume) => volume)
 }
 
-/** All placements reached by moving one node's replicas, changing the VM's nodes, or both. */
+/**
+ * Lists every allowed placement that is one step from `placement`. A step moves replicas from one
+ * node to another, changes the VM's node or failover node, or does both.
+ */
 export function oneStepTargets(
   { nodeCount, allowedPlacements }: RebalanceSearch,
   unit: MoveUnit,
@@ -59,7 +68,8 @@ export function oneStepTargets(
 ): UnitPlacement[] {
   const targets: UnitPlacement[] = []
 
-  const add = (pools: UnitPlacement['pools']) => {
+  // Adds a target for each node and failover node that the VM may have with replicas in `pools`.
+  const addTargetsWithPools = (pools: UnitPlacement['pools']) => {
     for (const { node, failoverNode } of allowedPlacements.vmNodePairs(unit, placement, pools)) {
       const isUnchanged =
         pools === placement.pools &&
@@ -71,7 +81,7 @@ export function oneStepTargets(
     }
   }
 
-  add(placement.pools)
+  addTargetsWithPools(placement.pools)
 
   for (const volume of movingVolumes(unit)) {
     for (const from of allowedPlacements.replicaNodes(placement)) {
@@ -81,7 +91,7 @@ export function oneStepTargets(
           to,
           volume,
         })
-        if (pools) add(pools)
+        if (pools) addTargetsWithPools(pools)
       }
     }
   }
@@ -89,7 +99,11 @@ export function oneStepTargets(
   return targets
 }
 
-/** The placements after a random replica move, or none, with each allowed pair of VM nodes. */
+/**
+ * Picks a random replica move for a VM or volume, and returns the resulting placements: one for
+ * each allowed pair of VM node and failover node. Occasionally leaves the replicas in place, so
+ * that only the VM moves. Returns an empty list if the rules forbid the chosen move.
+ */
 export function randomTargets(
   search: RebalanceSearch,
   unit: MoveUnit,
@@ -139,7 +153,11 @@ export function findMoveDirection(
   return from === undefined || to === undefined ? undefined : { from, to }
 }
 
-/** Another unit that can move in this direction, and its resulting placements. */
+/**
+ * Samples random units (VMs or volumes) for the second half of a swap: a unit other than `excluded`
+ * whose replicas may move from node `direction.from` to `direction.to`. Returns the first match
+ * with its possible placements after that move, or undefined if no sample matches.
+ */
 export function findSwapPartner(
   search: RebalanceSearch,
   direction: MoveDirection,
@@ -165,6 +183,7 @@ export function findSwapPartner(
   return undefined
 }
 
+/** The placements with replicas in `pools`: one per allowed pair of VM node and failover node. */
 function placementsWithPools(
   { allowedPlacements }: RebalanceSearch,
   unit: MoveUnit,

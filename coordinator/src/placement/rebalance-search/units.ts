@@ -57,7 +57,11 @@ export interface UnitPlacement {
   readonly pools: readonly (readonly number[])[]
 }
 
-/** Splits a fleet into units and their placements. Sorted by name, so plans are deterministic. */
+/**
+ * Splits a fleet into the units that a rebalance moves, and returns them with their placements.
+ * Each VM forms a unit with the volumes that only it uses; each shared or unattached volume is a
+ * unit of its own. Units are sorted by name, so that plans are deterministic.
+ */
 export function buildMoveUnits(
   fleet: Fleet,
   rules: MoveRules,
@@ -76,9 +80,11 @@ export function buildMoveUnits(
     (name) => vmsByVolume.get(name)?.length !== 1,
   )
 
+  // A row is an index into `units`: VMs come first, then the standalone volumes.
   const volumeRows = new Map(standaloneVolumes.map((name, index) => [name, vms.length + index]))
   const vmRows = new Map(vms.map((name, row) => [name, row]))
-  const volumesOf = (vm: string, exclusive: boolean) =>
+
+  const volumesOf = (vm: string, { exclusive }: { readonly exclusive: boolean }) =>
     fleet.vms
       .get(vm)!
       .volumes.filter(
@@ -94,8 +100,10 @@ export function buildMoveUnits(
         locality: rules.locality(name),
         failoverMode: rules.failoverMode(name),
         dynamic: rules.dynamic(name),
-        volumes: volumesOf(name, true).map((volume) => unitVolume(fleet, volume, rules)),
-        shared: volumesOf(name, false).map((volume) => volumeRows.get(volume)!),
+        volumes: volumesOf(name, { exclusive: true }).map((volume) =>
+          unitVolume(fleet, volume, rules),
+        ),
+        shared: volumesOf(name, { exclusive: false }).map((volume) => volumeRows.get(volume)!),
         users: [],
       }),
     ),
@@ -116,6 +124,7 @@ export function buildMoveUnits(
   return { units, places: units.map((unit) => placementOf(fleet, unit)) }
 }
 
+/** Collects the size and move constraints of a volume, as the rebalance search needs them. */
 function unitVolume(fleet: Fleet, name: string, rules: MoveRules): UnitVolume {
   const { pinned, sizeBytes } = volumeOf(fleet, name)
   const spread = rules.volumeSpread(name)
@@ -128,6 +137,7 @@ function volumeOf(fleet: Fleet, name: string): PlacedVolume {
   return volume
 }
 
+/** Reads where a unit's VM and replicas are now. Both node fields are -1 if the unit has no VM. */
 function placementOf(fleet: Fleet, { vm, volumes }: MoveUnit): UnitPlacement {
   return {
     node: vm?.node ?? -1,

@@ -104,7 +104,7 @@ function allows(node: number, own: PlacementRules, neighbours: readonly Neighbou
 }
 
 describe('affinity and group rules', () => {
-  it('allow the same nodes as a reference implementation, and agree with the node mask', () => {
+  it('allow exactly the nodes that a reference implementation allows, for random rules and existing workloads', () => {
     fc.assert(
       fc.property(situation, ({ neighbours, own }) => {
         const view = fleetView(sceneOf(neighbours).state)

@@ -66,8 +66,10 @@ export function affinitySubjectId({ kind, name }: Pick<AffinitySubject, 'kind' |
 }
 
 /**
- * The node rules for a new workload. `others` are workloads that the view does not have yet. Raises
- * FAILED_PRECONDITION if members of a group have a different rule.
+ * Converts affinity and placement group rules to node filters (if required) and node preferences
+ * (if preferred) for `subject`, the workload being placed. `others` are planned workloads that are
+ * not in the view yet. With `mergeUnlabelled`, nodes without a rule's label count as one failure
+ * domain. Raises FAILED_PRECONDITION if another member of a group has a different group rule.
  */
 export function compileAffinityRules(
   view: FleetView,
@@ -77,6 +79,9 @@ export function compileAffinityRules(
 ): AffinityRules {
   const { affinities, groups } = subject.rules
   const constrainingOthers = others.filter(({ rules }) => constrainsOthers(rules))
+
+  // Usually there is nothing to do: the subject has no rules, and no existing workload
+  // (`view.bound`) or planned workload has a rule that constrains others.
   if (affinities.length + groups.length + view.bound.size + constrainingOthers.length === 0) {
     return NO_AFFINITY_RULES
   }
@@ -84,7 +89,11 @@ export function compileAffinityRules(
   const rules: Rule[] = []
   const preferences: Preference[] = []
 
-  const add = (rule: GradedRule, strength: AffinityRule['strength'], weight: number) => {
+  const addFilterOrPreference = (
+    rule: GradedRule,
+    strength: AffinityRule['strength'],
+    weight: number,
+  ) => {
     if (strength === 'Required') rules.push(rule)
     else preferences.push({ weight, satisfaction: (node) => satisfactionOf(rule, node) })
   }
@@ -96,12 +105,14 @@ export function compileAffinityRules(
     isOtherWorkload,
   )
 
+  // The subject's own affinities and anti-affinities.
   for (const affinity of affinities) {
     const targets = targetsOf(view, affinity, others).filter(isOtherWorkload)
     const rule = affinityRule(view, affinity, targets, mergeUnlabelled)
-    if (rule) add(rule, affinity.strength, affinity.weight || 1)
+    if (rule) addFilterOrPreference(rule, affinity.strength, affinity.weight || 1)
   }
 
+  // The required anti-affinities of other workloads that select the subject.
   for (const workload of constraining) {
     for (const affinity of workload.rules.affinities) {
       const isRequiredAntiAffinity =
@@ -112,10 +123,11 @@ export function compileAffinityRules(
     }
   }
 
+  // The placement groups that the subject belongs to.
   for (const group of groups) {
     const members = membersOf(constraining, subject, group)
     const rule = groupRule(view, group, members, mergeUnlabelled)
-    if (rule) add(rule, group.strength, 1)
+    if (rule) addFilterOrPreference(rule, group.strength, 1)
   }
 
   return { rules, preferences }
@@ -129,7 +141,11 @@ export interface PreferredRelation
   readonly weight: number
 }
 
-/** All preferred rules, from both ends: moving the target of an affinity can violate it too. */
+/**
+ * Yields every preferred (soft) group and affinity rule in the cluster, with the workloads that it
+ * relates. An affinity is also yielded in reverse for each of its targets, because moving the
+ * target can violate the rule too.
+ */
 export function* preferredRelations(view: FleetView): Generator<PreferredRelation> {
   const constraining = [...constrainingWorkloads(view)]
 
@@ -157,6 +173,7 @@ export function* preferredRelations(view: FleetView): Generator<PreferredRelatio
   }
 }
 
+/** Yields every volume and VM that has an affinity rule or belongs to a placement group. */
 function* workloadsWithAffinityRules(view: FleetView): Generator<PlacedAffinitySubject> {
   const tables = [
     ['Volume', view.state.volumes],
@@ -171,6 +188,10 @@ function* workloadsWithAffinityRules(view: FleetView): Generator<PlacedAffinityS
   }
 }
 
+/**
+ * Yields the workloads whose rules restrict where others may be placed: those in a placement group
+ * or with a required anti-affinity. `view.bound` lists them as "vm/<name>" or "volume/<name>".
+ */
 function* constrainingWorkloads(view: FleetView): Generator<PlacedAffinitySubject> {
   for (const id of view.bound) {
     const slash = id.indexOf('/')
@@ -194,8 +215,12 @@ export function findAffinitySubject(
       (fleet.volumes.get(volume)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
 
     const subject = { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES }
+
+    // A successor is the temporary volume that will replace this volume after a storage migration
+    // or a reinstall.
     const successor = successorOf(state, record)
     if (successor === undefined) {
+      // Also count the nodes on which a running VM operation has reserved space for the volume.
       const incomingNodes = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
         .filter(({ volume }) => volume === name)
         .map(({ node }) => fleet.nodeRow(node))
@@ -218,6 +243,7 @@ export function findAffinitySubject(
   return { kind, ...identityOf(record.meta), rules: record.spec.rules, nodes }
 }
 
+/** The workload on the nodes that it will occupy once its running move, if any, has finished. */
 function atDestination(subject: PlacedAffinitySubject): PlacedAffinitySubject {
   return subject.destination ? { ...subject, nodes: subject.destination } : subject
 }
@@ -235,6 +261,8 @@ function isTarget(
   if (target !== workload.kind) return false
   if (names.length > 0 && !names.includes(workload.name)) return false
   if (labelSelector !== '' && !parseSelector(labelSelector)(workload.labels)) return false
+
+  // A rule with neither names nor a selector selects nothing.
   return names.length > 0 || labelSelector !== ''
 }
 
@@ -249,7 +277,10 @@ function* namesMatching(
   }
 }
 
-/** The workloads that a rule selects. Names are looked up; selectors and tenants need a scan. */
+/**
+ * The workloads that an affinity rule selects, from the cluster state and from `others`, which are
+ * planned but not stored yet. Names are looked up directly; selectors and tenants need a scan.
+ */
 function targetsOf(
   view: FleetView,
   rule: AffinityRule,
@@ -277,7 +308,7 @@ function targetsOf(
   return [...candidates.filter((workload) => isTarget(rule, workload)), ...plannedTargets]
 }
 
-/** "rack=b", or the node's name. */
+/** Names a node's failure domain for messages: "rack=b", or the node's name if `label` is empty. */
 function domainName(view: FleetView, label: string, node: number): string {
   const { labels, name } = view.fleet.nodes[node]!
   return label === '' ? name : `${shortLabel(label)}=${labels[label] ?? ''}`
@@ -288,52 +319,84 @@ export function shortLabel(label: string): string {
   return label.slice(label.lastIndexOf('/') + 1)
 }
 
+/**
+ * Builds the node filter that keeps a workload in the same failure domain as `targets` (affinity),
+ * or out of their domains (anti-affinity). Returns undefined if no target is placed yet. With
+ * `mergeUnlabelled`, nodes without the domain label count as one domain; otherwise they fail.
+ */
 function affinityRule(
   view: FleetView,
   affinity: AffinityRule,
   targets: readonly PlacedAffinitySubject[],
   mergeUnlabelled: boolean,
 ): GradedRule | undefined {
-  const { failureDomain: label, names, relation, target } = affinity
+  const { failureDomain: label, relation } = affinity
+
+  // A workload that must be together with a moving target follows the target to its destination.
   const located = relation === 'Together' ? targets.map(atDestination) : targets
   const placed = located.filter(({ nodes }) => nodes.length > 0)
   if (placed.length === 0) return undefined
 
   const domains = view.domains(label, mergeUnlabelled)
-  const domainsOf = (workloads: readonly PlacedAffinitySubject[]) =>
-    new Set(workloads.flatMap(({ nodes }) => nodes.map((node) => domains[node]!)))
-  if (relation === 'Apart') {
-    const occupiedDomains = domainsOf(placed)
-    const countIn = (domain: number) =>
-      placed.filter(({ nodes }) => nodes.some((node) => domains[node] === domain)).length
+  return relation === 'Apart'
+    ? differentDomainRule(view, label, placed, domains)
+    : sameDomainRule(view, affinity, placed, domains)
+}
 
-    return {
-      name: 'affinity',
-      surplus: (node) => (domains[node]! < 0 ? Infinity : countIn(domains[node]!)),
-      check(node) {
-        if (domains[node]! < 0) {
-          return `node has no label ${label}, which an anti-affinity rule needs`
-        }
+/** The failure domains that contain any of the workloads. `domains` gives each node's domain. */
+function domainsOccupiedBy(
+  workloads: readonly PlacedAffinitySubject[],
+  domains: Int32Array,
+): Set<number> {
+  return new Set(workloads.flatMap(({ nodes }) => nodes.map((node) => domains[node]!)))
+}
 
-        if (!occupiedDomains.has(domains[node]!)) return null
+/**
+ * Builds an anti-affinity filter, which rejects nodes that share a failure domain with a target.
+ * `domains` gives each node's domain, or -1 if the node lacks `label`.
+ */
+function differentDomainRule(
+  view: FleetView,
+  label: string,
+  targets: readonly PlacedAffinitySubject[],
+  domains: Int32Array,
+): GradedRule {
+  const occupiedDomains = domainsOccupiedBy(targets, domains)
+  const targetsIn = (domain: number) =>
+    targets.filter(({ nodes }) => nodes.some((node) => domains[node] === domain))
 
-        const conflicting = placed.filter((workload) =>
-          workload.nodes.some((row) => domains[row] === domains[node]),
-        )
+  return {
+    name: 'affinity',
+    // Ranks the violating nodes if the rule is only preferred: fewer conflicts are better.
+    surplus: (node) => (domains[node]! < 0 ? Infinity : targetsIn(domains[node]!).length),
+    check(node) {
+      const domain = domains[node]!
+      if (domain < 0) return `node has no label ${label}, which an anti-affinity rule needs`
+      if (!occupiedDomains.has(domain)) return null
 
-        const conflictingIds = abbreviateNames(conflicting.map(affinitySubjectId), 3)
-        return `anti-affinity with ${conflictingIds}, which is on ${domainName(view, label, node)}`
-      },
-    }
+      const conflictingIds = abbreviateNames(targetsIn(domain).map(affinitySubjectId), 3)
+      return `anti-affinity with ${conflictingIds}, which is on ${domainName(view, label, node)}`
+    },
   }
+}
 
+/**
+ * Builds an affinity filter, which accepts only nodes that share a failure domain with the targets.
+ * `domains` gives each node's domain, or -1 if the node lacks the domain label.
+ */
+function sameDomainRule(
+  view: FleetView,
+  { failureDomain: label, names, target }: AffinityRule,
+  targets: readonly PlacedAffinitySubject[],
+  domains: Int32Array,
+): GradedRule {
   // The domain must contain every named target, but only one match of a selector or tenant.
   const targetSets =
-    names.length > 0 && target !== 'Tenant' ? placed.map((workload) => [workload]) : [placed]
+    names.length > 0 && target !== 'Tenant' ? targets.map((workload) => [workload]) : [targets]
 
   const requirements = targetSets.map((workloads) => ({
     things: workloads,
-    domains: domainsOf(workloads),
+    domains: domainsOccupiedBy(workloads, domains),
   }))
 
   return {
@@ -374,14 +437,17 @@ function reverseAntiAffinityRule(
   }
 }
 
-/** The tenant's members of a group. Raises FAILED_PRECONDITION if a member has a different rule. */
+/**
+ * The candidates that are in the placement group and in the same tenant as `subject`. Each member
+ * carries its own copy of the group's rule; raises FAILED_PRECONDITION if a copy differs.
+ */
 function membersOf(
-  constraining: readonly PlacedAffinitySubject[],
+  candidates: readonly PlacedAffinitySubject[],
   subject: AffinitySubject,
   group: GroupRule,
 ): PlacedAffinitySubject[] {
   const members: PlacedAffinitySubject[] = []
-  for (const workload of constraining) {
+  for (const workload of candidates) {
     if (workload.tenant !== subject.tenant) continue
 
     const memberRule = workload.rules.groups.find(({ name }) => name === group.name)
@@ -401,6 +467,7 @@ function membersOf(
   return members
 }
 
+/** Describes the first field in which two group rules differ; undefined if they agree. */
 function differenceOf(a: GroupRule, b: GroupRule): string | undefined {
   for (const key of ['relation', 'failureDomain', 'strength', 'maximumPerDomain'] as const) {
     if (a[key] !== b[key]) return `${key} is ${a[key] || '""'} and ${b[key] || '""'}`
@@ -409,6 +476,11 @@ function differenceOf(a: GroupRule, b: GroupRule): string | undefined {
   return undefined
 }
 
+/**
+ * Builds the node filter for a new member of a placement group. A Together group accepts only
+ * failure domains that already have a member, and needs no filter (undefined) until a member is
+ * placed. An Apart group accepts only domains with fewer than `maximumPerDomain` members.
+ */
 function groupRule(
   view: FleetView,
   group: GroupRule,
@@ -426,6 +498,8 @@ function groupRule(
 
   if (relation === 'Together' && membersByDomain.size === 0) return undefined
 
+  // By how many members the node's domain would exceed the limit once the new member is added. A
+  // negative domain means that the node lacks the domain label.
   const surplus = (node: number) =>
     domains[node]! < 0
       ? Infinity

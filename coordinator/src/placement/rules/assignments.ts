@@ -20,7 +20,10 @@ export interface Assignments {
   readonly pciAddresses: ReadonlySet<string>
 }
 
-/** Reads the assignments on a node. `planned` are VMs that are not in the state yet. */
+/**
+ * Collects the pinned CPUs and PCI devices that are assigned on a node, separating the reservation
+ * of `vm` from those of all other VMs. `planned` are VMs that are not in the state yet.
+ */
 export function assignmentsOn(
   { fleet, state }: FleetView,
   nodeRow: number,
@@ -29,6 +32,7 @@ export function assignmentsOn(
 ): Assignments {
   const node = fleet.nodes[nodeRow]!.name
 
+  // A VM's reservation on this node, whether the VM is already here or is moving here.
   const reservedBy = (vmRecord: VmRecord): HostReservation | undefined => {
     const placement = vmRecord.status.node === node ? vmRecord.status : incomingCompute(vmRecord)
     return placement?.node === node ? placement.reserved : undefined
@@ -44,6 +48,8 @@ export function assignmentsOn(
     .concat(otherVms.map(reservedBy))
     .filter((reserved) => reserved !== undefined)
 
+  // A binding lists the CPUs and devices that a running guest holds until it restarts. They are
+  // taken even if the VM's reservation no longer includes them.
   const bindings = otherVms.flatMap(({ binding }) => (binding?.node === node ? binding : []))
   const cells = others.flatMap(({ numaNodes }) => numaNodes)
   const record = state.virtualMachines.get(vm)
@@ -61,6 +67,7 @@ function addressesOf({ devices }: HostReservation): readonly string[] {
   return devices.map(({ pciAddress }) => pciAddress)
 }
 
+/** The candidates that are not `taken`, without duplicates, and with those in `own` first. */
 function availableOwnFirst<T>(
   candidates: readonly T[],
   own: readonly T[],
@@ -79,7 +86,10 @@ export function freeCpus(
   return availableOwnFirst(candidates, own?.numaNodes.flatMap((cell) => cell.cpuIds) ?? [], cpuIds)
 }
 
-/** CPUs for a VM without a NUMA policy, on one NUMA node if possible; none if too few are free. */
+/**
+ * Chooses the CPUs to pin for a VM that has no NUMA policy, all from one NUMA node (cell) if
+ * possible. Returns them grouped by NUMA node, or an empty list if too few CPUs are free.
+ */
 export function assignCpus(
   { facts }: FleetView,
   node: number,
@@ -102,13 +112,18 @@ export function assignCpus(
     .filter(({ cpuIds }) => cpuIds.length > 0)
 }
 
-/** A device that is requested by resource name gets no address, because KubeVirt chooses it. */
+/**
+ * Chooses a free PCI address on the node for each device that a VM requests, preferring devices
+ * that the VM already has. The address is empty if no device is available, or if the device is
+ * requested by resource name, in which case KubeVirt chooses it.
+ */
 export function assignDevices(
   { facts }: FleetView,
   node: number,
   { devices }: ComputeDemand,
   { own, pciAddresses }: Assignments,
 ): readonly DeviceReservation[] {
+  // Exclude the devices of other VMs, and devices whose IOMMU group cannot be passed through.
   const taken = new Set(pciAddresses)
   const { iommuGroups } = facts(node)
   for (const [address, group] of iommuGroups) {
@@ -136,6 +151,9 @@ export function iommuObstacle(
   assigned: Assignments,
 ): string | null {
   const { devices, iommuGroups } = view.facts(node)
+
+  // Try the assignment. For each request that gets no address, look for a matching device that no
+  // other VM has, but whose IOMMU group is unusable.
   const reasons = assignDevices(view, node, compute, assigned)
     .filter(({ pciAddress }) => pciAddress === '')
     .flatMap(({ demandIndex }) => devices.get(deviceColumn(compute.devices[demandIndex]!)) ?? [])
@@ -151,6 +169,10 @@ export function iommuObstacle(
 /** The drivers that the kernel allows in the IOMMU group of a guest's device. */
 const SAFE_DRIVER = /^(.*vfio.pci|pci-stub|pcieport)$/
 
+/**
+ * Describes the device that prevents passthrough of an IOMMU group, because another VM has it or a
+ * host driver is bound to it. Returns undefined if the group is usable.
+ */
 function whyGroupUnusable(
   group: readonly PciDevice[],
   otherVmAddresses: ReadonlySet<string>,

@@ -74,14 +74,15 @@ export function vmRules(
 }
 
 /**
- * Compiles a VM's demand to a node mask and resource amounts. `newVolumes` are names in the order
- * of `demand.newVolumes`. Raises the same errors as `compileVolume`.
+ * Compiles a VM's requirements to a scheduler request: the allowed nodes, the resources to reserve
+ * and the volumes to create. The result also has the rules and warnings for the placement report.
+ * `newVolumeNames` correspond to `requested.newVolumes`. Raises the same errors as `compileVolume`.
  */
 export function compileVm(
   view: FleetView,
   subject: PlacementSubject,
   requested: VirtualMachineDemand,
-  newVolumes: readonly string[],
+  newVolumeNames: readonly string[],
   options: CompileOptions = {},
 ): CompiledVm {
   const demand = restrictToTenantNodes(view.state, requested)
@@ -93,20 +94,27 @@ export function compileVm(
 
   const rules = vmRules(view, subject, demand, others)
   const { cpuOvercommitPercent } = policy
-  const { amounts, missing } = reservationByColumn(
+  const { amounts, missing: missingResources } = reservationByColumn(
     fleet,
     compute,
     reservationFor(compute, cpuOvercommitPercent),
   )
 
   const volumes = demand.newVolumes.map((volume, index) =>
-    compileVolume(view, { name: newVolumes[index] ?? `${name}-${index}`, uid }, volume, options),
+    compileVolume(
+      view,
+      { name: newVolumeNames[index] ?? `${name}-${index}`, uid },
+      volume,
+      options,
+    ),
   )
 
+  // Compute the mask of allowed nodes. The results of the static rules, which do not depend on
+  // other workloads, are cached, so `maskKey` must cover every input of those rules.
   const replicated = volumes.some(({ replicas }) => replicas > 1)
   const staticRules = [
     ...rules.staticRules,
-    ...missing.map(missingResourceRule),
+    ...missingResources.map(missingResourceRule),
     ...(replicated ? [drbdAccessRule(view)] : []),
   ]
 
@@ -127,6 +135,7 @@ export function compileVm(
     fleet.nodeCount,
   )
 
+  // Score the nodes by the preferred rules, including closeness to the VM's data.
   const locality = localityRules(view, demand, volumes, policy.weights.locality ?? 1)
   const preferences = weighPreferences(
     [...rules.preferences, ...locality.preferences],
@@ -145,6 +154,7 @@ export function compileVm(
     volumes: volumes.map((volume) => volume.request),
     attached: locality.attached,
     locality: locality.locality,
+    // A VM that shares a replicated volume with another VM cannot fail over on its own.
     failoverMode: sharesVolume(view.state, name) ? 'None' : failoverModeOf(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
     preference: preferences?.byNode,
@@ -168,7 +178,7 @@ export function compileVm(
   }
 }
 
-/** Replicated volumes are accessed through DRBD, with or without a local replica. */
+/** Requires a node with working DRBD, which a VM needs in order to access replicated volumes. */
 function drbdAccessRule({ nodes }: FleetView): Rule {
   return {
     name: 'volume-reach',
@@ -193,9 +203,8 @@ interface LocalityRules {
 }
 
 /**
- * A new single-replica volume is not replicated, so its VM must run on the same node, regardless of
- * the demand. The same applies while any node lacks support for diskless replicas. Preferred
- * locality for other volumes then becomes a node preference.
+ * Decides whether a VM must run on a node that has replicas of its volumes. In the result,
+ * `attached` lists the replica nodes of each existing volume that `locality` applies to.
  */
 function localityRules(
   view: FleetView,
@@ -204,6 +213,9 @@ function localityRules(
   weight: number,
 ): LocalityRules {
   const attached = names.map((volume) => upToDateNodes(view, volume))
+
+  // New volumes must be local, whatever the VM requests, if they may be unreachable from other
+  // nodes: a volume has a single replica, or some node cannot be a diskless DRBD client.
   const mustRunWithNewVolumes =
     newVolumes.some(({ replicas }) => replicas === 1) ||
     (newVolumes.length > 0 && anyNodeNeedsLocalReplica(view))
@@ -211,6 +223,8 @@ function localityRules(
     return { attached, locality: volumeLocality, preferences: [] }
   }
 
+  // The forced locality must not apply to the existing volumes, so they are left out of `attached`.
+  // If the VM prefers to be near them, that becomes a node preference instead.
   const preferredNodes = volumeLocality === 'Preferred' ? attached : []
   const preferences = preferredNodes.map((rows) => ({
     weight,
@@ -249,6 +263,7 @@ export function failoverModeOf(
   const hasGuarantee = guaranteedLabels(view.policy(demand), mode).length > 0
   if (demand.rules.pinned || !hasGuarantee) return 'None'
 
+  // An unknown volume is assumed to be replicated.
   const hasSingleReplica = (volume: string) =>
     (view.fleet.volumes.get(volume)?.pools.length ?? 2) < 2
   if (newVolumes.some(({ replicas }) => replicas < 2) || demand.volumes.some(hasSingleReplica)) {
@@ -262,6 +277,7 @@ export function failoverModeOf(
   return needsLocalData ? 'Replica' : 'Any'
 }
 
+/** The CPU and memory that must fit in NUMA nodes; undefined if the VM has no NUMA policy. */
 function numaRequest(
   compute: VirtualMachineDemand['compute'],
   overcommitPercent: number,
@@ -271,6 +287,7 @@ function numaRequest(
   return {
     policy: numaPolicy,
     cpuMillis: cpuMillis(compute, overcommitPercent),
+    // With hugepages, only guest memory counts, because the overhead uses normal pages.
     memoryBytes: compute.memoryBytes + (pageBytes > 0 ? 0 : overheadBytes(compute)),
     pageBytes,
   }

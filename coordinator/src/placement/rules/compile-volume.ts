@@ -43,9 +43,10 @@ export interface ResolvedVolumeDemand extends VolumeDemand {
 }
 
 /**
- * Compiles a volume's demand to a pool mask and a scheduler request. Raises NOT_FOUND for an
- * unknown storage class, FAILED_PRECONDITION for a group whose members have different rules, and
- * INVALID_ARGUMENT for a malformed selector.
+ * Compiles a volume's requirements to a scheduler request: the allowed pools, the size and the
+ * failure domain rules for its replicas. Raises NOT_FOUND for an unknown storage class,
+ * FAILED_PRECONDITION for a group whose members have different rules, and INVALID_ARGUMENT for a
+ * malformed selector.
  */
 export function compileVolume(
   view: FleetView,
@@ -53,7 +54,7 @@ export function compileVolume(
   requested: VolumeDemand,
   options: CompileOptions = {},
 ): CompiledVolume {
-  const { replicated = false } = options
+  const { replicated: joinsExistingReplicas = false } = options
   const ruleSet = volumeRules(view, subject, requested, options)
   const {
     demand,
@@ -74,7 +75,9 @@ export function compileVolume(
     ? `${storageClass.meta.uid}@${storageClass.meta.resourceVersion}`
     : ''
 
-  const maskKey = JSON.stringify([classKey, replicated, { ...demand, sizeBytes: 0 }])
+  // The mask of allowed pools is cached by this key. No cached rule depends on the size, so it is
+  // zeroed to let volumes of all sizes share an entry.
+  const maskKey = JSON.stringify([classKey, joinsExistingReplicas, { ...demand, sizeBytes: 0 }])
   const mask = buildRuleMask(view.poolMasks, maskKey, staticRules, dynamicRules, poolCount)
   const preferences = weighPreferences(
     [...taintPreferences(view, ownRules.tolerations), ...affinity.preferences],
@@ -94,7 +97,7 @@ export function compileVolume(
     contradictions: ruleContradictions(ownRules, resolved.replicaRules),
     warnings: [
       ...(mergeUnlabelled ? labelWarnings(view, resolved.replicaRules, mask.open, poolNode) : []),
-      ...(resolved.replicas === 1 && !replicated && isEnforced(policy)
+      ...(resolved.replicas === 1 && !joinsExistingReplicas && isEnforced(policy)
         ? [`volume/${name} has 1 replica: no guarantee covers it`]
         : []),
     ],
@@ -113,7 +116,12 @@ export function compileVolume(
   }
 }
 
-/** Builds a volume's rules without evaluating them. Raises the same errors as `compileVolume`. */
+/**
+ * Builds a volume's pool filters without evaluating them. Static rules depend only on the pool and
+ * its node; dynamic rules also depend on other workloads. Also returns the affinity rules
+ * (`neighbours`), whether unlabelled nodes count as one failure domain (`shared`), and the demand
+ * merged with its storage class (`wanted`). Raises the same errors as `compileVolume`.
+ */
 export function volumeRules(
   view: FleetView,
   { name, labels = {} }: PlacementSubject,
@@ -145,6 +153,7 @@ export function volumeRules(
   }
 }
 
+/** The requested storage class; undefined if none is named. Raises NOT_FOUND if it is unknown. */
 function classOf({ state }: FleetView, { storageClass: name }: VolumeDemand) {
   if (name === '') return undefined
 
@@ -190,7 +199,11 @@ export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolume
   }
 }
 
-/** A required affinity group stays in one failure domain, so a member's replicas must as well. */
+/**
+ * Returns a rule that keeps all of a volume's replicas in one failure domain, for each required
+ * affinity group that the volume is in. Groups at node level (empty `failureDomain`) are skipped,
+ * because replicas cannot share a node.
+ */
 function affinityGroupReplicaRules({ rules }: VolumeDemand): ReplicaRule[] {
   return rules.groups.flatMap(({ failureDomain, relation, strength }) =>
     relation === 'Together' && strength === 'Required' && failureDomain !== ''
@@ -205,15 +218,20 @@ function nodeRuleForPools({ fleet }: FleetView, { check, name }: Rule): Rule {
   return { name, check: (pool) => check(poolNode[pool]!) }
 }
 
-/** Every rule except capacity and affinity, in the order they are checked: simplest first. */
+/**
+ * The pool filters for a volume that depend only on the pool and its node, in the order they are
+ * checked. Provisionable space and affinity are checked elsewhere.
+ */
 function staticVolumeRules(
   view: FleetView,
   resolved: ResolvedVolumeDemand,
   policy: EffectivePolicy,
-  replicated: boolean,
+  joinsExistingReplicas: boolean,
 ): Rule[] {
   const { rules } = resolved
-  const isReplicated = replicated || resolved.replicas > 1 || resolved.replication?.always === true
+  const isReplicated =
+    joinsExistingReplicas || resolved.replicas > 1 || resolved.replication?.always === true
+
   const toPoolRule = (nodeRule: Rule) => nodeRuleForPools(view, nodeRule)
   return [
     ...selectionRules(view, rules).map(toPoolRule),
@@ -226,6 +244,9 @@ function staticVolumeRules(
   ]
 }
 
+/**
+ * The filters for the pool name, kind, encryption and labels that a volume or its class requires.
+ */
 function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand): Rule[] {
   const { pool: name, poolKinds, poolSelector } = resolved
   const rules: Rule[] = []
@@ -274,11 +295,12 @@ function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand
   return rules
 }
 
+/** Requires a pool with enough physical space for `copyBytes` of existing data. */
 function copySpaceRule({ pools }: FleetView, policy: EffectivePolicy, copyBytes: number): Rule {
   return { name: 'copy-space', check: (row) => whyCopyDoesNotFit(pools[row]!, policy, copyBytes) }
 }
 
-/** A pool whose wear is unknown passes. */
+/** Rejects a pool whose disk wear exceeds the policy's limit. A pool with unknown wear passes. */
 function wearRule({ pools }: FleetView, { maxWearPercent }: EffectivePolicy): Rule {
   return {
     name: 'pool-wear',
@@ -290,6 +312,10 @@ function wearRule({ pools }: FleetView, { maxWearPercent }: EffectivePolicy): Ru
   }
 }
 
+/**
+ * Requires a pool that is ready, healthy and open for new replicas, and that has the policy's
+ * minimum of free data and metadata space. Each check returns null, or the reason for rejection.
+ */
 function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule[] {
   const { minFreeDataPercent, minFreeMetadataPercent, minFreeThickPercent } = policy
   return [
@@ -360,7 +386,9 @@ export function replicationRule(
 }
 
 /**
- * DRBD 8.4 and 9 cannot share a volume: in a mixed cluster, all its nodes need the same version.
+ * Keeps all of a volume's replicas on nodes with the same DRBD version, because 8.4 and 9 cannot
+ * share a volume. Each version is treated as a failure domain. Returns no rule for a single
+ * replica, or if the cluster has only one version (`view.modules()` is then undefined).
  */
 function sameDrbdVersionRule(view: FleetView, replicas: number): DomainRule[] {
   const domains = replicas > 1 ? view.modules() : undefined

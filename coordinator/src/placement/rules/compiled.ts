@@ -94,8 +94,9 @@ export function preferencePart(
 }
 
 /**
- * Combines the cached mask of the static rules with a fresh evaluation of the dynamic rules, which
- * depend on other workloads. In `failed`, dynamic rules are numbered after the static rules.
+ * Evaluates rules on every row (node or pool). In the result, `open` is 1 for rows that pass, and
+ * `failed` is the 1-based number of the first failed rule, or 0. Results of static rules are cached
+ * under `key`; dynamic rules depend on other workloads, so they are evaluated on every call.
  */
 export function buildRuleMask(
   cache: MaskCache,
@@ -109,6 +110,7 @@ export function buildRuleMask(
 
   const mask = computeMask(dynamicRules, rowCount)
   for (let row = 0; row < rowCount; row++) {
+    // A static failure takes precedence. Dynamic rules are numbered after the static rules.
     if (staticMask.open[row] === 0) mask.failed[row] = staticMask.failed[row]!
     else if (mask.open[row] === 0) mask.failed[row]! += staticRules.length
 
@@ -120,6 +122,7 @@ export function buildRuleMask(
 
 /** Hashes a UUID, or any other unique text, to a 32-bit seed for breaking ties. */
 export function seedFromUid(uid: string): number {
+  // FNV-1a, followed by a mixing step that spreads similar inputs over all bits.
   let hash = 0x811c9dc5
   for (let i = 0; i < uid.length; i++) hash = Math.imul(hash ^ uid.charCodeAt(i), 0x01000193)
   hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca6b)

@@ -22,11 +22,16 @@ export function ruleContradictions(
   ]
 }
 
+/** Returns a message if every node in the list of allowed nodes is also excluded. */
 function nodeContradictions({ excludedNodes, nodes }: PlacementRules): string[] {
   if (nodes.length === 0 || !nodes.every((node) => excludedNodes.includes(node))) return []
   return [`node ${abbreviateNames(nodes)} is both required and excluded`]
 }
 
+/**
+ * Returns a message for each required affinity that conflicts with a required anti-affinity,
+ * because both have the same targets and failure domain.
+ */
 function affinityContradictions({ affinities }: PlacementRules): string[] {
   const required = affinities.filter(({ strength }) => strength === 'Required')
   return required.flatMap((a, index) =>
@@ -34,6 +39,7 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
       if (a.relation === b.relation || a.target !== b.target) return []
       if (a.failureDomain !== b.failureDomain || a.labelSelector !== b.labelSelector) return []
 
+      // The targets overlap if the rules share a name, or if both select by label alone.
       const commonNames = a.names.filter((name) => b.names.includes(name))
       if (commonNames.length === 0 && a.names.length + b.names.length > 0) return []
 
@@ -44,6 +50,9 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
   )
 }
 
+/**
+ * Returns a message where rules require replicas in both the same and different failure domains.
+ */
 function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
   return rules.flatMap(({ failureDomain, mode }, index) => {
     if (mode === 'PreferDifferent') return []
@@ -60,32 +69,36 @@ function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
 export function volumeContradictions(view: FleetView, volume: CompiledVolume): string[] {
   const { fleet } = view
   const { replicas, request } = volume
-  const nodes = new Set(fleet.poolNode)
-  if (nodes.size === 0) return []
+  const nodesWithPools = new Set(fleet.poolNode)
+  if (nodesWithPools.size === 0) return []
 
   const contradictions: string[] = []
-  if (replicas > nodes.size) {
+  if (replicas > nodesWithPools.size) {
     contradictions.push(
-      `${replicas} replicas need ${replicas} nodes with pools, there are ${nodes.size}`,
+      `${replicas} replicas need ${replicas} nodes with pools, there are ${nodesWithPools.size}`,
     )
   }
 
   return [
     ...contradictions,
-    ...domainContradictions(view, volume, nodes),
+    ...domainContradictions(view, volume, nodesWithPools),
     ...sizeContradictions(view, request),
   ]
 }
 
+/**
+ * Returns a message for each failure domain rule of the volume that the topology cannot satisfy:
+ * there are too few domains to spread the replicas over, or no domain is large enough for all.
+ */
 function domainContradictions(
   view: FleetView,
   { replicas, request }: CompiledVolume,
-  nodes: ReadonlySet<number>,
+  nodesWithPools: ReadonlySet<number>,
 ): string[] {
   if (replicas < 2) return []
   return request.spread.flatMap(({ domains, maximumPerDomain, mode }) => {
     const nodesByDomain = new Map<number, number>()
-    for (const node of nodes) {
+    for (const node of nodesWithPools) {
       if (domains[node]! >= 0) {
         nodesByDomain.set(domains[node]!, (nodesByDomain.get(domains[node]!) ?? 0) + 1)
       }
@@ -107,15 +120,18 @@ function domainContradictions(
       ]
     }
 
-    const largest = Math.max(0, ...nodesByDomain.values())
-    if (mode !== 'Same' || largest >= replicas) return []
+    const largestDomainSize = Math.max(0, ...nodesByDomain.values())
+    if (mode !== 'Same' || largestDomainSize >= replicas) return []
     return [
-      `${replicas} replicas in one ${label} need ${replicas} nodes there, the largest has ${largest}`,
+      `${replicas} replicas in one ${label} need ${replicas} nodes there, the largest has ${largestDomainSize}`,
     ]
   })
 }
 
-/** Name of the label that gave these domains. */
+/**
+ * Finds the name of a kind of failure domain for messages, such as "rack", from the array of each
+ * node's domain. The view caches these arrays, so they can be compared by identity.
+ */
 function labelOf(view: FleetView, domains: Int32Array): string {
   if (domains === view.modules()) return 'version of DRBD'
 
@@ -129,22 +145,25 @@ function labelOf(view: FleetView, domains: Int32Array): string {
   return 'domain'
 }
 
-/** Reports a volume that is larger than every allowed pool, or every pool if none is allowed. */
+/**
+ * Returns a message if the volume is larger than the largest pool that its rules allow. If the
+ * rules allow no pool, the volume is compared with all pools instead.
+ */
 function sizeContradictions(
   { fleet }: FleetView,
   { pools: allowed, sizeBytes }: CompiledVolume['request'],
 ): string[] {
   const allRows = [...fleet.poolCapacity.keys()]
-  const usable = allRows.filter((row) => allowed?.[row] !== 0)
-  const rows = usable.length > 0 ? usable : allRows
+  const allowedRows = allRows.filter((row) => allowed?.[row] !== 0)
+  const comparedRows = allowedRows.length > 0 ? allowedRows : allRows
   const capacityOf = (row: number) => Math.max(0, fleet.poolCapacity[row]!)
-  const [largest] = rows.toSorted((a, b) => capacityOf(b) - capacityOf(a))
+  const [largest] = comparedRows.toSorted((a, b) => capacityOf(b) - capacityOf(a))
   if (largest === undefined || sizeBytes <= capacityOf(largest)) return []
 
   const { node, name } = fleet.pools[largest]!
   const largestPool = `${fleet.nodes[node]!.name}/${name} with ${formatSize(capacityOf(largest))}`
-  const coversAllPools = rows.length === allRows.length
-  const totalBytes = rows.reduce((bytes, row) => bytes + capacityOf(row), 0)
+  const coversAllPools = comparedRows.length === allRows.length
+  const totalBytes = comparedRows.reduce((bytes, row) => bytes + capacityOf(row), 0)
   const totalHint =
     sizeBytes <= totalBytes
       ? `; all ${coversAllPools ? 'pools' : 'of these'} together have ${formatSize(totalBytes)}, but a replica must fit in one pool`

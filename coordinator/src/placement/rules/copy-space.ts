@@ -6,7 +6,7 @@ import type { EffectivePolicy } from '../policy/index.ts'
 /** Nodes report free space in steps of this size, so a smaller reserve would protect nothing. */
 const MINIMUM_RESERVE_PERCENT = 1
 
-/** The free bytes that copies leave to the pool's other volumes. */
+/** The bytes that must stay free for a pool's other volumes when data is copied into the pool. */
 export function copyReserveBytes(pool: PoolCandidate, policy: EffectivePolicy): number {
   const percent = Math.max(policy.minFreeDataPercent, MINIMUM_RESERVE_PERCENT)
   return Math.ceil((pool.totalBytes * percent) / 100)
@@ -17,7 +17,10 @@ export function spareCopyBytes(pool: PoolCandidate, policy: EffectivePolicy): nu
   return Math.max(0, pool.freeBytes - pool.incomingBytes - copyReserveBytes(pool, policy))
 }
 
-/** Null if the copy fits. A thick pool reserves the volume's whole size anyway. */
+/**
+ * Explains why a thin pool lacks the physical space to receive `copyBytes` of data; null if the
+ * data fits. A thick pool always passes, because it reserves the volume's whole size anyway.
+ */
 export function whyCopyDoesNotFit(
   pool: PoolCandidate,
   policy: EffectivePolicy,

@@ -40,7 +40,10 @@ export interface NodeCpuInfo {
   readonly usableModels?: readonly string[]
 }
 
-/** The CPU of a node, for a VM on libvirt or on KubeVirt. */
+/**
+ * Collects the facts that decide which guest CPU models a node supports. The model list from the
+ * node's libvirt is included only for a VM that runs on that libvirt, and not on KubeVirt.
+ */
 export function nodeCpuInfo(view: FleetView, node: number, isLibvirt: boolean): NodeCpuInfo {
   const { cpuFlags: flags, cpuVendor: vendor } = view.facts(node)
   const cpu = { labels: view.fleet.nodes[node]!.labels, vendor, flags }
@@ -58,6 +61,8 @@ export function whyCpuModelUnsupported(model: string, node: NodeCpuInfo): string
       : `libvirt does not list CPU model ${model} as usable`
   }
 
+  // Without libvirt's list, trust KubeVirt's label, or else compare the vendor and CPU flags with
+  // those of the base model (the name without variant suffixes).
   if (node.labels[`cpu-model.node.kubevirt.io/${model}`] === 'true') return null
 
   const definition = MODELS[model.replace(/-(noTSX|IBRS|v\d+)/g, '')]

@@ -14,7 +14,10 @@ export function usesLibvirt(state: StateView, { kubernetes, name }: PlacementSub
   return !kubernetes && vmEngineStatus(state).engine === 'libvirt'
 }
 
-/** Why the node has no usable hypervisor for the VM's engine; null if it has. */
+/**
+ * Explains why a node cannot run a VM; null if it has KVM, or may emulate guests instead.
+ * `isLibvirt` is true if the node's own libvirt would run the VM, and false for KubeVirt.
+ */
 export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolean): string | null {
   const { meta, status } = view.nodes[node] ?? {}
   const { capabilities = [], hypervisor } = status ?? {}
@@ -23,6 +26,7 @@ export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolea
     return 'Talos has no libvirt; install KubeVirt to run VMs there'
   }
 
+  // Use the agent's hypervisor report if there is one. No accelerator means that no guest can run.
   if (isLibvirt && hypervisor) {
     const { accelerator, problem } = hypervisor
     if (accelerator === '') return problem
@@ -30,7 +34,8 @@ export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolea
     return `${problem}, or allow slow emulation with the label ${EMULATION_LABEL}=true`
   }
 
-  // Older agents report "machine-move" always, and "machine" while libvirt responds.
+  // Otherwise rely on capabilities. Older agents always report "machine-move", but report "machine"
+  // only while libvirt responds. So the first without the second means that libvirt is down.
   const hasLibvirt = capabilities.includes('machine')
   if (isLibvirt && !hasLibvirt && capabilities.includes('machine-move')) {
     return 'libvirt does not respond; install libvirt-daemon-system and qemu-system-x86'

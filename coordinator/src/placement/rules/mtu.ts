@@ -7,7 +7,11 @@ import { bridgeTo, TUNNEL_LABEL } from '../view/index.ts'
 /** Outer IP, UDP and Geneve headers with OVN's option, and the inner Ethernet header. */
 const GENEVE_OVERHEAD_BYTES = { ipv4: 58, ipv6: 78 } as const
 
-/** Why the MTU is too large; undefined if it fits, is not set, or the link is not known. */
+/**
+ * Explains why a node's link cannot carry a network's MTU, including the Geneve and WireGuard
+ * headers of an overlay network. Returns undefined if the MTU fits, if the network sets no MTU, or
+ * if the link's MTU is not known.
+ */
 export function whyMtuTooLarge(
   state: StateView,
   node: Node,

@@ -22,7 +22,10 @@ export const SWITCH_LABEL = 'csi.keelson.io/open-vswitch'
 /** The label value that allows two OVN instances on one switch. */
 export const SHARED_SWITCH = 'shared'
 
-/** The versions whose change invalidates a cached node mask. */
+/**
+ * Returns a version string for each network, for the cache key of a VM's allowed nodes, so that a
+ * change to a network invalidates the entry. A network without a record is represented by its name.
+ */
 export function networkMaskVersions(
   state: StateView,
   networks: readonly string[],
@@ -58,11 +61,13 @@ export function whyUnreachable(state: StateView, name: string, node: string): st
   return networkRule(view, name).check(view.fleet.nodeRow(node)) ?? undefined
 }
 
+/** Explains why VMs on a node cannot connect to a Keelson-managed network; null if they can. */
 function whyManagedNetworkUnreachable(
   { facts, fleet, nodes, state }: FleetView,
   { meta, spec }: RecordTypes['network'],
   node: number,
 ): string | null {
+  // The label names other software that controls the node's Open vSwitch, if there is any.
   const switchOwner = fleet.nodes[node]!.labels[SWITCH_LABEL] ?? SHARED_SWITCH
   if (switchOwner !== SHARED_SWITCH) {
     return `node cannot carry network "${meta.name}" (${switchOwner} controls its Open vSwitch)`
@@ -85,6 +90,7 @@ function whyManagedNetworkUnreachable(
   if (mtuProblem) return `node cannot carry network "${meta.name}" (${mtuProblem})`
   if (spec.kind === 'Geneve') return null
 
+  // Unlike an overlay, a VLAN or flat network needs a bridge to its physical network.
   const bridge = bridgeTo(spec, fleet.nodes[node]!.labels)
   if (bridge !== undefined && facts(node).links.has(bridge)) return null
 
@@ -92,7 +98,10 @@ function whyManagedNetworkUnreachable(
   return `node does not reach "${spec.physicalNetwork}" (${reason})`
 }
 
-/** Checks a network that is defined only on the nodes, by a label or a bridge. */
+/**
+ * Explains why a node does not reach a network that has no Keelson record; null if it does. The
+ * node's label for the network decides. Without a label, the node needs a link of that name.
+ */
 function whyUnmanagedNetworkUnreachable(
   { facts, fleet }: FleetView,
   name: string,
@@ -116,6 +125,8 @@ export function linkRule(
   return {
     name: 'link-speed',
     check(node) {
+      // The egress path is the bridge or tunnel device that carries the network. A path whose
+      // bandwidth is not tracked (absent from `columnsByPath`) is treated as having no uplinks.
       const uplinks =
         (links.columnsByPath.has(egressPath) && links.nodes[node]!.get(egressPath)) || []
 

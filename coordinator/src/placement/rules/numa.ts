@@ -44,6 +44,7 @@ export function fitNuma(
     return fit ?? { reason: whyNoCellFits(cells, memoryBytes, cpus) }
   }
 
+  // Spread: use the fewest NUMA nodes, at least two, that divide the vCPUs and hugepages evenly.
   for (let cellCount = 2; cellCount <= cells.length; cellCount++) {
     const pages = compute.hugepageSizeBytes > 0 ? memoryBytes / compute.hugepageSizeBytes : 0
     if (compute.vcpus % cellCount !== 0 || pages % cellCount !== 0) continue
@@ -64,6 +65,11 @@ export function fitNuma(
   }
 }
 
+/**
+ * The CPUs and memory in each NUMA cell of a node that VMs other than `vmName` leave free. Memory
+ * means hugepages of size `pageBytes`, or normal memory if that is 0. `others` are planned VMs that
+ * are not in the state yet.
+ */
 function freeCells(
   view: FleetView,
   node: number,
@@ -118,6 +124,7 @@ function chooseCells(
   }
 }
 
+/** Explains why no single NUMA node fits the VM: too little memory, too few CPUs, or never both. */
 function whyNoCellFits(cells: readonly FreeCell[], memoryBytes: number, cpus: number): string {
   const maxFreeBytes = Math.max(...cells.map((cell) => cell.memoryBytes))
   const maxFreeCpus = Math.max(...cells.map(({ cpuIds }) => cpuIds.length))

@@ -6,7 +6,10 @@ import type { VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../state/index.ts'
 import type { FleetView, Rule } from '../view/index.ts'
 
-/** The other VMs that use a replicated volume. Those on offline nodes must not block a failover. */
+/**
+ * The VMs other than `vm` that use a DRBD volume; empty for a volume without DRBD. VMs on offline
+ * nodes are omitted, because they would otherwise tie `vm` to a failed node and block its failover.
+ */
 function vmsSharing(state: StateView, vm: string, volume: string): VirtualMachine[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
   if (replicas.every(({ drbdMinor }) => drbdMinor === undefined)) return []
@@ -17,7 +20,11 @@ function vmsSharing(state: StateView, vm: string, volume: string): VirtualMachin
     .filter(({ status }) => state.nodes.get(status.node)?.status.phase === 'Online')
 }
 
-/** Returns a check for why a VM cannot use the volume on a node; none if the volume is unshared. */
+/**
+ * Returns a function that explains why `vm` cannot use a shared DRBD volume on a given node. The
+ * volume is Primary on one node at a time, so all its VMs must run on the same node. Returns
+ * undefined if no other VM shares the volume.
+ */
 export function sharedVolumeCheck(
   state: StateView,
   vm: string,

@@ -10,16 +10,19 @@ it.each([
   ['shared', '!shared', {}],
   ['!reserved', '!reserved-too', { reserved: '' }],
   ['shared', 'kind notin (a,shared,b)', {}],
-])('keeps the tenant selector %s when a VM selects %s', (nodeSelector, own, forbiddenNode) => {
-  const state = {
-    table: () => new Map([['shop', { spec: { nodeSelector } }]]),
-  } as unknown as StateView
+])(
+  "the tenant's node selector %s is still enforced when a VM has the similar-looking selector %s",
+  (nodeSelector, own, forbiddenNode) => {
+    const state = {
+      table: () => new Map([['shop', { spec: { nodeSelector } }]]),
+    } as unknown as StateView
 
-  const demand = { ...vmDemand({ rules: { nodeSelector: own } }), tenant: 'shop' }
+    const demand = { ...vmDemand({ rules: { nodeSelector: own } }), tenant: 'shop' }
 
-  const restricted = restrictToTenantNodes(state, demand)
+    const restricted = restrictToTenantNodes(state, demand)
 
-  expect(parseSelector(own)(forbiddenNode)).toBe(true)
-  expect(parseSelector(restricted.rules.nodeSelector)(forbiddenNode)).toBe(false)
-  expect(restrictToTenantNodes(state, restricted)).toBe(restricted)
-})
+    expect(parseSelector(own)(forbiddenNode)).toBe(true)
+    expect(parseSelector(restricted.rules.nodeSelector)(forbiddenNode)).toBe(false)
+    expect(restrictToTenantNodes(state, restricted)).toBe(restricted)
+  },
+)

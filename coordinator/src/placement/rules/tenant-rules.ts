@@ -23,7 +23,8 @@ export function restrictToTenantNodes<T extends TenantDemand>(state: StateView, 
     (name) => state.table('tenant').get(name)?.spec.nodeSelector || [],
   )
 
-  // The demand may be restricted already. Only whole terms count: "!gpu" also contains "gpu".
+  // Do not append the restriction again if an earlier call already has. The leading commas make the
+  // comparison match whole terms, so that a selector ending in "!gpu" is not taken for "gpu".
   const restriction = selectors.join(',')
   if (restriction === '' || `,${rules.nodeSelector}`.endsWith(`,${restriction}`)) return demand
 
@@ -66,6 +67,7 @@ export function vmIsolation(
 ): Rule[] {
   if (state.tenancy.isolated.size === 0) return []
 
+  // Two tenants may share a node only if their isolation keys are equal.
   const ownKey = isolationKey(state, tenant, 'VirtualMachine')
   const isForeign = (otherTenant: string) =>
     isolationKey(state, otherTenant, 'VirtualMachine') !== ownKey
@@ -98,6 +100,7 @@ export function volumeIsolation(
 ): Rule[] {
   if (state.tenancy.isolated.size === 0 || isImageCopy(name)) return []
 
+  // Two tenants may share a pool only if their isolation keys are equal.
   const ownKey = isolationKey(state, tenant, 'Volume')
   return [
     {
@@ -107,6 +110,7 @@ export function volumeIsolation(
         const isInPool = ({ node, pool }: Pick<Replica, 'node' | 'pool'>): boolean =>
           node === spec.node && pool === meta.name
 
+        // Volumes that are not in the pool yet, but for which a VM operation has reserved space.
         const incoming = spaceReservedBy(state, state.nodeIndex.vmsExpectedOn(spec.node))
           .filter(isInPool)
           .map(({ volume }) => volume)
@@ -114,9 +118,10 @@ export function volumeIsolation(
         const foreignVolumes = [...state.nodeIndex.volumesOn(spec.node), ...incoming].filter(
           (volume) => {
             const record = state.volumes.get(volume)
-            // A cached image is in the pool only for the volumes that are created from it there.
+            // Cached images do not count: they only serve the volumes that are created from them.
             if (!record || isImageCopy(volume)) return false
 
+            // A temporary copy belongs to the tenant of the volume that it was made for.
             const owner = ownerVolumeOf(state, record).meta
             return (
               owner.name !== name &&
@@ -132,7 +137,10 @@ export function volumeIsolation(
   ]
 }
 
-/** Does not reveal which tenants own the other resources. */
+/**
+ * The rejection message for a node or pool that has `count` workloads of other tenants; null if it
+ * has none. The message deliberately does not name those tenants.
+ */
 function isolationViolation(count: number, place: string, noun: string): string | null {
   if (count === 0) return null
   return `tenant isolation: ${place} has ${count} ${noun}${count > 1 ? 's' : ''} of other tenants`

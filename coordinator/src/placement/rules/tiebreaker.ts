@@ -60,6 +60,7 @@ export function compileTiebreaker(
       ...domainRule(view, rule, mergeUnlabelled),
       label: rule.failureDomain,
     })),
+    // The failure domains whose loss the volume must survive under an enforced guarantee.
     guarded: guarantees.flatMap(({ failureDomain, mode }) =>
       mode === 'Enforce' ? view.domains(failureDomain, false) : [],
     ),

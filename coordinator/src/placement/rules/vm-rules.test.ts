@@ -147,7 +147,7 @@ const cases: readonly [
     '',
   ],
   [
-    'reports only missing CPU features, and understands their libvirt spelling',
+    "rejects a node for only the CPU features that it lacks, treating libvirt's sse4.2 as the kernel's sse4_2",
     (scene) => scene.facts('n1', 'cpu', cpu({})),
     { compute: { cpuFeatures: ['sse4.2', 'avx512f'] } },
     'cpu-features: CPU lacks avx512f',
@@ -213,7 +213,7 @@ const cases: readonly [
     '',
   ],
   [
-    'rejects a PCI device that no node has',
+    'rejects a VM that requests a PCI device that no node has',
     () => undefined,
     { compute: { devices: [device] } },
     'device/10de:1eb8: no node has any 10de:1eb8 for VMs',
@@ -339,7 +339,7 @@ describe('VM placement', () => {
     expect(refused.report.summary).toContain('volume/new-2: 1 × 200 GiB cannot be placed')
   })
 
-  it('puts a VM on the node of its new single-replica volume, near other volumes if possible', () => {
+  it('puts a VM on the same node as its new single-replica volume, preferring a node that holds its existing volume', () => {
     const scene = twoNodes()
     scene.node('n3', 'c')
     scene.volume('db', 1, ['n2', 'n3'])
@@ -353,7 +353,7 @@ describe('VM placement', () => {
     expect([far.node, far.volumes]).toEqual(['n1', [[{ node: 'n1', pool: 'p' }]]])
   })
 
-  it('requires a failover node in another failure domain if a guarantee is enforced', () => {
+  it('places a VM only if another rack has failover capacity for it, when a rack-loss guarantee is enforced', () => {
     const scene = twoNodes()
     const label = 'topology.kubernetes.io/rack'
     scene.policy({ guarantees: [{ failureDomain: label, losses: 1, mode: 'Enforce' }] })
@@ -374,7 +374,7 @@ describe('VM placement', () => {
     )
   })
 
-  it('reserves no failover node for a VM with a single-replica volume, and reports that', () => {
+  it('reserves no failover node for a VM with a single-replica volume, and warns that no guarantee covers the volume', () => {
     const scene = twoNodes()
     scene.policy({ guarantees: [{ failureDomain: '', losses: 1, mode: 'Enforce' }] })
     const newVolumes = [volumeDemand()]
@@ -416,7 +416,7 @@ describe('batch placement of VMs', () => {
     newVolumes: [],
   })
 
-  it('places the other VMs if one cannot fit or has malformed rules', () => {
+  it('places the remaining VMs when some VMs in the batch are too large or have malformed rules', () => {
     const placed = placeVms(twoNodes().state, [
       wanted('m1'),
       wanted('huge', { compute: { memoryBytes: 900 * GIB } }),
@@ -429,7 +429,7 @@ describe('batch placement of VMs', () => {
     expect(placed[2]!.report.summary).toContain('is not a label selector term')
   })
 
-  it('applies placement rules between VMs of the same batch', () => {
+  it('enforces anti-affinity between VMs of the same batch', () => {
     const rule = {
       name: 'web',
       relation: 'Apart',

@@ -21,7 +21,10 @@ import { linkRule, networkRule } from './networks.ts'
 import { nodeRules, selectionRules } from './node-rules.ts'
 import { fitNuma } from './numa.ts'
 
-/** Rules that depend on the record and inventory of the node alone. */
+/**
+ * The node filters for a VM that depend only on the node's record and inventory, so that their
+ * results can be cached. Each check returns null, or the reason for rejecting the node.
+ */
 export function staticVmRules(
   view: FleetView,
   demand: VirtualMachineDemand,
@@ -52,6 +55,7 @@ export function staticVmRules(
   ]
 }
 
+/** The node filters for a VM's CPU architecture, model, physical address width and features. */
 function cpuRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
   const { architecture: requested, cpuFeatures, cpuModel } = compute
   const cpuOf = (node: number): NodeCpuInfo => nodeCpuInfo(view, node, isLibvirt)
@@ -78,6 +82,7 @@ function cpuRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): 
     rules.push({
       name: 'address-width',
       check(node) {
+        // A node that does not report its address width passes.
         const { physicalAddressBits: bits = neededBits } = view.facts(node)
         if (bits >= neededBits) return null
         return `CPU has ${bits} physical address bits, and the VM's memory needs ${neededBits}`
@@ -106,6 +111,7 @@ const CONFIDENTIAL_FLAGS: Readonly<Record<ConfidentialMode, string>> = {
   TDX: 'tdx_host_platform',
 }
 
+/** The node filters for a TPM and for confidential computing (SEV, TDX), if the VM needs them. */
 function securityFeatureRules(view: FleetView, { confidentialMode, tpm }: ComputeDemand): Rule[] {
   const rules: Rule[] = []
   if (tpm) {
@@ -173,7 +179,9 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
   }
 
   const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
-  const withoutDisklessClients = replicas
+
+  // A DRBD version without quorum (8.4) does not support diskless clients either.
+  const legacyDrbdProfile = replicas
     .map(({ node }) => replicationProfileOf(state.nodes.get(node)))
     .find((profile) => profile?.quorum === false)
 
@@ -182,7 +190,8 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
     liveReplicas.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])),
   )
 
-  // A node with a replica cannot be a diskless client, even if it cannot open that replica.
+  // A node whose replica is in a failed pool cannot access the volume at all: it cannot open the
+  // replica, and it cannot be a diskless client while it has a replica.
   const inFailedPools = replicas.filter(
     ({ node, pool }) =>
       replicated && state.pools.get(poolId(node, pool))?.status.phase === 'Failed',
@@ -198,14 +207,15 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
       if (diskfulNodes.has(fleet.nodes[node]!.name)) return null
       if (!replicated) return `volume "${name}" is only on ${[...diskfulNodes].join(', ')}`
 
+      // The node has no local data, so it would have to attach as a diskless client.
       const profile = replicationProfileOf(nodes[node])
       if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
 
-      if (!withoutDisklessClients && !needsLocalReplica(nodes[node])) {
+      if (!legacyDrbdProfile && !needsLocalReplica(nodes[node])) {
         return replicationAddressProblem(nodes[node]) ?? null
       }
 
-      const { moduleVersion } = withoutDisklessClients ?? profile
+      const { moduleVersion } = legacyDrbdProfile ?? profile
 
       return (
         `volume "${name}" is only on ${[...diskfulNodes].join(', ')}, and DRBD ${moduleVersion} does ` +

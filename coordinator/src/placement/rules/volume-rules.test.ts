@@ -134,7 +134,7 @@ const cases: readonly Case[] = [
     { a1: 'replication: node cannot replicate (no DRBD), and 2 replicas are requested' },
   ],
   [
-    'rejects nodes that lack the label of a replica rule',
+    'rejects a node without a rack label if the replicas must be in different racks',
     nothing,
     volumeDemand({
       replicas: 2,
@@ -175,7 +175,7 @@ const cases: readonly Case[] = [
     },
   ],
   [
-    'rejects the whole rack of a volume under rack anti-affinity',
+    "rejects every node in an existing volume's rack if the new volume has rack-level anti-affinity with that volume",
     (scene) => scene.volume('db', 1, ['a1']),
     volumeDemand({ rules: { affinities: [apart()] } }),
     {
@@ -191,7 +191,7 @@ const cases: readonly Case[] = [
     {},
   ],
   [
-    "accepts only the VM's node under affinity with a VM",
+    'accepts only the node of a VM if the volume has a required affinity with that VM',
     (scene) => scene.vm('web', 'b1'),
     volumeDemand({
       rules: {
@@ -219,7 +219,7 @@ const cases: readonly Case[] = [
     { b1: 'affinity: volume/db on b1 has anti-affinity with it' },
   ],
   [
-    "rejects nodes with a tenant's volumes under anti-affinity with that tenant",
+    "rejects nodes that hold another tenant's volumes if the new volume has anti-affinity with that tenant",
     (scene) => scene.volume('db', 1, ['b1'], { tenant: 'blue' }),
     volumeDemand({
       tenant: 'red',
@@ -228,7 +228,7 @@ const cases: readonly Case[] = [
     { b1: 'affinity: anti-affinity with volume/db, which is on b1' },
   ],
   [
-    'rejects no node for a preferred anti-affinity',
+    'accepts all nodes if an anti-affinity is only preferred',
     (scene) => scene.volume('db', 1, ['a1']),
     volumeDemand({ rules: { affinities: [apart({ strength: 'Preferred' })] } }),
     {},
@@ -278,7 +278,7 @@ describe('volume placement', () => {
     expect(verdicts(scene, demand)).toEqual({ a1: '', a2: '', b1: '', x1: '', ...rejected })
   })
 
-  it('satisfies preferred rules if there is enough space', () => {
+  it('chooses a fuller node over emptier nodes that have a PreferNoSchedule taint', () => {
     const scene = fourNodes()
     for (const node of ['a1', 'a2', 'x1']) scene.node(node, 'a', taint('PreferNoSchedule'))
     scene.volume('db', 50, ['b1'])
@@ -294,7 +294,7 @@ describe('volume placement', () => {
     expect(Object.fromEntries(parts)).toEqual({ a1: 0, a2: 0, b1: 1, x1: 0 })
   })
 
-  it('treats unlabelled nodes as one failure domain and warns, if the policy allows them', () => {
+  it('treats nodes without a rack label as one rack and warns about them, if missingLabelAction is Warn', () => {
     const scene = fourNodes()
     scene.node('x2', '')
     scene.policy({ missingLabelAction: 'Warn' })
@@ -320,7 +320,7 @@ describe('volume placement', () => {
     expect(places.map(({ node }) => node).sort()).toEqual(['a1', 'a2', 'b1'])
   })
 
-  it('fails if a group member has a different group rule, and names both workloads', () => {
+  it('fails with an error naming both volumes if two members of a placement group state different rules for the group', () => {
     const scene = fourNodes()
     scene.volume('db', 1, ['a1'], { groups: [group()] })
     const demand = volumeDemand({ rules: { groups: [group({ maximumPerDomain: 2 })] } })
@@ -334,7 +334,7 @@ describe('volume placement', () => {
   })
 })
 
-describe('the placement report explains an unsatisfiable request', () => {
+describe('the placement report explains why a volume can never be placed when', () => {
   const both = { nodes: ['a1'], excludedNodes: ['a1'] }
   const contradictions: readonly [string, ReturnType<typeof volumeDemand>, string][] = [
     [

@@ -39,7 +39,8 @@ function restrictToNodes(rules: PlacementRules, nodes: readonly string[]): Place
   if (rules.nodes.length === 0) return { ...rules, nodes }
 
   const commonNodes = nodes.filter((node) => rules.nodes.includes(node))
-  // An empty list would allow every node, so disjoint lists require and exclude the same nodes.
+  // If the lists have no node in common, no node may be allowed. But an empty `nodes` list means
+  // "any node", so express this by requiring and excluding the same nodes.
   const excluded = commonNodes.length > 0 ? [] : nodes
   return {
     ...rules,

@@ -47,7 +47,11 @@ export function createEmptyViewData(structure: ViewStructure): ViewData {
   return viewData
 }
 
-/** Copies the data for a trial state. The caller must still apply the trial's changes to it. */
+/**
+ * Copies the view data for a trial: a scratch copy of the cluster state on which changes are tried
+ * out. Mutable parts are cloned, and the rest is shared. The caller must still apply the trial's
+ * changes to the copy.
+ */
 export function cloneViewDataForTrial(trial: StateView, viewData: ViewData): ViewData {
   const { links, poolRows, pools } = viewData
   return {
@@ -115,6 +119,7 @@ export function applyRecordChange(viewData: ViewData, { kind, id }: Change): voi
   }
 }
 
+/** Records the bridge or tunnel (egress path) that a network uses, or forgets a deleted network. */
 function updateNetwork({ links, state }: ViewData, name: string): void {
   if (state.table('network').has(name)) {
     links.pathByNetwork.set(name, networkEgressPath(state, name))
@@ -123,6 +128,10 @@ function updateNetwork({ links, state }: ViewData, name: string): void {
   }
 }
 
+/**
+ * Rereads a node's record and hardware facts, and logs the node and its pools as changed, so that
+ * cached filter results for them are evaluated again.
+ */
 function updateNode(viewData: ViewData, name: string): void {
   const { facts, fleet, nodes, state } = viewData
   const row = fleet.nodeRow(name)
@@ -145,21 +154,28 @@ export function updatePoolCapacities(viewData: ViewData): void {
   for (let row = 0; row < viewData.pools.length; row++) updatePoolCapacity(viewData, row)
 }
 
-/** Sets the pool's capacity so that the part not used by volumes equals its provisionable space. */
+/**
+ * Updates a pool's capacity in the scheduler's model. The scheduler computes free space as capacity
+ * minus provisioned bytes, so the capacity is the space still available plus those bytes.
+ */
 function updatePoolCapacity({ fleet, pools }: ViewData, row: number): void {
   const capacityBytes = provisionableBytes(pools[row]!) + fleet.poolProvisioned[row]!
   if (fleet.poolCapacity[row] !== capacityBytes) fleet.setPoolCapacity(row, capacityBytes)
 }
 
+/**
+ * Updates the scheduler's model after a volume was created, changed or deleted, including the
+ * capacity of the pools that held or now hold its replicas.
+ */
 function updateVolume(viewData: ViewData, name: string): void {
-  const { bound, fleet, poolRows, state } = viewData
+  const { bound: constrainingWorkloads, fleet, poolRows, state } = viewData
   const volume = state.volumes.get(name)
   const previous = fleet.volumes.get(name)
 
   const rules = volume?.spec.rules
 
-  if (rules && constrainsOthers(rules)) bound.add(`volume/${name}`)
-  else if (bound.size > 0) bound.delete(`volume/${name}`)
+  if (rules && constrainsOthers(rules)) constrainingWorkloads.add(`volume/${name}`)
+  else if (constrainingWorkloads.size > 0) constrainingWorkloads.delete(`volume/${name}`)
 
   const pools: number[] = []
   for (const { node, pool, role } of volume?.status.replicas ?? []) {
@@ -180,6 +196,7 @@ function updateVolume(viewData: ViewData, name: string): void {
   for (const row of pools) updatePoolCapacity(viewData, row)
 }
 
+/** Updates the capacity of a snapshot's pools after it was created, changed or deleted. */
 function updateSnapshot(viewData: ViewData, name: string): void {
   updatePoolClaims(
     viewData,
@@ -188,6 +205,10 @@ function updateSnapshot(viewData: ViewData, name: string): void {
   )
 }
 
+/**
+ * Records the pools in which `subject`, a snapshot or a VM operation, now reserves space. Then
+ * recomputes the capacity of these pools, and of the pools that it used before.
+ */
 function updatePoolClaims(
   viewData: ViewData,
   subject: string,
@@ -214,12 +235,16 @@ export function removeVmFromFleet(fleet: Fleet, vm: string): void {
   }
 }
 
+/**
+ * Updates the scheduler's model after a VM was created, changed or deleted: its reservations on its
+ * node and on its migration target, and the pool space that its running operation reserves.
+ */
 function updateVm(viewData: ViewData, name: string): void {
-  const { bound, fleet, state } = viewData
+  const { bound: constrainingWorkloads, fleet, state } = viewData
   const vm = state.virtualMachines.get(name)
   const rules = vm?.spec.rules
-  if (rules && constrainsOthers(rules)) bound.add(`vm/${name}`)
-  else if (bound.size > 0) bound.delete(`vm/${name}`)
+  if (rules && constrainsOthers(rules)) constrainingWorkloads.add(`vm/${name}`)
+  else if (constrainingWorkloads.size > 0) constrainingWorkloads.delete(`vm/${name}`)
 
   putOrRemoveVm(fleet, name, vm && placedVm(viewData, vm))
   putOrRemoveVm(fleet, migrationName(name), vm && placedMigration(viewData, vm))
@@ -231,6 +256,9 @@ function putOrRemoveVm(fleet: Fleet, name: string, placed: PlacedVm | undefined)
   else if (fleet.vms.has(name)) fleet.removeVm(name)
 }
 
+/**
+ * Converts a VM record to its entry in the scheduler's model; undefined if it has no known node.
+ */
 function placedVm(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   const { fleet } = viewData
   const { meta, spec, status } = vm
@@ -246,7 +274,10 @@ function placedVm(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined 
   }
 }
 
-/** The VM's reservation on its migration target, as a pinned VM without volumes. */
+/**
+ * Models the capacity that a migrating VM reserves on its target node, as a second, immovable VM
+ * without volumes or a failover node (-1). Returns undefined if the VM has no target node.
+ */
 function placedMigration(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   const { meta, status } = vm
   const incoming = incomingCompute(vm)
@@ -258,6 +289,10 @@ function placedMigration(viewData: ViewData, vm: VirtualMachine): PlacedVm | und
   return { name, node, failoverNode: -1, amounts, volumes: [], pinned: true }
 }
 
+/**
+ * The amount of each resource that a VM takes on a node, including link bandwidth. If no
+ * reservation is recorded (`reserved`), it is computed from the VM's spec and the current policy.
+ */
 function reservedAmounts(
   { fleet, links, state }: ViewData,
   { meta, spec }: VirtualMachine,

@@ -42,7 +42,10 @@ export interface LinkColumns {
   readonly pathByNetwork: Map<string, EgressPath>
 }
 
-/** Reads the uplinks of each of a node's egress paths from its NIC inventory and bridges. */
+/**
+ * Finds the physical uplinks behind each egress path of a node: each bridge, or the tunnel device,
+ * through which VM traffic leaves. `mapped` are the paths that networks' bridge mappings define.
+ */
 export function readNodeEgressPaths(
   state: StateView,
   node: string,
@@ -57,6 +60,8 @@ export function readNodeEgressPaths(
   const address = tunnelAddressOf(nodeRecord)
   const bridges = state.table('ovsBridge')
   const bridgeRecords = bridges.idsWithPrefix(`${node}/`).map((id) => bridges.get(id)!)
+
+  // In this case the result depends only on the NICs, labels and address, and is cached by them.
   if (bridgeRecords.length === 0 && mapped.size === 0) {
     return cachedEgressPaths(facts)(labels)(address)
   }
@@ -69,7 +74,10 @@ const NO_PATHS: NodeEgressPaths = new Map()
 const NO_LABELS: Labels = {}
 const EMPTY_MAP: ReadonlyMap<string, never> = new Map<string, never>()
 
-/** For nodes without Keelson bridges; cached until the report or labels change. */
+/**
+ * Memoizes `findEgressPaths` for nodes without managed bridges or bridge mappings. Each of the
+ * three nested calls is one cache level: the NIC inventory, the labels, and the tunnel address.
+ */
 const cachedEgressPaths = memoizeBySection((facts: NicFacts) =>
   memoizeBySection((labels: Labels) => {
     const byAddress = new Map<string, NodeEgressPaths>()
@@ -84,6 +92,10 @@ const cachedEgressPaths = memoizeBySection((facts: NicFacts) =>
   }),
 )
 
+/**
+ * Maps each egress path of a node (a bridge or the tunnel device, through which VM traffic leaves)
+ * to the physical NICs and bonds behind it. Paths without a known uplink are omitted.
+ */
 function findEgressPaths(
   { links }: NicFacts,
   { address, labels }: { readonly labels: Labels; readonly address: string },
@@ -92,26 +104,30 @@ function findEgressPaths(
 ): NodeEgressPaths {
   const wiring: NodeWiring = { links: new Map(links.map((link) => [link.name, link])), bridges }
 
-  const devices = new Map<EgressPath, string | undefined>()
+  // First find the device of each path. Every reported or managed bridge is a path of its own.
+  const deviceByPath = new Map<EgressPath, string | undefined>()
   for (const { bridge, name, ovs } of links) {
-    if (bridge) devices.set(name, name)
-    if (ovs?.bridge) devices.set(ovs.bridge, ovs.bridge)
+    if (bridge) deviceByPath.set(name, name)
+    if (ovs?.bridge) deviceByPath.set(ovs.bridge, ovs.bridge)
   }
 
-  for (const name of bridges.keys()) devices.set(name, name)
+  for (const name of bridges.keys()) deviceByPath.set(name, name)
 
+  // Node labels and bridge mappings can name the bridge for a network.
   for (const [label, bridge] of Object.entries(labels)) {
     const name = label.slice(NETWORK_LABEL_PREFIX.length)
-    if (label.startsWith(NETWORK_LABEL_PREFIX)) devices.set(name, bridge || name)
+    if (label.startsWith(NETWORK_LABEL_PREFIX)) deviceByPath.set(name, bridge || name)
   }
 
-  for (const [path, spec] of mapped) devices.set(path, bridgeTo(spec, labels))
+  for (const [path, spec] of mapped) deviceByPath.set(path, bridgeTo(spec, labels))
 
+  // Tunnels use the labelled device, else the link with the tunnel address, else the only uplink.
   const tunnelLink = links.find(({ ipAddresses }) => ipAddresses?.includes(address))
-  devices.set(TUNNEL_PATH, labels[TUNNEL_LABEL] || (tunnelLink?.name ?? onlyUplink(wiring)))
+  deviceByPath.set(TUNNEL_PATH, labels[TUNNEL_LABEL] || (tunnelLink?.name ?? onlyUplink(wiring)))
 
+  // Then follow each device down to its physical uplinks.
   const paths = new Map<EgressPath, readonly Uplink[]>()
-  for (const [path, device] of devices) {
+  for (const [path, device] of deviceByPath) {
     const uplinks = device === undefined ? [] : findUplinks(wiring, device)
     if (uplinks.length > 0) paths.set(path, uplinks)
   }
@@ -126,22 +142,27 @@ interface CountedLinks {
   withLinks(row: number, nodeCapacity: NodeInput['capacity']): Pick<NodeInput, 'capacity' | 'links'>
 }
 
-/** Finds the columns for the egress paths of all nodes, by row. */
+/**
+ * Defines the bandwidth resources (columns) that the scheduler counts. There is a column for each
+ * set of egress paths (bridges or tunnels) that share a physical link on some node. Returns the
+ * lookup tables, and `withLinks`, which adds these columns to a node's capacity.
+ */
 export function buildLinkColumns(
   state: StateView,
   pathsByNode: readonly NodeEgressPaths[],
   mapped: LinkColumns['mapped'],
 ): CountedLinks {
-  const names = state.table('network').sortedIds()
-  const pathByNetwork = new Map(names.map((name) => [name, networkEgressPath(state, name)]))
+  const networkNames = state.table('network').sortedIds()
+  const pathByNetwork = new Map(networkNames.map((name) => [name, networkEgressPath(state, name)]))
   const trackedPaths = limitToCommonPaths(pathsByNode)
-  const columns = new Map<string, readonly EgressPath[]>()
+  const pathsByColumn = new Map<string, readonly EgressPath[]>()
   for (const nodePaths of trackedPaths) {
-    for (const [column, { paths }] of linksByColumn(nodePaths)) columns.set(column, paths)
+    for (const [column, { paths }] of linksByColumn(nodePaths)) pathsByColumn.set(column, paths)
   }
 
+  // Invert the map, to find all columns that a reservation on a path is charged to.
   const columnsByPath = new Map<EgressPath, string[]>()
-  for (const [column, paths] of columns) {
+  for (const [column, paths] of pathsByColumn) {
     for (const path of paths) columnsByPath.set(path, [...(columnsByPath.get(path) ?? []), column])
   }
 
@@ -150,7 +171,8 @@ export function buildLinkColumns(
     withLinks(row, nodeCapacity) {
       const capacity: Record<string, number> = { ...nodeCapacity }
       const links: Record<string, string> = {}
-      for (const column of columns.keys()) {
+      for (const column of pathsByColumn.keys()) {
+        // A column that describes only other nodes' wiring must not limit this node.
         const uplink = linksByColumn(trackedPaths[row]!).get(column)?.uplink
         capacity[column] = uplink ? (uplink.bitsPerSecond ?? 0) : UNLIMITED
         if (uplink) links[column] = uplink.name
@@ -165,23 +187,24 @@ export function buildLinkColumns(
 const MAX_TRACKED_PATHS = 64
 
 /**
- * The nodes' egress paths, or only the most common: if each node names its bridges after itself,
- * there would be a column per node. An uncounted path accepts no VM that reserves bandwidth.
+ * Reduces each node's egress paths (bridges or tunnels) to the `MAX_TRACKED_PATHS` most common in
+ * the cluster. Without a limit, nodes with unique bridge names would each add a resource for the
+ * scheduler to count. VMs cannot reserve bandwidth on a path that was dropped.
  */
-function limitToCommonPaths(nodes: readonly NodeEgressPaths[]): readonly NodeEgressPaths[] {
+function limitToCommonPaths(pathsByNode: readonly NodeEgressPaths[]): readonly NodeEgressPaths[] {
   const counts = new Map<EgressPath, number>()
-  for (const paths of nodes) {
+  for (const paths of pathsByNode) {
     for (const path of paths.keys()) counts.set(path, (counts.get(path) ?? 0) + 1)
   }
 
-  if (counts.size <= MAX_TRACKED_PATHS) return nodes
+  if (counts.size <= MAX_TRACKED_PATHS) return pathsByNode
 
   const mostCommon = [...counts]
     .sort(([pathA, countA], [pathB, countB]) => countB - countA || (pathA < pathB ? -1 : 1))
     .slice(0, MAX_TRACKED_PATHS)
 
   const trackedPaths = new Set(mostCommon.map(([path]) => path))
-  return nodes.map((paths) => new Map([...paths].filter(([path]) => trackedPaths.has(path))))
+  return pathsByNode.map((paths) => new Map([...paths].filter(([path]) => trackedPaths.has(path))))
 }
 
 /** A link, and the node's egress paths that use it. */
@@ -190,7 +213,10 @@ interface SharedLink {
   readonly paths: EgressPath[]
 }
 
-/** The link behind each of a node's columns; the slowest, if several carry the same paths. */
+/**
+ * Maps each of a node's bandwidth resources (columns) to its physical link. A column is named after
+ * the egress paths that share the link. If several links carry the same paths, the slowest is used.
+ */
 const linksByColumn = memoizeBySection(
   (paths: NodeEgressPaths): ReadonlyMap<string, SharedLink> => {
     const links = new Map<string, SharedLink>()
@@ -214,7 +240,10 @@ const linksByColumn = memoizeBySection(
   },
 )
 
-/** Sums bandwidth reservations by link column. A network without a known link adds nothing. */
+/**
+ * Converts a VM's bandwidth reservations per network to totals per link resource (column) of the
+ * scheduler. A network without a known link adds nothing.
+ */
 export function linkAmounts(
   state: StateView,
   fleet: Pick<Fleet, 'columnRow'>,

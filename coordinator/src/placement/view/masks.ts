@@ -33,7 +33,10 @@ export interface MaskCache {
   get(key: string, rules: readonly Rule[]): Mask
 }
 
-/** Evaluates the rules on every row. */
+/**
+ * Evaluates the rules on every row (node or pool). In the result, `open` is 1 for rows that pass
+ * all rules, and `failed` is the 1-based number of the first failed rule, or 0.
+ */
 export function computeMask(rules: readonly Rule[], rowCount: number): Mask {
   const failed = new Uint8Array(rowCount)
   const open = new Uint8Array(rowCount)
@@ -45,6 +48,7 @@ export function computeMask(rules: readonly Rule[], rowCount: number): Mask {
   return { open, failed }
 }
 
+/** The 1-based number of the first rule that a row (node or pool) fails; 0 if it passes all. */
 function firstFailedRule(rules: readonly Rule[], row: number): number {
   for (let i = 0; i < rules.length; i++) {
     if (rules[i]!.check(row) !== null) return i + 1
@@ -53,7 +57,10 @@ function firstFailedRule(rules: readonly Rule[], row: number): number {
   return 0
 }
 
-/** Creates an empty log, which retains only recent changes. */
+/**
+ * Creates a log of the rows (nodes or pools) that changed. A reader remembers `position`, and later
+ * asks for the changes since then. Old entries are dropped, and `since` then returns undefined.
+ */
 export function createRowChanges(): RowChanges {
   const retainedCount = 4096
   let rows: number[] = []
@@ -75,7 +82,10 @@ export function createRowChanges(): RowChanges {
 
 const MAX_CACHED_MASKS = 64
 
-/** Creates a cache that updates its masks for the rows that are logged in `changes`. */
+/**
+ * Creates a cache of masks, which record whether each row (node or pool) passes a list of rules. On
+ * a hit, only the rows that `changes` has logged since the mask was computed are evaluated again.
+ */
 export function createMaskCache(rowCount: number, changes: RowChanges): MaskCache {
   const masks = new Map<string, { readonly mask: Mask; readonly position: number }>()
   return {
@@ -89,6 +99,8 @@ export function createMaskCache(rowCount: number, changes: RowChanges): MaskCach
         ? reevaluateRows(cached.mask, rules, changedRows)
         : computeMask(rules, rowCount)
 
+      // Reinsert the key as the map's newest entry, and evict the oldest entry if the cache is
+      // full.
       masks.delete(key)
       masks.set(key, { mask, position })
       if (masks.size > MAX_CACHED_MASKS) masks.delete(masks.keys().next().value!)
@@ -97,7 +109,10 @@ export function createMaskCache(rowCount: number, changes: RowChanges): MaskCach
   }
 }
 
-/** Returns the same object if no result changed, because choosers cache by mask identity. */
+/**
+ * Evaluates the rules again for the given rows (nodes or pools), and returns an updated copy of the
+ * mask. Returns `mask` itself if no result changed, because the scheduler caches by its identity.
+ */
 function reevaluateRows(mask: Mask, rules: readonly Rule[], rows: readonly number[]): Mask {
   let updated = mask
   for (const row of rows) {

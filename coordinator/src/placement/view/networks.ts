@@ -23,7 +23,10 @@ export function bridgeTo(
   return labelValue === 'false' ? undefined : labelValue || physicalNetwork
 }
 
-/** A node's bridge for a network without a record: from its label, or else the network's name. */
+/**
+ * The bridge that a node uses for a network that Keelson does not manage: the value of the node's
+ * label for that network, or else the network's own name.
+ */
 export function bridgeNamed(state: StateView, node: string, network: string): string {
   return state.nodes.get(node)?.meta.labels[`${NETWORK_LABEL_PREFIX}${network}`] || network
 }
@@ -34,7 +37,10 @@ export type EgressPath = string
 /** The egress path of all overlay networks. */
 export const TUNNEL_PATH: EgressPath = '(tunnels)'
 
-/** The egress path of a network, with or without a record. */
+/**
+ * Identifies how a network's traffic leaves a node, so that networks on the same bridge, or all
+ * overlay networks, get the same ID. A network without a record is identified by its name.
+ */
 export function networkEgressPath(state: StateView, network: string): EgressPath {
   const spec = state.table('network').get(network)?.spec
   if (!spec) return network
@@ -46,12 +52,15 @@ function pathOfMappings({ bridgeMappings }: RecordTypes['network']['spec']): Egr
   return bridgeMappings.map(({ bridge, nodeSelector }) => `${bridge}@${nodeSelector}`).join('|')
 }
 
-/** Whether bridge mappings choose the path's bridge by node labels. */
+/** Whether the path ID was built from bridge mappings, which are encoded as "bridge@selector". */
 export function isMappedPath(path: EgressPath | undefined): boolean {
   return path?.includes('@') === true
 }
 
-/** The paths that bridge mappings define, each with one of its networks. */
+/**
+ * Collects the distinct bridge mappings of all VLAN and flat networks. Maps the ID (egress path) of
+ * each list of mappings to the spec of a network that uses it.
+ */
 export function mappedEgressPaths(
   state: StateView,
 ): ReadonlyMap<EgressPath, RecordTypes['network']['spec']> {

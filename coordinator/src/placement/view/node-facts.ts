@@ -49,13 +49,16 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch
 /** The kernel driver that devices are bound to for PCI passthrough. */
 const PASSTHROUGH_DRIVER = 'vfio-pci'
 
-/** Column of hugepages of a size; undefined for sizes that VMs cannot ask for. */
+/** The scheduler's resource name for hugepages of a size; undefined unless it is 2 MiB or 1 GiB. */
 export function hugepageColumn(pageBytes: number): string | undefined {
   if (pageBytes === 2 ** 21) return 'hugepages-2Mi'
   return pageBytes === 2 ** 30 ? 'hugepages-1Gi' : undefined
 }
 
-/** The column of a device type. A slash in a resource name becomes a dot, as in label keys. */
+/**
+ * The scheduler's resource name for a device type: its Kubernetes resource name if given, or else
+ * its PCI ID. A slash in the resource name becomes a dot, as in label keys.
+ */
 export function deviceColumn({ resource, pciId }: { resource: string; pciId: string }): string {
   return `device/${resource === '' ? pciId : resource.replace('/', '.')}`
 }
@@ -116,6 +119,7 @@ const cellsOf = memoizeBySection((numa: FactsBySection['numa']): readonly NumaCe
   numa.nodes.map(cellOf),
 )
 
+/** Maps the address of each passthrough device to all devices in its IOMMU group. */
 const iommuGroupsOf = memoizeBySection(
   (devices: readonly PciDevice[]): NodeFacts['iommuGroups'] => {
     const keyOf = ({ address, iommuGroup }: PciDevice): number | string => iommuGroup ?? address
@@ -139,6 +143,7 @@ function inventoryFacts<N extends SectionName>(
   return record?.facts as FactsBySection[N] | undefined
 }
 
+/** Converts a NUMA node from the inventory. The resulting `memoryBytes` excludes hugepages. */
 function cellOf({ cpus, hugePages, id, memoryBytes }: NumaNode): NumaCell {
   const hugepages = hugepagesOf(hugePages)
   let hugepageBytes = 0
@@ -152,13 +157,17 @@ function cellOf({ cpus, hugePages, id, memoryBytes }: NumaNode): NumaCell {
   }
 }
 
+/** The total bytes of hugepages, by page size. */
 function hugepagesOf(
   pages: readonly { readonly pageBytes: number; readonly total: number }[],
 ): Map<number, number> {
   return new Map(pages.map(({ pageBytes, total }) => [pageBytes, pageBytes * total]))
 }
 
-/** The node's passthrough devices by PCI ID, and the devices that labels declare, by resource. */
+/**
+ * Lists the PCI addresses of the devices that VMs can use on a node, by device type. Includes
+ * devices that are bound to vfio-pci, and devices that node labels declare.
+ */
 function devicesOf(
   pci: FactsBySection['pci'] | undefined,
   labels: Readonly<Record<string, string>>,
@@ -176,6 +185,7 @@ function devicesOf(
     const count = Number(value)
     if (!label.startsWith(DEVICE_LABEL_PREFIX) || !Number.isInteger(count) || count < 0) continue
 
+    // A label gives only a count, so each of its devices gets an empty address.
     const column = `device/${label.slice(DEVICE_LABEL_PREFIX.length)}`
     devices.set(column, new Array<string>(Math.min(count, 1024)).fill(''))
   }
@@ -187,7 +197,7 @@ const GIB = 2 ** 30
 const NO_PODS = { cpuMillis: 0, memoryBytes: 0 }
 
 /**
- * A node's capacity for VMs, by column; undefined if unknown. Allocatable amounts are used as
+ * A node's capacity for VMs, by resource; undefined if unknown. Allocatable amounts are used as
  * reported. If the node reports only totals, one logical CPU and 5 % of the memory (at least 1 GiB)
  * are reserved for the host, and hugepages are subtracted. Pod usage is subtracted in both cases.
  */

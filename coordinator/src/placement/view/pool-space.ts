@@ -20,6 +20,8 @@ export type PoolSpace = Pick<
  */
 export function provisionableBytes(pool: PoolSpace): number {
   const { allocatedBytes, freeBytes, overcommitPercent, promisedBytes, thin } = pool
+
+  // `promisedBytes` is the size already provisioned, and `unmadeBytes` is not allocated yet.
   const capacityBytes = Math.min(pool.totalBytes, freeBytes + allocatedBytes)
   if (!thin) return Math.min(capacityBytes - promisedBytes, freeBytes - pool.unmadeBytes)
   return Math.floor((capacityBytes * overcommitPercent) / 100) - promisedBytes

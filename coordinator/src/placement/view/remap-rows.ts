@@ -32,22 +32,24 @@ const vmsWithoutReservation = createSelection(
 )
 
 /**
- * Builds the view's data after structural changes to nodes or policies. Returns undefined if the
- * resource columns changed, which invalidates the amounts recorded for VMs.
+ * Builds new view data after nodes, pools or policies changed, copying the existing placements
+ * instead of rereading every record. Returns undefined if the set of counted resources (columns)
+ * changed, because the amounts recorded for VMs refer to columns by index.
  */
 export function remapViewData(before: ViewData, changes: readonly Change[]): ViewData | undefined {
   const { nodeIndex, virtualMachines } = before.state
-  const changed = new Set(
+  const changedNodes = new Set(
     changes.filter(isNodeScoped).map(({ id, kind }) => (kind === 'node' ? id : nodeOfSection(id))),
   )
 
-  const structure = readStructure(before.state, { before, changed })
+  const structure = readStructure(before.state, { before, changed: changedNodes })
   if (!sameData(columnsOf(before), columnsOf(structure))) return undefined
 
   const remapped = createEmptyViewData(structure)
   copyPlacements(before, remapped)
 
-  for (const node of changed) {
+  // The copied placements may be out of date on the changed nodes, so reread their workloads.
+  for (const node of changedNodes) {
     for (const id of nodeIndex.volumesOn(node)) applyRecordChange(remapped, { kind: 'volume', id })
 
     for (const id of nodeIndex.snapshotsOn(node)) {
@@ -59,10 +61,12 @@ export function remapViewData(before: ViewData, changes: readonly Change[]): Vie
     }
   }
 
+  // Apply the remaining changes, which `readStructure` has not covered.
   for (const change of changes) {
     if (!isNodeScoped(change)) applyRecordChange(remapped, change)
   }
 
+  // A VM without a stored reservation derives it from the policy, so it must be recomputed.
   if (changes.some(({ kind }) => kind === 'policy')) {
     for (const { meta } of vmsWithoutReservation(virtualMachines)) {
       applyRecordChange(remapped, { kind: 'virtualMachine', id: meta.name })
@@ -73,21 +77,25 @@ export function remapViewData(before: ViewData, changes: readonly Change[]): Vie
   return remapped
 }
 
+/** A comparable summary of the resources (columns) that a view counts, including link bandwidth. */
 function columnsOf({ fleet, links }: ViewStructure) {
   return [fleet.columns.map(({ name }) => name), Object.fromEntries(links.columnsByPath)]
 }
 
-/** Copies placements to the new row numbers, omitting those on removed nodes and pools. */
+/**
+ * Copies the VM and volume placements from `before` into new view data, in which nodes and pools
+ * have different indexes (rows). Placements on removed nodes and pools (row -1) are dropped.
+ */
 function copyPlacements(
   before: ViewData,
-  { bound, fleet, poolRows, claimedPools }: ViewData,
+  { bound: constrainingWorkloads, fleet, poolRows, claimedPools }: ViewData,
 ): void {
   const newNodeRows = before.nodeNames.map((name) => fleet.nodeRow(name))
   const newPoolRows = Array.from(before.poolRows.keys(), (id) => poolRows.get(id) ?? -1)
   const remapPoolRows = (rows: readonly number[]) =>
     rows.map((row) => newPoolRows[row]!).filter((row) => row >= 0)
 
-  for (const name of before.bound) bound.add(name)
+  for (const name of before.bound) constrainingWorkloads.add(name)
   for (const [name, rows] of before.claimedPools) claimedPools.set(name, remapPoolRows(rows))
   fleet.adopt(before.fleet, { nodes: newNodeRows, pools: newPoolRows })
 }

@@ -55,7 +55,10 @@ export function reservationFor(compute: ComputeDemand, overcommitPercent: number
   }
 }
 
-/** Converts a reservation to amounts by column. `missing` lists the resources that no node has. */
+/**
+ * Converts a VM's reservation to a list of amounts, each with the index (column) of its resource in
+ * the scheduler's model. `missing` names the requested resources that no node has.
+ */
 export function reservationByColumn(
   fleet: Pick<Fleet, 'columnRow'>,
   compute: ComputeDemand,

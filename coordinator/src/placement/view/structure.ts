@@ -39,7 +39,11 @@ interface ReusableStructure {
   readonly changed: ReadonlySet<string>
 }
 
-/** Builds the structure. Rows are sorted by name, so they do not depend on creation order. */
+/**
+ * Builds the scheduler's model without workloads: a row for each node and pool, and a column for
+ * each resource. Rows are sorted by name, so they do not depend on creation order. If `reusable` is
+ * given, the data of unchanged nodes is taken from that earlier structure.
+ */
 export function readStructure(state: StateView, reusable?: ReusableStructure): ViewStructure {
   const poolIds = state.pools.sortedIds()
   const pools = poolIds.map((id) => state.nodeIndex.candidate(id)!)
@@ -47,6 +51,7 @@ export function readStructure(state: StateView, reusable?: ReusableStructure): V
   const nodeNames = nodeNamesOf(state, pools)
   const nodeRows = rowsByName(nodeNames)
 
+  // Each node's row in the earlier structure; -1 if the node is new or changed, and must be read.
   const before = reusable?.before
   const rowsBefore = nodeNames.map((name) =>
     before && !reusable.changed.has(name) ? before.fleet.nodeRow(name) : -1,
@@ -79,15 +84,7 @@ export function readStructure(state: StateView, reusable?: ReusableStructure): V
       },
   )
 
-  const columns = new Set<string>()
-  for (const { capacity } of nodes) {
-    for (const column in capacity) columns.add(column)
-  }
-
-  columns.delete('memory')
-  columns.delete('cpu')
-
-  const extraColumns = [...columns].sort(compare)
+  const extraColumns = extraResourceNames(nodes)
   const failoverDomain = failoverDomainOf(state, nodes)
   const fleet = createFleet({
     nodes,
@@ -102,6 +99,18 @@ export function readStructure(state: StateView, reusable?: ReusableStructure): V
   })
 
   return { state, fleet, pools, poolRows, nodeNames, facts, capacities, links }
+}
+
+/** The sorted names of all resources that any node has, other than memory and CPU. */
+function extraResourceNames(nodes: readonly NodeInput[]): string[] {
+  const names = new Set<string>()
+  for (const { capacity } of nodes) {
+    for (const name in capacity) names.add(name)
+  }
+
+  names.delete('memory')
+  names.delete('cpu')
+  return [...names].sort(compare)
 }
 
 /** The nodes that have a record, and those that have none but are referenced by a pool. */
@@ -121,9 +130,9 @@ function rowsByName(names: readonly string[]): ReadonlyMap<string, number> {
 }
 
 /**
- * Roughly the size that a pool could provision if nothing else used its space; the scheduler treats
- * it as the pool's size. Some kinds report a different total after every write, so it is rounded to
- * an eighth of a power of two.
+ * The approximate size that a pool could provision if it were empty, including overcommit. Some
+ * pool kinds report a slightly different total after every write. To keep the result stable, it is
+ * rounded on a logarithmic scale with eight steps per doubling (about 9 % apart).
  */
 function nominalBytes({ overcommitPercent, thin, totalBytes }: PoolCandidate): number {
   if (totalBytes <= 0) return 0
@@ -135,6 +144,8 @@ function nominalBytes({ overcommitPercent, thin, totalBytes }: PoolCandidate): n
 /** The coarsest failure domain whose loss VMs must survive under an enforced policy. */
 function failoverDomainOf(state: StateView, nodes: readonly NodeInput[]): FailoverDomain {
   const labels = enforcedForVms(state)
+
+  // The coarsest label has the fewest domains. The empty label means single nodes, and sorts last.
   const domainCount = (label: string) =>
     label === '' ? nodes.length + 1 : new Set(nodes.map((node) => node.labels[label])).size
 
@@ -147,7 +158,11 @@ function compare(a: string, b: string): number {
   return a > b ? 1 : 0
 }
 
-/** Whether a change leaves rows, columns, labels and policies as they are. */
+/**
+ * Whether a record change can be applied to the scheduler's model in place. That requires the set
+ * of nodes and pools (rows), the set of resources (columns), node labels, uplinks and policies to
+ * be unchanged.
+ */
 export function keepsStructure(structure: ViewStructure, { kind, id }: Change): boolean {
   const { fleet, pools, poolRows, state } = structure
 
@@ -188,8 +203,9 @@ function currentCapacity({ nodeNames, state }: ViewStructure, row: number) {
 }
 
 /**
- * Whether a node's current resources leave the set of columns unchanged. A lost resource counts as
- * a change, because the node may have been the last to provide it.
+ * Whether a node's current resources leave the set of resource types (columns) in the scheduler's
+ * model unchanged. A resource that the node has lost counts as a change, because the node may have
+ * been the last to provide it.
  */
 function keepsColumns(structure: ViewStructure, row: number): boolean {
   const before = structure.capacities[row] ?? {}
@@ -206,16 +222,18 @@ function keepsColumns(structure: ViewStructure, row: number): boolean {
  */
 export function resizeFleet(structure: ViewStructure, changes: readonly Change[]): Fleet {
   const { capacities, fleet, poolRows } = structure
-  let nodes: NodeInput[] | undefined
-  let pools: PoolInput[] | undefined
+
+  // Each list is copied on its first change, and stays undefined if nothing in it changes.
+  let resizedNodes: NodeInput[] | undefined
+  let resizedPools: PoolInput[] | undefined
   for (const { id, kind } of changes) {
     if (kind === 'pool') {
       const row = poolRows.get(id)!
       const capacityBytes = nominalBytes(structure.pools[row]!)
       if (capacityBytes === fleet.pools[row]!.capacityBytes) continue
 
-      pools ??= [...fleet.pools]
-      pools[row] = { ...pools[row]!, capacityBytes }
+      resizedPools ??= [...fleet.pools]
+      resizedPools[row] = { ...resizedPools[row]!, capacityBytes }
     }
 
     if (kind !== 'node' && kind !== 'inventory') continue
@@ -225,25 +243,37 @@ export function resizeFleet(structure: ViewStructure, changes: readonly Change[]
     if (!current || sameData(capacities[row] ?? {}, current)) continue
 
     capacities[row] = current
-    nodes ??= [...fleet.nodes]
-    nodes[row] = { ...nodes[row]!, capacity: { ...nodes[row]!.capacity, ...current } }
+    resizedNodes ??= [...fleet.nodes]
+    resizedNodes[row] = {
+      ...resizedNodes[row]!,
+      capacity: { ...resizedNodes[row]!.capacity, ...current },
+    }
 
     for (const [column, amount] of Object.entries(current)) {
       fleet.setCapacity(row, fleet.columnRow(column), amount)
     }
   }
 
-  if (!nodes && !pools) return fleet
-  return fleet.describedAs({ nodes: nodes ?? fleet.nodes, pools: pools ?? fleet.pools })
+  if (!resizedNodes && !resizedPools) return fleet
+  return fleet.describedAs({
+    nodes: resizedNodes ?? fleet.nodes,
+    pools: resizedPools ?? fleet.pools,
+  })
 }
 
+/**
+ * Whether a node's bridges and tunnels still have the uplinks and speeds that the view recorded.
+ */
 function keepsLinks({ nodeNames, links, state }: ViewStructure, row: number): boolean {
   const before = links.nodes[row]!
   const current = readNodeEgressPaths(state, nodeNames[row]!, links.mapped)
   return current === before || sameData([...current], [...before])
 }
 
-/** A network has no VMs when it is created or deleted, but its mappings determine the columns. */
+/**
+ * Whether the view's bandwidth accounting is still valid after a network changed. It is if the
+ * network still uses the same bridge or tunnel (egress path).
+ */
 function keepsEgressPath({ links, state }: ViewStructure, network: string): boolean {
   const before = links.pathByNetwork.get(network)
   const current = state.table('network').has(network)
@@ -251,6 +281,8 @@ function keepsEgressPath({ links, state }: ViewStructure, network: string): bool
     : undefined
   if (before === current) return true
 
+  // A network that was just created or deleted has no VMs, so no reservation is affected. But if it
+  // has bridge mappings, it may add or remove a path whose bandwidth must be tracked.
   const isCreatedOrDeleted = before === undefined || current === undefined
   return isCreatedOrDeleted && !isMappedPath(before ?? current)
 }

@@ -25,6 +25,7 @@ export function findUplinks(wiring: NodeWiring, device: string, depth = 0): read
   const uplinksOf = (names: readonly string[]) =>
     names.flatMap((name) => findUplinks(wiring, name, depth + 1))
 
+  // An Open vSwitch bridge: follow its ports. A port with several links is a bond.
   const ports = switchPorts(wiring, device)
   if (ports.length > 0) {
     return ports.flatMap(({ balances, links, name }) =>
@@ -32,6 +33,7 @@ export function findUplinks(wiring: NodeWiring, device: string, depth = 0): read
     )
   }
 
+  // Otherwise the device is a Linux bridge, VLAN, bond or NIC.
   const link = wiring.links.get(device)
   const { bond, bridge, vlan } = link ?? {}
   if (bridge) return uplinksOf(bridge.ports)
@@ -114,6 +116,7 @@ function bondUplink(
   balances: boolean,
   activeMember?: string,
 ): readonly Uplink[] {
+  // A speed of 0 means that the member is down, and undefined that it reports no speed.
   const speeds = members.map((member) => speedOf(links.get(member)))
   const upSpeeds = speeds.filter((speed) => speed !== 0)
   const reportedSpeeds = upSpeeds.filter((speed) => speed !== undefined)
@@ -128,6 +131,7 @@ function bondUplink(
   return [{ name, bitsPerSecond: activeSpeed || slowestSpeed }]
 }
 
+/** A link's speed in bits per second; 0 if the link is down, undefined if it is not reported. */
 function speedOf(link: NetworkLink | undefined): number | undefined {
   if (link?.adminUp === false || link?.carrier === false) return 0
   return link?.speedMbps === undefined ? undefined : link.speedMbps * 1e6

@@ -44,8 +44,8 @@ function expectSame(state: StateView): void {
   expect(contentOf(fleetView(state))).toEqual(contentOf(createFleetView(state)))
 }
 
-describe('the fleet view', () => {
-  it('equals a rebuilt view after each random change that is applied incrementally', () => {
+describe("the fleet view (the scheduler's cached model of the cluster)", () => {
+  it('matches a view built from scratch after each incremental update with a random change', () => {
     fc.assert(
       fc.property(arbitraryWalks(60), (actions) => {
         const world = createPopulatedWorld()
@@ -65,7 +65,7 @@ describe('the fleet view', () => {
     )
   })
 
-  it('equals a rebuilt view for a trial state, and leaves the original view unchanged', () => {
+  it('follows changes to a scratch copy of the cluster state without affecting the view of the original state', () => {
     fc.assert(
       fc.property(arbitraryWalks(30), arbitraryWalks(30), (first, then) => {
         const [origin, ahead] = [createPopulatedWorld(), createPopulatedWorld()]
@@ -95,7 +95,7 @@ describe('the fleet view', () => {
     )
   })
 
-  it('returns cached masks that equal recomputed masks after each random change', () => {
+  it('gives the same allowed pools from its cache as a fresh computation does, after each random change', () => {
     const demands = [
       volumeDemand(),
       volumeDemand({ replicas: 2 }),
@@ -130,7 +130,7 @@ describe('the fleet view', () => {
     )
   })
 
-  it('is reused while its structure is unchanged, and replaced after a label change', () => {
+  it('is updated in place when a volume is added, and replaced when a node label changes', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
 
@@ -156,7 +156,7 @@ describe('the fleet view', () => {
     expectSame(scene.state)
   })
 
-  it('equals a rebuilt view when nodes and pools with workloads are added and removed', () => {
+  it('matches a view built from scratch after nodes and pools that hold workloads are added or removed', () => {
     const [node, name] = [fc.constantFrom('n1', 'n2', 'n3', 'n4'), fc.constantFrom('x', 'y', 'z')]
     const step = fc.record({ act: fc.nat(10), node, other: node, name, looks: fc.boolean() })
     fc.assert(
@@ -201,7 +201,7 @@ describe('the fleet view', () => {
     )
   })
 
-  it("is reused when a pool's size fluctuates slightly, and keeps placements when it grows", () => {
+  it("is reused when a pool's size changes slightly, and replaced without reloading volumes when the pool grows by half", () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
 
@@ -247,7 +247,7 @@ describe('the fleet view', () => {
     expect([0, 1, 2].map(view.capacityKnown)).toEqual([true, true, false])
   })
 
-  it('reserves failover capacity only for enforced guarantees, by the coarsest domain', () => {
+  it('reserves failover capacity only once guarantees are enforced, and for a rack loss if they cover both nodes and racks', () => {
     const scene = createPlacementFixture()
     for (const name of ['n1', 'n2', 'n3']) scene.node(name, name === 'n3' ? 'b' : 'a')
     expect(fleetView(scene.state).fleet.columns[0]!.reserve).toBeUndefined()

@@ -84,11 +84,16 @@ export function fleetView(state: StateView): FleetView {
   return view
 }
 
-/** For a trial state, a copy of the view of the state that it is based on; otherwise undefined. */
+/**
+ * Creates the view of a trial (a scratch copy of a cluster state) by cloning the view of the
+ * original state. Returns undefined if the given state is not a trial.
+ */
 function viewOfTrial(trial: StateView): UpdatableView | undefined {
   const origin = trialOriginOf(trial)
   if (!origin) return undefined
 
+  // Bring the original's cached view up to date before cloning its data. The clone starts at
+  // journal position 0, so its first `catchUp` applies all of the trial's changes.
   fleetView(origin)
   return viewOf(cloneViewDataForTrial(trial, views.get(origin)!.kept), 0)
 }
@@ -98,12 +103,19 @@ export function createFleetView(state: StateView): FleetView {
   return createView(state)
 }
 
-/** Builds and caches a view, in steps of milliseconds. The state must not change meanwhile. */
+/**
+ * Builds and caches the view of a state, yielding every few milliseconds so that the caller can let
+ * other work run. The state must not change until the generator has finished.
+ */
 export function* prepareView(state: StateView): Generator<undefined, void> {
   views.set(state, viewOf(yield* loadAllRecords(readStructure(state))))
 }
 
-/** Updates a cached view, if any, before it leaves the journal's range and needs a rebuild. */
+/**
+ * Applies pending changes to the state's cached view once it is `MAX_LAG` changes behind. The
+ * journal keeps only recent changes, so a view that fell much further behind would have to be
+ * rebuilt. If the changes cannot be applied incrementally, the view is dropped from the cache.
+ */
 export function catchUpFleetView(state: StateView): void {
   const cached = views.get(state)
   if (!cached || cached.behind() < MAX_LAG) return
@@ -113,6 +125,7 @@ export function catchUpFleetView(state: StateView): void {
   else views.delete(state)
 }
 
+/** Builds a view from all records, running the stepwise loader to completion without pausing. */
 function createView(state: StateView): UpdatableView {
   const steps = loadAllRecords(readStructure(state))
   for (;;) {
@@ -121,7 +134,10 @@ function createView(state: StateView): UpdatableView {
   }
 }
 
-/** `since` is the journal position up to which `viewData` is current. */
+/**
+ * Wraps the scheduler's data in a view, which adds cached lookups and `catchUp` to apply later
+ * state changes. `since` is the position in the state's change journal that `viewData` reflects.
+ */
 function viewOf(viewData: ViewData, since = viewData.state.journal.position): UpdatableView {
   const { bound, capacities, facts, fleet, nodeChanges, links, nodes, poolChanges, poolRows } =
     viewData
@@ -129,9 +145,11 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
   const { pools, state, tainted } = viewData
 
   let position = since
+
+  // Caches, filled on first use.
   const policies = new Map<string, EffectivePolicy>()
   const choosers = new Map<string, Chooser>()
-  let lastUsed: { readonly weights: object; readonly chooser: Chooser } | undefined
+  let lastChooser: { readonly weights: object; readonly chooser: Chooser } | undefined
   const sharedDomains = new Map<string, Int32Array>()
   let modules: Int32Array | undefined
   let areModulesCurrent = false
@@ -154,9 +172,9 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       policies.set(key, policy)
       return policy
     },
-    domains(label, shared) {
+    domains(label, mergeUnlabelled) {
       const labelledDomains = fleet.domainsOf(label)
-      if (!shared || !labelledDomains.includes(-1)) return labelledDomains
+      if (!mergeUnlabelled || !labelledDomains.includes(-1)) return labelledDomains
 
       const merged = sharedDomains.get(label) ?? withSharedDomain(labelledDomains)
       sharedDomains.set(label, merged)
@@ -166,15 +184,17 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       if (!areModulesCurrent) modules = drbdModulesOf(nodes, modules)
 
       areModulesCurrent = true
+
+      // DRBD versions matter only if the cluster mixes those without quorum (0) and with it (1).
       return modules?.includes(0) && modules.includes(1) ? modules : undefined
     },
     chooser(weights) {
-      if (lastUsed?.weights === weights) return lastUsed.chooser
+      if (lastChooser?.weights === weights) return lastChooser.chooser
 
       const key = JSON.stringify(weights)
       const chooser = choosers.get(key) ?? createChooser(fleet, weights)
       choosers.set(key, chooser)
-      lastUsed = { weights, chooser }
+      lastChooser = { weights, chooser }
       return chooser
     },
     nodeMasks: createMaskCache(fleet.nodeCount, nodeChanges),
@@ -184,15 +204,19 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       const { journal } = state
       if (journal.position === position) return view
 
+      // Returning undefined asks for a full rebuild: the journal has dropped the changes, or the
+      // existing placements cannot be carried over.
       const changes = journal.since(position)
       const structuralChanges = changes?.filter((change) => !keepsStructure(viewData, change))
       if (!changes || !structuralChanges?.every(canRemapAfter)) return undefined
 
+      // Nodes, pools or policies changed: carry the placements over to a new view.
       if (structuralChanges.length > 0) {
         const next = remapViewData(viewData, changes)
         return next && viewOf(next)
       }
 
+      // Otherwise update in place. Only a changed node or pool size needs a new view object.
       position = journal.position
       for (const change of changes) applyRecordChange(viewData, change)
       if (changes.some(({ kind }) => kind === 'node')) areModulesCurrent = false

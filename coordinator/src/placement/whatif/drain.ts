@@ -19,7 +19,7 @@ export interface DrainLeftovers {
   readonly volumes: readonly PlacedVolume[]
 }
 
-/** Moves every workload that fits elsewhere, and reports the rest. */
+/** Cordons a node and moves its VMs and replicas elsewhere. Returns those that could not move. */
 export function simulateNodeDrain(
   simulation: WhatIfSimulation,
   node: number,
@@ -29,13 +29,13 @@ export function simulateNodeDrain(
   markNodeCordoned(simulation, node)
 
   const chooser = createChooser(fleet)
-  const vms = fleet.vms
+  const remainingVms = fleet.vms
     .byName((vm) => vm.node === node)
     .filter((vm) => vm.pinned || !tryMigrate(simulation, chooser, vm, effects))
 
-  const volumes = moveReplicas(simulation, node, effects)
+  const remainingVolumes = moveReplicas(simulation, node, effects)
   reassignFailoverNodes(simulation)
-  return { vms, volumes }
+  return { vms: remainingVms, volumes: remainingVolumes }
 }
 
 /**
@@ -49,9 +49,13 @@ function tryMigrate(
   effects: StepEffects,
 ): boolean {
   const { fleet, rules } = simulation
+
+  // Release the VM's failover reservation, so that it does not count against the new placement.
   const withoutFailover = { ...vm, failoverNode: -1 }
   fleet.putVm(withoutFailover)
 
+  // Volumes that must move with the VM are requested as if they were new. Only the other volumes
+  // count as `attached`, which draws the VM toward their existing replicas.
   const vmRules = rules.vm(vm.name)
   const localVolumes = volumesMovingWithVm(simulation, vm)
   const request: VmRequest = {
@@ -64,6 +68,7 @@ function tryMigrate(
     ).attached,
   }
 
+  // Try with a failover node first, then without. If both fail, restore the VM's reservation.
   const choice =
     chooser.choose({
       ...request,
@@ -74,6 +79,7 @@ function tryMigrate(
     return false
   }
 
+  // Record the replica moves first, because the migration has to wait for them.
   const replicaMoveNumbers = localVolumes.map((volume, index) => {
     const pool = choice.pools[index]![0]!
     fleet.putVolume({ ...volume, pools: [pool] })
@@ -103,7 +109,10 @@ function tryMigrate(
   return true
 }
 
-/** Volumes that must move too: their only replica is on the node that their VM leaves. */
+/**
+ * The volumes that must move along with a VM that requires local data: those whose only replica is
+ * on the node that the VM leaves.
+ */
 function volumesMovingWithVm(
   { fleet, rules }: WhatIfSimulation,
   { node, name, volumes }: PlacedVm,
@@ -119,6 +128,7 @@ function withoutVolumes(vm: PlacedVm, omitted: readonly PlacedVolume[]): PlacedV
   return { ...vm, volumes: vm.volumes.filter((name) => !names.has(name)) }
 }
 
+/** A scheduler request that finds a new pool for the only replica of an existing volume. */
 function singleReplicaRequest(
   { rules }: WhatIfSimulation,
   { name, sizeBytes }: PlacedVolume,
@@ -127,6 +137,11 @@ function singleReplicaRequest(
   return { name, sizeBytes, replicas: 1, pools, spread, preference: undefined }
 }
 
+/**
+ * Moves each replica on a draining node to the least full allowed pool, and records the moves and
+ * any storage shortage in `effects`. Returns the volumes whose replica has to stay, because the
+ * volume is pinned, has no readable copy, or fits in no pool.
+ */
 function moveReplicas(
   simulation: WhatIfSimulation,
   node: number,
@@ -180,6 +195,7 @@ function moveReplicas(
   return remaining
 }
 
+/** Records the move of a replica between two pools in `effects`, and returns the move's number. */
 function addReplicaMove(
   { fleet }: WhatIfSimulation,
   { name, sizeBytes }: PlacedVolume,

@@ -27,6 +27,9 @@ import { assignFailoverNodes, compareNatural, domainName } from '../guarantee/in
 import type { FleetView } from '../view/index.ts'
 import { compileFlavor, placedRules } from './model-from-state.ts'
 
+/** The failure domain label under which each node is a domain of its own. */
+const PER_NODE_LABEL = ''
+
 /** The scope of a capacity count. */
 export interface CapacityQuery {
   /** Node label of the domains. */
@@ -38,25 +41,29 @@ export interface CapacityQuery {
 }
 
 /**
- * Returns a function that counts how many of a flavor fit in the current cluster, independently of
- * other flavors. That function raises the same errors as `compileFlavor`.
+ * Returns a function that counts how many more VMs or volumes of a flavor fit: now, while
+ * tolerating the loss of a node or of a failure domain, and within each domain. Each flavor is
+ * counted independently. That function raises the same errors as `compileFlavor`.
  */
 export function createFlavorCounter(
   view: FleetView,
   { effort = 1, failureDomain, labelSelector }: CapacityQuery,
 ): (flavor: Flavor) => FlavorCapacity {
   const selected = labelSelector === '' ? undefined : selectedNodes(view, labelSelector)
-  const nodeLossFleet = lossFleet(view, '')
-  const domainLossFleet = lossFleet(view, failureDomain)
+  const nodeLossFleet = createLossTolerantFleet(view, PER_NODE_LABEL)
+  const domainLossFleet = createLossTolerantFleet(view, failureDomain)
   const options = { seed: 0, effort }
 
   return (flavor) => {
     const request = restrictToNodes(view.fleet, requestOf(view, flavor), selected)
-    const now = countIn(view.fleet, request, options, '')
+    const now = countIn(view.fleet, request, options)
     return {
       flavor: flavor.name,
       now,
-      withNodeLoss: capAtCurrent(now, countWithLoss(nodeLossFleet, request, '', options)),
+      withNodeLoss: capAtCurrent(
+        now,
+        countWithLoss(nodeLossFleet, request, PER_NODE_LABEL, options),
+      ),
       withDomainLoss: capAtCurrent(
         now,
         countWithLoss(domainLossFleet, request, failureDomain, options),
@@ -66,17 +73,24 @@ export function createFlavorCounter(
   }
 }
 
-/** Caps a loss-tolerant count at the current count: current policies may cover a larger loss. */
-function capAtCurrent(current: CapacityCount, count: CapacityCount): CapacityCount {
-  return count.count > current.upperBound ? current : count
+/**
+ * Limits the count that fits while tolerating a failure to the count that fits now. The former can
+ * come out higher if current policies reserve capacity for a larger failure, such as a whole rack.
+ */
+function capAtCurrent(current: CapacityCount, lossTolerant: CapacityCount): CapacityCount {
+  return lossTolerant.count > current.upperBound ? current : lossTolerant
 }
 
+/** Marks each node with 1 if it matches the label selector, and otherwise with 0. */
 function selectedNodes({ fleet }: FleetView, labelSelector: string): Uint8Array {
   const selects = parseSelector(labelSelector)
   return Uint8Array.from(fleet.nodes, ({ labels }) => Number(selects(labels)))
 }
 
-/** A standalone volume is modeled as a VM that needs only data locality. */
+/**
+ * Compiles a flavor to a VM request for capacity counting. A volume flavor is wrapped in a dummy VM
+ * that needs no CPU or memory and runs next to a replica, so that the same counting code applies.
+ */
 function requestOf(view: FleetView, flavor: Flavor): VmRequest {
   const compiled = compileFlavor(view, flavor, flavor.name)
   const request: VmRequest =
@@ -95,9 +109,14 @@ function requestOf(view: FleetView, flavor: Flavor): VmRequest {
           seed: compiled.seed,
         }
 
+  // If the flavor's rules contradict each other, allow no node (an all-zero mask).
   return compiled.possible ? request : { ...request, nodes: new Uint8Array(view.fleet.nodeCount) }
 }
 
+/**
+ * Limits a request's VM and volumes to the nodes that are marked 1 in `selected`. An undefined
+ * mask, here or in the request, allows everything.
+ */
 function restrictToNodes(
   { poolNode }: Fleet,
   request: VmRequest,
@@ -128,7 +147,11 @@ interface LossFleet {
   readonly unprotected: number
 }
 
-function lossFleet(view: FleetView, lossLabel: string): LossFleet {
+/**
+ * Copies the fleet, and reserves failover capacity in the copy so that existing VMs survive the
+ * loss of one failure domain of `lossLabel`. Also counts the VMs that get no failover node.
+ */
+function createLossTolerantFleet(view: FleetView, lossLabel: string): LossFleet {
   const { columns, nodes, vms, poolCapacity, pools, volumes } = view.fleet
   const columnNames = columns.map(({ name }) => name)
   const fleet = createFleet({
@@ -137,6 +160,7 @@ function lossFleet(view: FleetView, lossLabel: string): LossFleet {
       capacity: Object.fromEntries(columns.map(({ capacity, name }) => [name, capacity[row]!])),
     })),
     pools: pools.map((pool, row) => ({ ...pool, capacityBytes: poolCapacity[row]! })),
+    // The first two resources, memory and CPU, are built into every fleet.
     columns: columnNames.slice(2),
     failoverColumns: columnNames,
     lossLabel,
@@ -150,12 +174,17 @@ function lossFleet(view: FleetView, lossLabel: string): LossFleet {
   return { fleet, unprotected: impossible.length }
 }
 
+/**
+ * Counts how many instances of the request fit if each must survive the loss of one failure domain
+ * of `label` (a single node if empty): VMs need a failover node, and volumes must keep quorum.
+ */
 function countWithLoss(
   { fleet, unprotected }: LossFleet,
   request: VmRequest,
   label: string,
   options: CapacityOptions,
 ): CapacityCount {
+  // Without a value, `domainName` gives "no rack", from which only "rack" is needed.
   const domainKind = label === '' ? 'node' : domainName(label, '').replace(/^no /, '')
   if (request.volumes.some(({ replicas }) => replicas === 1)) {
     return zeroCapacity(`a volume with one replica is lost with its ${domainKind}`)
@@ -165,7 +194,8 @@ function countWithLoss(
   const failoverMode: FailoverMode = request.locality === 'Required' ? 'Replica' : 'Any'
   const domains = fleet.domainsOf(label)
   const volumes = request.volumes.map((volume) => {
-    // Half of an even replica count may be lost, because the tiebreaker is elsewhere.
+    // To keep quorum, no domain may hold more than half of the replicas. Exactly half is safe,
+    // because an even replica count has a tiebreaker in another domain.
     const maximumPerDomain = Math.floor(volume.replicas / 2)
     const lossRule = { domains, mode: 'Different' as const, maximumPerDomain }
     return { ...volume, spread: [...volume.spread, lossRule] }
@@ -187,21 +217,26 @@ function zeroCapacity(summary: string): CapacityCount {
   return { count: 0, upperBound: 0, bindingResource: 'domains', summary: `none fit: ${summary}` }
 }
 
+/** Counts how many instances of the request fit in the fleet. `remark` is added to the summary. */
 function countIn(
   fleet: Fleet,
   request: VmRequest,
   options: CapacityOptions,
-  remark: string,
+  remark = '',
 ): CapacityCount {
   const { count, resources, upperBound } = countCapacity(fleet, request, options)
   return toCount(count, upperBound, bindingResourceName(resources), remark)
 }
 
+/**
+ * Builds a capacity result with its summary text. `count` instances were found to fit, no more than
+ * `bound` can fit, and `bindingResource` is the resource that runs out first (empty if none).
+ */
 function toCount(
   count: number,
   bound: number,
   bindingResource: string,
-  remark: string,
+  remark = '',
 ): CapacityCount {
   // A flavor that uses no resources has an infinite bound.
   const upperBound = Number.isFinite(bound) ? bound : Number.MAX_SAFE_INTEGER
@@ -228,7 +263,10 @@ const LIMIT_PHRASES: Readonly<Record<string, string>> = {
   domains: 'are the limit',
 }
 
-/** The API name of the first limiting resource that has such a name. */
+/**
+ * Translates the scheduler's list of limiting resources to one API name, using the first entry that
+ * it recognizes. Falls back to "domains" if it recognizes none, and to "" for an empty list.
+ */
 function bindingResourceName(resources: readonly { readonly name: string }[]): string {
   for (const { name } of resources) {
     if (name === 'cpu') return 'vcpus'
@@ -241,7 +279,10 @@ function bindingResourceName(resources: readonly { readonly name: string }[]): s
   return resources.length > 0 ? 'domains' : ''
 }
 
-/** The capacity of each domain, sorted by name. Nodes without the label form the domain "". */
+/**
+ * Counts how many instances of the request fit within each failure domain of `label`, and names the
+ * resource that limits each count. The result is sorted by domain name.
+ */
 function capacityByDomain(
   fleet: Fleet,
   request: VmRequest,
@@ -255,21 +296,23 @@ function capacityByDomain(
       return nodeDomain === domain ? (request.nodes?.[node] ?? 1) : 0
     })
 
-  const effort = (options.effort ?? 1) / Math.max(1, new Set(domains).size)
+  const effortPerDomain = (options.effort ?? 1) / Math.max(1, new Set(domains).size)
   const capacities = countByDomain(fleet, request, label, options).map(
     ({ count, domain, upperBound }): DomainCapacity => {
       const domainRequest = { ...request, nodes: allowedNodesIn(domain) }
-      const binding = bindingResourceName(
-        bindingResources(fleet, domainRequest, upperBound, effort),
+      const limitingResource = bindingResourceName(
+        bindingResources(fleet, domainRequest, upperBound, effortPerDomain),
       )
 
-      return { domain, capacity: toCount(count, upperBound, binding, '') }
+      return { domain, capacity: toCount(count, upperBound, limitingResource) }
     },
   )
+
+  // Nodes without the label (domain -1) are reported together, under the empty domain name.
   if (domains.includes(-1)) {
     capacities.push({
       domain: '',
-      capacity: countIn(fleet, { ...request, nodes: allowedNodesIn('') }, options, ''),
+      capacity: countIn(fleet, { ...request, nodes: allowedNodesIn('') }, options),
     })
   }
 

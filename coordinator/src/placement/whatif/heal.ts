@@ -37,7 +37,9 @@ export interface AffectedWorkloads {
   readonly volumes: readonly PlacedVolume[]
 }
 
-/** Finds the VMs on the masked nodes, and the volumes with a replica or tiebreaker there. */
+/**
+ * Finds the VMs on the nodes marked 1 in `nodes`, and volumes with a replica or tiebreaker there.
+ */
 export function findAffectedWorkloads(
   { fleet, rules }: WhatIfSimulation,
   nodes: Uint8Array,
@@ -83,7 +85,11 @@ type UnusableVolumes = ReadonlyMap<
   { readonly volume: PlacedVolume; readonly impact: Impact }
 >
 
-/** Finds the volumes that became unusable, and marks lost tiebreakers of the others as replaced. */
+/**
+ * Returns the volumes that are unusable without the nodes that are down, each with its impact. A
+ * volume that stays usable but has lost a tiebreaker is added to `replacedTiebreakers`, because the
+ * simulation assumes that the tiebreaker is recreated elsewhere.
+ */
 function findUnusableVolumes(
   { down, fleet, removed, replacedTiebreakers, rules }: WhatIfSimulation,
   volumes: readonly PlacedVolume[],
@@ -97,6 +103,7 @@ function findUnusableVolumes(
       continue
     }
 
+    // A failed node may return, so data is lost only if all up-to-date replicas were removed.
     const isPermanent = evaluateVolumeSurvival(fleet, volume, votes, removed).upToDate === 0
     const impact: Impact = {
       subject: `volume/${volume.name}`,
@@ -110,7 +117,10 @@ function findUnusableVolumes(
   return unusable
 }
 
-/** Starts the VMs that fit somewhere, high-priority and large ones first. */
+/**
+ * Restarts the VMs of failed nodes elsewhere, high-priority and large VMs first. A VM is recorded
+ * as stopped if it needs an unusable volume, is pinned to its node, or fits nowhere.
+ */
 function restartAll(
   simulation: WhatIfSimulation,
   vms: readonly PlacedVm[],
@@ -158,9 +168,8 @@ interface RestartPlan {
 }
 
 /**
- * Chooses a node for each displaced VM: its failover node, or else the best node under all rules,
- * or else any node with capacity, because running matters more than reserving for another failure.
- * If a VM is left over, all are repacked as tightly as possible. The fleet is restored afterward.
+ * Chooses a node for each VM that lost its node. Returns the restarts (`places`), the VMs that fit
+ * nowhere (`left`) and the capacity that these lack. The fleet is unchanged on return.
  */
 function planRestarts(
   simulation: WhatIfSimulation,
@@ -170,34 +179,40 @@ function planRestarts(
   const columns = countedColumns(fleet)
   const places: Restart[] = []
 
+  // Places a VM tentatively, so that later choices see the capacity that it takes.
   const assign = ({ vm }: DisplacedVm, node: number, why: string) => {
     places.push({ vm, node, why })
     fleet.putVm({ ...vm, node, failoverNode: -1 })
   }
 
-  const withoutFailoverNode = restartable.filter((displaced) => {
+  // First choice: the VM's own failover node.
+  const leftAfterFirstChoice = restartable.filter((displaced) => {
     const fits = fitsOnFailoverNode(simulation, displaced, columns)
     if (fits) assign(displaced, displaced.vm.failoverNode, 'its reserved failover node')
     return !fits
   })
 
+  // Second choice: the best node that leaves other VMs' failover reservations intact.
   const chooser = createChooser(fleet)
-  const withoutNode = withoutFailoverNode.filter((displaced) => {
+  const leftAfterSecondChoice = leftAfterFirstChoice.filter((displaced) => {
     const node = chooseNode(simulation, chooser, displaced)
     if (node >= 0) assign(displaced, node, 'which has the most free capacity')
     return node < 0
   })
 
+  // Third choice: use those reservations, because running now matters more than a later failure.
   const spareCapacity = capacityAfterLoss(fleet, down, columns)
-  const { nodes, unplaced } = repackVms(spareCapacity, withoutNode)
-  for (const displaced of withoutNode) {
+  const { nodes, unplaced } = repackVms(spareCapacity, leftAfterSecondChoice)
+  for (const displaced of leftAfterSecondChoice) {
     const node = nodes.get(displaced.vm.name)
     if (node !== undefined) assign(displaced, node, USES_OTHER_RESERVATIONS)
   }
 
+  // Undo the tentative placements.
   for (const { vm } of places) fleet.putVm(vm)
   if (unplaced.length === 0) return { places, left: unplaced, shortages: [] }
 
+  // Some VMs are left over. Pack all VMs again from scratch, and use that result if more fit.
   const repacked = findFailoverCapacity(fleet, restartable, down)
   if (repacked.packing.unplaced.length >= unplaced.length) {
     return {
@@ -221,6 +236,10 @@ function planRestarts(
 
 const USES_OTHER_RESERVATIONS = 'using capacity reserved for other VMs'
 
+/**
+ * Adds each VM's resource needs and allowed nodes, and sorts the VMs for restart: highest priority
+ * first, then by the largest need of the first resource in `columns` (normally memory).
+ */
 function inRestartOrder(
   { down, fleet, rules }: WhatIfSimulation,
   vms: readonly PlacedVm[],
@@ -235,6 +254,11 @@ function inRestartOrder(
     .sort((a, b) => b.priority - a.priority || b.needs[0]! - a.needs[0]!)
 }
 
+/**
+ * Whether a VM can restart on its reserved failover node. The node must be up, be allowed by the
+ * VM's rules (`mask`), have its data if that must be local (`dataNodes`), and have enough of each
+ * resource. `needs[i]` is the VM's need of resource `columns[i]`.
+ */
 function fitsOnFailoverNode(
   { down, fleet }: WhatIfSimulation,
   { vm: { failoverNode }, mask, dataNodes, needs }: DisplacedVm,
@@ -248,7 +272,10 @@ function fitsOnFailoverNode(
   })
 }
 
-/** A node that satisfies every rule without using other VMs' failover capacity. */
+/**
+ * Chooses a node for a displaced VM that satisfies its rules without using other VMs' failover
+ * capacity; -1 if there is none. `dataNodes` is set if the VM must run next to its replicas.
+ */
 function chooseNode(
   simulation: WhatIfSimulation,
   chooser: Chooser,
@@ -285,6 +312,7 @@ export function vmPlacementRequest(
   }
 }
 
+/** Returns a node mask with 1 for only those nodes in `rows` that `mask` also allows. */
 function restrictMask(
   { fleet }: WhatIfSimulation,
   rows: readonly number[],
@@ -298,6 +326,10 @@ function restrictMask(
   return restricted
 }
 
+/**
+ * Moves a VM to `node` in the simulation, without a failover node (-1), and records the restart in
+ * `effects`. The original placement is remembered in case the failed node returns.
+ */
 function restartVm(
   simulation: WhatIfSimulation,
   vm: PlacedVm,
@@ -305,11 +337,11 @@ function restartVm(
   why: string,
   effects: StepEffects,
 ): void {
-  const { fleet, vmsBefore, stopped } = simulation
+  const { fleet, vmsBefore: originalVms, stopped } = simulation
   const { name: from } = fleet.nodes[vm.node]!
   const { name: to } = fleet.nodes[node]!
 
-  rememberOriginalPlacement(vmsBefore, vm)
+  rememberOriginalPlacement(originalVms, vm)
   stopped.delete(vm.name)
   fleet.putVm({ ...vm, node, failoverNode: -1 })
 
@@ -324,6 +356,7 @@ function restartVm(
   })
 }
 
+/** Marks a VM as stopped and records the impact, unless the VM is already stopped. */
 function stopVm(
   simulation: WhatIfSimulation,
   vm: PlacedVm,
@@ -336,7 +369,7 @@ function stopVm(
   effects.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
 }
 
-/** VMs on other nodes also stop when one of their volumes is unusable. */
+/** Stops every VM that uses one of the unusable volumes, even if the VM's own node is still up. */
 function stopVmsUsing(
   simulation: WhatIfSimulation,
   unusable: UnusableVolumes,
@@ -354,22 +387,25 @@ function stopVmsUsing(
 
 /** Finds new failover nodes for VMs whose failover node is unavailable, or that failed over. */
 export function reassignFailoverNodes(simulation: WhatIfSimulation): void {
-  const { closed, down, fleet, vmsBefore, rules } = simulation
-  if (!fleet.columns.some(({ reserve }) => reserve)) return
+  const { closed: unavailableNodes, down, fleet, vmsBefore: originalVms, rules } = simulation
+  const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
+  if (!reservesFailover) return
 
+  // A VM without a failover node (-1) needs one only if a simulated failure affected the VM.
   const needsFailoverNode = ({ name, failoverNode }: PlacedVm) =>
-    failoverNode >= 0 ? closed[failoverNode] === 1 : vmsBefore.has(name)
+    failoverNode >= 0 ? unavailableNodes[failoverNode] === 1 : originalVms.has(name)
 
   for (const vm of fleet.vms.byName(needsFailoverNode)) {
     const { node, name, pinned } = vm
     if (pinned || down[node] === 1 || rules.vm(name).failoverMode === 'None') continue
 
-    rememberOriginalPlacement(vmsBefore, vm)
+    rememberOriginalPlacement(originalVms, vm)
 
+    // Release the old reservation before looking for a new failover node.
     const withoutFailover = { ...vm, failoverNode: -1 }
     fleet.putVm(withoutFailover)
 
-    const failoverNode = bestFailoverNode(fleet, rules, withoutFailover, closed)
+    const failoverNode = bestFailoverNode(fleet, rules, withoutFailover, unavailableNodes)
     if (failoverNode >= 0) fleet.putVm({ ...withoutFailover, failoverNode })
   }
 }

@@ -37,7 +37,7 @@ function play(state: ReturnType<typeof createTestState>, ...steps: WhatIfStep[])
 const failRack: WhatIfStep = { type: 'FailDomain', domain: { label: RACK_LABEL, value: 'a' } }
 
 describe('a what-if simulation on cluster records', () => {
-  it('reports the effects of a rack failure', () => {
+  it('reports the affected VMs and volumes, and the recovery moves, when a rack fails', () => {
     const [result] = play(createTestState(FOUR, STANDING), failRack)
     expect(result!.impacts.map(({ kind, subject }) => `${kind} ${subject}`)).toEqual([
       'Unavailable volume/logs',
@@ -51,7 +51,7 @@ describe('a what-if simulation on cluster records', () => {
     ])
   })
 
-  it('brings an offline node back online', () => {
+  it('restarts the VM of an offline node when that node returns', () => {
     const nodes = FOUR.with(0, ['n1', 'a', 16, 'Offline'])
     const [result] = play(createTestState(nodes, STANDING), { type: 'ReturnNode', node: 'n1' })
     expect(result!.summary).toBe('n1 comes back: 1 VM restarts')
@@ -71,7 +71,7 @@ describe('a what-if simulation on cluster records', () => {
     expect([copy!.toNode, migration!.after]).toEqual([migration!.toNode, [1]])
   })
 
-  it('adds nodes from a profile or as copies of an existing node, and uses them', () => {
+  it('adds nodes from a hardware profile or as copies of an existing node, and places workloads on them', () => {
     const flavor = createTestFlavor('big', 200)
     const add = (profile: string): WhatIfStep => ({
       type: 'AddNodes',
@@ -154,8 +154,8 @@ describe('a what-if simulation on cluster records', () => {
   })
 })
 
-describe('the placement rules of existing workloads', () => {
-  it('report tiebreakers, stale replicas, offline nodes and which VMs can fail over', () => {
+describe('the constraints that a simulation derives from existing VMs and volumes', () => {
+  it("list each volume's tiebreakers and stale replicas, the offline nodes, and which VMs can fail over", () => {
     const nodes = FOUR.with(1, ['n2', 'a', 16, 'Offline'])
     const view = fleetView(createTestState(nodes, { ...STANDING, guarantees: [lossOfOne('')] }))
     const rules = placedRules(view)
@@ -168,10 +168,10 @@ describe('the placement rules of existing workloads', () => {
   })
 })
 
-describe('the capacity for a flavor', () => {
+describe('the number of additional VMs or volumes of a flavor that fit', () => {
   const question = { failureDomain: RACK_LABEL, labelSelector: '' }
 
-  it('is lower when tolerating a node loss, and lower still when tolerating a rack loss', () => {
+  it('is lower if they must survive a node failure, and lower still if they must survive a rack failure', () => {
     const [count] = [createTestFlavor('m', 4)].map(
       createFlavorCounter(fleetView(createTestState(FOUR)), question),
     )
@@ -209,7 +209,7 @@ describe('the capacity for a flavor', () => {
     expect(count!.domains[1]!.capacity.count).toBe(0)
   })
 
-  it('is zero for a single-replica volume when tolerating a node loss', () => {
+  it('is zero for single-replica volumes that must survive a node failure', () => {
     const flavors = [1, 2].map((replicas): Flavor => {
       const volume: VolumeDemand = {
         sizeBytes: 100 * 2 ** 30,

@@ -17,7 +17,10 @@ import type { ClusterModel, ClusterModelChange, CompiledFlavor } from './cluster
 import { type Overlay, overlayState } from './overlay.ts'
 import { newNodes } from './profiles.ts'
 
-/** The model of a view. Workload rules are read lazily and cached. */
+/**
+ * Builds the immutable cluster model on which what-if simulations run. Its `change` method returns
+ * a new model with a hypothetical change applied.
+ */
 export function buildClusterModel(view: FleetView): ClusterModel {
   return {
     fleet: view.fleet,
@@ -28,6 +31,7 @@ export function buildClusterModel(view: FleetView): ClusterModel {
   }
 }
 
+/** The cluster state as it would be after a hypothetical change. The real state is not modified. */
 function stateAfterChange(state: StateView, change: ClusterModelChange): StateView {
   switch (change.type) {
     case 'AddNodes':
@@ -42,13 +46,18 @@ function stateAfterChange(state: StateView, change: ClusterModelChange): StateVi
   }
 }
 
+/** A state overlay that replaces the policy of the same scope and name, as its next version. */
 function policyOverlay(state: StateView, policy: PlacementPolicy): Overlay {
   const { name, scope } = policy
   const version = (newestPolicy(state, scope, name)?.version ?? 0) + 1
   return { policies: new Map([[policyId(scope, name), { versions: [{ ...policy, version }] }]]) }
 }
 
-/** The rules of existing workloads. Affinities use the stored placements, not simulated moves. */
+/**
+ * Returns cached lookups for the constraints of existing workloads: where each VM and replica may
+ * be placed, and each volume's quorum inputs (`votes`). Affinities are evaluated against the stored
+ * placements, and do not follow simulated moves.
+ */
 export function placedRules(view: FleetView): PlacedRules {
   const { fleet, nodes, state } = view
   const vms = new Map<string, VmRules>()
@@ -101,6 +110,11 @@ function createCompileCache(): CompileCache {
   }
 }
 
+/**
+ * Derives the constraints for moving an existing VM in a simulation: its allowed nodes, data
+ * locality, failover mode and priority. The mask of allowed nodes is compiled on first use, and is
+ * shared through `cached` between VMs with the same requirements.
+ */
 function vmRules(
   view: FleetView,
   record: VirtualMachine,
@@ -114,7 +128,8 @@ function vmRules(
   const volumes = status.disks.map(({ volume }) => volume)
   const usesSingleReplica = volumes.some(hasSingleReplica)
 
-  // A single-replica volume ties the VM to its node. `locality` expresses that, not the node mask.
+  // Single-replica volumes are left out of the node mask, because a drain can move them with the
+  // VM. The required `locality` below keeps the VM with them instead.
   const multiReplicaVolumes = volumes.filter((volume) => !hasSingleReplica(volume))
   const allUseDrbd = multiReplicaVolumes.every((volume) =>
     state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
@@ -122,7 +137,8 @@ function vmRules(
 
   const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
 
-  // An affinity rule also binds its targets, which need not have a rule of their own.
+  // The mask cannot be shared if it depends on this VM's own replicas, CPUs or devices. Nor can it
+  // if any workload has a group or anti-affinity rule (`view.bound`), which might select this VM.
   const needsOwnMask =
     lacksDisklessClients ||
     view.bound.size > 0 ||
@@ -164,6 +180,7 @@ function vmRules(
       )
     },
     whyNot(node) {
+      // `mask.failed` holds the 1-based number of the first rule that rejects the node, or 0.
       const { mask, rules } = compile()
       return rules[mask.failed[node]! - 1]?.check(node) ?? null
     },
@@ -176,6 +193,10 @@ function vmRules(
 
 const NO_ROWS: readonly number[] = []
 
+/**
+ * Collects the inputs for deciding whether a volume keeps quorum and data after a failure: the
+ * nodes of its tiebreakers, the pools of its out-of-date (`stale`) replicas, and its quorum mode.
+ */
 function votesOf(state: StateView, view: FleetView, record: Volume | undefined): VolumeVotes {
   let tiebreakers = NO_ROWS
   let stale = NO_ROWS
@@ -193,6 +214,10 @@ function votesOf(state: StateView, view: FleetView, record: Volume | undefined):
   return { tiebreakers, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
 }
 
+/**
+ * The allowed pools and failure domain rules for a new replica of an existing volume. A volume
+ * without a record is unconstrained.
+ */
 function replicaConstraintsOf(
   view: FleetView,
   record: Volume | undefined,
@@ -202,6 +227,9 @@ function replicaConstraintsOf(
 
   const { labels, name, uid } = record.meta
   const demand = demandOfVolume(record)
+
+  // Volumes that differ only in size share a cache entry, unless any workload has a group or
+  // anti-affinity rule (`view.bound`), which might select this particular volume.
   const needsOwnMask = view.bound.size > 0
   const key = needsOwnMask ? `volume/${name}` : JSON.stringify({ ...demand, sizeBytes: 0 })
   return cached(key, () => compileVolume(view, { name, uid, labels }, demand).request)
@@ -209,7 +237,10 @@ function replicaConstraintsOf(
 
 const BRIEF = { explain: false }
 
-/** Compiles a VM or volume of the flavor with the given name. Raises the errors of `compileVm`. */
+/**
+ * Compiles the scheduler request for a hypothetical VM or volume of a flavor, called `name`.
+ * `possible` is false if its rules contradict each other. Raises the errors of `compileVm`.
+ */
 export function compileFlavor(view: FleetView, { demand }: Flavor, name: string): CompiledFlavor {
   const subject = { name, uid: name }
   if (demand.type === 'Volume') {

@@ -18,6 +18,8 @@ export function simulateNodeReturn(
   node: string,
   effects: StepEffects,
 ): void {
+  // A node that was offline before the simulation is rejected by the model's own rules, so switch
+  // to a model in which the node is online.
   if (simulation.model.rules.offline?.[simulation.model.fleet.nodeRow(node)] === 1) {
     switchClusterModel(simulation, simulation.model.change({ type: 'ReturnNode', node }))
   }
@@ -35,19 +37,34 @@ export function simulateNodeReturn(
 
 /** Moves each displaced workload back, if all of its original nodes are available again. */
 function restoreOriginalPlacements(simulation: WhatIfSimulation, effects: StepEffects): void {
-  const { closed, down, fleet, vmsBefore, replacedTiebreakers, volumesBefore, model } = simulation
+  restoreTiebreakers(simulation)
+  moveReplicasBack(simulation, effects)
+  moveVmsBack(simulation, effects)
+}
+
+/** Stops treating a volume's tiebreakers as replaced once all their original nodes are up again. */
+function restoreTiebreakers({ down, model, replacedTiebreakers }: WhatIfSimulation): void {
   for (const name of replacedTiebreakers) {
     if (model.rules.votes(name).tiebreakers.every((node) => down[node] !== 1)) {
       replacedTiebreakers.delete(name)
     }
   }
+}
 
-  for (const [name, original] of volumesBefore) {
+/**
+ * Returns the replicas that were rebuilt after a failure to their original pools, and records the
+ * moves. Skips a volume while any of its original nodes is unavailable.
+ */
+function moveReplicasBack(simulation: WhatIfSimulation, effects: StepEffects): void {
+  const { closed: unavailableNodes, fleet, volumesBefore: originalVolumes } = simulation
+  for (const [name, original] of originalVolumes) {
     const current = fleet.volumes.get(name)
-    if (!current || original.pools.some((pool) => closed[fleet.poolNode[pool]!] === 1)) continue
+    if (!current || original.pools.some((pool) => unavailableNodes[fleet.poolNode[pool]!] === 1)) {
+      continue
+    }
 
     fleet.putVolume(original)
-    volumesBefore.delete(name)
+    originalVolumes.delete(name)
 
     for (const [index, pool] of original.pools.entries()) {
       const from = current.pools[index]!
@@ -64,21 +81,26 @@ function restoreOriginalPlacements(simulation: WhatIfSimulation, effects: StepEf
       })
     }
   }
+}
 
-  for (const [name, original] of vmsBefore) {
+/** Returns each displaced VM to its original node and failover node, if both are available. */
+function moveVmsBack(simulation: WhatIfSimulation, effects: StepEffects): void {
+  const { closed: unavailableNodes, fleet, vmsBefore: originalVms } = simulation
+  for (const [name, original] of originalVms) {
     const current = fleet.vms.get(name)
     const isOriginUnavailable =
-      closed[original.node] === 1 ||
-      (original.failoverNode >= 0 && closed[original.failoverNode] === 1)
+      unavailableNodes[original.node] === 1 ||
+      (original.failoverNode >= 0 && unavailableNodes[original.failoverNode] === 1)
     if (!current || isOriginUnavailable) continue
 
     fleet.putVm(original)
-    vmsBefore.delete(name)
-    if (current.node !== original.node) migrateBack(simulation, current, original, effects)
+    originalVms.delete(name)
+    if (current.node !== original.node) recordMigrationBack(simulation, current, original, effects)
   }
 }
 
-function migrateBack(
+/** Records in `effects` the migration of a VM back to its original node. */
+function recordMigrationBack(
   { fleet }: WhatIfSimulation,
   current: PlacedVm,
   original: PlacedVm,
@@ -124,19 +146,27 @@ function resumeStoppedVms(simulation: WhatIfSimulation, effects: StepEffects): v
   }
 }
 
-/** Retries the workloads that did not fit, and reports only improvements. */
+/**
+ * Runs recovery again, after capacity was added, for the workloads that are still on failed nodes.
+ * Only successes are added to `effects`, so that remaining problems are not reported again.
+ */
 export function retryUnplaced(simulation: WhatIfSimulation, effects: StepEffects): void {
   const retryEffects = createStepEffects()
-  const offset = effects.moves.length
+  const existingMoveCount = effects.moves.length
   simulateHealing(simulation, findAffectedWorkloads(simulation, simulation.down), retryEffects)
 
   for (const impact of retryEffects.impacts) {
+    // "RedundancyReduced" is a success here: the volume is degraded only until it is rebuilt.
     if (impact.kind === 'Restarts' || impact.kind === 'RedundancyReduced') {
       effects.impacts.push(impact)
     }
   }
 
+  // The moves are renumbered to follow the existing moves, so shift their prerequisites too.
   for (const { number, ...move } of retryEffects.moves) {
-    addMove(effects, { ...move, after: move.after.map((prerequisite) => prerequisite + offset) })
+    addMove(effects, {
+      ...move,
+      after: move.after.map((prerequisite) => prerequisite + existingMoveCount),
+    })
   }
 }

@@ -21,9 +21,13 @@ export interface Overlay {
   readonly policies?: ReadonlyMap<string, PolicyHistory>
 }
 
-/** The current state with the overlay's records applied. */
+/**
+ * Returns a view of the state with the overlay's records added or replaced. `state` is unchanged.
+ */
 export function overlayState(state: StateView, overlay: Overlay): StateView {
   const { inventory, nodes, policies, pools } = overlay
+
+  // The index of placement candidates (pools with their node and usage) must reflect the overlay.
   const existing = state.nodeIndex
     .candidates()
     .map((candidate) => withOverlaidNode(candidate, nodes))
@@ -57,11 +61,13 @@ function idOf({ meta, spec }: StoragePool): string {
   return poolId(spec.node, meta.name)
 }
 
+/** Updates a pool's placement candidate if the overlay replaces the record of the pool's node. */
 function withOverlaidNode(candidate: PoolCandidate, nodes: Overlay['nodes']): PoolCandidate {
   const node = nodes?.get(candidate.pool.spec.node)
   return node ? { ...candidate, node, open: isOpen(candidate.pool, node) } : candidate
 }
 
+/** Whether a pool accepts new replicas: it is ready, and its node is online and schedulable. */
 function isOpen(pool: StoragePool, node: Node | undefined): boolean {
   if (pool.status.phase !== 'Ready') return false
   return node?.status.phase === 'Online' && node.spec.schedulable

@@ -27,7 +27,11 @@ interface PoolOrder {
   tooLargeBytes: number
 }
 
-/** Creates a finder for all pools of the fleet. */
+/**
+ * Creates a finder that picks the least full allowed pool for a new replica. It keeps a ranking of
+ * pools by fullness for each mask (set of allowed pools), so the caller must call `changed`
+ * whenever a pool's usage changes.
+ */
 export function createPoolFinder(fleet: Fleet): PoolFinder {
   const { poolCapacity, poolCount, poolNode, poolProvisioned } = fleet
   // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
@@ -44,6 +48,10 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       ? poolProvisioned[pool]! / poolCapacity[pool]!
       : Infinity
 
+  /**
+   * The cached ranking of the pools that `mask` allows, least full first. `tooLargeBytes` is the
+   * smallest size that is known to fit in none of them.
+   */
   function orderOf(mask: Uint8Array | undefined): PoolOrder {
     const cached = orders.get(mask)
     if (cached) return cached
@@ -57,14 +65,20 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   }
 
   return {
+    /**
+     * Returns the least full pool with enough space that satisfies all failure domain rules, or
+     * else the least full that violates only preferred rules, or else -1.
+     */
     find({ sizeBytes }, { pools: mask, spread }, replicaNodes, tiebreakers) {
+      // The nodes with a quorum vote, whose failure domains the new replica should avoid.
       const voters =
         reservesFailover || tiebreakers.length > 0 ? [...replicaNodes, ...tiebreakers] : []
 
       const order = orderOf(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
 
-      order.ranking.begin(0)
+      const tieBreakSeed = 0
+      order.ranking.begin(tieBreakSeed)
 
       let fallbackPool = -1
       let hasSpace = false
@@ -81,6 +95,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
         if (fit !== 'No' && fallbackPool < 0) fallbackPool = pool
       }
 
+      // Remember that this size fits nowhere, so that later calls can skip the scan.
       if (!hasSpace) order.tooLargeBytes = sizeBytes
       return fallbackPool
     },
@@ -90,7 +105,11 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   }
 }
 
-/** How well a node satisfies the failure domain rules, given the other replicas. */
+/**
+ * Rates a node for a new replica, given the nodes of the other replicas: 'No' if it violates a
+ * required failure domain rule, 'Poorly' if it violates only a preferred rule, and otherwise
+ * 'Well'. A node without the rule's label (domain -1) violates the rule.
+ */
 function domainFit(
   spread: readonly DomainRule[],
   replicaNodes: readonly number[],

@@ -91,6 +91,10 @@ interface NodeTemplate {
   readonly sections: readonly HardwareSection[]
 }
 
+/**
+ * A template for hypothetical nodes that copies an existing node, but online, schedulable and with
+ * empty pools. Raises NOT_FOUND if the node does not exist.
+ */
 function templateFromNode(state: StateView, name: string): NodeTemplate {
   const node = state.nodes.get(name)
   if (!node) throw new KeelsonError('NOT_FOUND', `node "${name}" not found`)
@@ -111,6 +115,10 @@ function templateFromNode(state: StateView, name: string): NodeTemplate {
   }
 }
 
+/**
+ * A template for hypothetical nodes with a built-in hardware profile, whose disks form one empty
+ * pool. Raises INVALID_ARGUMENT for an unknown profile.
+ */
 function templateFromProfile(name: string): NodeTemplate {
   const profile = Object.hasOwn(PROFILES, name) ? PROFILES[name] : undefined
   if (!profile) {

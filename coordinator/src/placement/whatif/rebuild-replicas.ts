@@ -72,6 +72,7 @@ export function rebuildReplicas(
   }
 }
 
+/** Records in `effects` that a replica is rebuilt in a pool, and returns "<node>/<pool>". */
 function recordNewReplica(
   fleet: Fleet,
   { name, sizeBytes }: PlacedVolume,
@@ -97,6 +98,10 @@ function recordNewReplica(
   return `${toNode}/${toPool}`
 }
 
+/**
+ * Describes a volume's loss of redundancy: temporary if every lost replica is rebuilt, and lasting
+ * if `missingCount` replicas found no pool. `replicaCount` includes the rebuilt replicas.
+ */
 function redundancyImpact(
   { name, pools, sizeBytes }: PlacedVolume,
   replicaCount: number,

@@ -24,12 +24,13 @@ import {
 import { simulateStep } from './steps.ts'
 
 /**
- * Runs the steps cumulatively on a copy of the model. The error for an invalid step includes its
- * number.
+ * Runs what-if steps one after another on a copy of the model. Each result lists the step's effects
+ * and the guarantee checks that newly fail after it. The error for an invalid step gives its index.
  */
 export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[]): WhatIfResult[] {
   const simulation = createWhatIfSimulation(model)
-  // The checks that failed before this step. The initial set is computed only if a check fails.
+  // The checks that failed before the current step. For the first step, that requires checking the
+  // unmodified model, which is done only if a check fails after the step.
   let alreadyFailing: ReadonlySet<string> | undefined
   return steps.map((step, index) => {
     const effects = createStepEffects()
@@ -55,15 +56,18 @@ export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[])
   })
 }
 
-/** The failing checks of all guarantees that are not turned off. */
+/**
+ * Checks every enabled failure-tolerance guarantee against the simulated cluster, and returns the
+ * checks that fail. The time budget is split evenly over all guarantees and `stepCount` steps.
+ */
 function failingChecks(
   { fleet, rules, model }: WhatIfSimulation,
   stepCount: number,
 ): GuaranteeCheck[] {
   const inForce = model.guarantees.filter(({ mode }) => mode !== 'Off')
-  const share = 1 / (inForce.length * stepCount)
+  const timeBudgetShare = 1 / (inForce.length * stepCount)
   return inForce.flatMap((guarantee) =>
-    checkGuarantee(fleet, rules, guarantee, share).filter(({ holds }) => !holds),
+    checkGuarantee(fleet, rules, guarantee, timeBudgetShare).filter(({ holds }) => !holds),
   )
 }
 
@@ -75,12 +79,19 @@ export function checkGuarantee(
   fleet: Fleet,
   rules: PlacedRules,
   { failureDomain, losses, ...guarantee }: Guarantee,
-  share = 1,
+  timeBudgetShare = 1,
 ): GuaranteeCheck[] {
-  const { checks, sets } = verifyLoss(fleet, rules, failureDomain, losses, { share })
-  const setCountText = sets < Number.MAX_SAFE_INTEGER ? `${sets}` : 'very many'
+  const { checks, sets: combinationCount } = verifyLoss(fleet, rules, failureDomain, losses, {
+    share: timeBudgetShare,
+  })
+
+  const setCountText =
+    combinationCount < Number.MAX_SAFE_INTEGER ? `${combinationCount}` : 'very many'
+
   const samplingRemark =
-    checks.length < sets ? ` (one of the ${checks.length} fullest of ${setCountText} sets)` : ''
+    checks.length < combinationCount
+      ? ` (one of the ${checks.length} fullest of ${setCountText} sets)`
+      : ''
 
   return checks.map(({ breaks, domains, holds, shortages, summary }) => ({
     guarantee: { failureDomain, losses, ...guarantee },
@@ -97,10 +108,16 @@ function keysOf(checks: readonly GuaranteeCheck[]): Set<string> {
   return new Set(checks.map(keyOf))
 }
 
+/**
+ * Identifies a check across steps by the failure domains whose loss it tests, such as "rack=a,b".
+ */
 function keyOf({ domains, guarantee }: GuaranteeCheck): string {
   return `${guarantee.failureDomain}=${domains.join(',')}`
 }
 
+/**
+ * Builds the result of a what-if step, with its impacts sorted worst first and a one-line summary.
+ */
 function resultOf(
   headline: string,
   effects: StepEffects,
@@ -158,6 +175,7 @@ function countText({ count, kind }: ImpactCount): string {
   return plural(count, ...IMPACT_PHRASES[kind])
 }
 
+/** The summary phrase for a step's moves, as a list that is empty if there are no moves. */
 function movesText({ copiedBytes, moves }: StepEffects): string[] {
   if (copiedBytes > 0) {
     return [`${plural(moves.length, 'move')}, ${formatSize(copiedBytes)} to copy`]

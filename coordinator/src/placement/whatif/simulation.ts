@@ -40,7 +40,11 @@ export interface StepEffects {
   copiedBytes: number
 }
 
-/** Starts from the model, whose own fleet is never changed. */
+/**
+ * Creates the mutable state of a what-if simulation, on a copy of the model's fleet. Nodes that are
+ * already offline start as failed, and their VMs as stopped. `down`, `closed` (accepts no
+ * workloads) and `removed` hold a flag for each node.
+ */
 export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
   const fleet = model.fleet.clone()
   const down = new Uint8Array(fleet.nodeCount)
@@ -71,7 +75,10 @@ export function createWhatIfSimulation(model: ClusterModel): WhatIfSimulation {
   return simulation
 }
 
-/** The model's rules, adjusted for the nodes that are down and the tiebreakers lost with them. */
+/**
+ * The model's rules, adjusted to the simulation: nodes that are down count as offline, and a lost
+ * tiebreaker that has been replaced no longer counts among its volume's quorum voters.
+ */
 function rulesOf({ down, replacedTiebreakers, model }: WhatIfSimulation): PlacedRules {
   return {
     ...model.rules,
@@ -84,7 +91,7 @@ function rulesOf({ down, replacedTiebreakers, model }: WhatIfSimulation): Placed
   }
 }
 
-/** Starts with no effects. */
+/** Creates an empty record of a what-if step's effects. */
 export function createStepEffects(): StepEffects {
   return { impacts: [], shortages: [], moves: [], copiedBytes: 0 }
 }
@@ -102,7 +109,7 @@ export function markNodeFailed(simulation: WhatIfSimulation, node: number): void
   simulation.down[node] = 1
 }
 
-/** Restores a node's capacity from the model. */
+/** Marks a node as up and schedulable again, and restores its own and its pools' capacity. */
 export function restoreNodeCapacity(
   { closed, down, fleet, model }: WhatIfSimulation,
   node: number,
@@ -140,10 +147,16 @@ export function addMove(
   return number
 }
 
-/** Continues with another model. Placements carry over by name. */
+/**
+ * Switches a running simulation to a new cluster model, such as a model with added nodes, and keeps
+ * the simulated placements and node failures.
+ */
 export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterModel): void {
   const { fleet: oldFleet } = simulation
   const newFleet = model.fleet.clone()
+
+  // Nodes, pools and resources (columns) have different indexes in the new fleet. Map each old
+  // index to the new index by name; -1 if there is no match.
   const nodeRows = oldFleet.nodes.map(({ name }) => newFleet.nodeRow(name))
   const poolRows = oldFleet.pools.map(({ node, name }) => {
     const row = nodeRows[node]!
@@ -156,7 +169,8 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
     node: nodeRows[placed.node]!,
     failoverNode: placed.failoverNode < 0 ? -1 : nodeRows[placed.failoverNode]!,
     amounts: placed.amounts.flatMap(({ amount, column }) => {
-      // With different nodes, links may be shared by different networks.
+      // Drop amounts of a resource that no longer exists. This happens to link bandwidth, whose
+      // columns depend on how all nodes are wired.
       const row = columns[column]!
       return row < 0 ? [] : { amount, column: row }
     }),
@@ -167,6 +181,7 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
     pools: placed.pools.map((pool) => poolRows[pool]!),
   })
 
+  // Carry over the current placements, and those remembered from before the failures.
   for (const placed of oldFleet.vms.values()) newFleet.putVm(remapVm(placed))
   for (const placed of oldFleet.volumes.values()) newFleet.putVolume(remapVolume(placed))
   for (const [name, placed] of simulation.vmsBefore) simulation.vmsBefore.set(name, remapVm(placed))
@@ -188,6 +203,7 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
   simulation.fleet = newFleet
   simulation.rules = rulesOf(simulation)
 
+  // The new fleet has full capacity everywhere, so cordon the unavailable nodes again.
   for (const [row, isClosed] of simulation.closed.entries()) {
     if (isClosed === 1) markNodeCordoned(simulation, row)
   }

@@ -68,13 +68,16 @@ export function simulateStep(
   }
 }
 
-/** A node's row; NOT_FOUND if there is none. */
+/**
+ * A node's index in the fleet. Raises NOT_FOUND if it is unknown, or an earlier step removed it.
+ */
 function requireNodeRow({ fleet, removed }: WhatIfSimulation, node: string): number {
   const row = fleet.nodeRow(node)
   if (row < 0 || removed[row] === 1) throw new KeelsonError('NOT_FOUND', `node "${node}" not found`)
   return row
 }
 
+/** The indexes of the remaining nodes with a label value. Raises NOT_FOUND if there are none. */
 function requireRowsWithLabel(
   { fleet, removed }: WhatIfSimulation,
   label: string,
@@ -87,15 +90,19 @@ function requireRowsWithLabel(
   throw new KeelsonError('NOT_FOUND', `no node has the label ${label}=${value}`)
 }
 
+/**
+ * Simulates the simultaneous failure of the given nodes, and the recovery of their workloads.
+ * Raises FAILED_PRECONDITION if all of them are already down.
+ */
 function failNodes(
   simulation: WhatIfSimulation,
-  rows: readonly number[],
-  name: string,
+  nodeRows: readonly number[],
+  displayName: string,
   effects: StepEffects,
 ): StepOutcome {
-  const failing = rows.filter((row) => simulation.down[row] !== 1)
+  const failing = nodeRows.filter((row) => simulation.down[row] !== 1)
   if (failing.length === 0) {
-    throw new KeelsonError('FAILED_PRECONDITION', `${name} has already failed`)
+    throw new KeelsonError('FAILED_PRECONDITION', `${displayName} has already failed`)
   }
 
   const mask = new Uint8Array(simulation.fleet.nodeCount)
@@ -105,7 +112,7 @@ function failNodes(
   }
 
   simulateHealing(simulation, findAffectedWorkloads(simulation, mask), effects)
-  return { headline: `${name} fails` }
+  return { headline: `${displayName} fails` }
 }
 
 function drainNode(simulation: WhatIfSimulation, node: string, effects: StepEffects): StepOutcome {
@@ -118,6 +125,7 @@ function drainNode(simulation: WhatIfSimulation, node: string, effects: StepEffe
   return { headline: `${node} is drained${leftoversText(simulation, leftovers)}` }
 }
 
+/** The end of a drain's headline, which says what could not move and why; empty if all moved. */
 function leftoversText(simulation: WhatIfSimulation, { vms, volumes }: DrainLeftovers): string {
   const parts = [
     ...(vms.length > 0 ? [plural(vms.length, 'VM')] : []),
@@ -132,7 +140,10 @@ function leftoversText(simulation: WhatIfSimulation, { vms, volumes }: DrainLeft
 }
 
 /** Why a VM stays on a draining node. */
-function whyVmStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: PlacedVm): string {
+function whyVmStays(
+  { closed: unavailableNodes, down, fleet, rules }: WhatIfSimulation,
+  vm: PlacedVm,
+): string {
   if (vm.pinned) return 'it is pinned to the node'
 
   const mask = rules.vm(vm.name).nodes
@@ -140,10 +151,14 @@ function whyVmStays({ closed, down, fleet, rules }: WhatIfSimulation, vm: Placed
     fleet,
     rules,
     { vm, mask, dataNodes: survivingDataNodes(fleet, rules, vm, down) },
-    closed,
+    unavailableNodes,
   )
 }
 
+/**
+ * Simulates removing a node permanently. A node that is still up is drained first. VMs that remain
+ * on the node stop, and replicas that remain there are lost.
+ */
 function removeNode(simulation: WhatIfSimulation, node: string, effects: StepEffects): StepOutcome {
   const row = requireNodeRow(simulation, node)
   const failed = simulation.down[row] === 1
@@ -167,6 +182,7 @@ function removeNode(simulation: WhatIfSimulation, node: string, effects: StepEff
   return { headline: `${node} is removed${failed ? ' after it failed' : ''}` }
 }
 
+/** The VMs on a node, and the volumes with a diskful replica (not just a tiebreaker) there. */
 function workloadsOn(simulation: WhatIfSimulation, node: number): DrainLeftovers {
   const mask = new Uint8Array(simulation.fleet.nodeCount)
   mask[node] = 1
@@ -179,7 +195,10 @@ function workloadsOn(simulation: WhatIfSimulation, node: number): DrainLeftovers
   }
 }
 
-/** The effect on a volume when a replica is permanently removed with its node. */
+/**
+ * Records the impact on a volume whose replica is removed with its node: data loss if no up-to-date
+ * replica remains, not even on a failed node; otherwise lost redundancy or unavailability.
+ */
 function recordReplicaRemoval(
   simulation: WhatIfSimulation,
   volume: PlacedVolume,
@@ -204,6 +223,10 @@ function recordReplicaRemoval(
   effects.impacts.push({ subject, kind: usable ? 'RedundancyLost' : 'Unavailable', reason })
 }
 
+/**
+ * Simulates adding nodes with generated, unused names, then retries the workloads that did not fit
+ * before. `profile` names a hardware profile, or is "like:<node>" to copy an existing node.
+ */
 function addNodes(
   simulation: WhatIfSimulation,
   { count, labels, profile }: Extract<WhatIfStep, { type: 'AddNodes' }>,
@@ -235,15 +258,19 @@ function nextName({ counts }: WhatIfSimulation, prefix: string): string {
   return `${prefix}-${number}`
 }
 
+/**
+ * Simulates creating up to `count` VMs or volumes of a flavor, stopping at the first that does not
+ * fit. The outcome includes the placement report of the last attempt only.
+ */
 function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number): StepOutcome {
   const { fleet, model } = simulation
   const chooser = createChooser(fleet)
-  let placed = 0
+  let placedCount = 0
   let report: PlacementReport | undefined
-  while (placed < count && report?.placeable !== false) {
+  while (placedCount < count && report?.placeable !== false) {
     const compiled = model.compile(flavor, nextName(simulation, flavor.name))
     const choice = choose(chooser, compiled)
-    if (!choice || placed === count - 1) report = compiled.report(fleet, choice)
+    if (!choice || placedCount === count - 1) report = compiled.report(fleet, choice)
     if (!choice) break
 
     if (compiled.type === 'Machine') {
@@ -253,10 +280,10 @@ function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number
       fleet.putVolume({ name, sizeBytes, pools: choice.pools[0]!, pinned: false })
     }
 
-    placed++
+    placedCount++
   }
 
-  const countText = placed === count ? `${placed}` : `${placed} of ${count}`
+  const countText = placedCount === count ? `${placedCount}` : `${placedCount} of ${count}`
   const reasonText = report && !report.placeable ? `: ${report.closestMiss || report.summary}` : ''
   return {
     headline: `${countText} × ${flavor.name} placed${reasonText}`,
@@ -264,6 +291,7 @@ function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number
   }
 }
 
+/** Chooses a placement for a VM or volume; null if none exists. A volume gets no VM nodes (-1). */
 function choose(chooser: Chooser, compiled: CompiledFlavor): PlacementChoice | null {
   if (!compiled.possible) return null
   if (compiled.type === 'Machine') return chooser.choose(compiled.request)
@@ -272,6 +300,10 @@ function choose(chooser: Chooser, compiled: CompiledFlavor): PlacementChoice | n
   return pools && { node: -1, failoverNode: -1, pools: [pools], cost: 0 }
 }
 
+/**
+ * Simulates replacing a placement policy. If failover capacity must then be reserved, assigns
+ * failover nodes to the VMs, and reports how many got a node and how many did not.
+ */
 function setPolicy(simulation: WhatIfSimulation, policy: PlacementPolicy): StepOutcome {
   switchClusterModel(simulation, simulation.model.change({ type: 'SetPolicy', policy }))
 

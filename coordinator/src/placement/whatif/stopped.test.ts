@@ -58,7 +58,7 @@ describe('the reason why a VM cannot move to another node', () => {
     )
   })
 
-  it('says that the allowed nodes lack capacity if only excluded nodes have enough', () => {
+  it('says that the allowed nodes lack capacity when the VM would fit only on nodes that its rules exclude', () => {
     const scene = sceneOf(({ vm }) => {
       vm('db', 'a1', { memoryBytes: 40 * GIB }, { nodes: ['a1', 'b1'] })
       vm('full', 'b1', { memoryBytes: 40 * GIB })
@@ -71,7 +71,7 @@ describe('the reason why a VM cannot move to another node', () => {
     ])
   })
 
-  it('says that no remaining node has enough capacity', () => {
+  it('says that no remaining node has capacity when all other nodes are too full', () => {
     const scene = sceneOf(({ vm }) => {
       vm('db', 'a1', { memoryBytes: 40 * GIB })
       for (const node of ['b1', 'b2']) vm(`full-${node}`, node, { memoryBytes: 40 * GIB })
@@ -82,7 +82,7 @@ describe('the reason why a VM cannot move to another node', () => {
     ])
   })
 
-  it('is also reported for a VM that stays on a drained node', () => {
+  it('appears in the summary of a simulated drain that has to leave the VM on its node', () => {
     const { state } = sceneOf(({ vm }) => vm('db', 'a1', {}, { nodes: ['a1'] }))
     const [result] = simulateSteps(buildClusterModel(createFleetView(state)), [
       { type: 'DrainNode', node: 'a1' },

@@ -98,7 +98,7 @@ describe('a what-if step', () => {
     `)
   })
 
-  it('reports the impact when the node with the last replica of a volume fails', () => {
+  it('reports a volume as unavailable and its VM as stopped when the node with the only replica fails', () => {
     expect(play(smallCluster(), [{ type: 'FailNode', node: 'n1' }])).toMatchInlineSnapshot(`
       "n1 fails: 1 volume cannot be used; 1 VM stops; 1 volume is temporarily degraded; 1 VM restarts; 2 moves, 100 GiB to copy
         Unavailable volume/scratch: its only replica is lost
@@ -160,7 +160,7 @@ describe('a what-if step', () => {
     `)
   })
 
-  it('brings back a node that was offline before the simulation started', () => {
+  it('restarts the VMs of a returning node that was already offline before the simulation started', () => {
     const steps: WhatIfStep[] = [{ type: 'ReturnNode', node: 'n1' }]
     expect(play(smallCluster(), steps, { gone: ['n1'] })).toMatchInlineSnapshot(`
       "n1 comes back: 2 VMs restart
@@ -179,7 +179,7 @@ describe('a what-if step', () => {
     `)
   })
 
-  it('moves a required local volume before migrating its VM off a drained node', () => {
+  it("moves a VM's volume off a drained node before migrating the VM, if the VM requires local data", () => {
     const vms = { ci: { locality: 'Required' as const } }
     const steps: WhatIfStep[] = [{ type: 'DrainNode', node: 'n1' }]
     const [result] = simulateSteps(createTestClusterModel(smallCluster(), { vms }), steps)
@@ -189,7 +189,7 @@ describe('a what-if step', () => {
     expect(migration!.after).toEqual([copy!.number])
   })
 
-  it('stops the VMs and loses the volumes that fit nowhere else when a node is removed', () => {
+  it('reports stopped VMs and lost volumes when a node is removed and its workloads fit nowhere else', () => {
     const fleet = createTestFleet(SIX.slice(0, 2), 'rack', 64 * GIB)
     putVolume(fleet, 'big', 60, ['n1'])
     putVolume(fleet, 'full', 60, ['n2'])
@@ -239,7 +239,7 @@ describe('a what-if step', () => {
     expect(results.map(({ report }) => report?.placeable)).toEqual([true, false])
   })
 
-  it('assigns the failover nodes that the guarantee of a new policy requires', () => {
+  it('assigns failover nodes to existing VMs when a new policy adds a failure-tolerance guarantee', () => {
     const fleet = smallCluster()
     putVm(fleet, 'huge', 16, 'n4')
     const guarantees = [lossOfOne('rack')]
@@ -257,7 +257,7 @@ describe('a what-if step', () => {
   })
 })
 
-describe('an invalid what-if step is rejected', () => {
+describe('a what-if simulation rejects a step with an error when', () => {
   const cases: [name: string, steps: WhatIfStep[], code: string, message: string][] = [
     [
       'failing an unknown node',
@@ -440,7 +440,7 @@ describe('properties of what-if simulations', () => {
     expect(moved).toBeGreaterThan(300)
   })
 
-  it('a failure followed by a return restores the fleet exactly', () => {
+  it('failing nodes and then bringing them back restores the original placements exactly', () => {
     fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
         const nodes = fleet.nodes.filter(({ labels }) => labels.rack === `r${rack}`)
@@ -460,7 +460,7 @@ describe('properties of what-if simulations', () => {
     )
   })
 
-  it('a loss that passes the guarantee check stops nothing in a simulation', () => {
+  it('a rack failure that the guarantee check deems survivable stops only single-replica volumes and their VMs', () => {
     let held = 0
     fc.assert(
       fc.property(anyCluster, fc.nat(3), (fleet, rack) => {
