@@ -22,7 +22,11 @@ export interface CloudInitRequest {
 /** The per-node seed limit counts only the data in VM specs, so a rescue seed must stay small. */
 const RESCUE_SEED_BYTES = 4096
 
-/** The data after a reinstall; undefined if neither the request nor the image changes it. */
+/**
+ * The VM's cloud-init data after a reinstall. Returns undefined, which keeps the current data, if
+ * the request overrides nothing and the image is not from the catalog. Only catalog images bring a
+ * default login user and the guest agent.
+ */
 export function reinstallCloudInit(
   state: StateView,
   vm: VirtualMachine,
@@ -63,10 +67,16 @@ export function rescueCloudInit(
   return cloudInit
 }
 
+/** The SSH public keys that the VM's owner has saved for new VMs. */
 function savedKeys(state: StateView, { meta }: VirtualMachine): readonly string[] {
   return vmDefaultsOf(state, meta.tenant ?? '').sshKeys
 }
 
+/**
+ * Returns `base` with the SSH keys, user data and login user that the request sets, and validates
+ * the result. If the request names no login user, the image's catalog entry takes precedence over
+ * `base`.
+ */
 function applyOverrides(base: CloudInit, image: Image, request: CloudInitRequest): CloudInit {
   const loginUser =
     request.loginUser || findCatalogImage(image.spec.catalog)?.loginUser || base.loginUser

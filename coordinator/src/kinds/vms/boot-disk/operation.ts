@@ -84,6 +84,11 @@ export const vmReinstall: BootOperation = {
 /** Enters or leaves rescue mode. */
 export const vmRescue: BootOperation = { ...vmReinstall, kind: 'VirtualMachineRescue' }
 
+/**
+ * Lists what a reinstall, rescue or unrescue waits for. Before it halts the VM, these are the image
+ * copy, running migrations of the VM or its volumes, and the VM's node if it is offline. Afterward
+ * it waits only for the guest to stop.
+ */
 function waitingFor(state: StateView, { bootChange, meta, status }: VmRecord): readonly Wait[] {
   const { lastNode = '', node } = status
   if (!bootChange) return []
@@ -107,12 +112,16 @@ function graceMs({ graceSeconds = 0 }: BootChange): number {
   return graceSeconds * 1_000
 }
 
+/** The running operation that writes the image to the new boot volume, if there is one. */
 function imageCopyOf(state: StateView, { goal }: BootChange): Operation | undefined {
   if (goal.type === 'Unrescue') return undefined
   return state.runningOperation('VolumeClone', `volume/${goal.volume.name}`)
 }
 
-/** Why the new volume cannot become the boot disk any more. */
+/**
+ * Why a running reinstall, rescue or unrescue can no longer complete, because the VM or its volumes
+ * have changed since the request. Undefined if the operation can continue.
+ */
 function findObstacle(state: StateView, vm: VmRecord): string | undefined {
   const { bootChange, meta } = vm
   const { goal } = bootChange!
@@ -120,30 +129,35 @@ function findObstacle(state: StateView, vm: VmRecord): string | undefined {
   if (goal.type === 'Unrescue') return undefined
 
   const { name } = goal.volume
-  const volume = findByIdentity(state, goal.volume)
-  if (!volume) return `volume ${name} was deleted`
+  const newVolume = findByIdentity(state, goal.volume)
+  if (!newVolume) return `volume ${name} was deleted`
 
-  if (state.nodeIndex.vmsOf(name).size > 0 || volume.status.attachments?.length) {
+  if (state.nodeIndex.vmsOf(name).size > 0 || newVolume.status.attachments?.length) {
     return `volume ${name} has been attached elsewhere`
   }
 
-  const isUsable = dataReplicas(volume).some(
+  const isUsable = dataReplicas(newVolume).some(
     ({ node, phase }) => phase === 'Ready' && isOnline(state, node),
   )
   if (!isUsable && !imageCopyOf(state, bootChange!)) return `volume ${name} has no usable replica`
   if (goal.type === 'Rescue') return undefined
 
   const { oldVolume } = goal
-  const isAttached =
+  const isOldVolumeAttached =
     findByIdentity(state, oldVolume) && state.nodeIndex.vmsOf(oldVolume.name).has(meta.name)
-  if (!isAttached) return `volume ${oldVolume.name} was detached from the VM`
+  if (!isOldVolumeAttached) return `volume ${oldVolume.name} was detached from the VM`
 
-  // The new volume could exceed the quota only because the old one was to be deleted.
+  // The reinstall was allowed to exceed the tenant's quota, because it would delete the old volume.
+  // If that volume must now be kept, finishing would leave the tenant above its quota for good.
   const whyKept = goal.keepsOldVolume ? undefined : whyOldVolumeIsKept(state, vm, goal)
-  if (whyKept === undefined || !exceedsQuota(state, volume)) return undefined
+  if (whyKept === undefined || !exceedsQuota(state, newVolume)) return undefined
   return `the quota has no space for both boot volumes, and the old one must now stay (${whyKept})`
 }
 
+/**
+ * Aborts a boot disk change before the VM is halted, if the change can no longer complete or a dry
+ * run of the halt is refused. Returns undefined if the operation can continue.
+ */
 function failWhilePreparing(
   draft: Draft,
   vm: VmRecord,
@@ -154,14 +168,20 @@ function failWhilePreparing(
     findObstacle(state, vm) ??
     refusalOf(() => haltWhenPrepared(createDraft(state, stamp), vm, operation))
 
-  return problem === undefined ? undefined : undo(draft, vm, problem)
+  return problem === undefined ? undefined : abortBootChange(draft, vm, problem)
 }
 
+/**
+ * Halts the VM once the boot disk change has nothing left to wait for, and records the power state
+ * to restore later. Returns undefined until then. Raises if the VM could not start with the new
+ * disk.
+ */
 function haltWhenPrepared(draft: Draft, vm: VmRecord, operation: Operation): StepResult<VmRecord> {
   if (waitingFor(draft.state, vm).length > 0) return undefined
 
   dryRunDiskSwitch(draft.state, draft.stamp, vm)
 
+  // A VM with `bootChange` set refuses all spec updates, so remove the field for this update.
   const { name } = vm.meta
   const change = vm.bootChange!
   draft.put('virtualMachine', name, withoutBootChange(vm))
@@ -176,7 +196,10 @@ function haltWhenPrepared(draft: Draft, vm: VmRecord, operation: Operation): Ste
   return [{ ...stopping, bootChange: { ...change, halted } }]
 }
 
-/** Whether the node has removed the domain, and has closed the volume that the VM gives up. */
+/**
+ * Whether the disks can be switched: the node has removed the VM's libvirt domain, and no node uses
+ * the outgoing volume (the old boot volume, or the rescue volume).
+ */
 function isReleased(state: StateView, vm: VmRecord): boolean {
   if (!hasLeftNode(state, vm)) return false
 
@@ -184,10 +207,17 @@ function isReleased(state: StateView, vm: VmRecord): boolean {
   const { goal } = vm.bootChange!
   const outgoingVolume = goal.type === 'Reinstall' ? goal.oldVolume.name : rescue?.volume
   const volume = outgoingVolume === undefined ? undefined : state.volumes.get(outgoingVolume)
+
+  // Do not wait for a volume that is shared with another VM, which may keep it open.
   if (!volume || state.nodeIndex.vmsOf(volume.meta.name).size > 1) return true
   return nodeUsingVolume(state, volume) === undefined
 }
 
+/**
+ * Aborts a boot disk change after the VM was told to halt: if the change can no longer complete,
+ * the disks are not released in time, or the VM could not start with the new disk. Returns
+ * undefined if the operation can continue.
+ */
 function failWhileStopping(
   draft: Draft,
   vm: VmRecord,
@@ -195,7 +225,7 @@ function failWhileStopping(
 ): StepResult<VmRecord> {
   const { stamp, state } = draft
   const obstacle = findObstacle(state, vm)
-  if (obstacle) return undo(draft, vm, obstacle)
+  if (obstacle) return abortBootChange(draft, vm, obstacle)
 
   if (!isReleased(state, vm)) {
     // After a restore of the cluster state, the elapsed time does not show that the guest is stuck.
@@ -203,14 +233,15 @@ function failWhileStopping(
 
     const change = vm.bootChange!
     const hasTimedOut = stamp.now > change.halted!.at + graceMs(change) + NODE_TIMEOUT_MS
-    return hasTimedOut ? undo(draft, vm, "the VM's disks are still in use") : undefined
+    return hasTimedOut ? abortBootChange(draft, vm, "the VM's disks are still in use") : undefined
   }
 
   const refusal = refusalOf(() => dryRunDiskSwitch(state, stamp, vm))
   if (refusal === undefined) return undefined
-  return undo(draft, vm, `the VM could not start with the new disk: ${refusal}`)
+  return abortBootChange(draft, vm, `the VM could not start with the new disk: ${refusal}`)
 }
 
+/** Switches the disks and resumes the VM. Returns undefined while the disks are still in use. */
 function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (!isReleased(draft.state, vm)) return undefined
 
@@ -219,18 +250,23 @@ function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
-  return undo(draft, vm, 'cancelled')
+  return abortBootChange(draft, vm, 'cancelled')
 }
 
+/** Aborts the boot disk change if a node that it waits for stays offline. */
 function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
-  // Deleting the node releases the VM and its disks.
+  // Deleting a node releases its VMs and volumes, so the operation will be able to continue.
   if (loss.cause === 'deleted') return { action: 'wait' }
 
-  const [record, message] = undo(draft, vm, loss.message)
+  const [record, message] = abortBootChange(draft, vm, loss.message)
   return { action: 'fail', record, message }
 }
 
-function undo(draft: Draft, vm: VmRecord, problem: string): readonly [VmRecord, string] {
+/**
+ * Gives up a boot disk change: cleans up the new volume, and restores the VM's power state if the
+ * VM was already halted. Returns the VM and the operation's final message.
+ */
+function abortBootChange(draft: Draft, vm: VmRecord, problem: string): readonly [VmRecord, string] {
   const { halted } = vm.bootChange!
   const unchanged = withoutBootChange(vm)
   draft.put('virtualMachine', vm.meta.name, unchanged)
@@ -246,6 +282,8 @@ function cleanUpNewVolume(draft: Draft, { bootChange, meta }: VmRecord): string 
   const { goal } = bootChange!
   if (goal.type === 'Unrescue' || !findByIdentity(draft.state, goal.volume)) return UNCHANGED
 
+  // If the cluster state was restored from a backup, the reinstall may have finished after that
+  // backup was taken. The new volume would then hold the guest's current data.
   const reinstall: OperationRecord | undefined = draft.state.runningOperation(
     'VirtualMachineReinstall',
     `vm/${meta.name}`,

@@ -78,6 +78,7 @@ export function decideReinstall(
   return draft.decision({
     name,
     operation,
+    // The old volume is going to be deleted, so the quota need not have space for both volumes.
     temporaryVolume: keepsOldVolume ? undefined : oldVolume,
   })
 }
@@ -223,6 +224,7 @@ function requireChangeable(
 
   requireNoConflict(state, `vm/${name}`, 'rollback', problem)
 
+  // No running operation may prevent starting the VM from a volume, opening it or updating it.
   for (const { volume } of status.disks) {
     for (const intent of ['start-vm', 'open', 'update'] as const) {
       requireNoConflict(state, `volume/${volume}`, intent, `cannot be used by VM "${name}"`)
@@ -239,11 +241,13 @@ function refuseInRescue({ meta: { name }, status }: VirtualMachine): void {
   }
 }
 
+/** Returns the image, which must be Ready. Any size is accepted: the new volume is sized to fit. */
 function findImage(state: StateView, name: string): Image {
   if (name === '') refuseField('image', 'is missing')
   return requireImage(state, name, Number.POSITIVE_INFINITY)
 }
 
+/** The VM's first writable disk, not counting the firmware disk. Raises if there is none. */
 function bootDiskOf({ meta, spec }: VirtualMachine): VirtualMachineDisk {
   const disk = spec.disks.find(({ bus, readOnly }) => !readOnly && bus !== 'Firmware')
   return disk ?? refuseVm(meta.name, 'has no writable disk')

@@ -27,12 +27,15 @@ export interface DiskSwitchResult {
 export function switchDisks(draft: Draft, changing: VmRecord): DiskSwitchResult {
   const { goal, halted } = changing.bootChange!
   const vm = withoutBootChange(changing)
-  const { before } = halted!
+  const previousPower = halted!.before
 
-  if (goal.type === 'Reinstall') return { message: replaceBootDisk(draft, vm, goal), power: before }
+  if (goal.type === 'Reinstall') {
+    return { message: replaceBootDisk(draft, vm, goal), power: previousPower }
+  }
+
   return goal.type === 'Rescue'
-    ? addRescueDisk(draft, vm, goal, before)
-    : removeRescueDisk(draft, vm, before)
+    ? addRescueDisk(draft, vm, goal, previousPower)
+    : removeRescueDisk(draft, vm, previousPower)
 }
 
 /** Dry-runs the switch, even while the VM runs. Raises if the VM could not start afterward. */
@@ -41,6 +44,7 @@ export function dryRunDiskSwitch(state: StateView, stamp: Stamp, vm: VmRecord): 
   // Leaving rescue mode must always be possible.
   if (change.goal.type === 'Unrescue') return
 
+  // Pretend that the VM has already stopped: it is halted, and no engine reports a guest.
   const { engine: _, ...status } = vm.status
   const halted = change.halted ?? { at: stamp.now, before: powerStateOf(vm) }
   const trial = createDraft(state, stamp)
@@ -54,11 +58,16 @@ export function dryRunDiskSwitch(state: StateView, stamp: Stamp, vm: VmRecord): 
   resumeVm(trial, vm.meta.name, power)
 }
 
+/**
+ * Completes a reinstall: points the VM's boot disk at the new volume, which inherits the old
+ * volume's device address and settings. Deletes the old volume unless it must be kept. Returns the
+ * operation's final message.
+ */
 function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
   const { cloudInit, image, oldVolume, volume } = goal
   const { deviceAddresses, meta, spec, status } = vm
-  const old = spec.disks.find((disk) => volumeOf(disk) === oldVolume.name)!
-  const disks = spec.disks.map((disk) => (disk === old ? withNewVolume(disk, goal) : disk))
+  const oldDisk = spec.disks.find((disk) => volumeOf(disk) === oldVolume.name)!
+  const disks = spec.disks.map((disk) => (disk === oldDisk ? withNewVolume(disk, goal) : disk))
 
   putVm(draft, {
     ...vm,
@@ -81,8 +90,9 @@ function replaceBootDisk(draft: Draft, vm: VmRecord, goal: Reinstall): string {
   return `reinstalled from image ${image}; ${oldVolumeResult}`
 }
 
+/** The boot disk's entry in the VM spec, changed to use the volume that the reinstall created. */
 function withNewVolume(old: VirtualMachineDisk, goal: Reinstall): VirtualMachineDisk {
-  // Images are partitioned for 512-byte sectors.
+  // Drop a custom sector size, because images are partitioned for 512-byte sectors.
   const { sectorSizeBytes: _, ...disk } = old
   const { source } = disk
   const { name } = goal.volume
@@ -101,57 +111,77 @@ function withInheritedAddress<T>(
   return address === undefined ? others : { ...others, [`disk/${flatName(volume.name)}`]: address }
 }
 
-/** Copies rules, deletion protection and labels, by which schedules and affinities select. */
+/**
+ * Copies the placement rules, deletion protection and labels of the old boot volume (`from`) to its
+ * replacement (`to`). The labels matter because schedules and affinity rules select volumes by
+ * label.
+ */
 function inheritSettings(draft: Draft, from: string, to: string): void {
-  const old = draft.get('volume', from)!
-  const volume = draft.get('volume', to)!
-  const { deletionProtection, rules } = old.spec
+  const oldVolume = draft.get('volume', from)!
+  const newVolume = draft.get('volume', to)!
+  const { deletionProtection, rules } = oldVolume.spec
 
   draft.put('volume', to, {
-    ...volume,
-    meta: { ...volume.meta, labels: old.meta.labels },
+    ...newVolume,
+    meta: { ...newVolume.meta, labels: oldVolume.meta.labels },
     spec: {
-      ...volume.spec,
+      ...newVolume.spec,
       ...(rules && { rules }),
       ...(deletionProtection && { deletionProtection }),
     },
   })
 
-  // A kept old volume shares nodes with its replacement, so it must leave its affinity rules.
+  // If the old volume is kept, it shares nodes with its replacement, which would violate any
+  // anti-affinity between the two. So the old volume loses its affinities and groups.
   if (rules) {
     const withoutAffinities = { ...rules, affinities: [], groups: [] }
-    draft.put('volume', from, { ...old, spec: { ...old.spec, rules: withoutAffinities } })
+    draft.put('volume', from, {
+      ...oldVolume,
+      spec: { ...oldVolume.spec, rules: withoutAffinities },
+    })
   }
 }
 
+/**
+ * Puts the VM into rescue mode. The returned power state starts the VM even if it was stopped;
+ * `wasStopped` records that it has to stop again when it leaves rescue mode.
+ */
 function addRescueDisk(
   draft: Draft,
   vm: VmRecord,
   { cloudInit, image, volume }: Rescue,
-  before: PowerState,
+  previousPower: PowerState,
 ): DiskSwitchResult {
   const rescue = {
     image,
     volume: volume.name,
     instanceId: volume.uid,
     cloudInit,
-    wasStopped: isOff(before),
+    wasStopped: isOff(previousPower),
   }
 
   putVm(draft, { ...vm, status: { ...vm.status, rescue } })
-  return { message: `entered rescue mode with image ${image}`, power: powerAfterStart(before) }
+  return {
+    message: `entered rescue mode with image ${image}`,
+    power: powerAfterStart(previousPower),
+  }
 }
 
-function removeRescueDisk(draft: Draft, vm: VmRecord, before: PowerState): DiskSwitchResult {
+/**
+ * Takes the VM out of rescue mode, and deletes the rescue volume. The returned power state stops
+ * the VM if it was stopped before the rescue.
+ */
+function removeRescueDisk(draft: Draft, vm: VmRecord, previousPower: PowerState): DiskSwitchResult {
   const { rescue, ...status } = vm.status
   const { volume, wasStopped } = rescue!
   putVm(draft, { ...vm, status })
   return {
     message: `left rescue mode; ${discardVolume(draft, volume)}`,
-    power: wasStopped ? powerAfterStop(before) : before,
+    power: wasStopped ? powerAfterStop(previousPower) : previousPower,
   }
 }
 
+/** Writes the VM to the draft, with `status.disks` rebuilt from its spec and its rescue disk. */
 function putVm(draft: Draft, vm: VmRecord): void {
   const status = { ...vm.status, disks: diskStatuses(vm.spec, vm.status) }
   draft.put('virtualMachine', vm.meta.name, { ...vm, status })

@@ -12,7 +12,11 @@ import { refuseVolumeInUse } from '../../common/refuse.ts'
 
 const vmsByTemporaryVolume = createGrouping((vm: VmRecord) => temporaryVolumeOf(vm) ?? '')
 
-/** Refuses writes that would block the deletion of a temporary volume that exceeds the quota. */
+/**
+ * Refuses writes that snapshot, attach or protect a temporary volume (a rescue disk, or the new
+ * disk of a running reinstall) while it exceeds its tenant's quota. The volume could then no longer
+ * be deleted, and the tenant would stay above its quota.
+ */
 export function protectTemporaryVolumes(state: StateView, writes: readonly Write[]): void {
   for (const name of writes.flatMap((write) => volumesPinnedBy(state, write))) {
     const volume = state.volumes.get(name)
@@ -32,6 +36,8 @@ function volumesPinnedBy(state: StateView, { id, kind, value }: Write): readonly
   if (!value) return []
 
   if (kind === 'snapshot') {
+    // An expendable snapshot is deleted with its volume. Once it loses that label, it starts to
+    // block the deletion, so it counts like a new snapshot.
     const before = state.snapshots.get(id)
     const isNew = !before || (isExpendable(before) && !isExpendable(value))
     return isNew ? [value.spec.volume] : []

@@ -33,7 +33,7 @@ const RESCUE_SPARE_BYTES = 2 ** 30
 const KEEP_HINT = 'or keep the old boot disk with --keep-volume'
 const NO_BACKUP: Labels = { 'keelson.io/no-backup': 'true' }
 
-/** The volume, unless it has been deleted. */
+/** The volume with this name and UID; undefined if it is gone or is being deleted. */
 export function findByIdentity(
   state: StateView,
   { name, uid }: VolumeIdentity,
@@ -61,6 +61,8 @@ export function createBootVolume(
     const canBeRemote = isReplicated(old) && vm.spec.volumeLocality !== 'Required'
     if (!canBeRemote || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
 
+    // The old volume's nodes are full, but the VM can reach a DRBD volume over the network. Retry
+    // on any node that the old volume's spec allows.
     const { nodes, rules } = old.spec
     createVolume(draft, vm, name, { ...spec, nodes, ...(rules && { rules }) })
   }
@@ -116,6 +118,7 @@ function specOnSameNodes(state: StateView, source: Volume, image: Image): Volume
   }
 }
 
+/** Adds a volume to the draft that belongs to the VM's tenant and is excluded from backups. */
 function createVolume(
   draft: Draft,
   { meta }: VirtualMachine,
@@ -135,12 +138,17 @@ function createVolume(
   )
 }
 
-/** Drops the restrictions that only served to place the volume. */
+/**
+ * Updates and returns the newly placed volume `name`. To place it like `source`, the VM's current
+ * boot volume, it was restricted to certain nodes and possibly to encrypted pools. This resets both
+ * restrictions to those in the spec of `source`.
+ */
 function withoutPlacementLimits(draft: Draft, name: string, source: Volume): Volume {
   endEncryptionRequirement(draft, name, source.spec)
   const placed = draft.get('volume', name)!
 
-  // The source stays in its placement groups until the switch, so this volume cannot join yet.
+  // `source` stays in its placement groups until the disks are switched, so the new volume cannot
+  // join them yet.
   const rules = placed.spec.rules && { ...placed.spec.rules, affinities: [], groups: [] }
   const volume = {
     ...placed,

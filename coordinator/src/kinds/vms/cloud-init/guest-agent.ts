@@ -37,10 +37,14 @@ else
 fi
 `
 
-/** Whether a system from this image gets the guest agent unless its VM declines. */
+/** The first schema version that can store a VM's `installGuestAgent` setting. */
+const GUEST_AGENT_SCHEMA_VERSION = 22
+
+/** Whether VMs from this image get the QEMU guest agent by default. Only catalog images do. */
 export function installsGuestAgentByDefault(state: StateView, image: Image | undefined): boolean {
   // During an upgrade the setting cannot be stored yet, and a default must not fail the request.
   return (
-    Boolean(image?.spec.catalog) && storedSchemaVersions(state.cluster.get('info')).written >= 22
+    Boolean(image?.spec.catalog) &&
+    storedSchemaVersions(state.cluster.get('info')).written >= GUEST_AGENT_SCHEMA_VERSION
   )
 }

@@ -13,7 +13,7 @@ const subnet = (cidr: string, gateway: string, dhcp?: Subnet['dhcp']): Subnet =>
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA "me"'
 const ASKS = { leaseSeconds: 0, dnsServers: [], searchDomains: [], ntpServers: [], routes: [] }
 
-it('builds a seed with the hostname, SSH keys, and DHCP or static addresses per interface', () => {
+it("builds a VM's cloud-init seed with its hostname, its SSH keys, and DHCP or static addresses for each interface", () => {
   const world = createPopulatedWorld()
 
   const network = (name: string, ...subnets: Subnet[]) => {
@@ -84,7 +84,7 @@ it('builds a seed with the hostname, SSH keys, and DHCP or static addresses per 
   expect(buildCloudInitSeed(world.state, { ...vm, spec: vmSpec() })).toBeUndefined()
 })
 
-it('refuses a VM whose cloud-init data takes its node above the size limit', () => {
+it('refuses to create a VM if the total cloud-init data of the VMs on its node would exceed the size limit', () => {
   const world = createPopulatedWorld()
 
   const create = (name: string, userData: string) => {
@@ -102,7 +102,7 @@ it('refuses a VM whose cloud-init data takes its node above the size limit', () 
 })
 
 it.each([{}, { installGuestAgent: false }, { installGuestAgent: true }])(
-  'has vendor data only if the VM asks for it, also after an update by an older client: %j',
+  'puts vendor data in the seed only if installGuestAgent is true, and keeps that setting when an update omits it: %j',
   (setting) => {
     const { run, state } = createPopulatedWorld()
     const specWith = (more: object) =>

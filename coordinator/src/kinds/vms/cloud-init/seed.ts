@@ -7,7 +7,10 @@ import { localName, type VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { GUEST_AGENT_VENDOR_DATA } from './guest-agent.ts'
 
-/** The files by name; undefined if the VM has no cloud-init data. */
+/**
+ * The files of the VM's NoCloud seed disk, by file name; undefined if it has no cloud-init data. In
+ * rescue mode, this is the seed of the rescue system.
+ */
 export function buildCloudInitSeed(
   state: StateView,
   { meta, spec, status }: VirtualMachine,

@@ -37,13 +37,20 @@ export interface DefaultedSpec {
   readonly defaulted: readonly string[]
 }
 
-/** Chooses the value of an omitted field: the default, or the one that the VM got earlier. */
-type FillDefault = <T>(field: string, value: T, stored: T | undefined) => T | undefined
+/**
+ * Chooses the value of a field that a create request omits. A new VM gets `defaultValue`. A
+ * repeated request for an existing VM gets `storedValue` if the field was originally defaulted, and
+ * otherwise undefined.
+ */
+type FillDefault = <T>(field: string, defaultValue: T, storedValue: T | undefined) => T | undefined
 
 /** Stands in for the size of a missing or unfinished image, which the decision then refuses. */
 const UNKNOWN_IMAGE_BYTES = 2 ** 20
 
-/** The defaults for an owner's VMs. They include only a class and network that it may use. */
+/**
+ * The defaults for a tenant's new VMs; the tenant "" is the administrator. The storage class and
+ * the network are empty if the tenant may not use them.
+ */
 export function vmDefaultsOf(state: StateView, tenant: string): VmDefaults {
   const storageClass = SETTINGS.vmStorageClass.read(state)
   const isAllowed = tenant === '' || (allowedClasses(state, tenant)?.has(storageClass) ?? true)
@@ -58,7 +65,10 @@ export function vmDefaultsOf(state: StateView, tenant: string): VmDefaults {
   }
 }
 
-/** A tenant's own network of that name comes before a shared one. */
+/**
+ * The ID of the default network for a tenant's VMs, or "" if it may use none. The tenant's own
+ * network with the configured name takes precedence over a shared network with that name.
+ */
 function defaultNetworkOf(state: StateView, tenant: string): string {
   const name = SETTINGS.vmNetwork.read(state)
   if (name === '' || tenant === '') return name
@@ -71,7 +81,11 @@ function defaultNetworkOf(state: StateView, tenant: string): string {
   return usable ?? ''
 }
 
-/** Applies the defaults. A repeated request gets the original values, even if defaults changed. */
+/**
+ * Fills in the fields that a request to create a VM omits, and lists the fields that got a default.
+ * If the VM already exists, its original defaults are used, so that a repeated request still
+ * matches after the cluster's defaults have changed.
+ */
 export function withVmDefaults(
   state: StateView,
   request: DefaultsRequest,
@@ -82,12 +96,15 @@ export function withVmDefaults(
   const defaults = vmDefaultsOf(state, request.tenant)
   const defaulted: string[] = []
 
-  const fill: FillDefault = (field, value, before) => {
-    if (existing) return existing.defaulted?.includes(field) ? before : undefined
-    if (value) defaulted.push(field)
-    return value
+  // Returns the value for an omitted field. A new VM gets the default, and the field is recorded.
+  // An existing VM gets its stored value, but only if that value came from a default.
+  const fill: FillDefault = (field, defaultValue, storedValue) => {
+    if (existing) return existing.defaulted?.includes(field) ? storedValue : undefined
+    if (defaultValue) defaulted.push(field)
+    return defaultValue
   }
 
+  // Only a VM that is created from an image gets default CPUs and memory.
   const imageName = newVolumesOf(requested).find(({ spec }) => spec.image)?.spec.image
   const compute = { ...requested.compute }
   if (imageName) {
@@ -123,6 +140,11 @@ interface Context {
   readonly stored: VirtualMachineSpec | undefined
 }
 
+/**
+ * Fills in the omitted size and storage class of a disk's new volume. Only a volume from an image
+ * has a default size. `fill` picks the default for a new VM, or the stored value for a repeated
+ * request.
+ */
 function completeDisk(
   { defaults, fill, state, stored }: Context,
   disk: VirtualMachineDisk,
@@ -131,49 +153,64 @@ function completeDisk(
   if (source.type === 'Volume') return disk
 
   const storedSource = stored?.disks.find((storedDisk) => storedDisk.name === name)?.source
-  const before = storedSource?.type === 'NewVolume' ? storedSource.newVolume.spec : undefined
+  const storedSpec = storedSource?.type === 'NewVolume' ? storedSource.newVolume.spec : undefined
   const spec = { ...source.newVolume.spec }
   if (spec.image) {
     const imageBytes = findImage(state, spec.image)?.status.sizeBytes || UNKNOWN_IMAGE_BYTES
     const sizeBytes = Math.max(imageBytes, defaults.diskBytes)
-    spec.sizeBytes ||= fill(`${name}/size`, sizeBytes, before?.sizeBytes) ?? imageBytes
+    spec.sizeBytes ||= fill(`${name}/size`, sizeBytes, storedSpec?.sizeBytes) ?? imageBytes
   }
 
   if (!choosesStorage(spec)) {
-    spec.storageClass = fill(`${name}/class`, defaults.storageClass, before?.storageClass) ?? ''
+    spec.storageClass = fill(`${name}/class`, defaults.storageClass, storedSpec?.storageClass) ?? ''
   }
 
   return { ...disk, source: { ...source, newVolume: { ...source.newVolume, spec } } }
 }
 
+/** Whether the request says how to store the volume, so that the default class does not apply. */
 function choosesStorage({ nodes, replicas, storageClass }: VolumeSpec): boolean {
   return storageClass !== '' || replicas > 0 || nodes.length > 0
 }
 
+/**
+ * Fills in the SSH keys, login user and guest agent setting that a request omits. Returns undefined
+ * if the VM gets no cloud-init data, neither by request nor by default.
+ *
+ * `fill(field, defaultValue, storedValue)` picks the default for a new VM. For a repeated request
+ * it picks the stored value, if the field was originally defaulted.
+ */
 function completeCloudInit(
   { defaults, fill, state, stored }: Context,
   { noDefaultCloudInit, noSavedKeys }: DefaultsRequest,
   requested: CloudInit | undefined,
   imageName: string | undefined,
 ): CloudInit | undefined {
-  const before = stored?.cloudInit
+  const storedCloudInit = stored?.cloudInit
   const image = findImage(state, imageName)
   const catalogEntry = findCatalogImage(image?.spec.catalog)
 
   // Catalog images have no password, so they are unusable without cloud-init.
   const isEnabledByDefault =
     imageName !== undefined && (defaults.cloudInit || catalogEntry !== undefined)
-  if (!requested && (noDefaultCloudInit || !fill('cloudInit', isEnabledByDefault, true))) {
-    return undefined
+
+  if (!requested) {
+    if (noDefaultCloudInit) return undefined
+
+    // If an existing VM got this default, then its stored value can only be `true`.
+    const isEnabled = fill('cloudInit', isEnabledByDefault, true)
+    if (!isEnabled) return undefined
   }
 
   const { sshKeys = [], userData = '' } = requested ?? {}
   const savedKeys = defaults.sshKeys.length > 0 ? defaults.sshKeys : undefined
   const keys =
-    sshKeys.length > 0 || noSavedKeys ? sshKeys : fill('sshKeys', savedKeys, before?.sshKeys)
+    sshKeys.length > 0 || noSavedKeys
+      ? sshKeys
+      : fill('sshKeys', savedKeys, storedCloudInit?.sshKeys)
 
   const loginUser =
-    requested?.loginUser ?? fill('loginUser', catalogEntry?.loginUser, before?.loginUser)
+    requested?.loginUser ?? fill('loginUser', catalogEntry?.loginUser, storedCloudInit?.loginUser)
 
   const isLibvirt = vmEngineStatus(state).engine === 'libvirt'
   const installGuestAgent =
@@ -181,7 +218,7 @@ function completeCloudInit(
     fill(
       'guestAgent',
       (isLibvirt && installsGuestAgentByDefault(state, image)) || undefined,
-      before?.installGuestAgent,
+      storedCloudInit?.installGuestAgent,
     )
 
   return {

@@ -80,6 +80,7 @@ export function decideDeleteSshKey(
   return draft.decision({ name })
 }
 
+/** Stores the key with its fingerprint, and emits an event with the given `reason`. */
 function putKey(draft: Draft, meta: ObjectMeta, spec: SshKeySpec, reason: string): void {
   const fingerprint = keyFingerprint(spec.publicKey)
   draft.put('sshKey', meta.name, { meta, spec, status: { fingerprint } })

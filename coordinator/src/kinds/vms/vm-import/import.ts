@@ -27,7 +27,10 @@ import { findImport, findImportedDisk, isImporting, withImport } from './lookup.
 
 const MAX_CHECKSUM_LENGTH = 128
 
-/** Creates a stopped VM with blank volumes. A repeated request takes the running import over. */
+/**
+ * Starts an import by creating a stopped VM with blank volumes. If that import is already running,
+ * the request takes it over with a new session ID, which locks the previous client out.
+ */
 export function decideImportVm(
   state: StateView,
   command: CommandOf<'ImportVirtualMachine'>,
@@ -42,6 +45,7 @@ export function decideImportVm(
     })
   }
 
+  // If the VM already exists, the create decision only checks that the request matches it.
   const draft = createDraft(state, stamp)
   const outcome = includeDecision(draft, (trial) =>
     decideCreateVirtualMachine(trial, { ...command, type: 'CreateVirtualMachine' }),
@@ -121,6 +125,8 @@ export function decideRecordImportProgress(
   const vm = findImport(state, name, session)
   const { stage } = vm.diskImport
   const draft = createDraft(state, stamp)
+
+  // A retry of the client's final request changes nothing.
   if (stage === 'Closing' && complete) return draft.decision({ name })
 
   if (stage !== 'Copying' && vm.diskImport.disks.length > 0) {
@@ -148,6 +154,7 @@ export function decideRecordImportProgress(
     const partial = disks.find(({ copiedBytes, sizeBytes }) => copiedBytes < sizeBytes)
     if (partial) refusePrecondition(`disk "${partial.disk}" of VM "${name}" is not fully copied`)
 
+    // Send the writing nodes a new desired state, which tells them to close the volumes.
     for (const { node } of disks) {
       if (state.nodes.has(node)) draft.touchNode(node)
     }

@@ -8,7 +8,7 @@ import { refusePrecondition } from '../../common/refuse.ts'
 /** A VM during its import. */
 export type ImportingVm = VmRecord & { readonly diskImport: DiskImport }
 
-/** False once the VM is being deleted. */
+/** Whether the VM has an unfinished disk import and is not being deleted. */
 export function isImporting(vm: VmRecord | undefined): vm is ImportingVm {
   return vm?.diskImport !== undefined && vm.meta.deletionRequestedAt === undefined
 }
@@ -39,7 +39,7 @@ export function findImport(state: StateView, name: string, session: string): Imp
   return vm
 }
 
-/** NOT_FOUND if the VM has no such disk. */
+/** The import progress of the named disk. Raises NOT_FOUND if the VM has no such disk. */
 export function findImportedDisk({ diskImport }: ImportingVm, name: string): ImportedDisk {
   const found = diskImport.disks.find(({ disk }) => disk === name)
   return requireFound(found, 'disk', name.slice(0, 64))

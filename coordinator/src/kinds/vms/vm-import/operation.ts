@@ -64,29 +64,35 @@ function sumOverDisks({ diskImport }: ImportingVm, field: 'copiedBytes' | 'sizeB
   return diskImport.disks.reduce((sum, disk) => sum + disk[field], 0)
 }
 
+/**
+ * Lists what an import waits for. In every stage it needs the nodes that write the disks. It also
+ * needs the new replicas while Preparing, and the client's data while Copying.
+ */
 function waitingFor(state: StateView, vm: ImportingVm): readonly Wait[] {
   const { disks, stage } = vm.diskImport
   const action = { Preparing: 'open', Copying: 'write', Closing: 'close' }[stage]
-  const writers = disks
+  const writerWaits = disks
     .filter((disk) => stage !== 'Closing' || !isReleased(state, disk))
     .map(({ node, volume }): Wait => ({ reason: `${node} to ${action} volume "${volume}"`, node }))
-  if (stage === 'Closing') return writers
+  if (stage === 'Closing') return writerWaits
 
   if (stage === 'Preparing') {
     const volumes = disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
-    return [...volumes.flatMap((volume) => replicaWaits(state, volume)), ...writers]
+    return [...volumes.flatMap((volume) => replicaWaits(state, volume)), ...writerWaits]
   }
 
-  const client: Wait = {
+  const clientWait: Wait = {
     reason: 'the client to send the disks',
     remedy: 'if it was interrupted, repeat its "keelson vm import"',
-    // The client's final check reads the whole source without progress, but only locally.
+    // The client ends by verifying the whole source, and reports no progress meanwhile. That is a
+    // local read, so allow a tenth of the time that a copy would take.
     expectedMs: copyTimeMs(sumOverDisks(vm, 'sizeBytes')) / 10,
   }
 
-  return [client, ...writers]
+  return [clientWait, ...writerWaits]
 }
 
+/** Fails the import when it loses a node, unless that node was deleted and writes no disk. */
 function onNodeLost(draft: Draft, vm: ImportingVm, loss: NodeLoss): Reaction<ImportingVm> {
   const writesNoDisk = vm.diskImport.disks.every(({ node }) => node !== loss.node)
   if (writesNoDisk && loss.cause === 'deleted') return { action: 'continue', record: vm }
@@ -95,6 +101,10 @@ function onNodeLost(draft: Draft, vm: ImportingVm, loss: NodeLoss): Reaction<Imp
   return { action: 'fail', record: vm, message: loss.message }
 }
 
+/**
+ * Fails the import if the cluster state was restored from a backup meanwhile, or if a target volume
+ * or its written replica is gone. Returns undefined if the import can continue.
+ */
 function failOnLoss(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   const failure = vm.diskImport.isInterrupted
     ? 'the cluster state was restored while it was running; unless it had completed, delete the VM and import it again'
@@ -105,6 +115,7 @@ function failOnLoss(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   return [vm, failure]
 }
 
+/** Why the import can no longer write this disk on its chosen node; undefined if it can. */
 function whyDiskIsLost(
   draft: Draft,
   { node, uid, volume: name }: ImportedDisk,
@@ -117,7 +128,11 @@ function whyDiskIsLost(
   return `volume "${name}" lost its replica on ${node}`
 }
 
-/** Deletes the VM, except after a restore of the cluster state: it may be complete and in use. */
+/**
+ * Cleans up a failed or cancelled import by deleting its VM. If the cluster state was restored from
+ * a backup (`isInterrupted`), the VM is kept: the import may have completed after that backup, and
+ * the VM may be in use.
+ */
 function abandon(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   if (vm.diskImport.isInterrupted) clearImportState(draft, vm)
   else discardImportedVm(draft, vm)
@@ -128,6 +143,7 @@ function isReady({ status }: Volume): boolean {
   return status.replicas.every(({ phase }) => phase === 'Ready')
 }
 
+/** Whether the volume is attached on the node. A volume without DRBD needs no attachment. */
 function isAttached(volume: Volume, node: string): boolean {
   return (
     !isReplicated(volume) ||
@@ -135,6 +151,10 @@ function isAttached(volume: Volume, node: string): boolean {
   )
 }
 
+/**
+ * Enters the Copying stage once every volume is Ready and attached on the node that writes it, and
+ * sends those nodes a new desired state. Returns undefined until then.
+ */
 function startCopying(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   const { disks } = vm.diskImport
   for (const disk of disks) {
@@ -146,6 +166,10 @@ function startCopying(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   return [withImport(vm, { stage: 'Copying' })]
 }
 
+/**
+ * Does the periodic work of an import, and updates its progress message. While Closing, it detaches
+ * the volumes that their nodes have closed. In earlier stages, it attaches the volumes.
+ */
 function advance(draft: Draft, vm: ImportingVm, { meta }: Operation): void {
   const { disks, stage } = vm.diskImport
   if (stage === 'Closing') {
@@ -156,8 +180,9 @@ function advance(draft: Draft, vm: ImportingVm, { meta }: Operation): void {
     return recordProgress(draft, meta.name, { message: 'closing the volumes' })
   }
 
+  const attachProblems = disks.map((disk) => tryAttach(draft, disk))
   const message =
-    disks.map((disk) => tryAttach(draft, disk)).find(Boolean) ??
+    attachProblems.find(Boolean) ??
     `copied ${formatSize(sumOverDisks(vm, 'copiedBytes'))} of ${formatSize(sumOverDisks(vm, 'sizeBytes'))}`
 
   recordProgress(draft, meta.name, { message })
@@ -182,11 +207,13 @@ function tryAttach(draft: Draft, { node, volume: name }: ImportedDisk): string |
   }
 }
 
+/** Whether the writing node is online, has closed the imported volume, and no longer uses it. */
 function isReleased(state: StateView, { isClosed, node, volume: name }: ImportedDisk): boolean {
   const volume = state.volumes.get(name)
   return !!isClosed && !!volume && isOnline(state, node) && !isUsedOn(volume, node)
 }
 
+/** Completes the import once the nodes have released all its volumes; undefined until then. */
 function finish(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   if (!vm.diskImport.disks.every((disk) => isReleased(draft.state, disk))) return undefined
 

@@ -102,8 +102,12 @@ function stageOf({ status: { rollback } }: VirtualMachine): Stage {
   return rollback?.snapshotOperation ? 'Saving' : 'Stopping'
 }
 
+/**
+ * The objects that a running rollback locks against conflicting requests: the VM, its snapshot and,
+ * for a rollback to a backup, the backup and its target.
+ */
 function claims({ meta, status: { rollback } }: VirtualMachine, state: StateView): Claim[] {
-  // The rollback removes this field for its own updates, so that its claim does not block them.
+  // The operation briefly removes `status.rollback` to update the VM without blocking itself.
   if (!rollback) return []
 
   const backup = state.table('dataBackup').get(rollback.backup ?? '')
@@ -125,6 +129,7 @@ function claims({ meta, status: { rollback } }: VirtualMachine, state: StateView
   ]
 }
 
+/** Lists what the rollback waits for in its current stage. */
 function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
   const { disks, lastNode = '', node } = vm.status
 
@@ -136,6 +141,7 @@ function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
     case 'Overwriting':
       return [
         ...waitsOfChild(childOperationOf(state, vm)),
+        // Applies if the backup restore has failed: the disks then return to the snapshot.
         { reason: 'all replicas, to undo the failed restore', expectedMs: STOP_TIMEOUT_MS },
       ]
     case 'Restoring':
@@ -145,6 +151,11 @@ function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
   }
 }
 
+/**
+ * Fails a rollback that has not changed any disk yet: if the cluster state was restored, the VM
+ * does not release its disks in time, or a dry run of the next step is refused. Returns undefined
+ * if the rollback can continue.
+ */
 function failWhileStopping(
   draft: Draft,
   vm: VirtualMachine,
@@ -166,7 +177,11 @@ function failWhileStopping(
   return endRollback(draft, vm, `${problem}; no disk was changed`)
 }
 
-/** Fails if a disk is lost. Undoing a failed restore also ends as Failed, once it is complete. */
+/**
+ * Fails the operation if a disk is lost while the volumes roll back to the snapshot. If they roll
+ * back only to undo a failed backup restore, the operation also ends as Failed once they are done.
+ * Otherwise returns undefined.
+ */
 function failWhileRestoring(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   const isUndo = vm.status.rollback!.failure !== undefined
   return failOnLostDisk(draft, vm) ?? (isUndo ? finishRollback(draft, vm) : undefined)

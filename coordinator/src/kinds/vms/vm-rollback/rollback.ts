@@ -41,7 +41,13 @@ export const STOP_TIMEOUT_MS = 600_000
 /** Why a rollback from a restored cluster state fails. */
 export const RESTORED_STATE = 'the cluster state was restored while it ran'
 
-/** Starts a rollback. A retry returns its operation; without a request ID, only while it runs. */
+/**
+ * Starts to roll a VM back to one of its snapshots, beginning by halting the VM. The outcome lists
+ * the volumes that the rollback will detach.
+ *
+ * A retry with the same request ID returns the original operation. A retry without an ID is
+ * recognized only while that operation is running.
+ */
 export function decideRollbackVm(
   state: StateView,
   command: CommandOf<'RollbackVirtualMachine'>,
@@ -64,6 +70,7 @@ export function decideRollbackVm(
   requireUsable(state, snapshot, vm)
   requireStopped(vm, restart)
 
+  // Raise if any volume cannot be rolled back. Use by this VM is allowed, as it will be stopped.
   for (const disk of snapshot.status.disks) {
     const attachedVm = state.nodeIndex.vmsOf(disk.volume).has(name) ? vm : undefined
     refuseRollback(
@@ -79,6 +86,7 @@ export function decideRollbackVm(
   const restoredVolumes = new Set(restored.spec.disks.map(volumeOf))
   const detached = vm.spec.disks.map(volumeOf).filter((volume) => !restoredVolumes.has(volume))
 
+  // Halt the VM, and reserve enough CPU and memory on its node for the snapshot's spec too.
   const halted = withReservationFor(
     updateKeepingNode(draft, name, { runPolicy: 'Halted' }),
     restored,
@@ -110,7 +118,11 @@ export function requireStopped({ meta, spec, status }: VirtualMachine, restart: 
   )
 }
 
-/** The power state that the VM gets back when the rollback ends. */
+/**
+ * The power state that the VM gets back when the rollback ends. A guest that has run to completion
+ * stays halted. A powered-on Manual VM stays powered on only with `restart`, or if it is down
+ * merely because of a hold such as a tenant suspension.
+ */
 export function powerAfterRollback(
   state: StateView,
   vm: VirtualMachine,
@@ -122,26 +134,36 @@ export function powerAfterRollback(
   }
 }
 
-/** Compute and disks come from the snapshot. Addresses, rules and policies stay as they are. */
+/**
+ * The VM's spec after a rollback. Compute resources and disks come from the snapshot, while
+ * addresses, rules and policies stay as they are.
+ */
 function restoredSpec({ spec }: VirtualMachine, { status }: VmSnapshot): VirtualMachineSpec {
   const disks = status.vmSpec.disks.flatMap((saved) => {
     const current = spec.disks.find((disk) => volumeOf(disk) === volumeOf(saved))
     if (current) return { ...saved, source: current.source }
 
-    // Snapshots do not retain read-only volumes, so the name may now belong to a different volume.
+    // The disk was detached after the snapshot, so attach it again, unless it is read-only. A
+    // snapshot does not retain read-only volumes, so that name may now belong to another volume.
     return saved.readOnly ? [] : asExistingVolume(saved)
   })
 
   return { ...spec, compute: status.vmSpec.compute, disks }
 }
 
-/** The VM without `status.rollback`, so that the rollback's claim does not refuse its updates. */
+/**
+ * The VM without `status.rollback`. While that field is set, all updates of the spec are refused,
+ * including those that the rollback itself has to make.
+ */
 export function withoutRollback(vm: VirtualMachine): VirtualMachine {
   const { rollback: _, ...status } = vm.status
   return { ...vm, status }
 }
 
-/** Replaces the spec as a user's update would, quotas included. The result has no rollback. */
+/**
+ * Replaces the VM's spec with the checks of a user's update, including quotas. The returned VM
+ * lacks `status.rollback`, which has to be removed because it would block the update.
+ */
 function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): VirtualMachine {
   const { name } = vm.meta
   draft.put('virtualMachine', name, withoutRollback(vm))
@@ -151,11 +173,15 @@ function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): V
   return value
 }
 
-/** Fits the reservation to the restored CPUs and memory. Raises before any disk has changed. */
+/**
+ * Reserves capacity for the CPUs and memory that the VM gets from its snapshot, on its current node
+ * if possible. Raises if the VM fits nowhere; no disk has been changed at that point.
+ */
 function placeRestored(draft: Draft, vm: VirtualMachine): void {
   const state = stateAfter(draft)
+  const explain = false
   const placement =
-    tryPlaceVmOnNode(state, vm, vm.status.node) ?? placeExistingVm(state, vm, {}, false)
+    tryPlaceVmOnNode(state, vm, vm.status.node) ?? placeExistingVm(state, vm, {}, explain)
   if (placement.node === '') throw notPlaceable(placement.report)
 
   draft.put('virtualMachine', vm.meta.name, withPlacement(state, vm, placement, draft.stamp.now))
@@ -169,26 +195,34 @@ export function isReleased(state: StateView, vm: VirtualMachine): boolean {
   if (!hasLeftNode(state, vm)) return false
 
   const { backup, snapshot } = vm.status.rollback!
-  const saved = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
-  const volumes = backup ? writableDisks(vm.spec).map(volumeOf) : saved.map(({ volume }) => volume)
+  const snapshotDisks = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
+  const volumes = backup
+    ? writableDisks(vm.spec).map(volumeOf)
+    : snapshotDisks.map(({ volume }) => volume)
+
   return !volumes
     .flatMap((volume) => state.volumes.get(volume) ?? [])
     .some((volume) => nodeUsingVolume(state, volume))
 }
 
-/** Starts to roll all volumes back, once they are released. Raises if any volume refuses. */
+/**
+ * Gives the VM the spec from its snapshot, and starts to roll all its volumes back. Returns
+ * undefined while a node still uses the disks. Raises if any volume cannot be rolled back.
+ */
 export function rollDisksBack(draft: Draft, vm: VirtualMachine): StepResult<VirtualMachine> {
   if (!isReleased(draft.state, vm)) return undefined
 
   const rollback = { ...vm.status.rollback!, restoring: true }
-  const saved = findVmSnapshot(draft.state, rollback.snapshot)
-  requireUsable(draft.state, saved)
+  const vmSnapshot = findVmSnapshot(draft.state, rollback.snapshot)
+  requireUsable(draft.state, vmSnapshot)
 
-  const updated = updateVm(draft, vm, restoredSpec(vm, saved))
+  const updated = updateVm(draft, vm, restoredSpec(vm, vmSnapshot))
+
+  // The VM is halted now; `rollback` has the run policy that it gets back afterward.
   const willRun = needsPlacement(rollback) && vm.status.node !== ''
   if (willRun && !sameData(updated.spec.compute, vm.spec.compute)) placeRestored(draft, updated)
 
-  for (const { snapshot } of saved.status.disks) {
+  for (const { snapshot } of vmSnapshot.status.disks) {
     const stamp: Stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, snapshot) }
     includeDecision(draft, (state) =>
       decideRollbackSnapshot(state, { type: 'RollbackSnapshot', snapshot, stamp }),
@@ -232,7 +266,10 @@ export function finishRollback(draft: Draft, vm: VirtualMachine): StepResult<Vir
   return endRollback(draft, vm, `${failure ? `${failure}; ` : ''}rolled back to ${snapshot}`)
 }
 
-/** Gives the VM its run policy back. */
+/**
+ * Clears the rollback and resumes the VM with the power state that `status.rollback` has saved.
+ * Returns the VM and the operation's final message.
+ */
 export function endRollback(
   draft: Draft,
   vm: VirtualMachine,

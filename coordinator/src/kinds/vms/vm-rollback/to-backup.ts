@@ -42,7 +42,13 @@ import {
 
 type Result = StepResult<VirtualMachine>
 
-/** Starts a rollback. A retry returns its operation; without a request ID, only while it runs. */
+/**
+ * Starts to restore a backup over a VM's disks. The operation halts the VM, snapshots it so that a
+ * failed restore can be undone, and then overwrites the disks.
+ *
+ * A retry with the same request ID returns the original operation. A retry without an ID is
+ * recognized only while that operation is running.
+ */
 export function decideRollbackToBackup(
   state: StateView,
   command: CommandOf<'RollbackVirtualMachine'>,
@@ -100,12 +106,16 @@ function withRollback(vm: VirtualMachine, change: Partial<VirtualMachineRollback
   return { ...vm, status: { ...vm.status, rollback: { ...vm.status.rollback!, ...change } } }
 }
 
-/** Takes the snapshot as its owner would, within the quota. Returns its operation. */
+/**
+ * Starts the VM snapshot that saves the disks before a backup overwrites them, and returns the name
+ * of its operation. The same quota and size limits apply as for a user's snapshot.
+ */
 function startSnapshot(draft: Draft, virtualMachine: string, name: string): string {
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
   const command = { type: 'CreateVmSnapshot', stamp, name, labels: {}, virtualMachine } as const
 
   return includeDecision(draft, (state) => {
+    // Decide as if the VM were simply halted, or its own rollback would block the snapshot.
     const decision = decideWithCopySpace(withVmAtRest(state, virtualMachine), (trial) =>
       decideCreateVmSnapshot(trial, command),
     )
@@ -135,15 +145,21 @@ export function saveDisks(draft: Draft, vm: VirtualMachine): Result {
   return [withRollback(vm, { snapshotOperation })]
 }
 
-/** Starts the restore once the snapshot is complete. Raises if that would not be safe. */
+/**
+ * Starts to write the backup over the VM's disks. Returns undefined while the snapshot of their
+ * previous data is still being taken. Raises if that snapshot is unusable, or a disk is in use
+ * again.
+ */
 export function overwriteDisks(draft: Draft, vm: VirtualMachine): Result {
   const { state } = draft
   const { name } = vm.meta
   const { backup = '', operation, snapshot } = vm.status.rollback!
-  const child = childOperationOf(state, vm)
-  if (child?.phase === 'Running') return undefined
+  const snapshotOperation = childOperationOf(state, vm)
+  if (snapshotOperation?.phase === 'Running') return undefined
 
-  if (child && child.phase !== 'Succeeded') refuseVm(name, `got no snapshot: ${child.message}`)
+  if (snapshotOperation && snapshotOperation.phase !== 'Succeeded') {
+    refuseVm(name, `got no snapshot: ${snapshotOperation.message}`)
+  }
 
   requireUsable(state, findVmSnapshot(state, snapshot), vm)
   if (!isReleased(state, vm)) refuseVm(name, 'has a disk that was attached after the snapshot')
@@ -153,7 +169,11 @@ export function overwriteDisks(draft: Draft, vm: VirtualMachine): Result {
   return [withRollback(draft.get('virtualMachine', name)!, { restoreOperation })]
 }
 
-/** Ends the rollback if its snapshot has failed, or the restore cannot start. */
+/**
+ * Fails the rollback while it snapshots the VM's previous data: if the cluster state was restored,
+ * or a dry run shows that the backup restore cannot start, for example because the snapshot has
+ * failed. Otherwise returns undefined.
+ */
 export function failWhileSaving(
   draft: Draft,
   vm: VirtualMachine,
@@ -166,7 +186,10 @@ export function failWhileSaving(
   return cancelSaving(draft, vm, operation, `${problem}; no disk was changed`)
 }
 
-/** Deletes the snapshot, which could be inconsistent if the guest started before it is complete. */
+/**
+ * Ends a rollback that is still snapshotting the VM's previous data, and resumes the VM. The
+ * snapshot is deleted, because it could be inconsistent if the guest starts before it is complete.
+ */
 export function cancelSaving(
   draft: Draft,
   vm: VirtualMachine,
@@ -201,25 +224,34 @@ function restoreFailure(state: StateView, vm: VirtualMachine): string | undefine
   return `backup ${vm.status.rollback!.backup} was not restored: ${message}`
 }
 
-/** Returns partly written disks to the snapshot, as soon as they can be rolled back. */
+/**
+ * After a failed backup restore, rolls the partly written disks back to the snapshot taken before
+ * it. Returns undefined if the restore has not failed, or the disks cannot be rolled back yet.
+ */
 export function undoOverwriting(draft: Draft, vm: VirtualMachine): Result {
   const failure = restoreFailure(draft.state, vm)
   if (!failure || whyNotUndoable(draft, vm)) return undefined
   return rollDisksBack(draft, withRollback(vm, { failure }))
 }
 
+/** Why the disks cannot return to their pre-restore snapshot now; undefined if a dry run passes. */
 function whyNotUndoable({ stamp, state }: Draft, vm: VirtualMachine): string | undefined {
   if (!isReleased(state, vm)) return 'a node has not released the disks'
   return refusalOf(() => rollDisksBack(createDraft(state, stamp), vm))
 }
 
-/** Gives up on a failed restore that cannot be undone, so that it does not block a repair. */
+/**
+ * Fails the rollback, leaving the VM halted, if the backup restore has failed and still cannot be
+ * undone after STOP_TIMEOUT_MS. An operation that kept running would block a manual repair. Returns
+ * undefined if the rollback can continue.
+ */
 export function failWhileOverwriting(
   draft: Draft,
   vm: VirtualMachine,
   operation: OperationRecord,
 ): Result {
-  // A restored cluster state is outdated: the disks may be complete, with new writes of the guest.
+  // The cluster state was itself restored, so this record is outdated. The disks may have been
+  // completed and used by the guest since, and an automatic undo would discard those writes.
   if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
 
   const { stamp, state } = draft

@@ -69,6 +69,7 @@ export const vmClone: OperationType<VmRecord, 'Copying'> = {
       : `VM "${meta.name}" may already be running; delete it instead`,
 }
 
+/** The volumes that were copied for the clone. Excludes volumes that it shares with its source. */
 function volumesOf(state: StateView, { spec }: VmRecord): Volume[] {
   return newVolumesOf(spec).flatMap(({ name }) => state.volumes.get(name) ?? [])
 }
@@ -83,7 +84,11 @@ function childOperationOf(state: StateView, volume: Volume): Operation | undefin
   )
 }
 
-/** All moves of a replica to a planned node that lacks one. Placement rules may refuse some. */
+/**
+ * The candidate moves that bring a cloned volume closer to its planned nodes: each replica on an
+ * unplanned node, paired with each planned node that has no replica yet. Placement rules may refuse
+ * some of these moves.
+ */
 function possibleMoves({ relocation }: VmRecord, volume: Volume): Omit<MoveRequest, 'stamp'>[] {
   const { name } = volume.meta
   const planned = relocation?.replicas.filter((replica) => replica.volume === name) ?? []
@@ -96,23 +101,35 @@ function possibleMoves({ relocation }: VmRecord, volume: Volume): Omit<MoveReque
     )
 }
 
+/**
+ * The clone's volumes that are being copied or moved, or have yet to move to their planned nodes.
+ */
 function unfinishedVolumes(state: StateView, vm: VmRecord): Volume[] {
   return volumesOf(state, vm).filter(
     (volume) => childOperationOf(state, volume) || possibleMoves(vm, volume).length > 0,
   )
 }
 
+/**
+ * The objects that a running clone locks against conflicting requests. The new VM is always locked.
+ * If its disks have to move to other nodes, the VM and its volumes are also locked for that move.
+ */
 function claims(vm: VmRecord, state: StateView): readonly Claim[] {
   const description = 'it is still being cloned'
   const vmClaim: Claim = { subject: `vm/${vm.meta.name}`, activity: 'cloning', description }
-  const moving = vm.relocation ? [vmClaim.subject, ...volumesOf(state, vm).map(volumeSubject)] : []
+  const relocatingSubjects = vm.relocation
+    ? [vmClaim.subject, ...volumesOf(state, vm).map(volumeSubject)]
+    : []
 
   return [
     vmClaim,
-    ...moving.map((subject): Claim => ({ subject, activity: 'relocating', description })),
+    ...relocatingSubjects.map(
+      (subject): Claim => ({ subject, activity: 'relocating', description }),
+    ),
   ]
 }
 
+/** Lists what each unfinished volume waits for: its running copy or move, or else its next move. */
 function waitingFor(state: StateView, vm: VmRecord): readonly Wait[] {
   return unfinishedVolumes(state, vm).flatMap((volume) => {
     const child = childOperationOf(state, volume)
@@ -121,7 +138,11 @@ function waitingFor(state: StateView, vm: VmRecord): readonly Wait[] {
   })
 }
 
-/** Starts at most one replica move, so that the next move accounts for its space. */
+/**
+ * Starts to move one replica of the clone to its planned node, using the first candidate move that
+ * is accepted. Each call starts at most one move, so that the next call sees the pool space that
+ * this move has taken.
+ */
 function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
   const { stamp, state } = draft
   const { relocation } = vm
@@ -135,6 +156,7 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
 
   const refusals: KeelsonError[] = []
   for (const move of possibleMoves(vm, volume)) {
+    // Release the pool space that the clone reserved for this replica, so that the move can use it.
     const reservedSpace = reservedSpaceOf(vm).filter(
       (reservation) => reservation.volume !== move.volume || reservation.node !== move.toNode,
     )
@@ -154,15 +176,23 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
     }
   }
 
+  // Every candidate was refused. A failed precondition may clear, so the next pass tries again. Any
+  // other refusal fails the relocation.
   const temporaryRefusal = refusals.find(({ code }) => code === 'FAILED_PRECONDITION')
   if (temporaryRefusal) recordProgress(draft, meta.name, { message: temporaryRefusal.message })
   else updateRelocation({ failure: refusals[0]!.message })
 }
 
+/** The clone without its plan for moving disks, and with its phase and conditions recomputed. */
 function withoutRelocation({ stamp, state }: Draft, { relocation: _, ...vm }: VmRecord): VmRecord {
   return withDerivedStatus(state, vm, stamp.now)
 }
 
+/**
+ * Completes the clone once all its volumes are copied and moved. If the disks had to move and the
+ * VM should run, it is now placed on its planned node. Returns undefined if a volume is unfinished,
+ * or the VM no longer fits on that node.
+ */
 function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const { stamp, state } = draft
   if (unfinishedVolumes(state, vm).length > 0) return undefined
@@ -180,7 +210,11 @@ function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   return [withPlacement(state, arrived, placement, stamp.now), message]
 }
 
-/** After a failed move, keeps the clone with its source's replicas if it fits there. */
+/**
+ * If the clone's disks could not move to their planned nodes, switches to the fallback plan, which
+ * keeps them in the pools of the source. Returns undefined if no move has failed, or there is no
+ * fallback.
+ */
 function fallBack(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const fallback = vm.relocation?.fallback
   const failure = moveFailure(draft.state, vm)
@@ -191,7 +225,14 @@ function fallBack(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   return [{ ...vm, relocation: fallback }]
 }
 
+/**
+ * Fails the operation if the finished clone cannot be placed, or if a copy or move has failed. In
+ * the second case the clone is abandoned, which is safe only if its guest cannot have written any
+ * data. Otherwise returns undefined.
+ */
 function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+  // `finish` is tried before this step. With all volumes done, it can only have failed to place the
+  // VM.
   if (unfinishedVolumes(draft.state, vm).length === 0) {
     return [
       withoutRelocation(draft, vm),
@@ -205,19 +246,23 @@ function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
     : undefined
 }
 
+/** Why the clone's volumes can no longer be copied or moved; undefined if nothing has failed. */
 function failureOf(state: StateView, vm: VmRecord): string | undefined {
-  const isLost = (volume: Volume): boolean => {
+  const hasLostSnapshot = (volume: Volume): boolean => {
     const source = state.snapshots.get(volume.spec.sourceSnapshot)
     return isEmpty(volume) && (!source || source.status.phase === 'Deleting')
   }
 
-  if (unfinishedVolumes(state, vm).some(isLost)) {
+  if (unfinishedVolumes(state, vm).some(hasLostSnapshot)) {
     return 'the snapshot for the clone failed or was lost'
   }
 
   return moveFailure(state, vm)
 }
 
+/**
+ * Describes a disk move of the clone that failed or could not start; undefined if there is none.
+ */
 function moveFailure(state: StateView, vm: VmRecord): string | undefined {
   const failedMove = vm.relocation?.moves
     .flatMap((name) => state.operations.get(name) ?? [])
@@ -227,6 +272,9 @@ function moveFailure(state: StateView, vm: VmRecord): string | undefined {
   return cause && `its disks could not move to ${vm.relocation?.node} (${cause})`
 }
 
+/**
+ * Whether the volume has no reported data: it is uninitialized, with no provisioned data replica.
+ */
 function isEmpty({ status }: Volume): boolean {
   return (
     !status.initialized &&
@@ -234,13 +282,17 @@ function isEmpty({ status }: Volume): boolean {
   )
 }
 
-/** Whether the VM has had no node, or lacks a disk, so that no guest can have written anything. */
+/** Whether the clone's guest has certainly never run, so that deleting the clone loses no data. */
 function cannotHaveRun(state: StateView, vm: VmRecord): boolean {
   if (vm.status.startedAt !== undefined) return false
+
+  // A clone gets no node until its disks have moved.
   if (vm.relocation) return true
 
-  const empty = unfinishedVolumes(state, vm).filter(isEmpty)
-  return empty.some((volume) => !vm.status.engine || !mayBeUsedBeforeReport(state, volume))
+  // A guest cannot start while one of its disks is empty. But once an engine has the VM, a disk
+  // that is recorded as empty may already be copied and in use, with the node's report outstanding.
+  const emptyVolumes = unfinishedVolumes(state, vm).filter(isEmpty)
+  return emptyVolumes.some((volume) => !vm.status.engine || !mayBeUsedBeforeReport(state, volume))
 }
 
 /**
@@ -252,6 +304,7 @@ function mayBeUsedBeforeReport(state: StateView, volume: Volume): boolean {
   return !isReplicated(volume) && wasCompleted(source)
 }
 
+/** Deletes a failed clone unless it is protected. Returns the VM and the operation's message. */
 function abandon(draft: Draft, vm: VmRecord, cause: string): readonly [VmRecord, string] {
   if (vm.spec.deletionProtection) {
     return [withoutRelocation(draft, vm), `${cause}; the clone has deletion protection and is kept`]
@@ -261,17 +314,22 @@ function abandon(draft: Draft, vm: VmRecord, cause: string): readonly [VmRecord,
   return [vm, `${cause}, so the clone was deleted`]
 }
 
+/**
+ * Abandons the clone when it loses a node, if its disks were still to move and its guest has never
+ * run. In all other cases the operation keeps waiting.
+ */
 function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
-  // A move fails by itself when it loses its target.
-  const isTarget = volumesOf(draft.state, vm).some(
+  // A replica move fails by itself when it loses its target node; `fallBack` or `fail` then reacts.
+  const isMoveTarget = volumesOf(draft.state, vm).some(
     ({ status }) => status.move?.toNode === loss.node,
   )
-  if (!vm.relocation || isTarget || !cannotHaveRun(draft.state, vm)) return { action: 'wait' }
+  if (!vm.relocation || isMoveTarget || !cannotHaveRun(draft.state, vm)) return { action: 'wait' }
 
   const [record, message] = abandon(draft, vm, loss.message)
   return { action: 'fail', record, message }
 }
 
+/** Cancels by deleting the clone. Refuses (undefined) if the VM is protected or may have run. */
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (vm.spec.deletionProtection || !cannotHaveRun(draft.state, vm)) return undefined
 

@@ -28,9 +28,15 @@ import type { VmFromVolumes } from '../vm/from-volumes.ts'
 import { needsPlacement } from '../vm/phase.ts'
 import { placeNewVm } from '../vm/place.ts'
 
+/** The first schema version whose coordinators wait for a clone's disks to move. */
+const RELOCATION_SCHEMA_VERSION = 20
+
 /**
- * Plans where a clone and its volumes move; undefined if they stay. Raises RESOURCE_EXHAUSTED if
- * the clone fits nowhere, although it has to start or was given nodes or a storage class.
+ * Plans the node of a clone and the pools to which its volumes move. The volumes start in the pools
+ * of their source; the result is undefined if they stay there.
+ *
+ * Raises RESOURCE_EXHAUSTED if no placement is found, although the clone has to start, or the
+ * request named nodes or a storage class (`isClassChosen`).
  */
 export function planRelocation(
   draft: Draft,
@@ -39,22 +45,27 @@ export function planRelocation(
 ): Relocation | undefined {
   const { stamp, state } = draft
   // An older coordinator would start the VM before its disks have arrived.
-  if (storedSchemaVersions(state.cluster.get('info')).written < 20) return undefined
+  if (storedSchemaVersions(state.cluster.get('info')).written < RELOCATION_SCHEMA_VERSION) {
+    return undefined
+  }
 
   const { nodes } = spec.rules
   const request = { name, labels, tenant, stamp }
   const volumes = ownedVolumes.map((id) => draft.get('volume', id)!)
   const isCompliant = (volume: Volume): boolean => brokenVolumeRules(state, volume).length === 0
+
+  // First option: place only the VM, and leave its volumes where they are.
   const inPlace = placeNewVm(stateAfter(draft), request, spec)
   const fitsInPlace = inPlace.node !== ''
 
-  // A replicated volume ties its VM to no single node, so a second copy would gain little.
+  // A replicated volume does not tie the VM to a single node, so moving it would gain little.
   const canStay = (volume: Volume): boolean =>
     isReplicated(volume) &&
     isCompliant(volume) &&
     (nodes.length === 0 || nodes.some((node) => hasDataReplicaOn(volume, node)))
   if (fitsInPlace && volumes.every(canStay)) return undefined
 
+  // Second option: place the VM and its volumes from scratch. No reservation means no fit.
   const placement = placeNewVm(state, request, withNewVolumes(state, spec, volumes))
   const { node, reserved, standbyNode } = placement
   if (!reserved) {
@@ -66,6 +77,8 @@ export function planRelocation(
     return undefined
   }
 
+  // A compliant volume that is already on the chosen node stays, unless the plan also has to serve
+  // a failover node.
   const replicas = volumes.flatMap((volume, index) =>
     hasDataReplicaOn(volume, node) && isCompliant(volume) && standbyNode === ''
       ? []
@@ -76,6 +89,7 @@ export function planRelocation(
   const relocation: Relocation = { node, reserved, replicas, reservedSpace, moves: [] }
   if (!inPlace.reserved || !volumes.every(isCompliant)) return relocation
 
+  // The first option works too, so keep it as the fallback for a failed move.
   const fallback: Relocation = {
     node: inPlace.node,
     reserved: inPlace.reserved,
@@ -103,6 +117,7 @@ function spaceFor(
   const volume = draft.get('volume', location.volume)!
   if (hasDataReplicaOn(volume, location.node)) return []
 
+  // The clone is still empty, so estimate the amount of data to copy from its source volume.
   const { sizeBytes, sourceSnapshot } = volume.spec
   const source = draft.get('volume', draft.get('snapshot', sourceSnapshot)?.spec.volume ?? '')
   return [
@@ -110,7 +125,10 @@ function spaceFor(
   ]
 }
 
-/** The spec as if the volumes had yet to be placed. */
+/**
+ * The clone's spec with each of `volumes` turned into a request for a new volume, so that the
+ * scheduler chooses its pools from scratch. Nodes to which a volume cannot move are excluded.
+ */
 function withNewVolumes(
   state: StateView,
   spec: VirtualMachineSpec,
@@ -140,8 +158,9 @@ function withNewVolumes(
 }
 
 /**
- * The nodes that cannot be the volume's target. A misplaced replica cannot change pools within its
- * node, and an unreplicated volume moves only if both nodes support a transfer.
+ * The nodes to which the volume cannot move. These include each node whose replica breaks a
+ * placement rule, because a move cannot change pools within a node. An unreplicated volume also
+ * needs both its current node and the target to support a transfer.
  */
 function unusableNodes(state: StateView, volume: Volume): string[] {
   const misplaced = brokenVolumeRules(state, volume).flatMap(({ nodes }) => nodes)

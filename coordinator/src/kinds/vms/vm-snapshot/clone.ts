@@ -60,7 +60,7 @@ interface CloneContext {
   readonly notes: Set<string>
 }
 
-/** Creates the clone. Repeating the request returns the same one. */
+/** Clones a VM or a VM snapshot. Repeating the request returns the existing clone. */
 export function decideCloneVm(state: StateView, command: CloneCommand): Decision {
   const { name, nodes = [], replicas = 0, stamp } = command
   checkScopedName('VM', name)
@@ -80,36 +80,53 @@ export function decideCloneVm(state: StateView, command: CloneCommand): Decision
     return createDraft(state, stamp).decision({ name, operation })
   }
 
+  return createCloneThatFits(state, command, source)
+}
+
+/**
+ * Creates the clone, sharing read-only volumes with its source where possible. A shared volume can
+ * tie the clone to a full node, so if the clone does not fit, a second attempt also copies the
+ * read-only volumes that belong to the source's tenant.
+ */
+function createCloneThatFits(
+  state: StateView,
+  command: CloneCommand,
+  source: CloneSource,
+): Decision {
+  const { stamp } = command
   const { tenant = '' } = source.meta
-  const attempt = (isCopied: (disk: VirtualMachineDisk) => boolean): Decision =>
+  const cloneCopying = (isCopied: (disk: VirtualMachineDisk) => boolean): Decision =>
     createClone(
       { draft: createDraft(state, stamp), command, source, tenant, notes: new Set() },
       isCopied,
     )
 
+  const hasSameTenant = (disk: VirtualMachineDisk): boolean =>
+    findVolume(state, volumeOf(disk)).meta.tenant === source.meta.tenant
+
   try {
-    return attempt(mustBeCopied)
+    return cloneCopying(mustBeCopied)
   } catch (error) {
     if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
 
-    // A shared read-only volume may tie the clone to a full node, so copy the owner's own too.
     try {
-      return attempt(
-        (disk) =>
-          mustBeCopied(disk) ||
-          findVolume(state, volumeOf(disk)).meta.tenant === source.meta.tenant,
-      )
+      return cloneCopying((disk) => mustBeCopied(disk) || hasSameTenant(disk))
     } catch (retryError) {
+      // If both attempts are refused, report the first refusal.
       throw retryError instanceof KeelsonError ? error : retryError
     }
   }
 }
 
-/** A volume that is deleted with the source cannot be shared, even if it is read-only. */
+/**
+ * Whether a clone needs its own copy of the disk instead of sharing it: the disk is writable, or
+ * its volume would be deleted with the source VM.
+ */
 function mustBeCopied({ readOnly, source }: VirtualMachineDisk): boolean {
   return !readOnly || (source.type === 'NewVolume' && !source.newVolume.keep)
 }
 
+/** The VM snapshot to clone if the request names one, and otherwise the VM. */
 function findSource(state: StateView, command: CloneCommand): CloneSource {
   const vm = command.virtualMachine === '' ? undefined : findVm(state, command.virtualMachine)
   if (command.snapshot === '') return vm ?? refuseInvalid('name a VM or a VM snapshot to clone')
@@ -123,6 +140,10 @@ function isSnapshot(source: VirtualMachine | VmSnapshot): source is VmSnapshot {
   return 'vmSpec' in source.status
 }
 
+/**
+ * Creates the new VM and its volumes, and starts the clone operation. Disks that pass `isCopied`
+ * get a new volume; the other disks share their volume with the source.
+ */
 function createClone(
   context: CloneContext,
   isCopied: (disk: VirtualMachineDisk) => boolean,
@@ -151,16 +172,21 @@ function createClone(
   return draft.decision({ name, operation, notes: [...notes] })
 }
 
-/** A clone whose disks have to move gets its run policy now, but no node yet. */
+/**
+ * Adds the clone's VM to the draft, with the virtual hardware of its source. If its disks first
+ * have to move to other nodes (a relocation), the VM gets no node until they have arrived.
+ */
 function createVm({ command, draft, notes, source }: CloneContext, request: VmFromVolumes): void {
   const { name, spec } = request
   const relocation = planRelocation(draft, request, !!command.storageClass)
   if (!relocation) {
+    // The copies stay next to their sources, so they leave anti-affinity groups that forbid this.
     for (const volume of request.ownedVolumes) {
       for (const note of leaveCrowdedGroups(draft, volume)) notes.add(note)
     }
   }
 
+  // Creating the VM as halted keeps it from being placed. Its real run policy is restored below.
   const halted: VmFromVolumes = { ...request, spec: { ...spec, runPolicy: 'Halted' } }
   createVmFromVolumes(draft, relocation ? halted : request)
 
@@ -184,6 +210,7 @@ function createVm({ command, draft, notes, source }: CloneContext, request: VmFr
   )
 }
 
+/** The clone's labels, from the request and from the source VM or its snapshot. */
 function labelsOf({ command, draft: { state }, notes, source, tenant }: CloneContext): Labels {
   if (!isSnapshot(source)) {
     return copiedVmLabels(state, 'clone', { ...source.meta, tenant }, command.labels, notes)
@@ -196,6 +223,8 @@ function labelsOf({ command, draft: { state }, notes, source, tenant }: CloneCon
     tenant,
     labels: vmLabels ?? {},
   }
+
+  // Snapshots of earlier releases store no labels. If their VM is gone too, the labels are unknown.
   if (!vmLabels && state.virtualMachines.get(vm.name)?.meta.uid !== vm.uid) {
     notes.add("the snapshot does not record its VM's labels, so check the clone's security groups")
   }
@@ -216,6 +245,7 @@ function copyDisks(
     )
   }
 
+  // To clone a VM rather than a snapshot, first take temporary snapshots of its writable disks.
   const diskSnapshots = isSnapshot(source)
     ? source.status.disks
     : snapshotVmDisks(draft, source, (_, uid) => cloneSnapshotName(source.meta.uid, uid), {}).disks
@@ -226,7 +256,10 @@ function copyDisks(
   )
 }
 
-/** Restores the disk's snapshot, or clones a read-only disk, which has none. Returns the new ID. */
+/**
+ * Creates the clone's volume for one disk, and returns the volume's ID. A writable disk is restored
+ * from `snapshot`. A read-only disk has no snapshot, so its volume is cloned directly.
+ */
 function copyDisk(
   { command, draft, notes, source, tenant }: CloneContext,
   disk: VirtualMachineDisk,
@@ -248,6 +281,8 @@ function copyDisk(
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${name}`) }
   const request = { stamp, tenant, storageClass, replicas, labels: {}, sizeBytes: 0 }
   const options = { isPlacedLater: true }
+
+  // A clone of a VM reads from a hidden, temporary snapshot, which is deleted after the copy.
   const restore: typeof decideRestoreSnapshot = isSnapshot(source)
     ? decideRestoreSnapshot
     : decideCloneFromHidden

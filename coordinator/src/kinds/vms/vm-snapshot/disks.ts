@@ -67,7 +67,8 @@ export function savedSpec(
 
 /**
  * Adds a volume snapshot of each writable disk to the draft. `nameOf` gets the snapshot's UID and
- * returns its ID. Raises FAILED_PRECONDITION and RESOURCE_EXHAUSTED.
+ * returns its ID. Raises FAILED_PRECONDITION and RESOURCE_EXHAUSTED. All data replicas are
+ * snapshotted, unless `onlyReplica` picks a single replica of each volume.
  */
 export function snapshotVmDisks(
   draft: Draft,
@@ -97,9 +98,12 @@ export function snapshotVmDisks(
     }
   })
 
+  // Snapshots of several disks or replicas match only if writes are suspended while they are taken.
   const isCoordinated = needsCoordination(items)
-  checkPools(state, vm, items, isCoordinated && mayUseDisks(state, vm))
+  const suspendsWrites = isCoordinated && mayUseDisks(state, vm)
+  checkPools(state, vm, items, suspendsWrites)
 
+  // DRBD suspends the writes of replicated volumes. For other volumes, the guest must be paused.
   const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
   const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
   return {
@@ -116,6 +120,7 @@ function refuse({ meta }: VirtualMachine, problem: string, ...details: string[])
   refusePrecondition(`cannot take a snapshot of VM "${meta.name}": ${problem}`, ...details)
 }
 
+/** Raises unless the VM's state and its number of writable disks allow a snapshot. */
 function checkVm(state: StateView, vm: VirtualMachine): void {
   const { meta, spec } = vm
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
@@ -127,6 +132,10 @@ function checkVm(state: StateView, vm: VirtualMachine): void {
   if (count > MAX_DISKS) refuse(vm, `it has ${count} writable disks, and the limit is ${MAX_DISKS}`)
 }
 
+/**
+ * Raises unless each pool has space for all the snapshots that it gets. If the guest's writes are
+ * suspended meanwhile, each pool must also support copy-on-write snapshots.
+ */
 function checkPools(
   state: StateView,
   vm: VirtualMachine,
@@ -151,7 +160,10 @@ function checkPools(
   }
 }
 
-/** Without DRBD, only pausing the guest suspends its writes. Undefined if no guest can run. */
+/**
+ * The node that must pause the guest during a snapshot, which is the only way to suspend writes to
+ * disks without DRBD. Undefined if no guest can be running. Raises if the guest cannot be paused.
+ */
 function nodeToPause(state: StateView, vm: VirtualMachine): string | undefined {
   const { engine, node, phase } = vm.status
   if (isAtRest(state, vm)) return undefined

@@ -45,6 +45,7 @@ export function decideCreateVmSnapshot(
     return idFor(state, 'snapshot', tenant, vmDiskSnapshotName(name, disk.name, uid))
   }
 
+  // Snapshot each writable disk, and mark these volume snapshots as members of the VM snapshot.
   const { disks, operation } = snapshotVmDisks(draft, vm, nameOf, labels)
   const members = disks.map(({ snapshot }) => draft.get('snapshot', snapshot)!)
   for (const member of members) {
@@ -76,6 +77,10 @@ export function decideCreateVmSnapshot(
   return draft.decision({ name, operation })
 }
 
+/**
+ * The name of the operation that is still taking the VM snapshot, or "". A single operation covers
+ * all disks, and its subject is the snapshot of the first disk.
+ */
 function runningCreateOperation(state: StateView, { status }: VmSnapshot): string {
   const subject = `snapshot/${status.disks[0]?.snapshot}`
   return state.runningOperation('SnapshotCreate', subject)?.meta.name ?? ''

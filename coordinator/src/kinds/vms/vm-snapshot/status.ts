@@ -44,6 +44,10 @@ export function volumeSnapshotsOf(state: StateView, { meta, status }: VmSnapshot
     .filter((member) => member.status.vmSnapshot === meta.name)
 }
 
+/**
+ * Derives a VM snapshot's phase from the snapshots of its disks: Deleting if none remains, Failed
+ * if any is missing or has failed, Ready if all are Ready, and otherwise Pending.
+ */
 function currentPhase(
   state: StateView,
   snapshot: VmSnapshot,
@@ -65,7 +69,10 @@ function currentPhase(
   return { phase: isReady ? 'Ready' : 'Pending', message: '' }
 }
 
-/** Whether only the loss of a disk has failed the snapshot. Its other disks can be restored. */
+/**
+ * Whether the VM snapshot is Failed only because some of its volume snapshots no longer exist. None
+ * of the remaining ones has failed, so their disks can still be restored.
+ */
 export function isPartial(state: StateView, snapshot: VmSnapshot): boolean {
   const phases = volumeSnapshotsOf(state, snapshot).map(({ status }) => status.phase)
   return snapshot.status.phase === 'Failed' && !phases.includes('Failed')
@@ -110,7 +117,8 @@ export function decideRefreshVmSnapshot(
     draft.put('vmSnapshot', name, next)
   }
 
-  // The request that moved or deleted the disk has already warned about this loss.
+  // An expendable snapshot loses a disk's snapshot when that disk is moved or deleted. The request
+  // that did so has already warned the user, so no second warning is needed.
   const isExpected = isExpendable(snapshot) && isPartial(state, next)
   if (phase === 'Failed' && !isExpected) {
     draft.event('Warning', 'VmSnapshotFailed', subject, message)

@@ -36,6 +36,7 @@ export function reportVirtualMachineCommand(
   return admission.plain('ReportVirtualMachine', actor, fields)
 }
 
+/** Validates a VM status report, and returns it with its message and guest addresses sanitized. */
 function admitReport(report: EngineReport): EngineReport {
   const { addresses, message, name, phase } = report
   if (name === '' || name.length > MAX_NAME_LENGTH) {

@@ -70,7 +70,7 @@ describe('VM spec validation', () => {
     ['keys with and without options', cloudInit([KEY, `from="10.0.0.1" ${KEY} ada@laptop`])],
     ['a script', cloudInit([], '#!/bin/sh\n')],
     ['a toleration of everything', rules({ tolerations: [{ key: '' }] })],
-  ])('accepts %s', (_name, spec) => {
+  ])('accepts a VM spec with %s', (_name, spec) => {
     expect(() => admit(spec)).not.toThrow()
   })
 
@@ -138,7 +138,7 @@ describe('VM spec validation', () => {
     ],
     ['affinities[0].failure_domain', rules({ affinities: [{ ...apart, failureDomain: '-' }] })],
     ['spec.rules.affinities: 33 entries', rules({ affinities: Array(33).fill(apart) })],
-  ])('rejects an invalid spec with "%s"', (message, spec) => {
+  ])('rejects an invalid VM spec with the error "%s"', (message, spec) => {
     expect(() => admit(spec)).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
     expect(() => admit(spec)).toThrow(message)
   })
@@ -172,7 +172,7 @@ describe('VM update validation', () => {
       ...fields,
     })
 
-  it('requires a resource version and no separate run policy when the whole spec is replaced', () => {
+  it('rejects an update of the whole spec if it lacks the expected resource version or also sets a separate run policy', () => {
     const spec = vmSpec()
     expect(() => change({ spec })).toThrow('expected_resource_version')
 
@@ -193,7 +193,7 @@ describe('volume request validation', () => {
       { ...volume, sourceSnapshot: '', ...fields },
     )
 
-  it('gives the same spec for explicit defaults as for omitted fields', () => {
+  it('produces the same volume spec whether a request states the default values or omits them', () => {
     const plain = create({}, '')
     const said = create({ rules: NO_RULES, tieBreakerMode: 'Auto' })
     expect(said.spec).toStrictEqual(plain.spec)
@@ -214,7 +214,10 @@ describe('volume request validation', () => {
       'spec.rules.affinities[0].weight',
       { rules: { ...NO_RULES, affinities: [{ ...apart, weight: -1 }] } },
     ],
-  ] as const)('rejects an invalid volume request with "%s"', (message, fields, tenant?: string) => {
-    expect(() => create(fields, tenant)).toThrow(message)
-  })
+  ] as const)(
+    'rejects an invalid volume request with the error "%s"',
+    (message, fields, tenant?: string) => {
+      expect(() => create(fields, tenant)).toThrow(message)
+    },
+  )
 })

@@ -56,8 +56,8 @@ const IDENTIFIER = /^[A-Za-z0-9][-A-Za-z0-9_.]{0,62}$/
 const MAC = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/
 
 /**
- * The spec of a VM with the names of its new volumes filled in. Raises INVALID_ARGUMENT with the
- * path of the field.
+ * Validates a VM's spec and returns it in canonical form, with the names of its new volumes filled
+ * in. Raises INVALID_ARGUMENT with the path of an invalid field.
  */
 export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMachineSpec {
   checkCompute(spec.compute, 'spec.compute')
@@ -66,8 +66,9 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
 
   const { disks } = spec
 
-  // Defaults are stored as absent fields, so that both ways to write them are the same spec.
-  const { guestOs, ...compute } = spec.compute
+  // The default guest OS, interface model and bandwidth limit are stored as absent fields, so that
+  // a spec that states them equals a spec that omits them.
+  const { guestOs, ...computeWithoutGuestOs } = spec.compute
   const interfaces = spec.interfaces.map(({ limitBitsPerSecond = 0, model, ...nic }) => ({
     ...nic,
     macAddress: nic.macAddress.toLowerCase(),
@@ -96,7 +97,7 @@ export function admitVmSpec(name: string, spec: VirtualMachineSpec): VirtualMach
 
   return {
     ...spec,
-    compute: guestOs === 'Windows' ? spec.compute : compute,
+    compute: guestOs === 'Windows' ? spec.compute : computeWithoutGuestOs,
     rules: admitPlacementRules(spec.rules, 'spec.rules'),
     disks: admitDisks(name, disks),
     interfaces,
@@ -127,7 +128,8 @@ export function checkCompute(compute: ComputeDemand, path: string): void {
     )
   }
 
-  // Gives "memoryBytes: 4096" in a manifest the same hint about units as the CLI flag.
+  // Parsed only for its error: a manifest with "memoryBytes: 4096" gets the same hint about units
+  // as the CLI flag.
   withFieldPath(`${path}.memory_bytes`, () => parseMemory(String(memoryBytes)))
 
   if (memoryBytes % unitBytes !== 0) {
@@ -180,6 +182,7 @@ function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): vo
   }
 }
 
+/** Validates a VM's disks, singly and as a set, and returns them with their new volumes named. */
 function admitDisks(
   vmName: string,
   disks: readonly VirtualMachineDisk[],
@@ -213,6 +216,7 @@ function volumeOf({ source }: VirtualMachineDisk): string {
   return source.type === 'Volume' ? source.volume : source.newVolume.name
 }
 
+/** Validates and normalizes one disk. A new volume without a name is named "VM-DISK". */
 function admitDisk(vmName: string, disk: VirtualMachineDisk, path: string): VirtualMachineDisk {
   const { name, source } = disk
   withFieldPath(`${path}.name`, () => checkName('disk', name))

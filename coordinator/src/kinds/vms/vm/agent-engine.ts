@@ -21,7 +21,10 @@ export function checkEngine(state: StateView, spec: VirtualMachineSpec): void {
   refusePrecondition(problem, ...(canRunLibvirt(state) ? [switchEngineHint] : []))
 }
 
-/** The setting that needs libvirt, with its alternative on KubeVirt. */
+/**
+ * Why KubeVirt cannot run a VM with this spec, and what to do instead; undefined if no setting
+ * needs libvirt. The settings that do are the guest agent's installation and the firmware settings.
+ */
 export function whyNotOnKubeVirt(spec: VirtualMachineSpec): string | undefined {
   if (!needsLibvirt(spec)) return undefined
 

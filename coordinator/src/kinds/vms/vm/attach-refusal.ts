@@ -18,7 +18,10 @@ export function showsAttachRefusal({ status }: VirtualMachine): boolean {
   return status.conditions.some(({ reason }) => reason === ATTACH_REFUSED)
 }
 
-/** The VM's replicated volumes that have yet to be attached on its node. */
+/**
+ * The VM's replicated volumes that have yet to be attached on its node. An existing attachment does
+ * not count while it waits for an up-to-date replica or for a quorum override.
+ */
 export function unattachedVolumes(state: StateView, { status }: VirtualMachine): readonly string[] {
   return status.disks.flatMap(({ volume }) => {
     const record = state.volumes.get(volume)
@@ -33,7 +36,11 @@ export function unattachedVolumes(state: StateView, { status }: VirtualMachine):
   })
 }
 
-/** Adds the cause of a blocked start to a Starting condition. Other conditions are unchanged. */
+/**
+ * If the condition says that a libvirt VM is Starting, adds the reason why the start is blocked: a
+ * volume cannot be attached, or an offline node may still run the VM. Otherwise returns the
+ * condition unchanged.
+ */
 export function withStartObstacle(
   state: StateView,
   vm: VirtualMachine,
@@ -43,7 +50,8 @@ export function withStartObstacle(
   const { engine, node } = vm.status
   if (condition.reason !== 'Starting' || engine?.name !== LIBVIRT) return condition
 
-  // Until the new placement is stored, an attach would be refused in favor of the previous node.
+  // `vm` may have a new node that is not stored yet. A trial attach would then be refused merely
+  // because the stored VM is still on its previous node.
   if (state.virtualMachines.get(vm.meta.name)?.status.node !== node) return condition
 
   for (const volume of unattachedVolumes(state, vm)) {
@@ -57,13 +65,17 @@ export function withStartObstacle(
   const holder = offlineHolderOf(state, vm)
   if (holder === undefined) return condition
 
-  // The wait ends under the same conditions as a failover from that node.
+  // The VM may start as soon as a failover from the offline node would be safe. To learn what
+  // prevents that, check the VM as if it were still on that node.
   const obstacle = whyNoQuorumFailover(state, { ...vm, status: { ...vm.status, node: holder } })
   const message = `${holder} is offline and may still run the VM${obstacle ? `: ${obstacle}` : ''}; if it is off: keelson node confirm-off ${holder}`
   return { ...condition, message }
 }
 
-/** Runs the real attach decision and discards its writes, so that every refusal is covered. */
+/**
+ * Why the volume cannot be attached on the node; undefined if it can. Runs the real attach decision
+ * and discards its writes, so that every possible refusal is covered.
+ */
 function whyAttachRefused(
   state: StateView,
   volume: string,
@@ -86,7 +98,8 @@ function whyAttachRefused(
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
 
-    // Fencing the previous writer is not enough if no replica is known to have its writes.
+    // If another node still has the volume in use, fencing that node may not be enough: some
+    // replica must also be known to have all its writes. Report that second obstacle right away.
     const nextObstacle =
       error.reason === 'in-use' && whyMembershipFrozen(state, state.volumes.get(volume)!)
 

@@ -54,8 +54,9 @@ export const vmCheck: ConvergenceCheck<VmRecord> = {
 
     const divergences: Divergence[] = phase === 'Failed' ? [{ ...details, problem: FAILED }] : []
     if (!isVmDown(state, vm)) {
+      // No outage: the remaining problem is a guest that should stop and outlasts its grace period.
       const delayMs = stopSecondsOf(vm) * 1_000 + OUTAGE_DELAY_MS
-      // The hold after a restore keeps a guest from starting, but does not stop one.
+      // `recovery`, set by a restore of the cluster state, blocks a start but requests no stop.
       if (isActiveOnNode(vm) && !vm.recovery) {
         divergences.push({ ...details, problem: NOT_STOPPED, delayMs })
       }
@@ -72,7 +73,10 @@ function conditionOf({ status }: VmRecord, type: string): Condition | undefined 
   return status.conditions.find((condition) => condition.type === type)
 }
 
-/** Disks that are being filled take longer than a start, and have their own findings. */
+/**
+ * Whether one of the VM's volumes is still being created or filled. That takes longer than a normal
+ * start, and delays are reported for the volume instead of the VM.
+ */
 function awaitsDisks(state: StateView, { status }: VmRecord): boolean {
   return status.disks.some((disk) => {
     const volume = state.volumes.get(disk.volume)
@@ -80,7 +84,10 @@ function awaitsDisks(state: StateView, { status }: VmRecord): boolean {
   })
 }
 
-/** A disk that is only degraded does not explain why its VM is down. */
+/**
+ * The objects whose problems may explain why the VM is down: its node and its unavailable volumes.
+ * A volume that is only degraded still works, so it is not listed.
+ */
 function causesOf(state: StateView, { status }: VmRecord): readonly string[] {
   const unavailable = status.disks
     .flatMap(({ volume }) => state.volumes.get(volume) ?? [])

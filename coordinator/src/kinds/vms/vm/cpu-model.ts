@@ -48,7 +48,11 @@ export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
   draft.event('Normal', 'VmDefaultsChanged', 'cluster/info', `the CPU model is ${cpuModel}`)
 }
 
-/** The model to store. Neither the cluster's default nor a new baseline changes an existing VM. */
+/**
+ * The CPU model to store in a VM's spec: the requested model or else the default, with "baseline"
+ * resolved to the newest model that all eligible nodes support. An `existing` VM keeps its model
+ * when the cluster gets another default or baseline.
+ */
 export function resolveCpuModel(
   state: StateView,
   { compute, rules }: VirtualMachineSpec,
@@ -57,9 +61,11 @@ export function resolveCpuModel(
 ): string {
   const stored = existing?.spec.compute.cpuModel
 
-  // VMInstances follow KubeVirt's own default.
+  // The cluster default does not apply to VMs that Kubernetes manages: KubeVirt has its own.
   const { kubernetes } = existing?.meta ?? origin
   const clusterDefault = kubernetes ? undefined : state.cluster.get('info')?.defaultCpuModel
+
+  // Without a cluster default, an omitted model means "host-model", even for an existing VM.
   const fallback = clusterDefault === undefined ? HOST_MODEL : (stored ?? clusterDefault)
   const model = compute.cpuModel || fallback
   if (model !== BASELINE) return model
@@ -82,7 +88,10 @@ function baselineOf(state: StateView, rules: PlacementRules): string {
   )
 }
 
-/** Includes offline and cordoned nodes, because they can run the VM later. */
+/**
+ * The CPUs of the nodes that the placement rules allow and that can run VMs. Includes offline and
+ * cordoned nodes, because they can run the VM later.
+ */
 function eligibleNodeCpus(
   state: StateView,
   { excludedNodes, nodes, nodeSelector }: PlacementRules,
@@ -95,10 +104,13 @@ function eligibleNodeCpus(
     const isAllowed = nodes.length === 0 || nodes.includes(name)
     if (!isAllowed || excludedNodes.includes(name) || !matchesSelector(labels)) return []
 
+    // The accelerator "qemu" is software emulation, which a node must opt in to with a label.
     const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
     if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []
 
     const cpu = nodeCpuInfo(view, view.fleet.nodeRow(name), isLibvirt)
-    return cpu.usableModels || (cpu.flags && accelerator !== '') ? cpu : []
+    const lacksHypervisor = accelerator === ''
+    const hasUsableCpuInfo = cpu.usableModels || (cpu.flags && !lacksHypervisor)
+    return hasUsableCpuInfo ? cpu : []
   })
 }

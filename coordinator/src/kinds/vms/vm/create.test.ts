@@ -26,7 +26,7 @@ function creation(
 }
 
 describe('batch placement of VMs', () => {
-  it('creates VMs and replicas on their planned nodes, with a failover node under N+1', () => {
+  it('creates each VM and its replicas on the nodes planned for the batch, and gives each VM a failover node under an N+1 policy', () => {
     const world = createPopulatedWorld()
     world.run('SetPolicy', 'policy', { policy: POLICY, expectedVersion: 0 })
     const commands = Array.from({ length: 8 }, (_, index) => creation(world, `m${index}`))
@@ -63,7 +63,7 @@ describe('batch placement of VMs', () => {
 })
 
 describe('a VM with eight disks of four replicas each', () => {
-  it('takes one transaction to create and one to delete', () => {
+  it('is created in a single transaction and deleted in a single transaction, each within the limit on writes', () => {
     const world = createPopulatedWorld()
     const disks = Array.from({ length: 8 }, (_, index) =>
       newDisk('web', `d${index}`, { sizeBytes: GIB / 8, replicas: 4 }),

@@ -67,6 +67,7 @@ export function decideCreateVirtualMachine(
   const vm = newVm(draft, command, spec)
   refuseUnsupported(state, vm)
 
+  // A halted VM without new volumes has nothing to place.
   if (isHalted && volumeUids.length === 0) {
     checkRules(state, vm.meta, newVmDemand(spec, tenant))
     draft.put('virtualMachine', name, withPlacement(state, vm, NO_PLACEMENT, stamp.now))
@@ -89,6 +90,7 @@ export function decideCreateVirtualMachine(
   const warnings = vmWarnings(state, vm.meta, demand, volumeNames, placed)
   const report = recordPlacementWarnings(draft, `vm/${name}`, placement.report, warnings)
 
+  // Check the settings again, because support for some of them depends on the chosen node.
   const created = withPlacement(state, vm, storedPlacement, stamp.now)
   refuseUnsupported(state, created)
   draft.put('virtualMachine', name, created)
@@ -96,12 +98,17 @@ export function decideCreateVirtualMachine(
   const message = isHalted ? 'the VM is not running' : `placed on ${placement.node}`
   draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, message)
 
+  // Warn if the VM could not live-migrate. A halted VM is judged as if it ran on the chosen node.
   const onNode = { ...created, status: { ...created.status, node: placement.node } }
   const warning = migrationWarning(draft, onNode)
   return draft.decision({ name, report, ...(warning && { migrationWarning: warning }) })
 }
 
-/** An interface may also name a node's link, so only placement can detect a mistyped network. */
+/**
+ * The error for a VM that could not be placed, which names an unknown network if there is one. An
+ * interface may name either a network or a link on a node, so a mistyped name shows up only when
+ * placement fails.
+ */
 function placementRefusal(
   state: StateView,
   { interfaces }: VirtualMachineSpec,
@@ -124,6 +131,7 @@ function placementRefusal(
   )
 }
 
+/** Builds the record of a new VM that has no node yet, and allocates its network ports. */
 function newVm(
   draft: Draft,
   command: CommandOf<'CreateVirtualMachine'>,
@@ -151,7 +159,10 @@ function newVm(
   }
 }
 
-/** Omits the manifest, whose user data can contain passwords. */
+/**
+ * The Kubernetes object that manages a VM, in a form that can be compared and shown in an error.
+ * The manifest is omitted, because its user data can contain passwords.
+ */
 function kubernetesOwnerOf(object: VirtualMachine['meta']['kubernetes']): object {
   return { kubernetes: object && { ...object, manifest: undefined } }
 }
@@ -169,6 +180,7 @@ function refuseIfDifferent(
     ...describeDifferences({ tenant: meta.tenant ?? '' }, { tenant }),
     ...describeDifferences(kubernetesOwnerOf(meta.kubernetes), kubernetesOwnerOf(kubernetes)),
     ...describeDifferences<object>(existingCompute, {
+      // List the optional fields, so that they are compared even if the request omits them.
       confidentialMode: undefined,
       firmware: undefined,
       guestOs: undefined,
@@ -181,7 +193,10 @@ function refuseIfDifferent(
   if (differences.length > 0) refuseConflictingSpec('VM', meta.name, differences)
 }
 
-/** Runs before placement, so that an unknown name gives NOT_FOUND instead of a capacity error. */
+/**
+ * Checks the nodes, volumes and images that a new VM's spec refers to. This runs before placement,
+ * so that an unknown name gives NOT_FOUND instead of a capacity error.
+ */
 function checkReferences(state: StateView, name: string, spec: VirtualMachineSpec): void {
   for (const node of spec.rules.nodes) requireFound(state.nodes.get(node), 'node', node)
 
@@ -205,10 +220,15 @@ export function planVirtualMachines(
     requests.flatMap((request) => request ?? []),
   )
 
+  // `placements` has no entries for skipped VMs, so line it up with the commands again.
   let next = 0
   return requests.map((request) => request && placements[next++])
 }
 
+/**
+ * The scheduler's input for one VM of a batch. Undefined if the VM already exists, has nothing to
+ * place, or its request is invalid.
+ */
 function placementRequestOf(
   state: StateView,
   { kubernetes, labels, name, spec, stamp, tenant = '' }: CommandOf<'CreateVirtualMachine'>,

@@ -46,19 +46,7 @@ export function decideDeleteVirtualMachine(
   if (!force) requireNoConflict(state, `vm/${name}`, 'delete', 'cannot be deleted')
 
   const draft = createDraft(state, stamp)
-  const unusedVolumes = unusedBootVolumes(state, vm)
-
-  // Retained volumes are skipped to avoid a deadlock: a snapshot on a dead node is removed only
-  // with that node, and the node's deletion waits for this VM's deletion.
-  const volumes = keepVolumes
-    ? [...rescueVolumes(vm), ...unusedVolumes].filter((volume) => !isRetained(state, volume))
-    : [...volumesDeletedWithVm(vm), ...unusedVolumes]
-
-  for (const volume of volumes) {
-    refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
-    refuseSharedVolume(state, volume, name)
-    refuseWithSnapshots(state, volume)
-  }
+  const volumes = requireVolumesToDelete(state, vm, command)
 
   if (vm.diskImport) {
     if (keepVolumes) {
@@ -79,6 +67,7 @@ export function decideDeleteVirtualMachine(
     )
   }
 
+  // While libvirt or KubeVirt has the VM, only mark it. The deletion finishes after its removal.
   const { engine } = vm.status
   if (engine && !force) {
     const deleting = asDeleting(vm, keepVolumes, stamp.now)
@@ -105,6 +94,34 @@ export function decideDeleteVirtualMachine(
   return draft.decision({ name, volumes })
 }
 
+/**
+ * The volumes that a delete request removes with the VM. Raises if any of them is protected, shared
+ * or has snapshots. With `keepVolumes`, only the temporary volumes of a rescue or an unfinished
+ * reinstall are removed.
+ */
+function requireVolumesToDelete(
+  state: StateView,
+  vm: VmRecord,
+  { keepVolumes, name }: CommandOf<'DeleteVirtualMachine'>,
+): string[] {
+  const unusedVolumes = unusedBootVolumes(state, vm)
+
+  // With `keepVolumes`, a protected or snapshotted volume is skipped instead of refused. A refusal
+  // could deadlock: a snapshot on a dead node is removed only with that node, and the node's
+  // deletion waits for this VM's deletion.
+  const volumes = keepVolumes
+    ? [...rescueVolumes(vm), ...unusedVolumes].filter((volume) => !isRetained(state, volume))
+    : [...volumesDeletedWithVm(vm), ...unusedVolumes]
+
+  for (const volume of volumes) {
+    refuseProtected('volume', state.volumes.get(volume), 'or delete the VM with --keep-volumes')
+    refuseSharedVolume(state, volume, name)
+    refuseWithSnapshots(state, volume)
+  }
+
+  return volumes
+}
+
 /** Deletes a partly imported VM with its volumes, as soon as their nodes have closed them. */
 export function discardImportedVm(draft: Draft, vm: VmRecord): void {
   const { stamp, state } = draft
@@ -113,10 +130,15 @@ export function discardImportedVm(draft: Draft, vm: VmRecord): void {
     if (state.nodes.has(node)) draft.touchNode(node)
   }
 
-  const deleting = asDeleting(vm, false, stamp.now)
+  const keepVolumes = false
+  const deleting = asDeleting(vm, keepVolumes, stamp.now)
   draft.put('virtualMachine', vm.meta.name, withDerivedStatus(state, deleting, stamp.now))
 }
 
+/**
+ * Removes the VM's record and starts to delete `volumes`. Also fails the VM's running operations,
+ * releases its floating IPs and detaches its disks.
+ */
 function removeVm(draft: Draft, vm: VirtualMachine, volumes: readonly string[]): void {
   const { meta } = vm
   const subject = `vm/${meta.name}`
@@ -133,7 +155,10 @@ function removeVm(draft: Draft, vm: VirtualMachine, volumes: readonly string[]):
   draft.event('Normal', 'VirtualMachineDeleted', subject, 'deletion requested')
 }
 
-/** Stores `keepVolumes` in the spec, because the deletion finishes without another request. */
+/**
+ * The VM marked for deletion. `keepVolumes` is stored as `keep` on each volume that was created
+ * with the VM, because the deletion finishes later, without the request.
+ */
 function asDeleting(vm: VirtualMachine, keepVolumes: boolean, now: number): VirtualMachine {
   const { meta, spec } = vm
   const deletionRequestedAt = meta.deletionRequestedAt ?? now
@@ -176,11 +201,15 @@ function isRetained(state: StateView, volume: string): boolean {
   return isProtected || blockingSnapshots(state, volume).size > 0
 }
 
-/** The new volume of a reinstall or rescue that a forced deletion interrupts. */
+/**
+ * The new volume of the VM's unfinished reinstall or rescue, as a list of at most one name. The VM
+ * has not booted from that volume, so a forced deletion of the VM can delete it too.
+ */
 function unusedBootVolumes(state: StateView, { bootChange, meta }: VmRecord): string[] {
   if (!bootChange || bootChange.goal.type === 'Unrescue') return []
 
-  // In a restored cluster state, the VM may have used the volume since the backup.
+  // If the operation comes from a restored backup of the cluster state, it may have finished since
+  // that backup. The volume could then hold the guest's data, so it is not listed.
   const operation: OperationRecord | undefined = findConflict(
     state,
     `vm/${meta.name}`,

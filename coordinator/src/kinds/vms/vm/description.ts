@@ -13,7 +13,10 @@ export function checkDescription({ description = '', displayName = '' }: Virtual
   }
 }
 
-/** Keeps omitted texts, because older clients omit them in every update, and removes empty ones. */
+/**
+ * The requested spec, with an omitted display name or description taken from the stored spec,
+ * because older clients omit both in every update. An empty string removes the field.
+ */
 export function withDescription(
   requested: VirtualMachineSpec,
   stored: VirtualMachineSpec | undefined,

@@ -29,8 +29,8 @@ export function shouldGuestRun({ diskMoves, meta, spec, status }: VmRecord): boo
   const isPoweredOn =
     needsPlacement(spec) && (spec.runPolicy !== 'Manual' || status.poweredOn === true)
 
-  // Without live migration, a VM stops here before it starts on its target. It keeps running
-  // while its local disks move ahead of it.
+  // A VM with a migration target stops here, and then starts on the target. It keeps running while
+  // its local disks are still moving. For a live migration, `migrationOverrides` keeps it running.
   const staysOnNode = status.targetNode === '' || diskMoves !== undefined
   return isPoweredOn && staysOnNode && meta.deletionRequestedAt === undefined
 }
@@ -71,17 +71,10 @@ export function desiredVmSpec(state: StateView, vm: VmRecord, node: string): Ite
       })),
       ...(files ? [seed] : []),
     ],
-    // The VM's own system would take the rescue seed for a new instance.
+    // In rescue mode, never fall back to the VM's own system: its cloud-init would see the instance
+    // ID of the rescue seed, and run its first-boot setup again.
     bootsFirstDiskOnly: status.rescue && true,
-    interfaces: status.interfaces.map((nic, index) => {
-      const { macAddress, name: nicName, network, portKey } = nic
-      const managedNetwork = portKey === undefined ? undefined : state.table('network').get(network)
-      const bridge = managedNetwork ? INTEGRATION_BRIDGE : bridgeNamed(state, node, network)
-      const mtuBytes = managedNetwork?.status.mtuBytes ?? ETHERNET_MTU
-      const port = managedNetwork ? `${meta.uid}-${nicName}` : ''
-      const model = spec.interfaces[index]?.model === 'E1000e' ? 'E1000e' : undefined
-      return { name: nicName, macAddress, bridge, port, mtuBytes, model }
-    }),
+    interfaces: desiredInterfaces(state, vm, node),
     stopSeconds: stopSecondsOf(vm),
     generation: meta.generation,
     starts: status.starts,
@@ -94,9 +87,30 @@ export function desiredVmSpec(state: StateView, vm: VmRecord, node: string): Ite
     layout: desiredLayout(state, vm),
     isWindows: spec.compute.guestOs === 'Windows' || undefined,
     isHeadless: spec.compute.headless || undefined,
+    // A restore of the cluster state found the guest running with other devices than its spec.
     keepsDevices: vm.foundGuest && true,
     failover: desiredFailover(state),
   }
+}
+
+/**
+ * The VM's network interfaces as the node's agent configures them. An interface on a network that
+ * Keelson manages has a port on the OVN integration bridge. Any other joins a bridge of the node.
+ */
+function desiredInterfaces(
+  state: StateView,
+  { meta, spec, status }: VmRecord,
+  node: string,
+): ItemSpec<'machine'>['interfaces'] {
+  return status.interfaces.map((nic, index) => {
+    const { macAddress, name: nicName, network, portKey } = nic
+    const managedNetwork = portKey === undefined ? undefined : state.table('network').get(network)
+    const bridge = managedNetwork ? INTEGRATION_BRIDGE : bridgeNamed(state, node, network)
+    const mtuBytes = managedNetwork?.status.mtuBytes ?? ETHERNET_MTU
+    const port = managedNetwork ? `${meta.uid}-${nicName}` : ''
+    const model = spec.interfaces[index]?.model === 'E1000e' ? 'E1000e' : undefined
+    return { name: nicName, macAddress, bridge, port, mtuBytes, model }
+  })
 }
 
 /** Host CPUs to pin: first for the vCPUs (evenly per NUMA node if spread), then the emulator. */

@@ -55,7 +55,10 @@ const READY_PHASES: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migr
 /** Engines report a paused guest as Running or Migrating, with such a message. */
 const PAUSED_MESSAGE = /(^|: )paused /
 
-/** Explains what a VM on an unreachable node is waiting for. */
+/**
+ * The Ready condition of a VM whose node is offline. Unless the node is confirmed to be powered
+ * off, the message says when the VM can fail over automatically, or why it cannot.
+ */
 function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCondition {
   const { node } = vm.status
   const mayBePoweredOn = currentOffConfirmation(state.nodes.get(node)) === undefined
@@ -68,7 +71,10 @@ function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCond
   return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }
 
-/** The engine reports a guest as Running even while all its writes hang. */
+/**
+ * A Ready=False condition if one of the VM's volumes has no DRBD quorum on its node; otherwise
+ * undefined. The engine's report cannot show this: it says Running even while all writes hang.
+ */
 function noQuorumCondition(state: StateView, vm: VirtualMachine): DerivedCondition | undefined {
   const [volume] = volumesWithoutQuorum(state, vm)
   if (!volume) return undefined
@@ -84,7 +90,11 @@ function noQuorumCondition(state: StateView, vm: VirtualMachine): DerivedConditi
 
 const DISK_UNAVAILABLE = 'DiskUnavailable'
 
-/** Judges by the VM's own node only, because a peer whose agent is down may still serve data. */
+/**
+ * The Ready condition of a running VM that cannot write to one of its volumes; undefined if there
+ * is no such volume. Only the replica on the VM's own node is consulted, because a peer that looks
+ * offline may merely have lost its agent, and still serve data.
+ */
 function diskUnavailableCondition(
   state: StateView,
   { foundGuest, status }: VmRecord,
@@ -105,7 +115,8 @@ function diskUnavailableCondition(
       return { type: 'Ready', status: 'False', reason: DISK_UNAVAILABLE, message: problem }
     }
 
-    // No node reports on disks that the guest got after the backup.
+    // `foundGuest`: after a restore of the cluster state, the guest was found with other devices
+    // than its spec. It may be working on newer disks that no node reports on, hence Unknown.
     const message = `its guest may use disks that the restored cluster state lacks, and could not start again: ${problem}`
     return { type: 'Ready', status: 'Unknown', reason: DISK_UNAVAILABLE, message }
   }
@@ -124,6 +135,10 @@ export function hasStaleDiskCondition(state: StateView, name: string): boolean {
   return isShown !== (diskUnavailableCondition(state, vm, vm.status.phase) !== undefined)
 }
 
+/**
+ * The Ready condition according to the engine's report: True if the guest is running or migrating,
+ * and is not paused. `node` is the node to which the VM is assigned.
+ */
 function readyCondition(
   engine: EngineReport,
   node: string,

@@ -42,6 +42,7 @@ function hasLibvirtNode({ nodes }: StateView): boolean {
   )
 }
 
+/** Stores the cluster info if it has changed, with an event that names the engine of new VMs. */
 function storeEngineSetting(draft: Draft, next: ClusterInfo, cause: string): void {
   if (sameData(next, draft.get('cluster', 'info'))) return
 
@@ -50,7 +51,10 @@ function storeEngineSetting(draft: Draft, next: ClusterInfo, cause: string): voi
   draft.event('Normal', 'VmEngineSelected', 'cluster/info', message)
 }
 
-/** An engine reports a VM before it starts it, so refusing the report prevents a second guest. */
+/**
+ * Refuses a status report from another engine, such as KubeVirt, for a VM that belongs to libvirt.
+ * An engine reports a VM before it starts the guest, so this keeps the VM from running twice.
+ */
 export function refuseSecondEngine(state: StateView, vm: VirtualMachine, engine: string): void {
   if (engine !== LIBVIRT && (boundEngine(vm) ?? vmEngineStatus(state).setting) === LIBVIRT) {
     refusePrecondition(`VM "${vm.meta.name}" belongs to libvirt, so ${engine} must not run it`)

@@ -8,8 +8,8 @@ import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.
 import { nodesForStrandedVm } from './stranded.ts'
 
 /**
- * VMs to restart elsewhere, highest priority first: their node is confirmed off, or was removed
- * while no other had capacity.
+ * The VMs to restart on another node, highest priority first. Either their node is confirmed to be
+ * powered off, or they have no node, because it was removed while no other node had capacity.
  */
 export function vmsNeedingFailover(state: StateView): readonly string[] {
   const onOffNodes = confirmedOffNodes(state.nodes).flatMap(({ meta: { name: node } }) =>
@@ -22,8 +22,9 @@ export function vmsNeedingFailover(state: StateView): readonly string[] {
 }
 
 /**
- * VMs that fail over if their node stays without quorum or usable data, highest priority first.
- * They are followed by the VMs that wait for a node without quorum to release them.
+ * The VMs that fail over if their node stays without quorum or usable data, highest priority first.
+ * The list ends with the VMs that need not move, but cannot start because another node, which is
+ * offline and without quorum, has not confirmed their removal.
  */
 export function vmsWithoutQuorum(state: StateView): readonly string[] {
   const { virtualMachines } = state
@@ -32,10 +33,13 @@ export function vmsWithoutQuorum(state: StateView): readonly string[] {
   )
 
   const candidates = candidatesByPriority([
+    // The node is offline, and its loss of quorum makes a failover safe.
     ...vmsOnOfflineNodes(virtualMachines).filter(
       (vm) => mayFailOver(vm) && !whyNoQuorumFailover(state, vm),
     ),
+    // The node is online but has lost quorum, which another node has.
     ...vmsShowingNoQuorum(virtualMachines).filter((vm) => canRestartOnQuorateNode(state, vm)),
+    // The VM cannot start, because only other nodes have usable replicas.
     ...startingVms(virtualMachines).filter((vm) => nodesForStrandedVm(state, vm).length > 0),
   ])
 
@@ -53,6 +57,7 @@ const vmsOnOfflineNodes = createSelection(
   ({ status }: VirtualMachine) => status.phase === 'Unknown',
 )
 
+/** Whether an engine has the VM, the VM should run, and its spec lets it leave its node. */
 function mayFailOver({ meta, spec, status }: VirtualMachine): boolean {
   return (
     status.engine !== undefined &&

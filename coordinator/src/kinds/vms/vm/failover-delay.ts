@@ -29,7 +29,11 @@ export function failoverAfterMs(state: StateView): number {
   return state.cluster.get('info')?.failover?.afterMs ?? DEFAULT_FAILOVER_AFTER_MS
 }
 
-/** Changes the setting. A longer delay applies at once, and a shorter one once acknowledged. */
+/**
+ * Changes the setting `vm.failover-after`. A longer delay applies at once. A shorter delay applies
+ * to a VM only when its node has acknowledged the new revision; until then `longestMs`, the longest
+ * value ever set, is used.
+ */
 export function setFailoverAfter(draft: Draft, afterMs: number): void {
   const info = draft.get('cluster', 'info')!
   const { longestMs = DEFAULT_FAILOVER_AFTER_MS, revision = 0 } = info.failover ?? {}
@@ -45,13 +49,15 @@ export function setFailoverAfter(draft: Draft, afterMs: number): void {
   draft.event('Normal', 'SettingsChanged', 'cluster/info', `vm.failover-after ${afterMs / 1_000}s`)
 }
 
-/** The setting as nodes receive it with each VM. */
+/**
+ * The value and revision of `vm.failover-after` to send to nodes; undefined if it was never set.
+ */
 export function desiredFailover(state: StateView): ItemSpec<'machine'>['failover'] {
   const failover = state.cluster.get('info')?.failover
   return failover && { afterMs: failover.afterMs, revision: failover.revision }
 }
 
-/** Records which revision of the setting a node enforces for a VM. */
+/** Records which revision of the setting `vm.failover-after` a node has acknowledged for a VM. */
 export function recordFailoverRevision(
   draft: Draft,
   assignment: Assignment,
@@ -64,7 +70,11 @@ export function recordFailoverRevision(
   }
 }
 
-/** How long the VM's node must be without quorum before the VM may start elsewhere. */
+/**
+ * How long the VM's node must be without quorum before the VM may start elsewhere. The delay is at
+ * least the setting `vm.failover-after`. It also covers the time that the isolated node needs to
+ * notice the loss and kill its guest, or the VM could run twice.
+ */
 export function failoverDelayMs(state: StateView, vm: VirtualMachine): number {
   const settingMs = longestSettingOnNode(state, vm)
 
@@ -75,7 +85,10 @@ export function failoverDelayMs(state: StateView, vm: VirtualMachine): number {
   return Math.max(settingMs, killedAfterMs, minimumMs)
 }
 
-/** A node that has not acknowledged the current value may be using any earlier one. */
+/**
+ * The longest value of `vm.failover-after` that the VM's node may be using. A node that has not
+ * acknowledged the current value may still use any earlier value.
+ */
 function longestSettingOnNode(state: StateView, { meta, status }: VirtualMachine): number {
   const failover = state.cluster.get('info')?.failover
   // The timeout of other engines' VMs does not depend on the setting.
@@ -86,7 +99,10 @@ function longestSettingOnNode(state: StateView, { meta, status }: VirtualMachine
   return isAcknowledged ? failover.afterMs : failover.longestMs
 }
 
-/** The node's countdown starts only when it has noticed the loss of both session and quorum. */
+/**
+ * The longest time that an isolated node needs to notice that it has lost both its coordinator
+ * session and DRBD quorum on the VM's volumes. Its self-fencing countdown starts only then.
+ */
 function detectionMs(state: StateView, { status }: VirtualMachine): number {
   const pingsMs = status.disks.map(({ volume }) => {
     const storageClass = state.classes.get(state.volumes.get(volume)?.spec.storageClass ?? '')
@@ -94,7 +110,7 @@ function detectionMs(state: StateView, { status }: VirtualMachine): number {
     const intervalSeconds = Number(options['net.ping-int']) || QUORUM_PING_SECONDS
     const timeoutTenths = Number(options['net.ping-timeout']) || DEFAULT_PING_TIMEOUT
 
-    // DRBD skips a ping if data has arrived during the interval.
+    // DRBD skips a ping if data has arrived during the interval, so up to two intervals can pass.
     return 2 * intervalSeconds * 1_000 + timeoutTenths * 100
   })
 

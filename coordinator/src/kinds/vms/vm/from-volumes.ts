@@ -19,7 +19,10 @@ export interface VmFromVolumes {
   readonly ownedVolumes: readonly string[]
 }
 
-/** Adds the VM to the draft, with the draft stamp's UID. Raises the errors of a normal create. */
+/**
+ * Adds a VM to the draft whose volumes already exist, as for a clone or a restore. The VM gets the
+ * UID of the draft's stamp. Raises the same errors as a normal create request.
+ */
 export function createVmFromVolumes(draft: Draft, request: VmFromVolumes): DecisionOutcome {
   const { labels, name, ownedVolumes, spec, tenant = '' } = request
   if (draft.get('virtualMachine', name)) refuseConflictingSpec('VM', name, ['it has other disks'])
@@ -36,6 +39,7 @@ export function createVmFromVolumes(draft: Draft, request: VmFromVolumes): Decis
     }),
   )
 
+  // Record the owned volumes as if they had been created with the VM, so they are deleted with it.
   const vm = draft.get('virtualMachine', name)!
   const owned = new Set(ownedVolumes.slice(0, MAX_NEW_VOLUMES))
   const disks = vm.spec.disks.map((disk) =>
@@ -51,7 +55,10 @@ export function asExistingVolume(disk: VirtualMachineDisk): VirtualMachineDisk {
   return { ...disk, source: { type: 'Volume', volume: volumeOf(disk) } }
 }
 
-/** The volume alone records `encrypted`, which an older client would drop from the VM's spec. */
+/**
+ * The disk without the `encrypted` flag in its volume spec. Only the volume's own record keeps the
+ * flag, because an older client would drop it from the VM's spec in an update.
+ */
 export function withoutEncrypted(disk: VirtualMachineDisk): VirtualMachineDisk {
   if (disk.source.type === 'Volume') return disk
 
@@ -60,6 +67,7 @@ export function withoutEncrypted(disk: VirtualMachineDisk): VirtualMachineDisk {
   return { ...disk, source: { type: 'NewVolume', newVolume: { ...newVolume, spec } } }
 }
 
+/** The disk as if its volume had been created with the VM, so that it is deleted with the VM. */
 function asOwnedVolume(draft: Draft, disk: VirtualMachineDisk): VirtualMachineDisk {
   const name = volumeOf(disk)
   const spec = { ...draft.get('volume', name)!.spec, sourceSnapshot: '' }

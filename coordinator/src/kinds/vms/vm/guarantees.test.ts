@@ -244,7 +244,7 @@ function eventsOf({ state }: World): number {
 }
 
 describe('N+1 guarantees under random cluster changes', () => {
-  it('hold once failover nodes are assigned, or else the unprotected VMs are reported', () => {
+  it('reports unprotected VMs whenever a change leaves a VM with no node to fail over to', () => {
     fc.assert(
       fc.property(anySteps, (steps) => {
         walk(steps, (world, _step, before) => {
@@ -264,7 +264,7 @@ describe('N+1 guarantees under random cluster changes', () => {
     )
   })
 
-  it('are not violated by an accepted VM creation or migration', () => {
+  it('never accepts a VM creation or migration that breaks the N+1 guarantee of a cluster that met it before', () => {
     let admitted = 0
     fc.assert(
       fc.property(anySteps, (steps) => {

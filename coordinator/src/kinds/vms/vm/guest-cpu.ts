@@ -14,13 +14,14 @@ const CPU_ERROR =
 export function recordGuestCpu(draft: Draft, name: string, { status }: Report<'machine'>): void {
   const vm: VmRecord | undefined = draft.get('virtualMachine', name)
   const { cpuFeatures, startedAt } = status
-  // Not during a live migration: if the target became incompatible, the guest would be restarted.
+  // Record nothing during a migration. New features could make the chosen target look incompatible,
+  // which would turn the live migration into a restart.
   if (vm?.status.targetNode !== '' || !cpuFeatures || startedAt === undefined) return
 
   const nodeFeatures = featuresOf(draft.state, vm.status.node)
   if (!nodeFeatures || vm.guestCpu?.startedAt === startedAt) return
 
-  // Only the node's features count, because QEMU adds some that no host model lists. A
+  // Keep only features that the node lists too, because QEMU adds some that no node ever lists. A
   // host-passthrough guest reports an empty list, and has all features of its node.
   const features = nodeFeatures.filter(
     (feature) => cpuFeatures.length === 0 || cpuFeatures.includes(feature),
@@ -30,7 +31,11 @@ export function recordGuestCpu(draft: Draft, name: string, { status }: Report<'m
   draft.put('virtualMachine', name, next)
 }
 
-/** Records that a migration target refused the guest's CPU, so that the next attempt avoids it. */
+/**
+ * Records that a migration target refused the guest's CPU, so that the next attempt avoids it. Does
+ * nothing unless the migration has ended and `error` is one of libvirt's CPU errors. The boot ID
+ * makes the refusal expire when `node` reboots.
+ */
 export function recordCpuRefusal(draft: Draft, name: string, node: string, error: string): void {
   const vm: VmRecord | undefined = draft.get('virtualMachine', name)
   const cpu = vm && currentCpu(vm)
@@ -63,10 +68,12 @@ export function whyCpuIncompatible(
   return `its CPU lacks ${missing.join(', ')}, which the guest may use`
 }
 
+/** The recorded CPU of the guest; undefined if the record is from an earlier start of the VM. */
 function currentCpu({ guestCpu, status }: VmRecord): GuestCpu | undefined {
   return guestCpu?.startedAt === status.startedAt ? guestCpu : undefined
 }
 
+/** The CPU features that libvirt reports for a node; undefined if it reports none. */
 function featuresOf(state: StateView, node: string): readonly string[] | undefined {
   const features = state.nodes.get(node)?.status.hypervisor?.cpuFeatures
   return features?.length ? features : undefined
@@ -75,6 +82,11 @@ function featuresOf(state: StateView, node: string): readonly string[] | undefin
 /** Models with which a guest sees the CPU of the node that it starts on. */
 const HOST_MODELS: ReadonlySet<string> = new Set(['', 'host-model', 'host-passthrough'])
 
+/**
+ * The CPU features that the running guest may use and `toNode` lacks. If the guest's features are
+ * not recorded, a guest with a host CPU model is assumed to use all features of its node. Without
+ * libvirt's feature lists, the nodes' kernel flags are compared instead.
+ */
 function missingFeatures(state: StateView, vm: VmRecord, toNode: string): readonly string[] {
   const { node } = vm.status
   const usesHostCpu = HOST_MODELS.has(vm.spec.compute.cpuModel)
@@ -89,14 +101,18 @@ function missingFeatures(state: StateView, vm: VmRecord, toNode: string): readon
 const GUEST_FLAGS =
   /^(s*sse|avx|amx|v?aes|bmi|fma|f16c|movbe|movdir|popcnt|abm|adx|sha|rd|clflushopt|clwb|clzero|gfni|v?pclmul|xsave|fsgsbase|pku|erms|invpcid|hle|rtm|umip|la57|cx16|lahf|pdpe1gb|serialize|waitpkg|wbnoinvd)/
 
-/** An estimate for agents that do not report libvirt's features. */
+/**
+ * The kernel CPU flags relevant to guests that `fromNode` has and `toNode` lacks; empty if the
+ * flags of either node are unknown. This is an estimate for agents that do not report libvirt's
+ * features.
+ */
 function missingKernelFlags(state: StateView, fromNode: string, toNode: string): readonly string[] {
   const { facts, fleet } = fleetView(state)
-  const [source, target] = [fromNode, toNode].map((name) => {
-    const row = fleet.nodeRow(name)
-    return row < 0 ? undefined : facts(row).cpuFlags
+  const [sourceFlags, targetFlags] = [fromNode, toNode].map((name) => {
+    const nodeIndex = fleet.nodeRow(name)
+    return nodeIndex < 0 ? undefined : facts(nodeIndex).cpuFlags
   })
-  if (!source || !target) return []
+  if (!sourceFlags || !targetFlags) return []
 
-  return [...source].filter((flag) => GUEST_FLAGS.test(flag) && !target.has(flag)).sort()
+  return [...sourceFlags].filter((flag) => GUEST_FLAGS.test(flag) && !targetFlags.has(flag)).sort()
 }

@@ -43,10 +43,14 @@ export function checkHotplug(
   }
 }
 
-/** Detaches the volumes that the VM no longer has. Each stays primary until the guest closes it. */
+/**
+ * Detaches the volumes that an update or deletion in the draft has taken from a VM. Pass the VM as
+ * it was before that change. Each volume stays DRBD primary until the guest closes it.
+ */
 export function detachRemovedDisks(draft: Draft, { meta, status }: VirtualMachine): void {
   const { state } = draft
   for (const { volume } of status.disks) {
+    // The VMs that have the volume after the change, including this VM if it keeps the disk.
     const remainingVms = [...state.nodeIndex.vmsOf(volume)].filter((name) =>
       draft.get('virtualMachine', name)?.status.disks.some((disk) => disk.volume === volume),
     )

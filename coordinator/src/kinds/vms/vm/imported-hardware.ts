@@ -24,8 +24,11 @@ export function checkImportedHardware({ disks, smbiosUuid }: VirtualMachineSpec)
 }
 
 /**
- * Keeps omitted values, because older clients omit them in every update. A default value is
- * explicit only where it replaces a stored value, so that sending the result still resets that.
+ * The requested spec, with an omitted SMBIOS UUID or sector size taken from the stored spec,
+ * because older clients omit these fields in every update.
+ *
+ * A default value ("" or 512) is normally left out. It stays explicit if the stored spec has the
+ * field, because a client that sends the result as an update would otherwise not reset that field.
  */
 export function withImportedHardware(
   { smbiosUuid: requested, ...spec }: VirtualMachineSpec,
@@ -37,6 +40,10 @@ export function withImportedHardware(
   return { ...spec, disks, smbiosUuid: requested?.toLowerCase() ?? stored?.smbiosUuid ?? '' }
 }
 
+/**
+ * The disk with its requested sector size, or else its stored one. The default of 512 bytes is left
+ * out unless the stored disk has an explicit size.
+ */
 function withSectorSize(
   { sectorSizeBytes: requested, ...disk }: VirtualMachineDisk,
   stored: VirtualMachineSpec | undefined,

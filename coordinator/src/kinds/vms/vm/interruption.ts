@@ -25,9 +25,12 @@ import { decideUpdateVirtualMachine } from './update.ts'
 type VmChange = Pick<CommandOf<'UpdateVirtualMachine'>, 'graceSeconds' | 'runPolicy' | 'spec'>
 
 /**
- * Applies a normal update, but never releases the VM's node. The VM in the draft must not have its
- * `bootChange` or `rollback` set, because the operation's claim would refuse the update. The caller
- * sets that field afterward, since `interruptedPower` reads it.
+ * Updates a VM on behalf of an operation, and returns the result. Unlike a user's update, halting
+ * the VM does not release its node.
+ *
+ * The caller must first remove `bootChange` or `status.rollback` from the VM in the draft, because
+ * these fields block updates. It must set the field afterward, so that the halted VM goes on
+ * keeping its node.
  */
 export function updateKeepingNode(draft: Draft, name: string, change: VmChange): VmRecord {
   includeDecision(draft, (state) =>
@@ -54,8 +57,11 @@ export function hasLeftNode(state: StateView, vm: VmRecord): boolean {
 }
 
 /**
- * The state as if the VM were halted and had no node, for an operation's own work on its disks.
- * Except in a dry run, the VM must have left its node, and the decision must not write the VM.
+ * A view of the state in which the VM is halted, with no node and no rollback. An operation that
+ * has stopped the VM uses this view to work on its disks, which would otherwise count as in use.
+ *
+ * Except in a dry run, the guest must really have left its node. A decision based on this view must
+ * not write the VM, or it would store the simulated record.
  */
 export function withVmAtRest(state: StateView, name: string): StateView {
   const vm = state.virtualMachines.get(name)!
@@ -68,26 +74,34 @@ export function withVmAtRest(state: StateView, name: string): StateView {
   return trial
 }
 
-/** Restores the power state. If the VM cannot start, this raises and leaves the draft unchanged. */
+/**
+ * Restores the power state of a VM that an operation has halted, on its reserved node if that is
+ * still usable. If the VM cannot start, this raises and leaves the draft unchanged.
+ */
 export function resumeVm(draft: Draft, name: string, power: PowerState): void {
   const state = stateAfter(draft)
   const vm = draft.get('virtualMachine', name)!
   const { node } = vm.status
   if (node === '' || isActiveOnNode(vm)) return setPower(draft, vm, power)
 
-  const released = withoutPlacement(state, vm, draft.stamp.now)
+  // Give up the node if the VM stays halted, or must be placed again in order to reach its disks.
+  const vmWithoutNode = withoutPlacement(state, vm, draft.stamp.now)
   if (!needsPlacement(power) || findUnreachableDisk(state, vm, node)) {
-    return setPower(draft, released, power)
+    return setPower(draft, vmWithoutNode, power)
   }
 
-  // The guest is known to have stopped, so it need not wait for an offline node.
-  const hasMoved = !isOnline(state, node) && !refusalOf(() => setPower(draft, released, power))
-  if (!hasMoved) setPower(draft, vm, power)
+  // The guest is known to have stopped, so it can safely start elsewhere if its node is offline.
+  if (!isOnline(state, node)) {
+    const refusal = refusalOf(() => setPower(draft, vmWithoutNode, power))
+    if (!refusal) return
+  }
+
+  setPower(draft, vm, power)
 }
 
 /**
- * Resumes the VM as the last step of an operation, and returns it with the operation's final
- * message. A VM that cannot start is left held or halted, and the message says why.
+ * Resumes a VM as the last step of the operation that halted it. Returns the VM and the operation's
+ * final message. If the VM cannot start, the reason is appended to `message`.
  */
 export function endInterruption(
   draft: Draft,
@@ -101,16 +115,22 @@ export function endInterruption(
 
   const failureMessage = `${message}, but the VM cannot start: ${refusal}`
 
-  // A VM whose node cannot reach its disks keeps its run policy, and is held until it reaches them.
+  // If the VM's node cannot reach its disks, restore the run policy on that node anyway. The VM
+  // then starts by itself once the disks are reachable.
   const isStranded = hasVmHold(stateAfter(draft), vm, 'DisksElsewhere')
   if (isStranded && !refusalOf(() => setPower(draft, vm, power))) {
     return [draft.get('virtualMachine', name)!, failureMessage]
   }
 
+  // Otherwise the VM stays halted, and gives up its node unless a guest is still active there.
   const updateStatus = isActiveOnNode(vm) ? withDerivedStatus : withoutPlacement
   return [updateStatus(draft.state, vm, draft.stamp.now), failureMessage]
 }
 
+/**
+ * Writes `vm` to the draft with the given power state, and places it if it needs a node. Raises,
+ * leaving the draft unchanged, if the update, the quota or the cloud-init size limit refuses that.
+ */
 function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerState): void {
   const { name } = vm.meta
 
@@ -121,7 +141,8 @@ function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerSta
     const updated = updateKeepingNode(attempt, name, { runPolicy })
     const value = poweredOn ? { ...updated, status: { ...updated.status, poweredOn } } : updated
 
-    // The state before this transaction still counts the VM, even if it changes nodes now.
+    // Compare with the state before this transaction, in which the VM still uses its quota. A VM
+    // that only changes nodes is then not treated as additional usage.
     enforceQuotas(draft.state, [{ kind: 'virtualMachine', id: name, value }])
     if (runPolicy !== 'Halted') requireSeedFits(state, value.status.node, value)
 

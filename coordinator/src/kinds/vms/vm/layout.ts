@@ -26,12 +26,17 @@ function newestMachineType(node: Node | undefined): string {
 
 const countByMachineType = createTally<Node>(newestMachineType)
 
+/** The newest QEMU machine type that all nodes support: the oldest of the nodes' newest types. */
 function commonMachineType(state: StateView): string | undefined {
   const types = [...countByMachineType(state.nodes).keys()].filter((type) => type !== '')
   return types.sort((a, b) => versionOf(a) - versionOf(b))[0]
 }
 
-/** The layout to send to a node. A new VM gets a machine type that all nodes support. */
+/**
+ * The QEMU machine type and device addresses to send to the VM's node, with disks keyed by the
+ * names that nodes use. A new VM gets a machine type that all nodes support; the result is
+ * undefined if no such type is known.
+ */
 export function desiredLayout(state: StateView, vm: VmRecord): VmLayout | undefined {
   const machineType = vm.status.machineType ?? commonMachineType(state)
   if (machineType === undefined) return undefined
@@ -60,6 +65,7 @@ function diskKeys(
   ])
 }
 
+/** The layout with its device keys translated by `names` (old to new). Other keys are unchanged. */
 function withKeysRenamed(layout: VmLayout, names: ReadonlyMap<string, string>): VmLayout {
   const renamed = <T>(addresses: Readonly<Record<string, T>>): Record<string, T> =>
     Object.fromEntries(
@@ -90,13 +96,15 @@ export function recordLayout(
   const before: VmRecord | undefined = draft.get('virtualMachine', name)
   if (!before || !layout) return
 
+  // Nodes key a disk by the name of its storage, whereas the VM's record uses the volume name.
   const storedKeys = new Map(
     diskKeys(draft.state, before).map(([stored, onNode]) => [onNode, stored]),
   )
 
   const { machineType, ...deviceAddresses } = withKeysRenamed(layout, storedKeys)
 
-  // A storage name that maps to no disk means that the report predates a storage migration.
+  // A key that is still a storage name matches no current disk. The report then predates a storage
+  // migration, and storing it would lose that disk's address.
   const isOutdated = Object.keys(deviceAddresses.diskTargets).some((key) =>
     isStorageName(key.slice('disk/'.length)),
   )

@@ -19,7 +19,11 @@ import { isReplicated } from '../../storage/volume/attach.ts'
 import { liveMigrationTarget } from './migratability.ts'
 import { endMigration } from './migration.ts'
 
-/** The fields of the VM's spec that a migration or failover overrides on a node. */
+/**
+ * The fields of the VM's desired state on `node` that give the node its role in a migration or
+ * failover: it receives the guest (Arrives), sends it (Leaves), or waits for another node (Waits).
+ * Undefined if the node has no such role.
+ */
 export function migrationOverrides(
   state: StateView,
   vm: VirtualMachine,
@@ -34,6 +38,7 @@ export function migrationOverrides(
     return { node: nodeName, uid: record?.meta.uid ?? '', address: tunnelAddressOf(record) }
   }
 
+  // No live migration is running, but the VM must not start while another node may still run it.
   if (target === undefined) {
     const holder = holderOf(state, { name, node })
     return holder === undefined ? undefined : { move: { role: 'Waits', peer: { node: holder } } }
@@ -48,7 +53,8 @@ export function migrationOverrides(
     }
   }
 
-  // The source sends the guest only after the target is recorded as a possible holder of the VM.
+  // This node is the source. It sends the guest only once the target is recorded as possibly
+  // running the VM. Otherwise an interrupted migration could end with a guest on both nodes.
   if (holderOf(state, { name, node }) !== target) {
     return { isRunning: true, move: { role: 'Waits', peer: { node: target } } }
   }
@@ -71,7 +77,10 @@ function dualPrimaryExpiry(
   return expiryTimes.length === 0 ? undefined : Math.min(...expiryTimes)
 }
 
-/** Another node that may still run the VM. Looks further if the recorded holder has released it. */
+/**
+ * Another node that may still run the VM, and that `node` therefore has to wait for. This is the
+ * node recorded as `heldBy` in the VM's assignment to `node`; undefined if none is recorded.
+ */
 function holderOf(
   state: StateView,
   { name, node }: Pick<AssignmentRecord, 'name' | 'node'>,
@@ -82,16 +91,19 @@ function holderOf(
     return assignment?.heldBy
   }
 
+  // The recorded node has removed the VM or is fenced, but a third node may still have the VM.
   return findHolder(state, assignment)
 }
 
+/** The first node, other than the assignment's own node, that may still run the VM. */
 function findHolder(state: StateView, { name, node }: AssignmentRecord): string | undefined {
   return state.nodes.sortedIds().find((other) => other !== node && mayHoldVm(state, name, other))
 }
 
 /**
- * Whether a node was assigned a VM, has not released it, and is not fenced: neither confirmed off,
- * nor recorded as having been without quorum for the whole failover delay.
+ * Whether a node may still run the VM: it was sent the VM, has not confirmed its removal, and is
+ * not fenced. A node is fenced if it is confirmed to be powered off, or has been without quorum for
+ * the whole failover delay (`isOutvoted`).
  */
 function mayHoldVm(state: StateView, name: string, node: string): boolean {
   const id = assignmentRecordId(node, { kind: 'machine', name })
@@ -104,7 +116,11 @@ function mayHoldVm(state: StateView, name: string, node: string): boolean {
   )
 }
 
-/** The latest failover from another node that has neither released the VM nor been fenced. */
+/**
+ * The time and delay of the VM's latest automatic failover away from a node other than `node`. A
+ * former node no longer counts once it has confirmed the VM's removal, or is confirmed to be
+ * powered off. Undefined if no such failover remains.
+ */
 export function takeoverOf(
   state: StateView,
   name: string,
@@ -122,7 +138,10 @@ const takeoversByVm = createGrouping(({ name, takeover }: AssignmentRecord) =>
   takeover ? name : '',
 )
 
-/** Records which other node may still have the VM. */
+/**
+ * When a VM is assigned to a node, records in `heldBy` which other node may also run the VM, so
+ * that this node does not start a second guest.
+ */
 export function recordPreviousHolder(draft: Draft, { kind, name, node }: AssignmentRecord): void {
   const { state } = draft
   const vm = draft.get('virtualMachine', name)
@@ -130,17 +149,21 @@ export function recordPreviousHolder(draft: Draft, { kind, name, node }: Assignm
   const assignment = draft.get('hostItem', id)
   if (!vm || !assignment) return
 
+  // This node has the VM again, so drop the marks left by an earlier failover away from it.
   const { heldBy: previousHolder, isOutvoted, takeover: _, ...rest } = assignment
   const target = liveMigrationTarget(state, vm)
-  const heldBy = target === undefined || target === node ? findHolder(state, assignment) : target
+
+  // The source of a live migration records the target, to which it is about to send the guest.
+  const isMigrationSource = target !== undefined && target !== node
+  const heldBy = isMigrationSource ? target : findHolder(state, assignment)
   if (heldBy !== previousHolder || isOutvoted) {
     draft.put('hostItem', id, { ...rest, ...(heldBy && { heldBy }) })
   }
 }
 
 /**
- * The node to which a VM has migrated, as reported by that node or by the VM's own. A returning
- * node may still report a VM that now runs elsewhere.
+ * The node on which the guest has arrived, if this report from `node` shows that a live migration
+ * has completed; otherwise undefined. Either the source or the target can report the arrival.
  */
 export function migrationArrivalNode(
   draft: Draft,
@@ -159,7 +182,9 @@ export function migrationArrivalNode(
     return hasArrived ? movedTo : undefined
   }
 
-  // The recorded holder is believed only while the source is offline and cannot report the result.
+  // A report of a running guest is not enough, because a node that returns from an outage may
+  // report a VM that has since moved on. The node must be the current target, or the node that the
+  // source may have sent the guest to, while the source is offline and cannot report the result.
   const wasSentHere =
     holderOf(draft.state, { name, node: source }) === node && !isOnline(draft.state, source)
 
@@ -183,7 +208,7 @@ export function recordMigrationFailure(
   draft.put('virtualMachine', name, endMigration(draft, vm, 'Failed', message))
 }
 
-/** VMs whose node waits for another node to release them. */
+/** The VMs whose node is waiting for another node, which may still run them, to remove them. */
 export function vmsAwaitingRelease(state: StateView): readonly string[] {
   const assignments = [...state.table('hostItem').values()]
   return assignments.flatMap(({ heldBy, name }) => (heldBy === undefined ? [] : name))

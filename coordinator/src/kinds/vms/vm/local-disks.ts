@@ -33,7 +33,10 @@ export function localVolumesOf(state: StateView, { status }: VirtualMachine): re
     .filter((volume) => dataReplicas(volume).every(({ node }) => node === status.node))
 }
 
-/** The VM as placement sees it if its local disks follow it. */
+/**
+ * The VM without the disks whose only replica is on its node. When these disks migrate with the VM,
+ * they must not tie its placement to the current node.
+ */
 export function withoutLocalDisks(state: StateView, vm: VirtualMachine): VirtualMachine {
   const local = localVolumesOf(state, vm).map(({ meta }) => meta.name)
   const disks = vm.status.disks.filter(({ volume }) => !local.includes(volume))
@@ -119,7 +122,11 @@ export function describeSnapshotsLeftBy(state: StateView, moves: readonly Write[
   )
 }
 
-/** The latest storage migration of the VM's disks, or the operation that blocks the next move. */
+/**
+ * The operation that a VM migration with local disks is waiting for. This is normally the storage
+ * migration that it started last. Before the first disk and between disks, it is the operation that
+ * blocks the next disk's move, if there is one.
+ */
 export function currentDiskMove(state: StateView, vm: VmRecord): Operation | undefined {
   const lastMove = state.operations.get(vm.diskMoves?.operation ?? '')
   const [nextVolume] = localVolumesOf(state, vm)
@@ -150,7 +157,7 @@ export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation
 
   if (!volume) return
 
-  // The storage migration takes over this disk's reservation.
+  // Release the pool space reserved for this disk, so that its storage migration can use the space.
   const reservedSpace = reservedSpaceOf(vm).filter(
     (reservation) => reservation.volume !== volume.meta.name,
   )

@@ -50,13 +50,13 @@ export function canRestartOnQuorateNode(state: StateView, vm: VirtualMachine): b
 export function whyWaitsForQuorum(state: StateView, vm: VirtualMachine): string | undefined {
   if (vm.status.engine?.name !== LIBVIRT) return 'only libvirt VMs are restarted'
 
-  // The detach would take the volume from the other VMs too.
+  // A restart elsewhere detaches the volumes from this node, which would cut off the other VMs too.
   if (sharesVolume(state, vm.meta.name)) return 'it shares a volume with other VMs'
 
   for (const volume of volumesWithoutQuorum(state, vm)) {
     const { meta, spec, status } = volume
 
-    // A guest that is left alone continues without a restart when quorum returns.
+    // If no node has quorum, a restart gains nothing. The guest continues when quorum returns.
     const quorate = status.replicas.filter((replica) => hasQuorumAndData(state, replica))
     if (quorate.length === 0) {
       const checkCommand = `keelson volume attach ${meta.name} --node ${vm.status.node} --dry-run`
@@ -94,22 +94,31 @@ function volumesOf(state: StateView, { status }: VirtualMachine): readonly Volum
   return status.disks.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
 }
 
-/** Also true if the node reaches no up-to-date data, which blocks writes even with quorum off. */
+/**
+ * Whether the replica's node cannot write to the volume because it has no DRBD quorum. Also true if
+ * the node reaches no up-to-date data, which blocks writes even with quorum turned off.
+ */
 function lacksQuorum({ status }: Volume, { node, phase, replication, role }: Replica): boolean {
   if (!replication) return false
 
-  // A voting replica that was replaced has no peers, and its last report is never updated.
+  // A primary that counted toward quorum and has been replaced is left without peers. Its last
+  // report is never updated, so the quorum flag below cannot be trusted for it.
   if (phase === 'Deleting' && role !== 'Diskless' && replication.role === 'Primary') return true
 
   if (replication.quorum === false || replication.suspended.includes('no-data')) return true
 
-  // DRBD suspends only a primary. A secondary without data just cannot be promoted.
+  // DRBD reports "no-data" only on a primary. An attached node that is still secondary just fails
+  // to be promoted, so detect that case from the disk states.
   const isAttached = status.attachments?.some((attachment) => attachment.node === node) ?? false
   const reachesData = [replication, ...replication.peers].some(({ disk }) => disk === 'UpToDate')
   return status.initialized === true && isAttached && !reachesData
 }
 
-/** A diskless node keeps no writes of its own, so it is enough that all the replicas agree. */
+/**
+ * Whether the replica is known to have all writes to the volume. Either no other replica can be
+ * newer, or DRBD has compared it with every other data replica and found nothing newer. The second
+ * test suffices if the writer is diskless, because such a node stores no writes itself.
+ */
 function hasAllWrites(state: StateView, volume: Volume, replica: Replica): boolean {
   return (
     replicasNewerThan(state, volume, replica).length === 0 ||
@@ -119,7 +128,10 @@ function hasAllWrites(state: StateView, volume: Volume, replica: Replica): boole
   )
 }
 
-/** `quorum` is absent for a volume with quorum off, so only `false` counts as lost. */
+/**
+ * Whether the replica is online, is UpToDate and has not lost quorum. The `quorum` flag is absent
+ * for a volume with quorum turned off, so only `false` counts as lost.
+ */
 function hasQuorumAndData(state: StateView, { node, replication }: Replica): boolean {
   return isOnline(state, node) && replication?.disk === 'UpToDate' && replication.quorum !== false
 }

@@ -49,6 +49,7 @@ export function whyNotLiveMigratable(
     return { reason: 'Processors', message: 'it has pinned CPUs' }
   }
 
+  // `binding` lists the host resources that the running guest is tied to, whatever its spec says.
   if (binding?.node === status.node) {
     return {
       reason: 'Processors',
@@ -83,6 +84,7 @@ export function whyNotMigratableTo(
   const incompatible = whyQemuTooOld(state, vm, toNode) ?? whyCpuIncompatible(state, vm, toNode)
   if (incompatible) return incompatible
 
+  // An interface without a port key is on a node bridge, which needs the same name on both nodes.
   const mismatchedNic = status.interfaces.find(
     ({ network, portKey }) =>
       portKey === undefined &&
@@ -119,7 +121,10 @@ function whyCannotReceive(state: StateView, vm: VirtualMachine, node: string): s
   return whyNotMigratableTo(state, vm, node) ?? whyAgentTooOld(state, spec, meta.tenant ?? '', node)
 }
 
-/** The target of the VM's libvirt live migration; undefined if none, or while its disks move. */
+/**
+ * The node to which libvirt is live-migrating the VM. Undefined if the VM is not migrating, its
+ * local disks are still moving, or it has to be restarted on the target instead.
+ */
 export function liveMigrationTarget(state: StateView, vm: VmRecord): string | undefined {
   const { meta, spec, status } = vm
   const { engine, targetNode } = status

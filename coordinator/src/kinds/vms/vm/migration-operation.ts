@@ -77,7 +77,10 @@ function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   return [withoutMigration(draft, vm)]
 }
 
-/** Failing the migration starts no second guest: a failover has its own fencing checks. */
+/**
+ * Fails the migration if the lost node is its source or target. This cannot start a second guest,
+ * because any failover that follows has its own fencing checks.
+ */
 function onNodeLost(draft: Draft, vm: VmRecord, { message, node }: NodeLoss): Reaction<VmRecord> {
   if (node !== vm.status.node && node !== vm.status.targetNode) {
     return { action: 'continue', record: vm }
@@ -91,13 +94,18 @@ function failIfDiskMoveFailed(draft: Draft, vm: VmRecord): StepResult<VmRecord> 
   return failure === undefined ? undefined : [withoutMigration(draft, vm), failure]
 }
 
+/**
+ * Advances from moving the local disks to migrating the guest, by clearing `diskMoves` once all
+ * disks have left the source node. Returns undefined until the last move has ended.
+ */
 function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResult<VmRecord> {
   const { state } = draft
   if (localVolumesOf(state, vm).length > 0) return undefined
 
-  const { diskMoves, ...ready } = vm
-  // Without a live target, the guest would be restarted.
-  if (liveMigrationTarget(state, ready) === undefined) {
+  const { diskMoves, ...vmWithDisksMoved } = vm
+  // If live migration has become impossible, continuing would restart the guest on the target.
+  // Record an error instead, which fails the operation on its next pass.
+  if (liveMigrationTarget(state, vmWithDisksMoved) === undefined) {
     return [{ ...vm, diskMoves: { ...diskMoves!, error: 'it can no longer be migrated live' } }]
   }
 
@@ -107,5 +115,5 @@ function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResu
     message: `migrating from ${vm.status.node} to ${vm.status.targetNode}`,
   })
 
-  return [ready]
+  return [vmWithDisksMoved]
 }

@@ -5,7 +5,10 @@ import type { Draft } from '../../../state/index.ts'
 
 const PREFIX = ' (relayed by the agents: '
 
-/** Adds the reason to the VM's running migration and emits a warning, once per migration. */
+/**
+ * Notes in the VM's running migration why the agents relay its traffic, which is slower than a
+ * direct connection. Also emits a warning, once per migration.
+ */
 export function recordRelay(draft: Draft, name: string, reason: string): void {
   const operation = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
   if (!operation || operation.message.includes(PREFIX)) return

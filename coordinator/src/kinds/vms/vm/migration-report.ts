@@ -13,8 +13,9 @@ import { tryPlaceVmOnNode, withPlacement } from './place.ts'
 const PAUSED_OR_SUSPENDED = /(^|: )paused |has suspended itself/
 
 /**
- * Updates a migration from the engine's latest report. A guest that has stopped meanwhile starts on
- * the target.
+ * Ends the VM's migration if the engine's latest report, already in `vm.status.engine`, shows that
+ * it has succeeded or failed. Returns the updated VM. A guest that has stopped is assigned to the
+ * target, unless its local disks were still moving.
  */
 export function applyMigrationReport(
   draft: Draft,
@@ -36,6 +37,7 @@ export function applyMigrationReport(
     return placedOnTarget(draft, vm)
   }
 
+  // In a migration by restart, stopping on the source is expected, and completes the move.
   if (runsOnTarget || hasStopped) return completeMigration(draft, vm)
 
   const failure = engine && whyMigrationFailed(draft.state, vm, engine, previousReport)
@@ -51,6 +53,10 @@ function wasLiveMigration(state: StateView, { meta }: VirtualMachine): boolean {
   return liveMigrationTarget(state, stored) !== undefined
 }
 
+/**
+ * Why a migration has failed, judging by the engine's latest and previous reports; undefined if it
+ * may still succeed. The caller has already ruled out that the guest runs on the target.
+ */
 function whyMigrationFailed(
   state: StateView,
   { status }: VirtualMachine,
@@ -59,11 +65,15 @@ function whyMigrationFailed(
 ): string | undefined {
   if (phase === 'Failed') return message || 'its guest has shut down'
   if (phase !== 'Running') return undefined
+
+  // The guest runs on a third node. That is believed only if the node is online.
   if (node !== status.node) return isOnline(state, node) ? `it runs on ${node}` : undefined
+
+  // The guest still runs on the source. If it was migrating before, a message explains the abort.
   if (previousReport?.phase === 'Migrating') return message || undefined
 
-  // An agent's message can predate the migration. Agents report a failed migration by its ID
-  // instead; see `recordMigrationFailure`.
+  // For libvirt, only a paused or suspended guest counts here. Other messages can predate the
+  // migration, and agents report real failures by migration ID; see `recordMigrationFailure`.
   if (name === LIBVIRT && !PAUSED_OR_SUSPENDED.test(message)) return undefined
 
   // An unchanged message is from before the migration, so it does not indicate a failure.
@@ -78,6 +88,10 @@ function completeMigration(draft: Draft, vm: VirtualMachine): VirtualMachine {
   return placedOnTarget(draft, vm)
 }
 
+/**
+ * The VM assigned to its migration target, with the capacity that was reserved there. The scheduler
+ * is asked only to choose a new failover node.
+ */
 function placedOnTarget({ stamp, state }: Draft, vm: VirtualMachine): VirtualMachine {
   const to = vm.status.targetNode
   const migrated = asMigrated(vm)

@@ -14,7 +14,10 @@ import { whyNotLiveMigratable, whyNotMigratableTo } from './migratability.ts'
 /** Placement rules that exclude a node only temporarily. */
 const TEMPORARY_RULES: ReadonlySet<string> = new Set(['node-online', 'node-schedulable'])
 
-/** Warns that a new VM cannot live-migrate; undefined if it can, given free capacity. */
+/**
+ * The warning for a new VM that could not live-migrate to any node, even with free capacity.
+ * Undefined if it could, if no engine runs it, or if its eviction policy asks for a restart anyway.
+ */
 export function migrationWarning(draft: Draft, vm: VirtualMachine): string | undefined {
   const { state } = draft
   const isLibvirt = isRunByAgent(state, vm)
@@ -31,6 +34,7 @@ export function migrationWarning(draft: Draft, vm: VirtualMachine): string | und
   return reason && `VM "${vm.meta.name}" cannot live-migrate to any other node: ${reason}`
 }
 
+/** Why the VM's CPU settings or volumes rule out a live migration; undefined if they do not. */
 function whyTiedToNode(
   { spec: { compute } }: VirtualMachine,
   volumes: readonly Volume[],
@@ -43,7 +47,10 @@ function whyTiedToNode(
   return unreplicated && `volume "${unreplicated.meta.name}" is not replicated`
 }
 
-/** Stops at the first node that fits, which is usually the first one tried. */
+/**
+ * Why no other node could receive the VM by live migration, ignoring free capacity and whether a
+ * node is offline or cordoned. Returns undefined as soon as one suitable node is found.
+ */
 function whyNoTarget(
   { state }: Draft,
   vm: VirtualMachine,
@@ -56,7 +63,7 @@ function whyNoTarget(
     ({ name }) => !TEMPORARY_RULES.has(name),
   )
 
-  const needsReplica =
+  const alwaysNeedsLocalReplicas =
     spec.volumeLocality === 'Required' ||
     replicationProfileOf(state.nodes.get(status.node))?.quorum === false
 
@@ -65,21 +72,25 @@ function whyNoTarget(
       volume.status.replicas.some(({ node, role }) => node === name && role === 'Diskful'),
     )
 
-  let obstacle: string | undefined
-  for (const name of spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()) {
+  const candidates = spec.rules.nodes.length > 0 ? spec.rules.nodes : state.nodes.sortedIds()
+  let firstObstacle: string | undefined
+
+  for (const name of candidates) {
     if (name === status.node) continue
 
-    if ((needsReplica || needsLocalReplica(state.nodes.get(name))) && !hasAllReplicas(name)) {
-      continue
-    }
+    const cannotRunDiskless = alwaysNeedsLocalReplicas || needsLocalReplica(state.nodes.get(name))
+    if (cannotRunDiskless && !hasAllReplicas(name)) continue
 
-    if (rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)) continue
+    const breaksRule = rules.some(({ check }) => check(view.fleet.nodeRow(name)) !== null)
+    if (breaksRule) continue
 
     const reason = isLibvirt ? whyNotMigratableTo(state, vm, name) : undefined
     if (reason === undefined) return undefined
 
-    obstacle ??= `on ${name}, ${reason}`
+    firstObstacle ??= `on ${name}, ${reason}`
   }
 
-  return obstacle ?? 'no other node meets its placement rules and reaches its volumes and networks'
+  return (
+    firstObstacle ?? 'no other node meets its placement rules and reaches its volumes and networks'
+  )
 }

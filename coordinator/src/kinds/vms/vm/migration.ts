@@ -44,7 +44,11 @@ import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.
 import { reservationWithGuest } from './reservation.ts'
 import { nodesForStrandedVm } from './stranded.ts'
 
-/** Migrates or fails over a VM. A repeated request returns the running migration. */
+/**
+ * Migrates or fails over a VM. A repeated request returns the running migration.
+ * `command.isOutvoted` marks an automatic failover, requested after a node has been without DRBD
+ * quorum for the whole failover delay.
+ */
 export function decideMoveVirtualMachine(
   state: StateView,
   command: CommandOf<'MoveVirtualMachine'>,
@@ -56,7 +60,8 @@ export function decideMoveVirtualMachine(
 
   const draft = createDraft(state, stamp)
 
-  // The VM only waits for a node without quorum to release it, so it does not have to move.
+  // The node without quorum may be a former node of the VM, which only blocks the start on the
+  // current node. Marking the former node as fenced ends that wait, so the VM need not move.
   const vmOnHolder = command.isOutvoted && asOnHolderWithoutQuorum(state, vm)
   if (vmOnHolder) {
     recordQuorumLoss(draft, vmOnHolder)
@@ -65,7 +70,8 @@ export function decideMoveVirtualMachine(
 
   const migration = runningOperation(draft, 'VirtualMachineMove', `vm/${name}`)
 
-  // A guest that cannot flush its writes cannot migrate. The next attempt fails it over.
+  // Without quorum the guest cannot flush its writes, so its running migration cannot finish. End
+  // the migration now; the next failover request then restarts the VM elsewhere.
   if (migration && command.isOutvoted && canRestartOnQuorateNode(state, vm)) {
     const staying = endMigration(draft, vm, 'Failed', `${node} has no quorum`)
     draft.put('virtualMachine', name, withDerivedStatus(state, staying, stamp.now))
@@ -78,16 +84,20 @@ export function decideMoveVirtualMachine(
 
   if (!migration && node !== '' && node === toNode) return draft.decision({ name })
 
-  // A dry run names the snapshots instead of asking for consent.
+  // A dry run lists the snapshots that would be left behind, instead of being refused over them.
   const leaveSnapshots = command.leaveSnapshots || command.dryRun
   return draft.decision({ name, ...migrateVm(draft, { ...command, leaveSnapshots }) })
 }
 
 type MigrationRequest = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
 
-/** Migrates or fails over a VM within a larger decision. Any refusal precedes the first write. */
+/**
+ * Migrates or fails over a VM within a larger decision. Any refusal precedes the first write.
+ * `request.isOutvoted` marks an automatic failover, requested after the VM's node has been without
+ * quorum or usable data for the whole failover delay.
+ */
 export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigration {
-  const { allowRestart = false, dryRun = false, name, toNode } = request
+  const { allowRestart = false, name, toNode } = request
   const { state } = draft
   const vm = findVm(state, name)
   const { node } = vm.status
@@ -98,6 +108,7 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
   requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
   requireMovable(vm, toNode, isFenced)
 
+  // A VM that is kept stopped, as by a suspension, changes nodes when its unreplicated disks do.
   if (followsItsDisks(state, vm)) {
     const fixes = localVolumesOf(state, vm).map(
       ({ meta }) =>
@@ -107,6 +118,7 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
     refuseVm(name, 'is held, and moves only with its unreplicated disks', ...fixes)
   }
 
+  // The node is online but has lost quorum, so only a restart can move the VM.
   if (canRestartOnQuorateNode(state, vm)) {
     if (!allowRestart && !request.isOutvoted) {
       refuseLiveMigration(name, `: it has no quorum on ${node}`)
@@ -115,6 +127,7 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
     return restartElsewhere(draft, vm, request, nodesWithoutQuorum(state, vm), 'quorum')
   }
 
+  // The VM cannot start on its node, because only other nodes have usable replicas.
   const usableNodes = nodesForStrandedVm(state, vm)
   if (request.isOutvoted && usableNodes.length > 0) {
     const unusableNodes = state.nodes
@@ -126,6 +139,25 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
 
   // A failover that is no longer needed must not turn into a live migration.
   if (request.isOutvoted && !isFenced) refuseVm(name, `does not need to fail over from ${node}`)
+
+  return moveToBestNode(draft, vm, request, { hasLostQuorum, isFenced })
+}
+
+/**
+ * Chooses a target and moves the VM there. A running guest gets a migration operation, which must
+ * be live unless the request allows a restart. Any other VM is reassigned at once.
+ *
+ * `isFenced` means that the VM's node can no longer run the guest: it is confirmed to be powered
+ * off, or has been without quorum for the whole failover delay (`hasLostQuorum`).
+ */
+function moveToBestNode(
+  draft: Draft,
+  vm: VirtualMachine,
+  request: MigrationRequest,
+  { hasLostQuorum, isFenced }: { readonly hasLostQuorum: boolean; readonly isFenced: boolean },
+): StartedMigration {
+  const { allowRestart = false, dryRun = false, name, toNode } = request
+  const { state } = draft
 
   const isRunning = runsOnAssignedNode(vm) && !isFenced
   if (isRunning) refuseFailedPool(state, vm)
@@ -145,6 +177,8 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
 
   if (obstacle && !allowRestart) refuseLiveMigration(name, `: ${obstacle.message}`)
 
+  // `unfit` has the nodes that cannot receive the guest live. They are chosen only as a last
+  // resort.
   const unfit = isRunning && !obstacle ? incompatibleMigrationTargets(state, vm) : NO_NODES
   const placement = placeElsewhere(state, vm, { dryRun, isFailover: isFenced, toNode, unfit })
   if (placement.node === '') throw notPlaceable(placement.report)
@@ -189,7 +223,11 @@ interface StartedMigration {
   readonly notes?: readonly string[]
 }
 
-/** Moves a VM off an online node where it cannot write. That node kills it, then releases it. */
+/**
+ * Fails a VM over from an online node on which it cannot write. The new node starts the VM only
+ * after the old node has killed and removed the guest. `missing` names what the old node lacks,
+ * such as "quorum", for the event.
+ */
 function restartElsewhere(
   draft: Draft,
   vm: VirtualMachine,
@@ -205,7 +243,8 @@ function restartElsewhere(
   const placement = placeExistingVm(state, vm, limits, dryRun)
   if (placement.node === '') throw notPlaceable(placement.report)
 
-  // QEMU cannot exit while its writes are suspended. The demotion fails them, unacknowledged.
+  // QEMU cannot exit while DRBD suspends its writes. Detaching demotes the volume, which makes
+  // those writes fail. They were never acknowledged to the guest, so no confirmed data is lost.
   for (const { meta } of volumesWithoutQuorum(state, vm)) detachFrom(draft, meta.name, node)
 
   const route = `from ${node} to ${placement.node}`
@@ -223,7 +262,11 @@ function restartElsewhere(
 /** How many targets are checked for pool space before a migration with disks is refused. */
 const MAX_TARGET_ATTEMPTS = 16
 
-/** Takes the best node for the VM that also has space for its local disks. */
+/**
+ * Starts a live migration that takes the VM's single-replica disks along. The scheduler picks a
+ * target for the VM alone. If the disks cannot move there, the next best node is tried, unless the
+ * request names the target.
+ */
 function migrateWithDisks(
   draft: Draft,
   vm: VirtualMachine,
@@ -241,6 +284,7 @@ function migrateWithDisks(
     whyNotLiveMigratable(state, vmWithoutDisks)?.message ?? whyDisksCannotFollow(state, vm)
   if (reason !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${reason}`)
 
+  // The nodes to avoid, each with its reason. Every failed attempt adds one node.
   const unfit = new Map(incompatibleMigrationTargets(state, vm))
   for (let attempt = 1; ; attempt++) {
     const placement = placeElsewhere(state, vmWithoutDisks, { dryRun, toNode, unfit })
@@ -279,6 +323,7 @@ function migrateWithDisks(
   }
 }
 
+/** Reserves capacity on the chosen target node, and starts the VM's migration operation. */
 function startMigration(draft: Draft, vm: VmRecord, placement: VmPlacement): StartedMigration {
   const { stamp, state } = draft
   const { name } = vm.meta
@@ -290,7 +335,10 @@ function startMigration(draft: Draft, vm: VmRecord, placement: VmPlacement): Sta
   return { operation, report: recordVmPlacementWarnings(draft, vm, placement) }
 }
 
-/** Records that the VM's node lost quorum, so that the next node does not wait for its release. */
+/**
+ * Marks the VM's unreachable node as fenced by loss of quorum (`isOutvoted`). The VM's next node
+ * can then start it without waiting for the old node to confirm that the guest is gone.
+ */
 function recordQuorumLoss(draft: Draft, vm: VirtualMachine): void {
   const { name } = vm.meta
   const { node } = vm.status
@@ -305,7 +353,11 @@ function recordQuorumLoss(draft: Draft, vm: VirtualMachine): void {
 
 const NO_NODES: ReadonlyMap<string, string> = new Map()
 
-/** A node without its pool cannot share the volume with the target, so the migration would hang. */
+/**
+ * Refuses a live migration if one of the VM's replicas on the source node is in a failed pool. That
+ * node could not share the volume with the target, so the migration would hang. A VM that cannot
+ * migrate live anyway is not refused here.
+ */
 function refuseFailedPool(state: StateView, vm: VirtualMachine): void {
   const { meta, status } = vm
   const failed = status.disks
@@ -356,7 +408,8 @@ function placeElsewhere(
     return livePlacement
   }
 
-  // Retry with all nodes: an excluded node may be needed only as the VM's failover node.
+  // Retry with the unfit nodes allowed. The first attempt may have failed only because one of them
+  // is needed as the VM's failover node. The caller checks whether the chosen target is unfit.
   return place([])
 }
 
@@ -371,6 +424,10 @@ export function recordVmPlacementWarnings(
   return recordPlacementWarnings(draft, `vm/${meta.name}`, placement.report, warnings)
 }
 
+/**
+ * Raises unless the VM's state and rules let it move to `toNode` ("" for any node). A VM on an
+ * offline node may move only if that node is fenced, because the guest could otherwise run twice.
+ */
 function requireMovable(
   { meta, spec, status }: VirtualMachine,
   toNode: string,

@@ -81,6 +81,7 @@ export const onNodes: TrackedOnNodes<'machine'> = {
   },
   observed: recordAgentReport,
   removed(draft, { name, node }) {
+    // The node has removed the VM. Detach its volumes there, unless another VM there uses them.
     const vm = draft.get('virtualMachine', name)
     for (const { volume } of vm?.status.disks ?? []) {
       const vmNames = [...draft.state.nodeIndex.vmsOf(volume)]
@@ -92,12 +93,18 @@ export const onNodes: TrackedOnNodes<'machine'> = {
       if (!isStillUsed) releaseVolume(draft, volume, node, 'VmLeft')
     }
 
+    // Clear the engine's report, unless the VM has moved on and the report is from its new node.
     if (!vm || (vm.status.node !== node && vm.status.node !== '')) return
 
     recordEngineReport(draft, name, undefined)
   },
 }
 
+/**
+ * The nodes whose desired state should contain the VM: its own node, and the target during a live
+ * migration. Empty if no agent runs the VM, or if it must leave its node for a deletion, an
+ * operation on its disks, or a hold such as a tenant suspension.
+ */
 function nodesOf(state: StateView, name: string): readonly string[] {
   const vm = state.virtualMachines.get(name)
   if (!vm || vm.meta.deletionRequestedAt !== undefined) return []
@@ -121,6 +128,10 @@ function hasStoppedForOperation(state: StateView, vm: VmRecord): boolean {
   return !isActiveOnNode(vm) || state.table('hostItem').get(id)?.isLeaving === true
 }
 
+/**
+ * Processes an agent's status report for a VM. Migration results can come from the source or the
+ * target. The phase, device layout and guest CPU are accepted only from the VM's current node.
+ */
 function recordAgentReport(
   draft: Draft,
   assignment: AssignmentRecord,
@@ -139,7 +150,8 @@ function recordAgentReport(
   recordFailoverRevision(draft, assignment, report.status.failoverRevision)
   if (report.status.diskCopy) recordCopyStatus(draft, node, report.status.diskCopy)
 
-  // The report of a failed migration can be repeated after the next one has begun.
+  // Ignore the relay reason of a failed migration: its report can be repeated after the next
+  // migration has begun, and would be attributed to that one.
   if (relayReason !== undefined && failedMigrationId === undefined) {
     recordRelay(draft, name, relayReason)
   }
@@ -157,6 +169,7 @@ function recordAgentReport(
     })
   }
 
+  // Read the target first, because recording a failure clears it.
   const target = draft.get('virtualMachine', name)?.status.targetNode
   recordMigrationFailure(draft, assignment, report)
   if (target) recordCpuRefusal(draft, name, target, report.message)

@@ -16,7 +16,11 @@ const IS_PLANNED: Readonly<Record<VmHoldKind, boolean>> = {
   Recovery: false,
 }
 
-/** Whether the VM should run, and is not known to work. */
+/**
+ * Whether the VM has an unplanned outage: it should run, but is not Ready. If a hold keeps the VM
+ * stopped, the kind of hold decides: a reinstall is planned, for example, and a failed restore is
+ * not.
+ */
 export function isVmDown(state: StateView, vm: VmRecord): boolean {
   const { conditions, phase } = vm.status
   if (conditions.some(({ status, type }) => type === 'Ready' && status === 'True')) return false
@@ -24,6 +28,6 @@ export function isVmDown(state: StateView, vm: VmRecord): boolean {
   const { hold, intent } = vmRunState(state, vm)
   if (hold) return !IS_PLANNED[hold.kind]
 
-  // A guest may shut itself down, and a restart begins with a stop.
+  // Stopping is no outage: a guest may shut itself down, and a restart begins with a stop.
   return intent === 'Run' && phase !== 'Stopped' && phase !== 'Stopping'
 }

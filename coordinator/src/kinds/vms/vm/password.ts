@@ -11,7 +11,7 @@ import { refuseVm } from './place.ts'
 const USER = /^[\p{L}\p{N}_][\p{L}\p{N}_ .@$-]{0,63}$/u
 const PASSWORD = /^\P{Cc}{1,256}$/u
 
-/** Raises INVALID_ARGUMENT, without quoting either value. */
+/** Raises INVALID_ARGUMENT for an invalid account name or password, without quoting either. */
 export function checkCredentials(user: string, password: string): void {
   if (!USER.test(user)) refuseField('user', 'is not an account name of at most 64 characters')
 

@@ -38,7 +38,8 @@ export function hasGuest(vm: VirtualMachine): boolean {
  * restoring its run policy would run the guest a second time.
  */
 export function hasFinished({ spec, status }: VirtualMachine): boolean {
-  // A held VM is Stopped too, but no engine has seen its guest end.
+  // A VM that Keelson keeps off its node, as during a cluster shutdown, is Stopped too. It has no
+  // engine report, which distinguishes it from a guest that ended by itself.
   const hasStopped = status.phase === 'Stopped' && status.engine !== undefined
   return hasStopped && ['Once', 'RerunOnFailure'].includes(spec.runPolicy)
 }
@@ -70,7 +71,8 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   if (meta.deletionRequestedAt !== undefined) return 'Deleting'
   if (node === '') return needsPlacement(spec) ? 'Pending' : 'Stopped'
 
-  // An agent stops reporting a withheld VM, whereas KubeVirt reports it as stopped.
+  // A withheld VM keeps its node but may not run, as during a tenant suspension. Once its guest has
+  // stopped, an agent no longer reports the VM, whereas KubeVirt reports it as Stopped.
   const isHalted = !engine || (engine.name === 'KubeVirt' && engine.phase === 'Stopped')
   if (isHalted && isWithheld(state, vm)) return 'Stopped'
 
@@ -84,6 +86,7 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   return enginePhase(vm, engine)
 }
 
+/** The phase that the engine reports, adjusted for a pending failover, migration or restart. */
 function enginePhase(
   { spec, status }: VirtualMachine,
   { node, phase }: EngineReport,

@@ -74,7 +74,10 @@ export function placeNewVm(
   )
 }
 
-/** Repeats the placement until a node passes `isSuitable`. Falls back to the first choice. */
+/**
+ * Calls `place` repeatedly, each time excluding the node chosen before, until a node passes
+ * `isSuitable`. If no node does, returns the first placement even though it is unsuitable.
+ */
 function preferSuitableNode(
   demand: VirtualMachineDemand,
   isSuitable: (node: string) => boolean,
@@ -85,6 +88,8 @@ function preferSuitableNode(
 
   const { rules } = demand
   const nodes = rules.nodes.filter((node) => node !== first.node)
+
+  // Stop if that was the last allowed node, because an empty list would allow all nodes.
   if (nodes.length === 0 && rules.nodes.length > 0) return first
 
   const excludedNodes = [...rules.excludedNodes, first.node]
@@ -98,7 +103,8 @@ function preferSuitableNode(
 }
 
 /**
- * Allows only the planned nodes; the VM's node and failover node may swap, which breaks no rule.
+ * Restricts a VM and its new volumes to the nodes that batch planning chose for them. The VM is
+ * allowed on both its planned node and its planned failover node; swapping the two breaks no rule.
  */
 function restrictToPlan(demand: VirtualMachineDemand, plan: VmPlan): VirtualMachineDemand {
   const nodes = [plan.node, plan.standbyNode].filter((node) => node !== '')
@@ -140,13 +146,15 @@ export function placeExistingVm(
         nodes,
         excludedNodes: [...spec.rules.excludedNodes, ...excludedNodes],
       }),
+      // A toleration with an empty key matches every taint.
       ...(staysOnNode && { tolerations: [{ key: '' }] }),
     },
     volumes: status.disks.map(({ volume }) => volume),
     newVolumes: [],
   }
 
-  // The failover node may be elsewhere, so the single node is not made a placement rule of the VM.
+  // A single required node is passed as an argument instead of as a placement rule. A rule would
+  // also apply to the VM's failover node, which has to be a different node.
   if (onlyNode !== undefined) return rescheduleVmOn(state, meta, demand, onlyNode, { explain })
 
   const reschedule = limits.isFailover ? rescheduleFailedVm : rescheduleVm
@@ -170,7 +178,8 @@ export function tryPlaceVmOnNode(
   node: string,
 ): VmPlacement | undefined {
   try {
-    const placement = placeExistingVm(state, vm, { nodes: [node] }, false)
+    const explain = false
+    const placement = placeExistingVm(state, vm, { nodes: [node] }, explain)
     return placement.node === '' ? undefined : placement
   } catch (error) {
     if (error instanceof KeelsonError) return undefined
@@ -217,6 +226,7 @@ export function withDerivedStatus(
     ...fromEngine.concat(held ?? []),
   ]
 
+  // Merge into the stored conditions. Held and the engine's conditions exist only while they apply.
   const derivedTypes = new Set(derived.map(({ type }) => type))
   const isObsolete = (type: string): boolean =>
     !derivedTypes.has(type) && (type === HELD || ENGINE_CONDITION_TYPES.includes(type))
@@ -234,7 +244,11 @@ export function withDerivedStatus(
 /** The condition of VMs under an enforced N+1 guarantee: whether failover capacity is reserved. */
 export const GUARANTEED_CONDITION = 'Guaranteed'
 
-/** Sets Guaranteed to True or removes it. False is set where missing capacity is detected. */
+/**
+ * The VM's conditions with Guaranteed brought up to date: removed if no N+1 guarantee covers the
+ * VM, and True if the VM has a failover node. Otherwise the condition is unchanged, because the
+ * code that detects missing capacity sets it to False.
+ */
 function conditionsWithGuarantee(
   state: StateView,
   vm: VirtualMachine,
@@ -259,6 +273,7 @@ function conditionsWithGuarantee(
   return setCondition(conditions, guaranteed, now)
 }
 
+/** The Placed condition, which names the VM's node or says why the VM has none. */
 function placedCondition({ relocation, spec, status }: VmRecord) {
   const condition = (conditionStatus: ConditionStatus, reason: string, message: string) => ({
     type: 'Placed',
@@ -277,6 +292,7 @@ function placedCondition({ relocation, spec, status }: VmRecord) {
   return condition('False', 'NoRoom', 'the VM is not placed')
 }
 
+/** The Compliant condition: whether the VM meets its placement rules and all its settings apply. */
 function compliantCondition(state: StateView, vm: VirtualMachine) {
   const condition = (conditionStatus: ConditionStatus, reason: string, message: string) => ({
     type: COMPLIANT,

@@ -20,8 +20,10 @@ export function decidePowerVirtualMachine(state: StateView, command: PowerComman
   const vm = findVm(state, name)
   if (action !== 'Stop') requireStartable(state, vm, `cannot ${action.toLowerCase()}`)
 
-  // A held VM has no engine, but can be told to stay off after the hold.
-  checkPowerAction(vm, command, action === 'Stop' && isWithheld(state, vm))
+  // A VM that is kept off its node, as during a tenant suspension, has no engine. A stop is still
+  // accepted, so that the VM stays off afterward.
+  const needsNoEngine = action === 'Stop' && isWithheld(state, vm)
+  checkPowerAction(vm, command, needsNoEngine)
   requireNoConflict(state, `vm/${name}`, 'power', `cannot ${action.toLowerCase()}`)
 
   const draft = createDraft(state, stamp)
@@ -29,13 +31,15 @@ export function decidePowerVirtualMachine(state: StateView, command: PowerComman
   const isDone = {
     Start: poweredOn && hasGuest(vm),
     Stop: !poweredOn,
+    // `seenStarts` is the start count that the client last saw. A higher count indicates a retry.
     Restart: starts > (seenStarts ?? starts),
   }
 
-  // A retried restart must not shorten the next shutdown of the new guest.
+  // Return before storing the grace period, or a retried restart would apply it to the new guest.
   if (action === 'Restart' && isDone.Restart) return draft.decision({ name })
 
-  const vmWithGrace = setStopGrace(draft, vm, command.graceSeconds, action !== 'Start')
+  const stopsGuest = action !== 'Start'
+  const vmWithGrace = setStopGrace(draft, vm, command.graceSeconds, stopsGuest)
   if (isDone[action]) return draft.decision({ name })
 
   const status = {
@@ -49,6 +53,10 @@ export function decidePowerVirtualMachine(state: StateView, command: PowerComman
   return draft.decision({ name })
 }
 
+/**
+ * Raises unless the VM accepts the power action. Start and Stop need the run policy Manual. With
+ * `needsNoEngine`, the action is accepted even if neither libvirt nor KubeVirt has the VM now.
+ */
 function checkPowerAction(
   { meta, spec, status }: VirtualMachine,
   { action, stamp }: PowerCommand,
@@ -75,10 +83,7 @@ function checkPowerAction(
   }
 }
 
-/**
- * The VM's status for a new spec. Starts are counted, because a stop and a start may reach the node
- * in one desired state. A guest that changes to manual control keeps running.
- */
+/** The VM's status with `poweredOn` and the start count adjusted to a change of its run policy. */
 export function statusForRunPolicy(
   before: VirtualMachine,
   { runPolicy }: VirtualMachineSpec,
@@ -89,8 +94,11 @@ export function statusForRunPolicy(
   if (status.engine?.name !== LIBVIRT) return status
 
   if (needsPlacement(before.spec)) {
+    // A running guest keeps running when its run policy changes to Manual.
     return runPolicy === 'Manual' && hasGuest(before) ? { ...status, poweredOn: true } : status
   }
 
+  // The VM was halted and now starts. A quick stop and start may reach the node as a single desired
+  // state, in which only the higher count shows that a new start was requested.
   return { ...status, starts: (status.starts ?? 0) + 1 }
 }

@@ -25,7 +25,9 @@ export function hasSelfFencing(state: StateView, { status }: VirtualMachine): bo
 }
 
 /**
- * Why the unreachable node may keep running the VM; undefined if loss of quorum rules that out now.
+ * Why the VM cannot fail over automatically from its unreachable node; undefined if that is safe.
+ * It is safe if the node kills guests that lose quorum, and if for every writable volume the node
+ * can no longer write and a surviving replica has all its writes.
  */
 export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): string | undefined {
   const { node } = vm.status
@@ -43,9 +45,10 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
 }
 
 /**
- * A starting VM can wait for another node to release it, such as the target of a failed migration.
- * If that node is unreachable and has lost quorum, this returns the VM as if it were still there,
- * because the wait ends under the same conditions as a failover.
+ * A starting VM may be waiting for a "holder": another node that may still run it, such as the
+ * target of a failed migration. If the holder is offline and has lost quorum, this returns a copy
+ * of the VM with the holder as its node, so that callers can fence it as in a failover. Otherwise
+ * returns undefined.
  */
 export function asOnHolderWithoutQuorum(
   state: StateView,
@@ -58,7 +61,11 @@ export function asOnHolderWithoutQuorum(
   return whyNoQuorumFailover(state, vmOnHolder) ? undefined : vmOnHolder
 }
 
-/** The offline node that has yet to release a starting VM, if there is one. */
+/**
+ * The offline node that blocks the start of a VM because it may still run the guest, if there is
+ * one. That node was told to remove the VM (`isLeaving`), has not confirmed it, and is not yet
+ * fenced by loss of quorum (`isOutvoted`).
+ */
 export function offlineHolderOf(
   state: StateView,
   { meta, status }: VirtualMachine,
@@ -66,12 +73,20 @@ export function offlineHolderOf(
   const assignmentOn = (node: string): AssignmentRecord | undefined =>
     state.table('hostItem').get(assignmentRecordId(node, { kind: 'machine', name: meta.name }))
 
-  const node = status.phase === 'Starting' ? assignmentOn(status.node)?.heldBy : undefined
-  const assignment = node === undefined || isOnline(state, node) ? undefined : assignmentOn(node)
-  return assignment?.isLeaving && !assignment.isOutvoted ? node : undefined
+  if (status.phase !== 'Starting') return undefined
+
+  const holder = assignmentOn(status.node)?.heldBy
+  if (holder === undefined || isOnline(state, holder)) return undefined
+
+  const assignment = assignmentOn(holder)
+  return assignment?.isLeaving && !assignment.isOutvoted ? holder : undefined
 }
 
-/** The survivors can have quorum, and still be unable to prove that they have every write. */
+/**
+ * Explains why the volume `name` prevents a failover from the unreachable `node`. Either the
+ * surviving replicas are not known to have quorum, or they have quorum but cannot prove that they
+ * have every write.
+ */
 function describeUnprotected(state: StateView, name: string, node: string): string {
   const volume = state.volumes.get(name)
   const hasQuorum = volume?.status.replicas.some(

@@ -4,7 +4,11 @@ import { findUnreachableDisk, hasVmHold, isAtRest } from '../../common/vm-holds.
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { tryPlaceVmOnNode, withPlacement } from './place.ts'
 
-/** Moves a held VM to a node that reaches all its disks. Returns whether the VM was moved. */
+/**
+ * Reassigns a stopped VM whose node cannot reach one of its disks to a node that reaches them all,
+ * preferring nodes that are not cordoned. Does nothing while an operation works on the disks.
+ * Returns whether the VM was moved.
+ */
 export function moveVmToItsDisks(draft: Draft, vm: VmRecord): boolean {
   const { stamp, state } = draft
   const isStranded =

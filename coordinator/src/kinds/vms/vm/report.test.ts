@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { createPopulatedWorld, vmSpec } from '../../../testing/index.ts'
 import { decide } from '../../decide.ts'
 
-it('records a VM on the node that its engine reports, even if its placement rules are broken', () => {
+it('records a VM on the node where KubeVirt reports it running, and marks it noncompliant if its placement rules are violated', () => {
   const world = createPopulatedWorld()
   const group: GroupRule = {
     name: 'g',

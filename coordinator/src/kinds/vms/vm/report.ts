@@ -52,6 +52,10 @@ export function recordEngineReport(
   }
 }
 
+/**
+ * The VM with the engine's report, guest addresses and start time in its status. No report means
+ * that the engine has removed the VM; the last start time is then kept.
+ */
 function withReport(vm: VirtualMachine, report: EngineReport | undefined): VirtualMachine {
   const { engine: _, startedAt: previousStart, ...status } = vm.status
   const startedAt = report?.startedAt ?? previousStart
@@ -66,7 +70,10 @@ function withReport(vm: VirtualMachine, report: EngineReport | undefined): Virtu
   }
 }
 
-/** Makes the VM's node and reservation follow the report, and releases them after a halt. */
+/**
+ * Returns the VM with its node and reserved capacity adjusted to the engine's latest report, which
+ * `reported` already contains. Also ends a migration that the report shows to be over.
+ */
 function reconcilePlacement(
   draft: Draft,
   reported: VirtualMachine,
@@ -77,6 +84,8 @@ function reconcilePlacement(
   const needsNode =
     needsPlacement(reported.spec) && (engine || reported.meta.deletionRequestedAt === undefined)
   if (!needsNode && !isActiveOnNode(reported)) {
+    // The guest of a halted or deleted VM has stopped. Release its node, unless an operation halted
+    // the VM and is going to start it again.
     const updateStatus = interruptedPower(reported) ? withDerivedStatus : withoutPlacement
     return updateStatus(state, endMigration(draft, reported, 'Failed', 'it has stopped'), stamp.now)
   }
@@ -84,10 +93,13 @@ function reconcilePlacement(
   const vm = applyMigrationReport(draft, reported, previousReport)
   const { node } = vm.status
   const reportedNode = engine?.phase === 'Running' ? engine.node : ''
+
+  // If the guest runs on another online node than the assigned one, the record follows the guest.
   if (reportedNode !== node && isOnline(state, reportedNode)) {
     return adoptReportedNode(state, vm, reportedNode, stamp.now)
   }
 
+  // A resized VM reserves enough for its old size too, until the guest of that size has ended.
   const hasPreviousGuestEnded =
     !isActiveOnNode(vm) || engine?.startedAt !== previousReport?.startedAt
 
@@ -97,8 +109,8 @@ function reconcilePlacement(
 }
 
 /**
- * The VM on a node that the scheduler did not choose: it reserves capacity there even if it does
- * not fit.
+ * Assigns the VM to the node on which its engine reports it, although the scheduler did not choose
+ * that node. The guest already runs there, so capacity is reserved even if the VM does not fit.
  */
 function adoptReportedNode(
   state: StateView,
@@ -113,6 +125,7 @@ function adoptReportedNode(
   return withPlacement(state, vm, { node, reserved, standbyNode: '' }, now)
 }
 
+/** Emits an event for each change that a report caused: a halt, move, crash, start or failure. */
 function emitStatusEvents(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
   const subject = `vm/${after.meta.name}`
   const { engine, node, phase } = after.status

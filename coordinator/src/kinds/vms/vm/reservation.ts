@@ -13,7 +13,10 @@ import { heldCompute, type StateView } from '../../../state/index.ts'
 import { isActiveOnNode } from './phase.ts'
 import { tryPlaceVmOnNode, withDerivedStatus, withPlacement } from './place.ts'
 
-/** A reservation that covers both the running guest, if any, and the new spec. */
+/**
+ * The `planned` reservation, enlarged to cover the resources that the VM's running guest still
+ * uses. `before` is the VM before the change. Without an active guest, returns `planned` unchanged.
+ */
 export function reservationWithGuest(
   before: VirtualMachine,
   planned: HostReservation | undefined,
@@ -32,7 +35,10 @@ export function reservationWithGuest(
   }
 }
 
-/** Grows the VM's reservation to also cover the CPU time, memory and quota of `later`. */
+/**
+ * The VM with its reservation enlarged to also cover the CPU time, memory and quota of `later`,
+ * which is the same VM with the spec that it is about to get, as in a rollback.
+ */
 export function withReservationFor(vm: VirtualMachine, later: VirtualMachine): VirtualMachine {
   const current = vm.status.reserved
   const needed = later.status.reserved
@@ -57,7 +63,11 @@ export function reservationFromSpec(
   return reservationFor(spec.compute, cpuOvercommitPercent)
 }
 
-/** Shrinks the reservation to the spec, after the previous guest has stopped. */
+/**
+ * The VM with its reservation reduced to what its spec needs. A resized VM also reserves its old
+ * size, so call this once the guest of that size has stopped. If the VM cannot be placed on its
+ * node again, the reserved capacity stays as it is.
+ */
 export function withSpecReservation(
   state: StateView,
   before: VirtualMachine,
@@ -75,6 +85,7 @@ export function withSpecReservation(
   return withPlacement(state, vm, { ...placement, standbyNode }, now)
 }
 
+/** The VM without `heldCompute`, the record of the resources that its guest had before a resize. */
 function withoutHeldCompute(vm: VirtualMachine): VirtualMachine {
   if (!vm.status.reserved?.heldCompute) return vm
 
@@ -82,7 +93,11 @@ function withoutHeldCompute(vm: VirtualMachine): VirtualMachine {
   return { ...vm, status: { ...vm.status, reserved } }
 }
 
-/** The status fields that record what a guest holds, if its VM is resized. */
+/**
+ * The status fields to merge into a VM that is resized to `compute`: a reservation that remembers
+ * the resources that its running guest still uses. Empty if the size is unchanged, or the VM has no
+ * reservation.
+ */
 export function heldAfterResize(
   before: VirtualMachine,
   compute: ComputeDemand,

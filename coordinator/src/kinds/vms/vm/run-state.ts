@@ -9,8 +9,13 @@ export type VmRunState =
   | { readonly intent: 'Run' | 'Stop'; readonly hold?: undefined }
   | { readonly intent: 'Held'; readonly hold: VmHold }
 
-/** `Stop` if the VM was stopped, has finished or is being deleted. A hold overrides only `Run`. */
+/**
+ * Whether the VM's guest is meant to run. The intent is Stop if the VM was stopped, has finished or
+ * is being deleted. It is Held if the VM should run but something prevents that for now, such as a
+ * tenant suspension or a rollback. Otherwise it is Run.
+ */
 export function vmRunState(state: StateView, vm: VmRecord): VmRunState {
+  // If an operation has halted the VM temporarily, use the power state from before the operation.
   const power = interruptedPower(vm) ?? powerStateOf(vm)
   if (isOff(power) || vm.meta.deletionRequestedAt !== undefined) return { intent: 'Stop' }
 
@@ -21,7 +26,10 @@ export function vmRunState(state: StateView, vm: VmRecord): VmRunState {
 /** The type of the condition that only a held VM has. */
 export const HELD = 'Held'
 
-/** Undefined unless the VM is held. */
+/**
+ * The Held condition, which explains what keeps a VM stopped although it should run, such as a
+ * tenant suspension or a rollback. Undefined if nothing does.
+ */
 export function heldCondition(
   state: StateView,
   vm: VmRecord,

@@ -63,11 +63,14 @@ it.each([
   ['Haswell-noTSX', [intel(...HASWELL, 'adx', 'rdseed'), intel(...HASWELL)]],
   [undefined, [intel(...HASWELL), { ...intel(...HASWELL), vendor: 'AuthenticAMD' }]],
   [undefined, []],
-])('derives the baseline CPU model %s from the vendors and flags of the nodes', (model, nodes) => {
-  expect(commonModel(nodes)).toBe(model)
-})
+])(
+  'resolves the CPU model "baseline" to %s, based on the CPU vendors and flags of the nodes',
+  (model, nodes) => {
+    expect(commonModel(nodes)).toBe(model)
+  },
+)
 
-it('refuses the CPU model "baseline" if no node is eligible', () => {
+it('refuses the CPU model "baseline" if there is no eligible node from which to derive a common model', () => {
   const spec = vmSpec({ compute: { ...compute, cpuModel: 'baseline' } })
   expect(() => begin(['kvm']).complete(spec)).toThrow(
     "no CPU model is common to the VM's 0 eligible",

@@ -24,12 +24,16 @@ export function completeVmSpec(
   origin: ResourceOrigin = {},
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
-  const described = withImportedHardware(withDescription(requested, existing?.spec), existing?.spec)
-  const spec = withDefaultClass(
-    withDeletionProtection(withReinstalledNames(described, existing), existing?.spec),
-    defaultClassOf(state, (existing?.meta ?? origin).tenant ?? ''),
-    existing?.spec,
-  )
+
+  // Fill in omitted fields from the stored spec, and from the tenant's default storage class.
+  const stored = existing?.spec
+  let spec = withDescription(requested, stored)
+  spec = withImportedHardware(spec, stored)
+  spec = withReinstalledNames(spec, existing)
+  spec = withDeletionProtection(spec, stored)
+
+  const tenant = (existing?.meta ?? origin).tenant ?? ''
+  spec = withDefaultClass(spec, defaultClassOf(state, tenant), stored)
 
   const { compute, disks } = spec
   const cpuModel = resolveCpuModel(state, spec, existing, origin)
@@ -38,6 +42,7 @@ export function completeVmSpec(
   const hasFirmwareState = compute.tpm || (compute.firmware !== undefined && disks.length > 0)
   if (!hasFirmwareState || disks.some(isFirmware)) return completed
 
+  // Only a new libvirt VM gets a new firmware disk. An existing VM keeps the disk that it has.
   if (!existing) {
     return !origin.kubernetes && isAgentEngine(state)
       ? withDisk(completed, firmwareDisk(state, name, spec))
@@ -56,7 +61,11 @@ export function completeVmSpec(
   return existingFirmwareDisk ? withDisk(completed, existingFirmwareDisk) : completed
 }
 
-/** An omitted setting is kept, so that an update from an older client does not turn it off. */
+/**
+ * The requested spec, with an omitted `deletionProtection` taken from the stored spec, so that an
+ * update from an older client does not turn it off. The field stays absent if it was never turned
+ * on.
+ */
 function withDeletionProtection(
   { deletionProtection: requested, ...spec }: VirtualMachineSpec,
   stored: VirtualMachineSpec | undefined,
@@ -65,7 +74,11 @@ function withDeletionProtection(
   return { ...spec, deletionProtection: requested ?? stored?.deletionProtection ?? false }
 }
 
-/** Gives new volumes the tenant's only class, unless the VM was created with none for that disk. */
+/**
+ * Sets `storageClass` on each new volume of the spec that names no class. A disk that the `stored`
+ * spec already has without a class is left alone, so that the request still matches the existing
+ * VM.
+ */
 function withDefaultClass(
   spec: VirtualMachineSpec,
   storageClass: string,
@@ -93,7 +106,10 @@ function withDisk(spec: VirtualMachineSpec, disk: VirtualMachineDisk): VirtualMa
   return { ...spec, disks: [...spec.disks, disk] }
 }
 
-/** Stored like the first disk, so the VM can start wherever that disk is usable. */
+/**
+ * Builds the small disk that stores a VM's UEFI variables and TPM state. Its volume gets the
+ * storage settings of the VM's first disk, so the VM can start wherever that disk is usable.
+ */
 function firmwareDisk(
   state: StateView,
   vmName: string,
@@ -117,6 +133,8 @@ function firmwareDisk(
 
   // If the first disk outlives the VM, so must the TPM state: it may hold the disk's keys.
   const keep = tpm && source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
+
+  // An empty name is later replaced by the default, "VM-DISK".
   const newVolume = { name: tpm ? '' : freeVolumeName(state, vmName, 'firmware'), keep, spec }
   return {
     name: disks.some(({ name }) => name === 'firmware') ? 'firmware-state' : 'firmware',

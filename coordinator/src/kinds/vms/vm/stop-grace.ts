@@ -9,7 +9,11 @@ import { isActiveOnNode } from './phase.ts'
 const DEFAULT_SECONDS = 120
 const MAX_SECONDS = 86_400
 
-/** A requested grace period lasts until the guest has started again. */
+/**
+ * How many seconds the guest gets to shut down before it is powered off. A grace period from a stop
+ * or restart request applies until the guest has started again, which is when both its start count
+ * and its start time have changed.
+ */
 export function stopSecondsOf({ status, stopGrace }: VmRecord): number {
   const { startedAt = 0, starts = 0 } = status
   const applies = stopGrace && (stopGrace.starts === starts || stopGrace.startedAt === startedAt)
@@ -28,7 +32,11 @@ export function removalStopSeconds(vm: VmRecord): number | undefined {
   return Math.min(stopSecondsOf(vm), isAdministratorVm ? MAX_SECONDS : DEFAULT_SECONDS)
 }
 
-/** Sets the grace period for the current run of a guest, and returns the changed VM. */
+/**
+ * Stores how many seconds the running guest gets to shut down, and returns the updated VM. Does
+ * nothing if `seconds` is undefined. `isStop` says whether the request stops or restarts the guest;
+ * other requests may not set a grace period.
+ */
 export function setStopGrace(
   draft: Draft,
   vm: VmRecord,
@@ -54,7 +62,8 @@ export function setStopGrace(
   const changed = { ...vm, stopGrace: { seconds, starts, startedAt } }
   draft.put('virtualMachine', name, changed)
 
-  // No controller updates the desired state of a VM that is being removed from its node.
+  // If the VM is already being removed from its node, as for a tenant suspension, no controller
+  // would pass the new grace period on. So update the node's desired state here.
   if (vm.status.node !== '' && isWithheld(draft.state, vm)) draft.touchNode(vm.status.node)
 
   const message = seconds === 0 ? 'without a shutdown' : `unless it shuts down within ${seconds} s`

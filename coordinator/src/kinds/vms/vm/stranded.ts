@@ -10,25 +10,34 @@ import { isInFailedPool } from '../../storage/replica/failed-pools.ts'
 import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
 import { showsAttachRefusal, unattachedVolumes } from './attach-refusal.ts'
 
-/** For a VM that lacks a usable replica on its node, the nodes that have one; otherwise empty. */
+/**
+ * For a VM that cannot start because its online node cannot attach or open some volumes, the other
+ * nodes that have a usable replica of all those volumes. Empty for any other VM.
+ */
 export function nodesForStrandedVm(state: StateView, vm: VirtualMachine): readonly string[] {
   if (!isOnline(state, vm.status.node)) return []
 
   const refused = showsAttachRefusal(vm) ? unattachedVolumes(state, vm) : []
   const blockedVolumes = [...refused, ...volumesInFailedPools(state, vm)]
-  const [first = [], ...others] = blockedVolumes.map((name) =>
+  const usableNodesPerVolume = blockedVolumes.map((name) =>
     dataReplicas(state.volumes.get(name)!).flatMap((replica) =>
       isUsable(state, replica) ? replica.node : [],
     ),
   )
 
+  // Intersect the lists of all blocked volumes.
+  const [first = [], ...others] = usableNodesPerVolume
   const nodes = first.filter((node) => others.every((usable) => usable.includes(node)))
 
   // If the VM's own node has usable replicas, the refusal has a cause that no move would fix.
   return nodes.includes(vm.status.node) ? [] : nodes
 }
 
-/** Volumes that a starting VM cannot open. A replica that is already primary can use its peers. */
+/**
+ * The volumes that a starting VM cannot open, because their replica on its node is in a failed
+ * pool. A replica that is already DRBD primary does not count, since it can do its I/O through its
+ * peers.
+ */
 function volumesInFailedPools(state: StateView, { status }: VirtualMachine): readonly string[] {
   if (status.phase !== 'Starting') return []
 

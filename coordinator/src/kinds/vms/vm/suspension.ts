@@ -8,7 +8,10 @@ const withheld = createSelection(
     status.node !== '' && !status.engine && status.phase === 'Stopped',
 )
 
-/** VMs that go back to their nodes when a hold ends, although their records do not change. */
+/**
+ * The stopped VMs that have a node but were removed from it, as during a tenant suspension. They
+ * must be checked repeatedly, because their own records do not change when they may run again.
+ */
 export function withheldVms(state: StateView): readonly string[] {
   return withheld(state.virtualMachines).map(({ meta }) => meta.name)
 }

@@ -17,7 +17,10 @@ import { LIBVIRT } from './libvirt.ts'
 /** More vCPUs need a virtual IOMMU with interrupt remapping. */
 const MAX_LIBVIRT_VCPUS = 255
 
-/** FAILED_PRECONDITION for a setting that would be ignored, unless the VM had it `before`. */
+/**
+ * Raises FAILED_PRECONDITION if the VM has a setting that its engine or node would ignore. For an
+ * update, pass the previous VM as `before`; problems that it already had are tolerated.
+ */
 export function refuseUnsupported(
   state: StateView,
   vm: VirtualMachine,
@@ -30,7 +33,7 @@ export function refuseUnsupported(
   if (problem) refusePrecondition(`VM "${vm.meta.name}" is refused: ${problem}`, ...others)
 }
 
-/** Each setting that is not in effect, with its cause and remedy. */
+/** One message, with cause and remedy, for each VM setting that its engine or node ignores. */
 export function unsupportedSettings(state: StateView, vm: VirtualMachine): readonly string[] {
   const { meta, spec, status } = vm
   const problems = spec.interfaces
@@ -54,6 +57,7 @@ export function unsupportedSettings(state: StateView, vm: VirtualMachine): reado
   return willRunOnLibvirt ? problems.concat(libvirtProblems(spec.compute)) : problems
 }
 
+/** One message for each compute setting that the libvirt engine does not support. */
 function libvirtProblems({
   architecture,
   confidentialMode,
@@ -84,6 +88,7 @@ function libvirtProblems({
   return problems
 }
 
+/** Messages for the pinned CPUs or PCI devices that the spec requests but the reservation lacks. */
 function reservationProblems({
   spec: { compute },
   status: { node, reserved },
@@ -95,13 +100,10 @@ function reservationProblems({
     missing.push('CPUs to pin')
   }
 
-  if (
-    reserved.devices.some(
-      (device) => !device.pciAddress && compute.devices[device.demandIndex]?.pciId,
-    )
-  ) {
-    missing.push('PCI device')
-  }
+  const lacksPciDevice = reserved.devices.some(
+    (device) => !device.pciAddress && compute.devices[device.demandIndex]?.pciId,
+  )
+  if (lacksPciDevice) missing.push('PCI device')
 
   return missing.map(
     (resource) =>
@@ -109,6 +111,7 @@ function reservationProblems({
   )
 }
 
+/** One message for each setting of the VM that KubeVirt does not support. */
 function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): readonly string[] {
   const { confidentialMode, cpuPolicy, devices, hugepageSizeBytes, numaPolicy } = spec.compute
   const problems = spec.disks
@@ -118,7 +121,7 @@ function kubeVirtProblems(state: StateView, { meta, spec }: VirtualMachine): rea
         `KubeVirt cannot limit the I/O of disk ${name}; use a storage class without limits`,
     )
 
-  // The other settings of such a VM come from KubeVirt's own objects.
+  // A VM that Kubernetes manages gets its remaining settings from KubeVirt's own objects.
   if (meta.kubernetes) return problems
 
   const libvirtOnly = whyNotOnKubeVirt(spec)
@@ -148,25 +151,30 @@ export function whyAgentTooOld(
 ): string | undefined {
   const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
   const runsVms = capabilities.includes('machine')
-  const isImported = spec.smbiosUuid || spec.disks.some((disk) => disk.sectorSizeBytes === 4096)
-  if (isImported && runsVms && !capabilities.includes(VM_IMPORTED_HARDWARE)) {
+  const usesImportedHardware =
+    spec.smbiosUuid || spec.disks.some((disk) => disk.sectorSizeBytes === 4096)
+  if (usesImportedHardware && runsVms && !capabilities.includes(VM_IMPORTED_HARDWARE)) {
     return 'its agent cannot set an SMBIOS UUID or sector size; run keelson node upgrade'
   }
 
+  // This one capability covers bandwidth limits, disk limits, Windows settings and e1000e.
   if (capabilities.includes(VM_TUNING)) return undefined
 
-  const isLimited = spec.interfaces.some((nic) =>
+  const hasBandwidthLimit = spec.interfaces.some((nic) =>
     effectiveInterfaceLimit(state, tenant, nic.limitBitsPerSecond),
   )
 
-  const feature =
-    isLimited && capabilities.includes('network')
+  const unsupportedFeature =
+    hasBandwidthLimit && capabilities.includes('network')
       ? 'bandwidth limits'
       : runsVms && firstTuningFeature(state, spec)
 
-  return feature ? `its agent does not support ${feature}; run keelson node upgrade` : undefined
+  return unsupportedFeature
+    ? `its agent does not support ${unsupportedFeature}; run keelson node upgrade`
+    : undefined
 }
 
+/** Names the first guest setting that needs an agent with the VM_TUNING capability, if any. */
 function firstTuningFeature(
   state: StateView,
   { compute, disks, interfaces }: VirtualMachineSpec,

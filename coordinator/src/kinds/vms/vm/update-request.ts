@@ -15,7 +15,8 @@ export function decideUpdateRequest(
   const { name, runPolicy, spec } = command
   const before = findVm(state, name)
 
-  // Clients start a VM by setting Always. A whole spec can still be applied during a hold.
+  // Clients start a VM by setting the run policy Always, so refuse that if the VM may not start, as
+  // during a tenant suspension. An update of the whole spec is accepted, and gets a note below.
   if (runPolicy === 'Always') requireStartable(state, before)
 
   const { outcome, writes } = decideUpdateVirtualMachine(state, command)

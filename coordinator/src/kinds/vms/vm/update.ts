@@ -63,24 +63,12 @@ export function decideUpdateVirtualMachine(
   checkLabels(labels)
 
   const spec = changedSpec(state, before, command)
-  if (before.status.node === '' && needsPlacement(spec)) {
-    for (const disk of spec.disks) {
-      requireNoConflict(
-        state,
-        `volume/${volumeOf(disk)}`,
-        'start-vm',
-        `cannot be used to start VM "${name}"`,
-      )
-    }
-  }
+  const needsNewNode = before.status.node === '' && needsPlacement(spec)
+  if (needsNewNode) requireStartableVolumes(state, name, spec)
 
   const draft = createDraft(state, stamp)
-  const vmWithGrace = setStopGrace(
-    draft,
-    before,
-    command.graceSeconds,
-    command.runPolicy === 'Halted',
-  )
+  const isStop = command.runPolicy === 'Halted'
+  const vmWithGrace = setStopGrace(draft, before, command.graceSeconds, isStop)
 
   const isSpecChanged = !sameData(spec, before.spec)
   const isOwnerChanged = !sameData(kubernetes, before.meta.kubernetes)
@@ -114,12 +102,7 @@ export function decideUpdateVirtualMachine(
   let next: VirtualMachine
   if (placement) {
     next = withPlacement(state, vm, { ...placement, reserved }, stamp.now)
-  } else if (
-    needsPlacement(spec) ||
-    isActiveOnNode(vm) ||
-    command.keepsNode ||
-    interruptedPower(vm)
-  ) {
+  } else if (keepsCurrentNode(vm, command)) {
     next = withDerivedStatus(state, vm, stamp.now)
   } else {
     next = withoutPlacement(state, vm, stamp.now)
@@ -141,6 +124,28 @@ export function decideUpdateVirtualMachine(
   })
 }
 
+/** Raises if a running operation on one of the VM's volumes does not allow the VM to start. */
+function requireStartableVolumes(state: StateView, name: string, spec: VirtualMachineSpec): void {
+  for (const disk of spec.disks) {
+    requireNoConflict(
+      state,
+      `volume/${volumeOf(disk)}`,
+      'start-vm',
+      `cannot be used to start VM "${name}"`,
+    )
+  }
+}
+
+/**
+ * Whether an updated VM keeps its node and reservation: it is not halted, its guest has yet to
+ * stop, or an operation halts it only temporarily.
+ */
+function keepsCurrentNode(vm: VirtualMachine, command: CommandOf<'UpdateVirtualMachine'>): boolean {
+  if (needsPlacement(vm.spec) || isActiveOnNode(vm)) return true
+  return Boolean(command.keepsNode || interruptedPower(vm))
+}
+
+/** Describes the VM as the owner of its network ports, in the form that `allocatePorts` takes. */
 function interfaceOwner({ meta, status }: VirtualMachine): Parameters<typeof allocatePorts>[1] {
   const isKubeVirt = status.engine ? status.engine.name !== LIBVIRT : meta.kubernetes !== undefined
   return { uid: meta.uid, tenant: meta.tenant ?? '', isKubeVirt }
@@ -173,6 +178,10 @@ function checkResourceVersion({ meta }: VirtualMachine, expected: number): void 
   )
 }
 
+/**
+ * The VM's spec after an update. A request without a spec changes at most the run policy. A whole
+ * new spec is completed, and its nodes, cloud-init data and disks are validated.
+ */
 function changedSpec(
   state: StateView,
   before: VirtualMachine,
@@ -186,14 +195,15 @@ function changedSpec(
 
   checkCloudInitContent(spec.cloudInit, before.spec.cloudInit)
 
-  // A storage class may have changed since a disk was created with it.
+  // Do not apply storage classes to unchanged disks again: a class may have changed since the disk
+  // was created with it, which would make the disk look modified.
   const disks = spec.disks.flatMap((disk) =>
     usesExistingVolume(before, disk)
       ? disk
       : completeDisks(state, { ...spec, disks: [disk] }).disks,
   )
 
-  // Clients that do not know this setting omit it, which must not undo an opt-out.
+  // Keep `installGuestAgent` if the request omits it, so that older clients do not undo an opt-out.
   const installGuestAgent = before.spec.cloudInit?.installGuestAgent
   const cloudInit = spec.cloudInit &&
     installGuestAgent !== undefined && { installGuestAgent, ...spec.cloudInit }
@@ -201,11 +211,12 @@ function changedSpec(
   const completed = { ...spec, disks, ...(cloudInit && { cloudInit }) }
   const currentVolumes = new Set(before.spec.disks.map(volumeOf))
   for (const disk of completed.disks) refuseNewVolume(state, before, disk)
-  checkAttachable(
-    state,
-    name,
-    completed.disks.filter((disk) => !disk.readOnly || !currentVolumes.has(volumeOf(disk))),
+
+  const writableOrAddedDisks = completed.disks.filter(
+    (disk) => !disk.readOnly || !currentVolumes.has(volumeOf(disk)),
   )
+
+  checkAttachable(state, name, writableOrAddedDisks)
 
   return completed
 }
@@ -223,8 +234,9 @@ function usesExistingVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk):
 }
 
 /**
- * New volumes are created only with the VM; a disk added later must name an existing volume. A disk
- * may be updated to match its volume's current spec, as after a storage migration or a resize.
+ * Raises INVALID_ARGUMENT if a disk in an update asks for a new volume, because volumes are created
+ * only together with the VM. For a volume that was created with the VM, each field must have either
+ * its original value or the volume's current value, as after a resize or a storage migration.
  */
 function refuseNewVolume(state: StateView, vm: VirtualMachine, disk: VirtualMachineDisk): void {
   if (disk.source.type === 'Volume' || usesExistingVolume(vm, disk)) return
@@ -259,14 +271,18 @@ function refuseNewVolume(state: StateView, vm: VirtualMachine, disk: VirtualMach
   )
 }
 
-/** The changed VM's placement; undefined if it keeps or releases its current one. */
+/**
+ * Runs the scheduler if an update requires it. A resized VM must fit on its current node, and a
+ * starting VM prefers its last node. Returns undefined if no new placement is needed, and a
+ * placement with an empty `node` if the VM does not fit.
+ */
 function placementFor(
   state: StateView,
   before: VirtualMachine,
   vm: VmRecord,
   explain: boolean,
 ): VmPlacement | undefined {
-  // A clone is placed when its disks have arrived.
+  // A clone whose disks are still moving is placed when they arrive. Only check that it would fit.
   if (vm.relocation) {
     if (needsPlacement(vm.spec) && !needsPlacement(before.spec)) {
       requireCapacityOn(state, vm, vm.relocation.node)
@@ -294,10 +310,14 @@ function placementFor(
   return placeExistingVm(state, vm, {}, explain)
 }
 
-/** Starting an unfinished clone reserves its node, which others may have filled meanwhile. */
+/**
+ * Raises unless the VM, ignoring its disks, fits on the node. This is for starting a clone whose
+ * disks are still moving there: other VMs may have filled the node while the clone was halted.
+ */
 function requireCapacityOn(state: StateView, vm: VmRecord, node: string): void {
   const withoutDisks = { ...vm, status: { ...vm.status, disks: [] } }
-  const placement = placeExistingVm(state, withoutDisks, { nodes: [node] }, false)
+  const explain = false
+  const placement = placeExistingVm(state, withoutDisks, { nodes: [node] }, explain)
   if (placement.node === '') throw notPlaceable(placement.report)
 }
 
@@ -353,7 +373,8 @@ export function decideRefreshVirtualMachines(
       continue
     }
 
-    // A second placement would not see the capacity that the first has taken.
+    // Move a stopped VM whose node cannot reach its disks, but only one per transaction: a second
+    // placement would not see the capacity that the first has taken.
     if (!hasPlaced && moveVmToItsDisks(draft, vm)) {
       hasPlaced = true
       continue
@@ -370,7 +391,10 @@ function isReadyToDelete(state: StateView, vm: VirtualMachine | undefined): bool
   return vm !== undefined && canFinishVmDeletion(state, vm)
 }
 
-/** Whether the VM's phase or hold is outdated, or its deletion can finish. Skips costly rules. */
+/**
+ * Whether the VM needs a refresh: its stored phase or Held condition is outdated, or its deletion
+ * can finish. Placement rules are not checked, because that is expensive.
+ */
 export function hasStalePhase(state: StateView, name: string): boolean {
   const vm = state.virtualMachines.get(name)
   if (!vm) return false

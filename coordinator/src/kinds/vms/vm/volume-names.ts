@@ -22,7 +22,11 @@ export function freeName(taken: { has(id: string): boolean }, vm: string, role: 
   }
 }
 
-/** A reinstall renames the boot volume. A manifest that names no volumes must still match. */
+/**
+ * For a VM that has been reinstalled, fills in omitted volume names from its stored spec. A
+ * reinstall gives the boot disk a volume with a new name, so a manifest that relies on the default
+ * names would otherwise no longer match the VM.
+ */
 export function withReinstalledNames(
   spec: VirtualMachineSpec,
   existing: VirtualMachine | undefined,

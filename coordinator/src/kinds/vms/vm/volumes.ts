@@ -147,7 +147,7 @@ export interface VmVolumeCreation {
   readonly tiebreakers: readonly string[]
 }
 
-/** Creates the new volumes of a VM. Each avoids the DRBD numbers of the volumes before it. */
+/** Adds the new volumes of a VM to the draft, in the pools that the scheduler has chosen. */
 export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
   const { origin, places, spec, tiebreakers, uids } = volumes
   const createdReplicas: Replica[] = []
@@ -156,6 +156,8 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
     requireTransactionSpace(draft, places[index]!.length)
 
     const stamp: Stamp = { ...draft.stamp, uid: uids[index]! }
+
+    // The replicas created so far are not in the state yet, but their DRBD numbers are taken too.
     const usedNumbers = usedNumbersIncluding(draft.state, createdReplicas)
     const isAlwaysReplicated = alwaysUsesDrbd(draft.state, volumeSpec)
     const replicas = newReplicas(
