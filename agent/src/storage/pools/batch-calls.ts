@@ -21,23 +21,29 @@ const GATHER_MS = 10
 /** Limits how often new keys can postpone a batch. */
 const MAX_WAITS = 20
 
-/** Returns a single-key function whose concurrent calls run as one batch. */
+/**
+ * Returns a function that processes one key. Concurrent calls of that function are collected and
+ * run as a single `runBatch`. If a batch of several keys fails, each key is retried alone with
+ * `runSingle`, so that one faulty key does not fail the other callers.
+ */
 export function batchCalls({
   runSingle,
   clock,
   runBatch,
 }: BatchedCall): (key: string) => Promise<void> {
+  // The batch that still accepts keys. `done` settles when that batch has run.
   let openBatch: { readonly keys: string[]; readonly done: Promise<void> } | undefined
 
   const startBatch = () => {
     const keys: string[] = []
 
-    const take = () => {
+    // `runBatch` calls this to get the keys. Callers that arrive afterwards start a new batch.
+    const closeBatch = () => {
       openBatch = undefined
       return keys
     }
 
-    openBatch = { keys, done: waitForMoreKeys(clock, keys).then(() => runBatch(take)) }
+    openBatch = { keys, done: waitForMoreKeys(clock, keys).then(() => runBatch(closeBatch)) }
     return openBatch
   }
 

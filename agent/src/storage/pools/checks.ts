@@ -10,7 +10,10 @@ import {
   type VolumeConfig,
 } from './driver.ts'
 
-/** Raises INVALID_ARGUMENT unless a uid is a DNS label; uids become file names. */
+/**
+ * Throws INVALID_ARGUMENT unless the UID is a DNS label, and so is safe to use in a file name.
+ * `kind` names the object's type in the message, such as "volume".
+ */
 export function checkUid(kind: string, uid: string): void {
   checkName(`${kind} uid`, uid)
 }
@@ -72,7 +75,10 @@ export function checkPoolEmpty(pool: PoolConfig, volumeCount: number, snapshotCo
   )
 }
 
-/** Throws RESOURCE_EXHAUSTED if `neededBytes` exceeds the free space plus the trash. */
+/**
+ * Throws RESOURCE_EXHAUSTED if `neededBytes` would not fit in the pool even after emptying its
+ * trash (deleted volumes and snapshots that still take space).
+ */
 export function checkSpace(
   pool: PoolConfig,
   purpose: string,

@@ -4,11 +4,13 @@
  */
 
 /**
- * Coalesces calls by key, without ever returning the result of a call that started before the
- * request: callers that arrive during a call share the next one. For reads whose cost does not
- * depend on the query.
+ * Wraps an expensive read so that concurrent callers with the same key share one call.
+ *
+ * A caller never joins a call that is already running, because that call may have read the state
+ * before the caller changed it. All callers that arrive meanwhile share the next call instead.
  */
 export function coalesceCalls<T>(call: (key: string) => Promise<T>): (key: string) => Promise<T> {
+  // Each key has at most one running call, and one queued call that starts after it.
   const running = new Map<string, Promise<T>>()
   const queued = new Map<string, Promise<T>>()
 
@@ -26,14 +28,15 @@ export function coalesceCalls<T>(call: (key: string) => Promise<T>): (key: strin
   }
 
   return (key) => {
-    let queuedCall = queued.get(key)
-    if (queuedCall === undefined) {
-      const startQueued = () => start(key)
-      // Even the first call is deferred, so that callers in the same tick share it.
-      queuedCall = (running.get(key) ?? Promise.resolve()).then(startQueued, startQueued)
-      queued.set(key, queuedCall)
-    }
+    const alreadyQueued = queued.get(key)
+    if (alreadyQueued !== undefined) return alreadyQueued
 
+    // Start once the running call has succeeded or failed. Without a running call, the start is
+    // still deferred by a microtask, so that callers in the same tick share the new call.
+    const previousCall = running.get(key) ?? Promise.resolve()
+    const startQueued = () => start(key)
+    const queuedCall = previousCall.then(startQueued, startQueued)
+    queued.set(key, queuedCall)
     return queuedCall
   }
 }

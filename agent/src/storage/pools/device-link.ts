@@ -49,7 +49,9 @@ export async function checkDeviceLink(
 }
 
 /**
- * Points the volume's link at a device: a loop device, or a path that ends in `volumeDeviceName`.
+ * Creates or atomically replaces the symlink that is the volume's stable device path. `device` must
+ * be a loop device or a path that ends in `volume.<uid>`, so that the volume that owns the link can
+ * later be identified from the link's target.
  */
 export async function ensureDeviceLink(
   deviceDirectory: string,
@@ -93,6 +95,12 @@ export async function removeLinkTo(
   if ((await readDeviceLink(path)) === device) await ifExists(unlink(path))
 }
 
-async function ownerOf(target: string | undefined, name: string): Promise<string | undefined> {
-  return target === undefined ? undefined : findDeviceOwner(target, name)
+/**
+ * The UID of the volume whose device is a link's `target`; undefined for a missing or stale link.
+ */
+async function ownerOf(
+  target: string | undefined,
+  volumeName: string,
+): Promise<string | undefined> {
+  return target === undefined ? undefined : findDeviceOwner(target, volumeName)
 }

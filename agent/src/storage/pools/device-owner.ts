@@ -21,14 +21,22 @@ export function parseVolumeDeviceName(name: string): string | undefined {
   return VOLUME_DEVICE.exec(name)?.[1]
 }
 
-/** Uid of the volume called `name` whose device is at `path` at the moment, if there is one. */
-export async function findDeviceOwner(path: string, name: string): Promise<string | undefined> {
+/**
+ * Returns the UID of the volume whose block device is currently at `path`. Returns undefined if the
+ * path is no volume's device, or is the loop device of a volume not called `volumeName`.
+ */
+export async function findDeviceOwner(
+  path: string,
+  volumeName: string,
+): Promise<string | undefined> {
+  // Loop device numbers are reused, so only the backing file's name identifies the volume.
   const loop = readLoopAt(path)
   if (loop !== undefined) {
     const volume = parseVolumeFileName(basename(loop.backingFile))
-    return volume?.name === name ? volume.uid : undefined
+    return volume?.name === volumeName ? volume.uid : undefined
   }
 
+  // The path of an LV or zvol ends in `volume.<uid>`.
   const uid = parseVolumeDeviceName(basename(path))
   const deviceExists = uid !== undefined && (await ifExists(access(path).then(() => true)))
   return deviceExists ? uid : undefined

@@ -79,10 +79,8 @@ export async function wipeDisk(
 }
 
 /**
- * Like `wipeDisk`, but includes partitions: first their signatures, so that they do not reappear
- * with the next table, then the table. Zeroes both ends, which is how the inventory recognizes a
- * free disk. Also fails while the disk or a partition is open, even read-only, because a VM does
- * not open its disk exclusively.
+ * Erases the signatures and partitions of a disk, so that the disk counts as free again. Throws
+ * FAILED_PRECONDITION if the disk or a partition is in use, or if a signature remains.
  */
 export async function wipeWithPartitions(
   runner: CommandRunner,
@@ -91,6 +89,9 @@ export async function wipeWithPartitions(
 ): Promise<void> {
   const device = await resolveDisk(disk)
   const partitions = (await listPartitions(device)).map((name) => join(dirname(device), name))
+
+  // Check every device before erasing any. A VM does not open its disk exclusively, so any process
+  // that has a device open, even read-only, blocks the wipe.
   for (const path of [device, ...partitions]) {
     await checkUnclaimed(path, path)
     const openers = await findOpeners(path)
@@ -99,9 +100,11 @@ export async function wipeWithPartitions(
     await checkVolumeGroupUnused(runner, path, path, await readSignatures(runner, path, signal))
   }
 
+  // Erase the partitions' signatures before the partition table. Otherwise they would reappear as
+  // soon as a new table had the same layout.
   for (const partition of partitions) {
     const remaining = await eraseSignatures(runner, partition, signal)
-    // A nested partition table has no owner, and disappears with its partition.
+    // A partition table nested in a partition may remain: it disappears with that partition.
     const dataSignatures = remaining.filter(({ type }) => !PARTITION_TABLE_TYPES.has(type))
     if (dataSignatures.length > 0) throw notEmptyError(partition, partition, dataSignatures)
   }
@@ -109,6 +112,7 @@ export async function wipeWithPartitions(
   const remaining = await eraseSignatures(runner, device, signal)
   if (remaining.length > 0) throw notEmptyError(disk, device, remaining)
 
+  // The hardware inventory recognizes a free disk by the zeros at both ends.
   await wrapSystemErrors(`write zeros to ${describeDisk(disk, device)}`, () => zeroDiskEnds(device))
   if ((await listPartitions(device)).length === 0) return
 
@@ -120,6 +124,7 @@ export async function wipeWithPartitions(
 
 const ZEROED_END_BYTES = 1024 * 1024
 
+/** Durably overwrites the first and last `ZEROED_END_BYTES` of a disk with zeros. */
 async function zeroDiskEnds(device: string): Promise<void> {
   const sizeBytes = await readDeviceBytes(device)
   const zeros = Buffer.alloc(Math.min(ZEROED_END_BYTES, sizeBytes))
@@ -176,6 +181,10 @@ export function parseSignatures(text: string): DiskSignature[] {
     .sort((a, b) => a.offsetBytes - b.offsetBytes)
 }
 
+/**
+ * Resolves a disk's configured path, which may be a symlink, to its kernel path, such as
+ * `/dev/sdb`.
+ */
 async function resolveDisk(disk: string): Promise<string> {
   if (!isAbsolute(disk)) {
     throw new KeelsonError('INVALID_ARGUMENT', `disk ${JSON.stringify(disk)} is not a path`)
@@ -187,7 +196,10 @@ async function resolveDisk(disk: string): Promise<string> {
   throw new KeelsonError('INVALID_ARGUMENT', `disk ${disk} is not a block device`)
 }
 
-/** Throws if the disk has partitions or is held exclusively. */
+/**
+ * Throws if the disk has partitions or is held exclusively. `disk` is the configured path, used in
+ * messages, and `device` is the kernel path that it resolves to.
+ */
 async function checkUnused(disk: string, device: string): Promise<void> {
   const name = describeDisk(disk, device)
   const partitions = await listPartitions(device)
@@ -204,7 +216,10 @@ async function checkUnused(disk: string, device: string): Promise<void> {
   await checkUnclaimed(disk, device)
 }
 
-/** Throws unless the device can be opened exclusively for writing. */
+/**
+ * Throws unless the kernel path `device` can be opened exclusively for writing. `disk` is the
+ * configured path, used in messages.
+ */
 async function checkUnclaimed(disk: string, device: string): Promise<void> {
   const name = describeDisk(disk, device)
   try {
@@ -213,6 +228,7 @@ async function checkUnclaimed(disk: string, device: string): Promise<void> {
     await claim.close()
   } catch (error) {
     if (errnoOf(error) !== 'EBUSY') {
+      // Rethrow any other failure as a KeelsonError that names the disk.
       return wrapSystemErrors(`open disk ${name}`, () => Promise.reject(error))
     }
 
@@ -220,7 +236,10 @@ async function checkUnclaimed(disk: string, device: string): Promise<void> {
   }
 }
 
-/** Throws if the disk is in a volume group that Keelson uses, or with an active LV on any disk. */
+/**
+ * Throws if the disk is an LVM physical volume whose volume group is in use: the group has
+ * Keelson's tags or an active LV, even if that LV is on another disk.
+ */
 async function checkVolumeGroupUnused(
   runner: CommandRunner,
   disk: string,
@@ -253,6 +272,10 @@ async function listPartitions(device: string): Promise<string[]> {
   return partitions.sort()
 }
 
+/**
+ * The error for a disk with existing signatures. The message names the first, and the details list
+ * the rest.
+ */
 function notEmptyError(
   disk: string,
   device: string,
@@ -265,6 +288,7 @@ function notEmptyError(
   })
 }
 
+/** Names a disk in messages: its configured path, plus its kernel path if that differs. */
 function describeDisk(disk: string, device: string): string {
   return disk === device ? disk : `${disk} (${device})`
 }

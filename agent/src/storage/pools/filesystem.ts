@@ -27,8 +27,10 @@ export async function ensureFilesystem(
   { signal }: CallOptions = {},
 ): Promise<void> {
   const existingType = await probeSignatureType(runner, device, { signal })
-  const isXfs = existingType === 'xfs' && filesystem === 'xfs'
-  const isIncomplete = isXfs && (await isXfsIncomplete(runner, device, signal))
+  const hasRequestedXfs = existingType === 'xfs' && filesystem === 'xfs'
+
+  // An XFS whose mkfs was interrupted holds no user data, so mkfs is forced to overwrite it.
+  const isIncomplete = hasRequestedXfs && (await isXfsIncomplete(runner, device, signal))
   if (existingType === filesystem && !isIncomplete) return
 
   if (existingType !== undefined && !isIncomplete) {

@@ -56,19 +56,29 @@ export async function syncFilesystems(
   }
 }
 
-/** One mount path for each file system, preferring the host's. */
+/**
+ * Returns one mount path for each file system that is mounted from `devices`. If a file system has
+ * several mounts, a mount in the agent's own namespace is preferred.
+ */
 async function findMountPaths(devices: readonly string[]): Promise<string[]> {
-  const mounts = (await Promise.all(devices.map(findMounts))).flat().reverse()
-  return [...new Map(mounts.map(({ device, path }) => [device, path])).values()]
+  const mounts = (await Promise.all(devices.map(findMounts))).flat()
+
+  // The preferred mount is listed first, but a Map keeps the last value of each key.
+  const pathByDevice = new Map(mounts.reverse().map(({ device, path }) => [device, path]))
+  return [...pathByDevice.values()]
 }
 
-/** Wraps a command in a timeout, and in one nested freeze script per file system. */
+/**
+ * Returns a command that runs `command`, with a timeout, while the file systems mounted at `paths`
+ * are frozen. Each freeze script freezes one path, runs the rest of its arguments (the next script,
+ * or finally the command), and then thaws that path.
+ */
 function wrapInFreeze(command: Command, paths: readonly string[]): Command {
   const scripts = paths.flatMap((path) => ['sh', '-c', FREEZE_SCRIPT, 'freeze', path])
   const timedCommand = ['timeout', String(MAX_FREEZE_SECONDS), command.file, ...command.args]
   return {
     ...command,
-    // A signal that stops the command must not reach the scripts.
+    // Run in a separate session: a signal that killed a script would leave its file system frozen.
     file: 'setsid',
     args: ['--wait', ...scripts, ...timedCommand],
     finishesAlone: true,

@@ -24,6 +24,10 @@ export async function findExclusiveWriter(device: string): Promise<number | unde
   return undefined
 }
 
+/**
+ * Whether a file descriptor's /proc fdinfo text shows both byte-range locks that QEMU takes as a
+ * disk's only writer: one byte means "I write", and the other "no other process may write".
+ */
 function isExclusiveWrite(fdinfo: string): boolean {
   const ranges = [...fdinfo.matchAll(LOCKED_RANGE)]
   return EXCLUSIVE_WRITE_BYTES.every((byte) =>

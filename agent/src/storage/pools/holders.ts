@@ -20,12 +20,16 @@ export async function describeHolders(devicePath: string): Promise<string[]> {
   return [`${devicePath} is held by the kernel, perhaps mounted in another mount namespace`]
 }
 
-/** One sentence per holder of a device; empty if it has only transient holders or none. */
+/**
+ * Describes each mount, stacked device, swap area and process that uses a block device. Returns an
+ * empty list if the device is unused, or is only opened briefly.
+ */
 export async function findHolders(devicePath: string): Promise<string[]> {
   const kernelUses = await findKernelUses(devicePath)
   const openers = await emptyOnError(findOpeners(devicePath))
   if (openers.length === 0) return kernelUses
 
+  // Look again after a pause, to ignore processes such as udev that only probe the device.
   await sleep(systemClock, PROBE_DURATION_MS)
 
   const laterOpeners = await emptyOnError(findOpeners(devicePath))
@@ -47,16 +51,21 @@ async function findKernelUses(devicePath: string): Promise<string[]> {
 const mountedAt = ({ mountPoint }: Mount) => `mounted at ${mountPoint}`
 const emptyOnError = (list: Promise<string[]>): Promise<string[]> => list.catch(() => [])
 
+/** Describes the block devices, such as device-mapper targets, that are built on this device. */
 async function describeStackedDevices(devicePath: string): Promise<string[]> {
   const names = await readdir(`/sys/class/block/${basename(devicePath)}/holders`)
   return names.map((name) => `used by block device ${name}`)
 }
 
+/** Returns a description if `swaps`, the text of /proc/swaps, lists the device. */
 function describeSwapUse(swaps: string, devicePath: string): string[] {
   return swaps.split('\n').some((line) => line.startsWith(`${devicePath} `)) ? ['used as swap'] : []
 }
 
-/** Processes that have the device open; only the host's root sees those in other containers. */
+/**
+ * Describes each process, other than the agent, that has the device open. Processes in other
+ * containers are found only if the agent runs as the host's root user.
+ */
 export async function findOpeners(devicePath: string): Promise<string[]> {
   const pids = await listPids()
   const openers: string[] = []
@@ -68,6 +77,9 @@ export async function findOpeners(devicePath: string): Promise<string[]> {
   return openers
 }
 
+/**
+ * Returns a one-item description if the process has the device open and is not the agent itself.
+ */
 async function describeOpener(pid: number, devicePath: string): Promise<string[]> {
   if (pid === process.pid) return []
 

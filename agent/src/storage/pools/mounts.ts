@@ -19,10 +19,10 @@ export interface Mount {
 
 /** Every mount of a device such as `/dev/loop3`, and of partitions on it; none if it is gone. */
 export async function findMounts(devicePath: string): Promise<Mount[]> {
-  const numbers = await ifExists(readDiskAndPartitionNumbers(devicePath))
-  if (numbers === undefined) return []
+  const deviceNumbers = await ifExists(readDiskAndPartitionNumbers(devicePath))
+  if (deviceNumbers === undefined) return []
   return (await readMountTables()).flatMap(({ mountinfo, root }) =>
-    parseDeviceMounts(mountinfo, numbers, devicePath).map(({ device, mountPoint }) => ({
+    parseDeviceMounts(mountinfo, deviceNumbers, devicePath).map(({ device, mountPoint }) => ({
       device,
       mountPoint,
       path: `${root}${mountPoint}`,
@@ -30,14 +30,18 @@ export async function findMounts(devicePath: string): Promise<Mount[]> {
   )
 }
 
-/** Mounts in mountinfo text, by device number or, as btrfs needs it, by the device's path. */
+/**
+ * Returns the mounts in /proc mountinfo text that belong to a device. A mount matches if it has one
+ * of the "major:minor" `deviceNumbers`, or if its source is `devicePath`. The path is needed for
+ * btrfs, whose mounts show an anonymous device number.
+ */
 export function parseDeviceMounts(
   mountinfo: string,
-  numbers: readonly string[],
+  deviceNumbers: readonly string[],
   devicePath: string,
 ): Omit<Mount, 'path'>[] {
   return parseMounts(mountinfo)
-    .filter(({ device, source }) => numbers.includes(device) || source === devicePath)
+    .filter(({ device, source }) => deviceNumbers.includes(device) || source === devicePath)
     .map(({ device, mountPoint }) => ({ device, mountPoint }))
 }
 
@@ -53,6 +57,7 @@ export interface MountEntry extends Omit<Mount, 'path'> {
   readonly source: string
 }
 
+/** Parses the text of a /proc mountinfo file, skipping malformed lines. */
 function parseMounts(mountinfo: string): MountEntry[] {
   return mountinfo.split('\n').flatMap((line) => {
     const entry = parseMountinfo(line)
@@ -63,7 +68,10 @@ function parseMounts(mountinfo: string): MountEntry[] {
   })
 }
 
-/** A line of mountinfo (proc_pid_mountinfo(5)). */
+/**
+ * Parses one line of /proc/<pid>/mountinfo; undefined if the line is incomplete. The format is `id
+ * parent major:minor root mountPoint options… - fileSystem source options`.
+ */
 export function parseMountinfo(line: string) {
   const [mountFields, filesystemFields] = line.split(' - ')
   const deviceNumber = mountFields?.split(' ')[2]
@@ -92,7 +100,10 @@ export async function readDeviceNumber(devicePath: string): Promise<string> {
 
 /** Decodes a Linux device number to "major:minor". */
 export function formatDeviceNumber(rdev: number): string {
-  return `${(rdev >> 8) & 0xfff}:${(rdev & 0xff) | ((rdev >> 12) & 0xfff00)}`
+  // Bits 8–19 hold the major number. The minor number is split over bits 0–7 and 20–31.
+  const major = (rdev >> 8) & 0xfff
+  const minor = (rdev & 0xff) | ((rdev >> 12) & 0xfff00)
+  return `${major}:${minor}`
 }
 
 /** The "major:minor" numbers of a device and its partitions. */
@@ -110,7 +121,10 @@ async function readDiskAndPartitionNumbers(devicePath: string): Promise<string[]
   return [number, ...partitions.flat()]
 }
 
-/** One table for each mount namespace, ours first. */
+/**
+ * Reads the mountinfo text of each mount namespace on the node, starting with the agent's own.
+ * `root` is the path prefix through which the agent reaches that namespace's mount points.
+ */
 async function readMountTables(): Promise<{ mountinfo: string; root: string }[]> {
   const pids = await listPids()
   const seenNamespaces = new Set<string>()
@@ -129,7 +143,10 @@ async function readMountTables(): Promise<{ mountinfo: string; root: string }[]>
   return tables
 }
 
-/** Synchronous for speed: it runs for every process while a snapshot waits, and does no I/O. */
+/**
+ * Returns the ID of a process's mount namespace. The read is synchronous for speed: it runs for
+ * every process while a snapshot waits, and needs no disk I/O.
+ */
 function readMountNamespace(pid: number | string): string | undefined {
   try {
     return readlinkSync(`/proc/${pid}/ns/mnt`)

@@ -11,12 +11,19 @@ export function findVolumeLoopPaths(): string[] {
   return findLoops((file) => VOLUME_FILE.test(file)).map(({ path }) => path)
 }
 
-/** Disks and partitions that may hold a pool: all but volumes, zvols and DRBD devices. */
+/**
+ * Returns the paths of the node's own block devices, on which a pool may be stored. Leaves out
+ * devices whose content belongs to guests: DRBD devices, zvols, and Keelson's loop devices and LVs.
+ */
 export async function listNodeDevices(): Promise<Set<string>> {
   const volumeLoops = findVolumeLoopPaths()
   const devices = new Set<string>()
   for (const name of await readdir('/sys/class/block')) {
-    if (/^(drbd|zd)\d/.test(name) || volumeLoops.includes(`/dev/${/^loop\d+/.exec(name)}`)) continue
+    if (/^(drbd|zd)\d/.test(name)) continue
+
+    // Matching only the start of the name also covers partitions, such as `loop3p1`.
+    const isOnVolumeLoop = volumeLoops.includes(`/dev/${/^loop\d+/.exec(name)}`)
+    if (isOnVolumeLoop) continue
 
     const mapperName = await ifExists(readFile(`/sys/class/block/${name}/dm/name`, 'utf8'))
     if (!LOGICAL_VOLUME.test(mapperName ?? '')) devices.add(`/dev/${name}`)

@@ -5,24 +5,26 @@ import { realpath } from 'node:fs/promises'
 const STABLE_PATH_PREFIX = '/dev/disk/'
 
 /**
- * The `wanted` disks that exist on this node and are not `members`, under their given names. A
- * kernel name counts only if all members are also wanted by name; otherwise it may be the former
- * name of a renamed member.
+ * Returns the disks in a pool's spec that exist on this node but are not among the pool's current
+ * `members`. Paths are compared after `resolve` has mapped them to kernel devices.
  */
 export async function findAddedDisks(
-  wanted: readonly string[],
+  specDisks: readonly string[],
   members: readonly string[],
   resolve: (disk: string) => Promise<string | undefined> = kernelPathOf,
 ): Promise<string[]> {
   const memberDevices = new Set(await Promise.all(members.map(resolve)))
-  const wantedByDevice = new Map<string | undefined, string>()
-  for (const disk of wanted) wantedByDevice.set(await resolve(disk), disk)
+  const specDiskByDevice = new Map<string | undefined, string>()
+  for (const disk of specDisks) specDiskByDevice.set(await resolve(disk), disk)
 
-  const areAllMembersWanted = [...memberDevices].every((device) => wantedByDevice.has(device))
-  return [...wantedByDevice].flatMap(([device, disk]) => {
+  // A reboot can reassign kernel names such as /dev/sdb. If a member matches no disk in the spec,
+  // it may have been renamed, and its old name in the spec may now be an unrelated disk. In that
+  // case, only stable paths (/dev/disk/…) are trusted.
+  const areAllMembersInSpec = [...memberDevices].every((device) => specDiskByDevice.has(device))
+  return [...specDiskByDevice].flatMap(([device, disk]) => {
     if (device === undefined || memberDevices.has(device)) return []
 
-    const isNameReliable = areAllMembersWanted || disk.startsWith(STABLE_PATH_PREFIX)
+    const isNameReliable = areAllMembersInSpec || disk.startsWith(STABLE_PATH_PREFIX)
     return isNameReliable ? [disk] : []
   })
 }

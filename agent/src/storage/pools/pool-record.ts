@@ -37,8 +37,11 @@ export function checkPoolRecord(pool: PoolConfig, record: PoolRecord | undefined
 }
 
 /**
- * Raises FAILED_PRECONDITION unless a missing pool may be created. The node's record covers the
- * time before the coordinator hears of the pool, and `provisioned` covers the loss of that record.
+ * Guards the creation of a pool whose storage was not found. Throws FAILED_PRECONDITION if the pool
+ * has existed before, because an empty replacement would hide the loss of its volumes.
+ *
+ * Either of two facts proves that it existed. The node's `record` is written before the coordinator
+ * learns of the pool, and the coordinator's `provisioned` flag survives the loss of that record.
  */
 export function requireNewPool(pool: PoolConfig, record: PoolRecord | undefined): void {
   if (pool.provisioned || record !== undefined) throw vanishedPoolError(pool)

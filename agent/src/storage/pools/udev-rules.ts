@@ -30,7 +30,11 @@ ENV{DM_UDEV_DISABLE_OTHER_RULES_FLAG}="1"
 LABEL="keelson_end"
 `
 
-/** Installs the rules on the node below `sysroot`, if it runs udev. */
+/**
+ * Installs the udev rules that keep the node from probing the content of volumes, and reloads udev
+ * if needed. `sysroot` is the node's root directory. Does nothing if udev is not running. A failure
+ * to write the persistent copy of the rules is only passed to `warn`.
+ */
 export async function installUdevRules(
   runner: CommandRunner,
   sysroot: string,
@@ -41,22 +45,27 @@ export async function installUdevRules(
   // /run is writable on every node, and shared with an agent in a container.
   await writeRules(join(sysroot, 'run/udev/rules.d'))
 
-  // /etc covers the devices that appear at boot. A pod reaches it through the node's process 1.
-  const hasChanged = await writeRules(join(sysroot, 'proc/1/root/etc/udev/rules.d')).catch(
+  // A second copy in /etc survives a reboot, so it applies before the agent starts. An agent in a
+  // pod reaches the node's /etc through the root of process 1.
+  const needsReload = await writeRules(join(sysroot, 'proc/1/root/etc/udev/rules.d')).catch(
     (error: unknown) => {
       warn(error)
+
+      // Reload anyway, because the copy in /run may have changed.
       return true
     },
   )
 
   // udevadm mistakes a pod in the node's PID namespace for a chroot, and would do nothing.
   const env = { SYSTEMD_IGNORE_CHROOT: '1' }
-  if (hasChanged) {
+  if (needsReload) {
     await runner.run({ file: 'udevadm', args: ['control', '--reload'], env, timeoutMs: 30_000 })
   }
 }
 
-/** Returns whether the file has changed. */
+/**
+ * Writes the udev rules file into `directory` unless it is up to date. Returns whether it wrote.
+ */
 async function writeRules(directory: string): Promise<boolean> {
   const path = join(directory, FILE_NAME)
   if ((await ifExists(readFile(path, 'utf8'))) === RULES) return false

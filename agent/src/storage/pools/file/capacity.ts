@@ -7,6 +7,10 @@ import { listSnapshots } from './snapshot-store.ts'
 import { readTrashBytes } from './trash.ts'
 import { listVolumes } from './volume-store.ts'
 
+/**
+ * Lists a file pool's volumes, snapshots and trash, and returns its state with the resulting free
+ * space.
+ */
 export async function readPoolCapacity(
   context: FileContext,
   pool: PoolConfig,

@@ -10,7 +10,8 @@ export async function isEphemeral(path: string, stateDirectory: string): Promise
   if (!isContainer && !(await hasOwnRoot())) return false
 
   const mountinfo = await readFile('/proc/self/mountinfo', 'utf8')
-  // In a chroot that also holds the agent's state, a pool lasts as long as the node does.
+  // The agent may run in a plain chroot. If its state directory looks ephemeral too, the chroot
+  // holds the node's own state, so a pool there lasts as long as the node does.
   if (!isContainer && isOnEphemeralMount(mountinfo, await nearestExisting(stateDirectory))) {
     return false
   }
@@ -22,17 +23,22 @@ export async function isEphemeral(path: string, stateDirectory: string): Promise
 export function isOnEphemeralMount(mountinfo: string, path: string): boolean {
   if (path === '/') return true
 
+  // Walk up to the nearest mount point. Of several mounts at one path, the last is the visible one.
   const line = mountinfo.split('\n').findLast((entry) => parseMountinfo(entry)?.mountPoint === path)
   if (line === undefined) return isOnEphemeralMount(mountinfo, dirname(path))
   return / - (dev)?tmpfs |\/kubernetes\.io~empty-dir\//.test(line)
 }
 
+/**
+ * Whether the agent's root directory differs from that of process 1, as in a chroot or a container.
+ */
 async function hasOwnRoot(): Promise<boolean> {
   const ownRoot = await stat('/')
   const initRoot = await stat('/proc/1/root').catch(() => ownRoot)
   return ownRoot.dev !== initRoot.dev || ownRoot.ino !== initRoot.ino
 }
 
+/** The real path of `path`, or of its nearest existing ancestor if it does not exist. */
 async function nearestExisting(path: string): Promise<string> {
   return (await ifExists(realpath(path))) ?? nearestExisting(dirname(path))
 }

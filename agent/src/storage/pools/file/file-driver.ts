@@ -35,6 +35,9 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
   })
 }
 
+/**
+ * Destroys deleted volumes and snapshots that have been in the trash for `trashHoldMs` or longer.
+ */
 async function reclaim(context: FileContext, pool: PoolConfig, options: CallOptions) {
   options.signal?.throwIfAborted()
   const directory = await openPoolDirectory(pool)

@@ -47,6 +47,7 @@ export async function growImage(
   await syncFile(path)
 }
 
+/** Allocates disk blocks for a file's first `sizeBytes`, without changing its apparent size. */
 async function preallocate(
   context: FileContext,
   path: string,
@@ -69,14 +70,22 @@ async function preallocate(
   }
 }
 
+/**
+ * Frees blocks that a failed fallocate left beyond the end of a file, by truncating the file to its
+ * current size.
+ */
 async function freeBlocksPastEnd(path: string): Promise<void> {
   try {
     await truncate(path, (await stat(path)).size)
   } catch {
-    // The original error is more informative.
+    // Best effort: the caller reports the fallocate error, which is more informative.
   }
 }
 
+/**
+ * Turns a failure of `fallocate` or `cp` into a specific error if the command's output shows a full
+ * disk or an unsupported operation. Returns other errors unchanged.
+ */
 function translateAllocationError(error: unknown, path: string): unknown {
   const text = error instanceof KeelsonError ? error.details.join('\n') : ''
   if (text.includes('No space left') || text.includes('quota exceeded')) {
@@ -101,7 +110,8 @@ export async function createEmpty(path: string): Promise<void> {
 
 /**
  * Clones `source` to `path` with shared blocks. The clone is atomic, because the kernel locks the
- * source. With a `runner`, `cp` makes the clone, so that a freezing runner can wrap it.
+ * source. If a `runner` is given, it runs `cp` instead of the direct system call, so that the
+ * caller can pass a runner that freezes the volume's file systems during the command.
  */
 export async function reflink(source: string, path: string, runner?: CommandRunner): Promise<void> {
   await wrapSystemErrors(`reflink ${source} to ${path}`, async () => {
@@ -145,6 +155,10 @@ export async function copySparsely(
   }
 }
 
+/**
+ * Reports the progress of a copy every second, measured by the space allocated to the target file
+ * at `path`. Returns a function that stops the reports.
+ */
 function reportProgress(
   context: FileContext,
   path: string,

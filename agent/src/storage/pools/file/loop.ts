@@ -50,6 +50,10 @@ export function readLoopAt(devicePath: string): LoopDevice | undefined {
   return name === undefined ? undefined : readLoop(name)
 }
 
+/**
+ * Reads the backing file's path of a loop device such as `loop3`, and whether that file was
+ * deleted. Returns undefined if the device is not attached.
+ */
 function readBacking(name: string): Pick<LoopDevice, 'backingFile' | 'backingDeleted'> | undefined {
   const text = readAttribute(name, 'loop/backing_file')
   if (text === undefined) return undefined
@@ -61,6 +65,10 @@ function readBacking(name: string): Pick<LoopDevice, 'backingFile' | 'backingDel
   }
 }
 
+/**
+ * Reads a loop device such as `loop3` from sysfs; undefined if it is detached, even during the
+ * read.
+ */
 function readLoop(name: string): LoopDevice | undefined {
   const backing = readBacking(name)
   const attributes = ['size', 'ro', 'loop/offset', 'loop/sizelimit', 'loop/dio']
@@ -73,6 +81,7 @@ function readLoop(name: string): LoopDevice | undefined {
     path: `/dev/${name}`,
     sizeBytes: (size ?? 0) * SECTOR_BYTES,
     directIo: directIo === 1,
+    // Read-write over the whole file, which is how the agent attaches volumes.
     regular: readOnly === 0 && offset === 0 && sizeLimit === 0,
   }
 }
@@ -114,8 +123,8 @@ export async function attachLoop(
   const loop = readLoopAt(path)
   if (loop?.backingFile === backingFile) return loop
 
-  // A device that cannot be recognised would be attached again and again, and two devices over one
-  // file corrupt it.
+  // The agent finds its loop devices by their backing file. It would not find this device, and
+  // would attach the file again on each retry. Two devices over one file corrupt it, so detach.
   await runner.run({ file: 'losetup', args: ['--detach', path], ...TOOL_LIMITS })
 
   const actualFile = loop === undefined ? 'nothing' : loop.backingFile
@@ -141,9 +150,11 @@ export async function growLoop(
 }
 
 /**
- * Opens a device exclusively, so that it cannot be mounted, stacked on or given another backing
- * file while the handle is open. `in-use` if it is already mounted or stacked on, `gone` if its
- * file has changed.
+ * Opens a loop device exclusively and returns the handle. While the handle is open, the device
+ * cannot be mounted, used by another block device or given another backing file.
+ *
+ * Returns `in-use` if the device is already held exclusively, and `gone` if it has been detached or
+ * attached to another file since `loop` was read.
  */
 export async function claimDevice(loop: LoopDevice): Promise<FileHandle | 'in-use' | 'gone'> {
   const claim = await openExclusively(loop.path)
@@ -154,6 +165,7 @@ export async function claimDevice(loop: LoopDevice): Promise<FileHandle | 'in-us
   return 'gone'
 }
 
+/** Opens a block device with O_EXCL; undefined if it is mounted or otherwise held exclusively. */
 async function openExclusively(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path, constants.O_RDONLY | constants.O_EXCL)
@@ -164,9 +176,9 @@ async function openExclusively(path: string): Promise<FileHandle | undefined> {
 }
 
 /**
- * Detaches a claimed device and releases the claim. The kernel flags an open device and releases
- * the file on last close, so a mount cannot race between check and detach. Resolves to false if
- * another process still has the device open after two seconds, which is enough for udev's probes.
+ * Detaches a loop device and closes `claim`, the exclusive handle from `claimDevice`. Returns false
+ * if another process still has the device open after two seconds, which is enough for udev's
+ * probes.
  */
 export async function detachLoop(
   runner: CommandRunner,
@@ -175,6 +187,8 @@ export async function detachLoop(
   claim: FileHandle,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
+  // Request the detach while the exclusive handle is open, so that no mount can come in between.
+  // The kernel only flags an open device, and detaches it when the last handle is closed.
   try {
     const args = ['--detach', loop.path]
     const failureCode = 'FAILED_PRECONDITION'
@@ -241,7 +255,10 @@ export function parseWriteCounters(stat: string): WriteCounters {
   }
 }
 
-/** Describes a device's activity between two samples; empty if it was certainly not written. */
+/**
+ * Compares two samples of a loop device's write counters. Returns an empty list if the device was
+ * certainly not written in between, and otherwise a message about the possible writes.
+ */
 export function describeWrites(
   loop: Pick<LoopDevice, 'path'>,
   before: WriteCounters | undefined,

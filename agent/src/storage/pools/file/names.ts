@@ -39,7 +39,7 @@ export function volumeFileName(volume: VolumeName): string {
   return `${volume.name}.${volume.uid}.img`
 }
 
-/** Returns undefined for the name of an unmanaged file. */
+/** Parses `<name>.<uid>.img`; undefined for any other file name. */
 export function parseVolumeFileName(fileName: string): VolumeName | undefined {
   const [, name, uid] = VOLUME.exec(fileName) ?? []
   return name !== undefined && uid !== undefined ? { name, uid } : undefined
@@ -50,7 +50,7 @@ export function snapshotFileName(snapshot: SnapshotName): string {
   return `${name}.${uid}.${volumeUid}.${method.toLowerCase()}.img`
 }
 
-/** Returns undefined for the name of an unmanaged file. */
+/** Parses `<name>.<uid>.<volume uid>.<reflink|copy>.img`; undefined for any other file name. */
 export function parseSnapshotFileName(fileName: string): SnapshotName | undefined {
   const [, name, uid, volumeUid, method] = SNAPSHOT.exec(fileName) ?? []
   if (name === undefined || uid === undefined || volumeUid === undefined) return undefined
@@ -66,7 +66,10 @@ export function trashFileName(
   return `${removedAt}.${kind}.${fileName}`
 }
 
-/** Returns undefined for the name of an unmanaged file. */
+/**
+ * Parses `<epoch ms of removal>.<volume|snapshot>.<original file name>`; undefined for any other
+ * file name.
+ */
 export function parseTrashFileName(trashName: string): TrashName | undefined {
   const [, removedAt, kind, fileName = ''] = TRASH.exec(trashName) ?? []
   if (kind === 'volume' && parseVolumeFileName(fileName)) {

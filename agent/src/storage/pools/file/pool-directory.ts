@@ -41,7 +41,10 @@ interface Marker {
   readonly clusterId: string
 }
 
-/** Opens a prepared pool. Throws FAILED_PRECONDITION if its marker is missing or does not match. */
+/**
+ * Returns the paths of a prepared pool. Throws FAILED_PRECONDITION if the marker file, which
+ * identifies the pool in its directory, is missing or names another pool.
+ */
 export async function openPoolDirectory(pool: PoolConfig): Promise<PoolDirectory> {
   const marker = await readMarker(pool)
   if (marker === undefined) throw vanishedPoolError(pool)
@@ -58,6 +61,8 @@ export async function preparePoolDirectory(
   checkPool(pool)
   await checkIsDirectory(pool)
 
+  // The record, in the agent's state directory, says that the pool was prepared on this node. The
+  // marker, in the pool's directory, says which pool the directory belongs to.
   const record = await readPoolRecord(context.stateDirectory, pool)
   const marker = await readMarker(pool)
   if (marker !== undefined) checkMarker(pool, marker)
@@ -65,6 +70,7 @@ export async function preparePoolDirectory(
   checkPoolRecord(pool, record)
 
   if (marker === undefined) {
+    // A known pool without a marker has lost its file system, and must not be recreated empty.
     requireNewPool(pool, record)
     await createPoolDirectory(context, pool)
   }
@@ -86,6 +92,10 @@ export async function preparePoolDirectory(
   return directory
 }
 
+/**
+ * Creates a new pool's directory and subdirectories. The marker file that identifies the pool is
+ * written last, so that a crash never leaves a marked but incomplete pool.
+ */
 async function createPoolDirectory(context: FileContext, pool: PoolConfig): Promise<void> {
   await checkNotInsidePool(pool)
   await checkNotEphemeral(context, pool)
@@ -107,8 +117,9 @@ async function createPoolDirectory(context: FileContext, pool: PoolConfig): Prom
 }
 
 /**
- * Removes the pool's subdirectories, marker and record, after `ensureEmpty` has checked and cleaned
- * the pool. If the pool was never prepared, nothing changes.
+ * Removes the pool's subdirectories, the marker file that identifies it, and the node's record of
+ * it, after `ensureEmpty` has checked and cleaned the pool. If the pool was never prepared, nothing
+ * changes. If its storage has vanished, throws unless the administrator has declared it `lost`.
  */
 export async function removePoolDirectory(
   context: FileContext,
@@ -127,7 +138,8 @@ export async function removePoolDirectory(
   checkMarker(pool, marker)
 
   const directory = poolPaths(await realpath(pool.path))
-  // A resumed removal skips the check: subdirectories may be gone, and only empty ones are removed.
+  // A removal that resumes after a crash skips `ensureEmpty`, which needs subdirectories that may
+  // already be gone. That is safe, because only empty subdirectories are removed below.
   if (record?.phase !== 'removing') await ensureEmpty(directory)
 
   await writePoolRecord(context.stateDirectory, pool, 'removing')
@@ -161,6 +173,10 @@ export async function listPoolSubdirectory(
   )
 }
 
+/**
+ * Throws unless the pool is a file pool with a valid UID and a normalized absolute path other than
+ * `/`.
+ */
 function checkPool(pool: PoolConfig): void {
   assert(isFile(pool.kind), `the file driver keeps no ${pool.kind} pools`)
   checkUid('pool', pool.uid)
@@ -171,6 +187,10 @@ function checkPool(pool: PoolConfig): void {
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }
 
+/**
+ * Throws FAILED_PRECONDITION unless the directory's marker file describes this pool, in a supported
+ * layout.
+ */
 function checkMarker(pool: PoolConfig, marker: Marker): void {
   const refuse = (problem: string) => {
     throw new KeelsonError('FAILED_PRECONDITION', `pool directory ${pool.path} ${problem}`)
@@ -191,6 +211,7 @@ async function checkIsDirectory(pool: PoolConfig): Promise<void> {
   throw new KeelsonError('FAILED_PRECONDITION', `pool path ${pool.path} is not a directory`)
 }
 
+/** Rejects a pool path whose data would be lost when the agent's container is replaced. */
 async function checkNotEphemeral({ stateDirectory }: FileContext, pool: PoolConfig): Promise<void> {
   if (!(await isEphemeral(pool.path, stateDirectory))) return
 

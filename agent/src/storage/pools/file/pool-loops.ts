@@ -13,17 +13,27 @@ import { findLoops, type LoopDevice } from './loop.ts'
 import { parseVolumeFileName } from './names.ts'
 import type { PoolDirectory } from './pool-directory.ts'
 
-/** Loop devices over the pool's files that are `isWanted`, with paths valid in this process. */
+/**
+ * Returns the loop devices that are backed by files of this pool, optionally filtered by path.
+ *
+ * A device that an earlier agent pod attached may show a `kernelPath` relative to a mount that no
+ * longer exists. Each result's `backingFile` is therefore translated to a path in this process.
+ */
 export async function findPoolLoops(
   runner: CommandRunner,
   { records, root }: PoolDirectory,
   isWanted: (file: string) => boolean = () => true,
 ): Promise<LoopDevice[]> {
+  // Where the file would be in this pool: the root plus the path's last two components.
   const toPoolPath = (file: string): string =>
     file.startsWith(`${root}/`) ? file : join(root, basename(dirname(file)), basename(file))
 
   let backingInodes: Promise<ReadonlyMap<string, string>> | undefined
 
+  /**
+   * Whether the pool file `loop.backingFile`, which was guessed from the path that the kernel shows
+   * (`loop.kernelPath`), really is the device's file and not a namesake in another pool.
+   */
   async function isBackedByPoolFile(loop: LoopDevice): Promise<boolean> {
     if (loop.backingFile === loop.kernelPath) return true
 
@@ -40,6 +50,7 @@ export async function findPoolLoops(
     const kernelPathInode = await inodeOf(loop.kernelPath)
     if (kernelPathInode !== undefined) return kernelPathInode === inode
 
+    // The kernel's path does not exist here, so ask losetup for the inode, once for all devices.
     backingInodes ??= readBackingInodes(runner)
     return (await backingInodes).get(loop.path) === inode
   }

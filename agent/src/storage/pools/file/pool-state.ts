@@ -44,6 +44,8 @@ export async function readPoolState(
 
   const { dev } = await wrapSystemErrors(`look at ${directory.root}`, () => stat(directory.root))
   const capabilities = await readCapabilities(context, directory)
+
+  // The file system's magic number, converted to an unsigned 32-bit value.
   const magic = fsStats.type >>> 0
   const filesystem = FILESYSTEMS.get(magic) ?? `0x${magic.toString(16)}`
 
@@ -63,19 +65,18 @@ export async function readPoolState(
   }
 }
 
-/**
- * Free space that a thick (FILE) pool must hold back so that no write fails. It covers holes from
- * discards (mkfs starts with one) until `ensureVolume` reallocates them, and a copy of each block
- * shared with a snapshot, in case the block is rewritten.
- */
+/** The free space that a thick (FILE) pool must hold back so that no write to a volume fails. */
 function reservedBytes(pool: PoolConfig, contents: PoolContents): number {
   if (pool.kind !== 'FILE') return 0
 
   let total = 0
+
+  // Discards, such as those of mkfs, punch holes that `ensureVolume` must allocate again.
   for (const volume of contents.volumes) {
     total += Math.max(0, volume.sizeBytes - volume.allocatedBytes)
   }
 
+  // Each block that a volume shares with a snapshot needs a new block when it is rewritten.
   for (const snapshot of contents.snapshots) {
     if (snapshot.method === 'Reflink') total += snapshot.allocatedBytes
   }
@@ -83,6 +84,7 @@ function reservedBytes(pool: PoolConfig, contents: PoolContents): number {
   return total
 }
 
+/** Warnings for the administrator about drawbacks of the file system that holds the pool. */
 function warningsFor(
   pool: PoolConfig,
   filesystem: string,
@@ -129,6 +131,7 @@ export async function readCapabilities(
 
 const UNWRITABLE_ERRNOS = ['ENOSPC', 'EDQUOT', 'EROFS', 'EIO']
 
+/** Tests for reflink and direct I/O support by trying both on a temporary file in `directory`. */
 async function probeCapabilities(directory: string): Promise<PoolCapabilities> {
   const source = join(directory, `${PROBE_PREFIX}source`)
   const clone = join(directory, `${PROBE_PREFIX}clone`)
@@ -148,6 +151,10 @@ async function probeCapabilities(directory: string): Promise<PoolCapabilities> {
 
 const UNSUPPORTED_ERRNOS = ['ENOTSUP', 'EOPNOTSUPP', 'EINVAL', 'ENOSYS', 'EXDEV', 'ENOTTY']
 
+/**
+ * Returns true if a file operation succeeds, and false if it fails as unsupported. Rethrows other
+ * errors.
+ */
 async function isSupported(attempt: Promise<unknown>): Promise<boolean> {
   try {
     await attempt

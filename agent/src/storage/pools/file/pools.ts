@@ -31,7 +31,7 @@ import { listSnapshots } from './snapshot-store.ts'
 import { emptyTrash, isIncoming, readTrashBytes } from './trash.ts'
 import { describeVolume, listRecords, listVolumes, volumeOfFile } from './volume-store.ts'
 
-/** See StorageDriver.preparePool. */
+/** Creates or verifies a file pool's directory, and returns the pool's capacity and features. */
 export async function preparePool(
   context: FileContext,
   pool: PoolConfig,
@@ -45,25 +45,30 @@ export async function preparePool(
   return readPoolCapacity(context, pool, directory)
 }
 
-/** See StorageDriver.removePool. */
+/**
+ * Removes a file pool that has no volumes or snapshots, destroying its trash. If the pool's storage
+ * has vanished, `options.lost` allows dropping the node's record of it.
+ */
 export async function removePool(
   context: FileContext,
   pool: PoolConfig,
   options: RemovePoolOptions,
 ): Promise<void> {
   options.signal?.throwIfAborted()
-  await removePoolDirectory(
-    context,
-    pool,
-    async (directory) => {
-      await checkPoolUnused(context, pool, directory)
-      await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF, options.signal)
-      context.capabilities.delete(directory.root)
-    },
-    options.lost ?? false,
-  )
+
+  const ensureEmpty = async (directory: PoolDirectory) => {
+    await checkPoolUnused(context, pool, directory)
+    await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF, options.signal)
+    context.capabilities.delete(directory.root)
+  }
+
+  await removePoolDirectory(context, pool, ensureEmpty, options.lost ?? false)
 }
 
+/**
+ * Throws FAILED_PRECONDITION, reason `in-use`, if the pool has volumes, snapshots or attached loop
+ * devices.
+ */
 async function checkPoolUnused(
   context: FileContext,
   pool: PoolConfig,
@@ -74,7 +79,10 @@ async function checkPoolUnused(
 
   const volumeUids = (await listIfExists('volumes')).map((name) => parseVolumeFileName(name)?.uid)
   const snapshots = (await listIfExists('snapshots')).filter(parseSnapshotFileName)
-  const uids = new Set([...volumeUids, ...(await listIfExists('records'))].filter((uid) => uid))
+
+  // `records` names every volume that was created and not removed, even if its file is lost.
+  const recordedUids = await listIfExists('records')
+  const uids = new Set([...volumeUids, ...recordedUids].filter((uid) => uid))
   checkPoolEmpty(pool, uids.size, snapshots.length)
 
   const loops = await findPoolLoops(context.runner, directory)
@@ -85,7 +93,10 @@ async function checkPoolUnused(
   })
 }
 
-/** See StorageDriver.listPool. */
+/**
+ * Lists a file pool's capacity, volumes and snapshots. Also reports recorded volumes whose file is
+ * missing, and "orphans": files and loop devices in the pool that Keelson does not manage.
+ */
 export async function listPool(
   context: FileContext,
   pool: PoolConfig,
@@ -120,6 +131,7 @@ export async function listPool(
   }
 }
 
+/** Selects the loop devices that are backed by the file of the volume `uid`. */
 function loopsOf(
   directory: PoolDirectory,
   loops: readonly LoopDevice[],
@@ -133,6 +145,9 @@ function isStray(directory: PoolDirectory, loop: LoopDevice): boolean {
   return loop.backingDeleted || volumeOfFile(directory, loop.backingFile) === undefined
 }
 
+/**
+ * Describes a loop device that backs no existing volume, for the pool's list of unmanaged objects.
+ */
 function describeStray(loop: LoopDevice): string {
   return `${loop.path} over ${loop.backingFile}${loop.backingDeleted ? ' (deleted)' : ''}`
 }
@@ -147,6 +162,7 @@ const IS_MANAGED_NAME: Readonly<
   trash: (name) => parseTrashFileName(name) !== undefined,
 }
 
+/** Lists the files in a pool that Keelson does not manage, as sorted paths relative to its root. */
 async function findForeignFiles(pool: PoolConfig, directory: PoolDirectory): Promise<string[]> {
   // Every ext file system has a lost+found in its root.
   const expectedNames = new Set<string>([

@@ -33,7 +33,10 @@ export async function findSnapshot(
   return name && readSnapshot(directory, name)
 }
 
-/** A snapshot's file is never modified, so its modification time is its creation time. */
+/**
+ * Reads a snapshot's state from its file; undefined if the file is missing. The file is never
+ * modified, so its modification time is the snapshot's creation time.
+ */
 async function readSnapshot(
   directory: PoolDirectory,
   name: SnapshotName,

@@ -28,7 +28,10 @@ import { findVolume, findVolumeLoops, type VolumeImage } from './volume-store.ts
 
 const COPY_TRIES = 3
 
-/** See StorageDriver.createSnapshot. */
+/**
+ * Takes a crash-consistent snapshot of a volume's file, or returns the snapshot if it already
+ * exists.
+ */
 export async function createSnapshot(
   context: FileContext,
   pool: PoolConfig,
@@ -55,6 +58,10 @@ export async function createSnapshot(
   throw new KeelsonError('DATA_LOSS', `snapshot ${snapshot.name} was removed outside Keelson`)
 }
 
+/**
+ * Writes a snapshot's read-only file: as a reflink of the volume's file if the file system supports
+ * that, and otherwise as a copy.
+ */
 async function createSnapshotFile(
   context: FileContext,
   pool: PoolConfig,
@@ -71,6 +78,7 @@ async function createSnapshotFile(
   const state = await readPoolCapacity(context, pool, directory)
   const what = `snapshot ${name}`
 
+  // Lets `fill` write a temporary file, which is then made read-only and moved into place.
   const createImage = (fill: (path: string) => Promise<void>) =>
     makeImage(context, directory, 'snapshots', fileName, async (path) => {
       await fill(path)
@@ -84,13 +92,15 @@ async function createSnapshotFile(
       const freezingRunner = await createFreezingRunner(context.runner, pathsOf(loops))
       await reflink(volume.path, path, freezingRunner)
 
-      // Shared blocks use no space until overwritten, but a FILE pool must have capacity for that.
+      // Shared blocks use no space until the volume overwrites them. A thick (FILE) pool guarantees
+      // that such writes succeed, so it needs free space for all shared blocks.
       const sharedBytes = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
       await ensureFreeSpace(context, pool, directory, { what, neededBytes: sharedBytes, state })
     })
   }
 
-  // The written size of a preallocated file is unknown until it is copied.
+  // The copy takes only the written data. In a thick (FILE) pool, preallocation hides how much that
+  // is, so no space is checked in advance and the copy itself fails if the pool fills up.
   const neededBytes = pool.kind === 'FILE' ? 0 : volume.allocatedBytes
   await withSpace(context, pool, directory, { what, neededBytes, state }, () =>
     createImage((path) => copyConsistently(context, volume, loops, path, options)),
@@ -114,8 +124,9 @@ async function copyConsistently(
   for (const loop of loops) await enableWriteAccounting(loop)
 
   for (let tries = 1; tries <= COPY_TRIES; tries++) {
-    const freezingRunner =
-      tries === COPY_TRIES && (await createFreezingRunner(context.runner, pathsOf(loops)))
+    // A frozen file system cannot write, so a copy made while it is frozen needs no check.
+    const isLastTry = tries === COPY_TRIES
+    const freezingRunner = isLastTry && (await createFreezingRunner(context.runner, pathsOf(loops)))
     if (freezingRunner) {
       return copySparsely({ ...context, runner: freezingRunner }, volume.path, path, options)
     }
@@ -123,6 +134,7 @@ async function copyConsistently(
     await syncFilesystems(context.runner, pathsOf(loops))
     for (const loop of loops) await flushDevice(loop)
 
+    // The copy is consistent if the loop devices' write counters do not change during it.
     const before = loops.map(readWriteCounters)
     await copySparsely(context, volume.path, path, options)
     context.step('snapshot copied')
@@ -147,7 +159,9 @@ async function copyConsistently(
   )
 }
 
-/** See StorageDriver.readSnapshot. */
+/**
+ * Calls `read` with the path of a snapshot's file. Throws NOT_FOUND if there is no such snapshot.
+ */
 export async function readSnapshot(
   _: FileContext,
   pool: PoolConfig,
@@ -160,7 +174,7 @@ export async function readSnapshot(
   await read(snapshot.path)
 }
 
-/** See StorageDriver.removeSnapshot. */
+/** Moves a snapshot's file to the pool's trash. Succeeds if the snapshot does not exist. */
 export async function removeSnapshot(
   context: FileContext,
   pool: PoolConfig,

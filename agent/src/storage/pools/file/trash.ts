@@ -40,6 +40,7 @@ export async function moveToTrash(
   context.step(`${kind} in trash`)
 }
 
+/** The disk space still taken by the deleted volumes and snapshots in the pool's trash. */
 export async function readTrashBytes(pool: PoolConfig, directory: PoolDirectory): Promise<number> {
   let totalBytes = 0
   for (const name of await listPoolSubdirectory(pool, directory, 'trash')) {
@@ -86,6 +87,7 @@ export async function emptyTrash(
   return { removedCount, freedBytes }
 }
 
+/** The paths of the files that were moved to the trash at or before `removedUntil` (epoch ms). */
 async function listExpiredTrash(
   pool: PoolConfig,
   directory: PoolDirectory,
@@ -100,7 +102,10 @@ async function listExpiredTrash(
   return expired.map((name) => join(directory.trash, name))
 }
 
-/** Files that a crash left in `incoming`, excluding those that this process is writing. */
+/**
+ * The incomplete volume and snapshot files that a crash left in the staging directory `incoming`.
+ * Excludes files that this process is still writing.
+ */
 async function listAbandonedFiles(
   context: FileContext,
   pool: PoolConfig,
@@ -113,7 +118,10 @@ async function listAbandonedFiles(
     .filter((path) => !context.busy.has(path))
 }
 
-/** Whether a file name in `incoming` is one that the driver uses. */
+/**
+ * Whether the driver could have created this file in the staging directory `incoming`: as a probe
+ * of file system features, or as an incomplete volume or snapshot.
+ */
 export function isIncoming(name: string): boolean {
   if (name.startsWith(PROBE_PREFIX)) return true
   return (parseVolumeFileName(name) ?? parseSnapshotFileName(name)) !== undefined

@@ -64,7 +64,10 @@ export function findVolumeLoops(
   return findPoolLoops(runner, directory, (file) => volumeOfFile(directory, file)?.uid === uid)
 }
 
-/** The volume whose data is at a path, by name only. */
+/**
+ * Parses a volume's name and UID from a file path, without accessing the file. Returns undefined
+ * unless the path is that of a volume file in this pool.
+ */
 export function volumeOfFile(directory: PoolDirectory, file: string): VolumeName | undefined {
   return dirname(file) === directory.volumes ? parseVolumeFileName(basename(file)) : undefined
 }
@@ -75,16 +78,20 @@ export function isUsableLoop(loop: LoopDevice): boolean {
 }
 
 /**
- * The device that the volume's link should point to. Each device over a file has its own page
- * cache, so among duplicates one that is in use wins over the one that is `linked`.
+ * Chooses which of the loop devices over a volume's file its stable symlink should point to.
+ * `linkTarget` is the symlink's current target. Returns undefined if no device is usable.
  */
 export async function chooseLoop(
   loops: readonly LoopDevice[],
-  linked: string | undefined,
+  linkTarget: string | undefined,
 ): Promise<LoopDevice | undefined> {
+  // Sort the currently linked device first, which makes it the default.
   const usableLoops = loops
     .filter(isUsableLoop)
-    .sort((a, b) => Number(b.path === linked) - Number(a.path === linked))
+    .sort((a, b) => Number(b.path === linkTarget) - Number(a.path === linkTarget))
+
+  // Each loop device has its own page cache, so writing through two of them corrupts the file. If
+  // one of several devices is already in use, new users must get that same device.
   if (usableLoops.length > 1) {
     for (const loop of usableLoops) {
       if ((await findHolders(loop.path)).length > 0) return loop
@@ -95,8 +102,9 @@ export async function chooseLoop(
 }
 
 /**
- * The directory of volume links, or of the links to DRBD backing volumes. Loop devices have no
- * stable names, so DRBD needs a link too.
+ * The directory that holds a volume's stable symlink. A volume that backs a DRBD device
+ * (`isBacking`) is linked in a hidden subdirectory: it is not for consumers, but DRBD needs a
+ * stable path too, and loop device names change.
  */
 export function linkDirectory({ deviceDirectory }: FileContext, isBacking: boolean): string {
   return isBacking ? join(deviceDirectory, '.backing') : deviceDirectory
@@ -109,14 +117,17 @@ export async function describeVolume(
   image: VolumeImage,
   loops: readonly LoopDevice[],
 ): Promise<VolumeState> {
+  // A volume has a symlink either for its consumers, or for the DRBD device that it backs.
   const [consumerLink, backingLink] = await Promise.all([
-    readLink(context, image, false, loops),
-    readLink(context, image, true, loops),
+    readLink(linkDirectory(context, /* isBacking */ false), image, loops),
+    readLink(linkDirectory(context, /* isBacking */ true), image, loops),
   ])
 
-  const { devicePath, linked } = backingLink.linked ? backingLink : consumerLink
-  const loop = linked ?? loops.find(isUsableLoop)
-  const preferred = linked && (await chooseLoop(loops, linked.path))
+  const { devicePath, linked: linkedLoop } = backingLink.linked ? backingLink : consumerLink
+  const loop = linkedLoop ?? loops.find(isUsableLoop)
+
+  // Differs from the linked device if another loop device over the same file is the one in use.
+  const preferredLoop = linkedLoop && (await chooseLoop(loops, linkedLoop.path))
 
   const warnings: string[] = []
   for (const other of loops.filter((other) => other !== loop)) {
@@ -131,22 +142,21 @@ export async function describeVolume(
     allocatedBytes: image.allocatedBytes,
     devicePath,
     kernelDevice: loop?.path,
-    ready: linked?.sizeBytes === image.sizeBytes,
+    ready: linkedLoop?.sizeBytes === image.sizeBytes,
     ...(needsPreallocation(pool, image) && { repair: describeDiscardedSpace(image) }),
-    ...(preferred !== linked && {
-      repair: `${preferred?.path} is in use, but a duplicate is linked`,
+    ...(preferredLoop !== linkedLoop && {
+      repair: `${preferredLoop?.path} is in use, but a duplicate is linked`,
     }),
     warnings,
   }
 }
 
-async function readLink(
-  context: FileContext,
-  image: VolumeImage,
-  isBacking: boolean,
-  loops: readonly LoopDevice[],
-) {
-  const devicePath = devicePathOf(linkDirectory(context, isBacking), image.name)
+/**
+ * Returns the path of a volume's symlink in `linksPath`, and as `linked` the usable loop device
+ * that the symlink points to, if any.
+ */
+async function readLink(linksPath: string, image: VolumeImage, loops: readonly LoopDevice[]) {
+  const devicePath = devicePathOf(linksPath, image.name)
   const target = await readDeviceLink(devicePath)
   return { devicePath, linked: loops.find((loop) => loop.path === target && isUsableLoop(loop)) }
 }
@@ -156,29 +166,33 @@ function describeDiscardedSpace(image: ImageStats): string {
   return `${formatSize(discardedBytes)} of its preallocated space was freed by discards`
 }
 
-/** Whether a preallocated file has holes, as zeroing through the device can punch. */
+/**
+ * Whether a volume file in a thick (FILE) pool is no longer fully allocated. Discarding or zeroing
+ * through the loop device punches holes in the file.
+ */
 export function needsPreallocation(pool: PoolConfig, image: ImageStats): boolean {
   return pool.kind === 'FILE' && image.allocatedBytes < image.sizeBytes
 }
 
 /**
- * Uids of the volumes that were created and not removed. A record without a file is data loss that
- * would otherwise look like a volume still to be created.
+ * The UIDs of the volumes that were created in this pool and not removed. These records distinguish
+ * a volume whose file was lost from a volume that is yet to be created.
  */
 export async function listRecords(pool: PoolConfig, directory: PoolDirectory): Promise<string[]> {
   return listPoolSubdirectory(pool, directory, 'records')
 }
 
-/** Records that a volume exists; idempotent. */
+/** Durably records that a volume exists, as an empty file named after its UID. Idempotent. */
 export async function recordVolume(directory: PoolDirectory, uid: string): Promise<void> {
   const path = join(directory.records, uid)
-  const isNew = await wrapSystemErrors(`record volume ${uid}`, async () => {
-    if (await readImage(path)) return false
+  const wasRecordCreated = await wrapSystemErrors(`record volume ${uid}`, async () => {
+    const isAlreadyRecorded = (await readImage(path)) !== undefined
+    if (isAlreadyRecorded) return false
 
     await (await open(path, 'a', 0o600)).close()
     return true
   })
-  if (isNew) await syncDirectory(directory.records)
+  if (wasRecordCreated) await syncDirectory(directory.records)
 }
 
 /** Deletes a removed volume's record; idempotent. */

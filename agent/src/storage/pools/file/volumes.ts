@@ -37,7 +37,10 @@ import {
   volumeOfFile,
 } from './volume-store.ts'
 
-/** See StorageDriver.ensureVolume. */
+/**
+ * Creates or grows a volume's file as needed, attaches it as a loop device, and returns its state.
+ * Points the volume's stable symlink at the device, unless the volume is to stay `unlinked`.
+ */
 export async function ensureVolume(
   context: FileContext,
   pool: PoolConfig,
@@ -70,6 +73,7 @@ export async function ensureVolume(
   return describeVolume(context, pool, image, [loop])
 }
 
+/** Creates a volume's file, either empty or with the content of its source snapshot. */
 async function createVolume(
   context: FileContext,
   pool: PoolConfig,
@@ -77,6 +81,8 @@ async function createVolume(
   volume: VolumeConfig,
   options: CallOptions,
 ): Promise<VolumeImage> {
+  // If the coordinator (`provisioned`) or the pool's records say that the volume has existed, its
+  // data is lost. An empty replacement would hide that loss.
   if (volume.provisioned || (await listRecords(pool, directory)).includes(volume.uid)) {
     throw lostVolumeError(pool, volume.uid, await recoveryHints(context, directory, volume.uid))
   }
@@ -107,6 +113,10 @@ async function createVolume(
   return requireVolumeImage(directory, volume)
 }
 
+/**
+ * Finds the file of the snapshot that a new volume is restored from; undefined for an empty volume.
+ * Throws if the snapshot is missing or larger than the volume.
+ */
 async function findSource(pool: PoolConfig, directory: PoolDirectory, volume: VolumeConfig) {
   const uid = volume.sourceSnapshotUid
   if (uid === undefined) return undefined
@@ -131,6 +141,10 @@ async function recoveryHints(
   return loops.map((loop) => `${loop.path} still has the data: copy it before anything detaches it`)
 }
 
+/**
+ * Grows a volume's file to at least `wantedBytes`, and returns the updated file. In a thick (FILE)
+ * pool, this also reallocates any holes that discards have left.
+ */
 async function growVolume(
   context: FileContext,
   pool: PoolConfig,
@@ -154,6 +168,7 @@ async function growVolume(
   return requireVolumeImage(directory, image)
 }
 
+/** Reads a volume's file that was just written. Throws DATA_LOSS if the file has disappeared. */
 async function requireVolumeImage(
   directory: PoolDirectory,
   volume: { readonly name: string; readonly uid: string },
@@ -163,6 +178,10 @@ async function requireVolumeImage(
   throw new KeelsonError('DATA_LOSS', `volume ${volume.name} was removed outside Keelson`)
 }
 
+/**
+ * Returns a loop device with the full size of the volume's file, reusing an attached device if
+ * possible. `linksPath` is the directory of the volume's stable symlink.
+ */
 async function attachVolume(
   context: FileContext,
   directory: PoolDirectory,
@@ -185,7 +204,10 @@ async function attachVolume(
   return loop
 }
 
-/** See StorageDriver.removeVolume. */
+/**
+ * Detaches a volume's loop devices, removes its symlinks and moves its file to the trash. Succeeds
+ * if the volume does not exist. Throws FAILED_PRECONDITION if it is in use.
+ */
 export async function removeVolume(
   context: FileContext,
   pool: PoolConfig,
@@ -214,6 +236,9 @@ export async function removeVolume(
   context.step('volume forgotten')
 }
 
+/**
+ * Removes both symlinks that a volume may have: for its consumers, and as a DRBD backing device.
+ */
 async function removeLinks(context: FileContext, volume: VolumeName): Promise<void> {
   for (const isBacking of [false, true]) {
     await removeDeviceLink(linkDirectory(context, isBacking), volume)
@@ -234,6 +259,7 @@ async function detachVolume(
       details: await describeHolders(loop.path),
     })
 
+  // Hold the device exclusively, so that it cannot be mounted before it is detached.
   const claim = await claimDevice(loop)
   if (claim === 'gone') return
   if (claim === 'in-use') throw await inUseError()

@@ -7,12 +7,16 @@ import { describeUnlocking, type PoolEncryption } from '@keelson/shared/model'
 /** clevis sets no timeout of its own for a Tang server that drops packets. */
 const TIMEOUT_MS = 60_000
 
-/** Generates a 256-bit key, and returns it sealed as a compact JWE. */
+/**
+ * Generates a random 256-bit key, and returns it encrypted ("sealed") by clevis to the node's TPM
+ * or to Tang servers, as a compact JWE.
+ */
 export async function createSealedKey(
   runner: CommandRunner,
   encryption: PoolEncryption,
   signal?: AbortSignal,
 ): Promise<string> {
+  // The key also serves as the recovery key, so it is written as eight groups of hex digits.
   const input = Array.from({ length: 8 }, () => randomBytes(4).toString('hex')).join('-')
   const [pin, config] = clevisPinFor(encryption)
   const args = ['encrypt', pin, JSON.stringify(config)]
@@ -41,15 +45,21 @@ export async function unsealKey(
   }
 }
 
+/** Returns the clevis "pin" (its term for an unlocking method) and that pin's configuration. */
 function clevisPinFor({ tang, tpm }: PoolEncryption): readonly [pin: string, config: object] {
   if (tpm) return ['tpm2', {}]
 
   const servers = tang.map(({ thumbprint, url }) => ({ url, thp: thumbprint }))
   if (servers.length === 1) return ['tang', servers[0]!]
+
+  // Shamir's secret sharing with a threshold of 1: any one Tang server can unlock the key.
   return ['sss', { t: 1, pins: { tang: servers } }]
 }
 
-/** Reports show only the message of a cause, so it must include what clevis printed. */
+/**
+ * Builds an UNAVAILABLE error for a failed clevis command. The command's output goes into the
+ * message, because status reports show only the message of an error that caused another.
+ */
 function clevisError(problem: string, cause: unknown, ...details: string[]): KeelsonError {
   const error = KeelsonError.from(cause)
   const printed = error.details.filter((line) => !line.startsWith('command: '))

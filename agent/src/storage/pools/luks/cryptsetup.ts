@@ -14,7 +14,9 @@ export interface LuksHeader {
   readonly label: string
 }
 
-/** Undefined if the disk is missing or has no LUKS header. */
+/**
+ * Reads the UUID and label of a LUKS disk; undefined if the disk is missing or has no LUKS header.
+ */
 export async function readHeader(
   runner: CommandRunner,
   disk: string,
@@ -98,7 +100,7 @@ export async function openDisk(
   }
 }
 
-/** Removes the mapping, if there is one. */
+/** Closes the decrypted device of the LUKS disk with this UUID, if it is open. */
 export async function closeDisk(runner: CommandRunner, uuid: string): Promise<void> {
   if (await exists(decryptedDevicePath(uuid))) {
     await runner.run(cryptsetup(['close', `luks-${uuid}`]))
@@ -110,6 +112,7 @@ export async function eraseKeys(runner: CommandRunner, disk: string): Promise<vo
   await runner.run(cryptsetup(['erase', disk]))
 }
 
+/** Builds a non-interactive cryptsetup command. */
 function cryptsetup(args: readonly string[]): Command {
   // In a container, cryptsetup would wait forever on a semaphore that the host's udev cannot see.
   const env = process.env.KEELSON_CONTAINER === '1' ? { DM_DISABLE_UDEV: '1' } : {}

@@ -15,7 +15,9 @@ import {
 } from './cryptsetup.ts'
 import { type LuksMember, type LuksRecord, saveRecord } from './record.ts'
 
-/** The members that are present but not open, under their current paths. */
+/**
+ * Returns the pool's encrypted disks that are present but not unlocked, each with its current path.
+ */
 export async function findLocked(runner: CommandRunner, record: LuksRecord): Promise<LuksMember[]> {
   const locked: LuksMember[] = []
   for (const member of record.members) {
@@ -45,7 +47,10 @@ export function disksToAdd({ disks = [] }: PoolConfig, { members }: LuksRecord):
   return disks.filter((disk) => !members.some((member) => member.disk === disk))
 }
 
-/** Encrypts and opens a disk, and returns the new record. Starts over after a crash. */
+/**
+ * Formats a disk with LUKS if necessary, unlocks it, and adds it to the pool's encryption record,
+ * which is returned. A format that a crash interrupted is repeated from the start.
+ */
 export async function addMember(
   context: DriverContext,
   pool: PoolConfig,
@@ -54,15 +59,22 @@ export async function addMember(
 ): Promise<LuksRecord> {
   const { runner } = context
   const header = await readHeader(runner, disk)
-  const ownUuid = header?.label === pool.uid ? header.uuid : undefined
-  const isUnfinished = ownUuid !== undefined && ownUuid === record.formatting?.uuid
-  const member: LuksMember = { disk, uuid: ownUuid ?? randomUUID() }
 
-  // A disk with any other header of this pool is not formatted: it is a member that was absent
-  // when the record was rebuilt.
-  if (ownUuid === undefined || isUnfinished) {
+  // A LUKS header belongs to this pool if its label is the pool's UID. The record names a disk as
+  // `formatting` from just before its format until it has become a member.
+  const existingUuid = header?.label === pool.uid ? header.uuid : undefined
+  const wasFormatInterrupted =
+    existingUuid !== undefined && existingUuid === record.formatting?.uuid
+
+  const member: LuksMember = { disk, uuid: existingUuid ?? randomUUID() }
+
+  // Never reformat a disk that has a finished header of this pool, because it may hold data. Such a
+  // disk is a member that was absent when a lost record was rebuilt from the disks' headers.
+  if (existingUuid === undefined || wasFormatInterrupted) {
     await closeDisk(runner, member.uuid)
-    const wipe = isUnfinished || Boolean(pool.wipe && record.initialDisks?.includes(disk))
+
+    // The pool's `wipe` option covers only the disks that the pool was created with.
+    const wipe = wasFormatInterrupted || Boolean(pool.wipe && record.initialDisks?.includes(disk))
     await checkDisksFree(runner, [disk], { wipe })
     await saveRecord(context, pool, { ...record, formatting: member })
     if (wipe) await wipeDisk(runner, disk)
@@ -80,7 +92,11 @@ export async function addMember(
   return saveRecord(context, pool, { ...record, members, formatting: undefined })
 }
 
-/** The disks that are known to hold nothing. A locked or unreadable member may hold data. */
+/**
+ * Returns the pool's encrypted disks that are safe to erase: a disk whose format never finished,
+ * and present disks whose decrypted device has no signatures. A locked or unreadable disk may hold
+ * data, so it is left out.
+ */
 export async function findEmpty(runner: CommandRunner, record: LuksRecord): Promise<LuksMember[]> {
   const empty: LuksMember[] = record.formatting ? [record.formatting] : []
   for (const member of record.members) {
@@ -93,7 +109,10 @@ export async function findEmpty(runner: CommandRunner, record: LuksRecord): Prom
   return empty
 }
 
-/** Destroys a member's keys and leaves its disk free. */
+/**
+ * Closes an encrypted disk, destroys its LUKS keys and wipes it for reuse. Skips the erasure if the
+ * disk is missing.
+ */
 export async function eraseMember(
   { runner, step }: DriverContext,
   member: LuksMember,

@@ -18,7 +18,10 @@ export interface PoolKeys {
   unlock(pool: PoolConfig, recoveryKey: string): Promise<void>
 }
 
-/** Takes the same options as `withEncryption`. */
+/**
+ * Creates the operations that reveal an encrypted pool's recovery key and unlock the pool with that
+ * key. Pass the same options as to `withEncryption`, whose records these operations read.
+ */
 export function createPoolKeys(options: DriverOptions): PoolKeys {
   const context = driverContext(options)
   const { runner } = context

@@ -27,7 +27,10 @@ interface LuksContext extends DriverContext {
   readonly inner: StorageDriver
 }
 
-/** Pools without `encryption` go straight to `inner`. */
+/**
+ * Wraps the storage driver `inner` so that pools with `encryption` are stored on LUKS-encrypted
+ * disks. Calls for other pools, and all volume and snapshot calls, go straight to `inner`.
+ */
 export function withEncryption(inner: StorageDriver, options: DriverOptions): StorageDriver {
   const context: LuksContext = { ...driverContext(options), inner }
   return {
@@ -45,6 +48,10 @@ export function withEncryption(inner: StorageDriver, options: DriverOptions): St
   }
 }
 
+/**
+ * Unlocks the pool's encrypted disks, encrypts any disks that are new in its spec, and has the
+ * wrapped (`inner`) driver prepare the pool on the decrypted devices.
+ */
 async function preparePool(
   context: LuksContext,
   pool: PoolConfig,
@@ -59,8 +66,10 @@ async function preparePool(
 
   const newDisks = disksToAdd(pool, record)
   if (newDisks.length > 0) {
-    // An existing pool must work even if its new disks cannot be added.
-    if (!record.initialDisks) await inner.preparePool(innerPoolConfig(pool, record), callOptions)
+    // Prepare an existing pool on its current disks first, so that it works even if a new disk
+    // cannot be added. `initialDisks` is set only until the pool's creation is complete.
+    const isExistingPool = !record.initialDisks
+    if (isExistingPool) await inner.preparePool(innerPoolConfig(pool, record), callOptions)
 
     const key = await unsealKey(runner, record.sealedKey, callOptions.signal)
     for (const disk of newDisks) {
@@ -74,7 +83,10 @@ async function preparePool(
   return state
 }
 
-/** Checks all disks and seals the key before any disk is written. */
+/**
+ * Starts a new encrypted pool: checks that its disks are free, generates its sealed key, and saves
+ * the node's encryption record. Does not write to the pool's disks yet.
+ */
 async function createRecord(
   context: LuksContext,
   pool: PoolConfig,
@@ -96,6 +108,10 @@ async function createRecord(
   return saveRecord(context, pool, { sealedKey, members: [], initialDisks: disks })
 }
 
+/**
+ * Opens the pool's locked disks with the key that the TPM or Tang releases. Throws UNAVAILABLE,
+ * reason `locked`, if that fails.
+ */
 async function unlock(
   { runner }: LuksContext,
   pool: PoolConfig,
@@ -113,6 +129,10 @@ async function unlock(
   }
 }
 
+/**
+ * Lists an encrypted pool through the wrapped driver, and reports disks that are yet to be added as
+ * a pending repair. Throws if the pool is missing, locked or still being created.
+ */
 async function listPool(
   context: LuksContext,
   pool: PoolConfig,
@@ -122,7 +142,8 @@ async function listPool(
   if (!record) throw vanishedPoolError(pool)
   if ((await findLocked(context.runner, record)).length > 0) throw lockedPoolError(pool)
 
-  // No volume may exist while the disks can still be wiped.
+  // While `initialDisks` is set, a repeated `preparePool` may wipe the disks. The pool must not
+  // look usable until then, or a volume could be created and then wiped.
   if (record.initialDisks) {
     throw new KeelsonError('FAILED_PRECONDITION', `pool ${pool.name} is still being created`)
   }
@@ -132,7 +153,11 @@ async function listPool(
   return repair ? { ...inventory, state: { ...inventory.state, repair } } : inventory
 }
 
-/** With `lost`, a pool that stays locked is forgotten, and its disks are left as they are. */
+/**
+ * Removes an encrypted pool through the wrapped driver, then erases its disks that are left empty.
+ * If the pool cannot be unlocked and `callOptions.lost` is set, only the node's records of it are
+ * dropped, and the locked disks stay untouched.
+ */
 async function removePool(
   context: LuksContext,
   pool: PoolConfig,
@@ -141,6 +166,8 @@ async function removePool(
   let record = await loadRecord(context, pool)
   if (!record) return context.inner.removePool({ ...pool, disks: [] }, callOptions)
 
+  // Once `isErasing` is saved, the record lists only the disks to erase. A removal that resumes
+  // after a crash skips this block, because disks whose keys are erased cannot be unlocked.
   if (!record.isErasing) {
     await unlock(context, pool, record, callOptions).catch((error: unknown) => {
       if (!callOptions.lost) throw error

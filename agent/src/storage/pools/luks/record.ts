@@ -32,7 +32,11 @@ export interface LuksRecord {
   readonly isErasing?: boolean
 }
 
-/** Falls back on the disks' headers if the record is lost. Undefined for a new pool. */
+/**
+ * Reads the node's record of a pool's encrypted disks and sealed key. If the record file is lost,
+ * rebuilds it from the LUKS headers that are labelled with the pool's UID. Returns undefined if
+ * there are none, as for a new pool.
+ */
 export async function loadRecord(
   context: DriverContext,
   pool: PoolConfig,

@@ -18,6 +18,10 @@ export async function activateVolume(
   await activate(`${group}/${name}`)
 }
 
+/**
+ * Returns a function that activates the LV at a `group/name` path. Concurrent calls share one
+ * `lvchange`, and are retried one by one if that command fails.
+ */
 function createBatchedActivator(
   context: LvmContext,
   group: string,
@@ -25,12 +29,17 @@ function createBatchedActivator(
   const command = ['lvchange', '--activate', 'y', '--ignoreactivationskip']
   return batchCalls({
     clock: context.clock,
-    runBatch: (take) => context.changeTogether(group, (run) => run([...command, ...take()])),
+    // Take the paths only once the group's earlier changes are done, so that more calls can join.
+    runBatch: (takePaths) =>
+      context.changeTogether(group, (run) => run([...command, ...takePaths()])),
     runSingle: (path) => context.change(group, [...command, path]),
   })
 }
 
-/** Keeps a snapshot active while it has readers. */
+/**
+ * Activates a snapshot LV and calls `read` with its device path. Concurrent readers are counted,
+ * and the last one to finish deactivates the LV.
+ */
 export async function withActiveSnapshot<T>(
   context: LvmContext,
   group: string,
@@ -53,6 +62,7 @@ export async function withActiveSnapshot<T>(
   } finally {
     adjustReaderCount(-1)
     await context.changeTogether(group, async (run) => {
+      // Check only now, because a new reader may have arrived while this change was queued.
       if (!context.readers.has(path)) await run(['lvchange', '--activate', 'n', path])
     })
   }

@@ -25,7 +25,9 @@ function nameAndTagArgs({ name, marks }: Pick<NewVolume, 'name' | 'marks'>): str
   return ['--name', name, ...addTagArgs(marks)]
 }
 
-/** Creates a thick volume without zeroing it. */
+/**
+ * Creates a thick LV. Only its start and old signatures are erased, so the rest may hold old data.
+ */
 export async function allocateThickVolume(
   context: LvmContext,
   group: string,
@@ -83,7 +85,9 @@ export async function createThinSnapshot(
 
   const command = ['lvcreate', '--yes', '--snapshot', ...activation, ...nameAndTagArgs(volume)]
 
-  // Describing the new LV keeps the cached report valid, which saves the next snapshot a reread.
+  // An inactive snapshot's attributes are predictable, so it is added to the cached volume group
+  // report. Otherwise the cache would be dropped, and the next snapshot would wait for a new
+  // report.
   const inactiveSnapshot = {
     ...origin,
     name: volume.name,
@@ -129,8 +133,9 @@ export async function createFilledVolume(
 }
 
 /**
- * Runs `work`, which creates the temporary LV `name`, and protects that LV from `reclaim`. Removes
- * a crash's leftover first, and the LV itself if `work` fails.
+ * Runs `work`, which creates the temporary LV `name`. Meanwhile the LV is marked as busy, so that
+ * the pool's cleanup (`reclaim`) does not destroy it as abandoned. An LV of that name left by a
+ * crash is removed first, and the new LV is removed if `work` fails.
  */
 export async function withTemporaryVolume<T>(
   context: LvmContext,
@@ -146,17 +151,17 @@ export async function withTemporaryVolume<T>(
 
   context.busy.add(key)
 
-  let isDone = false
+  let hasSucceeded = false
   try {
     const result = await work()
-    isDone = true
+    hasSucceeded = true
     return result
   } finally {
     context.busy.delete(key)
 
     // If this cleanup fails, `reclaim` removes the volume later.
     const incomplete = [{ name, isActive: true }]
-    if (!isDone) {
+    if (!hasSucceeded) {
       await destroyLogicalVolumes(context, pool, group, incomplete).catch(() => undefined)
     }
   }

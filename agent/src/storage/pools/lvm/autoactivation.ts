@@ -18,8 +18,9 @@ export const NO_AUTOACTIVATION: readonly string[] = [
 const VOLUMES_PER_COMMAND = 16
 
 /**
- * The pool's LVs that the host would activate at boot. Includes the thin pool, whose data device
- * can begin with a guest's partition table.
+ * The `group/name` paths of the pool's LVs that lack the activation skip flag, so that the host
+ * would activate and scan them at boot. Includes the thin pool itself, whose data device can begin
+ * with a guest's partition table.
  */
 function autoactivatedPaths({
   group,
@@ -28,7 +29,7 @@ function autoactivatedPaths({
   trash,
   volumes,
 }: LvmPoolContents): string[] {
-  // LVM does not change a group that lacks a disk.
+  // LVM refuses to change a group with a missing disk, so the flag could not be set anyway.
   if (group.missingDiskCount > 0) return []
 
   const logicalVolumes = [...volumes, ...snapshots, ...trash].map(({ volume }) => volume)

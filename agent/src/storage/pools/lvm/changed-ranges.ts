@@ -28,7 +28,10 @@ const RANGE_KINDS: Readonly<Record<string, 'Data' | 'Zero'>> = {
 /** A thin pool has at most one metadata snapshot. */
 const reservations = createKeyedQueue(Number.POSITIVE_INFINITY)
 
-/** See StorageDriver.scanSnapshot. */
+/**
+ * Reports to `onRange` the byte ranges of a thin snapshot that differ from the snapshot `baseUid`,
+ * or all its allocated ranges if there is no base. Reads only the thin pool's metadata.
+ */
 export async function scanSnapshot(
   context: LvmContext,
   pool: PoolConfig,
@@ -40,6 +43,7 @@ export async function scanSnapshot(
 
   const configuration = lvmConfiguration(await context.hostFilter())
 
+  /** Returns the device ID that identifies a snapshot in the thin pool's metadata. */
   async function readThinId(snapshotUid: string): Promise<string> {
     const snapshot = snapshots.find((item) => item.uid === snapshotUid)
     if (snapshot === undefined) throw missingSnapshotError(pool, snapshotUid)
@@ -56,6 +60,7 @@ export async function scanSnapshot(
     return (await runLvmTool(context.runner, configuration, command, READ_COMMAND_LIMITS)).trim()
   }
 
+  // Device mapper names an LV `<group>-<lv>`, and doubles the hyphens within each part.
   const mapperName = [group.name, thinPool.name].map((name) => name.replaceAll('-', '--')).join('-')
   const file = baseUid === undefined ? 'thin_dump' : 'thin_delta'
   const id = await readThinId(uid)
@@ -63,6 +68,8 @@ export async function scanSnapshot(
     baseUid === undefined ? ['--dev-id', id] : ['--snap1', await readThinId(baseUid), '--snap2', id]
 
   const args = ['--metadata-snap', ...selection, `/dev/mapper/${mapperName}_tmeta`]
+
+  // A thin pool allows only one metadata snapshot at a time, so its scans are queued.
   await reservations.run(mapperName, () =>
     withMetadataSnapshot(context, mapperName, () =>
       parseThinRanges(streamLines({ file, args, signal }), onRange),
@@ -73,8 +80,8 @@ export async function scanSnapshot(
 }
 
 /**
- * Reserves a thin pool's metadata snapshot while `read` runs. A marker file distinguishes a crashed
- * agent's reservation from that of another program.
+ * Runs `read` while the kernel keeps a consistent snapshot of a thin pool's metadata. `mapperName`
+ * is the thin pool's device-mapper name.
  */
 async function withMetadataSnapshot(
   { runner, stateDirectory, step }: LvmContext,
@@ -83,7 +90,7 @@ async function withMetadataSnapshot(
 ): Promise<void> {
   const marker = join(stateDirectory, `${mapperName}.metadata-snapshot`)
 
-  async function send(message: string, acceptExitCodes: number[] = [0]): Promise<void> {
+  async function sendToThinPool(message: string, acceptExitCodes: number[] = [0]): Promise<void> {
     const args = ['message', `${mapperName}-tpool`, '0', message]
     await runner.run({
       file: 'dmsetup',
@@ -93,12 +100,15 @@ async function withMetadataSnapshot(
     })
   }
 
-  if (existsSync(marker)) await send('release_metadata_snap', [0, 1])
+  // The marker file exists while the agent holds the metadata snapshot. If it is still there, the
+  // agent crashed, so release its snapshot. Without the marker, an existing snapshot belongs to
+  // another program. Exit code 1 is accepted because there may be nothing to release.
+  if (existsSync(marker)) await sendToThinPool('release_metadata_snap', [0, 1])
 
   await writeFileDurably(marker, '')
 
   try {
-    await send('reserve_metadata_snap')
+    await sendToThinPool('reserve_metadata_snap')
   } catch (error) {
     await rm(marker)
     throw error
@@ -109,37 +119,44 @@ async function withMetadataSnapshot(
   try {
     await read()
   } finally {
-    await send('release_metadata_snap')
+    await sendToThinPool('release_metadata_snap')
     await rm(marker)
   }
 }
 
-/** Parses thin_dump or thin_delta by line, because their XML can be larger than memory. */
+/**
+ * Parses the XML of thin_dump or thin_delta, and reports each mapped or changed range to `onRange`
+ * in bytes. Works line by line, because the XML can be larger than memory. Throws if the output is
+ * malformed or truncated.
+ */
 export async function parseThinRanges(
   lines: AsyncIterable<string> | Iterable<string>,
   onRange: RangeSink,
 ): Promise<void> {
+  // Unknown until the opening <superblock> element gives the block size.
   let blockBytes = Number.NaN
-  let isComplete = false
+  let hasClosingTag = false
   for await (const line of lines) {
     const element = /<(\/?\w+)/.exec(line)?.[1] ?? ''
     if (element === 'superblock') {
       blockBytes = Number(/ data_block_size="(\d+)"/.exec(line)?.[1]) * SECTOR_BYTES
     }
 
-    isComplete ||= element === '/device' || element === '/diff'
+    hasClosingTag ||= element === '/device' || element === '/diff'
 
     const kind = RANGE_KINDS[element]
     if (kind === undefined) continue
 
-    const start = Number(/ (?:begin|origin_begin|origin_block)="(\d+)"/.exec(line)?.[1])
-    const length = element === 'single_mapping' ? 1 : Number(/ length="(\d+)"/.exec(line)?.[1])
-    if (Number.isNaN(start + length + blockBytes)) {
+    const startBlock = Number(/ (?:begin|origin_begin|origin_block)="(\d+)"/.exec(line)?.[1])
+    const blockCount = element === 'single_mapping' ? 1 : Number(/ length="(\d+)"/.exec(line)?.[1])
+
+    // The sum is NaN if any of the three attributes was missing.
+    if (Number.isNaN(startBlock + blockCount + blockBytes)) {
       throw new KeelsonError('INTERNAL', `unexpected thin pool mapping: ${line}`)
     }
 
-    onRange(kind, start * blockBytes, length * blockBytes)
+    onRange(kind, startBlock * blockBytes, blockCount * blockBytes)
   }
 
-  if (!isComplete) throw new KeelsonError('INTERNAL', "the thin pool's mappings are incomplete")
+  if (!hasClosingTag) throw new KeelsonError('INTERNAL', "the thin pool's mappings are incomplete")
 }

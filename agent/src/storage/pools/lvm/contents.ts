@@ -34,7 +34,10 @@ export interface LvmPoolContents {
   readonly orphans: readonly string[]
 }
 
-/** Classifies the LVs in a pool's location by their tags and names. */
+/**
+ * Sorts the LVs of a pool's volume group (or only of its thin pool) into volumes, snapshots, trash,
+ * `unfinished` temporary LVs, and `orphans`, which Keelson does not manage.
+ */
 export function readContents(pool: PoolConfig, group: VolumeGroup): LvmPoolContents {
   const thinPoolName = parsePoolLocation(pool)?.thinPool
   const thinPool = group.volumes.find((volume) => volume.isThinPool && volume.name === thinPoolName)
@@ -46,6 +49,7 @@ export function readContents(pool: PoolConfig, group: VolumeGroup): LvmPoolConte
   const unfinished: LogicalVolume[] = []
   const orphans: string[] = []
   for (const volume of group.volumes.filter(isInPool)) {
+    // An LV is managed only if its tags (`marks`) name this pool. Its name then gives its role.
     const marks = parseLvmTags(volume.tags)
     const item = marks.pool === pool.uid ? parseItemName(volume.name) : undefined
     if (item === undefined) orphans.push(volume.name)

@@ -29,6 +29,8 @@ export async function createVolume(
   desired: VolumeConfig,
   options: CallOptions,
 ): Promise<StoredItem> {
+  // If the coordinator (`provisioned`) or the node's records say that the volume has existed, its
+  // data is lost. An empty replacement would hide that loss.
   if (desired.provisioned || (await listRecords(context, pool)).includes(desired.uid)) {
     throw lostVolumeError(pool, desired.uid, recoveryHints(contents, desired.uid))
   }
@@ -57,6 +59,7 @@ export async function createVolume(
   })
 }
 
+/** Creates a thin volume: empty, or as a writable clone of the snapshot `source`. */
 async function createThin(
   context: LvmContext,
   contents: LvmPoolContents,
@@ -72,9 +75,11 @@ async function createThin(
     return describeNewVolume(uid, marks, { name, sizeBytes: deviceBytes, poolName })
   }
 
-  // A clone starts at its source's size. `ensureVolume` then grows it if necessary.
+  // A clone starts at its source's size. If that is not the requested size, the clone also keeps
+  // the source's size tag, and `ensureVolume` grows it afterwards.
   const { sizeBytes } = source.volume
-  const cloneTags = { ...marks, size: sizeBytes === deviceBytes ? marks.size : source.marks.size }
+  const hasRequestedSize = sizeBytes === deviceBytes
+  const cloneTags = { ...marks, size: hasRequestedSize ? marks.size : source.marks.size }
   const clone = { name, marks: cloneTags, isActive: true }
   await createThinSnapshot(context, contents, source.volume, clone, options)
 
@@ -82,6 +87,10 @@ async function createThin(
   return describeNewVolume(uid, cloneTags, { name, sizeBytes, poolName, dataShare })
 }
 
+/**
+ * Creates a thick volume. Copies the snapshot `source` into it, if there is one, and zeroes the
+ * rest so that no data of deleted volumes is exposed.
+ */
 async function createThick(
   context: LvmContext,
   pool: PoolConfig,
@@ -107,6 +116,10 @@ async function createThick(
   await createFilledVolume(context, pool, contents, { ...volume, isActive: true }, fill, options)
 }
 
+/**
+ * Finds the snapshot that a new volume is restored from; undefined for an empty volume. Throws if
+ * the snapshot is missing or larger than the volume.
+ */
 function findSource(
   pool: PoolConfig,
   contents: LvmPoolContents,

@@ -107,7 +107,10 @@ async function runLongCommand(
   await context.runner.run({ file, args, ...LONG_LIMITS, failureCode: 'INTERNAL', signal })
 }
 
-/** Periodically reports how much has been written to a previously unwritten device. */
+/**
+ * Runs `work`, which writes to the device at `path`. Meanwhile reports every second how many bytes
+ * the kernel has written to that device since the start.
+ */
 async function withProgress(
   context: LvmContext,
   path: string,
@@ -134,6 +137,7 @@ async function withProgress(
   }
 }
 
+/** The total bytes written to a block device such as `dm-3`; 0 if its counters are unreadable. */
 function readWrittenBytes(device: string): number {
   try {
     return parseWriteCounters(readFileSync(`/sys/block/${device}/stat`, 'utf8')).writtenBytes

@@ -10,7 +10,10 @@ import { createFilterReader, readGroup } from './group.ts'
 import type { VolumeGroup } from './report.ts'
 import { isTagged } from './tags.ts'
 
-/** One sentence per use of the disk's volume group; none if it has no group, or an idle one. */
+/**
+ * Lists the reasons that the volume group on a disk is in use. Returns an empty list if the disk is
+ * in no group, or if its group has neither Keelson's tags nor active LVs.
+ */
 export async function describeGroupUse(runner: CommandRunner, device: string): Promise<string[]> {
   const hostFilter = createFilterReader(runner)
   const configuration = lvmConfiguration(await hostFilter())

@@ -29,6 +29,8 @@ export async function createVolumeGroup(
   { signal }: CallOptions,
 ): Promise<void> {
   const requestedDisks = pool.disks ?? []
+
+  // An earlier attempt that crashed may have left PV labels, which would fail the check below.
   await releasePendingDisks(context, pool)
 
   const disks = await checkDisksFree(context.runner, requestedDisks, {
@@ -49,7 +51,10 @@ export async function createVolumeGroup(
   context.step('volume group created')
 }
 
-/** Removes an empty volume group, and records its disks for `releasePendingDisks`. */
+/**
+ * Removes an empty volume group. Records its disks first, so that `releasePendingDisks` can remove
+ * their PV labels afterwards, even after a crash.
+ */
 export async function removeVolumeGroup(
   context: LvmContext,
   pool: PoolConfig,
@@ -61,7 +66,11 @@ export async function removeVolumeGroup(
   context.step('volume group removed')
 }
 
-/** Removes the PV labels of pending disks that belong to no group. */
+/**
+ * Removes leftover LVM physical volume (PV) labels from the pool's "pending" disks: those recorded
+ * before its volume group was created, extended or removed. Skips a disk that is missing, has other
+ * signatures or belongs to a volume group.
+ */
 export async function releasePendingDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
   const record = await readJsonFile<PendingDisksRecord>(pendingDisksPath(context, pool))
   const { group } = requirePoolLocation(pool)
@@ -86,13 +95,16 @@ async function unlessRefused<T>(command: Promise<T>): Promise<T | undefined> {
   }
 }
 
-/** Deletes the record of pending disks. */
+/** Durably deletes the record of the disks that were joining or leaving the pool's volume group. */
 export async function clearPendingDisks(context: LvmContext, pool: PoolConfig): Promise<void> {
   const wasDeleted = await ifExists(unlink(pendingDisksPath(context, pool)).then(() => true))
   if (wasDeleted) await syncDirectory(context.stateDirectory)
 }
 
-/** Records the disks that are about to be changed. */
+/**
+ * Records the disks that are about to join or leave the pool's volume group. After a crash, the
+ * record shows that leftover PV labels on these disks are Keelson's and may be removed.
+ */
 export async function recordPendingDisks(
   context: LvmContext,
   pool: PoolConfig,

@@ -14,7 +14,10 @@ import { planThinPool } from './prepare-group.ts'
 import type { GroupDisk } from './report.ts'
 import { parseLvmTags } from './tags.ts'
 
-/** The `PoolState.repair` message if `extendPool` is needed. */
+/**
+ * Describes why the pool needs extending: its thin pool does not cover a disk of the volume group,
+ * or a disk in its spec is not in the group yet. Returns undefined if neither applies.
+ */
 export async function describeExtension(
   pool: PoolConfig,
   contents: LvmPoolContents,
@@ -37,6 +40,7 @@ export async function extendPool(
   const newDisks = await disksToAdd(pool, contents)
   let current = contents
   if (newDisks.length > 0) {
+    // An earlier attempt that crashed may have left PV labels, which would fail the check below.
     await releasePendingDisks(context, pool)
     const { signal } = options
     const disks = await checkDisksFree(context.runner, newDisks, { wipe: false, signal })
@@ -49,17 +53,27 @@ export async function extendPool(
     current = await openPool(context, pool)
   }
 
+  // A thin pool must also grow onto the added disks, including any added just before a crash.
   if (unusedDisks(pool, current).length === 0) return current
 
   await extendThinPool(context, pool, current, options)
   return openPool(context, pool)
 }
 
+/**
+ * Whether Keelson may add disks to the volume group. It must have created the group for this pool
+ * (the `made` tag). No disk may be missing, because a disk that looks new could be the missing one,
+ * with a damaged label and intact data.
+ */
 function isExtensible(pool: PoolConfig, { group }: LvmPoolContents): boolean {
   const wasCreatedForPool = parseLvmTags(group.tags).made === pool.uid
   return wasCreatedForPool && group.missingDiskCount === 0 && (pool.disks ?? []).length > 0
 }
 
+/**
+ * The disks in the pool's spec that are not in its volume group yet; none if the group may not be
+ * extended.
+ */
 async function disksToAdd(pool: PoolConfig, contents: LvmPoolContents): Promise<string[]> {
   if (!isExtensible(pool, contents)) return []
 
@@ -76,7 +90,11 @@ function unusedDisks(pool: PoolConfig, contents: LvmPoolContents): readonly Grou
   return contents.group.disks.filter(({ freeBytes, sizeBytes }) => freeBytes > sizeBytes / 2)
 }
 
-/** Grows the metadata to the size that a new thin pool would get, then gives data the rest. */
+/**
+ * Grows a thin pool onto the disks of its volume group that it does not use yet. First grows the
+ * metadata to the size that a new thin pool on the whole group would get, then gives the remaining
+ * space to the data.
+ */
 async function extendThinPool(
   context: LvmContext,
   pool: PoolConfig,
@@ -85,17 +103,17 @@ async function extendThinPool(
 ): Promise<void> {
   const { group, thinPool } = contents
 
-  const extend = async (option: string, bytes: number) => {
+  const extend = async (sizeOption: string, bytes: number) => {
     const disks = unusedDisks(pool, contents).map(({ path }) => path)
-    const command = ['lvextend', option, `+${bytes}b`, pool.path, ...disks]
+    const command = ['lvextend', sizeOption, `+${bytes}b`, pool.path, ...disks]
     await context.change(group.name, command, options)
   }
 
   const { extentBytes, sizeBytes } = group
   const { metadataBytes } = planThinPool({ freeBytes: sizeBytes, extentBytes })
-  const addedBytes = metadataBytes - (thinPool?.metadataBytes ?? 0)
-  if (addedBytes > 0) {
-    await extend('--poolmetadatasize', addedBytes)
+  const addedMetadataBytes = metadataBytes - (thinPool?.metadataBytes ?? 0)
+  if (addedMetadataBytes > 0) {
+    await extend('--poolmetadatasize', addedMetadataBytes)
     context.step('metadata of the thin pool extended')
   }
 

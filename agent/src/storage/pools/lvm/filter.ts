@@ -36,39 +36,47 @@ export function parseHostFilter(text: string, canReplicate: boolean): HostFilter
   }
 }
 
+/**
+ * Extracts and unescapes the quoted strings of an lvmconfig value such as
+ * `["r|/dev/sdz|","a|.*|"]`.
+ */
 function patternsOf(value: string | undefined): string[] {
   const strings = value?.match(/"(?:[^"\\]|\\.)*"/g) ?? []
   return strings.map((text) => text.slice(1, -1).replace(/\\(.)/g, '$1'))
 }
 
 /**
- * The `--config` value for every LVM command. `issue_discards` is off so that extents zeroed in a
- * temporary LV stay zeroed when that LV is removed to grow a volume.
+ * Builds the `--config` value for every LVM command. Its device filter adds DRBD devices, zvols and
+ * the loop devices of volumes to the host's exclusions, so that LVM never scans a guest's data.
  */
 export function lvmConfiguration(hostFilter: HostFilter): string {
-  // A device is accepted as soon as one of its names is, so "accept everything else", which is the
-  // default anyway, would let DRBD devices in by their other names.
-  const hostPatterns = hostFilter.globalFilter.filter(
-    (pattern) => !/^a(.)(\^?\/dev\/)?\.\*\1$/.test(pattern),
-  )
+  // Drop the host's accept-all patterns, such as "a|.*|". LVM accepts a device if any of its names
+  // is accepted, so they would admit a DRBD device through one of its symlinks. Devices that match
+  // no pattern are accepted anyway.
+  const acceptsEverything = (pattern: string) => /^a(.)(\^?\/dev\/)?\.\*\1$/.test(pattern)
+  const hostPatterns = hostFilter.globalFilter.filter((pattern) => !acceptsEverything(pattern))
 
   const loopPatterns = (hostFilter.volumeLoops ?? []).map((device) => `r|^${device}(p[0-9]+)?$|`)
   const quoted = [...REJECTED, ...loopPatterns, ...hostPatterns].map(
     (pattern) => `"${pattern.replace(/["\\]/g, (character) => `\\${character}`)}"`,
   )
 
+  // issue_discards=0: a thick volume grows onto extents that were zeroed in a temporary LV, and
+  // they must stay zeroed when that LV is removed.
   const devicesSection = `devices { global_filter=[${quoted.join(',')}] scan_lvs=0 issue_discards=0 }`
 
-  // A write that waits for space in a thin pool blocks its VM, whereas a failed write can be
-  // handled. LVM would archive its metadata for a month before each change; the latest backup is
-  // still kept.
+  // error_when_full=1: a write to a full thin pool fails instead of blocking its VM.
+  // archive=0: keep only the latest metadata backup, not a month of copies from every change.
   const otherSections = 'activation { error_when_full=1 } backup { archive=0 }'
 
   // LVM on Debian 13 would put errors in its report, where the agent does not look for them.
   return `${devicesSection} ${otherSections} log { report_command_log=0 }`
 }
 
-/** Warnings for the administrator about the host's filter. */
+/**
+ * Returns a warning if DRBD is loaded (`canReplicate`) and the host's own LVM configuration would
+ * scan DRBD devices. With a devices file, LVM scans only the disks listed there.
+ */
 export function filterWarnings(hostFilter: HostFilter): string[] {
   if (hostFilter.usesDevicesFile || !hostFilter.canReplicate) return []
   if (rejectsDrbd(hostFilter.globalFilter) || rejectsDrbd(hostFilter.filter)) return []
@@ -78,10 +86,15 @@ export function filterWarnings(hostFilter: HostFilter): string[] {
   ]
 }
 
-/** Whether the first pattern that matches a DRBD device rejects it. */
+/**
+ * Whether an LVM device filter excludes DRBD devices. As in LVM, the first matching pattern
+ * decides.
+ */
 function rejectsDrbd(patterns: readonly string[]): boolean {
   const firstMatch = patterns.find((pattern) => {
-    const end = pattern.lastIndexOf(pattern[1] ?? '')
+    // A pattern is `a` (accept) or `r` (reject), then a regex between delimiters: `r|^/dev/drbd|`.
+    const delimiter = pattern[1] ?? ''
+    const end = pattern.lastIndexOf(delimiter)
     try {
       return new RegExp(pattern.slice(2, end)).test(SAMPLE_DRBD_DEVICE)
     } catch {

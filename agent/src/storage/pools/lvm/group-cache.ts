@@ -22,7 +22,10 @@ export interface VolumeGroupCache {
   whileChanging<T>(name: string, change: () => Promise<T>, adds?: LogicalVolume): Promise<T>
 }
 
-/** Caches the results of `read`. */
+/**
+ * Creates a cache of the volume group reports that `read` returns. A report is reused until it is
+ * `MAX_AGE_MS` old or the group is changed through `whileChanging`.
+ */
 export function createVolumeGroupCache(
   wallClock: Clock,
   read: (name: string) => Promise<VolumeGroup | undefined>,
@@ -42,8 +45,11 @@ export function createVolumeGroupCache(
     const startSequence = sequences.get(name) ?? 0
     const readAt = clock.now()
     const group = await read(name)
-    const isConsistent = startSequence % 2 === 0 && (sequences.get(name) ?? 0) === startSequence
-    if (group && isConsistent) reports.set(name, { group, readAt })
+
+    // A report that overlapped a change may already be outdated, so it is not cached.
+    const startedDuringChange = startSequence % 2 !== 0
+    const changedDuringRead = (sequences.get(name) ?? 0) !== startSequence
+    if (group && !startedDuringChange && !changedDuringRead) reports.set(name, { group, readAt })
     return group
   })
 
@@ -53,14 +59,16 @@ export function createVolumeGroupCache(
       const cached = reports.get(name)
       return cached && clock.now() - cached.readAt <= MAX_AGE_MS ? cached.group : readFresh(name)
     },
-    async whileChanging(name, change, adds) {
+    async whileChanging(name, change, addedVolume) {
       const cached = reports.get(name)
       invalidate(name)
       const result = await change().finally(() => invalidate(name))
-      if (cached && adds) {
+
+      // If the change only created one known LV, the previous report plus that LV is still valid.
+      if (cached && addedVolume) {
         reports.set(name, {
           ...cached,
-          group: { ...cached.group, volumes: [...cached.group.volumes, adds] },
+          group: { ...cached.group, volumes: [...cached.group.volumes, addedVolume] },
         })
       }
 

@@ -34,7 +34,11 @@ function explainDuplicateName(error: unknown, name: string): unknown {
   })
 }
 
-/** Reads the host's filter on first use, and again if the caller passes `refresh`. */
+/**
+ * Returns a function that gives the host's LVM device filter settings. They are read on first use
+ * and cached until the caller passes `refresh`. The loop devices of volumes are listed on every
+ * call.
+ */
 export function createFilterReader(
   runner: CommandRunner,
 ): (refresh?: boolean) => Promise<HostFilter> {
@@ -54,6 +58,8 @@ export function createFilterReader(
     if (cached === undefined || refresh) {
       const pendingRead = read()
       cached = pendingRead
+
+      // Do not cache a failure, but keep a newer read that has replaced this one.
       pendingRead.catch(() => {
         if (cached === pendingRead) cached = undefined
       })

@@ -36,12 +36,16 @@ export async function growVolume(
     context.step('volume grown')
   }
 
+  // LVM rounds sizes up to whole extents, so a tag stores the exact requested size.
   const size = sizeTagOf(group, sizeBytes)
   await changeVolumeTag(context, contents, item, 'size', size)
   return { ...item, marks: { ...marks, size }, volume: { ...volume, sizeBytes: deviceBytes } }
 }
 
-/** Sets or removes one tag of a volume. */
+/**
+ * Sets the LV's tag `keelson.<key>` to `value`, or removes it if `value` is undefined. `marks`
+ * holds the LV's current tag values.
+ */
 export async function changeVolumeTag(
   context: LvmContext,
   { group }: LvmPoolContents,
@@ -106,6 +110,8 @@ async function extendWithZeroedExtents(
 
     // Without explicit ranges, lvextend could pick other extents, which may hold old data.
     assert(ranges.length > 0, `LVM does not say where ${group}/${name} lies`)
+
+    // Free the zeroed extents and give them to the volume, with no other allocation in between.
     await context.changeTogether(group, async (run) => {
       await run(['lvchange', '--activate', 'n', `${group}/${name}`])
       await run(['lvremove', `${group}/${name}`])

@@ -33,9 +33,15 @@ export function createLvmStorage(options: DriverOptions): StorageDriver {
   })
 }
 
+/**
+ * Builds the state that the LVM driver's operations share, including the functions that read and
+ * change volume groups.
+ */
 function createContext(options: DriverOptions): LvmContext {
   const { runner } = options
   const hostFilter = createFilterReader(runner)
+
+  // Changes to one volume group run in sequence. Any number of groups can change in parallel.
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
 
   const run = async (command: readonly string[], signal?: AbortSignal) => {
@@ -48,6 +54,8 @@ function createContext(options: DriverOptions): LvmContext {
     readGroup(runner, hostFilter, name),
   )
 
+  // Queues `work` and drops the group's cached report. If the only effect of `work` is to create
+  // the LV `adds`, the cached report is updated instead.
   const changeGroup = <T>(group: string, work: () => Promise<T>, adds?: LogicalVolume) =>
     queue.run(group, () => groupCache.whileChanging(group, work, adds))
 

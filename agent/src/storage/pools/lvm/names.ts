@@ -77,7 +77,10 @@ export interface LvmPoolLocation {
 
 const LVM_NAME = /^(?!-)(?!\.\.?$)[a-zA-Z0-9+_.-]{1,100}$/
 
-/** The location in a pool's path; undefined if the path is invalid. */
+/**
+ * Parses a pool's path: `group` for kind LVM, or `group/thinPool` for LVM_THIN. Returns undefined
+ * if the path is invalid.
+ */
 export function parsePoolLocation(
   pool: Pick<PoolConfig, 'kind' | 'path'>,
 ): LvmPoolLocation | undefined {

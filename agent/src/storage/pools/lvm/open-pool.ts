@@ -19,7 +19,10 @@ export function requirePoolLocation(pool: PoolConfig): LvmPoolLocation {
   throw new KeelsonError('INVALID_ARGUMENT', problem)
 }
 
-/** The contents of a pool's location; undefined if the volume group is missing. */
+/**
+ * Reads the volume group or thin pool at the pool's path, without checking which pool owns it.
+ * Returns undefined if the volume group is missing.
+ */
 export async function readPoolLocation(
   context: LvmContext,
   pool: PoolConfig,

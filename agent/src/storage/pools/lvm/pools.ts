@@ -31,7 +31,10 @@ import { emptyTrash } from './trash.ts'
 import { describeVolume } from './volumes.ts'
 import { describeZeroingRepair, enableZeroing } from './zeroing.ts'
 
-/** See StorageDriver.preparePool. */
+/**
+ * Makes an LVM pool usable and returns its state. Creates or adopts its volume group or thin pool
+ * if the pool is new, corrects its LVM settings, and adds any disks that are new in its spec.
+ */
 export async function preparePool(
   context: LvmContext,
   pool: PoolConfig,
@@ -39,12 +42,13 @@ export async function preparePool(
 ): Promise<PoolState> {
   options.signal?.throwIfAborted()
   const location = requirePoolLocation(pool)
-  const hostFilter = await context.hostFilter(true)
+  const hostFilter = await context.hostFilter(/* refresh */ true)
   const record = await readPoolRecord(context.stateDirectory, pool)
   checkPoolRecord(pool, record)
 
   let contents = await readPoolLocation(context, pool)
   if (contents?.marks.pool === undefined) {
+    // The storage is missing or has no pool tag. Set it up, unless the pool has existed before.
     requireNewPool(pool, record)
     await preparePoolLocation(context, pool, contents, options)
     contents = await openPool(context, pool)
@@ -73,7 +77,10 @@ export async function preparePool(
   return describePool(pool, contents, hostFilter)
 }
 
-/** See StorageDriver.listPool. */
+/**
+ * Lists an LVM pool's capacity, volumes, snapshots and unmanaged LVs (`orphans`), and recorded
+ * volumes whose LV is missing. `repair` describes the first defect that `preparePool` would fix.
+ */
 export async function listPool(
   context: LvmContext,
   pool: PoolConfig,
@@ -100,7 +107,10 @@ export async function listPool(
   }
 }
 
-/** See StorageDriver.removePool. */
+/**
+ * Removes an LVM pool that has no volumes or snapshots. Storage that Keelson created is deleted if
+ * it is empty, and adopted storage only loses Keelson's tags. Can resume after a crash.
+ */
 export async function removePool(
   context: LvmContext,
   pool: PoolConfig,
@@ -110,6 +120,8 @@ export async function removePool(
   const record = await readPoolRecord(context.stateDirectory, pool)
   const contents = await readPoolLocation(context, pool)
   if (contents?.marks.pool === undefined) {
+    // No tagged storage exists. That is expected if the pool was never prepared or its removal was
+    // interrupted. Otherwise the storage has vanished, and the caller must declare the pool `lost`.
     const hasVanished = record !== undefined && record.phase !== 'removing'
     if (hasVanished && !options.lost) throw vanishedPoolError(pool)
     if (!hasVanished) await finishRemoval(context, pool, contents)
@@ -143,7 +155,10 @@ function checkNothingOpen(pool: PoolConfig, contents: LvmPoolContents): void {
   })
 }
 
-/** Removes the pool's tags. A thin pool that Keelson created is deleted instead, if it is empty. */
+/**
+ * Gives up the pool's ownership of its volume group or thin pool by removing Keelson's tags. A thin
+ * pool that Keelson created is deleted instead, unless it holds unmanaged LVs (`orphans`).
+ */
 async function releaseLocation(
   context: LvmContext,
   pool: PoolConfig,
@@ -152,8 +167,8 @@ async function releaseLocation(
   const wasCreatedForPool = parseLvmTags(group.tags).made === pool.uid
   if (thinPool === undefined) {
     // An empty group that Keelson created keeps its tags, so that `finishRemoval` deletes it.
-    const untagArgs =
-      wasCreatedForPool && group.volumes.length === 0 ? [] : deleteTagArgs(group.tags)
+    const willBeDeleted = wasCreatedForPool && group.volumes.length === 0
+    const untagArgs = willBeDeleted ? [] : deleteTagArgs(group.tags)
     if (untagArgs.length > 0) {
       await context.change(group.name, ['vgchange', ...untagArgs, group.name])
     }
@@ -164,6 +179,7 @@ async function releaseLocation(
       await run(['lvremove', path])
     })
   } else {
+    // The thin pool stays, so let the host activate it at boot again.
     const path = `${group.name}/${thinPool.name}`
     const command = ['lvchange', '--setactivationskip', 'n', ...deleteTagArgs(thinPool.tags), path]
     await context.change(group.name, command)
@@ -172,7 +188,10 @@ async function releaseLocation(
   context.step('pool released')
 }
 
-/** Deletes a volume group created for this pool if it is unused, and otherwise untags it. */
+/**
+ * Cleans up a volume group that Keelson created for this pool, as its `made` tag shows. Deletes the
+ * group and frees its disks if it is unused, and otherwise only removes this pool's tags.
+ */
 async function finishRemoval(
   context: LvmContext,
   pool: PoolConfig,
@@ -181,7 +200,8 @@ async function finishRemoval(
   const group = contents?.group
   const groupTags = parseLvmTags(group?.tags ?? [])
   if (group !== undefined && groupTags.made === pool.uid) {
-    // A thick pool may have adopted this thin pool's group. Then only the `made` tag is removed.
+    // Another (thick) pool may have adopted the group, and still needs its own tags. Then only the
+    // `made` tag is removed: `slice(1)` leaves out the plain `keelson` tag, which comes first.
     const isShared = groupTags.pool !== undefined && groupTags.pool !== pool.uid
     const tagsToDelete = isShared ? tagsOf({ made: groupTags.made }).slice(1) : group.tags
     if (group.volumes.length === 0 && !isShared) await removeVolumeGroup(context, pool, group)
@@ -191,6 +211,9 @@ async function finishRemoval(
   await releasePendingDisks(context, pool)
 }
 
+/**
+ * Deletes the files in the agent's state directory that record the pool, its volumes and its disks.
+ */
 async function deleteRecords(context: LvmContext, pool: PoolConfig): Promise<void> {
   await forgetVolumes(context, pool)
   await clearPendingDisks(context, pool)

@@ -13,7 +13,11 @@ const KIB = 1024
 const MIB = 1024 * KIB
 const GIB = 1024 * MIB
 
-/** Creates or adopts the pool's volume group and thin pool, and tags them. Resumable. */
+/**
+ * Sets up and tags a new pool's volume group, and its thin pool if it has one. They are created if
+ * the pool's spec lists disks, and adopted otherwise. `existing` is the content of the volume
+ * group, if the group exists. Can resume after a crash.
+ */
 export async function preparePoolLocation(
   context: LvmContext,
   pool: PoolConfig,
@@ -22,6 +26,8 @@ export async function preparePoolLocation(
 ): Promise<void> {
   const location = requirePoolLocation(pool)
   const hasDisks = (pool.disks ?? []).length > 0
+
+  // The `made` tag names the pool that Keelson created a group for, here in an interrupted attempt.
   const wasCreatedForPool =
     existing !== undefined && parseLvmTags(existing.group.tags).made === pool.uid
   if (hasDisks && existing !== undefined && !wasCreatedForPool) {
@@ -37,11 +43,13 @@ export async function preparePoolLocation(
   }
 
   if (location.thinPool === undefined) {
+    // A thick pool's ownership tags go on the volume group.
     const tags = { ...poolTags(pool), made: hasDisks ? pool.uid : undefined }
     if (existing === undefined) return createVolumeGroup(context, pool, tags, options)
 
     await context.change(location.group, ['vgchange', ...addTagArgs(tags), location.group], options)
   } else {
+    // A thin pool's ownership tags go on the thin pool LV.
     if (existing === undefined) {
       const tags = { cluster: pool.clusterId, made: pool.uid }
       await createVolumeGroup(context, pool, tags, options)
@@ -58,7 +66,10 @@ export async function preparePoolLocation(
   context.step('pool marked')
 }
 
-/** Creates a thin pool from all free space in its volume group. */
+/**
+ * Creates a thin pool from all free space in its volume group. `mayCreate` is false for an adopted
+ * group: the call then fails with instructions for creating the thin pool manually.
+ */
 async function createThinPool(
   context: LvmContext,
   pool: PoolConfig,

@@ -23,6 +23,7 @@ export const REPORT_ARGUMENTS: readonly string[] = [
   ...columns('pvseg', 'pv_name'),
 ]
 
+/** The `lvm fullreport` arguments that select the comma-separated `fields` for one subreport. */
 function columns(report: string, fields: string): string[] {
   return ['--configreport', report, '-o', fields]
 }
@@ -118,6 +119,7 @@ function parseJson(text: string): {
   }
 }
 
+/** Builds a logical volume from its row in `lvm fullreport` and the rows of its segments. */
 function parseVolume(row: Row, segments: readonly Row[]): LogicalVolume {
   const layout = splitList(row.lv_layout)
   const health = row.lv_health_status ?? ''

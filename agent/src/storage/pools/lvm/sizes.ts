@@ -10,31 +10,36 @@ const DATA_WARNING_THRESHOLD = 0.8
 const METADATA_WARNING_THRESHOLD = 0.75
 
 /**
- * The requested size, which the device may exceed by less than an extent. A size tag that does not
- * match the device predates the last resize.
+ * The size that was requested for a volume. LVM rounds sizes up to whole extents, so the exact size
+ * is stored in a tag. Falls back on the LV's size if the tag is missing or predates the last
+ * resize.
  */
 export function requestedSizeOf(group: VolumeGroup, { marks, volume }: StoredItem): number {
   const requestedBytes = Number(marks.size)
-  return alignUp(requestedBytes, group.extentBytes) === volume.sizeBytes
-    ? requestedBytes
-    : volume.sizeBytes
+  const isTagCurrent = alignUp(requestedBytes, group.extentBytes) === volume.sizeBytes
+  return isTagCurrent ? requestedBytes : volume.sizeBytes
 }
 
-/** The tag for a requested size; none if it equals the device's size. */
+/**
+ * The value of the LV tag that stores a volume's exact requested size. Returns undefined for a
+ * whole number of extents, because the LV's own size is then exact.
+ */
 export function sizeTagOf(group: VolumeGroup, sizeBytes: number): string | undefined {
   return sizeBytes % group.extentBytes === 0 ? undefined : String(sizeBytes)
 }
 
-/**
- * The space allocated to a volume or snapshot. The kernel reports a thin volume's usage only while
- * it is active, so thin snapshots store theirs, which never changes, in a tag.
- */
+/** The space that a volume or snapshot takes in its pool. */
 export function allocatedBytesOf({ marks, volume }: Pick<StoredItem, 'marks' | 'volume'>): number {
-  if (volume.poolName === undefined) return volume.sizeBytes
+  const isThick = volume.poolName === undefined
+  if (isThick) return volume.sizeBytes
+
+  // The kernel reports a thin LV's used fraction (`dataShare`) only while the LV is active. Thin
+  // snapshots are normally inactive and never change, so their usage is stored in the `taken` tag.
   if (marks.taken !== undefined) return Number(marks.taken)
   return Math.round((volume.dataShare ?? 0) * volume.sizeBytes)
 }
 
+/** The space still taken by the pool's deleted volumes and snapshots. */
 export function trashBytes(contents: LvmPoolContents): number {
   return contents.trash.reduce((sum, item) => sum + item.takenBytes, 0)
 }
@@ -42,7 +47,9 @@ export function trashBytes(contents: LvmPoolContents): number {
 /** Free space, excluding the trash. Zero for a thin pool whose usage is unknown. */
 export function freeBytes({ group, thinPool }: LvmPoolContents): number {
   if (thinPool === undefined) return group.freeBytes
-  return Math.floor(thinPool.sizeBytes * (1 - (thinPool.dataShare ?? 1)))
+
+  const usedFraction = thinPool.dataShare ?? 1
+  return Math.floor(thinPool.sizeBytes * (1 - usedFraction))
 }
 
 /** Builds a pool's state: capacity, features and warnings. */
@@ -53,6 +60,8 @@ export function describePool(
 ): PoolState {
   const { group, thinPool } = contents
   const metadataBytes = thinPool?.metadataBytes ?? 0
+
+  // `metadataShare` is the used fraction. Unknown usage, as in an inactive pool, counts as full.
   const metadataFree = Math.floor(metadataBytes * (1 - (thinPool?.metadataShare ?? 1)))
   return {
     totalBytes: thinPool?.sizeBytes ?? group.sizeBytes,
@@ -77,6 +86,7 @@ function groupWarnings(group: VolumeGroup): string[] {
   return [`volume group ${group.name} lacks ${count} of its disks: their data is unavailable`]
 }
 
+/** Warnings for a thin pool that is inactive, unhealthy, nearly full or unsafely configured. */
 function thinPoolWarnings(group: VolumeGroup, pool: LogicalVolume): string[] {
   const path = `${group.name}/${pool.name}`
   if (pool.dataShare === undefined || pool.metadataShare === undefined) {

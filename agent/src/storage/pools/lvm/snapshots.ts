@@ -23,7 +23,10 @@ const COW_OVERHEAD = 1 / 256
 /** Minimum COW space for writes during the copy, as a fraction of the volume's size. */
 const MIN_COW_FRACTION = 0.1
 
-/** See StorageDriver.createSnapshot. */
+/**
+ * Takes a snapshot of a volume, or returns the snapshot if it already exists. A thin pool uses an
+ * LVM thin snapshot, and a thick pool makes a full copy.
+ */
 export async function createSnapshot(
   context: LvmContext,
   pool: PoolConfig,
@@ -35,8 +38,8 @@ export async function createSnapshot(
 
   const isThin = pool.kind === 'LVM_THIN'
 
-  // Writes may be suspended during this call. A thin snapshot needs no space, so it relies on
-  // nothing that could be stale.
+  // The volume's writes may be suspended during this call, so a thin pool saves time by using the
+  // cached LVM report. Its free space may be outdated, but a thin snapshot needs no space.
   const contents = await openPool(context, pool, isThin ? context.recentGroup : context.readGroup)
   const existing = contents.snapshots.find((item) => item.uid === snapshot.uid)
   if (existing !== undefined) {
@@ -49,6 +52,7 @@ export async function createSnapshot(
     throw new KeelsonError('NOT_FOUND', problem)
   }
 
+  // The snapshot's LV tags. `of` is the source volume, and `taken` its allocated bytes.
   const marks: LvmTags = {
     pool: pool.uid,
     cluster: pool.clusterId,
@@ -74,6 +78,7 @@ export async function createSnapshot(
   return describeSnapshot(contents, created)
 }
 
+/** Builds a snapshot's state from its LV and the LV's tags (`marks`). */
 export function describeSnapshot(
   { group, thinPool }: LvmPoolContents,
   item: StoredItem,
@@ -102,7 +107,8 @@ async function copyVolume(
   const deviceBytes = volume.sizeBytes
   const cowName = cowSnapshotName(snapshot.uid)
 
-  // If the pool has the space, size the COW area so that the whole volume can be overwritten.
+  // The COW area holds the old content of blocks that are overwritten during the copy. It gets the
+  // space that the copy leaves, between a minimum and enough for overwriting the whole volume.
   const maxCowBytes = alignUp(deviceBytes * (1 + COW_OVERHEAD), extentBytes) + extentBytes
   const minCowBytes = Math.min(maxCowBytes, alignUp(deviceBytes * MIN_COW_FRACTION, extentBytes))
   const availableBytes = freeBytes(contents) + trashBytes(contents) - deviceBytes
@@ -131,6 +137,7 @@ async function copyVolume(
         try {
           await copyDevice(context, devicePath(group, cowName), path, deviceBytes, options)
         } finally {
+          // Check after a failed copy too: an overflow of the COW area explains its read errors.
           if (!options.signal?.aborted) {
             await checkCowSnapshotValid(context, group, cowName, cowBytes)
           }
@@ -143,7 +150,10 @@ async function copyVolume(
   await destroyLogicalVolumes(context, pool, group, [{ name: cowName, isActive: true }])
 }
 
-/** Throws RESOURCE_EXHAUSTED if the COW snapshot overflowed, which invalidates the copy. */
+/**
+ * Throws RESOURCE_EXHAUSTED if a copy-on-write (COW) snapshot has run out of space. LVM then
+ * invalidates the snapshot, so data copied from it cannot be trusted.
+ */
 async function checkCowSnapshotValid(
   context: LvmContext,
   group: string,
@@ -151,15 +161,17 @@ async function checkCowSnapshotValid(
   cowBytes: number,
 ): Promise<void> {
   const cowSnapshot = (await context.readGroup(group))?.volumes.find((lv) => lv.name === cowName)
-  if (cowSnapshot?.dataShare !== undefined && cowSnapshot.dataShare < 1 && cowSnapshot.isActive) {
-    return
-  }
+  const hasSpaceLeft = cowSnapshot?.dataShare !== undefined && cowSnapshot.dataShare < 1
+  if (hasSpaceLeft && cowSnapshot?.isActive) return
 
   const problem = `more than ${formatSize(cowBytes)} were written while the volume was copied`
   throw new KeelsonError('RESOURCE_EXHAUSTED', problem)
 }
 
-/** See StorageDriver.readSnapshot. */
+/**
+ * Calls `read` with a snapshot's device path, keeping its LV active meanwhile. Throws NOT_FOUND if
+ * there is no such snapshot.
+ */
 export async function readSnapshot(
   context: LvmContext,
   pool: PoolConfig,
@@ -173,7 +185,7 @@ export async function readSnapshot(
   await withActiveSnapshot(context, group.name, snapshot.volume.name, read)
 }
 
-/** See StorageDriver.removeSnapshot. */
+/** Moves a snapshot to the pool's trash. Succeeds if the snapshot does not exist. */
 export async function removeSnapshot(
   context: LvmContext,
   pool: PoolConfig,

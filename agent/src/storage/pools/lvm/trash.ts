@@ -16,7 +16,10 @@ import { allocatedBytesOf, freeBytes, trashBytes } from './sizes.ts'
 /** The number of names that safely fits on one command line. */
 const MAX_NAMES_PER_COMMAND = 100
 
-/** See StorageDriver.reclaim. */
+/**
+ * Destroys LVs that have been in the trash for `trashHoldMs` or longer, and abandoned temporary
+ * LVs.
+ */
 export function reclaim(
   context: LvmContext,
   pool: PoolConfig,
@@ -47,6 +50,8 @@ export async function emptyTrash(
   signal?.throwIfAborted()
   const contents = await openPool(context, pool)
   const expired = contents.trash.filter((item) => item.removedAt <= removedUntil)
+
+  // A temporary LV that no running call has marked as busy was left by a crash or a failure.
   const abandoned = contents.unfinished
     .filter(({ name }) => !context.busy.has(`${contents.group.name}/${name}`))
     .map((volume) => ({ volume, takenBytes: allocatedBytesOf({ marks: {}, volume }) }))
@@ -57,6 +62,7 @@ export async function emptyTrash(
   const volumes = candidates.map((item) => item.volume)
   await destroyLogicalVolumes(context, pool, contents.group.name, volumes, signal)
 
+  // LVs in use are skipped without an error, so read the group again to see which are gone.
   const remainingNames = new Set(
     (await openPool(context, pool)).group.volumes.map((volume) => volume.name),
   )
@@ -69,8 +75,10 @@ export async function emptyTrash(
 }
 
 /**
- * Destroys the pool's logical volumes by name. LVM rechecks the pool's tag, and keeps volumes that
- * are open or have foreign snapshots, because its prompts are never confirmed.
+ * Destroys the named LVs in batches, skipping any that a running call has marked as busy.
+ *
+ * Two safeguards apply. The commands select only LVs that have this pool's tag. And LVM keeps an LV
+ * that is open or has unmanaged snapshots, because its prompts about them are never confirmed.
  */
 export async function destroyLogicalVolumes(
   context: LvmContext,

@@ -21,7 +21,10 @@ import type { VolumeGroup } from './report.ts'
 import { allocatedBytesOf, requestedSizeOf } from './sizes.ts'
 import { destroyLogicalVolumes, moveToTrash } from './trash.ts'
 
-/** See StorageDriver.ensureVolume. */
+/**
+ * Creates, grows and activates a volume's LV as needed, updates its stable symlink, and returns its
+ * state. A `backing` volume, which lies below a DRBD device, gets no symlink.
+ */
 export async function ensureVolume(
   context: LvmContext,
   pool: PoolConfig,
@@ -52,7 +55,11 @@ export async function ensureVolume(
   return describeVolume(context, contents.group, item)
 }
 
-/** Activates the volume, and links its stable path unless it backs DRBD or is `unlinked`. */
+/**
+ * Activates a volume's LV, tags whether it backs a DRBD device, and returns the updated volume.
+ * Creates the volume's stable symlink, or removes it if consumers must not open the LV: when it
+ * backs DRBD, or is `unlinked` during a transfer.
+ */
 async function attachVolume(
   context: LvmContext,
   contents: LvmPoolContents,
@@ -68,11 +75,12 @@ async function attachVolume(
   }
 
   const backing = isBacking ? 'yes' : undefined
-  if (isBacking || unlinked) await removeDeviceLink(context.deviceDirectory, linkOwner)
+  const needsLink = !isBacking && !unlinked
+  if (!needsLink) await removeDeviceLink(context.deviceDirectory, linkOwner)
 
   await changeVolumeTag(context, contents, item, 'backing', backing)
 
-  if (!isBacking && !unlinked) {
+  if (needsLink) {
     await ensureDeviceLink(context.deviceDirectory, linkOwner, devicePath(group, volume.name))
   }
 
@@ -80,6 +88,7 @@ async function attachVolume(
   return { uid, marks: { ...marks, backing }, volume: { ...volume, isActive: true } }
 }
 
+/** The volume's name from its LV tags, falling back on the UID. */
 function nameOf({ uid, marks }: StoredItem): string {
   return marks.name ?? uid
 }
@@ -92,6 +101,8 @@ export async function describeVolume(
 ): Promise<VolumeState> {
   const { uid, marks, volume } = item
   const device = devicePath(group.name, volume.name)
+
+  // A volume that backs a DRBD device needs no symlink, because DRBD uses the LV's own path.
   const isBacking = marks.backing !== undefined
   const path = isBacking ? device : devicePathOf(context.deviceDirectory, nameOf(item))
   const isLinked = isBacking || (await readDeviceLink(path)) === device
@@ -108,7 +119,10 @@ export async function describeVolume(
   }
 }
 
-/** See StorageDriver.removeVolume. */
+/**
+ * Deactivates a volume, removes its symlink and moves its LV to the trash. Succeeds if the volume
+ * does not exist. Throws FAILED_PRECONDITION if it is in use.
+ */
 export async function removeVolume(
   context: LvmContext,
   pool: PoolConfig,
@@ -160,6 +174,7 @@ async function removeLeftoverCowSnapshots(
   { group, unfinished }: LvmPoolContents,
   { volume }: StoredItem,
 ): Promise<void> {
+  // A copy-on-write (COW) snapshot has an origin but, unlike a thin snapshot, is in no thin pool.
   const cowSnapshots = unfinished.filter(
     (lv) => lv.origin === volume.name && lv.poolName === undefined,
   )

@@ -13,7 +13,11 @@ import { openPool } from './open-pool.ts'
 /** Object 1 holds a volume's data. */
 const DATA_RECORD = /^(WRITE\w*|FREE) object = 1 /
 
-/** See StorageDriver.scanSnapshot. */
+/**
+ * Reports to `onRange` the byte ranges of a snapshot that differ from the snapshot `baseUid`, or
+ * all its written ranges if there is no base. The ranges come from the records of a `zfs send`
+ * stream.
+ */
 export async function scanSnapshot(
   context: ZfsContext,
   pool: PoolConfig,
@@ -33,23 +37,28 @@ export async function scanSnapshot(
   const input = streamTool({ file: 'zfs', args, signal })
   const records = streamLines({ file: 'zstream', args: ['dump', '-v'], input, signal })
   await parseSendRecords(records, (kind, offsetBytes, lengthBytes) => {
+    // A freed range matters only as a change from a base. Without a base, it is just a hole.
     if (kind === 'Data' || baseUid !== undefined) onRange(kind, offsetBytes, lengthBytes)
   })
 
   return { tracksChanges: true }
 }
 
-/** Parses `zstream dump -v`. Its own totals prove that no record was overlooked. */
+/**
+ * Parses the output of `zstream dump -v`, and reports a zvol's WRITE records as `Data` ranges and
+ * its FREE records as `Zero` ranges. Throws if the number of parsed records differs from the totals
+ * that zstream prints at the end, because a missed record would be a missed change.
+ */
 export async function parseSendRecords(
   lines: AsyncIterable<string> | Iterable<string>,
   onRange: RangeSink,
 ): Promise<void> {
-  let recordCount = 0
-  let reportedCount: number | undefined
+  let parsedCount = 0
+  let summaryCount: number | undefined
   for await (const line of lines) {
     const summary = /Total DRR_(?:WRITE\w*|FREE) records = (\d+)/.exec(line)
-    if (summary) reportedCount = (reportedCount ?? 0) + Number(summary[1])
-    if (/^(WRITE\w*|FREE) object = \d+ /.test(line)) recordCount++
+    if (summary) summaryCount = (summaryCount ?? 0) + Number(summary[1])
+    if (/^(WRITE\w*|FREE) object = \d+ /.test(line)) parsedCount++
 
     const type = DATA_RECORD.exec(line)?.[1]
     if (type === undefined) continue
@@ -57,11 +66,13 @@ export async function parseSendRecords(
     const range = / offset = (\d+) (?:logical_size|length) = (-1|\d+)\b/.exec(line)
     if (!range) throw new KeelsonError('INTERNAL', `unexpected output of zstream: ${line}`)
 
-    const lengthBytes = range[2] === '-1' ? Infinity : Number(range[2])
-    onRange(type === 'FREE' ? 'Zero' : 'Data', Number(range[1]), lengthBytes)
+    // A length of -1 means "to the end of the volume".
+    const [, offset, length] = range
+    const lengthBytes = length === '-1' ? Infinity : Number(length)
+    onRange(type === 'FREE' ? 'Zero' : 'Data', Number(offset), lengthBytes)
   }
 
-  if (recordCount !== reportedCount) {
+  if (parsedCount !== summaryCount) {
     throw new KeelsonError('INTERNAL', 'the output of zstream is incomplete')
   }
 }

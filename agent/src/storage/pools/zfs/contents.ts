@@ -38,8 +38,11 @@ export interface ZfsPoolContents {
 }
 
 /**
- * Classifies a pool's datasets, including its root. Throws FAILED_PRECONDITION if the root belongs
- * to another pool; undefined if it is missing or unowned.
+ * Sorts the datasets below a pool's base dataset into volumes, snapshots, trash, `husks` (deleted
+ * volumes kept only for their snapshots) and `orphans` (datasets that Keelson does not manage).
+ *
+ * Returns undefined if the base is missing or belongs to no pool. Throws FAILED_PRECONDITION if it
+ * belongs to another pool.
  */
 export function classifyDatasets(
   pool: PoolConfig,
@@ -58,18 +61,24 @@ export function classifyDatasets(
   const unmanaged: string[] = []
 
   const classify = (dataset: Dataset) => {
+    // Report only the topmost unmanaged dataset, not its children and snapshots.
     if (unmanaged.some((name) => isInside(dataset.name, name))) return
 
     const [volumeName = '', snapshotName] = dataset.name.slice(baseName.length + 1).split('@')
     const isSnapshot = snapshotName !== undefined
     const parsed = isSnapshot ? parseSnapshotName(snapshotName) : parseVolumeName(volumeName)
+
+    // A managed dataset has a UID in its ZFS user properties (`marks`). If its name contains a UID
+    // too, the two must agree.
     const uidProperty = isSnapshot ? dataset.marks.snapshot : dataset.marks.volume
-    const isManaged = uidProperty !== undefined && (parsed?.uid ?? uidProperty) === uidProperty
+    const matchesName = parsed?.uid === undefined || parsed.uid === uidProperty
+    const isManaged = uidProperty !== undefined && matchesName
 
     if (parsed === undefined || !isManaged) unmanaged.push(dataset.name)
     else if (parsed.state === 'husk') husks.push(dataset)
     else if (parsed.state === 'trash') trash.push({ dataset, removedAt: parsed.removedAt })
-    else (isSnapshot ? snapshots : volumes).push({ uid: parsed.uid, dataset })
+    else if (isSnapshot) snapshots.push({ uid: parsed.uid, dataset })
+    else volumes.push({ uid: parsed.uid, dataset })
   }
 
   for (const dataset of datasets) {
@@ -80,6 +89,10 @@ export function classifyDatasets(
   return { base, volumes, snapshots, trash, husks, orphans, datasets }
 }
 
+/**
+ * Throws FAILED_PRECONDITION unless the base dataset's user properties name this pool, cluster and
+ * kind.
+ */
 function checkOwner(pool: PoolConfig, base: Dataset): void {
   const { pool: uid, cluster, name, kind } = base.marks
 
@@ -94,6 +107,7 @@ function checkOwner(pool: PoolConfig, base: Dataset): void {
   if (kind !== pool.kind) refuse(`is of kind ${kind}, not ${pool.kind}`)
 }
 
+/** Whether the dataset `name` is a descendant or a snapshot of the dataset `ancestor`. */
 function isInside(name: string, ancestor: string): boolean {
   return name.startsWith(`${ancestor}/`) || name.startsWith(`${ancestor}@`)
 }
@@ -105,7 +119,10 @@ export function snapshotsOn(contents: ZfsPoolContents, name: string): Dataset[] 
     .sort((a, b) => a.createdTxg - b.createdTxg)
 }
 
-/** The managed clones of a snapshot: live volumes first, then deleted ones. */
+/**
+ * The managed clones of a snapshot: live volumes first, then volumes in the trash, then `husks`
+ * (deleted volumes kept only for their snapshots).
+ */
 export function findSnapshotClones(contents: ZfsPoolContents, snapshotName: string): Dataset[] {
   const removed = contents.trash.map((item) => item.dataset)
   return [

@@ -29,6 +29,8 @@ export async function createVolume(
   volume: VolumeConfig,
   options: CallOptions,
 ): Promise<void> {
+  // If the coordinator (`provisioned`) or the node's records say that the volume has existed, its
+  // data is lost. An empty replacement would hide that loss.
   if (volume.provisioned || (await listRecords(context, pool)).includes(volume.uid)) {
     throw lostVolumeError(pool, volume.uid, [])
   }
@@ -36,6 +38,7 @@ export async function createVolume(
   const target = `${baseOf(pool)}/${volumeName(volume.uid)}`
   const assignments = volumeProperties(context, volume)
   if (isInterruptedCreation(contents, target, volume)) {
+    // The zvol already exists, and lacks only its properties.
     await runZfsTool(context.runner, 'zfs', ['set', ...assignments, target], options)
     return
   }
@@ -50,6 +53,9 @@ export async function createVolume(
   context.step('volume created')
 }
 
+/**
+ * The `property=value` assignments that mark a new zvol as a Keelson volume and store its metadata.
+ */
 function volumeProperties(context: ZfsContext, volume: VolumeConfig): string[] {
   return [
     `${PROPERTIES.volume}=${volume.uid}`,
@@ -81,6 +87,10 @@ function isInterruptedCreation(
   )
 }
 
+/**
+ * Creates an empty zvol, which is sparse in a thin pool. `trailingArgs` are the `-o` property
+ * options followed by the dataset's name.
+ */
 async function createEmpty(
   context: ZfsContext,
   pool: PoolConfig,
@@ -120,7 +130,8 @@ async function cloneSource(
       await runZfsTool(context.runner, 'zfs', args, { signal })
       return
     } catch (error) {
-      // Emptying the trash may have moved the snapshot to another volume.
+      // Emptying the trash may have promoted a clone, which moves the snapshot to that clone and so
+      // changes its name. Look the snapshot up again and retry.
       if (!isCode(error, 'NOT_FOUND') || tries === SOURCE_TRIES) throw error
     }
 

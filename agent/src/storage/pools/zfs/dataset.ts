@@ -60,6 +60,10 @@ export function parseDatasets(text: string): Dataset[] {
     .map(parseDataset)
 }
 
+/**
+ * Parses one tab-separated line of `zfs list`: the native `COLUMNS`, then Keelson's user
+ * properties, which become `marks`. ZFS prints "-" for a value that is unset or does not apply.
+ */
 function parseDataset(line: string): Dataset {
   const fields = line.split('\t')
   if (fields.length !== COLUMNS.length + USER_PROPERTIES.length) {

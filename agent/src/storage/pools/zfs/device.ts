@@ -43,7 +43,10 @@ export async function waitForDevice(
   for (let waitedMs = 0; waitedMs < DEVICE_TIMEOUT_MS; waitedMs += POLL_MS) {
     const device = await readKernelDevice(dataset.name)
     if (device !== undefined && (await isDeviceOf(context, device, dataset))) return device
-    if (waitedMs % UDEV_RETRY_MS === UDEV_RETRY_MS - POLL_MS) await retriggerUdev(context)
+
+    // udev may have failed to create the link, so trigger it again every UDEV_RETRY_MS.
+    const isUdevRetryDue = waitedMs % UDEV_RETRY_MS === UDEV_RETRY_MS - POLL_MS
+    if (isUdevRetryDue) await retriggerUdev(context)
 
     await sleep(context.clock, POLL_MS, signal)
   }
@@ -59,8 +62,9 @@ export async function waitForDevice(
 }
 
 /**
- * Makes udev process all zvols again. Opening a zvol times out after a second while many are being
- * created or destroyed. If that hits udev's name lookup, udev neither creates the link nor retries.
+ * Makes udev process all zvols again, to create missing /dev/zvol links. udev opens each zvol to
+ * learn its name, and that times out after a second while many zvols are being created or
+ * destroyed. udev then creates no link, and does not retry by itself.
  */
 async function retriggerUdev({ runner }: ZfsContext): Promise<void> {
   const zvolFilter = ['--subsystem-match=block', '--sysname-match=zd*']
@@ -68,6 +72,9 @@ async function retriggerUdev({ runner }: ZfsContext): Promise<void> {
   await runner.run({ file: 'udevadm', args, timeoutMs: 30_000 }).catch(() => undefined)
 }
 
+/**
+ * Whether a kernel device such as `/dev/zd16` belongs to this zvol. Confirmed matches are cached.
+ */
 async function isDeviceOf(context: ZfsContext, device: string, dataset: Dataset): Promise<boolean> {
   if (context.knownDevices.get(dataset.guid) === device) return true
 
@@ -81,8 +88,9 @@ async function isDeviceOf(context: ZfsContext, device: string, dataset: Dataset)
 }
 
 /**
- * Runs an action on an unused volume, which cannot be mounted or stacked on meanwhile. Throws
- * FAILED_PRECONDITION, reason `in-use`, with the holders in the details.
+ * Runs `action` while holding a zvol's device exclusively, so that the zvol cannot be mounted or
+ * used by another block device meanwhile. If it is already in use, throws FAILED_PRECONDITION,
+ * reason `in-use`, with the holders in the details.
  */
 export async function whileUnused<T>(
   context: ZfsContext,
@@ -102,7 +110,8 @@ export async function whileUnused<T>(
   if (claim === undefined) throw inUseError(await describeHolders(device))
 
   try {
-    // Programs such as QEMU open a device without O_EXCL, so the claim does not detect them.
+    // Programs such as QEMU open a device without O_EXCL, so the exclusive open succeeds despite
+    // them. Look for such processes, and give brief openers such as udev time to finish.
     for (let waitedMs = 0; ; waitedMs += POLL_MS) {
       const openers = await findOpeners(device)
       if (openers.length === 0) break
@@ -117,6 +126,7 @@ export async function whileUnused<T>(
   }
 }
 
+/** Opens a block device with O_EXCL; undefined if it is mounted or otherwise held exclusively. */
 async function openExclusively(device: string) {
   try {
     return await open(device, constants.O_RDONLY | constants.O_EXCL)

@@ -16,8 +16,8 @@ import { redundantGroup } from './zpool-status.ts'
 const ADD_TIMEOUT_MS = 10 * 60_000
 
 /**
- * Disks to add to the pool. None for an adopted zpool or while there is any fault, because a disk
- * in a failed disk's place is meant for its replacement.
+ * Returns the disks in the pool's spec that should be added to its zpool. Returns none while the
+ * zpool is unhealthy, because a new disk may then be meant to replace a failed one.
  */
 export async function findDisksToAdd(
   context: ZfsContext,
@@ -30,6 +30,7 @@ export async function findDisksToAdd(
   const newDisks = await findAddedDisks(pool.disks ?? [], members)
   if (newDisks.length === 0) return []
 
+  // Only a zpool that Keelson created for this pool is extended, never an adopted one.
   const [root] = await listDatasets(context.runner, [facts.name])
   return root?.marks.madeFor === pool.uid ? newDisks : []
 }
@@ -47,6 +48,8 @@ export async function extendZpool(
 
   checkKeepsRedundancy(zpool, newDisks)
 
+  // An earlier attempt that crashed may have left ZFS partitions on the new disks. Remove them, or
+  // the disks would not count as free.
   const devices = await Promise.all(newDisks.map((disk) => realpath(disk)))
   const unfinished = await unfinishedDisks(context, pool)
   await releaseDisks(

@@ -70,7 +70,9 @@ export function trashName(removedAt: number, guid: string, uid: string): string 
   return `trash.${removedAt}.${guid}.${uid}`
 }
 
-/** Name of a removed volume that stays for its snapshots. */
+/**
+ * The dataset name of a "husk": a deleted volume that ZFS must keep because it still has snapshots.
+ */
 export function huskName(guid: string, uid: string): string {
   return `husk.${guid}.${uid}`
 }
@@ -91,7 +93,11 @@ const HUSK = /^husk\.\d+\.([a-z0-9-]+)$/
 const SNAPSHOT = /^[a-z0-9-]+$/
 const TRASH_SNAPSHOT = /^trash\.(\d+)\.\d+$/
 
-/** Parses the last component of a zvol's name; undefined for an unmanaged name. */
+/**
+ * Parses the last component of a zvol's name into its state: `kept` (a live volume), `trash`
+ * (deleted) or `husk` (deleted, but retained for its snapshots). Returns undefined for any other
+ * name.
+ */
 export function parseVolumeName(name: string): NamedState | undefined {
   const liveUid = parseVolumeDeviceName(name)
   if (liveUid !== undefined) return { state: 'kept', uid: liveUid }
@@ -103,7 +109,10 @@ export function parseVolumeName(name: string): NamedState | undefined {
   return uid === undefined ? undefined : { state: 'trash', removedAt: Number(removedAt), uid }
 }
 
-/** Parses the part of a snapshot's name after the `@`; undefined for an unmanaged name. */
+/**
+ * Parses the part of a snapshot's name after the `@` into its state: `kept` (live) or `trash`
+ * (deleted). Returns undefined for any other name.
+ */
 export function parseSnapshotName(name: string): NamedState | undefined {
   if (SNAPSHOT.test(name)) return { state: 'kept', uid: name }
 

@@ -38,7 +38,10 @@ import {
 import { releaseDisks } from './zpool-disks.ts'
 import { deleteZpoolRecord, readZpoolRecord, unfinishedDisks } from './zpool-record.ts'
 
-/** See StorageDriver.preparePool. */
+/**
+ * Makes a ZFS pool usable and returns its state. Imports its zpool, creates the pool if it is new,
+ * records it on the node, and adds any disks that are new in its spec.
+ */
 export async function preparePool(
   context: ZfsContext,
   pool: PoolConfig,
@@ -67,7 +70,8 @@ export async function preparePool(
   // Extend last, so that the pool is usable even if a new disk cannot be added.
   if (await extendZpool(context, pool, options)) contents = await openPool(context, pool)
 
-  // Rewriting the record clears its list of pending disks.
+  // The zpool record lists disks while they are being added, for cleanup after a crash. They are in
+  // the zpool now, so rewrite the record with only the GUID.
   if ((await readZpoolRecord(context, pool))?.disks) await recordZpoolGuid(context, pool)
   return readPoolState(context, pool, contents)
 }
@@ -81,11 +85,14 @@ async function ensureImported(
   const zpool = zpoolOf(pool.path)
   if ((await readKernelState(zpool)) !== undefined) return
 
+  // Prefer the recorded GUID to the name, which another zpool may share.
   const guid = (await readZpoolRecord(context, pool))?.guid
-  if (await importZpool(context, guid ?? zpool, guid !== undefined, signal)) {
+  const isRecorded = guid !== undefined
+  if (await importZpool(context, guid ?? zpool, isRecorded, signal)) {
     context.step('zpool imported')
   }
 
+  // An import can give the zvols different kernel devices.
   context.knownDevices.clear()
 }
 
@@ -101,6 +108,11 @@ async function importIfRecorded(
   await ensureImported(context, pool, options)
 }
 
+/**
+ * Creates the pool's base dataset, `<path>/keelson`, with properties that name the pool as its
+ * owner. If the pool's spec lists disks, the zpool is created on them first. Otherwise the zpool
+ * and the dataset at the pool's path must already exist.
+ */
 async function createPool(
   context: ZfsContext,
   pool: PoolConfig,
@@ -139,6 +151,19 @@ async function createPool(
     })
   }
 
+  await createBaseDataset(context, pool, base, options)
+}
+
+/**
+ * Creates the dataset that holds the pool's volumes, with its ownership properties and settings.
+ * If that dataset already exists as `existingBase`, only sets the properties.
+ */
+async function createBaseDataset(
+  context: ZfsContext,
+  pool: PoolConfig,
+  existingBase: Dataset | undefined,
+  options: CallOptions,
+): Promise<void> {
   const ownership = [
     `${PROPERTIES.pool}=${pool.uid}`,
     `${PROPERTIES.cluster}=${pool.clusterId}`,
@@ -157,7 +182,7 @@ async function createPool(
   ]
 
   const args =
-    base === undefined
+    existingBase === undefined
       ? ['create', '-p', ...[...ownership, ...settings].flatMap((property) => ['-o', property])]
       : ['set', ...ownership, ...settings]
 
@@ -165,7 +190,10 @@ async function createPool(
   context.step('pool created')
 }
 
-/** Reads the zpool's root, the dataset at the pool's path, and the pool's base, in that order. */
+/**
+ * Reads three datasets, in this order: the zpool's root, the dataset at the pool's path, and the
+ * pool's base (`<path>/keelson`). A dataset that does not exist is undefined.
+ */
 async function readPathDatasets(
   context: ZfsContext,
   pool: PoolConfig,
@@ -175,7 +203,10 @@ async function readPathDatasets(
   return names.map((name) => datasets.find((dataset) => dataset.name === name))
 }
 
-/** See StorageDriver.removePool. */
+/**
+ * Removes a ZFS pool that has no volumes or snapshots. The zpool is destroyed too if Keelson
+ * created it and it holds nothing else. Can resume after a crash.
+ */
 export async function removePool(
   context: ZfsContext,
   pool: PoolConfig,
@@ -189,6 +220,8 @@ export async function removePool(
 
   const contents = await findPool(context, pool)
   if (contents === undefined) {
+    // The pool's dataset is missing. That is expected if the pool was never prepared or its removal
+    // was interrupted. Otherwise the storage has vanished, and the caller must declare it `lost`.
     const hasVanished = record !== undefined && record.phase !== 'removing'
     if (hasVanished && !options.lost) throw vanishedPoolError(pool)
     return releaseDisksAndRecords(context, pool)
@@ -206,6 +239,10 @@ export async function removePool(
   await releaseDisksAndRecords(context, pool)
 }
 
+/**
+ * Throws FAILED_PRECONDITION unless the pool is empty. A recorded volume counts even if its zvol is
+ * lost.
+ */
 async function checkNoVolumesOrSnapshots(
   context: ZfsContext,
   pool: PoolConfig,
@@ -221,6 +258,8 @@ async function checkNoVolumesOrSnapshots(
  * Datasets with unmanaged snapshots do not block the pool's removal.
  */
 function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
+  // `husks` are deleted volumes that were kept for their snapshots. `orphans` are the names of
+  // unmanaged datasets, relative to the pool's path.
   const remaining = [...contents.trash.map((item) => item.dataset), ...contents.husks]
   const hasUnmanagedSnapshot = (name: string) =>
     contents.orphans.some((orphan) => `${pool.path}/${orphan}`.startsWith(`${name}@`))
@@ -233,21 +272,21 @@ function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
   })
 }
 
-/**
- * Destroys the zpool if it was created for this pool and holds nothing else, and otherwise the
- * pool's base dataset. A base with children or snapshots only loses its ownership property.
- */
+/** Removes the storage of an emptied pool, without destroying any unmanaged dataset. */
 async function tearDownPool(
   context: ZfsContext,
   pool: PoolConfig,
   contents: ZfsPoolContents,
 ): Promise<void> {
   const { base, datasets } = contents
+
+  // If the pool's base dataset still has children or snapshots, only clear its ownership property.
   if (datasets.length > 1) {
     await runZfsTool(context.runner, 'zfs', ['inherit', PROPERTIES.pool, base.name])
     return
   }
 
+  // Destroy the whole zpool if Keelson created it for this pool and it holds nothing else.
   const [root] = await readPathDatasets(context, pool)
   if (root?.marks.madeFor === pool.uid) {
     const zpoolDatasets = await context.listTree(root.name)
@@ -262,6 +301,10 @@ async function tearDownPool(
   context.step('pool destroyed')
 }
 
+/**
+ * Finishes a pool's removal: frees any disks on which an interrupted zpool operation left ZFS
+ * partitions, then deletes the node's records of the pool.
+ */
 async function releaseDisksAndRecords(context: ZfsContext, pool: PoolConfig): Promise<void> {
   await releaseDisks(context.runner, await unfinishedDisks(context, pool))
   await forgetVolumes(context, pool)
@@ -269,7 +312,10 @@ async function releaseDisksAndRecords(context: ZfsContext, pool: PoolConfig): Pr
   await deletePoolRecord(context.stateDirectory, pool)
 }
 
-/** See StorageDriver.listPool. */
+/**
+ * Lists a ZFS pool's capacity, volumes, snapshots and unmanaged datasets (`orphans`), and recorded
+ * volumes whose zvol is missing.
+ */
 export async function listPool(
   context: ZfsContext,
   pool: PoolConfig,

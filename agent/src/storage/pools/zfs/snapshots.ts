@@ -26,7 +26,10 @@ import { removeVolume } from './volumes.ts'
 
 const RENAME_TRIES = 3
 
-/** See StorageDriver.createSnapshot. */
+/**
+ * Takes a ZFS snapshot of a volume, freezing any file system that is mounted from it meanwhile.
+ * Returns the existing snapshot if it was already taken.
+ */
 export async function createSnapshot(
   context: ZfsContext,
   pool: PoolConfig,
@@ -82,7 +85,10 @@ function findSnapshot(contents: ZfsPoolContents, uid: string): StoredSnapshot | 
   return contents.snapshots.find((snapshot) => snapshot.uid === uid)
 }
 
-/** See StorageDriver.readSnapshot. A ZFS snapshot has no device, so a temporary clone is read. */
+/**
+ * Calls `read` with a block device that holds a snapshot's data. A ZFS snapshot has no device, so a
+ * temporary clone is created, or reused if a crash left one, and removed afterwards.
+ */
 export async function readSnapshot(
   context: ZfsContext,
   pool: PoolConfig,
@@ -114,7 +120,7 @@ export async function readSnapshot(
   }
 }
 
-/** See StorageDriver.removeSnapshot. */
+/** Moves a snapshot to the trash by renaming it. Succeeds if the snapshot does not exist. */
 export async function removeSnapshot(
   context: ZfsContext,
   pool: PoolConfig,
@@ -135,7 +141,8 @@ export async function removeSnapshot(
       context.step('snapshot in trash')
       return
     } catch (error) {
-      // Emptying the trash may have moved the snapshot to another volume.
+      // Emptying the trash may have promoted a clone, which moves the snapshot to that clone and so
+      // changes its name. Look the snapshot up again and retry.
       if (!isCode(error, 'NOT_FOUND') || tries === RENAME_TRIES) throw error
     }
   }

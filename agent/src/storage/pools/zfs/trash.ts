@@ -20,6 +20,7 @@ import { openPool } from './open-pool.ts'
 const DESTROY_TRIES = 5
 const BUSY_RETRY_MS = 100
 
+/** The space that destroying the pool's deleted volumes and snapshots would free. */
 export function trashBytes(contents: ZfsPoolContents): number {
   return contents.trash.reduce((sum, item) => sum + item.dataset.ownBytes, 0)
 }
@@ -38,7 +39,8 @@ export function emptyTrash(
     let removedCount = 0
     let freedBytes = 0
 
-    // A promotion can unblock other datasets. The loop ends: each repeat follows a destroyed one.
+    // Promoting a clone moves snapshots, which can make more datasets destroyable, so a round that
+    // promoted one asks for another. The loop ends, because each such round also destroys a volume.
     for (;;) {
       const round = await emptyTrashOnce(
         context,
@@ -54,6 +56,11 @@ export function emptyTrash(
   })
 }
 
+/**
+ * Makes one pass over the datasets trashed at or before `removedUntil`, and returns the number and
+ * size of those reclaimed. `again` is true if a clone was promoted, in which case another pass may
+ * reclaim more.
+ */
 async function emptyTrashOnce(
   context: ZfsContext,
   contents: ZfsPoolContents,
@@ -61,7 +68,7 @@ async function emptyTrashOnce(
   signal: AbortSignal | undefined,
 ) {
   const expired = contents.trash.filter((item) => item.removedAt <= removedUntil)
-  const destroyed = new Set<Dataset>()
+  const destroyedSnapshots = new Set<Dataset>()
   let removedCount = 0
   let freedBytes = 0
   let again = false
@@ -71,12 +78,14 @@ async function emptyTrashOnce(
     freedBytes += dataset.ownBytes
   }
 
+  // Snapshots go first, because ZFS cannot destroy a volume that has any. A snapshot with clones
+  // must stay.
   for (const { dataset } of expired.filter((item) => item.dataset.type === 'snapshot')) {
     signal?.throwIfAborted()
     if (findSnapshotClones(contents, dataset.name).length > 0) continue
     if (!(await destroyDataset(context, dataset.name))) continue
 
-    destroyed.add(dataset)
+    destroyedSnapshots.add(dataset)
     countRemoved(dataset)
   }
 
@@ -84,11 +93,13 @@ async function emptyTrashOnce(
     .map((item) => item.dataset)
     .filter((dataset) => dataset.type === 'volume')
 
+  // A "husk" is a deleted volume that an earlier pass emptied and counted, but had to keep for its
+  // snapshots. Those may be gone by now, so husks are tried again, without being counted twice.
   for (const dataset of [...expiredVolumes, ...contents.husks]) {
     signal?.throwIfAborted()
     const isHusk = contents.husks.includes(dataset)
     const remainingSnapshots = snapshotsOn(contents, dataset.name).filter(
-      (item) => !destroyed.has(item),
+      (item) => !destroyedSnapshots.has(item),
     )
 
     const outcome = await reclaimVolume(context, contents, dataset, remainingSnapshots, isHusk)
@@ -100,8 +111,13 @@ async function emptyTrashOnce(
 }
 
 /**
- * Destroys a deleted volume, first promoting a clone if it has snapshots. Without a clone, frees as
- * much of its space as possible and renames it to a "husk", which exists only for the snapshots.
+ * Frees the space of a deleted volume, given its remaining `snapshots`, oldest first. ZFS cannot
+ * destroy a volume that has snapshots, so the outcome is one of:
+ *
+ * - `destroyed`: the volume had no snapshots.
+ * - `promoted`: a clone took over the snapshots, and the volume was then destroyed.
+ * - `emptied`: the volume became a "husk", which holds only the data of its snapshots.
+ * - `kept`: ZFS refused a step, or the volume already is a husk (`isHusk`).
  */
 async function reclaimVolume(
   context: ZfsContext,
@@ -125,6 +141,7 @@ async function reclaimVolume(
 
   if (isHusk) return 'kept'
 
+  // Drop the volume's reservation, its device, and all data written since the latest snapshot.
   const releaseArgs = ['set', 'refreservation=none', 'volmode=none', dataset.name]
   if (!(await tryZfs(context, releaseArgs))) return 'kept'
   if (!(await tryZfs(context, ['rollback', latest.name]))) return 'kept'
@@ -152,8 +169,9 @@ async function destroyDataset(context: ZfsContext, name: string): Promise<boolea
 }
 
 /**
- * Runs `zfs` on a deleted dataset, and returns a refusal instead of throwing it. The dataset may be
- * open, or have a manual snapshot or clone, so a later `reclaim` retries.
+ * Runs a `zfs` command on a dataset in the trash. Returns undefined on success, and returns the
+ * error if ZFS refuses, for example because the dataset is open or has a manual snapshot or clone.
+ * A later `reclaim` retries those cases. Other errors are thrown.
  */
 async function runCatchingRefusal(
   context: ZfsContext,
@@ -174,6 +192,9 @@ async function runCatchingRefusal(
   }
 }
 
+/**
+ * Runs a `zfs` command. Returns true on success, and false if ZFS refuses, as for a busy dataset.
+ */
 async function tryZfs(context: ZfsContext, args: readonly string[]): Promise<boolean> {
   return (await runCatchingRefusal(context, args)) === undefined
 }

@@ -15,15 +15,22 @@ export function deviceBytes(sizeBytes: number): number {
   return alignUp(sizeBytes, BLOCK_BYTES)
 }
 
-/** The space that a thick zvol reserves: its data plus two copies of its indirect blocks. */
+/**
+ * The space that a thick zvol reserves: its size, plus 1/64 for two copies of its indirect blocks.
+ */
 export function reservationBytes(sizeBytes: number): number {
   return Math.ceil(deviceBytes(sizeBytes) * (1 + 1 / 64))
 }
 
-/** The requested size, which the device may exceed by less than a block. */
+/**
+ * The size that was requested for a volume. A zvol's size is rounded up to whole blocks, so the
+ * exact size is stored in a user property. Falls back on the zvol's size if that property is
+ * missing or outdated.
+ */
 export function requestedSizeBytes(dataset: Dataset): number {
   const requestedBytes = Number(dataset.marks.size)
-  return deviceBytes(requestedBytes) === dataset.volumeBytes ? requestedBytes : dataset.volumeBytes
+  const isPropertyCurrent = deviceBytes(requestedBytes) === dataset.volumeBytes
+  return isPropertyCurrent ? requestedBytes : dataset.volumeBytes
 }
 
 /** Whether a thick zvol is not fully reserved, as after cloning or an interrupted resize. */
@@ -45,6 +52,8 @@ export async function describeVolume(
   const { dataset, uid } = volume
   const name = datasetVolumeName(volume)
   const device = zvolPath(dataset.name)
+
+  // A volume that backs a DRBD device needs no symlink, because DRBD uses the zvol's own path.
   const isBacking = dataset.marks.backing === 'yes'
   const devicePath = isBacking ? device : devicePathOf(context.deviceDirectory, name)
   const isLinked = isBacking || (await readDeviceLink(devicePath)) === device
@@ -65,6 +74,7 @@ export async function describeVolume(
   }
 }
 
+/** Builds a snapshot's state from its dataset and the dataset's user properties (`marks`). */
 export function describeSnapshot({ dataset, uid }: StoredSnapshot): SnapshotState {
   return {
     uid,
@@ -72,6 +82,7 @@ export function describeSnapshot({ dataset, uid }: StoredSnapshot): SnapshotStat
     volumeUid: dataset.marks.volume ?? '',
     sizeBytes: requestedSizeBytes(dataset),
     allocatedBytes: dataset.referencedBytes,
+    // `Reflink` stands for any snapshot that shares blocks with its volume.
     method: 'Reflink',
     createdAt: Number(dataset.marks.created ?? 0),
   }

@@ -21,7 +21,11 @@ import {
   reservationBytes,
 } from './volume-state.ts'
 
-/** See StorageDriver.ensureVolume. */
+/**
+ * Creates or grows a volume's zvol as needed, waits for its device, and returns its state. The
+ * volume gets a stable symlink, unless it is `backing` a DRBD device or `unlinked` during a
+ * transfer.
+ */
 export async function ensureVolume(
   context: ZfsContext,
   pool: PoolConfig,
@@ -66,6 +70,7 @@ function findVolume(contents: ZfsPoolContents, uid: string): StoredVolume | unde
   return contents.volumes.find((volume) => volume.uid === uid)
 }
 
+/** Rereads a volume that was just created or changed. Throws DATA_LOSS if it has disappeared. */
 async function readVolume(
   context: ZfsContext,
   pool: PoolConfig,
@@ -90,6 +95,7 @@ async function adjustVolume(
   const grows = sizeBytes > dataset.volumeBytes
   if (grows) changes.push(`volsize=${sizeBytes}`)
 
+  // A user property stores the exact requested size, which can grow within the zvol's last block.
   if (volume.sizeBytes > Number(dataset.marks.size)) {
     changes.push(`${PROPERTIES.size}=${volume.sizeBytes}`)
   }
@@ -116,7 +122,10 @@ async function adjustVolume(
   return true
 }
 
-/** See StorageDriver.removeVolume. */
+/**
+ * Removes a volume's symlink and renames its zvol into the trash. Succeeds if the volume does not
+ * exist. Throws FAILED_PRECONDITION if it is in use.
+ */
 export async function removeVolume(
   context: ZfsContext,
   pool: PoolConfig,

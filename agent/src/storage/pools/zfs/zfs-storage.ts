@@ -39,6 +39,9 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
   })
 }
 
+/**
+ * Destroys deleted volumes and snapshots that have been in the trash for `trashHoldMs` or longer.
+ */
 async function reclaim(context: ZfsContext, pool: PoolConfig, options: CallOptions) {
   return emptyTrash(context, pool, context.clock.now() - context.trashHoldMs, options.signal)
 }

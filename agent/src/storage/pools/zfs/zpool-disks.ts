@@ -12,16 +12,22 @@ import { ifExists } from '../errno.ts'
 /** Sectors of the partition that ZFS puts at the end of a disk. */
 const RESERVED_SECTORS = '16384'
 
-/** The disks behind a zpool's vdevs, as kernel paths; groups of vdevs are left out. */
+/**
+ * Maps vdev names from `zpool status` to the kernel paths of the disks that were given to ZFS.
+ * Skips missing disks, and groups such as `mirror-0`.
+ */
 export async function disksOfVdevs(names: readonly string[]): Promise<string[]> {
   const disks: string[] = []
   for (const name of names.filter((name) => name.startsWith('/dev/'))) {
     const device = await ifExists(realpath(name))
     if (device === undefined) continue
 
+    // Given a whole disk, ZFS partitions it and lists a partition as the vdev. In sysfs, a
+    // partition's parent directory is its disk.
     const parent = dirname(await realpath(`/sys/class/block/${basename(device)}`))
     const disk = `/dev/${basename(parent)}`
-    disks.push((await findZfsPartitions(disk)).includes(device) ? disk : device)
+    const wasPartitionedByZfs = (await findZfsPartitions(disk)).includes(device)
+    disks.push(wasPartitionedByZfs ? disk : device)
   }
 
   return disks
@@ -31,17 +37,30 @@ export async function disksOfVdevs(names: readonly string[]): Promise<string[]> 
 export async function releaseDisks(runner: CommandRunner, disks: readonly string[]): Promise<void> {
   for (const disk of disks) {
     const partitions = await findZfsPartitions(disk)
-    if (partitions.length === 0) await eraseLabels(runner, disk)
+    if (partitions.length === 0) {
+      await eraseLabels(runner, disk)
+      continue
+    }
 
-    let isFree = true
-    for (const partition of partitions) isFree = (await eraseLabels(runner, partition)) && isFree
-    if (partitions.length > 0 && isFree) await eraseSignatures(runner, disk)
+    let areAllPartitionsFree = true
+    for (const partition of partitions) {
+      const isFree = await eraseLabels(runner, partition)
+      if (!isFree) areAllPartitionsFree = false
+    }
+
+    // Erase the partition table only if no partition may hold other data.
+    if (areAllPartitionsFree) await eraseSignatures(runner, disk)
   }
 }
 
-/** The partitions of a disk if they are the two that ZFS makes, else none. */
+/**
+ * Returns a disk's partitions if they have the layout that ZFS gives a whole disk: partition 1 for
+ * data, and a reserved partition 9 of 8 MiB. Returns an empty list for any other layout.
+ */
 async function findZfsPartitions(disk: string): Promise<string[]> {
   const name = basename(disk)
+
+  // Partitions are named like `sdb1`, or like `nvme0n1p1` if the disk's name ends in a digit.
   const prefix = /\d$/.test(name) ? `${name}p` : name
   const directory = `/sys/class/block/${name}`
   const entries = await readdir(directory).catch(() => [])

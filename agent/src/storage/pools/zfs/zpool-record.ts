@@ -27,7 +27,10 @@ export async function readZpoolRecord(
   return readJsonFile<ZpoolRecord>(recordPath(context, pool))
 }
 
-/** Records an existing zpool's GUID, and clears the list of pending disks. */
+/**
+ * Records an existing zpool's GUID. Replaces the whole record, which drops any list of disks being
+ * added.
+ */
 export async function recordZpool(
   context: ZfsContext,
   pool: PoolConfig,
@@ -49,7 +52,10 @@ export async function recordDisks(
   await writeRecord(context, pool, { disks, boot: await readBootId(), ...(guid && { guid }) })
 }
 
-/** The disks that a crash left pending. Empty after a reboot, which may have renamed them. */
+/**
+ * The disks that were recorded as joining or leaving the zpool by an operation that did not finish.
+ * Returns none if the node has rebooted since, because their names may now refer to other disks.
+ */
 export async function unfinishedDisks(
   context: ZfsContext,
   pool: PoolConfig,

@@ -61,6 +61,8 @@ const NO_ERRORS = 'No known data errors'
 
 /** Reads the output of `zpool status -pP` for one zpool. */
 export function parseZpoolStatus(text: string): ZpoolStatus {
+  // Split the output into sections. Each starts with a title such as "state:" or "config:", and
+  // continues on tab-indented lines.
   const sections = new Map<string, string[]>()
   let section: string[] = []
   for (const line of text.split('\n')) {
@@ -86,8 +88,9 @@ export function parseZpoolStatus(text: string): ZpoolStatus {
 }
 
 /**
- * Parses the vdev tree, where indentation gives the depth and the first row is the zpool. A line
- * with only a name starts a section, whose vdevs are indented like top-level ones.
+ * Parses the vdev tree in the "config:" part of `zpool status` into a flat list. Indentation gives
+ * a vdev's depth. A line with only a name, such as "logs", starts a section of special-purpose
+ * vdevs.
  */
 function parseVdevs(lines: readonly string[]): Vdev[] {
   let section = ''
@@ -97,6 +100,7 @@ function parseVdevs(lines: readonly string[]): Vdev[] {
     return row === null ? [] : [{ row, section, indent: row[1]?.length ?? 0 }]
   })
 
+  // The first row is the zpool itself, so the second row is a top-level vdev.
   const topLevelIndent = rows[1]?.indent
   return rows.map(({ indent, row, section }, index) => ({
     name: row[2] ?? '',
@@ -104,6 +108,7 @@ function parseVdevs(lines: readonly string[]): Vdev[] {
     readErrors: Number(row[4]),
     writeErrors: Number(row[5]),
     checksumErrors: Number(row[6]),
+    // A group, such as a mirror, is followed by its more deeply indented members.
     isGroup: (rows[index + 1]?.indent ?? 0) > indent,
     section,
     isTop: indent === topLevelIndent,
@@ -114,8 +119,9 @@ function parseVdevs(lines: readonly string[]): Vdev[] {
 const ESSENTIAL_SECTIONS = ['', 'special', 'dedup']
 
 /**
- * The name of the first top-level vdev if the zpool survives the loss of any disk, otherwise
- * undefined. Data is striped, so a single non-redundant vdev makes the zpool non-redundant.
+ * If the zpool survives the loss of any one disk, returns the name of its first redundant vdev,
+ * such as `mirror-0`. Otherwise returns undefined. Data is striped over the top-level vdevs, so
+ * each of them, apart from logs, caches and spares, must be redundant.
  */
 export function redundantGroup({ vdevs }: ZpoolStatus): string | undefined {
   const essentialVdevs = vdevs.filter(

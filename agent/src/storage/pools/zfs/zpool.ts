@@ -52,9 +52,9 @@ export async function readZpool(context: ZfsContext, zpool: string): Promise<Zpo
 }
 
 /**
- * Imports a zpool by name or GUID, without mounting anything. False if no disk has it. Throws
- * FAILED_PRECONDITION if it was last used under another hostname. If it `isRecorded` on this node
- * and was last used under this hostname, it is imported even if the host ID has changed.
+ * Imports a zpool by name or GUID, without mounting anything. Returns false if no disk has it.
+ * `isRecorded` means that `zpool` is a GUID that this node recorded when it prepared the pool.
+ * Throws FAILED_PRECONDITION if another system may be using the zpool.
  */
 export async function importZpool(
   context: ZfsContext,
@@ -62,6 +62,7 @@ export async function importZpool(
   isRecorded: boolean,
   signal?: AbortSignal,
 ): Promise<boolean> {
+  // A search by name must leave out volumes, because a guest may have a zpool of the same name.
   const paths = isRecorded ? DISK_DIRECTORIES.filter(existsSync) : await listDiskPaths()
   const searchArgs = paths.flatMap((path) => ['-d', path])
   const runImport = (forceArgs: readonly string[]) =>
@@ -73,13 +74,18 @@ export async function importZpool(
   try {
     return (await ifFound(runImport([]))) ?? false
   } catch (error) {
+    // ZFS refuses a zpool that was last used under another host ID. If this node recorded the zpool
+    // and the hostname matches, only the node's host ID has changed, so force the import.
     const lastHost = error instanceof KeelsonError ? parseLastHost(error) : undefined
     if (!isRecorded || lastHost !== hostname()) throw error
     return (await ifFound(runImport(['-f']))) ?? false
   }
 }
 
-/** Where to search for a zpool by name. Never in volumes: a guest may have one of the same name. */
+/**
+ * The device paths to search when importing a zpool by name. Volumes are left out, because a guest
+ * may have a zpool of the same name on its disk.
+ */
 async function listDiskPaths(): Promise<string[]> {
   const devices = await listNodeDevices()
   const paths: string[] = []
@@ -110,6 +116,7 @@ export async function createZpool(
   disks: readonly string[],
   { signal }: CallOptions,
 ): Promise<void> {
+  // An earlier attempt that crashed may have left ZFS partitions, which would fail the check below.
   await releaseDisks(context.runner, await unfinishedDisks(context, pool))
 
   const wipe = pool.wipe ?? false
