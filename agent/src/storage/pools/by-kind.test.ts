@@ -28,7 +28,7 @@ function storage(code: Code, reason?: 'in-use') {
   return createStorageByKind(new Map([['FILE', driver]]), directory)
 }
 
-it('pool removal ignores a permanent error only if the pool was never created', async () => {
+it('removing a pool succeeds despite a permanent driver error only if the pool was never created on the node', async () => {
   const { removePool } = storage('FAILED_PRECONDITION')
   await removePool(pool)
   await removePool({ ...pool, kind: 'ZFS' })
@@ -41,6 +41,9 @@ it.each([
   ['UNAVAILABLE', undefined],
   ['DATA_LOSS', undefined],
   ['FAILED_PRECONDITION', 'in-use'],
-] as const)('removal of an unrecorded pool still fails on %s, reason %s', async (code, reason) => {
-  await expect(storage(code, reason).removePool(pool)).rejects.toMatchObject({ code })
-})
+] as const)(
+  'removing a pool that was never created still fails if the driver throws %s with reason %s',
+  async (code, reason) => {
+    await expect(storage(code, reason).removePool(pool)).rejects.toMatchObject({ code })
+  },
+)

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { coalesceCalls } from './coalesce-calls.ts'
 
-it('shares a call only among callers with the same key that arrived before it started', async () => {
+it('coalesceCalls shares one call among callers with the same key, and starts a new call for those that arrive while it runs', async () => {
   const endings: (() => void)[] = []
   let count = 0
   const shared = coalesceCalls(async () => {

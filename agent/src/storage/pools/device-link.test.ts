@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { removeDeviceLink, removeLinkTo } from './device-link.ts'
 
-describe('a link to a DRBD device', () => {
+describe("a volume's symlink to a DRBD device", () => {
   let directory: string
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'keelson-links-'))
@@ -12,7 +12,7 @@ describe('a link to a DRBD device', () => {
   })
   afterEach(() => rm(directory, { recursive: true }))
 
-  it('survives unlinking the backing volume, and is removed only for its own DRBD device', async () => {
+  it('is kept when links to the backing volume or another DRBD device are removed, and is deleted when its own target is named', async () => {
     await removeDeviceLink(directory, { name: 'data', uid: 'volume-a' })
     await removeLinkTo(directory, 'data', '/dev/drbd1001')
     expect(await readlink(join(directory, 'data'))).toBe('/dev/drbd1000')

@@ -11,7 +11,7 @@ const runner = createLocalRunner()
 const tool = async (file: string, ...args: string[]) =>
   (await runner.run({ file, args, timeoutMs: 60_000 })).stdout.trim()
 
-describe('the signatures wipefs reports', () => {
+describe('parseSignatures', () => {
   it.each([
     ['', []],
     ['{"signatures": []}', []],
@@ -22,9 +22,12 @@ describe('the signatures wipefs reports', () => {
         { type: 'ext4', offsetBytes: 0x438 },
       ],
     ],
-  ])('are parsed from %j', (text, signatures) => {
-    expect(parseSignatures(text)).toEqual(signatures)
-  })
+  ])(
+    'returns the disk signatures, sorted by offset, for the wipefs output %j',
+    (text, signatures) => {
+      expect(parseSignatures(text)).toEqual(signatures)
+    },
+  )
 })
 
 describe('a disk for a pool', () => {
@@ -43,7 +46,7 @@ describe('a disk for a pool', () => {
   })
   beforeEach(() => wipeDisk(runner, disk))
 
-  it('is free when it is empty', async () => {
+  it('is accepted as free if it has no signatures', async () => {
     expect(await checkDisksFree(runner, [disk], { wipe: false })).toEqual([disk])
   })
   it('is rejected if it has a signature, unless wiping is allowed', async () => {

@@ -38,19 +38,22 @@ describe('a file system', () => {
     await ensureFilesystem(runner, device, 'xfs')
     expect(await readAt(UUID.offset, UUID.length)).toBe(made)
   })
-  it.each(['ext4', 'xfs'] as const)('is created for 4096-byte sectors: %s', async (filesystem) => {
-    await ensureFilesystem(runner, device, filesystem)
-    const args = ['--probe', '--output', 'export', device]
-    const { stdout } = await runner.run({ file: 'blkid', args, timeoutMs: 30_000 })
-    expect(stdout).toMatch(/^BLOCK_SIZE=4096$/m)
-  })
+  it.each(['ext4', 'xfs'] as const)(
+    'of type %s is created so that it also works on a disk with 4096-byte sectors',
+    async (filesystem) => {
+      await ensureFilesystem(runner, device, filesystem)
+      const args = ['--probe', '--output', 'export', device]
+      const { stdout } = await runner.run({ file: 'blkid', args, timeoutMs: 30_000 })
+      expect(stdout).toMatch(/^BLOCK_SIZE=4096$/m)
+    },
+  )
   it('is recreated if mkfs was interrupted', async () => {
     await ensureFilesystem(runner, device, 'xfs')
     await writeAt(IN_PROGRESS_OFFSET, 1)
     await ensureFilesystem(runner, device, 'xfs')
     expect(await readAt(IN_PROGRESS_OFFSET, 1)).toBe('00')
   })
-  it('never overwrites a file system of another type', async () => {
+  it('is not created on a device that already has a file system of another type', async () => {
     await ensureFilesystem(runner, device, 'xfs')
     await writeAt(IN_PROGRESS_OFFSET, 1)
     const refused = ensureFilesystem(runner, device, 'ext4')

@@ -10,17 +10,32 @@ const MOUNTINFO = `22 27 0:21 / /proc rw,relatime - proc proc rw
 
 describe('the mounts of a device', () => {
   it.each([
-    ['by number, bind mounts included', '7:3', '/dev/loop3', ['/srv/a b', '/srv/bind']],
-    ['by path if the device number is anonymous', '7:4', '/dev/loop4', ['/srv/btrfs']],
-    ['not by a prefix of either', '7:0', '/dev/loop', []],
-  ])('are found %s', (_, number, path, mountPoints) => {
+    [
+      'are found by device number, including bind mounts',
+      '7:3',
+      '/dev/loop3',
+      ['/srv/a b', '/srv/bind'],
+    ],
+    [
+      'are found by device path if the mount has an anonymous device number, as with btrfs',
+      '7:4',
+      '/dev/loop4',
+      ['/srv/btrfs'],
+    ],
+    [
+      "exclude mounts of other devices whose path merely starts with this device's path",
+      '7:0',
+      '/dev/loop',
+      [],
+    ],
+  ])('%s', (_, number, path, mountPoints) => {
     const found = parseDeviceMounts(MOUNTINFO, [number], path)
     expect(found.map(({ mountPoint }) => mountPoint)).toEqual(mountPoints)
   })
 })
 
 describe('parseMountinfo', () => {
-  it('reads device, mount point with blanks, file system and source', () => {
+  it('returns the device number, mount point, file system and source, and decodes escaped spaces', () => {
     const line = '36 35 98:0 /mnt1 /mnt\\0402 rw,noatime master:1 - ext3 /dev/ro\\040ot rw'
     expect(parseMountinfo(line)).toEqual({
       deviceNumber: '98:0',

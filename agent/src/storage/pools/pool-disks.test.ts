@@ -21,9 +21,14 @@ describe('the disks to add to an existing pool', () => {
     ],
     ['include a new disk with a kernel name', ['/dev/sdb', '/dev/sdc'], ['/dev/sdb'], ['/dev/sdc']],
     ['exclude a disk that does not exist', ['/dev/sdb', '/dev/disk/by-id/gone'], ['/dev/sdb'], []],
-    ['exclude a kernel name that a member may have had before', ['/dev/sdb'], ['/dev/sdc'], []],
     [
-      'include only stable paths if a member may have been renamed',
+      'exclude a name such as /dev/sdb if it may be the former name of a renamed pool disk',
+      ['/dev/sdb'],
+      ['/dev/sdc'],
+      [],
+    ],
+    [
+      'include only stable /dev/disk paths if a disk of the pool may have been renamed',
       ['/dev/sdb', '/dev/disk/by-id/two'],
       ['/dev/sdd'],
       ['/dev/disk/by-id/two'],
@@ -31,7 +36,7 @@ describe('the disks to add to an existing pool', () => {
   ])('%s', async (_, wanted, members, added) => {
     expect(await findAddedDisks(wanted, members, async (disk) => DEVICES[disk])).toEqual(added)
   })
-  it('are listed in the repair message', () => {
+  it('are named in a message that says they are not in the pool yet', () => {
     expect(describeAddedDisks([])).toBeUndefined()
     expect(describeAddedDisks(['/dev/a', '/dev/b'])).toBe('/dev/a, /dev/b are not in the pool yet')
   })

@@ -26,22 +26,25 @@ export function describePools(current: StorageTestContext): void {
     it.each([
       ['uid', { uid: 'pool-z' }],
       ['cluster', { clusterId: 'cluster-z' }],
-    ])('rejects calls for the same path with a different %s', async (_, other) => {
-      const { driver, pool } = current()
-      await driver.preparePool(pool)
-      const foreign = { ...pool, ...other }
-      for (const attempt of [
-        () => driver.preparePool(foreign),
-        () => driver.listPool(foreign),
-        () => driver.ensureVolume(foreign, DATA),
-        () => driver.removePool(foreign),
-      ]) {
-        await expectError(attempt(), {
-          code: 'FAILED_PRECONDITION',
-          message: expect.stringMatching(/belongs to pool/),
-        })
-      }
-    })
+    ])(
+      'rejects calls that use its path but give a different %s, because the storage belongs to another pool',
+      async (_, other) => {
+        const { driver, pool } = current()
+        await driver.preparePool(pool)
+        const foreign = { ...pool, ...other }
+        for (const attempt of [
+          () => driver.preparePool(foreign),
+          () => driver.listPool(foreign),
+          () => driver.ensureVolume(foreign, DATA),
+          () => driver.removePool(foreign),
+        ]) {
+          await expectError(attempt(), {
+            code: 'FAILED_PRECONDITION',
+            message: expect.stringMatching(/belongs to pool/),
+          })
+        }
+      },
+    )
     it('lists unmanaged objects as orphans and never deletes them', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
@@ -55,7 +58,7 @@ export function describePools(current: StorageTestContext): void {
       await driver.removePool(pool)
       expect(await h.foreignIsUntouched()).toBe(true)
     })
-    it('cannot be removed with volumes or snapshots, and frees its path once removed', async () => {
+    it('cannot be removed while it has volumes or snapshots, and its path can hold a new pool after removal', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
@@ -76,7 +79,7 @@ export function describePools(current: StorageTestContext): void {
 
 /** Tests for a prepared pool whose storage is missing. */
 export function describeVanishedPools(current: StorageTestContext): void {
-  describe('a pool that has vanished', () => {
+  describe('a pool whose storage has vanished', () => {
     it('fails every call and is not recreated, and works again once its storage returns', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
@@ -107,7 +110,7 @@ export function describeVanishedPools(current: StorageTestContext): void {
       const back = await driver.ensureVolume(pool, DATA)
       expect(await h.read(back, 0, TEXT.length)).toBe(TEXT)
     })
-    it('is not recreated if marked provisioned, even without a record on the node', async () => {
+    it('is not recreated if the coordinator marks it as already provisioned, even if the node has no record of it', async () => {
       const { driver, pool } = current()
       const known = { ...pool, provisioned: true }
       const vanished = { code: 'FAILED_PRECONDITION', message: expect.stringMatching(/vanished/) }
@@ -119,7 +122,7 @@ export function describeVanishedPools(current: StorageTestContext): void {
       await driver.preparePool(pool)
       await driver.preparePool(known)
     })
-    it('can be removed with the lost option', async () => {
+    it('can be removed if the caller declares it lost', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 

@@ -5,7 +5,7 @@ import { DATA, expectError, OTHER, OVERHEAD_BYTES, type StorageTestContext } fro
 /** Tests that apply only to thick pools. */
 export function describePreallocation(current: StorageTestContext): void {
   describe('a preallocated volume', () => {
-    it('is rejected with the needed and free sizes if it does not fit, and leaks no space', async () => {
+    it('is rejected if it does not fit, with an error that gives the needed and free sizes, and leaks no space', async () => {
       const { h, driver, pool } = current()
       const { freeBytes } = await driver.preparePool(pool)
       const huge = { ...DATA, sizeBytes: h.capacityBytes * 2 }
@@ -25,7 +25,7 @@ export function describePreallocation(current: StorageTestContext): void {
       ])
       expect(state.freeBytes).toBeGreaterThan(freeBytes - OTHER.sizeBytes - OVERHEAD_BYTES)
     })
-    it('empties the trash early if it needs the space', async () => {
+    it('can use the space of a just-deleted volume, because the trash is emptied early when space is short', async () => {
       const { h, driver, pool } = current()
       const { freeBytes } = await driver.preparePool(pool)
       const large = { ...DATA, sizeBytes: Math.floor(freeBytes * 0.7) }

@@ -29,7 +29,7 @@ export function describeRemoval(current: StorageTestContext): void {
       await driver.removeVolume(pool, 'volume-never')
       expect((await driver.listPool(pool)).volumes).toEqual([])
     })
-    it('is refused while the device is in use, and works afterwards', async () => {
+    it('is refused while its device is in use, and succeeds once the device is released', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -44,7 +44,7 @@ export function describeRemoval(current: StorageTestContext): void {
       await driver.removeVolume(pool, DATA.uid)
       expect((await driver.listPool(pool)).volumes).toEqual([])
     })
-    it('frees its name for another volume, which starts with zeros', async () => {
+    it('frees its name for a new volume, which reads as zeros instead of the old data', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -56,7 +56,7 @@ export function describeRemoval(current: StorageTestContext): void {
       expect(young.devicePath).toBe(old.devicePath)
       expect(await h.read(young, 0, 4)).toBe('\0\0\0\0')
     })
-    it('holds the space until it is reclaimed', async () => {
+    it('keeps its space allocated in the trash until the reclaim call frees that space', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 

@@ -29,7 +29,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       const second = await driver.ensureVolume(pool, { ...wanted, uid: 'volume-c', name: 'third' })
       expect(await h.read(second, 4096, TEXT.length)).toBe(TEXT)
     })
-    it('can be taken of an unlinked volume, which has a device but is not ready', async () => {
+    it('can be taken of a volume that has a block device but no stable symlink, and so is not ready', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await driver.ensureVolume(pool, DATA)
@@ -40,7 +40,7 @@ export function describeSnapshots(current: StorageTestContext): void {
       expect((await driver.listPool(pool)).volumes).toMatchObject([unlinked])
       expect(await driver.ensureVolume(pool, DATA)).toMatchObject({ ready: true })
     })
-    it('fails with NOT_FOUND when taken of a missing volume, or restored while missing', async () => {
+    it('cannot be taken of a missing volume, and a missing snapshot cannot be restored: both fail with NOT_FOUND', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       await expectError(driver.createSnapshot(pool, SNAP), { code: 'NOT_FOUND' })

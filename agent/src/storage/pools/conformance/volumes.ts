@@ -34,7 +34,7 @@ export function describeVolumes(current: StorageTestContext): void {
       await h.write(volume, last, TEXT)
       expect(await h.read(volume, last, TEXT.length)).toBe(TEXT)
     })
-    it('keeps its device and data when ensured again, even after an agent restart', async () => {
+    it('keeps its device and data when ensureVolume is repeated, even after an agent restart', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -50,7 +50,7 @@ export function describeVolumes(current: StorageTestContext): void {
       expect(await h.read(restarted, 4096, TEXT.length)).toBe(TEXT)
       expect((await driver.listPool(pool)).volumes).toEqual([restarted])
     })
-    it('is detached by a reboot and brought back under the same path', async () => {
+    it('is not ready after a reboot, until ensureVolume restores its device path with the data intact', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -105,14 +105,14 @@ export function describeVolumes(current: StorageTestContext): void {
       expect(snapshots).toHaveLength(6)
       expect(orphans).toEqual([])
     })
-    it('is not created if the signal is already aborted', async () => {
+    it('is not created if the call is cancelled before it starts', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
       const signal = AbortSignal.abort(new KeelsonError('CANCELLED', 'enough'))
       await expectError(driver.ensureVolume(pool, DATA, { signal }), { code: 'CANCELLED' })
       expect((await driver.listPool(pool)).volumes).toEqual([])
     })
-    it('gets a device but no consumer path when it backs a DRBD device', async () => {
+    it('gets a block device but no symlink for consumers when it backs a DRBD device', async () => {
       const { h, driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -169,7 +169,7 @@ export function describeSizes(current: StorageTestContext): void {
         MIB + 4096,
       )
     })
-    it('must be a positive integer, and the name and UID must not be paths', async () => {
+    it('is rejected unless it is a positive integer, and a volume name or UID that is a file path is rejected too', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
 
@@ -212,7 +212,7 @@ export function describeLostVolumes(current: StorageTestContext): void {
       expect((await driver.listPool(pool)).missingVolumes).toEqual([])
       await driver.ensureVolume(pool, DATA)
     })
-    it('fails with DATA_LOSS if marked provisioned, even without a record on the node', async () => {
+    it('fails with DATA_LOSS if the coordinator marks it as already provisioned, even if the node has no record of it', async () => {
       const { driver, pool } = current()
       await driver.preparePool(pool)
 

@@ -34,7 +34,7 @@ afterEach(async () => {
   await h.close()
 })
 
-describe("after the agent's pod is replaced", () => {
+describe("the file driver, after the agent's pod is replaced,", () => {
   let volume: VolumeState
   let device: string
   const isAttached = (): boolean => readLoopAt(device)?.kernelPath === `/${FILE}`
@@ -52,7 +52,7 @@ describe("after the agent's pod is replaced", () => {
     if (isAttached()) await runTool('losetup', '--detach', device)
   })
 
-  it('reuses, grows and detaches the existing loop device', async () => {
+  it('reuses the loop device that the old pod attached, and can grow and detach that device', async () => {
     const same = { kernelDevice: device, ready: true, warnings: [] }
     expect(await driver.listPool(h.pool)).toMatchObject({ volumes: [same], orphans: [] })
 
@@ -62,7 +62,7 @@ describe("after the agent's pod is replaced", () => {
     expect(isAttached()).toBe(false)
   })
 
-  it('includes unsynced files in a snapshot', async () => {
+  it('still flushes a mounted volume before a snapshot, so that the snapshot includes unsynced files', async () => {
     const place = join(mounted.directory, 'claim')
     await runTool('mkfs.ext4', '-q', device)
     await runTool('mount', '--mkdir', device, place)
@@ -75,7 +75,7 @@ describe("after the agent's pod is replaced", () => {
     expect(await readFile(join(place, 'fresh'), 'utf8')).toBe('not synced')
   })
 
-  it('relinks the mounted loop device if the link points to a duplicate', async () => {
+  it("points a volume's symlink back at the mounted loop device if it points to a second device over the same file", async () => {
     await runTool('mkfs.ext4', '-q', device)
     await runTool('mount', '--mkdir', device, join(mounted.directory, 'claim'))
 
@@ -87,13 +87,13 @@ describe("after the agent's pod is replaced", () => {
     expect((await driver.listPool(h.pool)).volumes[0]?.repair).toBeUndefined()
   })
 
-  it('names the device that still has the data of a deleted file', async () => {
+  it('fails for a volume whose file was deleted, with an error that names the loop device that still has the data', async () => {
     await h.destroyData(volume)
     const details = expect.arrayContaining([expect.stringContaining(`${device} still has`)])
     await expect(driver.ensureVolume(h.pool, DATA)).rejects.toMatchObject({ details })
   })
 
-  it('does not reuse the loop device for a file of the same name in another pool', async () => {
+  it("does not reuse the old pod's loop device for a volume file of the same name in another pool", async () => {
     const other = { ...h.pool, uid: 'pool-b', path: `${h.pool.path}-b` }
     await driver.preparePool(other)
     expect((await driver.ensureVolume(other, DATA)).kernelDevice).not.toBe(device)
@@ -101,7 +101,7 @@ describe("after the agent's pod is replaced", () => {
 })
 
 describe('a pool path in a container', () => {
-  it('is refused unless it outlives the container', async () => {
+  it('is refused if its data would be lost with the container, and accepted on a persistent mount', async () => {
     vi.stubEnv('KEELSON_CONTAINER', '1')
     const prepare = (path: string) => driver.preparePool({ ...h.pool, uid: 'pool-b', path })
     const path = `/keelson-test-${process.pid}`

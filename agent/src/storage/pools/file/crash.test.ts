@@ -164,7 +164,7 @@ const SETTINGS: readonly (readonly ['ext4' | 'xfs', StoragePoolKind])[] = [
 ]
 
 for (const [filesystem, kind] of SETTINGS) {
-  describe(`${kind} on ${filesystem}, killed`, () => {
+  describe(`crash recovery of a ${kind} pool on ${filesystem}`, () => {
     let mounted: TestFilesystem
     let h: FileHarness
     beforeAll(async () => {
@@ -199,7 +199,7 @@ for (const [filesystem, kind] of SETTINGS) {
 
     for (const scenario of scenarios(filesystem === 'xfs')) {
       describe(`while ${scenario.name}`, () => {
-        it('reports exactly the expected steps', async () => {
+        it('an uninterrupted call passes through exactly the steps at which the crash tests kill the driver', async () => {
           await prepare(scenario)
           const seen: string[] = []
           const driver = h.createDriver({ onStep: (step) => seen.push(step) })
@@ -207,7 +207,7 @@ for (const [filesystem, kind] of SETTINGS) {
           expect(seen).toEqual(scenario.steps)
         })
         it.each(scenario.steps.map((step, index) => [step, index] as const))(
-          'completes on retry after a crash at "%s"',
+          'a retry after a crash at step "%s" gives the same result as an uninterrupted call',
           async (_, index) => {
             const undisturbed = await outcomeOf(scenario)
             await prepare(scenario)
@@ -246,7 +246,7 @@ for (const [filesystem, kind] of SETTINGS) {
     }
 
     it.each(['creating a volume', 'growing a volume', 'restoring a snapshot'])(
-      'while %s, leaves nothing behind once the volume is removed',
+      'a crash while %s leaves no files, loop devices or links behind once the volume is removed',
       async (name) => {
         const scenario = scenarios(filesystem === 'xfs').find((item) => item.name === name)
         if (scenario === undefined) throw new Error(`no scenario ${name}`)

@@ -42,16 +42,16 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
     const image = (volume: VolumeState) =>
       join(h.pool.path, 'volumes', `${volume.name}.${volume.uid}.img`)
 
-    describe('with preallocated files', () => {
+    describe('a thick pool with preallocated files', () => {
       beforeEach(start('FILE'))
 
-      it('attaches with direct I/O and 512-byte sectors', async () => {
+      it('attaches a volume as a loop device with direct I/O and 512-byte sectors', async () => {
         const { kernelDevice, warnings } = await driver.ensureVolume(h.pool, DATA)
         expect(warnings).toEqual([])
         const facts = await runTool('losetup', '-n', '-O', 'DIO,LOG-SEC,RO', kernelDevice ?? '')
         expect(facts.split(/\s+/)).toEqual(['1', '512', '0'])
       })
-      it('keeps discarded space reserved, and reallocates it without losing data', async () => {
+      it("does not count a volume's discarded blocks as free space, and reallocates them without losing data", async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 20 * MIB, TEXT)
 
@@ -92,7 +92,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await expect(refused).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
         await rm(filler)
       })
-      it('leaves a volume as it was when growing fails half way', async () => {
+      it("keeps a volume's size and data if the disk fills up while the volume is being grown", async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.write(volume, 0, TEXT)
 
@@ -137,7 +137,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         expect(snapshot.sizeBytes).toBe(200 * MIB)
         expect(snapshot.allocatedBytes).toBeLessThan(MIB)
       })
-      it('rejects a snapshot that does not fit next to its thick volume, and leaves no file', async () => {
+      it('rejects a snapshot for which the pool has too little free space, and leaves no partial file', async () => {
         const volume = await driver.ensureVolume(h.pool, { ...DATA, sizeBytes: 200 * MIB })
         await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=190')
         await runTool('sync', volume.devicePath)
@@ -169,10 +169,10 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
       })
     })
 
-    describe('with sparse files', () => {
+    describe('a thin pool with sparse files', () => {
       beforeEach(start('FILE_THIN'))
 
-      it('gives discarded space back to the pool', async () => {
+      it('regains free space when a volume discards blocks', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await runTool('dd', 'if=/dev/urandom', `of=${volume.devicePath}`, 'bs=1M', 'count=8')
         await runTool('sync', volume.devicePath)
@@ -182,7 +182,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await runTool('blkdiscard', volume.devicePath)
         expect((await driver.listPool(h.pool)).volumes[0]?.allocatedBytes).toBeLessThan(MIB)
       })
-      it('refuses removal while a process has the device open, and names the process', async () => {
+      it('refuses to remove a volume while a process has its device open, and names the process', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         const device = await open(volume.devicePath)
         const opener = spawn('cat', { stdio: ['pipe', 'pipe', 'ignore', device.fd] })
@@ -219,7 +219,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await runTool('umount', mountPoint)
         await rm(mountPoint, { recursive: true })
       })
-      it('lists a pool without starting a process', async () => {
+      it('is listed without running any external command', async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         const runner: CommandRunner = {
           run: () => Promise.reject(new Error('a process was started')),
@@ -228,7 +228,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         const { volumes } = await h.createDriver({ runner }).listPool(h.pool)
         expect(volumes).toEqual([volume])
       })
-      it('lists a pool whose file system is full', async () => {
+      it('can still be listed when its file system is full', async () => {
         const filler = join(mounted.directory, 'filler')
         await createLocalRunner()
           .run({ file: 'dd', args: ['if=/dev/zero', `of=${filler}`, 'bs=1M'], timeoutMs: 60_000 })
@@ -251,7 +251,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         const back = await driver.ensureVolume(h.pool, DATA)
         expect(await h.read(back, 0, TEXT.length)).toBe(TEXT)
       })
-      it('points to the device that still has the data of a removed file', async () => {
+      it("reports DATA_LOSS if a volume's file was deleted, and names the loop device that still has the data", async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         await h.destroyData(volume)
         await expect(driver.ensureVolume(h.pool, DATA)).rejects.toMatchObject({
@@ -262,7 +262,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         const { orphans } = await driver.listPool(h.pool)
         expect(orphans).toEqual([`${volume.kernelDevice} over ${image(volume)} (deleted)`])
       })
-      it('warns of a second device over the same file', async () => {
+      it("warns if a second loop device is attached to a volume's file", async () => {
         const volume = await driver.ensureVolume(h.pool, DATA)
         const second = await runTool('losetup', '--find', '--show', image(volume))
         const [listed] = (await driver.listPool(h.pool)).volumes
@@ -271,7 +271,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await driver.removeVolume(h.pool, DATA.uid)
         expect(await h.loops()).toEqual([])
       })
-      it('repairs a link to a loop device reused for another file, and leaves that device alone', async () => {
+      it('attaches a volume to a new loop device if its old device now backs an unrelated file, and leaves the old device alone', async () => {
         const first = await driver.ensureVolume(h.pool, DATA)
         await h.write(first, 0, TEXT)
         await runTool('losetup', '--detach', first.kernelDevice ?? '')
@@ -302,7 +302,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         await runTool('losetup', '--detach', volume.kernelDevice ?? '')
         await rm(stranger)
       })
-      it('refuses to replace a regular file at the device link path', async () => {
+      it("refuses to overwrite a regular file that is in the place of a volume's device symlink", async () => {
         const path = join(h.deviceDirectory, 'data')
         await mkdir(h.deviceDirectory, { recursive: true })
         await writeFile(path, 'mine')
@@ -352,7 +352,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         expect(await h.read(first, 0, TEXT.length)).toBe(TEXT)
         await driver.removePool(second)
       })
-      it('refuses a pool inside another', async () => {
+      it("refuses to create a pool inside another pool's directory", async () => {
         const inner = { ...h.pool, uid: 'pool-b', path: join(h.pool.path, 'volumes', 'inner') }
         await expect(driver.preparePool(inner)).rejects.toMatchObject({
           code: 'FAILED_PRECONDITION',
@@ -360,7 +360,7 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
         })
         expect(await exists(inner.path)).toBe(false)
       })
-      it('follows a symlink to the pool', async () => {
+      it('creates, lists and removes volumes in a pool whose path is a symlink to a directory', async () => {
         const path = `${h.pool.path}-link`
         await mkdir(`${path}-target`)
         await symlink(`${path}-target`, path)
@@ -376,14 +376,14 @@ for (const filesystem of ['ext4', 'xfs'] as const) {
   })
 }
 
-describe('a disk of 4096-byte sectors', () => {
+describe('a file pool on a disk with 4096-byte sectors', () => {
   let mounted: TestFilesystem
   let h: FileHarness
   afterEach(async () => {
     await h.close()
     await mounted.unmount()
   })
-  it('has its volumes attached without direct I/O, with a warning', async () => {
+  it('attaches volumes without direct I/O, and warns that their data is cached twice', async () => {
     mounted = await mountTestFilesystem('xfs', 4096)
     h = await createFileHarness(mounted.directory, 'FILE')
 

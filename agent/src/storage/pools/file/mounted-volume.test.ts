@@ -19,7 +19,7 @@ while [ -e go-on ]; do i=$((i + 1)); echo $i >next; sync next; mv next count; do
 describe.each([
   { pool: 'ext4', volume: 'xfs', options: 'nouuid' },
   { pool: 'xfs', volume: 'ext4', options: 'defaults' },
-] as const)('a volume with $volume in a pool on $pool', ({ pool, volume: kind, options }) => {
+] as const)('a mounted $volume volume in a pool on $pool', ({ pool, volume: kind, options }) => {
   let h: FileHarness
   let mounted: TestFilesystem
   const mountPoints: string[] = []
@@ -38,7 +38,7 @@ describe.each([
     await mounted.unmount()
   })
 
-  it('includes all earlier writes in a snapshot taken under continuous writes', async () => {
+  it('yields a snapshot with all previously completed writes, even while a process keeps writing', async () => {
     mounted = await mountTestFilesystem(pool)
     h = await createFileHarness(mounted.directory, 'FILE_THIN')
 

@@ -14,8 +14,8 @@ const volume = fc.record({ name: label, uid: label })
 const method = fc.constantFrom('Reflink' as const, 'Copy' as const)
 const snapshot = fc.record({ name: label, uid: label, volumeUid: label, method })
 
-describe('file names', () => {
-  it('encode all volume and snapshot metadata within the file name length limit', () => {
+describe('file names in a file pool', () => {
+  it('parse back to the volume or snapshot metadata that they were built from, and fit in 255 characters', () => {
     fc.assert(
       fc.property(volume, snapshot, fc.nat(), (v, s, removedAt) => {
         expect(parseVolumeFileName(volumeFileName(v))).toEqual(v)
@@ -26,7 +26,7 @@ describe('file names', () => {
       }),
     )
   })
-  it('of volumes never parse as snapshots, or vice versa', () => {
+  it("are unambiguous: a volume's file name never parses as a snapshot's, or vice versa", () => {
     fc.assert(
       fc.property(volume, snapshot, (v, s) => {
         expect(parseSnapshotFileName(volumeFileName(v))).toBeUndefined()
@@ -45,9 +45,12 @@ describe('file names', () => {
     '17.volume.notes.txt',
     '17.snapshot.data.uid.img',
     'soon.volume.data.uid.img',
-  ])('such as %s are treated as unmanaged', (name) => {
-    expect(parseVolumeFileName(name)).toBeUndefined()
-    expect(parseSnapshotFileName(name)).toBeUndefined()
-    expect(parseTrashFileName(name)).toBeUndefined()
-  })
+  ])(
+    'do not parse as a volume, snapshot or trash entry if they break the naming scheme: %s',
+    (name) => {
+      expect(parseVolumeFileName(name)).toBeUndefined()
+      expect(parseSnapshotFileName(name)).toBeUndefined()
+      expect(parseTrashFileName(name)).toBeUndefined()
+    },
+  )
 })

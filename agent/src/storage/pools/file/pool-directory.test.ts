@@ -49,17 +49,20 @@ describe('a pool directory', () => {
     ['damaged', '{"uid":', 'DATA_LOSS', /keelson-pool.json is damaged$/],
     ['not an object', 'null', 'DATA_LOSS', /keelson-pool.json is damaged$/],
     ['of a later version', '{"version":2}', 'FAILED_PRECONDITION', /has layout version 2, not 1$/],
-  ])('is refused when its marker is %s', async (_, marker, code, message) => {
-    await driver.preparePool(h.pool)
-    await writeFile(join(h.pool.path, 'keelson-pool.json'), marker)
+  ])(
+    'is refused when its marker file keelson-pool.json is %s',
+    async (_, marker, code, message) => {
+      await driver.preparePool(h.pool)
+      await writeFile(join(h.pool.path, 'keelson-pool.json'), marker)
 
-    for (const attempt of [() => driver.preparePool(h.pool), () => driver.listPool(h.pool)]) {
-      await expect(attempt()).rejects.toMatchObject({
-        code,
-        message: expect.stringMatching(message),
-      })
-    }
-  })
+      for (const attempt of [() => driver.preparePool(h.pool), () => driver.listPool(h.pool)]) {
+        await expect(attempt()).rejects.toMatchObject({
+          code,
+          message: expect.stringMatching(message),
+        })
+      }
+    },
+  )
   it('is rejected if a subdirectory was removed manually', async () => {
     await driver.preparePool(h.pool)
     await rm(join(h.pool.path, 'volumes'), { recursive: true })
@@ -70,7 +73,7 @@ describe('a pool directory', () => {
 
     expect(await exists(join(h.pool.path, 'volumes'))).toBe(false)
   })
-  it('is recognized by its marker after the agent lost its own records', async () => {
+  it('is recognized by its marker file after the agent has lost its own record of the pool', async () => {
     await driver.preparePool(h.pool)
     const volume = await driver.ensureVolume(h.pool, DATA)
     await h.write(volume, 0, TEXT)
@@ -109,7 +112,7 @@ describe('a pool directory', () => {
     expect((await readdir(h.pool.path)).sort()).toEqual(['incoming', 'notes', 'trash'])
     for (const path of foreign) expect(await exists(join(h.pool.path, path))).toBe(true)
   })
-  it('on a tmpfs works with a warning', async () => {
+  it('can hold volumes on a tmpfs, with a warning that a reboot destroys them', async () => {
     await mkdir(h.pool.path)
     await runTool('mount', '-t', 'tmpfs', '-o', 'size=64m', 'none', h.pool.path)
 

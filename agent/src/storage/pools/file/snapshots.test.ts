@@ -56,7 +56,7 @@ describe('a snapshot of a volume that is being written', () => {
     const wanted = { ...DATA, uid: 'volume-b', name: 'restored', sourceSnapshotUid: SNAP.uid }
     expect(await h.read(await driver.ensureVolume(h.pool, wanted), 0, 9)).toBe('version 2')
   })
-  it('fails with the write counts after three tries, and leaves no file', async () => {
+  it('fails if the volume is written during all three copy attempts, reports the write counts, and leaves no file', async () => {
     const { driver, volume } = await start('ext4', (step) => {
       if (step === 'snapshot copied') writeNow(volume.devicePath, 'again')
     })

@@ -30,7 +30,7 @@ describe('a failed LVM command', () => {
     const [first = ''] = stderr.trim().split('\n')
     expect(error).toMatchObject({ code, reason, message: `lvcreate failed: ${first}` })
   })
-  it('reports the warning if stderr has only warnings', () => {
+  it('uses a warning as its error message if stderr contains nothing but warnings', () => {
     const { message } = explainFailure(['vgchange'], '  WARNING: lvmlockd is not running.\n')
     expect(message).toBe('vgchange failed: WARNING: lvmlockd is not running.')
   })

@@ -84,7 +84,7 @@ async function setup(disks: readonly string[], directory: string, thin = false, 
 }
 
 describe('adding a disk to an LVM pool', () => {
-  it('extends the volume group exactly once', async () => {
+  it('runs vgextend for the new disk, and does nothing when repeated', async () => {
     await using loops = await createLoopDisks(2)
     const [, second = ''] = loops.disks
     const { extend, lack, lines } = await setup(loops.disks, loops.directory)
@@ -132,7 +132,7 @@ describe('adding a disk to an LVM pool', () => {
   it.each([
     ['a physical volume is missing', { missingDiskCount: 1 }],
     ['the volume group was adopted', { tags: tagsOf({ pool: uid, cluster: clusterId }) }],
-  ])('is not proposed if %s', async (_, facts) => {
+  ])('is not reported as a pending repair if %s', async (_, facts) => {
     await using loops = await createLoopDisks(2)
     const { contents, pool } = await setup(loops.disks, loops.directory)
     const found = contents()

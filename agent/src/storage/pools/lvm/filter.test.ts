@@ -28,8 +28,11 @@ describe('the LVM configuration', () => {
     ['global_filter=["a|.*|"]\nfilter=["a|/dev/sd.*|","r|.*|"]', 0],
     ['global_filter=["a|.*|","r|/dev/drbd|"]\nfilter=["a|.*|"]', 1],
     ['global_filter=["a|.*|"]\nuse_devicesfile=1', 0],
-  ])('causes a warning only if the host would scan DRBD devices: %s', (settings, count) => {
-    expect(filterWarnings(parseHostFilter(settings, true))).toHaveLength(count)
-    expect(filterWarnings(parseHostFilter(settings, false))).toEqual([])
-  })
+  ])(
+    'of the host causes a warning only if it lets LVM scan DRBD devices: %s',
+    (settings, count) => {
+      expect(filterWarnings(parseHostFilter(settings, true))).toHaveLength(count)
+      expect(filterWarnings(parseHostFilter(settings, false))).toEqual([])
+    },
+  )
 })

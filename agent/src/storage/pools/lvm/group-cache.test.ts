@@ -35,7 +35,7 @@ describe('the cached report of a volume group', () => {
     expect(await recent()).toBe(3)
   })
 
-  it('is updated in place by a change that only adds an LV, unless the change fails', async () => {
+  it('gains the new LV without a reread when a change only creates that LV, but is discarded if the change fails', async () => {
     const { readings, recent } = counted()
     const adds = { name: 'snap' } as LogicalVolume
     await recent()
@@ -47,7 +47,7 @@ describe('the cached report of a volume group', () => {
     expect(await readings.recent('fast')).toEqual({ sizeBytes: 2, volumes: [] })
   })
 
-  it('is discarded if it was read during a change', async () => {
+  it('is not reused if it was read while the volume group was being changed', async () => {
     const { readings, recent } = counted()
     const change = Promise.withResolvers<void>()
     const changing = readings.whileChanging('fast', () => change.promise)

@@ -21,9 +21,12 @@ describe('the name of a logical volume', () => {
     ['volume.', undefined],
     ['volume.a.b', undefined],
     ['trash.17.volume.a', undefined],
-  ])('%s parses to its role, or to undefined if unmanaged', (name, expected) => {
-    expect(parseItemName(name)).toEqual(expected)
-  })
+  ])(
+    'is parsed as a volume, snapshot, trash entry or temporary LV only if it follows the naming scheme: %s',
+    (name, expected) => {
+      expect(parseItemName(name)).toEqual(expected)
+    },
+  )
 })
 
 describe('the path of a pool', () => {
@@ -37,7 +40,10 @@ describe('the path of a pool', () => {
     ['LVM', '/dev/fast', undefined],
     ['LVM', '--force', undefined],
     ['LVM', '..', undefined],
-  ] as const)('of kind %s is parsed only if valid: %s', (kind, path, place) => {
-    expect(parsePoolLocation({ kind, path })).toEqual(place)
-  })
+  ] as const)(
+    'must be "group" for LVM and "group/thin-pool" for LVM_THIN (kind %s, path %s)',
+    (kind, path, place) => {
+      expect(parsePoolLocation({ kind, path })).toEqual(place)
+    },
+  )
 })

@@ -34,7 +34,7 @@ const REPORT = `  {
   }
 `
 
-describe('the report of a volume group', () => {
+describe('the parsed LVM report of a volume group', () => {
   it('gives the capacity, the disks and the number of missing disks', () => {
     expect(parseReport(REPORT)).toMatchObject({
       name: 'fast',
@@ -67,7 +67,7 @@ describe('the report of a volume group', () => {
     })
     expect(mine).toMatchObject({ isActive: true, ranges: ['/dev/sdb:0-0', '/dev/sdb:9-9'] })
   })
-  it('parses to undefined if empty, and is rejected if it is invalid JSON', () => {
+  it('is undefined if the output lists no group, and parsing throws if the output is invalid JSON', () => {
     expect(parseReport('{"report": []}')).toBeUndefined()
     expect(() => parseReport('{"report": [')).toThrow('not valid JSON')
   })

@@ -30,11 +30,11 @@ describe('a failed ZFS command', () => {
       details: ['command: zfs verb tank/a', 'more'],
     })
   })
-  it('names the package of a missing module', () => {
+  it('names the Debian package to install if the ZFS kernel module is not loaded', () => {
     const stderr = "The ZFS modules are not loaded.\nTry running '/sbin/modprobe zfs' as root.\n"
     expect(explainFailure(['zfs', 'list'], stderr).message).toContain('Debian package zfs-dkms')
   })
-  it('yields the hostname that last used the zpool', () => {
+  it('reveals which hostname last used the zpool when an import is refused', () => {
     const stderr = `cannot import 'tank': pool was previously in use from another system.
 Last accessed by rack-a-1 (hostid=1f2e3d4c) at Tue May  5 10:00:00 2026
 The pool can be imported, use 'zpool import -f' to import the pool.`

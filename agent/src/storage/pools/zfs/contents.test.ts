@@ -61,7 +61,7 @@ describe('the datasets of a pool', () => {
   const contents = classifyDatasets(pool, parseDatasets(`${LISTING}\n`))
   if (contents === undefined) throw new Error('no pool')
 
-  it('are classified by name and user property', () => {
+  it('are classified as volumes, snapshots, trash or unmanaged by their names and ZFS user properties', () => {
     expect(contents.base).toMatchObject({ availableBytes: 900, usedBytes: 100 })
     expect(contents.volumes.map((volume) => volume.uid)).toEqual(['a', 'b'])
     expect(contents.snapshots.map((snapshot) => snapshot.uid)).toEqual(['young', 'old'])
@@ -76,7 +76,7 @@ describe('the datasets of a pool', () => {
       'keelson/volume.c',
     ])
   })
-  it('give the snapshots of a volume in order, and the clones of a snapshot', () => {
+  it("can be queried for a volume's snapshots, oldest first, and for a snapshot's clones", () => {
     const snapshots = snapshotsOn(contents, 'tank/keelson/volume.a').map((item) => item.name)
     expect(snapshots.slice(-2)).toEqual([
       'tank/keelson/volume.a@old',
@@ -93,11 +93,14 @@ describe('the datasets of a pool', () => {
       'dataset tank/keelson belongs to pool local (pool-a) of cluster cluster-a',
     ],
     [{ kind: 'ZFS' as const }, 'dataset tank/keelson is of kind ZFS_THIN, not ZFS'],
-  ])('are rejected if the pool config differs in %o', (other, message) => {
-    const datasets = parseDatasets(LISTING)
-    expect(() => classifyDatasets({ ...pool, ...other }, datasets)).toThrow(message)
-  })
-  it('are unmanaged if the base dataset lacks the pool property', () => {
+  ])(
+    'are rejected if their ownership properties do not match a pool configured with %o',
+    (other, message) => {
+      const datasets = parseDatasets(LISTING)
+      expect(() => classifyDatasets({ ...pool, ...other }, datasets)).toThrow(message)
+    },
+  )
+  it('are not recognized as a pool if the base dataset lacks the keelson:pool property', () => {
     const bare = line('tank/keelson', 'filesystem', { 'keelson:pool': '-' })
     expect(classifyDatasets(pool, parseDatasets(bare))).toBeUndefined()
   })

@@ -61,7 +61,7 @@ function setup(disks: readonly string[], directory: string, group?: string, heal
 }
 
 describe('adding a disk to a ZFS pool', () => {
-  it('runs zpool add once, and keeps the GUID in the zpool record', async () => {
+  it('runs "zpool add" only once when repeated, and keeps the zpool\'s GUID in the node\'s record', async () => {
     await using loops = await createLoopDisks(2)
     const [, second = ''] = loops.disks
     const { context, lacking, lines, pool } = setup(loops.disks, loops.directory)
@@ -82,7 +82,7 @@ describe('adding a disk to a ZFS pool', () => {
     expect(lines).toEqual([])
   })
 
-  it('is not proposed while the zpool is degraded', async () => {
+  it('is not attempted while the zpool is degraded', async () => {
     await using loops = await createLoopDisks(2)
     const { lacking } = setup(loops.disks, loops.directory, undefined, 'DEGRADED')
     expect(await lacking()).toEqual([])

@@ -36,23 +36,23 @@ const facts = (text: string) => {
   return zpool
 }
 
-describe('the warnings of a zpool', () => {
+describe('the health check of a zpool', () => {
   it.each([
-    ['good health', 'tank\t17\t2013265920\t1\tONLINE\n', HEALTHY, []],
+    ['gives no warnings for a healthy zpool', 'tank\t17\t2013265920\t1\tONLINE\n', HEALTHY, []],
     [
-      'usage above 80 percent',
+      'warns of slower writes above 80 percent usage',
       'tank\t17\t2013265920\t81\tONLINE\n',
       HEALTHY,
       ['zpool tank is 81 % full: writes get slower from here on'],
     ],
     [
-      'usage above 90 percent',
+      'warns of failing writes above 90 percent usage',
       'tank\t17\t2013265920\t91\tONLINE\n',
       HEALTHY,
       ['zpool tank is 91 % full: writes fail when it is full'],
     ],
     [
-      'broken disks',
+      'warns of a degraded state, each faulty disk and lost data',
       'tank\t17\t2013265920\t1\tDEGRADED\n',
       DEGRADED,
       [
@@ -63,10 +63,10 @@ describe('the warnings of a zpool', () => {
         "zpool tank has lost data: 2 data errors, use '-v' for a list",
       ],
     ],
-  ])('reflect %s', (_, list, status, warnings) => {
+  ])('%s', (_, list, status, warnings) => {
     expect(zpoolWarnings(facts(list), parseZpoolStatus(status))).toEqual(warnings)
   })
-  it('fail on malformed zpool list output', () => {
+  it('throws if the output of "zpool list" is malformed', () => {
     expect(() => parseZpools('tank\t17\n')).toThrow('zpool list printed "tank\\t17"')
   })
 })
