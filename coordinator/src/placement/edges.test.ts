@@ -114,7 +114,7 @@ describe('a pool that shrinks below its provisioned size', () => {
     expect(JSON.stringify(report)).not.toMatch(/NaN|-\d+(\.\d+)? [KMGT]?iB/)
   })
 
-  it('counts as full, passes verification and can be drained', () => {
+  it('adds no capacity, does not fail the N+1 verification, and does not prevent draining its node', () => {
     const scene = shrunk()
     const [, volume] = counts(scene)
 
@@ -183,7 +183,7 @@ describe('affinity rules between a VM and its new volumes', () => {
     expect(together.volumes[0]![0]!.node).toBe(together.volumes[1]![0]!.node)
   })
 
-  it('reject the VM and name the rule if they cannot be satisfied', () => {
+  it('cause the VM to be rejected, with the rule named, if they cannot be satisfied', () => {
     const { node, report } = make(withVolumes('Apart', 'Required'))
     expect(node).toBe('')
     expect(report.summary).toContain('volume/a')
@@ -197,7 +197,7 @@ describe('batch placement', () => {
     newVolumes: [],
   })
 
-  it('rejects each of 256 oversized VMs with a summary', () => {
+  it('rejects all 256 VMs of a batch if they are too large, and gives a reason for each', () => {
     const impossible = vmDemand({ compute: { memoryBytes: 2 ** 46 } })
     const all = Array.from({ length: 256 }, (_, index) => wanted(`m${index}`, impossible))
     for (const { node, report } of placeVms(three().state, all)) {
@@ -206,7 +206,7 @@ describe('batch placement', () => {
     }
   })
 
-  it('does not exceed the capacity for 256 VMs with the same name', () => {
+  it('does not overcommit the nodes when all 256 VMs of a batch have the same name', () => {
     const all = Array.from({ length: 256 }, () => wanted('same'))
     const placed = placeVms(three().state, all).filter(({ node }) => node !== '')
 
@@ -214,7 +214,7 @@ describe('batch placement', () => {
     expect(placed.length).toBeLessThanOrEqual(48)
   })
 
-  it('rejects only the later VM if two have conflicting rules for a group', () => {
+  it('rejects only the later of two VMs that state conflicting rules for the same placement group', () => {
     const group = { name: 'g', relation: 'Apart' as const, failureDomain: '' }
     const member = (name: string, maximumPerDomain: number) =>
       wanted(
@@ -246,7 +246,7 @@ describe('anti-affinity', () => {
   })
 
   it.each(['n0', 'n1', 'n2'])(
-    'places a VM on %s, the only node without its own new volume',
+    'between a VM and its new volume puts the VM on %s, the only node without a replica',
     (freeNode) => {
       const volume = volumeDemand({ replicas: 2, rules: { excludedNodes: [freeNode] } })
       const demand = vmDemand({
@@ -261,7 +261,7 @@ describe('anti-affinity', () => {
     },
   )
 
-  it('restricts the failover of its target, but not of an otherwise equal VM', () => {
+  it("keeps the VM that a rule names from failing over to the rule owner's node, but does not restrict other VMs", () => {
     const { state } = three((scene) => {
       scene.vm('plain', 'n0')
       scene.vm('target', 'n0')

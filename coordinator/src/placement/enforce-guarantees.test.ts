@@ -31,7 +31,7 @@ function guarantee(scene: PlacementFixture, labels: Readonly<Record<string, Guar
 const SUBJECT = { name: 'new', uid: 'new' }
 const BRIEF = { explain: false }
 
-describe('guarantees about labels that cut across each other', () => {
+describe('N+1 guarantees for node labels whose failure domains overlap', () => {
   const four = [
     ['n1', 'a', '1'],
     ['n2', 'b', '1'],
@@ -39,7 +39,7 @@ describe('guarantees about labels that cut across each other', () => {
     ['n4', 'b', '2'],
   ] as const
 
-  it('put the failover node in a different domain of every label', () => {
+  it('put a VM and its failover node in different failure domains under every label', () => {
     const scene = createCluster(four)
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce', '': 'Enforce' })
 
@@ -56,7 +56,7 @@ describe('guarantees about labels that cut across each other', () => {
     expect(planFailoverNodes(scene.state)).toEqual([{ vm: 'old', standbyNode: 'n4' }])
   })
 
-  it('also reject a VM of a batch whose failover node would share a domain', () => {
+  it('reject a VM in batch placement too, if it would share a failure domain with its failover node', () => {
     const scene = createCluster(four.slice(0, 3))
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce' })
     const demand = vmDemand({ rules: { nodes: ['n1', 'n3'] } })
@@ -66,7 +66,7 @@ describe('guarantees about labels that cut across each other', () => {
     expect(placement!.report.summary).toContain('a guarantee forbids')
   })
 
-  it('reject a VM, with the reason, if no failover node is outside all its domains', () => {
+  it('reject a VM and give the reason, if every possible failover node shares a failure domain with it', () => {
     const scene = createCluster(four.slice(0, 3))
     guarantee(scene, { [RACK]: 'Enforce', [FEED]: 'Enforce' })
 
@@ -79,7 +79,7 @@ describe('guarantees about labels that cut across each other', () => {
   })
 })
 
-describe('a guarantee about replicas', () => {
+describe('volume placement under a guarantee to survive the loss of a rack', () => {
   const three = [
     ['n1', 'a', '1'],
     ['n2', 'a', '1'],
@@ -99,13 +99,16 @@ describe('a guarantee about replicas', () => {
     ['Off', 3, [], true],
   ]
 
-  it.each(cases)('%s, %i replicas on %j: %s', (mode, replicas, nodes, placed) => {
-    const scene = createCluster(three)
-    guarantee(scene, { [RACK]: mode })
-    const { places, report } = place(scene, replicas, nodes)
-    expect(places).toHaveLength(placed ? replicas : 0)
-    expect(report.summary.includes('an enforced guarantee allows at most 1 of')).toBe(!placed)
-  })
+  it.each(cases)(
+    'in mode %s, a volume with %i replicas and the node restriction %j is placed: %s',
+    (mode, replicas, nodes, placed) => {
+      const scene = createCluster(three)
+      guarantee(scene, { [RACK]: mode })
+      const { places, report } = place(scene, replicas, nodes)
+      expect(places).toHaveLength(placed ? replicas : 0)
+      expect(report.summary.includes('an enforced guarantee allows at most 1 of')).toBe(!placed)
+    },
+  )
 
   it('rejects a node without the failure domain label, and suggests labeling it', () => {
     const scene = createCluster(three.slice(0, 2))

@@ -21,8 +21,8 @@ export interface GuaranteedChoice {
 const MAX_ATTEMPTS = 8
 
 /**
- * Chooses the best placement that violates no enforced guarantee. After a violation, tries other
- * failover nodes first, and then excludes the node and searches again.
+ * Chooses the best placement for a VM that violates no enforced N+1 guarantee. If there is none,
+ * `choice` is null, and `refusal` describes the first violation that was found, if any.
  */
 export function chooseWithinGuarantees(
   view: FleetView,
@@ -44,11 +44,13 @@ export function chooseWithinGuarantees(
     if (!choice || !breaches) return { choice: null, ...(refusal !== undefined && { refusal }) }
     if (breaches.length === 0) return { choice }
 
+    // The placement violates a guarantee. A different failover node may fix that.
     const alternative = withOtherFailoverNode(fleet, vm, choice, findBreaches)
     if (alternative) return { choice: alternative }
 
     refusal ??= `a guarantee forbids ${fleet.nodes[choice.node]!.name}: ${breaches[0]}`
 
+    // Exclude this node from the allowed nodes (all, by default), and search again.
     const nodes = request.nodes?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
     nodes[choice.node] = 0
     request = { ...request, nodes }
@@ -61,8 +63,9 @@ export function chooseWithinGuarantees(
 export type BreachCheck = (choice: PlacementChoice) => readonly string[]
 
 /**
- * Checks the guarantees that cover the VM in full. For other guarantees, checks only that the VM
- * takes none of their failover capacity.
+ * Creates a function that lists the N+1 guarantees that a placement of this VM would violate. It
+ * checks only guarantees whose failure domains cut across those that the scheduler reserves
+ * capacity for, because the chooser handles the rest.
  */
 export function createBreachCheck(
   view: FleetView,
@@ -71,6 +74,9 @@ export function createBreachCheck(
 ): BreachCheck {
   const crossing = crossingLabels(view, fleet)
   const enforcedLabels = request.failoverMode === 'None' ? [] : guaranteedLabels(policy, 'Enforce')
+
+  // Guarantees that cover this VM are checked in full. For those that cover only other VMs, it is
+  // enough that this VM takes none of their failover capacity.
   const ownLabels = crossing.filter((label) => enforcedLabels.includes(label))
   const otherLabels = crossing.filter((label) => !ownLabels.includes(label))
 
@@ -80,7 +86,11 @@ export function createBreachCheck(
   ]
 }
 
-/** Labels of enforced guarantees that cut across the loss domains. */
+/**
+ * The node labels of enforced guarantees that need a separate check, because their failure domains
+ * cut across those that the scheduler reserves capacity for. An example is a power feed that
+ * supplies parts of several racks.
+ */
 export function crossingLabels({ state }: FleetView, fleet: Fleet): string[] {
   const enforcedLabels = [...vmGuarantees(state).values()].flatMap((guarantees) =>
     guaranteedLabels({ guarantees }, 'Enforce'),
@@ -89,7 +99,10 @@ export function crossingLabels({ state }: FleetView, fleet: Fleet): string[] {
   return [...new Set(enforcedLabels)].filter((label) => cutsAcross(fleet, label))
 }
 
-/** Whether the nodes of one domain of a label span several loss domains. */
+/**
+ * Whether some failure domain of `label` has nodes in several loss domains, which are the domains
+ * that the scheduler reserves failover capacity for. The empty label stands for single nodes.
+ */
 function cutsAcross(fleet: Fleet, label: string): boolean {
   const { lossDomains, lossLabel } = fleet
   if (label === '' || label === lossLabel) return false
@@ -102,7 +115,10 @@ function cutsAcross(fleet: Fleet, label: string): boolean {
   })
 }
 
-/** The same placement with the first failover node that violates no guarantee. */
+/**
+ * Returns the placement with its failover node replaced by the first node that is allowed, has the
+ * capacity and any required replicas, and violates no guarantee. Undefined if there is none.
+ */
 function withOtherFailoverNode(
   fleet: Fleet,
   { mask, request }: CompiledVm,
@@ -115,14 +131,22 @@ function withOtherFailoverNode(
   const domain = fleet.lossDomains[choice.node]!
   const replicaNodesByVolume = [
     ...attached,
-    ...choice.pools.map((rows) => rows.map((row) => fleet.poolNode[row]!)),
+    ...choice.pools.map((pools) => pools.map((pool) => fleet.poolNode[pool]!)),
   ]
 
-  for (let row = 0; row < fleet.nodeCount; row++) {
-    if (mask.open[row] === 0 || !canReserveFailover(fleet, amounts, row, domain)) continue
-    if (mode === 'Replica' && !replicaNodesByVolume.every((rows) => rows.includes(row))) continue
+  for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
+    if (mask.open[candidate] === 0 || !canReserveFailover(fleet, amounts, candidate, domain)) {
+      continue
+    }
 
-    const alternative = { ...choice, failoverNode: row }
+    if (
+      mode === 'Replica' &&
+      !replicaNodesByVolume.every((replicaNodes) => replicaNodes.includes(candidate))
+    ) {
+      continue
+    }
+
+    const alternative = { ...choice, failoverNode: candidate }
     if (findBreaches(alternative).length === 0) return alternative
   }
 

@@ -59,30 +59,36 @@ export function explainVolume(
   const demand = 'volume' in subject ? demandOfVolume(subject.volume) : subject.demand
   const { fleet } = view
 
+  // Take an existing volume out of the model, so that its own space counts as free.
   return withoutVolume(fleet, existing?.meta.name, () => {
     const volume = compileVolume(view, meta, demand)
-    const best =
+    const bestRowsNow =
       volume.contradictions.length > 0
         ? null
         : view.chooser(volume.policy.weights).chooseVolume(volume.request, volume.seed)
 
+    // Report on the current pools, if any, and remark on pools that would be chosen instead today.
     const currentRows = existing ? poolRowsOf(view, existing) : []
-    const placed = currentRows.length > 0 ? currentRows : (best ?? [])
-    const better = (best ?? []).filter((row) => !placed.includes(row))
-    const betterPools = better.map((row) => poolName(fleet, row))
+    const reportedRows = currentRows.length > 0 ? currentRows : (bestRowsNow ?? [])
+    const betterRows = (bestRowsNow ?? []).filter((row) => !reportedRows.includes(row))
+    const betterPools = betterRows.map((row) => poolName(fleet, row))
     const tiebreaker = existing
       ? describeTiebreaker(existing)
-      : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, placed)).remark
+      : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, reportedRows))
+          .remark
 
     const changeRemark =
-      existing && describeIfPlacedNow(best !== null, betterPools, currentRows.length > 0)
+      existing && describeIfPlacedNow(bestRowsNow !== null, betterPools, currentRows.length > 0)
 
-    const remark = [placed.length > 0 ? tiebreaker : '', changeRemark ?? '']
+    const remark = [reportedRows.length > 0 ? tiebreaker : '', changeRemark ?? '']
       .filter(Boolean)
       .join('; ')
 
     const options = { explain: true, full }
-    const report = volumeReport(view, fleet, volume, placed, options, { also: whyNotRows, remark })
+    const report = volumeReport(view, fleet, volume, reportedRows, options, {
+      also: whyNotRows,
+      remark,
+    })
     if (whyNotNode === '') return { report }
     return {
       report,
@@ -91,7 +97,11 @@ export function explainVolume(
   })
 }
 
-/** Like `explainVolume`, for a VM. The report has a part for each new volume. */
+/**
+ * Explains an existing VM's placement as if it were placed last, or where a hypothetical VM and its
+ * new volumes would go. Raises NOT_FOUND if `whyNotNode`, the node to explain in detail, does not
+ * exist.
+ */
 export function explainVm(
   state: StateView,
   subject: VmSubject,
@@ -104,24 +114,29 @@ export function explainVm(
   const demand = 'vm' in subject ? demandOfVm(subject.vm) : subject.demand
   const { fleet } = view
 
+  // Take an existing VM out of the model, so that its own reservation counts as free.
   return withoutVm(fleet, existing?.meta.name, () => {
     const volumeNames = demand.newVolumes.map((_, index) => `${meta.name}-${index}`)
     const vm = compileVm(view, meta, demand, volumeNames)
     const chooser = view.chooser(vm.policy.weights)
     const { choice: best } = chooseWithinGuarantees(view, fleet, chooser, vm)
 
+    // Report on the VM's current node or, if it has none (-1), on the best placement.
     const node = fleet.nodeRow(existing?.status.node ?? '')
-    const placed: PlacementChoice | null =
+    const reportedChoice: PlacementChoice | null =
       node < 0 ? best : { node, failoverNode: -1, pools: [], cost: 0 }
 
-    const better = best && best.node !== node ? [fleet.nodes[best.node]!.name] : []
+    const betterNodes = best && best.node !== node ? [fleet.nodes[best.node]!.name] : []
+    const isPlaced = node >= 0
     const remark =
       existing &&
-      (node < 0 ? 'it is not placed yet' : describeIfPlacedNow(best !== null, better, true))
+      (isPlaced
+        ? describeIfPlacedNow(best !== null, betterNodes, isPlaced)
+        : 'it is not placed yet')
 
     const options = { explain: true, full }
     const extra = { also: whyNotRows, remark }
-    const report = vmReport(view, fleet, vm, demand.compute, placed, options, extra)
+    const report = vmReport(view, fleet, vm, demand.compute, reportedChoice, options, extra)
     if (whyNotNode === '') return { report }
     return {
       report,
@@ -133,14 +148,20 @@ export function explainVm(
 /** Describes how the placement would differ if it were made now. */
 function describeIfPlacedNow(
   fits: boolean,
-  better: readonly string[],
-  placed: boolean,
+  betterLocations: readonly string[],
+  isPlaced: boolean,
 ): string | undefined {
-  if (!placed) return undefined
+  if (!isPlaced) return undefined
   if (!fits) return 'it would not fit if placed now'
-  return better.length > 0 ? `if placed now it would go to ${better.join(', ')}` : undefined
+  return betterLocations.length > 0
+    ? `if placed now it would go to ${betterLocations.join(', ')}`
+    : undefined
 }
 
+/**
+ * The indexes of the placement candidates on the named node, as `rowsOnNode` selects them: the node
+ * itself or its pools. Empty if no node is named. Raises NOT_FOUND for an unknown node.
+ */
 function candidateRows(
   view: FleetView,
   node: string,
@@ -163,6 +184,7 @@ function nodesOf({ poolNode }: Fleet, rows: readonly number[]): number[] {
   return rows.map((row) => poolNode[row]!)
 }
 
+/** The indexes of the pools that hold a volume's diskful replicas. Unknown pools are left out. */
 function poolRowsOf(view: FleetView, { status }: Volume): number[] {
   return status.replicas.flatMap(({ node, pool, role }) => {
     const row = view.poolRow(poolId(node, pool))
@@ -189,6 +211,7 @@ function withoutVm<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
   }
 }
 
+/** Runs a function with the named volume, if any, removed from the fleet, and then restores it. */
 function withoutVolume<T>(fleet: Fleet, name: string | undefined, run: () => T): T {
   const placed = name === undefined ? undefined : fleet.volumes.get(name)
   if (!placed) return run()

@@ -88,11 +88,13 @@ export function revalidateFailoverNodes(
   const view = fleetView(state)
   const rules = enforcedRules(view)
   const fleet = view.fleet.clone()
-  const placed = changes.filter(({ vm }) => fleet.vms.has(vm))
-  for (const { vm } of placed) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode: -1 })
+  const applicableChanges = changes.filter(({ vm }) => fleet.vms.has(vm))
+
+  // Release the old reservations of all these VMs first, so that they do not block the new ones.
+  for (const { vm } of applicableChanges) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode: -1 })
 
   const unprotected: PlacedVm[] = []
-  const failoverNodes = placed.map(({ vm: name, standbyNode }): FailoverNodeChange => {
+  const failoverNodes = applicableChanges.map(({ vm: name, standbyNode }): FailoverNodeChange => {
     const vm = fleet.vms.get(name)!
     if (rules.vm(name).failoverMode === 'None') return { vm: name, standbyNode: '' }
 
@@ -106,9 +108,9 @@ export function revalidateFailoverNodes(
 }
 
 /**
- * Placement rules in which only VMs under an enforced guarantee get a failover node, which must be
- * in another domain of every label enforced for the VM. With `onlyLabel`, only the VMs covered by
- * that label's guarantee get one.
+ * Builds the rules for assigning failover nodes to existing VMs. A VM gets the failover mode 'None'
+ * unless an enforced guarantee covers it. With `onlyLabel`, that must be the guarantee for this
+ * failure domain label.
  */
 export function enforcedRules(view: FleetView, onlyLabel?: string): PlacedRules {
   const { fleet, state } = view
@@ -127,6 +129,8 @@ export function enforcedRules(view: FleetView, onlyLabel?: string): PlacedRules 
         return { ...vmRules, failoverMode: 'None' }
       }
 
+      // The assignment itself separates a VM from its failover node under only one label, such as
+      // racks. For labels that cut across that one, exclude the nodes in the VM's own domain here.
       const separatingLabels = crossing.filter((label) => labels.includes(label))
       if (separatingLabels.length === 0) return vmRules
 
@@ -139,7 +143,10 @@ export function enforcedRules(view: FleetView, onlyLabel?: string): PlacedRules 
   }
 }
 
-/** The nodes of a mask that are in a different domain from the given node under every label. */
+/**
+ * Copies `mask` (1 for each allowed node; undefined allows all), and excludes every node that
+ * shares a failure domain with `vmNode` under any of the labels.
+ */
 function maskOutsideDomains(
   fleet: Fleet,
   mask: Uint8Array | undefined,
@@ -175,6 +182,10 @@ function confirmOrReplace(
 /** Maximum domains reported. */
 const MAX_REPORTED_DOMAINS = 3
 
+/**
+ * Explains why the `unprotected` VMs have no failover node, in one sentence for each of the first
+ * few failure domains that they run in.
+ */
 function describeShortages(
   fleet: Fleet,
   rules: PlacedRules,
@@ -187,9 +198,14 @@ function describeShortages(
   const affectedDomains = [...new Set(unprotected.map(({ node }) => domains.of[node]!))]
   return affectedDomains.slice(0, MAX_REPORTED_DOMAINS).map((index) => {
     const domain = domains.list[index]!
-    const { holds, summary } = evaluateLoss(fleet, rules, combinedDomainLoss(domains, [domain]))
-    if (!holds) return summary
+    const { holds: survivesLoss, summary } = evaluateLoss(
+      fleet,
+      rules,
+      combinedDomainLoss(domains, [domain]),
+    )
+    if (!survivesLoss) return summary
 
+    // The simulated loss of the domain shows no shortage, so name a VM that got no reservation.
     const vm = unprotected.find(({ node }) => domains.of[node] === index)!
     const location = `outside ${domainName(lossLabel, domain.value)}`
     return `no node ${location} can reserve ${describeVmNeeds(fleet, vm)} for vm/${vm.name}`

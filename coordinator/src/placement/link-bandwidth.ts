@@ -7,7 +7,10 @@ import type { Amount, PlacedVm } from './fleet/index.ts'
 import { linkRule } from './rules/index.ts'
 import { type FleetView, linkAmounts, migrationName, networkReservations } from './view/index.ts'
 
-/** The VM's links on a node whose reservations exceed their current speed. */
+/**
+ * Describes each network link of a node that a VM's `reservations` use, and on which all VMs
+ * together reserve more bandwidth than the link currently has.
+ */
 export function oversubscribedLinks(
   { fleet, links, state }: FleetView,
   reservations: readonly NetworkReservation[],
@@ -23,7 +26,8 @@ export function oversubscribedLinks(
     }
 
     const { numbers, unit } = inOneUnit(used[node]!, capacity[node]!)
-    return `${link} has a capacity of ${numbers[1]} ${unit}, but ${numbers[0]} are reserved`
+    const [reserved, speed] = numbers
+    return `${link} has a capacity of ${speed} ${unit}, but ${reserved} are reserved`
   })
 }
 
@@ -59,6 +63,7 @@ export function checkBandwidthInPlace(
 
   if (!placed || placed.failoverNode < 0) return
 
+  // The failover node limits only those links on which failover bandwidth is reserved.
   const domain = fleet.lossDomains[placed.node]!
   checkLinks(view, placed, placed.failoverNode, requested, (column) =>
     fleet.columns[column]!.reserve
@@ -67,6 +72,11 @@ export function checkBandwidthInPlace(
   )
 }
 
+/**
+ * Raises RESOURCE_EXHAUSTED if a VM's `requested` bandwidth does not fit on a link of `node`. Each
+ * column identifies a link, and `remaining` gives its unreserved bandwidth. The VM may always keep
+ * the bandwidth that it has already reserved.
+ */
 function checkLinks(
   { fleet }: FleetView,
   { amounts }: PlacedVm,

@@ -143,7 +143,7 @@ function stand(
   scene.write({ kind: 'virtualMachine', id: name, value })
 }
 
-describe('the link capacity of a node', () => {
+describe('the network link bandwidth that VMs can reserve on a node', () => {
   const cases: [what: string, links: readonly NetworkLink[], asked: number, said: string][] = [
     ['a load-balancing bond offers the sum of its links', BONDED('802.3ad'), 50, 'on n1'],
     [
@@ -212,7 +212,7 @@ describe('the link capacity of a node', () => {
     ['of a VLAN by the name of its physical network', { physicalNetwork: 'lan' }],
     ['of a VLAN by its mappings', { physicalNetwork: 'x', bridgeMappings: [mapping] }],
     ['of an overlay network, if the node has only one', { kind: 'Geneve' as const }],
-  ])('finds the link %s', (_what, spec) => {
+  ])('is determined by finding the uplink %s', (_what, spec) => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', BONDED('802.3ad'))
     network(scene, 'shop', spec)
@@ -249,7 +249,7 @@ describe('the link capacity of a node', () => {
     expect(ask()).toContain('link up of n1 has 10 of 10 Gbit/s left, 15 are requested')
   })
 
-  it('tracks only the most common bridges, and rejects reservations on the others', () => {
+  it('is tracked only for the most common bridge names if there are very many, and reservations on other bridges are rejected', () => {
     const scene = createPlacementFixture()
     for (let node = 0; node < 80; node++) {
       const own = bridge(`br-${node + 10}`, 'eth0')
@@ -263,7 +263,7 @@ describe('the link capacity of a node', () => {
     expect(reasonOf(scene, demandOf(['br-89', 1]))).toContain('for network "br-89" is not known')
   })
 
-  it('overlay networks use the link that has the node address', () => {
+  it("comes, for overlay networks, from the link that has the node's address", () => {
     const scene = createPlacementFixture()
     const slow = { ...port('eth0', 1_000), ipAddresses: ['10.0.0.1'] }
     const fast = { ...port('eth1', 10_000), ipAddresses: ['10.0.1.1', 'fd00::1'] }
@@ -274,7 +274,7 @@ describe('the link capacity of a node', () => {
     expect(reasonOf(scene, demandOf(['shop', 2]))).toContain('link eth0 of n1 has 1 of 1 Gbit/s')
   })
 
-  it('a node label selects the link if overlay networks could use several', () => {
+  it('comes from the link that a node label selects, if overlay networks could use several links', () => {
     const scene = createPlacementFixture()
     const links = [port('eth0', 1_000), port('eth1', 10_000)]
     network(scene, 'shop', { kind: 'Geneve' })
@@ -298,7 +298,7 @@ describe('bandwidth reservations', () => {
     return scene
   }
 
-  it('add up where networks share a link, and only there', () => {
+  it('on different networks are added together only if the networks share a link', () => {
     const scene = two()
     expect(reasonOf(scene, demandOf(['lan', 6], ['san', 6]))).toBe('on n2')
     stand(scene, 'a', 'n2', [['lan', 6]])
@@ -308,7 +308,7 @@ describe('bandwidth reservations', () => {
     )
   })
 
-  it('do not oversubscribe a link within a batch', () => {
+  it('do not oversubscribe a link when several VMs are placed in one batch', () => {
     const scene = two()
     const names = ['a', 'b', 'c', 'd']
     const placed = placeVms(
@@ -330,7 +330,7 @@ describe('bandwidth reservations', () => {
     expect(place(scene, 'b', demandOf(['lan', 4])).node).not.toBe('')
   })
 
-  it('count as free when their own VM is rescheduled', () => {
+  it('of a VM count as free bandwidth when that same VM is rescheduled', () => {
     const scene = two()
     for (const [name, node] of [
       ['a', 'n1'],
@@ -358,7 +358,7 @@ describe('bandwidth reservations', () => {
     expect(withNodeLoss.count).toBe(3)
   })
 
-  it('are reported as one "link" filter, with a suggested move that frees bandwidth', () => {
+  it('that do not fit appear as one "link" filter in the placement report, which suggests moving a VM to free bandwidth', () => {
     const scene = two()
     stand(scene, 'a', 'n1', [['lan', 6]])
     stand(scene, 'b', 'n2', [['lan', 1]])
@@ -393,7 +393,7 @@ describe('bandwidth reservations', () => {
     expect(moves.map(({ toNode }) => toNode)).toEqual(['n2', 'n2'])
   })
 
-  it('are checked on the current node when a VM requests more', () => {
+  it("are checked against a VM's current node when the VM requests more bandwidth", () => {
     const scene = two()
     stand(scene, 'a', 'n2', [['lan', 3]])
     stand(scene, 'b', 'n2', [['lan', 5]])
@@ -423,7 +423,7 @@ describe('bandwidth reservations', () => {
   })
 })
 
-describe('links are never oversubscribed', () => {
+describe('placing VMs with bandwidth reservations', () => {
   const NETWORKS = ['lan', 'san'] as const
   /** The speeds of two links in Gbit/s, and the link that each network uses. */
   const wiring = fc.record({
@@ -460,7 +460,7 @@ describe('links are never oversubscribed', () => {
   const fits = (node: Wiring, vms: readonly Parts[]) =>
     taken(node, vms).every((gbits, link) => gbits <= node.speeds[link]!)
 
-  it('in batch or sequential placement, and a rejected VM fits on no node', () => {
+  it('never oversubscribes a link, in a batch or one by one, and rejects a VM only if it fits on no node', () => {
     fc.assert(
       fc.property(fc.array(wiring, { minLength: 1, maxLength: 4 }), batches, (nodes, asked) => {
         const scene = createPlacementFixture()

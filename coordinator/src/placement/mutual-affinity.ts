@@ -17,8 +17,9 @@ import type { FleetView } from './view/index.ts'
 const MAX_ATTEMPTS = 8
 
 /**
- * The best placement that satisfies the rules between the VM and its volumes; see
- * `chooseWithinGuarantees`.
+ * Chooses the best placement that satisfies both the enforced guarantees and the affinity rules
+ * between a VM and its own new volumes. `subjectsOf` tells where a placement would put the VM and
+ * each volume. If every attempt violates an affinity rule, `refusal` describes the first violation.
  */
 export function chooseWithMutualAffinity(
   view: FleetView,
@@ -38,6 +39,7 @@ export function chooseWithMutualAffinity(
 
     refusal ??= violation
 
+    // Exclude this node from the allowed nodes (all, by default), and search again.
     const nodes = request.nodes?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
     nodes[result.choice.node] = 0
     request = { ...request, nodes }
@@ -60,8 +62,8 @@ function firstViolation(
   const allowsMissingLabels = policy.missingLabelAction === 'Warn'
   for (const subject of subjects) {
     const others = subjects.filter((other) => other !== subject)
-    for (const { check } of compileAffinityRules(view, subject, allowsMissingLabels, others)
-      .rules) {
+    const affinity = compileAffinityRules(view, subject, allowsMissingLabels, others)
+    for (const { check } of affinity.rules) {
       for (const node of subject.nodes) {
         const reason = check(node)
         if (reason !== null) {

@@ -126,7 +126,7 @@ function nodes(text: string): TestNode[] {
   })
 }
 
-describe('failure domains', () => {
+describe("spreading a volume's replicas over racks", () => {
   const cases: [
     mode: FailureDomainMode,
     replicas: number,
@@ -151,13 +151,16 @@ describe('failure domains', () => {
     ['Same', 1, 'x1', '-'],
   ]
 
-  it.each(cases)('%s, %d replicas over "%s": "%s"', (failureDomainMode, replicas, text, racks) => {
-    const state = stateOf(nodes(text))
-    const { places, report } = place(state, { failureDomainMode, replicas })
-    const found = places.map((one) => rackOf(state, one) ?? '-')
-    expect(found.sort().join('')).toBe(racks)
-    expect(report.placeable).toBe(racks !== '')
-  })
+  it.each(cases)(
+    'in mode %s, %d replicas on the nodes "%s" go to the racks "%s" (empty if rejected)',
+    (failureDomainMode, replicas, text, racks) => {
+      const state = stateOf(nodes(text))
+      const { places, report } = place(state, { failureDomainMode, replicas })
+      const found = places.map((one) => rackOf(state, one) ?? '-')
+      expect(found.sort().join('')).toBe(racks)
+      expect(report.placeable).toBe(racks !== '')
+    },
+  )
 })
 
 /** Every way to take `count` of the items. */
@@ -238,7 +241,7 @@ describe('a volume in any small cluster', () => {
     })
   })
 
-  it('gets the highest-scoring placement under the modes Different and Same', () => {
+  it('gets the highest-scoring placement when its replicas must be in different racks, or all in the same rack', () => {
     check(({ places, report }, options, _state, { failureDomainMode }) => {
       if (places.length === 0 || failureDomainMode === 'PreferDifferent') return
 
@@ -267,7 +270,7 @@ describe('a volume in any small cluster', () => {
     })
   })
 
-  it('gets a report with consistent numbers', () => {
+  it('gets a placement report whose score totals and rejection counts match its per-pool entries', () => {
     check(({ places, report }, _options, state) => {
       const count = state.nodeIndex.candidates().length
       const rejected = report.nodes.filter(({ rejectedBy }) => rejectedBy !== '')
@@ -291,8 +294,8 @@ describe('a volume in any small cluster', () => {
   })
 })
 
-describe('preferences', () => {
-  it('put a volume in the pool with more free space', () => {
+describe('the choice between eligible pools', () => {
+  it('puts a volume in the pool with more free space', () => {
     const state = stateOf([
       { name: 'small', rack: 'a', pools: [10] },
       { name: 'large', rack: 'b', pools: [10, 100] },
@@ -301,7 +304,7 @@ describe('preferences', () => {
     expect(where(place(state).places)).toEqual(['large/p1'])
   })
 
-  it('break ties between equal pools by the seed', () => {
+  it('uses the seed to break ties between equally good pools', () => {
     const state = stateOf(nodes('a1 b1 c1'))
     const counts = new Map<string, number>()
     for (let seed = 0; seed < 300; seed++) {

@@ -54,8 +54,9 @@ export function placeVolume(...args: Parameters<typeof findVolumePlaces>): Volum
 }
 
 /**
- * Like `placeVolume`, but defers the report, which scans all pools. `tell` builds it from the same
- * state.
+ * Chooses the pools and the tiebreaker node for a volume; `places` is empty if it does not fit.
+ * Unlike `placeVolume`, this defers the report, which scans all pools. Call `buildReport` before
+ * the state changes.
  */
 export function findVolumePlaces(
   state: StateView,
@@ -118,11 +119,17 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
   const view = fleetView(state)
   const fleet = view.fleet.clone()
   const placements: (VmPlacement | undefined)[] = requests.map(() => undefined)
+
+  /** The VMs and volumes placed so far, which the rules of later VMs must take into account. */
   const others: PlacedAffinitySubject[] = []
 
   const compile = ({ demand, newVolumes, subject }: VmToPlace) =>
     compileVm(view, subject, demand, newVolumes, { others })
 
+  /**
+   * Stores the result for the request at `index`. If the VM was placed, also reserves its capacity
+   * and makes it visible to the rules of later VMs.
+   */
   const recordPlacement = (index: number, vm: CompiledVm, result: GuaranteedChoice) => {
     const { demand, subject } = requests[index]!
     const { choice } = result
@@ -134,6 +141,7 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
     others.push(...affinitySubjectsOf(view, subject, demand, vm, choice, placement.reserved))
   }
 
+  /** Runs `work`, and turns a KeelsonError into the rejection of only the request at `index`. */
   const rejectOnError = (index: number, work: () => void) => {
     try {
       work()
@@ -144,11 +152,13 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
     }
   }
 
-  // The batch solver does not check guarantees that cut across the loss domains.
+  // The batch solver protects against the loss of only one kind of failure domain. If the domains
+  // of another guarantee cut across those, every VM must be placed and checked on its own.
   const hasCrossingGuarantees = crossingLabels(view, fleet).length > 0
   const isSequential = ({ demand }: VmToPlace): boolean =>
     hasCrossingGuarantees || needsSequentialPlacement(demand)
 
+  // First, jointly place the VMs that affect each other only through capacity.
   const independent: { readonly index: number; readonly vm: CompiledVm }[] = []
   for (const [index, request] of requests.entries()) {
     if (!isSequential(request)) {
@@ -162,10 +172,12 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
     recordPlacement(index, vm, { choice: choices[position]! })
   }
 
+  // Report on the VMs that did not fit, now that the others have taken their capacity.
   for (const [position, { index, vm }] of independent.entries()) {
     if (!choices[position]) recordPlacement(index, vm, { choice: null })
   }
 
+  // Then place the remaining VMs one by one. VMs with equal weights share a chooser and its cache.
   const choosers = new Map<string, Chooser>()
   for (const [index, request] of requests.entries()) {
     if (isSequential(request)) {
@@ -188,11 +200,16 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
   return placements.map((placement) => placement!)
 }
 
-/** Jointly places the VMs that no rule ties to others in the batch. */
+/**
+ * Jointly places the VMs that no rule ties to others in the batch. Returns each VM's placement or
+ * null (`choices`), and the positions of the placed VMs in the `order` in which to apply them.
+ */
 function placeIndependent(fleet: Fleet, independent: readonly { readonly vm: CompiledVm }[]) {
   if (independent.length === 0) return { choices: [], order: [] }
 
   const first = independent[0]!.vm
+
+  // Leave out the VMs whose rules contradict each other.
   const satisfiable = independent.flatMap(({ vm }, position) =>
     isSatisfiable(vm) ? [position] : [],
   )
@@ -203,6 +220,7 @@ function placeIndependent(fleet: Fleet, independent: readonly { readonly vm: Com
     { seed: first.request.seed, weights: first.policy.weights },
   )
 
+  // Translate the solver's indexes back to positions in `independent`.
   const choices: (PlacementChoice | null)[] = independent.map(() => null)
   for (const [index, position] of satisfiable.entries()) choices[position] = batch.choices[index]!
   return { choices, order: batch.order.map((index) => satisfiable[index]!) }
@@ -243,7 +261,10 @@ const UNPLACED = {
   tiebreakers: [],
 } as const
 
-/** Converts a decision to its placement and report. */
+/**
+ * Turns the scheduler's decision, which uses node and pool indexes, into a placement with names and
+ * a report. Also chooses a tiebreaker for each new volume that needs one.
+ */
 export function decisionToPlacement(
   decision: VmPlacementDecision,
   options: PlaceOptions,
@@ -258,6 +279,9 @@ export function decisionToPlacement(
   }
 
   const tiebreakers = createTiebreakerChooser(view)
+
+  // `demand` may have been narrowed to the replica nodes. Tiebreakers need other nodes, so use the
+  // original request (`asked`) if there is one.
   const { newVolumes } = options.asked ?? demand
   const tiebreakerChoices = choice.pools.map((rows, index) => {
     const nodes = rows.map((row) => fleet.poolNode[row]!)
@@ -288,6 +312,7 @@ function reservationOf(
   const base = reservationFor(compute, cpuOvercommitPercent)
   if (numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0) return base
 
+  // Choose from the CPUs and devices that other VMs, existing or planned, have not taken.
   const { name } = vm.request
   const assigned = assignmentsOn(view, node, name, others)
   const fit =

@@ -5,8 +5,9 @@ import { MEMORY } from './fleet/index.ts'
 import { fleetView, migrationName, vmCapacity, vmsReservedOn } from './view/index.ts'
 
 /**
- * The node's memory less that of the VMs without a pod, their incoming migrations and their
- * failover reserve. Undefined if none of these takes any.
+ * The memory that Kubernetes may give to pods on the named node. Kubernetes cannot see VMs that run
+ * without a pod, so their memory is subtracted: for running here, migrating here, or failing over
+ * to this node. Undefined if such VMs take no memory here.
  */
 export function podMemoryLimitBytes(
   state: StateView,
@@ -19,6 +20,8 @@ export function podMemoryLimitBytes(
 
   const { facts, fleet } = fleetView(state)
   const row = fleet.nodeRow(name)
+
+  // A migrating VM has a second entry in the fleet, on its target node.
   const placements = vms
     .flatMap((id) => [id, migrationName(id)])
     .flatMap((id) => fleet.vms.get(id) ?? [])
@@ -35,10 +38,11 @@ export function podMemoryLimitBytes(
     }
   }
 
-  // One failure domain is lost at a time.
+  // Only one failure domain is lost at a time, so only the largest failover load is reserved.
   const takenBytes = usedBytes + Math.max(0, ...failoverBytes.values())
   if (takenBytes === 0) return undefined
 
+  // `vmCapacity` would subtract the current pod usage, which must not lower the pods' own limit.
   const { podUse: _, ...status } = node.status
   const totalBytes = vmCapacity({ ...node, status }, facts(row))?.memory ?? 0
   return Math.max(0, totalBytes - takenBytes)

@@ -38,20 +38,23 @@ describe('volume placement by the DRBD version of the nodes', () => {
     ['a:8 b:9', 2, [], '2 replicas in one version of DRBD need 2 nodes there'],
   ]
 
-  it.each(cases)('%s with %i replicas: %j %s', (hosts, replicas, allowed, summary) => {
-    for (let seed = 0; seed < 8; seed++) {
-      const { places, report, tieBreaker } = place(sceneOf(hosts), replicas, seed)
-      const nodes = places.map(({ node }) => node).sort()
-      if (allowed.length === 0) {
-        expect(nodes).toEqual([])
-        expect(report.summary).toContain(summary)
-      } else {
-        expect(allowed).toContain([...nodes, tieBreaker && `+${tieBreaker}`].join(' ').trim())
+  it.each(cases)(
+    'with the nodes and versions %s, a volume with %i replicas gets one of the placements %j, or is rejected if none is listed %s',
+    (hosts, replicas, allowed, summary) => {
+      for (let seed = 0; seed < 8; seed++) {
+        const { places, report, tieBreaker } = place(sceneOf(hosts), replicas, seed)
+        const nodes = places.map(({ node }) => node).sort()
+        if (allowed.length === 0) {
+          expect(nodes).toEqual([])
+          expect(report.summary).toContain(summary)
+        } else {
+          expect(allowed).toContain([...nodes, tieBreaker && `+${tieBreaker}`].join(' ').trim())
+        }
       }
-    }
-  })
+    },
+  )
 
-  it('a VM runs on a replica node under DRBD 8, even if its locality is Ignored', () => {
+  it('under DRBD 8, a VM is placed on a node with a replica, even if its volume locality is set to Ignored', () => {
     for (const nodes of ['a:8 b:8 c:8', 'a:9 b:9 c:9']) {
       const { state } = sceneOf(nodes)
       const newVolumes = [volumeDemand({ replicas: 2 })]

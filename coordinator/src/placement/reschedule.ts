@@ -31,8 +31,9 @@ export function rescheduleVm(
 }
 
 /**
- * Places the VM of a failed node. If no placement would also survive the next failure, the VM does
- * without a failover node, and may use the reserve that it shares with other failure domains.
+ * Finds a new node for a VM whose node has failed. Prefers a placement with a new failover node,
+ * which would also survive the next failure. If there is none, restarting the VM matters more, and
+ * it is placed without a failover node.
  */
 export function rescheduleFailedVm(
   state: StateView,
@@ -50,6 +51,9 @@ export function rescheduleFailedVm(
     return guaranteed
   }
 
+  // The VM's failover node keeps one reserve for all failure domains. VMs of other domains would
+  // keep that capacity blocked, although it is meant for this failure too. Release their
+  // reservations in a scratch copy of the fleet.
   const fleet = view.fleet.clone()
   const { lossDomains } = fleet
   const vmsSharingReserve = fleet.vms.byName(
@@ -84,6 +88,8 @@ export function rescheduleVmOn(
   const current = fleet.vms.get(subject.name)
   removeVmFromFleet(fleet, subject.name)
 
+  // First check that the VM fits on the target. Failover is left out here, because allowing only
+  // the target node would also rule out every failover node.
   const targetRow = fleet.nodeRow(node)
   const nodes = vm.mask.open.map((open, row) => (row === targetRow ? open : 0))
   const withoutFailover = {
@@ -94,6 +100,7 @@ export function rescheduleVmOn(
   const chooser = createChooser(fleet, vm.policy.weights)
   const onTarget = chooseWithinGuarantees(view, fleet, chooser, withoutFailover).choice
 
+  // Then choose a failover node separately, among all the nodes that the VM's rules allow.
   const findBreaches = createBreachCheck(view, fleet, vm)
   const satisfiesGuarantees = (failoverNode: number) =>
     onTarget !== null && findBreaches({ ...onTarget, failoverNode }).length === 0
@@ -127,15 +134,26 @@ function chooseFailoverNode(
 
   const domain = fleet.lossDomains[node]!
   const { capacity, reserve, used } = fleet.columns[MEMORY]!
-  const freeMemory = (row: number) => capacity[row]! - used[row]! - (reserve?.byNode[row] ?? 0)
+  const freeMemory = (candidate: number) =>
+    capacity[candidate]! - used[candidate]! - (reserve?.byNode[candidate] ?? 0)
 
   let best: number | undefined
-  for (let row = 0; row < fleet.nodeCount; row++) {
-    if (mask.open[row] === 0 || fleet.lossDomains[row] === domain) continue
-    if (failoverMode === 'Replica' && !attached.every((rows) => rows.includes(row))) continue
-    if (!canReserveFailover(fleet, amounts, row, domain) || !satisfiesGuarantees(row)) continue
-    if (row === currentFailoverNode) return row
-    if (best === undefined || freeMemory(row) > freeMemory(best)) best = row
+  for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
+    if (mask.open[candidate] === 0 || fleet.lossDomains[candidate] === domain) continue
+
+    if (
+      failoverMode === 'Replica' &&
+      !attached.every((replicaNodes) => replicaNodes.includes(candidate))
+    ) {
+      continue
+    }
+
+    if (!canReserveFailover(fleet, amounts, candidate, domain) || !satisfiesGuarantees(candidate)) {
+      continue
+    }
+
+    if (candidate === currentFailoverNode) return candidate
+    if (best === undefined || freeMemory(candidate) > freeMemory(best)) best = candidate
   }
 
   return best
@@ -152,7 +170,7 @@ export function checkRules(
   demand: VirtualMachineDemand,
 ): void {
   const view = fleetView(state)
-  vmRules(view, subject, demand)
+  vmRules(view, subject, demand) // Compiled only for the errors that this raises.
   checkBandwidthInPlace(view, subject.name, demand.networkReservations ?? [])
 }
 
@@ -194,6 +212,7 @@ export function brokenRules(state: StateView, vm: VirtualMachine): readonly stri
   }
 }
 
+/** Describes each of a VM's volumes that has no working diskful replica on the VM's node. */
 function describeRemoteDisks(state: StateView, { status }: VirtualMachine): string[] {
   return status.disks.flatMap(({ volume }) => {
     const replicas = state.volumes.get(volume)?.status.replicas ?? []

@@ -109,14 +109,14 @@ describe('the tiebreaker node', () => {
     }
   })
 
-  it('shares the failure domain of replicas that must be colocated', () => {
+  it('is in the same failure domain as the replicas if they must be colocated', () => {
     const scene = sceneOf('a1:a a2:a a3:a b1:b')
     scene.storageClass('same', { failureDomainMode: 'Same' })
     const demand = volumeDemand({ replicas: 2, storageClass: 'same' })
     expect(placeTiebreaker(scene.state, { uid: 'u' }, demand, ['a1', 'a2'])).toBe('a3')
   })
 
-  it('respects the failure domains of both the storage class and the volume', () => {
+  it('follows the failure domain rules of both the storage class and the volume', () => {
     const zone = (name: string) => ({ labels: { zone: name } })
     const scene = sceneOf('a1:a b1:b c1:c d1:d', {
       a1: zone('x'),
@@ -150,7 +150,7 @@ describe('the tiebreaker node', () => {
     expect(among()).toBe('d1 e1')
   })
 
-  it('takes into account the other tiebreakers chosen in the same decision', () => {
+  it('is chosen with regard to the tiebreakers of other volumes that are placed at the same time', () => {
     const { state } = sceneOf('a1:a b1:b c1:c d1:d e1:e')
     const newVolumes = Array.from({ length: 3 }, () =>
       volumeDemand({ replicas: 2, rules: { nodes: ['a1', 'b1', 'c1', 'd1', 'e1'] } }),
@@ -172,7 +172,7 @@ describe('the tiebreaker node', () => {
     expect(new Set(tiebreakers).size).toBeGreaterThan(1)
   })
 
-  it('is omitted if it would violate a guarantee that two replicas alone satisfy', () => {
+  it('is omitted if it would share a rack with one of two replicas while a rack-loss guarantee is enforced', () => {
     const scene = sceneOf('a1:a a2:a b1:b b2:b')
     expect(place(scene).tieBreaker).not.toBe('')
     scene.policy({ guarantees: [{ failureDomain: RACK_LABEL, losses: 1, mode: 'Enforce' }] })
@@ -183,7 +183,7 @@ describe('the tiebreaker node', () => {
   })
 })
 
-describe('the report', () => {
+describe('the placement report', () => {
   const tight: Demand = { rules: { nodes: ['a1', 'a2', 'b1'] } }
   const cases: [name: string, demand: Demand, remark: RegExp][] = [
     ['names the tie-breaker', ON_TWO, /; tie-breaker on (a1|b1|c1)$/],
@@ -212,7 +212,7 @@ describe('the report', () => {
     expect(report.summary).toMatch(remark)
   })
 
-  it('of a VM describes the tiebreaker of each new volume', () => {
+  it('for a VM describes the tiebreaker of each of its new volumes', () => {
     const { state } = sceneOf(ALL)
     const newVolumes = [volumeDemand({ replicas: 2 }), volumeDemand()]
     const subject = { name: 'vm', uid: 'vm' }
@@ -267,7 +267,7 @@ describe('a volume with a tie-breaker', () => {
     )
   })
 
-  it('does not survive the loss of a rack with half its replicas and the tiebreaker', () => {
+  it('does not survive the loss of a rack that holds both the tiebreaker and half of the replicas', () => {
     const scene = sceneOf('a1:a a2:a b1:b')
     make(scene, place(scene))
     const view = fleetView(scene.state)

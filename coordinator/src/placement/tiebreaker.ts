@@ -31,22 +31,30 @@ export interface TiebreakerChooser {
   choose(demand: VolumeDemand, seed: number, nodes: readonly number[]): Tiebreaker
 }
 
-const UNWANTED: Tiebreaker = { node: '', remark: '' }
-const MISSING: Tiebreaker = { node: '', remark: 'no tie-breaker: no other node can hold one' }
+const NOT_NEEDED: Tiebreaker = { node: '', remark: '' }
+const NO_ELIGIBLE_NODE: Tiebreaker = {
+  node: '',
+  remark: 'no tie-breaker: no other node can hold one',
+}
 
+/**
+ * Creates a chooser that picks the diskless tiebreaker node for a volume with replicas on
+ * `replicaNodes`. It remembers its choices, so that the tiebreakers of volumes placed together are
+ * spread over the nodes.
+ */
 export function createTiebreakerChooser(view: FleetView): TiebreakerChooser {
   const chosenPerNode = new Map<string, number>()
   return {
-    choose(demand, seed, nodes) {
+    choose(demand, seed, replicaNodes) {
       const request = compileTiebreaker(view, demand)
-      if (!request || !nodes.every((row) => supportsQuorum(view, row))) return UNWANTED
+      if (!request || !replicaNodes.every((row) => supportsQuorum(view, row))) return NOT_NEEDED
 
-      const row = bestNode(view, request, seed, nodes, chosenPerNode)
-      if (row < 0) return MISSING
+      const row = bestNode(view, request, seed, replicaNodes, chosenPerNode)
+      if (row < 0) return NO_ELIGIBLE_NODE
 
       const node = view.fleet.nodes[row]!.name
       chosenPerNode.set(node, (chosenPerNode.get(node) ?? 0) + 1)
-      return { node, remark: remarkOf(view, request, nodes, row) }
+      return { node, remark: remarkOf(view, request, replicaNodes, row) }
     },
   }
 }
@@ -66,10 +74,10 @@ export function placeTiebreaker(
   state: StateView,
   { uid }: Pick<PlacementSubject, 'uid'>,
   demand: VolumeDemand,
-  nodes: readonly string[],
+  replicaNodes: readonly string[],
 ): string {
   const view = fleetView(state)
-  const rows = nodes.map((node) => view.fleet.nodeRow(node))
+  const rows = replicaNodes.map((node) => view.fleet.nodeRow(node))
   return createTiebreakerChooser(view).choose(demand, seedFromUid(uid), rows).node
 }
 
@@ -87,14 +95,18 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   const view = fleetView(state)
   const demand = { ...demandOfVolume(volume), replicas: diskful.length }
   const request = compileTiebreaker(view, demand)
-  const nodes = diskful.map(({ node }) => view.fleet.nodeRow(node))
+  const replicaNodes = diskful.map(({ node }) => view.fleet.nodeRow(node))
   const currentRow = view.fleet.nodeRow(tiebreaker.node)
-  if (!request || currentRow < 0 || !nodes.every((node) => supportsQuorum(view, node))) return ''
+  if (!request || currentRow < 0 || !replicaNodes.every((node) => supportsQuorum(view, node))) {
+    return ''
+  }
 
+  // Crowding measures how badly a node suits the volume's failure domain rules; 0 is ideal.
   const crowdingOf = (node: number) =>
-    request.spread.reduce((sum, rule) => sum + crowding(rule, nodes, node), 0)
+    request.spread.reduce((sum, rule) => sum + crowding(rule, replicaNodes, node), 0)
   if (crowdingOf(currentRow) === 0) return ''
 
+  // Exclude the nodes that already have another diskless replica of this volume.
   const otherDiskless = activeReplicas.filter(
     (replica) => !isDiskful(replica) && replica !== tiebreaker,
   )
@@ -103,7 +115,15 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   const open = request.mask.open.map((isOpen, node) => (occupiedRows.has(node) ? 0 : isOpen))
   const narrowedRequest = { ...request, mask: { ...request.mask, open } }
 
-  const best = bestNode(view, narrowedRequest, seedFromUid(meta.uid), nodes, new Map())
+  const noPendingChoices = new Map<string, number>()
+  const best = bestNode(
+    view,
+    narrowedRequest,
+    seedFromUid(meta.uid),
+    replicaNodes,
+    noPendingChoices,
+  )
+
   return best >= 0 && crowdingOf(best) < crowdingOf(currentRow) ? view.fleet.nodes[best]!.name : ''
 }
 
@@ -113,7 +133,13 @@ type Penalties = readonly [domains: number, disliked: number, volumes: number]
 /** Penalty-free nodes to compare; the one with the fewest volumes is chosen. */
 const MAX_CANDIDATES = 64
 
-/** The best eligible node, scanning from the seed's row; -1 if there is none. */
+/**
+ * Picks the node for a tiebreaker; -1 if none is eligible. Nodes are compared first by how well
+ * their failure domains suit the replicas, then by whether a taint discourages them, and then by
+ * their number of volumes, including the pending tiebreakers in `chosenPerNode`. The scan starts at
+ * a node given by the seed, and stops after MAX_CANDIDATES nodes that are ideal on the first two
+ * counts.
+ */
 function bestNode(
   { fleet, state }: FleetView,
   request: TiebreakerRequest,
@@ -151,8 +177,11 @@ function bestNode(
 }
 
 /**
- * Whether losing a guarded domain would stop a volume only because of this tiebreaker. Two replicas
- * alone have no quorum to lose: the survivor continues.
+ * Whether a tiebreaker on `node` would make a two-replica volume less available than no tiebreaker.
+ * Two replicas alone run without quorum, so either survives the loss of the other. A tiebreaker
+ * turns quorum on: if it shares a failure domain with one replica, losing that domain takes two of
+ * three votes and stops the volume. `guarded` has each node's domain (-1 if unknown) for every
+ * enforced guarantee.
  */
 function endangersQuorum(
   { guarded }: TiebreakerRequest,
@@ -190,9 +219,10 @@ function isLess(a: Penalties, b: Penalties): boolean {
 type Spread = TiebreakerRequest['spread'][number]
 
 /**
- * Counts the replicas in the same domain or, if they must be colocated, in other domains: a
- * tiebreaker away from all of them is only one more point of failure. Nodes with an unknown domain
- * rank after those with a known one.
+ * The penalty for a tiebreaker on `node` under one failure domain rule; 0 is ideal. Normally this
+ * is the number of replicas that would fail together with the tiebreaker. If the replicas must
+ * share a domain ('Same'), it is the number outside the node's domain, because a distant tiebreaker
+ * is only one more point of failure.
  */
 function crowding(
   { domains, mode }: Spread,
@@ -201,6 +231,8 @@ function crowding(
 ): number {
   const inside = replicasInDomain(domains, replicaNodes, node)
   const penalty = mode === 'Same' ? replicaNodes.length - inside : inside
+
+  // Half a point ranks a node with an unknown domain after an otherwise equal node.
   return penalty + (domains[node]! < 0 ? 0.5 : 0)
 }
 

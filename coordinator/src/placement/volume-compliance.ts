@@ -74,7 +74,10 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
   }
 }
 
-/** Why a volume's replicas break its tenant's node selector or any tenant's isolation, if so. */
+/**
+ * Describes how a volume's diskful replicas violate tenant rules: a replica is outside the nodes
+ * that its tenant may use, or breaks the isolation of any tenant. Undefined if none does.
+ */
 export function brokenTenantRule(state: StateView, { meta, status }: Volume): string | undefined {
   const { name, tenant = '' } = meta
   const view = fleetView(state)
@@ -103,7 +106,9 @@ function brokenSpread(
   const { failureDomain, maximumPerDomain, mode } = rule
   if (mode === 'PreferDifferent' || failureDomain === '' || nodes.length < 2) return undefined
 
-  const { domains } = domainRule(view, rule, true)
+  // Nodes without the label count as one failure domain.
+  const mergeUnlabelled = true
+  const { domains } = domainRule(view, rule, mergeUnlabelled)
   const nodesByDomain = new Map<number, string[]>()
   for (const node of nodes) {
     const domain = domains[view.fleet.nodeRow(node)] ?? -1

@@ -31,7 +31,10 @@ export function volumeWarnings(
   )
 }
 
-/** Like `volumeWarnings`, for a VM and its new volumes, before their placement is stored. */
+/**
+ * Describes the warn-only N+1 guarantees that the placement of a VM and its new volumes would
+ * violate. Call this before the placement is stored.
+ */
 export function vmWarnings(
   state: StateView,
   subject: PlacementSubject,
@@ -58,7 +61,10 @@ interface SimulatedPlacement {
   readonly node: number
 }
 
-/** Applies the VM's placement to a clone of the fleet. */
+/**
+ * Applies a VM's placement to a clone of the fleet. Returns the clone, with rules that also cover
+ * this VM, so that the loss of failure domains can be simulated.
+ */
 function simulatePlacement(
   view: FleetView,
   subject: PlacementSubject,
@@ -82,6 +88,7 @@ function simulatePlacement(
 
   applyChoice(fleet, vm.request, choice)
 
+  // `applyChoice` lists only the VM's new volumes, so add the existing ones.
   const placed = fleet.vms.get(name)!
   fleet.putVm({ ...placed, volumes: [...demand.volumes, ...newVolumes] })
 
@@ -104,8 +111,8 @@ function simulatePlacement(
 const MAX_EVALUATED_DOMAINS = 16
 
 /**
- * Describes the domain losses that were survivable only before the VM was placed. Checks the VM's
- * own domain and the fullest other ones.
+ * Describes the failure domains of a label whose loss the cluster survives without the new VM, but
+ * not with it. To limit the work, checks only the VM's own domain and those with the most VMs.
  */
 function newlyBroken(
   view: FleetView,
@@ -115,9 +122,11 @@ function newlyBroken(
   const after = createDomains(fleet, rules, label)
   const before = createDomains(view.fleet, rules, label)
   const vmDomain = after.of[node]!
-  const load = (index: number) => (index === vmDomain ? Infinity : after.list[index]!.vms.length)
+  const checkPriority = (index: number) =>
+    index === vmDomain ? Infinity : after.list[index]!.vms.length
+
   const evaluated = [...after.list.keys()]
-    .sort((a, b) => load(b) - load(a))
+    .sort((a, b) => checkPriority(b) - checkPriority(a))
     .slice(0, MAX_EVALUATED_DOMAINS)
 
   return evaluated.flatMap((index) => {

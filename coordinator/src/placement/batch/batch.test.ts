@@ -44,7 +44,7 @@ function oneByOne({ fleet: original, requests }: Case): number {
   }).length
 }
 
-test('a batch violates no rule, and its order lists exactly the placed requests', () => {
+test('batch placement violates no rule, and the returned order lists exactly the VMs that were placed', () => {
   for (const seed of SEEDS) {
     const one = randomCase(seed)
     const placement = placeBatch(one.fleet, one.requests, { seed })
@@ -59,7 +59,7 @@ test('a batch violates no rule, and its order lists exactly the placed requests'
   }
 })
 
-test('a batch never places fewer VMs than one-by-one placement, and more over all seeds', () => {
+test('batch placement never fits fewer VMs than one-by-one placement, and fits more in total across random clusters', () => {
   let together = 0
   let single = 0
   for (const seed of SEEDS) {
@@ -88,7 +88,7 @@ test('a request that fits nowhere takes no capacity from the rest of the batch',
   }
 })
 
-test('a batch places at least one VM exactly when some VM would fit alone', () => {
+test('batch placement places at least one VM if and only if some VM of the batch would fit alone', () => {
   for (const seed of SEEDS) {
     const { fleet, requests } = randomCase(seed)
     const { choices, order } = placeBatch(fleet, requests, { seed })

@@ -32,12 +32,12 @@ const BACKTRACKING_STEPS = 1000
 const BRANCHES_PER_REQUEST = 4
 
 /**
- * Places requests together, one by one, hardest first. If some do not fit, easiest first and the
- * given order are tried too; unplaced requests may then displace others of the batch, but never
- * existing workloads. A request that fits nowhere takes nothing from the others. At least as many
- * are placed as in the given order. Of two results that place equally many, the one that places the
- * first request in which they differ wins, because callers list important requests first. The fleet
- * is not modified.
+ * Places as many of the requested VMs as possible, without modifying the fleet or moving existing
+ * workloads. At least as many VMs are placed as by taking them one by one in the given order, and a
+ * request that fits nowhere takes no capacity from the others.
+ *
+ * Callers list important requests first. So if two results place equally many VMs, the result that
+ * places the earlier request wins.
  */
 export function placeBatch(
   fleet: Fleet,
@@ -52,13 +52,16 @@ export function placeBatch(
     return { board: workspace, order }
   }
 
+  // Start with the requests that are hardest to fit.
   let best = placeInOrder(hardest)
   if (best.board.count < requests.length && effort > 0) {
+    // Some requests did not fit: also try easiest first, and the caller's order.
     for (const order of [hardest.toReversed(), [...requests.keys()]]) {
       const other = placeInOrder(order)
       if (isBetter(other.board, best.board)) best = other
     }
 
+    // Rearrange the batch's own placements to fit the remaining requests.
     improve(fleet, best, effort, { seed, weights })
   }
 
@@ -72,7 +75,10 @@ interface Attempt {
   readonly order: readonly number[]
 }
 
-/** More placed requests win. On a tie, the result that places the earlier request wins. */
+/**
+ * Whether the first result is better than `other`: it places more requests or, on a tie, it places
+ * the earliest request that only one of the two results places.
+ */
 function isBetter({ choices, count }: BatchWorkspace, other: BatchWorkspace): boolean {
   if (count !== other.count) return count > other.count
 
@@ -98,17 +104,22 @@ function findInfeasible(
   )
 }
 
-/** Tries to place more requests, or earlier ones: by local search, then by backtracking. */
+/**
+ * Improves an attempt in place, so that it places more requests, or earlier (more important) ones.
+ * `effort` scales the search budgets.
+ */
 function improve(
   fleet: Fleet,
   { board: workspace, order }: Attempt,
   effort: number,
   { seed, weights }: BatchOptions,
 ): void {
+  // Spend no effort on requests that would not fit even alone.
   const unplaced = order.filter((index) => !workspace.choices[index])
   const infeasible = findInfeasible(fleet, workspace.requests, unplaced, weights)
   const feasible = order.filter((index) => !infeasible.has(index))
 
+  // First try local search, which rearranges a few placements at a time.
   const retryCount = feasible.length - workspace.count
   const attempts = Math.ceil(effort * Math.min(MAX_ATTEMPTS, ATTEMPTS_PER_REQUEST * retryCount))
   repairBatch(workspace, {
@@ -120,6 +131,7 @@ function improve(
 
   if (feasible.length > SMALL_BATCH || workspace.count === feasible.length) return
 
+  // The batch is small and still incomplete: start over with a backtracking search.
   const previousChoices = [...workspace.choices]
   const { count } = workspace
   removePlacements(workspace, feasible)

@@ -27,12 +27,19 @@ export function placeByBranching(
   let best: (PlacementChoice | null)[] = indexes.map(() => null)
   let bestCount = -1
 
+  /**
+   * Tries placements for the requests from `indexes[depth]` onward, given that `placedCount` of the
+   * earlier requests are placed. Records the fullest result in `best`, and undoes its own
+   * placements before it returns.
+   */
   function search(depth: number, placedCount: number): void {
+    // Prune if placing every remaining request still would not beat the best result.
     const reachableCount = placedCount + indexes.length - depth
     if (reachableCount <= bestCount) return
 
     const index = indexes[depth]
     if (index === undefined) {
+      // All requests are decided, and the check above shows that this result is the best so far.
       bestCount = placedCount
       best = indexes.map((placed) => workspace.choices[placed] ?? null)
       return
@@ -46,6 +53,7 @@ export function placeByBranching(
 
       const { node } = workspace.choices[index]!
       if (triedNodes.has(node)) {
+        // A node was chosen again despite its penalty, so there is no alternative left.
         workspace.unplace(index)
         break
       }
@@ -60,6 +68,7 @@ export function placeByBranching(
       nodeBias[node] = -TRIED_NODE_PENALTY
     }
 
+    // Finally, try leaving this request unplaced.
     search(depth + 1, placedCount)
   }
 

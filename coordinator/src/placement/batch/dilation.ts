@@ -18,7 +18,10 @@ export interface Dilation {
 const CONTRACTION_FACTOR = 0.4
 const MIN_SLOPE_LENGTH = 1e-9
 
-/** Creates the identity transformation in `size` dimensions. */
+/**
+ * Creates the matrix B with which subgradient descent rescales its search directions (space
+ * dilation). B has `size` × `size` entries, stored row by row, and starts as the identity.
+ */
 export function createDilation(size: number): Dilation {
   const matrix = new Float64Array(size * size)
   for (let row = 0; row < size; row++) matrix[row * (size + 1)] = 1
@@ -26,7 +29,13 @@ export function createDilation(size: number): Dilation {
   const transformed = new Float64Array(size)
   const contractionAxis = new Float64Array(size)
 
+  /**
+   * Writes the search direction for the subgradient `slope` to `direction`, and leaves the
+   * normalized subgradient of the rescaled space in `transformed`. Returns false if that
+   * subgradient is almost zero, so that there is no direction to follow.
+   */
   function direct(slope: Float64Array, direction: Float64Array): boolean {
+    // transformed = transpose(matrix) × slope, normalized to length 1.
     transformed.fill(0)
 
     for (let row = 0; row < size; row++) {
@@ -43,6 +52,7 @@ export function createDilation(size: number): Dilation {
 
     for (let column = 0; column < size; column++) transformed[column]! /= length
 
+    // direction = matrix × transformed, which maps the vector back to the original space.
     for (let row = 0; row < size; row++) {
       let sum = 0
       for (let column = 0; column < size; column++) {
@@ -60,6 +70,7 @@ export function createDilation(size: number): Dilation {
     shorten(vector) {
       if (!direct(vector, contractionAxis)) return
 
+      // Rank-one update of the matrix, from the two vectors that `direct` has just computed.
       for (let row = 0; row < size; row++) {
         const share = (1 - CONTRACTION_FACTOR) * contractionAxis[row]!
         for (let column = 0; column < size; column++) {

@@ -7,7 +7,10 @@ import type { PairPlan, PairProblem } from './pairs.ts'
 /** Assigns failover nodes to as many VMs of a plan as possible. */
 export type FailoverFlow = (plan: PairPlan) => void
 
-/** Creates the solver for the plans of one problem. */
+/**
+ * Creates a function that gives as many VMs of a plan as possible a failover node. It makes the
+ * easy assignments greedily, and then applies augmenting paths until the flow is maximal.
+ */
 export function createFailoverFlow(problem: PairProblem): FailoverFlow {
   const augment = createAugmenter(problem)
 
@@ -18,8 +21,9 @@ export function createFailoverFlow(problem: PairProblem): FailoverFlow {
 }
 
 /**
- * Assigns the failover slots that fit directly, spread thinly to keep options open for all groups
- * and nodes.
+ * Reserves failover slots (capacity to restart one VM) wherever they fit without moving other
+ * slots. Each pass gives one slot to each failure group that still has unprotected VMs, so that no
+ * group or node is used up before the others get a turn.
  */
 function assignGreedily(problem: PairProblem, plan: PairPlan): void {
   const { covered, runningByGroup } = plan
@@ -38,7 +42,10 @@ function assignGreedily(problem: PairProblem, plan: PairPlan): void {
   }
 }
 
-/** Of the nodes that can cover one more VM, the one with most spare replica slots; -1 if none. */
+/**
+ * Picks the failover node for one more VM of a failure group (nodes that fail together): the node
+ * with space for the most additional replicas. Returns -1 if no node can take the VM.
+ */
 function emptiestNode(problem: PairProblem, plan: PairPlan, group: number): number {
   const { groupCount, nodeCount, replicas, vmSlots } = problem
   const { backups, slotsByNode, running } = plan
@@ -46,14 +53,16 @@ function emptiestNode(problem: PairProblem, plan: PairPlan, group: number): numb
   let best = -1
   let mostSpare = 0
   for (let node = 0; node < nodeCount; node++) {
-    const spare = replicas[node]! - running[node]! - slotsByNode[node]!
-    if (spare <= mostSpare) continue
+    // Each running VM and each failover slot on the node takes the space of one replica.
+    const spareReplicas = replicas[node]! - running[node]! - slotsByNode[node]!
+    if (spareReplicas <= mostSpare) continue
 
+    // If the group fails, the node must run its own VMs and those that it takes over.
     const cell = node * groupCount + group
     if (backups[cell]! + running[node]! >= vmSlots[cell]!) continue
 
     best = node
-    mostSpare = spare
+    mostSpare = spareReplicas
   }
 
   return best
@@ -63,22 +72,28 @@ const UNSEEN = -2
 const START = -1
 
 /**
- * Returns a function that gives one more VM a failover slot, by moving other slots along a shortest
- * augmenting path. The function returns false if there is no such path.
+ * Creates the augmenting step of the maximum flow from failure groups (nodes that fail together) to
+ * failover nodes. Each call gives one more VM a failover slot, which is capacity reserved to
+ * restart it, and moves the slots of other groups if needed. It returns false if that is
+ * impossible.
  */
 function createAugmenter({ groupCount, nodeCount, replicas, vmSlots }: PairProblem): Augmenter {
+  // The search tree: the group from which each node was reached, and the node from which each group
+  // was reached.
   const nodeFrom = new Int32Array(nodeCount)
   const groupFrom = new Int32Array(groupCount)
   const queue = new Int32Array(groupCount)
 
   /**
-   * Searches breadth first, from the groups that lack failover slots through the groups whose slots
-   * they could take. Returns the first node with a spare replica slot, or -1.
+   * Searches breadth first for an augmenting path, which alternates between failure groups and
+   * nodes and is recorded in `nodeFrom` and `groupFrom`. Returns the end of the path, a node with
+   * space for one more replica, or -1 if there is no path.
    */
   function search({ backups, covered, slotsByNode, running, runningByGroup }: PairPlan): number {
     nodeFrom.fill(UNSEEN)
     groupFrom.fill(UNSEEN)
 
+    // Start from every group that runs more VMs than it has failover slots.
     let queueLength = 0
     for (let group = 0; group < groupCount; group++) {
       if (covered[group]! >= runningByGroup[group]!) continue
@@ -92,11 +107,14 @@ function createAugmenter({ groupCount, nodeCount, replicas, vmSlots }: PairProbl
       for (let node = 0; node < nodeCount; node++) {
         const row = node * groupCount
         if (nodeFrom[node]! !== UNSEEN) continue
+
+        // Skip the node if it could not run one more VM when this group fails.
         if (backups[row + group]! + running[node]! >= vmSlots[row + group]!) continue
 
         nodeFrom[node] = group
         if (slotsByNode[node]! + running[node]! < replicas[node]!) return node
 
+        // The node has no space left, but a group with a slot here might move that slot elsewhere.
         for (let other = 0; other < groupCount; other++) {
           if (groupFrom[other]! !== UNSEEN || backups[row + other] === 0) continue
 
@@ -113,6 +131,8 @@ function createAugmenter({ groupCount, nodeCount, replicas, vmSlots }: PairProbl
     let node = search(plan)
     if (node < 0) return false
 
+    // Walk the path backward. Each group gains a slot on the next node and gives up its slot on the
+    // previous node, so only the group at the start ends with one slot more.
     for (;;) {
       const group = nodeFrom[node]!
       plan.addFailoverSlots(node, group, 1)

@@ -40,7 +40,7 @@ for (const [kind, draw] of [
   ['pairs', randomPair],
   ['any request', randomRequest],
 ] as const) {
-  test(`${kind}: filling violates no rule, and never places fewer VMs than one by one`, () => {
+  test(`${kind}: filling a cluster with identical VMs violates no rule, and fits at least as many as one-by-one placement`, () => {
     for (const seed of SEEDS) {
       const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 8, 12)
@@ -53,7 +53,7 @@ for (const [kind, draw] of [
   })
 }
 
-test('on tiny fleets, the pair search matches exhaustive search and its upper bound holds', () => {
+test('on tiny clusters, the search for VMs that occupy two nodes fits as many as brute force, and its upper bound holds', () => {
   let compared = 0
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
@@ -72,7 +72,7 @@ test('on tiny fleets, the pair search matches exhaustive search and its upper bo
   expect(compared).toBeGreaterThan(40)
 })
 
-test('filling stops at the limit and violates no rule', () => {
+test('filling a cluster with identical VMs stops at the requested number and violates no rule', () => {
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 10)
@@ -104,7 +104,7 @@ test('VMs run only on the requested nodes, while their failover nodes may be els
   expect(elsewhere).toBeGreaterThan(20)
 })
 
-test('equal seeds give equal fills, and the fleet is not modified', () => {
+test('filling a cluster twice with the same seed gives the same placements, and does not modify the cluster model', () => {
   for (const seed of SEEDS.slice(0, 40)) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)
@@ -116,7 +116,7 @@ test('equal seeds give equal fills, and the fleet is not modified', () => {
   }
 })
 
-test('filling with VMs that use no resources requires a limit', () => {
+test('filling a cluster with VMs that use no resources is rejected unless their number is limited', () => {
   const fleet = randomFleet(createTestRandom(1), 6, 10)
   const request = { ...randomRequest(createTestRandom(1), fleet, 'new'), amounts: [], volumes: [] }
   const free: VmRequest = { ...request, nodes: undefined, failoverMode: 'None' }
@@ -124,19 +124,19 @@ test('filling with VMs that use no resources requires a limit', () => {
   expect(fillIdentical(fleet, free, { seed: 1, limit: 3 })).toHaveLength(3)
 })
 
-test('only requests that occupy exactly two nodes convert to a pair problem', () => {
+test('toPairProblem accepts only VMs that occupy exactly two nodes, counting replicas and failover capacity', () => {
   const fleet = randomFleet(createTestRandom(1), 6, 10)
   const pair = { ...randomPair(createTestRandom(1), fleet, 'new'), nodes: undefined }
   const [volume] = pair.volumes.map((one) => ({ ...one, spread: [] }))
   const plain = { ...pair, volumes: [volume!] }
   const cases: [string, VmRequest, boolean][] = [
-    ['a volume on two hosts', plain, true],
-    ['without standby', { ...plain, failoverMode: 'None' }, true],
-    ['no volume, standby anywhere', { ...plain, volumes: [], failoverMode: 'Any' }, true],
-    ['no volume, no standby', { ...plain, volumes: [], failoverMode: 'None' }, false],
+    ['a volume on two nodes', plain, true],
+    ['without failover', { ...plain, failoverMode: 'None' }, true],
+    ['no volume, failover anywhere', { ...plain, volumes: [], failoverMode: 'Any' }, true],
+    ['no volume, no failover', { ...plain, volumes: [], failoverMode: 'None' }, false],
     ['three replicas', { ...plain, volumes: [{ ...volume!, replicas: 3 }] }, false],
     ['two volumes', { ...plain, volumes: [volume!, volume!] }, false],
-    ['machine away from its data', { ...plain, locality: 'Preferred' }, false],
+    ['VM away from its data', { ...plain, locality: 'Preferred' }, false],
     ['existing volumes', { ...plain, attached: [[0, 1]] }, false],
   ]
 
@@ -145,7 +145,7 @@ test('only requests that occupy exactly two nodes convert to a pair problem', ()
   }
 })
 
-test('counting in blocks fits about as many VMs as one by one, for a few or for millions', () => {
+test('counting capacity in blocks of VMs fits at least as many as one-by-one placement, and scales to millions of tiny VMs', () => {
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)

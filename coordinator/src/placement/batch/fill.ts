@@ -48,22 +48,34 @@ export function fillIdentical(
 }
 
 /**
- * Like `fillIdentical`, but also returns the upper bound, if known. If placing the copies one by
- * one reaches the limit, that result is used, because it leaves capacity for other VMs. Otherwise
- * the copies are packed as densely as possible.
+ * Places as many copies of a VM request as fit, up to `options.limit`, and also returns an upper
+ * bound on their number if one was computed.
+ *
+ * There are two methods. One-by-one placement is preferred if it reaches the limit, because it
+ * leaves capacity for other VMs. The pair search packs more densely, but applies only to VMs that
+ * occupy exactly two nodes each (see `pairs.ts`).
  */
 export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOptions): FillResult {
   const { effort = 1, limit = Infinity, seed, within } = options
   assert(limit < Infinity || usesResources(request), 'copies that take nothing need a limit')
 
+  const toFillResult = (pairs: PairProblem, { bound, plan }: PairSearchResult): FillResult => ({
+    choices: pairPlanToChoices(fleet, request, pairs, plan).slice(0, limit),
+    bound,
+  })
+
   const random = createSeededRandom(seed).next
+  // Undefined if the pair search does not apply.
   const problem = toPairProblem(fleet, request, within, effort * MAX_CELLS)
+
+  // Without a limit, try the pair search first: a plan that reaches the bound is optimal.
   let pairResult =
     problem && options.limit === undefined ? searchPairs(problem, random, { effort }) : undefined
   if (problem && pairResult && pairResult.plan.total >= pairResult.bound) {
     return toFillResult(problem, pairResult)
   }
 
+  // Place copies one by one, until the limit is reached or a copy does not fit.
   const workspace = createBatchWorkspace(fleet, [], options)
   while (workspace.count < limit && workspace.place(workspace.add(request)));
 
@@ -76,21 +88,18 @@ export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOpt
 
   pairResult ??= searchPairs(problem, random, { effort })
 
+  // If one-by-one placement did better, repeat the pair search with that result as its baseline.
   if (pairResult.plan.total < placed.length) {
-    pairResult = searchPairs(problem, random, { effort, start: vmCountsByNode(placed) })
+    pairResult = searchPairs(problem, random, { effort, start: vmCountsByNode(fleet, placed) })
   }
 
   return toFillResult(problem, pairResult)
+}
 
-  function toFillResult(pairs: PairProblem, { bound, plan }: PairSearchResult): FillResult {
-    return { choices: pairPlanToChoices(fleet, request, pairs, plan).slice(0, limit), bound }
-  }
-
-  function vmCountsByNode(choices: readonly PlacementChoice[]): Int32Array {
-    const running = new Int32Array(fleet.nodeCount)
-    for (const { node } of choices) running[node]!++
-    return running
-  }
+function vmCountsByNode(fleet: Fleet, choices: readonly PlacementChoice[]): Int32Array {
+  const running = new Int32Array(fleet.nodeCount)
+  for (const { node } of choices) running[node]!++
+  return running
 }
 
 /** Number of initial-size blocks that represent all copies; few blocks pack well on few nodes. */
@@ -109,8 +118,10 @@ export function countInBlocks(
   limit: number,
   options: FillOptions,
 ): number {
+  // Small clusters may pack better with a few large blocks, so try both granularities there.
   const blockCounts = fleet.nodeCount > FEW_NODES ? [MANY_BLOCKS] : [MANY_BLOCKS, FEW_BLOCKS]
   const counts = blockCounts.map((blocks) => {
+    // Round up to a power of two, so that repeated halving ends at single copies.
     const firstBlockSize = 2 ** Math.max(0, Math.ceil(Math.log2(limit / blocks)))
     return countWithHalvingBlocks(fleet, request, firstBlockSize, limit, options)
   })
@@ -118,7 +129,10 @@ export function countInBlocks(
   return Math.max(...counts)
 }
 
-/** Counts the copies placed in blocks, halving the block size whenever no more blocks fit. */
+/**
+ * Counts how many copies of a VM fit, up to `limit`. Places them in blocks, each of which is one
+ * large VM with the resources of `size` copies, and halves the size whenever no more blocks fit.
+ */
 function countWithHalvingBlocks(
   fleet: Fleet,
   request: VmRequest,
@@ -136,6 +150,7 @@ function countWithHalvingBlocks(
   return count
 }
 
+/** A request for one large VM that needs the resources and storage of `size` copies. */
 function blockOf(request: VmRequest, size: number): VmRequest {
   return {
     ...request,
@@ -157,8 +172,9 @@ function usesResources({ amounts, volumes }: VmRequest): boolean {
 }
 
 /**
- * Fits more copies by local search, after one-by-one placement has failed. The last request in the
- * workspace is the unplaced copy.
+ * Fits more copies of a VM into a workspace in which one-by-one placement has run out of capacity.
+ * Each round rearranges placed copies to fit one more. Stops at `limit`, or when a round gains
+ * nothing.
  */
 function fillByRepair(
   workspace: BatchWorkspace,
@@ -168,6 +184,8 @@ function fillByRepair(
   const maxAttempts = effort * Math.min(MAX_ATTEMPTS, MAX_WORK / workspace.fleet.nodeCount)
   for (let previousCount = -1; previousCount < workspace.count && workspace.count < limit; ) {
     previousCount = workspace.count
+
+    // The repair needs an unplaced copy to work on. The first round has the copy that did not fit.
     if (workspace.choices.every((choice) => choice !== null)) workspace.add(request)
 
     const attempts = Math.ceil(Math.min(maxAttempts, ATTEMPTS_PER_COPY * (previousCount + 1)))

@@ -6,6 +6,9 @@ import type { PairProblem } from './pairs.ts'
 
 /** Earnings that differ by less than this count as equal. */
 const TOLERANCE = 1e-9
+/** Tell `earnings` whether to add the VMs that a node covers to `excess`. */
+const TALLY = 1
+const NO_TALLY = 0
 
 /** The optimal choice of each node at given prices. */
 export interface NodeSubproblems {
@@ -18,7 +21,12 @@ export interface NodeSubproblems {
   solve(): number
 }
 
-/** All prices start at zero. */
+/**
+ * Creates the per-node solver of the Lagrangian bound on how many VMs fit. Each failure group
+ * (nodes that fail together) has a price, initially zero. A node earns 1 minus its own group's
+ * price for each VM that it runs, and a group's price for each VM of that group that it covers as
+ * failover node. Each node maximizes its earnings alone; their sum bounds the number of VMs.
+ */
 export function createNodeSubproblems({
   groupCount,
   groupOf,
@@ -38,8 +46,10 @@ export function createNodeSubproblems({
   for (let node = 0; node < nodeCount; node++) maxVmsByGroup[groupOf[node]!]! += primaries[node]!
 
   /**
-   * A node's earnings if it runs `count` VMs and covers the highest-priced groups it has capacity
-   * for. If `tally` is 1, the covered VMs are also added to `excess`.
+   * A node's value in the Lagrangian bound if it runs `count` VMs. Each running VM earns 1 minus
+   * the price of the node's failure group. The spare capacity covers (reserves failover for) VMs of
+   * other groups, highest price first, and each earns its group's price. With `TALLY`, the covered
+   * VMs are also added to `excess`.
    */
   function earnings(node: number, count: number, tally: 0 | 1): number {
     let spareReplicas = replicas[node]! - count
@@ -49,6 +59,7 @@ export function createNodeSubproblems({
       const group = groupsByPrice[next]!
       if (prices[group]! <= 0) break
 
+      // Limited by the node's storage, the VMs that the group can run, and the node's compute.
       const covered = Math.min(spareReplicas, maxVmsByGroup[group]!, vmSlots[row + group]! - count)
       if (covered <= 0) continue
 
@@ -61,14 +72,17 @@ export function createNodeSubproblems({
   }
 
   /**
-   * The first count that one more VM does not improve. A node's earnings are concave in the count.
+   * The number of running VMs that maximizes a node's earnings. Earnings are concave in that
+   * number, so a binary search finds the first count at which one more VM earns nothing extra.
    */
   function bestVmCount(node: number): number {
     let low = 0
     let high = primaries[node]!
     while (low < high) {
       const middle = (low + high) >> 1
-      if (earnings(node, middle + 1, 0) > earnings(node, middle, 0) + TOLERANCE) low = middle + 1
+      const oneMoreEarnsMore =
+        earnings(node, middle + 1, NO_TALLY) > earnings(node, middle, NO_TALLY) + TOLERANCE
+      if (oneMoreEarnsMore) low = middle + 1
       else high = middle
     }
 
@@ -86,7 +100,7 @@ export function createNodeSubproblems({
       for (let node = 0; node < nodeCount; node++) {
         const count = bestVmCount(node)
         running[node] = count
-        sum += earnings(node, count, 1)
+        sum += earnings(node, count, TALLY)
         excess[groupOf[node]!]! -= count
       }
 

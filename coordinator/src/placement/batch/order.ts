@@ -11,14 +11,14 @@ export function hardestFirst(fleet: Fleet, requests: readonly VmRequest[]): numb
 }
 
 /** The largest share that a request needs of any free resource on its allowed nodes and pools. */
-function dominantShare(fleet: Fleet, { amounts, nodes, volumes }: VmRequest): number {
+function dominantShare(fleet: Fleet, { amounts, nodes: allowedNodes, volumes }: VmRequest): number {
   const { columns, nodeCount } = fleet
   let largest = 0
   for (const { amount, column } of amounts) {
     const { capacity, reserve, used } = columns[column]!
     let free = 0
     for (let node = 0; node < nodeCount; node++) {
-      if (nodes?.[node] !== 0) {
+      if (allowedNodes?.[node] !== 0) {
         free += Math.max(0, capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0))
       }
     }
@@ -30,13 +30,16 @@ function dominantShare(fleet: Fleet, { amounts, nodes, volumes }: VmRequest): nu
   return largest
 }
 
+/** The share that a volume's replicas need of the free space in all pools that it may use. */
 function spaceShare(
   { poolCapacity, poolCount, poolProvisioned }: Fleet,
-  { pools, replicas, sizeBytes }: VolumeRequest,
+  { pools: allowedPools, replicas, sizeBytes }: VolumeRequest,
 ): number {
   let free = 0
   for (let pool = 0; pool < poolCount; pool++) {
-    if (pools?.[pool] !== 0) free += Math.max(0, poolCapacity[pool]! - poolProvisioned[pool]!)
+    if (allowedPools?.[pool] !== 0) {
+      free += Math.max(0, poolCapacity[pool]! - poolProvisioned[pool]!)
+    }
   }
 
   return (replicas * sizeBytes) / free

@@ -30,12 +30,17 @@ export interface PairSearch {
   readonly effort: number
 }
 
-/** Searches for the plan with the most VMs, until it reaches the bound or the effort is spent. */
+/**
+ * Searches for the plan that gives the most identical VMs both a node and a failover node. Returns
+ * the best plan found and an upper bound on the VMs in any plan. Stops early if the plan reaches
+ * the bound, because it is then optimal.
+ */
 export function searchPairs(
   problem: PairProblem,
   random: () => number,
   { effort, start }: PairSearch,
 ): PairSearchResult {
+  // Lagrangian prices give the upper bound, and suggest how many VMs each node should run.
   const prices = createLagrangianPrices(problem, random)
   prices.findUniformPrice()
 
@@ -43,6 +48,7 @@ export function searchPairs(
   const plan = createPairPlan(problem)
   const trial = createPairPlan(problem)
 
+  /** Tries these VM counts per node, and keeps the result in `plan` unless it is worse. */
   const tryVmCounts = (running: ArrayLike<number>) => {
     for (let node = 0; node < problem.nodeCount; node++) trial.run(node, running[node]!)
     adoptUnlessWorse(plan, trial, assignFailover)
@@ -52,11 +58,14 @@ export function searchPairs(
 
   tryVmCounts(prices.best)
 
+  // Refine the prices, and try the fractional VM counts that they suggest, rounded at random. A
+  // bound below `plan.total + 1` proves the plan optimal, so refinement may stop there.
   for (let round = 0; round < effort * PRICING_ROUNDS && plan.total < prices.bound; round++) {
     prices.refine(EVALUATIONS_PER_ROUND, plan.total + 1)
     tryVmCounts(prices.average.map((count) => Math.floor(count + random())))
   }
 
+  // Local search: make small random changes to the best plan, and sometimes tighten the bound.
   const trials = effort * Math.min(MAX_TRIALS, Math.ceil(MAX_CELLS / plan.backups.length))
   for (let count = 1; count <= trials && plan.total < prices.bound; count++) {
     trial.copyFrom(plan)
@@ -69,9 +78,9 @@ export function searchPairs(
 }
 
 /**
- * Completes a trial and adopts it unless it is worse, so that the search also moves between equally
- * full plans. The flow reassigns failover slots that lost their capacity; VMs left without one are
- * dropped.
+ * Assigns failover nodes to the VMs of `trial`, drops the VMs that get none, and copies the result
+ * into `plan` unless it has fewer VMs. Accepting ties lets the search move between equally good
+ * plans.
  */
 function adoptUnlessWorse(plan: PairPlan, trial: PairPlan, assignFailover: FailoverFlow): void {
   assignFailover(trial)
@@ -79,13 +88,16 @@ function adoptUnlessWorse(plan: PairPlan, trial: PairPlan, assignFailover: Failo
   if (trial.total >= plan.total) plan.copyFrom(trial)
 }
 
-/** Runs one more VM on some node, and perhaps one more or fewer on others. */
+/**
+ * Makes a random move for the local search: adds or removes one VM on each of a few random nodes.
+ * The last change always tries to add a VM. Changes beyond a node's limits are skipped.
+ */
 function perturb(problem: PairProblem, trial: PairPlan, random: () => number): void {
-  const { nodeCount, primaries } = problem
-  for (let changes = 1 + Math.floor(random() * MAX_CHANGES); changes > 0; changes--) {
+  const { nodeCount, primaries: maxVmsByNode } = problem
+  for (let changesLeft = 1 + Math.floor(random() * MAX_CHANGES); changesLeft > 0; changesLeft--) {
     const node = Math.floor(random() * nodeCount)
-    const delta = changes === 1 || random() < 0.5 ? 1 : -1
+    const delta = changesLeft === 1 || random() < 0.5 ? 1 : -1
     const running = trial.running[node]! + delta
-    if (running >= 0 && running <= primaries[node]!) trial.run(node, running)
+    if (running >= 0 && running <= maxVmsByNode[node]!) trial.run(node, running)
   }
 }

@@ -11,9 +11,12 @@ const UNLIMITED = 2 ** 30
 const MAX_CELLS = 4e6
 
 /**
- * Models copies of a request as a pair problem, ignoring preferences. Returns undefined if the
- * request does not fit that model (see `isPairRequest`), or if nodes × groups exceeds `maxCells`.
- * `within` has 1 for the nodes that VMs may run on; failover capacity may also be on others.
+ * Expresses each node's free capacity in whole copies of a VM that occupies a pair of nodes: one
+ * runs it, and the other holds its second replica or failover capacity. Preferences are ignored.
+ * `within` has 1 for the nodes that may run VMs; the second node may be elsewhere.
+ *
+ * Returns undefined if the request does not fit this model (see `isPairRequest`), or if nodes ×
+ * failure groups (sets of nodes that fail together) exceeds `maxCells`.
  */
 export function toPairProblem(
   fleet: Fleet,
@@ -31,18 +34,22 @@ export function toPairProblem(
   const groupCount = groupOf.reduce((highest, group) => Math.max(highest, group), -1) + 1
   if (nodeCount * groupCount > maxCells) return undefined
 
-  const may = createPairChecks(fleet, request, volume)
+  const pairChecks = createPairChecks(fleet, request, volume)
+
+  // For each node: the VMs that it can run, the replicas that it can store, and the VMs that it can
+  // run in total after the loss of each group.
   const primaries = new Int32Array(nodeCount)
   const replicas = new Int32Array(nodeCount)
   const vmSlots = new Int32Array(nodeCount * groupCount)
-  const members = representativesOf(groupOf, groupCount)
+  const representatives = representativesOf(groupOf, groupCount)
   for (let node = 0; node < nodeCount; node++) {
     const replicaSlots = volume ? replicaSlotsOnNode(fleet, volume, node) : UNLIMITED
     if (request.nodes?.[node] !== 0 && within?.[node] !== 0) {
       primaries[node] = maxRunningVms(fleet, request.amounts, node, replicaSlots)
     }
 
-    if (!may.keep(node)) {
+    if (!pairChecks.keep(node)) {
+      // The node cannot be the second node of a pair, so it stores only its own VMs' replicas.
       replicas[node] = primaries[node]!
       continue
     }
@@ -50,13 +57,13 @@ export function toPairProblem(
     replicas[node] = replicaSlots
 
     for (let group = 0; group < groupCount; group++) {
-      const member = members[group]!
-      if (!may.pair(member, node)) continue
+      const representative = representatives[group]!
+      if (!pairChecks.pair(representative, node)) continue
 
       vmSlots[node * groupCount + group] =
         request.failoverMode === 'None'
           ? UNLIMITED
-          : maxVmsAfterFailover(fleet, request, node, member)
+          : maxVmsAfterFailover(fleet, request, node, representative)
     }
   }
 
@@ -86,20 +93,22 @@ export function isPairRequest({
   )
 }
 
-/** Rules that forbid pairs of nodes. */
+/** The volume's mandatory rules for spreading replicas, without those that are only preferred. */
 function strictRules(volume: VolumeRequest | undefined): VolumeRequest['spread'] {
   return (volume?.spread ?? []).filter(({ mode }) => mode !== 'PreferDifferent')
 }
 
 /**
- * Each node's group; undefined if nodes that fail together differ under other rules, because
- * failover capacity could then not be counted per group.
+ * Maps each node to its failure group: the nodes that fail together with it. The pair model treats
+ * the nodes of a group as interchangeable, so this returns undefined if a mandatory replica spread
+ * rule distinguishes between them.
  */
 function groupsOf(
   fleet: Fleet,
   request: VmRequest,
   volume: VolumeRequest | undefined,
 ): Int32Array | undefined {
+  // Without failover, every node is its own group, which the empty label selects.
   if (request.failoverMode === 'None') return fleet.domainsOf('')
 
   const groupOf = fleet.lossDomains
@@ -109,6 +118,7 @@ function groupsOf(
       const domain = domains[node]!
       const groupSpansDomains = (domainByGroup.get(group) ?? domain) !== domain
       if (groupSpansDomains) {
+        // Harmless if the rule lets two replicas share a domain and both nodes have its label.
         const allowsAnyPair = mode === 'Different' && maximumPerDomain > 1
         if (!allowsAnyPair || domain < 0 || domainByGroup.get(group)! < 0) return undefined
       }
@@ -128,18 +138,22 @@ function representativesOf(groupOf: Int32Array, groupCount: number): Int32Array 
 }
 
 /**
- * `keep` tells whether a node may be the second node of a pair, and `pair` whether two nodes may
- * form a pair.
+ * Creates the checks for a VM's second node, which holds its other replica or its failover
+ * capacity. `keep(node)` tells whether a node is eligible for that role at all. `pair(node, other)`
+ * tells whether failure domains and replica spread rules allow these two nodes together.
  */
 function createPairChecks(
   { columns, nodeCount, lossDomains }: Fleet,
-  { amounts, nodes, failoverMode }: VmRequest,
+  { amounts, nodes: allowedNodes, failoverMode }: VmRequest,
   volume: VolumeRequest | undefined,
 ): { keep(node: number): boolean; pair(node: number, other: number): boolean } {
   const rules = strictRules(volume)
+
+  // A failover node must be allowed to run the VM, and must not be overcommitted already. Without
+  // failover, the second node only stores a replica, so every node is eligible.
   const eligible = new Uint8Array(nodeCount)
   for (let node = 0; node < nodeCount; node++) {
-    if (failoverMode !== 'None' && nodes?.[node] === 0) continue
+    if (failoverMode !== 'None' && allowedNodes?.[node] === 0) continue
 
     const overfull = amounts.some(({ column }) => {
       const { capacity, reserve, used } = columns[column]!
@@ -156,6 +170,8 @@ function createPairChecks(
       return rules.every(({ domains, maximumPerDomain, mode }) => {
         const domain = domains[node]!
         const otherDomain = domains[other]!
+
+        // A node that lacks the rule's label cannot satisfy the rule.
         if (domain < 0 || otherDomain < 0) return false
         if (mode === 'Same') return domain === otherDomain
         return maximumPerDomain > 1 || (maximumPerDomain === 1 && domain !== otherDomain)
@@ -171,6 +187,7 @@ function replicaSlotsOnNode(fleet: Fleet, volume: VolumeRequest, node: number): 
   return Math.min(UNLIMITED, count)
 }
 
+/** How many replicas of the volume's size fit in a pool; 0 if the volume may not use the pool. */
 function replicaSlotsInPool(
   fleet: Fleet,
   { pools, sizeBytes }: VolumeRequest,
@@ -200,26 +217,32 @@ function maxRunningVms(
   return Math.max(0, maxVms)
 }
 
-/** The number of VMs that fit on a node: its own plus those from the domain of `member`. */
+/**
+ * How many copies of a VM `node` can run in total once the failure domain of `failedNode` is lost,
+ * after taking over that domain's existing VMs. Only resources with a failover reserve count.
+ */
 function maxVmsAfterFailover(
   { columns, lossDomains }: Fleet,
   { amounts }: VmRequest,
   node: number,
-  member: number,
+  failedNode: number,
 ): number {
   let maxVms = UNLIMITED
   for (const { amount, column } of amounts) {
     const { capacity, reserve, used } = columns[column]!
     if (!reserve) continue
 
-    const free = capacity[node]! - used[node]! - reserve.inbound(node, lossDomains[member]!)
+    const free = capacity[node]! - used[node]! - reserve.inbound(node, lossDomains[failedNode]!)
     maxVms = Math.min(maxVms, Math.floor(free / amount))
   }
 
   return Math.max(0, maxVms)
 }
 
-/** Converts a plan to placements. Applied in order, each placement satisfies the rules. */
+/**
+ * Converts a plan, which only counts running VMs and failover slots per node, to one placement per
+ * VM. Applied in order, each placement satisfies the rules.
+ */
 export function pairPlanToChoices(
   fleet: Fleet,
   request: VmRequest,
@@ -227,14 +250,15 @@ export function pairPlanToChoices(
   plan: PairPlan,
 ): PlacementChoice[] {
   const [volume] = request.volumes
-  const running = plan.running.slice()
+  const unmatchedVms = plan.running.slice()
   const replicaSlots = Float64Array.from(fleet.poolCapacity, (_, pool) =>
     volume ? replicaSlotsInPool(fleet, volume, pool) : 0,
   )
 
-  const members: number[][] = Array.from({ length: groupCount }, () => [])
-  for (const [node, group] of groupOf.entries()) members[group]!.push(node)
+  const nodesByGroup: number[][] = Array.from({ length: groupCount }, () => [])
+  for (const [node, group] of groupOf.entries()) nodesByGroup[group]!.push(node)
 
+  /** Picks the node's pool with space for the most replicas, and deducts one replica from it. */
   function takeEmptiestPool(node: number): number {
     const pools = fleet.poolsOf(node)
     const pool = pools.reduce((best, other) =>
@@ -245,12 +269,15 @@ export function pairPlanToChoices(
     return pool
   }
 
+  // `backups` is a flattened node × failure group table of failover slots. Match each slot with a
+  // VM that runs on a node of the slot's group.
   const choices: PlacementChoice[] = []
   for (const [cell, count] of plan.backups.entries()) {
     const failoverNode = Math.floor(cell / groupCount)
+    const groupNodes = nodesByGroup[cell % groupCount]!
     for (let copy = 0; copy < count; copy++) {
-      const node = members[cell % groupCount]!.find((member) => running[member]! > 0)!
-      running[node]!--
+      const node = groupNodes.find((member) => unmatchedVms[member]! > 0)!
+      unmatchedVms[node]!--
       choices.push({
         node,
         failoverNode: request.failoverMode === 'None' ? -1 : failoverNode,

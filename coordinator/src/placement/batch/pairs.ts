@@ -49,11 +49,17 @@ export interface PairPlan {
   copyFrom(plan: PairPlan): void
 }
 
-/** A plan in which nothing runs. */
+/**
+ * Creates an empty plan. A plan counts the VMs that run on each node, and the failover slots
+ * (capacity to restart one VM) that each node reserves for each group of nodes that fail together.
+ */
 export function createPairPlan(problem: PairProblem): PairPlan {
   const { groupCount, groupOf, nodeCount } = problem
   const running = new Int32Array(nodeCount)
   const backups = new Int32Array(nodeCount * groupCount)
+
+  // Sums of the two arrays above, which the methods keep up to date. `covered` counts the failover
+  // slots of each group, and `total` all of them.
   const covered = new Int32Array(groupCount)
   const slotsByNode = new Int32Array(nodeCount)
   const runningByGroup = new Int32Array(groupCount)
@@ -83,6 +89,8 @@ export function createPairPlan(problem: PairProblem): PairPlan {
     trim() {
       for (let node = 0; node < nodeCount; node++) {
         const group = groupOf[node]!
+
+        // Remove VMs until the node's group runs no more VMs than it has failover slots.
         const surplus = Math.min(running[node]!, runningByGroup[group]! - covered[group]!)
         running[node]! -= surplus
         runningByGroup[group]! -= surplus
@@ -101,19 +109,25 @@ export function createPairPlan(problem: PairProblem): PairPlan {
   return plan
 }
 
-/** Drops the failover slots that exceed a node's capacity. */
+/**
+ * Drops the failover slots (capacity reserved to restart one VM) that no longer fit on a node next
+ * to the VMs that it runs.
+ */
 function dropSlotsOverCapacity(
   { groupCount, replicas, vmSlots }: PairProblem,
   plan: PairPlan,
   node: number,
 ): void {
   const { backups, slotsByNode, running } = plan
+
+  // Compute: only one failure group is lost at a time, so each group's slots must fit separately.
   const row = node * groupCount
   for (let group = 0; group < groupCount; group++) {
     const excess = backups[row + group]! - Math.max(0, vmSlots[row + group]! - running[node]!)
     if (excess > 0) plan.addFailoverSlots(node, group, -excess)
   }
 
+  // Storage: every slot and every running VM has a replica here, so all must fit together.
   for (let group = 0; group < groupCount; group++) {
     const excess = slotsByNode[node]! + running[node]! - replicas[node]!
     if (excess <= 0) return
@@ -122,15 +136,18 @@ function dropSlotsOverCapacity(
   }
 }
 
-/** Drops the failover slots of a group's VMs that no longer run. */
+/**
+ * Releases the failover slots of a failure group, node by node, until the group has no more slots
+ * than running VMs.
+ */
 function dropUnneededSlots(
   { groupCount, nodeCount }: PairProblem,
   plan: PairPlan,
   group: number,
 ): void {
-  const { backups, covered, runningByGroup } = plan
+  const { backups, covered: slotsByGroup, runningByGroup } = plan
   for (let node = 0; node < nodeCount; node++) {
-    const excess = covered[group]! - runningByGroup[group]!
+    const excess = slotsByGroup[group]! - runningByGroup[group]!
     if (excess <= 0) return
 
     plan.addFailoverSlots(node, group, -Math.min(excess, backups[node * groupCount + group]!))

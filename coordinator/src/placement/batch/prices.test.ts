@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { createTestRandom } from './fixture.ts'
 import { createLagrangianPrices } from './prices.ts'
 
-test('the Lagrangian bound equals the number of VMs that fit, and is not one too low', () => {
+test('with unlimited storage, the Lagrangian upper bound is exactly the number of VMs that fit after the worst rack loss', () => {
   for (let seed = 0; seed < 300; seed++) {
     const chance = createTestRandom(seed)
     // Three racks, and a node that is in none of them.

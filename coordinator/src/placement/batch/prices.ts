@@ -43,13 +43,20 @@ const STEP_SHRINK = 0.9
 const STEP_GROWTH = 1.2
 const MAX_STEPS = 8
 
-/** The bound is infinite until the prices are first evaluated, which `level` does. */
+/**
+ * Creates the optimizer for the upper bound on how many VMs fit. Any choice of prices (one Lagrange
+ * multiplier per failure group) gives a valid bound, and subgradient descent looks for the prices
+ * with the lowest. Call `findUniformPrice` first: the bound is infinite until then.
+ */
 export function createLagrangianPrices(
   problem: PairProblem,
   random: () => number,
 ): LagrangianPrices {
   const { groupCount, nodeCount } = problem
   const subproblems = createNodeSubproblems(problem)
+
+  // `solve` reads `prices`. It writes each node's VM count to `running`, and the subgradient of the
+  // bound to `excess`.
   const { excess, prices, running } = subproblems
   const best = new Int32Array(nodeCount)
   const average = new Float64Array(nodeCount)
@@ -59,6 +66,10 @@ export function createLagrangianPrices(
   let lowestBound = Number.POSITIVE_INFINITY
   let stepSize = INITIAL_STEP_SIZE
 
+  /**
+   * Computes the upper bound at the current prices, and updates the moving average of each node's
+   * VM count. If the bound is the lowest so far, records it with its VM counts.
+   */
   function evaluate(): void {
     const totalEarnings = subproblems.solve()
     for (let node = 0; node < nodeCount; node++) {
@@ -73,7 +84,11 @@ export function createLagrangianPrices(
 
   const bound = () => Math.floor(lowestBound + MARGIN)
 
-  /** Line search: steps until the bound stops falling, and returns the number of evaluations. */
+  /**
+   * Line search: moves the prices against `direction` until the bound stops falling, and returns
+   * the number of steps. Shrinks the step size if the first step overshoots, and grows it on long
+   * runs.
+   */
   function descend(): number {
     for (let steps = 1; ; steps++) {
       for (let group = 0; group < groupCount; group++) {
@@ -81,6 +96,8 @@ export function createLagrangianPrices(
       }
 
       evaluate()
+
+      // The subgradient (`excess`) along the direction: positive while the bound still falls.
       const descentRate = excess.reduce((sum, slope, group) => sum + slope * direction[group]!, 0)
       if (descentRate <= 0 || steps === MAX_STEPS) {
         if (steps === 1) stepSize *= STEP_SHRINK
@@ -104,6 +121,8 @@ export function createLagrangianPrices(
         const middle = (low + high) / 2
         prices.fill(middle)
         evaluate()
+
+        // Bisect: if nodes offer more failover slots than they run VMs, the price is too high.
         if (excess.reduce((sum, value) => sum + value, 0) > 0) high = middle
         else low = middle
       }
@@ -121,6 +140,7 @@ export function createLagrangianPrices(
       for (let used = 0; used < evaluations && bound() >= target; ) {
         if (!dilation.direct(excess, direction)) return
 
+        // Descend, then contract the space along the change in the subgradient to damp zigzagging.
         slopeChange.set(excess)
         used += descend()
         for (let group = 0; group < groupCount; group++) slopeChange[group]! -= excess[group]!

@@ -20,8 +20,10 @@ export interface RepairOptions {
 }
 
 /**
- * Tries to place the unplaced requests until all fit or the attempts run out. The number of placed
- * requests never falls. Unless they are identical, no request is traded for a later one.
+ * Tries to fit the unplaced requests of a batch, until all fit or the attempts run out. Each
+ * attempt picks one at random and places it before a few placed requests, which are placed again.
+ * The number of placed requests never falls and, unless the requests are identical, none is traded
+ * for a later, less important one.
  */
 export function repairBatch(workspace: BatchWorkspace, options: RepairOptions): void {
   const { attempts, infeasible, random } = options
@@ -41,15 +43,19 @@ export function repairBatch(workspace: BatchWorkspace, options: RepairOptions): 
   }
 }
 
-/** Samples a few placed requests, preferring those that share a node with the first sample. */
+/**
+ * Picks up to MAX_REMOVED of the `placed` request indexes at random, and returns them sorted.
+ * Prefers requests that share a node with the first pick, because they compete for its capacity.
+ */
 function sampleNeighbors(
   workspace: BatchWorkspace,
   placed: readonly number[],
   random: () => number,
 ): number[] {
   const draw = () => placed[Math.floor(random() * placed.length)]!
-  const sampled = new Set([draw()])
-  const nodes = new Set(nodesOf(workspace, workspace.choices[[...sampled][0]!]!))
+  const firstPick = draw()
+  const sampled = new Set([firstPick])
+  const nodes = new Set(nodesOf(workspace, workspace.choices[firstPick]!))
   const sampleSize = Math.min(placed.length, 1 + Math.floor(random() * MAX_REMOVED))
   for (
     let attempt = 0;
@@ -58,6 +64,8 @@ function sampleNeighbors(
   ) {
     const other = draw()
     const sharesNode = nodesOf(workspace, workspace.choices[other]!).some((node) => nodes.has(node))
+
+    // Periodically accept any request, so that the sample also grows if there are no neighbors.
     const isLastDraw = attempt % DRAWS_PER_SAMPLE === DRAWS_PER_SAMPLE - 1
     if (sharesNode || isLastDraw) sampled.add(other)
   }
@@ -65,6 +73,7 @@ function sampleNeighbors(
   return [...sampled].sort((a, b) => a - b)
 }
 
+/** The nodes that a placement uses: for the VM, for failover (-1 if none) and for replicas. */
 function nodesOf(
   { fleet }: BatchWorkspace,
   { node, pools, failoverNode }: PlacementChoice,
@@ -72,7 +81,10 @@ function nodesOf(
   return [node, failoverNode, ...pools.flat().map((pool) => fleet.poolNode[pool]!)]
 }
 
-/** Places `indexes` again with a random bias; reverts if the result is worse. */
+/**
+ * Removes the requests at `indexes` and places them again in that order, with a random bias per
+ * node so that the outcome varies. Restores the previous placements if the result is worse.
+ */
 function tryRearranging(
   workspace: BatchWorkspace,
   indexes: readonly number[],
@@ -88,6 +100,7 @@ function tryRearranging(
   for (const index of indexes) workspace.place(index, nodeBias)
   if (workspace.count > countBefore) return
 
+  // Keep an equal count too, unless an earlier (more important) request gave way to a later one.
   if (workspace.count === countBefore && (identical || !losesEarlier(workspace, indexes, before))) {
     return
   }
@@ -96,12 +109,16 @@ function tryRearranging(
     if (workspace.choices[index]) workspace.unplace(index)
   }
 
-  for (const [row, index] of indexes.entries()) {
-    if (before[row]) workspace.put(index, before[row])
+  for (const [position, index] of indexes.entries()) {
+    if (before[position]) workspace.put(index, before[position])
   }
 }
 
-/** Whether, of the requests that gained or lost a placement, the earliest one lost it. */
+/**
+ * Whether a rearrangement sacrificed an earlier, more important request. Looks at the requests that
+ * changed between placed and unplaced, and returns true if the earliest of them is now unplaced.
+ * `before` has the previous placement for each entry of `indexes`.
+ */
 function losesEarlier(
   workspace: BatchWorkspace,
   indexes: readonly number[],
@@ -109,11 +126,13 @@ function losesEarlier(
 ): boolean {
   let earliest = Infinity
   let lost = false
-  for (const [row, index] of indexes.entries()) {
-    if ((workspace.choices[index] !== null) === (before[row] !== null) || index > earliest) continue
+  for (const [position, index] of indexes.entries()) {
+    const isPlaced = workspace.choices[index] !== null
+    const wasPlaced = before[position] !== null
+    if (isPlaced === wasPlaced || index > earliest) continue
 
     earliest = index
-    lost = before[row] !== null
+    lost = wasPlaced
   }
 
   return lost

@@ -37,7 +37,11 @@ export interface BatchWorkspaceOptions {
 /** Keeps VMs off a node as long as any other is available. */
 const EXCLUDED_NODE_PENALTY = 1e6
 
-/** Creates a workspace on a clone of the fleet. */
+/**
+ * Creates a scratch copy of the fleet on which a search can place and unplace VM requests, which it
+ * addresses by index. All requests start unplaced. If given, `within` has 1 for the nodes that may
+ * run the VMs.
+ */
 export function createBatchWorkspace(
   original: Fleet,
   initialRequests: readonly VmRequest[],
@@ -50,13 +54,21 @@ export function createBatchWorkspace(
   const preferences = new Map<Float64Array | undefined, Float64Array>()
   let count = 0
 
-  /** Gives the VM and its volumes names that start with "/", which no name in the fleet does. */
+  /**
+   * Renames a request's VM and volumes after its index, so that they cannot replace other entries
+   * of the fleet: no real name starts with "/". Also applies the workspace's node penalties.
+   */
   function toWorkspaceRequest(request: VmRequest, index: number): VmRequest {
     const name = `/${index}`
     const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}/${row}` }))
     return { ...request, name, volumes, preference: preferenceOf(request) }
   }
 
+  /**
+   * The request's score for each node, with a large penalty on the nodes outside `within`. Unlike a
+   * filter, a penalty leaves those nodes available for failover. Results are reused, because the
+   * chooser caches costs by array identity.
+   */
   function preferenceOf({ preference }: VmRequest): Float64Array | undefined {
     if (!within) return preference
 
@@ -109,6 +121,7 @@ export function createBatchWorkspace(
   }
 }
 
+/** Adds a per-node bias to the node preferences of a VM and of each of its new volumes. */
 function withNodeBias(request: VmRequest, nodeBias: Float64Array | undefined): VmRequest {
   if (!nodeBias) return request
 

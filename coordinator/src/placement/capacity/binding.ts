@@ -16,9 +16,10 @@ export interface BindingResource {
 }
 
 /**
- * Lists the resources and constraints that limit a request, sorted by how much relaxing each would
- * raise `bound`. On a tie, as when several run out together, the one that alone allows the fewest
- * copies comes first.
+ * Ranks the resources and constraints that limit how many copies of a VM fit, most limiting first.
+ * `bound` is the current upper bound on the copies. Each entry has the bound if that limit were
+ * relaxed (`relieved`), and if it were the only limit (`alone`). The highest `relieved` comes
+ * first. On a tie, as when several resources run out together, the lowest `alone` does.
  */
 export function bindingResources(
   fleet: Fleet,
@@ -50,6 +51,12 @@ interface Variant {
   readonly relieved: VmRequest
 }
 
+/**
+ * Builds what-if versions of a request, to find out which resource or constraint limits it most.
+ * For a resource, `only` needs nothing but that resource and `relieved` needs half as much of it.
+ * For a constraint (failover, replica spread, node and pool filters), `relieved` drops the
+ * constraint and there is no `only`.
+ */
 function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
   const { amounts, nodes, failoverMode, volumes } = request
   const variants: Variant[] = amounts.map((amount) => ({

@@ -30,7 +30,10 @@ const MAX_CELLS = 2e6
 /** Maximum nodes × groups for which the pair bound is computed. */
 const LARGEST_PROBLEM = 2.5e5
 
-/** An upper bound on the copies that fit; Infinity for a request that uses no resources. */
+/**
+ * An upper bound on how many copies of a VM fit; Infinity if it uses no resources. Each partial
+ * bound ignores some constraints, so all are valid and the smallest is returned.
+ */
 export function upperBound(
   fleet: Fleet,
   request: VmRequest,
@@ -39,6 +42,7 @@ export function upperBound(
   let bound = Math.min(nodeBound(fleet, request, within), byteBound(fleet, request.volumes))
   for (const volume of request.volumes) bound = Math.min(bound, spaceBound(fleet, volume))
 
+  // Also account for the second node that each VM needs, for failover or for a replica.
   for (const pairRequest of relaxedToPairs(fleet, request)) {
     if (bound === 0) return 0
 
@@ -48,22 +52,30 @@ export function upperBound(
   return bound
 }
 
-/** The number of VMs that fit when each node is considered separately. */
+/**
+ * An upper bound on the copies of a VM: the sum of how many fit in the free resources of each
+ * eligible node, ignoring new volumes and new failover reservations. A 0 in `allowedNodes` or
+ * `within` excludes a node.
+ */
 function nodeBound(
   fleet: Fleet,
-  { amounts, attached, nodes, locality }: VmRequest,
+  { amounts, attached, nodes: allowedNodes, locality }: VmRequest,
   within: Uint8Array | undefined,
 ): number {
   let sum = 0
   for (let node = 0; node < fleet.nodeCount; node++) {
-    if (nodes?.[node] === 0 || within?.[node] === 0) continue
-    if (locality === 'Required' && attached.some((rows) => !rows.includes(node))) continue
+    if (allowedNodes?.[node] === 0 || within?.[node] === 0) continue
+
+    if (locality === 'Required' && attached.some((replicaNodes) => !replicaNodes.includes(node))) {
+      continue
+    }
 
     let maxVms = Infinity
     for (const { amount, column } of amounts) {
       const { capacity, reserve, used } = fleet.columns[column]!
       const free = capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0)
       if (amount > 0) maxVms = Math.min(maxVms, Math.max(0, Math.floor(free / amount)))
+      // An overcommitted resource excludes the node even if the VM requests zero of it.
       else if (free < amount) maxVms = 0
     }
 
@@ -74,26 +86,30 @@ function nodeBound(
 }
 
 /**
- * An upper bound on the copies of a volume, from the replica slots of nodes and failure domains.
+ * An upper bound on how many volumes like this one fit, given how many replicas each node has space
+ * for (its slots) and the mandatory rules that spread replicas over failure domains.
  */
 export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
   const { replicas, spread } = volume
   const slots = replicaSlotsByNode(fleet, volume)
-  let bound = maxCopies(slots, replicas, 1)
+  const maxPerNode = 1
+  let bound = maxCopies(slots, replicas, maxPerNode)
 
   // Spread rules relate replicas to each other, so they do not constrain a single replica.
   for (const { domains, maximumPerDomain, mode } of replicas > 1 ? spread : []) {
     if (mode === 'PreferDifferent') continue
 
     const byDomain = Map.groupBy([...slots.keys()], (node) => domains[node]!)
-    byDomain.delete(-1)
+    byDomain.delete(-1) // Nodes without the rule's label cannot be used.
     const slotsByDomain = [...byDomain.values()].map((nodes) => nodes.map((node) => slots[node]!))
-    bound = Math.min(
-      bound,
+
+    // Under 'Same', each domain holds whole volumes. Otherwise each volume spans several domains.
+    const ruleBound =
       mode === 'Same'
-        ? slotsByDomain.reduce((sum, domainSlots) => sum + maxCopies(domainSlots, replicas, 1), 0)
-        : maxCopies(slotsByDomain.map(sumOf), replicas, maximumPerDomain),
-    )
+        ? sumOf(slotsByDomain.map((domainSlots) => maxCopies(domainSlots, replicas, maxPerNode)))
+        : maxCopies(slotsByDomain.map(sumOf), replicas, maximumPerDomain)
+
+    bound = Math.min(bound, ruleBound)
   }
 
   return bound
@@ -103,11 +119,14 @@ export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
 const HUGE = 2 ** 40
 
 /** The number of replicas that each node can hold. */
-function replicaSlotsByNode(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): number[] {
+function replicaSlotsByNode(
+  fleet: Fleet,
+  { pools: allowedPools, sizeBytes }: VolumeRequest,
+): number[] {
   const slots = new Array<number>(fleet.nodeCount).fill(0)
   for (let pool = 0; pool < fleet.poolCount; pool++) {
     const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
-    if (pools?.[pool] === 0 || free < 0) continue
+    if (allowedPools?.[pool] === 0 || free < 0) continue
 
     slots[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
   }
@@ -115,7 +134,11 @@ function replicaSlotsByNode(fleet: Fleet, { pools, sizeBytes }: VolumeRequest): 
   return slots
 }
 
-/** The largest K with replicas * K <= sum over domains of min(slots, maxPerDomain * K). */
+/**
+ * Finds by binary search how many volumes fit if each needs `replicas` slots, at most
+ * `maxPerDomain` of them in one failure domain. K volumes can use at most K × maxPerDomain slots of
+ * each domain, and need K × replicas in all. Returns Infinity if the slots are unlimited.
+ */
 function maxCopies(
   slotsByDomain: readonly number[],
   replicas: number,
@@ -150,7 +173,7 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
 
   let free = 0
   for (let pool = 0; pool < fleet.poolCount; pool++) {
-    if (volumes.some(({ pools }) => pools?.[pool] !== 0)) {
+    if (volumes.some(({ pools: allowedPools }) => allowedPools?.[pool] !== 0)) {
       free += Math.max(0, fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!)
     }
   }
@@ -159,7 +182,9 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
 }
 
 /**
- * Relaxations of a request that fit the pair model. Each fits at least as often as the original.
+ * Yields simplified versions of a request in which the VM occupies exactly two nodes, as
+ * `pairBound` requires. Each version only drops constraints, so an upper bound on its copies also
+ * holds for the original.
  */
 function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
   const { locality, failoverMode, volumes } = request
@@ -167,31 +192,45 @@ function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> 
 
   const relaxed: VmRequest = { ...request, attached: [], numa: undefined }
   if (failoverMode !== 'None') {
+    // Keep only the VM and its failover reservation.
     yield { ...relaxed, volumes: [], failoverMode: 'Any', locality: 'Ignored' }
   }
 
   if (locality !== 'Required' || failoverMode === 'Any') return
 
+  // Keep only two replicas, one of them on the VM's node: for each volume, and for all together.
   const replicated = volumes.filter(({ replicas }) => replicas >= 2)
   for (const volume of replicated) yield { ...relaxed, volumes: [{ ...volume, replicas: 2 }] }
   const merged = replicated.length > 1 && mergedVolume(fleet, replicated)
   if (merged) yield { ...relaxed, volumes: [merged] }
 }
 
-/** Merges volumes that share the same two nodes into one, if no node has several pools. */
+/**
+ * Models a VM's volumes as a single two-replica volume with their total size and all their rules.
+ * Returns undefined if any node has several pools: the volumes could then use different pools of
+ * that node, which a single volume cannot.
+ */
 function mergedVolume(fleet: Fleet, volumes: readonly VolumeRequest[]): VolumeRequest | undefined {
-  const pools = new Uint8Array(fleet.poolCount)
+  const allowedPools = new Uint8Array(fleet.poolCount)
   for (let node = 0; node < fleet.nodeCount; node++) {
     const [pool, ...others] = fleet.poolsOf(node)
     if (others.length > 0) return undefined
-    if (pool !== undefined && volumes.every((volume) => volume.pools?.[pool] !== 0)) pools[pool] = 1
+
+    if (pool !== undefined && volumes.every((volume) => volume.pools?.[pool] !== 0)) {
+      allowedPools[pool] = 1
+    }
   }
 
   const sizeBytes = volumes.reduce((sum, volume) => sum + volume.sizeBytes, 0)
   const spread: DomainRule[] = volumes.flatMap((volume) => volume.spread)
-  return { name: '', sizeBytes, replicas: 2, pools, spread, preference: undefined }
+  return { name: '', sizeBytes, replicas: 2, pools: allowedPools, spread, preference: undefined }
 }
 
+/**
+ * An upper bound on the copies of a VM that occupies exactly two nodes, by Lagrangian relaxation
+ * (see `batch/prices.ts`). Returns Infinity if the method does not apply, or if the cluster is too
+ * large for `effort`.
+ */
 function pairBound(
   fleet: Fleet,
   request: VmRequest,
@@ -204,8 +243,10 @@ function pairBound(
   const prices = createLagrangianPrices(problem, createSeededRandom(1).next)
   prices.findUniformPrice()
 
+  // Tighten the bound for as long as the budget allows: no bound falls below a target of 0.
   const cells = problem.nodeCount * problem.groupCount
-  prices.refine(Math.min(MAX_REFINEMENTS, Math.floor((effort * MAX_CELLS) / cells)), 0)
+  const evaluations = Math.min(MAX_REFINEMENTS, Math.floor((effort * MAX_CELLS) / cells))
+  prices.refine(evaluations, 0)
   return prices.bound < UNLIMITED ? prices.bound : Infinity
 }
 

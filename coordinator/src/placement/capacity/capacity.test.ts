@@ -45,7 +45,7 @@ const KNOWN: readonly (readonly [
 ]
 
 for (const [kind, count, seed, most, bindingResource] of KNOWN) {
-  test(`${kind}, ${count} nodes, seed ${seed}: exactly ${most} VMs fit, proven`, () => {
+  test(`in a ${kind} cluster of ${count} nodes (seed ${seed}), both the VM count and its upper bound are ${most}`, () => {
     const filled = kind === 'hetero' || kind === 'skewed' ? 0.3 : 0
     const fleet = createCluster({ kind, count, seed, filled })
     const capacity = countCapacity(fleet, replicatedVmRequest(STANDARD_VM_SIZES[kind]), { seed: 1 })
@@ -57,7 +57,7 @@ for (const [kind, draw, leastExact] of [
   ['pairs', randomPair, 1],
   ['any request', randomRequest, 0.97],
 ] as const) {
-  test(`${kind}: the exhaustive maximum lies between the count and the upper bound`, () => {
+  test(`${kind}: the maximum number of VMs found by brute force lies between the reported count and the upper bound`, () => {
     let compared = 0
     let exact = 0
     for (const seed of SEEDS) {
@@ -82,7 +82,7 @@ for (const [kind, draw, leastExact] of [
   })
 }
 
-test('the count for a domain exceeds neither its own upper bound nor that of the fleet', () => {
+test("the number of VMs that fit in one rack exceeds neither the rack's upper bound nor the cluster's", () => {
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 6, 8)
@@ -95,7 +95,7 @@ test('the count for a domain exceeds neither its own upper bound nor that of the
   }
 })
 
-test('rack failover lowers the capacity, and a rack filled alone fits more than its share', () => {
+test('reserving for rack loss fits fewer VMs than for node loss, and each of four racks, filled alone, fits over a quarter of them', () => {
   const kind = 'hetero'
   const nodes = createCluster({ kind, count: 20, filled: 0 })
   const racks = createCluster({ kind, count: 20, filled: 0, racks: 4 })
@@ -157,7 +157,7 @@ for (const [name, fleet, change, bindingResource, count] of binding) {
   })
 }
 
-test('failure domains are the limit if three replicas need separate rows and two exist', () => {
+test('reports failure domains as the limit if three replicas need separate domains but only two domains exist', () => {
   const fleet = plainFleet(9, 9, 9)
   const request = vm(fleet)
   const volumes = [{ ...request.volumes[0]!, replicas: 3 }]
@@ -174,7 +174,7 @@ test('failure domains are the limit if three replicas need separate rows and two
   })
 })
 
-test('a VM that uses no resources fits infinitely often, if it fits at all', () => {
+test('the capacity for a VM that uses no resources is infinite, provided that one such VM can be placed', () => {
   const fleet = plainFleet(1, 1, 1)
   const request = vm(fleet, { amounts: [], volumes: [] })
   const capacity = countCapacity(fleet, request, { seed: 1 })

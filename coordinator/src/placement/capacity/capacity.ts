@@ -29,8 +29,9 @@ export interface Capacity {
 }
 
 /**
- * Counts how many more copies of a request fit, without modifying the fleet. The copies reserve
- * failover capacity unless the fleet has no failover columns or their failover mode is 'None'.
+ * Counts how many more copies of a VM fit, and finds the resource that runs out first. The fleet is
+ * not modified. Each copy also reserves failover capacity, unless its failover mode is 'None' or
+ * the fleet reserves none for any resource.
  */
 export function countCapacity(
   fleet: Fleet,
@@ -50,6 +51,10 @@ const MAX_PAIRS = 20_000
 /** Up to this many copies are never placed in blocks, however low the effort. */
 const MIN_BLOCK_THRESHOLD = 200
 
+/**
+ * Counts the copies of a VM that fit by simulating their placement. `bound` is a known upper bound
+ * on the count, which selects the method. It is returned too, tightened if possible.
+ */
 function countUpToBound(
   fleet: Fleet,
   request: VmRequest,
@@ -59,6 +64,7 @@ function countUpToBound(
   if (bound === 0) return { count: 0, upperBound: 0 }
 
   if (bound === Infinity) {
+    // The VM uses no resources: if one copy fits, any number does.
     const fits = fillWithBound(fleet, request, { ...options, limit: 1 }).choices.length > 0
     return { count: fits ? Infinity : 0, upperBound: fits ? Infinity : 0 }
   }
@@ -66,10 +72,12 @@ function countUpToBound(
   const { effort = 1 } = options
   const blockThreshold = effort * (isPairRequest(request) ? MAX_PAIRS : MAX_SINGLES)
   if (bound > Math.max(MIN_BLOCK_THRESHOLD, blockThreshold)) {
+    // Too many copies to place individually, so place blocks of copies as large VMs.
     return { count: countInBlocks(fleet, request, bound, options), upperBound: bound }
   }
 
-  // The pair search computes its own bound; a one-by-one fill is given a limit.
+  // VMs that occupy exactly two nodes have a specialized search, which computes its own bound.
+  // Other VMs are placed one by one, with `bound` as the limit.
   const fillOptions = isPairRequest(request) ? options : { ...options, limit: bound }
   const filling = fillWithBound(fleet, request, fillOptions)
   return {

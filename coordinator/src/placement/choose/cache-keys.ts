@@ -14,11 +14,15 @@ export interface ShapeKeys {
   whole(request: VmRequest): string
 }
 
-/** Keys for the requests of one fleet. */
+/**
+ * Creates the functions that build cost cache keys. Requests get the same key if they have the same
+ * shape: equal sizes, and the very same arrays of allowed nodes, pools, domains and preferences.
+ */
 export function createShapeKeys(): ShapeKeys {
   const ids = new WeakMap<object, number>()
   let lastId = 0
 
+  /** A stable number for an array's identity, not its contents; 0 for undefined. */
   function idOf(array: object | undefined): number {
     if (array === undefined) return 0
 
@@ -31,6 +35,7 @@ export function createShapeKeys(): ShapeKeys {
     return id
   }
 
+  /** The cache key for a VM's own costs, without its volumes. */
   function vm({ amounts, nodes, preference, failoverMode }: VmRequest): string {
     let key = `${failoverMode},${idOf(nodes)},${idOf(preference)}`
     for (const { amount, column } of amounts) key += `,${column}:${amount}`
@@ -41,6 +46,7 @@ export function createShapeKeys(): ShapeKeys {
     return `${sizeBytes},${idOf(pools)},${idOf(preference)}`
   }
 
+  /** The cache key for a volume's replica count and failure domain rules. */
   function spread({ replicas, spread: rules }: VolumeRequest): string {
     let key = `${replicas}`
     for (const { domains, maximumPerDomain, mode } of rules) {
@@ -50,6 +56,7 @@ export function createShapeKeys(): ShapeKeys {
     return key
   }
 
+  /** The cache key for a VM together with its new volumes. */
   function whole(request: VmRequest): string {
     let key = vm(request)
     for (const volumeRequest of request.volumes) {

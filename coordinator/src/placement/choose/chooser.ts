@@ -28,6 +28,10 @@ export interface ChooserOptions {
   readonly shapes: number
 }
 
+/**
+ * Creates a chooser, which finds the lowest-cost placement for a VM or for a standalone volume.
+ * Per-node costs are cached for up to `shapes` kinds of request.
+ */
 export function createChooser(
   fleet: Fleet,
   weights?: ChooseWeights,
@@ -36,6 +40,8 @@ export function createChooser(
   const costs = createCosts(fleet, weights)
   const context = createSearchContext(fleet, costs)
   const cache = createShapeCache(fleet, costs, shapes)
+
+  // Standalone volumes are priced with different weights, so they need their own cache.
   const volumeOnlyCache = createShapeCache(
     fleet,
     createCosts(fleet, standaloneVolumeWeights(weights)),
@@ -50,6 +56,8 @@ export function createChooser(
     chooseVolume(request, seed) {
       const [view] = volumeOnlyCache.get(volumeOnlyRequest(request, seed)).volumes
       view!.begin(seed)
+
+      // Search for the cheapest replica set, with no required nodes and no cost limit.
       if (view!.complete([], Infinity) === Infinity) return null
       return poolsFound(view!)
     },
@@ -73,8 +81,9 @@ function volumeOnlyRequest(volume: VolumeRequest, seed: number): VmRequest {
 }
 
 /**
- * Applies a choice to the fleet: the new volumes and their VM. The names of existing volumes are
- * unknown here; a caller that attaches them must put the VM with all names.
+ * Adds a VM and its new volumes to the fleet at the chosen nodes and pools. The VM's entry lists
+ * only the new volumes, because the request does not name the existing ones. A caller that needs
+ * those listed must call `putVm` again with all names.
  */
 export function applyChoice(fleet: Fleet, request: VmRequest, choice: PlacementChoice): void {
   const { amounts, name, volumes } = request

@@ -40,7 +40,7 @@ function fleetOf(memory: readonly number[], gpus: readonly number[] = []): Fleet
 }
 
 describe('score components', () => {
-  it('sum to the negated cost, plus a constant from the preferences', () => {
+  it('add up to the negated placement cost, apart from a constant offset caused by node preferences', () => {
     for (let seed = 1; seed <= 100; seed++) {
       const chance = createTestRandom(seed)
       const fleet = randomFleet(chance, 12)
@@ -96,7 +96,7 @@ describe('memory fragmentation cost', () => {
     [128, 64, 8, 64 + 32 + 16 + 8, 16],
     [128, 100, 16, 16, 32],
   ])(
-    'capacity %i, %i used: adding %i loses %i in halving holes, %i in intermediate ones',
+    'on a node of size %i with %i used, adding %i loses %i of capacity for power-of-two VM sizes and %i for the sizes between',
     (...row) => {
       const [capacity, used, amount, halves, between] = row
       const fleet = fleetOf([capacity])
@@ -106,7 +106,7 @@ describe('memory fragmentation cost', () => {
     },
   )
 
-  it('sends a small VM to the node where it takes no slot from a large VM', () => {
+  it('sends a small VM to the node where it does not reduce the number of large VMs that fit', () => {
     const fleet = fleetOf([128, 128])
     fleet.putVm({ ...OLD, node: 1, amounts: [{ column: 0, amount: 24 }] })
     expect(createChooser(fleet).choose(VM)?.node).toBe(1)
@@ -154,8 +154,8 @@ const VOLUME = {
 const poolsPart = (fleet: Fleet, node: number) =>
   0 - vmScoreParts(fleet, VM, node).find(({ name }) => name === 'pools')!.value
 
-describe('pools', () => {
-  it('of a rare type repel VMs that do not need them, while they have free space', () => {
+describe('the cost of rare storage pool types', () => {
+  it('keeps a VM off a node with a rare pool that the VM does not need, as long as that pool has free space', () => {
     const fleet = fleetWithPools([
       ['fast', 100],
       ['slow', 100],
@@ -174,7 +174,7 @@ describe('pools', () => {
     expect(poolsPart(fleet, 0)).toBe(0)
   })
 
-  it('with unique names count as one type, so none is rare if each node has one', () => {
+  it('treats all uniquely named pools as one type, so no pool is rare if every node has such a pool', () => {
     const own = fleetWithPools([
       ['a', 100],
       ['b', 100],
@@ -186,7 +186,7 @@ describe('pools', () => {
 })
 
 describe('a replica', () => {
-  it('prefers nodes with little free memory per free space, but only if placed with a VM', () => {
+  it('prefers the node with less free memory relative to its free storage, but only when placed together with a VM', () => {
     const fleet = fleetWithPools([
       ['p', 100],
       ['p', 100],
@@ -210,13 +210,16 @@ describe('a replica', () => {
     ['with no memory free', 64, 0, 0],
     ['with half the space free', 0, 50, 0.2],
     ['capped when it takes the last free space', 0, 90, 0.4],
-  ])('has a cost for stranded memory: %s', (_, memory, promised, bound) => {
-    const fleet = fleetWithPools([['p', 100]])
-    fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: memory }] })
-    fleet.putVolume({ name: 'old', sizeBytes: promised, pools: [0], pinned: false })
-    const part = volumeScoreParts(fleet, VOLUME, 0).find(({ name }) => name === 'bind')
-    expect(-part!.value).toBeCloseTo(bound, 9)
-  })
+  ])(
+    'is charged for the free memory that it could leave without storage: %s',
+    (_, memory, promised, bound) => {
+      const fleet = fleetWithPools([['p', 100]])
+      fleet.putVm({ ...OLD, node: 0, amounts: [{ column: 0, amount: memory }] })
+      fleet.putVolume({ name: 'old', sizeBytes: promised, pools: [0], pinned: false })
+      const part = volumeScoreParts(fleet, VOLUME, 0).find(({ name }) => name === 'bind')
+      expect(-part!.value).toBeCloseTo(bound, 9)
+    },
+  )
 })
 
 it('a node preference changes where a VM is placed, depending on its weight', () => {

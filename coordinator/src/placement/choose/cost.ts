@@ -50,7 +50,11 @@ export interface Costs {
   readonly spread: number
 }
 
-/** The costs of a fleet under these weights. */
+/**
+ * Creates the cost functions for running a VM on a node, storing a replica in a pool, and reserving
+ * failover capacity. Each is a weighted sum of the terms that `DEFAULT_WEIGHTS` describes, rounded
+ * to fixed-point steps. Lower is better, and Infinity means forbidden or out of capacity.
+ */
 export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Costs {
   const weights = completeWeights(weightOverrides)
   const scales = getResourceScales(fleet)
@@ -87,6 +91,7 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
 
       let cost = 0
       for (const { amount, column } of amounts) {
+        // Failure domains share a node's reserve, so only the growth of the reserve has a cost.
         const added = addedReserve(fleet, column, failoverNode, domain, amount)
         if (added === 0) continue
 
@@ -142,7 +147,10 @@ function headroomCost(
   return sum
 }
 
-/** Sums each demand, as a share of a typical node, times the node's resulting utilization. */
+/**
+ * The cost of using resources that are running short on a node. For each resource, the VM's demand
+ * (as a share of a typical node) is multiplied by the node's utilization after placement.
+ */
 function scarcityCost(
   scales: readonly ResourceScale[],
   amounts: readonly Amount[],
@@ -158,6 +166,7 @@ function scarcityCost(
   return sum
 }
 
+/** How much a VM would fragment a node's capacity for large VMs, summed over its resources. */
 function totalFragmentationCost(
   scales: readonly ResourceScale[],
   amounts: readonly Amount[],
@@ -171,7 +180,11 @@ function totalFragmentationCost(
   return sum
 }
 
-/** Free shares of the resources that the VM does not need and few nodes have. */
+/**
+ * The cost of putting a VM on a node with rare resources, such as GPUs, that the VM does not need:
+ * it could crowd out VMs that do. Sums the free share of each such resource, weighted by the
+ * fraction of nodes that lack it.
+ */
 function rareResourceCost(
   scales: readonly ResourceScale[],
   amounts: readonly Amount[],
@@ -190,9 +203,10 @@ function rareResourceCost(
 }
 
 /**
- * Free shares of the node's pools, weighted by the rarity of their type, times the VM's demand.
- * Filling a node with VMs that do not need its pools strands them, because most volumes want their
- * VM on the same node. Pools lose value as they fill.
+ * The cost of using up compute on a node that has free space in a rare type of pool. Most volumes
+ * need their VM on the same node, so that space is stranded once the node can run no more VMs. The
+ * cost is the VM's size relative to a typical node, times the free share of the node's pools
+ * weighted by their rarity.
  */
 function strandedPoolCost(
   fleet: Fleet,
@@ -202,22 +216,22 @@ function strandedPoolCost(
   node: number,
 ): number {
   const { poolCapacity, poolProvisioned, poolRows, poolStarts } = fleet
-  let blocked = 0
+  let rareFreeShare = 0
   for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
     const pool = poolRows[offset]!
     if (rarity[pool] === 0 || !(poolCapacity[pool]! > 0)) continue
 
-    blocked += rarity[pool]! * Math.max(0, 1 - poolProvisioned[pool]! / poolCapacity[pool]!)
+    rareFreeShare += rarity[pool]! * Math.max(0, 1 - poolProvisioned[pool]! / poolCapacity[pool]!)
   }
 
-  if (blocked === 0) return 0
+  if (rareFreeShare === 0) return 0
 
-  let share = 0
+  let vmShare = 0
   for (let i = 0; i < amounts.length; i++) {
-    share += amounts[i]!.amount / scales[amounts[i]!.column]!.typical
+    vmShare += amounts[i]!.amount / scales[amounts[i]!.column]!.typical
   }
 
-  return share * blocked
+  return vmShare * rareFreeShare
 }
 
 /** A replica's share of a typical pool, at a price that rises with the pool's utilization. */
@@ -235,9 +249,10 @@ function spaceCost(
 const MAX_MEMORY_TO_SPACE_RATIO = 4
 
 /**
- * A replica's size times its node's free memory per byte of free space: if space runs out first,
- * the remaining memory is unusable for VMs with volumes. Memory is measured in typical nodes, space
- * in typical pools.
+ * The cost of taking storage on a node that has much free memory but little free space. If the
+ * space runs out first, the memory is stranded: no VM with a local volume can use it. The cost is
+ * the replica's size times the node's ratio of free memory to free space, each relative to a
+ * typical node or pool.
  */
 function strandedMemoryCost(
   fleet: Fleet,
@@ -256,15 +271,17 @@ function strandedMemoryCost(
     freeBytes += poolCapacity[poolRows[offset]!]! - poolProvisioned[poolRows[offset]!]!
   }
 
-  const share = sizeBytes / typicalBytes
+  const replicaShare = sizeBytes / typicalBytes
   const freeMemoryShare = Math.max(0, freeCapacity(memory, node)) / memory.typical
-  return (
-    share *
-    Math.min(MAX_MEMORY_TO_SPACE_RATIO, freeMemoryShare / Math.max(share, freeBytes / typicalBytes))
-  )
+  const freeSpaceShare = Math.max(replicaShare, freeBytes / typicalBytes)
+  return replicaShare * Math.min(MAX_MEMORY_TO_SPACE_RATIO, freeMemoryShare / freeSpaceShare)
 }
 
-/** How much a failover node's reserve grows if `amount` is added to the load from `domain`. */
+/**
+ * How much more of a resource (`column`) a failover node must reserve to take over another `amount`
+ * from `domain`. A node reserves for the worst single domain, so this is 0 as long as the load from
+ * `domain` stays within the current reserve.
+ */
 function addedReserve(
   { columns }: Fleet,
   column: number,
@@ -298,7 +315,10 @@ export function vmScoreParts(
   })
 }
 
-/** The components of a pool's score; see `vmScoreParts`. */
+/**
+ * The components of a pool's score for one replica, for reports. Costs are negated, so higher is
+ * better. `bind` is the node memory that the replica would leave without storage.
+ */
 export function volumeScoreParts(
   fleet: Fleet,
   { preference, sizeBytes }: VolumeRequest,
@@ -313,6 +333,7 @@ export function volumeScoreParts(
   })
 }
 
+/** Pairs each score component with its weight, for reports. */
 function scoreParts(
   weights: ChooseWeights | undefined,
   values: Partial<Record<CostTerm, number>>,
@@ -320,6 +341,7 @@ function scoreParts(
   const allWeights = completeWeights(weights)
   const parts = Object.entries(values).map(([name, value]) => ({
     name,
+    // Turns the -0 of a negated zero cost into 0.
     value: value === 0 ? 0 : value,
     weight: allWeights[name as CostTerm],
   }))

@@ -142,8 +142,8 @@ describe('the capacity check for a replica in a pool', () => {
   })
 })
 
-describe('the chooser in a small cluster', () => {
-  it('keeps two volumes off a pool that holds only one of them', () => {
+describe('VM placement in a small cluster', () => {
+  it('does not put two new volumes in the same pool if it has space for only one of them', () => {
     const fleet = threeNodes()
     const volumes = [VOLUME, { ...VOLUME, name: 'second' }]
     const far = { ...VM, volumes, locality: 'Ignored' } as const

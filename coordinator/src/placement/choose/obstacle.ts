@@ -21,13 +21,13 @@ export interface CapacityObstacle {
   readonly column?: string
 }
 
-/** A node's capacity in a column, minus its VMs and its failover reservation. */
+/** How much of a resource (`column`) a node has left after its VMs and its failover reserve. */
 export function remainingCapacity({ columns }: Fleet, node: number, column: number): number {
   const { capacity, reserve, used } = columns[column]!
   return capacity[node]! - used[node]! - (reserve ? reserve.byNode[node]! : 0)
 }
 
-/** Index of the first amount that a node does not have; -1 if it has all. */
+/** The index in `amounts` of the first resource of which the node has too little; -1 if none. */
 export function firstShortage(fleet: Fleet, amounts: readonly Amount[], node: number): number {
   for (let i = 0; i < amounts.length; i++) {
     if (remainingCapacity(fleet, node, amounts[i]!.column) < amounts[i]!.amount) return i
@@ -37,8 +37,8 @@ export function firstShortage(fleet: Fleet, amounts: readonly Amount[], node: nu
 }
 
 /**
- * The capacity left in a column of `failoverNode` after its own VMs and its existing failover load
- * from `domain`.
+ * How much of a resource (`column`) `failoverNode` would have left if `domain` failed: its capacity
+ * minus its own VMs and the VMs that it is already due to take over from that domain.
  */
 export function remainingForFailover(
   { columns }: Fleet,
@@ -93,6 +93,10 @@ export function vmObstacle(
   return localityObstacle(fleet, request, node) ?? failoverObstacle(fleet, request, node)
 }
 
+/**
+ * For a VM that requires local replicas, tells why a node cannot provide them: an existing volume
+ * has no replica there, or a new volume fits in none of the node's pools. Null if neither applies.
+ */
 function localityObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
   if (request.locality !== 'Required') return null
 
@@ -104,7 +108,8 @@ function localityObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
 
   for (const volume of request.volumes) {
     const obstacles = fleet.poolsOf(node).map((pool) => volumeObstacle(fleet, volume, pool))
-    if (obstacles.includes(null)) continue
+    const fitsInSomePool = obstacles.includes(null)
+    if (fitsInSomePool) continue
 
     const has = Math.max(0, ...obstacles.map((obstacle) => obstacle!.has))
     return { rule: 'space', needs: volume.sizeBytes, has, volume: volume.name }
@@ -113,28 +118,34 @@ function localityObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
   return null
 }
 
+/**
+ * Checks that some node in another failure domain could reserve failover capacity for a VM on
+ * `node`. Returns null if so, or if the VM needs no failover. Otherwise returns the resource that
+ * is short, with the largest amount of it that any candidate has left.
+ */
 function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): CapacityObstacle | null {
   if (request.failoverMode === 'None') return null
 
   const domain = fleet.lossDomains[node]!
   const { amounts } = request
   const largestRemaining = amounts.map(() => 0)
-  for (let row = 0; row < fleet.nodeCount; row++) {
-    if (request.nodes?.[row] === 0 || fleet.lossDomains[row] === domain) continue
-    if (canReserveFailover(fleet, amounts, row, domain)) return null
+  for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
+    if (request.nodes?.[candidate] === 0 || fleet.lossDomains[candidate] === domain) continue
+    if (canReserveFailover(fleet, amounts, candidate, domain)) return null
 
     for (let i = 0; i < amounts.length; i++) {
       largestRemaining[i] = Math.max(
         largestRemaining[i]!,
-        remainingForFailover(fleet, row, domain, amounts[i]!.column),
+        remainingForFailover(fleet, candidate, domain, amounts[i]!.column),
       )
     }
   }
 
   // If each resource is available on some node, but no node has them all, report memory.
   const shortIndex = amounts.findIndex(({ amount }, index) => largestRemaining[index]! < amount)
-  const { amount: needs = 0, column = MEMORY } = amounts[Math.max(0, shortIndex)] ?? {}
-  const has = largestRemaining[Math.max(0, shortIndex)] ?? 0
+  const reportedIndex = Math.max(0, shortIndex) // Memory is the first of a VM's amounts.
+  const { amount: needs = 0, column = MEMORY } = amounts[reportedIndex] ?? {}
+  const has = largestRemaining[reportedIndex] ?? 0
   const columnDetail = column === MEMORY ? {} : { column: fleet.columns[column]!.name }
   return { rule: 'standby', needs, has, ...columnDetail }
 }

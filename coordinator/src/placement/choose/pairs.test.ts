@@ -38,7 +38,7 @@ function allowed(
   )
 }
 
-it('with capacities lowered by one, mirrored pairs are placed exactly when strict rules allow', () => {
+it('a VM with a mirrored disk is placed if and only if a reference N+1 model allows some pair of nodes', () => {
   let placed = 0
   let refused = 0
   for (let seed = 1; seed <= 60; seed++) {

@@ -10,8 +10,8 @@ function orderOf(ranking: ReturnType<typeof createRanking>, seed: number): numbe
   return rows
 }
 
-describe('a ranking', () => {
-  it('yields every eligible row once, cheapest first, after any cost changes', () => {
+describe('a ranking of placement candidates by cost', () => {
+  it('lists every eligible candidate once, cheapest first, after any cost changes', () => {
     for (let seed = 1; seed <= 200; seed++) {
       const chance = createTestRandom(seed)
       const count = Math.floor(chance() * 300)
@@ -34,7 +34,7 @@ describe('a ranking', () => {
     }
   })
 
-  it('breaks ties between rows by the seed', () => {
+  it('uses the seed to order candidates of equal cost', () => {
     const ranking = createRanking(200)
     ranking.fill(() => 1)
     const firsts = new Set(Array.from({ length: 400 }, (_, seed) => orderOf(ranking, seed)[0]))
@@ -42,7 +42,7 @@ describe('a ranking', () => {
     expect(orderOf(ranking, 7)).toEqual(orderOf(ranking, 7))
   })
 
-  it('adds costs up row by row', () => {
+  it("sets each candidate's cost to the sum of its cost terms", () => {
     const ranking = createRanking(3)
     const terms = [Float64Array.of(1, 5, 2), Float64Array.of(9, 1, Infinity)]
     ranking.setSums(terms, Int32Array.of(0, 1, 2))

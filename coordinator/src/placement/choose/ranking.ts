@@ -21,7 +21,11 @@ export interface Ranking {
 
 const BLOCK_SIZE = 64
 
-/** Creates a ranking of `count` rows, all initially ineligible. */
+/**
+ * Creates a ranking that lists `count` rows (node indexes) cheapest first, without a full sort.
+ * Rows are split into blocks that track their minimum cost, and `at` merges the blocks lazily. All
+ * rows start with an infinite cost, which makes them ineligible.
+ */
 export function createRanking(count: number): Ranking {
   const blockCount = Math.ceil(count / BLOCK_SIZE)
   const costs = new Float64Array(blockCount * BLOCK_SIZE).fill(Infinity)
@@ -33,7 +37,11 @@ export function createRanking(count: number): Ranking {
   /** The cost of the next row that each block yields, and its offset within the block. */
   const nextCosts = new Float64Array(blockCount)
   const nextOffsets = new Int32Array(blockCount)
+
+  /** The rows yielded since `begin`, cheapest first. */
   const order: number[] = []
+
+  // Where scans start, among the blocks and within each block. The seed sets both, to break ties.
   let firstBlock = 0
   let rotation = 0
 
@@ -46,6 +54,7 @@ export function createRanking(count: number): Ranking {
     return smallest
   }
 
+  /** The row at an offset in a block. Offsets are rotated by the seed, which breaks ties. */
   function rowAt(block: number, offset: number): number {
     return block * BLOCK_SIZE + ((offset + rotation) % BLOCK_SIZE)
   }
@@ -57,7 +66,11 @@ export function createRanking(count: number): Ranking {
     return offset
   }
 
-  /** Advances a block to its next cheapest row, after the row at `yieldedOffset`. */
+  /**
+   * Moves a block's cursor (`nextCosts`, `nextOffsets`) past the row at `yieldedOffset`: to a later
+   * row of equal cost if there is one, or else to the row with the next higher cost. An exhausted
+   * block gets an infinite cost.
+   */
   function advance(block: number, yieldedOffset: number): void {
     const cost = nextCosts[block]!
     let nextCost = Infinity
@@ -79,6 +92,10 @@ export function createRanking(count: number): Ranking {
     nextOffsets[block] = nextOffset
   }
 
+  /**
+   * The block of candidates whose next entry is cheapest; -1 if all blocks are exhausted. The scan
+   * starts at `firstBlock` and wraps around, which breaks ties.
+   */
   function cheapestBlock(): number {
     let cheapest = -1
     let cost = Infinity
@@ -86,6 +103,7 @@ export function createRanking(count: number): Ranking {
       if (block === blockCount) block = 0
       if (!(nextCosts[block]! < cost)) continue
 
+      // A stale minimum can only be too low, so it is recomputed only when the block might win.
       if (stale[block] === 1) {
         stale[block] = 0
         minCosts[block] = minCostOf(block)
@@ -101,6 +119,10 @@ export function createRanking(count: number): Ranking {
     return cheapest
   }
 
+  /**
+   * Sets a candidate's cost, and maintains the cached minimum of its block. If the candidate held
+   * that minimum, the block is marked stale, to be rescanned when needed.
+   */
   function set(row: number, cost: number): void {
     const block = (row / BLOCK_SIZE) | 0
     if (cost < minCosts[block]!) minCosts[block] = cost
@@ -136,6 +158,7 @@ export function createRanking(count: number): Ranking {
         const block = cheapestBlock()
         if (block < 0) return -1
 
+        // A negative offset means that the block has yielded no row yet.
         const offset = nextOffsets[block]! < 0 ? firstCheapestOffset(block) : nextOffsets[block]!
         order.push(rowAt(block, offset))
         advance(block, offset)

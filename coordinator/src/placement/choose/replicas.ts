@@ -31,10 +31,15 @@ export interface VolumeView {
   readonly found: Int32Array
 }
 
-/** The pool rows of the replica set that `complete` found last. */
-export function poolsFound({ found, pools }: VolumeView): number[] {
+/**
+ * The pool of each replica in the view's latest search result, as indexes into the fleet's pools.
+ */
+export function poolsFound({
+  found: replicaNodes,
+  pools: cheapestPoolByNode,
+}: VolumeView): number[] {
   const rows: number[] = []
-  for (let i = 0; i < found.length; i++) rows.push(pools[found[i]!]!)
+  for (let i = 0; i < replicaNodes.length; i++) rows.push(cheapestPoolByNode[replicaNodes[i]!]!)
   return rows
 }
 
@@ -43,7 +48,11 @@ export interface SoftCosts {
   readonly spread: number
 }
 
-/** Creates a view on per-node costs that the caller keeps up to date. */
+/**
+ * Creates the search for a volume's cheapest replica set, with no pool excluded. `nodes` has the
+ * cost of a replica on each node and `pools` each node's cheapest pool; the caller keeps both up to
+ * date.
+ */
 export function createVolumeView(
   request: VolumeRequest,
   spread: SpreadRules,
@@ -69,19 +78,28 @@ interface Partners {
   readonly rows: readonly number[]
 }
 
+/**
+ * Implements the branch-and-bound search for a volume's cheapest set of replica nodes. A caller may
+ * force nodes into the set, such as the VM's node; the remaining nodes are their partners. Nodes
+ * with the same failure domains form a class, and have the same best partners, so partners are
+ * cached by class.
+ */
 function viewOf(contents: ViewContents): VolumeView {
   const { nodes, pools, request, soft, spread } = contents
   const { replicas } = request
   const { rules, classCount, classOf } = spread
   const shortlist = createShortlist(nodes, spread, replicas)
+
+  // The replica set under construction, and the best complete set so far.
   const chosen = new Int32Array(replicas)
   const found = new Int32Array(replicas)
   const partnersByKey = new Map<number, Partners>()
   let bestCost = Infinity
 
   /**
-   * Extends the first `count` nodes in `chosen` to a full replica set, from the shortlist at
-   * `startRank` onward. The first `forcedCount` nodes in `chosen` cannot be picked again.
+   * Extends the first `count` nodes in `chosen`, which cost `cost`, to a full replica set, using
+   * the candidates from `startRank` onward. Records any set cheaper than `bestCost` in `found`. The
+   * first `forcedCount` nodes in `chosen` were set by the caller, and are not picked again.
    */
   function search(startRank: number, count: number, cost: number, forcedCount: number): void {
     if (count === replicas) {
@@ -92,8 +110,11 @@ function viewOf(contents: ViewContents): VolumeView {
 
     for (let rank = startRank; ; rank++) {
       const row = shortlist.at(rank)
+      // Candidates come cheapest first, so each missing replica costs at least as much as this one.
       if (row < 0 || cost + (replicas - count) * nodes.costs[row]! >= bestCost) return
-      if (chosen.lastIndexOf(row, forcedCount - 1) >= 0 && forcedCount > 0) continue
+
+      const isForced = chosen.lastIndexOf(row, forcedCount - 1) >= 0 && forcedCount > 0
+      if (isForced) continue
 
       const added = nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, soft.spread)
       if (cost + added >= bestCost) continue
@@ -103,10 +124,17 @@ function viewOf(contents: ViewContents): VolumeView {
     }
   }
 
+  /**
+   * The cheapest nodes that complete a replica set whose `forced` nodes are already in `chosen`.
+   * The cost is Infinity if there are none. Results are cached by `key`, which identifies the
+   * failure domains of the forced nodes.
+   */
   function bestPartners(forced: readonly number[], key: number): Partners {
     const cached = partnersByKey.get(key)
     if (cached) return cached
 
+    // Start at rank 0 with cost 0, and exclude no node, so that the result holds for any forced
+    // nodes with this key. The caller handles a result that repeats a forced node.
     bestCost = Infinity
     search(0, forced.length, 0, 0)
 
@@ -143,10 +171,13 @@ function viewOf(contents: ViewContents): VolumeView {
     complete(forced, limit) {
       if (forced.length > replicas) return Infinity
 
+      // Price the forced nodes, and encode their classes as the digits of the cache key.
       let cost = 0
       let key = 0
       for (let count = 0; count < forced.length; count++) {
         const row = forced[count]!
+
+        // Reject a node that lacks a required label, or that is forced twice.
         if (classOf[row]! < 0 || (count > 0 && row === forced[0])) return Infinity
 
         cost += nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, soft.spread)
@@ -175,18 +206,22 @@ function viewOf(contents: ViewContents): VolumeView {
   }
 }
 
-/** The rule penalty for adding a node to those chosen; Infinity if a rule excludes it. */
+/**
+ * The cost, under the failure domain rules, of adding a replica on `node` to the first `count`
+ * nodes in `chosen`. Infinity if a mandatory rule forbids it. Each violated preference adds
+ * `excessCost`.
+ */
 function spreadPenalty(
   rules: readonly DomainRule[],
   chosen: Int32Array,
   count: number,
-  row: number,
+  node: number,
   excessCost: number,
 ): number {
   let cost = 0
   for (let r = 0; r < rules.length; r++) {
     const { domains, maximumPerDomain, mode } = rules[r]!
-    const domain = domains[row]!
+    const domain = domains[node]!
     if (mode === 'Same') {
       if (count > 0 && domains[chosen[0]!] !== domain) return Infinity
       continue
@@ -200,6 +235,7 @@ function spreadPenalty(
     if (mode === 'Different') {
       if (replicasInDomain >= maximumPerDomain) return Infinity
     } else if (domain < 0) {
+      // The node lacks the label, so it may or may not share a domain with another replica.
       cost += excessCost / 2
     } else if (replicasInDomain >= maximumPerDomain) {
       cost += excessCost
@@ -210,40 +246,42 @@ function spreadPenalty(
 }
 
 /**
- * Lazily lists the candidate nodes, cheapest first, with no more per class than a replica set can
- * use.
+ * Lazily lists the candidate nodes for a volume's replicas, cheapest first. Nodes with the same
+ * failure domains form a class, and only as many of each class are listed as one volume can use.
+ * `at` returns the node at a rank, or -1 past the end; `begin` restarts the list.
  */
 function createShortlist(
   nodes: Ranking,
   { quota, classCount, classOf }: SpreadRules,
   replicas: number,
 ): { begin(): void; at(nextRank: number): number } {
-  const rows: number[] = []
+  const listed: number[] = []
   const maxPerClass = Math.min(quota, replicas)
   const countByClass = new Uint8Array(classCount)
   let nextRank = 0
-  let openClasses = classCount
+  let unfilledClasses = classCount
 
   return {
     begin() {
-      for (const row of rows) countByClass[classOf[row]!] = 0
-      rows.length = 0
+      for (const node of listed) countByClass[classOf[node]!] = 0
+      listed.length = 0
       nextRank = 0
-      openClasses = classCount
+      unfilledClasses = classCount
     },
     at(rank) {
-      while (rows.length <= rank) {
-        const row = openClasses === 0 ? -1 : nodes.at(nextRank++)
-        if (row < 0) return -1
+      while (listed.length <= rank) {
+        const node = unfilledClasses === 0 ? -1 : nodes.at(nextRank++)
+        if (node < 0) return -1
 
-        const nodeClass = classOf[row]!
+        // Skip nodes that lack a required label (class -1), and nodes whose class is full.
+        const nodeClass = classOf[node]!
         if (nodeClass < 0 || countByClass[nodeClass] === maxPerClass) continue
-        if (++countByClass[nodeClass]! === maxPerClass) openClasses--
+        if (++countByClass[nodeClass]! === maxPerClass) unfilledClasses--
 
-        rows.push(row)
+        listed.push(node)
       }
 
-      return rows[rank]!
+      return listed[rank]!
     },
   }
 }

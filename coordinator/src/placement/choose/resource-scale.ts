@@ -34,6 +34,11 @@ export function getResourceScales(fleet: Fleet): readonly ResourceScale[] {
   return scales
 }
 
+/**
+ * For each resource, combines the fleet's live per-node arrays with the cluster-wide statistics
+ * that normalize costs. A resource without failover reservations gets a reserve of zero on every
+ * node.
+ */
 function createResourceScales(fleet: Fleet): readonly ResourceScale[] {
   const scales = scalesOf(fleet)
   return fleet.columns.map(({ capacity, reserve: failover, used }, column) => {
@@ -48,8 +53,9 @@ type Scale = Pick<ResourceScale, 'typical' | 'largest' | 'rarity'>
 const declaredScales = new WeakMap<Fleet['nodes'], Map<string, Scale>>()
 
 /**
- * Scales come from the nodes' declared capacities, and are computed once for a fleet and its
- * clones: a failure or cordon temporarily zeroes capacities, which must not change prices.
+ * The statistics that normalize the costs of each resource, cached for a fleet and its clones. They
+ * use the nodes' declared capacities, because a failure or cordon temporarily zeroes the current
+ * capacities, which must not change prices. Only memory counts toward fragmentation.
  */
 function scalesOf({ columns, nodes }: Fleet): readonly Scale[] {
   const scaleByColumn = declaredScales.get(nodes) ?? new Map<string, Scale>()
@@ -61,6 +67,11 @@ function scalesOf({ columns, nodes }: Fleet): readonly Scale[] {
   })
 }
 
+/**
+ * Computes statistics of the resource `name` over the nodes that have it: the mean capacity
+ * (`typical`), and the largest capacity, which is 0 to disable the fragmentation cost. `rarity` is
+ * the fraction of nodes without the resource.
+ */
 function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boolean): Scale {
   const capacities = nodes
     .map((node) => node.capacity[name] ?? 0)
@@ -87,7 +98,10 @@ export interface PoolScale {
 
 const poolScales = new WeakMap<Fleet['pools'], PoolScale>()
 
-/** Computed from the pools' declared capacities, once for a fleet and its clones. */
+/**
+ * The mean pool size and each pool's rarity, which normalize storage costs. They are computed from
+ * declared capacities, once for a fleet and its clones.
+ */
 export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
   let scale = poolScales.get(pools)
   if (scale === undefined) {
@@ -100,8 +114,9 @@ export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
 }
 
 /**
- * Pools with the same name are one type. All pools with unique names form one more type, so that
- * none is rare in clusters that name pools after their nodes.
+ * For each pool, the fraction of nodes that have no pool of its type. Pools with the same name are
+ * one type. All pools with unique names form one more type, so that none is rare in clusters that
+ * name pools after their nodes.
  */
 function poolRarity(pools: Fleet['pools'], nodeCount: number): Float64Array {
   const nodesByPoolName = new Map<string, Set<number>>()
@@ -146,11 +161,10 @@ export function freeCapacity({ capacity, reserve, used }: ResourceScale, node: n
 }
 
 /**
- * Capacity for large VMs that `amount` breaks up, as a share of the largest node. Holes are counted
- * by the size of the largest node, its half, its quarter and so on, and by one size between each
- * two, down to the amount: if the largest node has 128 GiB, one with 100 GiB free has a hole of
- * 90.5 GiB, one of 64 GiB, two of 45 GiB, three of 32 GiB; taking 12 GiB breaks the first, one of
- * 45 GiB, one of 32 GiB and so on. With halves alone, nodes that differ much would look alike.
+ * Measures how much capacity for large VMs a node loses by giving up `amount`, as a share of the
+ * largest node. A hole is free capacity for one VM of a given size: a node with 100 GiB free has
+ * three holes of 32 GiB, and taking 12 GiB destroys one of them. The cost is the total size of the
+ * destroyed holes, over a range of VM sizes.
  */
 export function fragmentationCost(scale: ResourceScale, node: number, amount: number): number {
   const { largest } = scale
@@ -158,22 +172,31 @@ export function fragmentationCost(scale: ResourceScale, node: number, amount: nu
 
   const before = freeCapacity(scale, node)
   const after = before - amount
+
+  // Hole sizes of the largest node, its half, its quarter and so on: 128, 64, 32 GiB, …
+  const lostHalves = lostHoles(before / largest, after / largest, amount / largest)
+
+  // With halves alone, very different nodes would look alike. So also count one size between each
+  // two: 90.5, 45 GiB, …
   const intermediate = largest * Math.SQRT1_2
-  const halves = lostHoles(before / largest, after / largest, amount / largest)
-  return (
-    halves +
-    Math.SQRT1_2 * lostHoles(before / intermediate, after / intermediate, amount / intermediate)
+  const lostIntermediates = lostHoles(
+    before / intermediate,
+    after / intermediate,
+    amount / intermediate,
   )
+
+  return lostHalves + Math.SQRT1_2 * lostIntermediates
 }
 
 /**
- * The total size of the holes lost when free capacity falls from `before` to `after`, over the hole
- * sizes 1, ½, ¼, … down to `amount`. All values are fractions of the largest hole size.
+ * For each VM size 1, ½, ¼, … down to `amount`, counts how many fewer VMs of that size fit when
+ * free capacity falls from `before` to `after`. Returns the total size of those VMs. All values are
+ * fractions of the largest size.
  */
 function lostHoles(before: number, after: number, amount: number): number {
   let lost = 0
-  for (let hole = 1, count = 1; hole >= amount; hole *= 0.5, count *= 2) {
-    lost += (Math.floor(before * count) - Math.floor(after * count)) * hole
+  for (let size = 1, vmsPerUnit = 1; size >= amount; size *= 0.5, vmsPerUnit *= 2) {
+    lost += (Math.floor(before * vmsPerUnit) - Math.floor(after * vmsPerUnit)) * size
   }
 
   return lost

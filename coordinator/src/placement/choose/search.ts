@@ -30,6 +30,8 @@ export function createSearchContext(fleet: Fleet, costs: Costs): SearchContext {
  */
 const MAX_SPLITS = 1000
 
+const NO_FAILOVER_NODE = -1
+
 /** The state of one search. */
 interface Search {
   readonly context: SearchContext
@@ -45,7 +47,11 @@ interface Search {
   readonly hopeless: Set<string>
 }
 
-/** The cheapest choice, null if there is none. The cost is in steps. */
+/**
+ * Finds the cheapest combination of node, failover node and replica pools for a VM; null if it fits
+ * nowhere. `shape` has the request's cached per-node costs. The result's cost is in fixed-point
+ * steps (see `costFromSteps`).
+ */
 export function searchCheapestChoice(
   context: SearchContext,
   request: VmRequest,
@@ -53,12 +59,14 @@ export function searchCheapestChoice(
 ): PlacementChoice | null {
   for (const view of shape.volumes) view.begin(request.seed)
 
+  // Each new volume may need one replica on the VM's node, and one on the failover node.
   const localReplicas = Number(request.locality === 'Required')
   const failoverReplicas = Number(request.failoverMode === 'Replica')
   if (shape.volumes.some((view) => view.request.replicas < localReplicas + failoverReplicas)) {
     return null
   }
 
+  // A lower bound on the cost of all other replicas; Infinity if too few nodes can hold them.
   let floor = 0
   for (const view of shape.volumes) {
     floor += view.floor(view.request.replicas - localReplicas - failoverReplicas)
@@ -84,14 +92,20 @@ export function searchCheapestChoice(
   })
 }
 
-/** Nodes ordered by their lower bounds. */
+/**
+ * Ranks the nodes by a lower bound on the cost of running the VM there, including the cost of
+ * having, or not having, local replicas of its volumes. `attached` lists the replica nodes of each
+ * existing volume.
+ */
 function nodeOrder(
   { costs, scratch }: SearchContext,
   { attached, locality, failoverMode }: VmRequest,
-  { vm, together, volumes }: PricedShape,
+  { vm: vmCosts, together: vmWithLocalReplicas, volumes }: PricedShape,
 ): Ranking {
-  if (locality === 'Required' && attached.length === 0) return together
+  if (locality === 'Required' && attached.length === 0) return vmWithLocalReplicas
 
+  // For each new volume, lower bounds on the cost of its replicas outside the failover node: `all`
+  // of them, and the `others` that remain if one is on the VM's node.
   const failoverReplicas = Number(failoverMode === 'Replica')
   const replicaBounds = volumes.map(({ floor, request: { replicas } }) => ({
     all: floor(Math.max(0, replicas - failoverReplicas)),
@@ -101,14 +115,19 @@ function nodeOrder(
 
   scratch.nodes.fill((node) => {
     let remoteVolumes = 0
-    for (const rows of attached) {
-      if (!rows.includes(node)) remoteVolumes++
+    for (const replicaNodes of attached) {
+      if (!replicaNodes.includes(node)) remoteVolumes++
     }
 
-    if (locality === 'Required') return remoteVolumes > 0 ? Infinity : together.costs[node]!
-    if (locality === 'Ignored') return vm[node]!
+    if (locality === 'Required') {
+      return remoteVolumes > 0 ? Infinity : vmWithLocalReplicas.costs[node]!
+    }
 
-    let cost = vm[node]! + remoteVolumes * costs.locality
+    if (locality === 'Ignored') return vmCosts[node]!
+
+    // Locality is only preferred: each new volume adds the extra cost of a local replica or the
+    // penalty for remote access, whichever is less.
+    let cost = vmCosts[node]! + remoteVolumes * costs.locality
     for (let i = 0; i < volumes.length; i++) {
       const { all, others } = replicaBounds[i]!
       const extraLocalCost = volumes[i]!.nodes.costs[node]! + others - all
@@ -121,7 +140,10 @@ function nodeOrder(
   return scratch.nodes
 }
 
-/** Failover nodes ordered by their lower bounds. */
+/**
+ * Ranks the candidate failover nodes by a lower bound on their cost. If the failover node must hold
+ * the VM's data, nodes without a replica of every existing (`attached`) volume are excluded.
+ */
 function failoverNodeOrder(
   { scratch }: SearchContext,
   { attached, failoverMode }: VmRequest,
@@ -130,18 +152,24 @@ function failoverNodeOrder(
   if (failoverMode !== 'Replica' || attached.length === 0) return failoverNodes
 
   scratch.failoverNodes.fill((node) =>
-    attached.every((rows) => rows.includes(node)) ? failoverNodes.costs[node]! : Infinity,
+    attached.every((replicaNodes) => replicaNodes.includes(node))
+      ? failoverNodes.costs[node]!
+      : Infinity,
   )
 
   return scratch.failoverNodes
 }
 
-/** Tries nodes in the order of their lower bounds, until none can beat the best choice. */
+/**
+ * Finds the cheapest placement of a VM, or null. Tries nodes in the order of the lower bounds on
+ * their cost, and stops when no remaining node can beat the best placement so far.
+ */
 function bestChoice(search: Search): PlacementChoice | null {
   const { floor, nodes, request, failoverNodes } = search
   const cheapestFailover = request.failoverMode === 'None' ? -1 : failoverNodes.at(0)
   if (request.failoverMode !== 'None' && cheapestFailover < 0) return null
 
+  // On any node, the remote replicas and the failover node add at least this much.
   const minOtherCosts = floor + (cheapestFailover < 0 ? 0 : failoverNodes.costs[cheapestFailover]!)
   let best: PlacementChoice | null = null
   for (let rank = 0; ; rank++) {
@@ -150,25 +178,36 @@ function bestChoice(search: Search): PlacementChoice | null {
     if (node < 0 || nodes.costs[node]! + minOtherCosts >= limit) return best
 
     best = bestChoiceOnNode(search, node, limit) ?? best
+
+    // If the first node failed because a volume fits nowhere, all other nodes would fail too.
     if (rank === 0 && !best && search.shape.volumes.some(isUnplaceable)) return null
   }
 }
 
-/** Whether a volume cannot be placed, regardless of the VM's node. */
+/** Whether a volume has no valid replica set, even with no required nodes and no cost limit. */
 function isUnplaceable(view: VolumeView): boolean {
   return view.complete([], Infinity) === Infinity
 }
 
-/** The cheapest choice on a node, if it costs less than `limit`. */
+/**
+ * Finds the cheapest failover node and replica pools for a VM that runs on `node`. Returns null
+ * unless the whole placement costs less than `limit`.
+ */
 function bestChoiceOnNode(search: Search, node: number, limit: number): PlacementChoice | null {
-  const { context, floor, nodes, request, shape, failoverNodes } = search
-  const { costs, fleet } = context
-  const remoteVolumes = request.attached.filter((rows) => !rows.includes(node)).length
+  const { context, request, shape } = search
+  const { costs } = context
+  const remoteVolumes = request.attached.filter(
+    (replicaNodes) => !replicaNodes.includes(node),
+  ).length
+
   const baseCost =
     shape.vm[node]! + (request.locality === 'Preferred' ? remoteVolumes * costs.locality : 0)
-  if (request.failoverMode === 'None') return withReplicas(search, node, -1, baseCost, limit)
+  if (request.failoverMode === 'None') {
+    return withReplicas(search, node, NO_FAILOVER_NODE, baseCost, limit)
+  }
 
   if (request.failoverMode === 'Any') {
+    // The failover node needs no replicas, so it can be chosen independently of them.
     const failoverNode = cheapestFailoverNode(search, node)
     return (
       failoverNode &&
@@ -176,9 +215,27 @@ function bestChoiceOnNode(search: Search, node: number, limit: number): Placemen
     )
   }
 
+  return bestChoiceWithReplicaFailover(search, node, baseCost, limit)
+}
+
+/**
+ * Finds the cheapest placement of a VM on `node` whose failover node must hold a replica of each
+ * volume, by trying failover nodes cheapest first. `baseCost` is the cost of the VM alone. Returns
+ * null unless the total is below `limit`.
+ */
+function bestChoiceWithReplicaFailover(
+  search: Search,
+  node: number,
+  baseCost: number,
+  limit: number,
+): PlacementChoice | null {
+  const { context, floor, nodes, request, shape, failoverNodes } = search
+  const { costs, fleet } = context
   const minCost = minCostOnNode(search, node, baseCost)
   if (minCost === Infinity) return null
 
+  // Nodes in the same failure domains have the same possible failover nodes. Skip this node if such
+  // an equivalent node found none.
   const domain = fleet.lossDomains[node]!
   const equivalenceKey = `${domain},${shape.volumes.map(({ spread }) => spread.classOf[node])}`
   if (search.hopeless.has(equivalenceKey)) return null
@@ -189,7 +246,8 @@ function bestChoiceOnNode(search: Search, node: number, limit: number): Placemen
     const failoverNode = failoverNodes.at(rank)
     const bound: number = best?.cost ?? limit
     if (failoverNode < 0) {
-      // Equivalent nodes fail too, unless a cost limit or a pool conflict caused this failure.
+      // All candidates were tried. If none worked, equivalent nodes will fail too, unless the cause
+      // was a cost limit or volumes competing for a pool (which uses up `splits`).
       if (bound === Infinity && search.budget.splits === splitsBefore) {
         search.hopeless.add(equivalenceKey)
       }
@@ -197,6 +255,7 @@ function bestChoiceOnNode(search: Search, node: number, limit: number): Placemen
       return best
     }
 
+    // Stop if even the lower bound is too expensive: later candidates only cost more.
     if (nodes.costs[node]! + floor + failoverNodes.costs[failoverNode]! >= bound) return best
     if (fleet.lossDomains[failoverNode] === domain) continue
 
@@ -207,15 +266,21 @@ function bestChoiceOnNode(search: Search, node: number, limit: number): Placemen
   }
 }
 
-/** Lower bound on the cost of the VM on its node and all volumes, for any failover node. */
+/**
+ * A lower bound on the cost of placing a VM on `node`, whatever its failover node: the VM's own
+ * cost (`baseCost`) plus the cheapest replica set of each new volume.
+ */
 function minCostOnNode({ request, shape }: Search, node: number, baseCost: number): number {
   let sum = baseCost
-  const forced = request.locality === 'Required' ? [node] : []
-  for (const view of shape.volumes) sum += view.complete(forced, Infinity)
+  const requiredNodes = request.locality === 'Required' ? [node] : []
+  for (const view of shape.volumes) sum += view.complete(requiredNodes, Infinity)
   return sum
 }
 
-/** The cheapest failover node for a VM that needs no replicas there. */
+/**
+ * The index (`row`) and cost of the cheapest failover node for a VM on `node` that needs no
+ * replicas there; null if no node qualifies.
+ */
 function cheapestFailoverNode(
   { context, request, failoverNodes }: Search,
   node: number,
@@ -226,6 +291,8 @@ function cheapestFailoverNode(
   for (let rank = 0; ; rank++) {
     const row = failoverNodes.at(rank)
     const bound: number = best?.cost ?? Infinity
+
+    // Candidates are ranked by a lower bound on their cost, so no later one can be cheaper.
     if (row < 0 || failoverNodes.costs[row]! >= bound) return best
 
     const cost = costs.failoverCost(request.amounts, row, domain)
@@ -258,7 +325,10 @@ interface Replicas {
   readonly cost: number
 }
 
-/** The cheapest replicas of all volumes. Each is placed independently unless a pool overflows. */
+/**
+ * Chooses the cheapest pools for the replicas of a VM's new volumes, given its node and failover
+ * node. Returns null unless they cost less than `limit`.
+ */
 function placeVolumes(
   search: Search,
   views: readonly VolumeView[],
@@ -275,12 +345,16 @@ function placeVolumes(
     pools.push(poolsFound(view))
   }
 
+  // The volumes were placed independently, so together they may overfill a pool (-1 if not).
   const overfull = views.length > 1 ? overfullPool(search.context.fleet, views, pools) : -1
   if (overfull < 0) return { pools, cost }
   return splitVolumes(search, views, node, failoverNode, limit, { overfull, pools })
 }
 
-/** Cost of one volume under the requested locality. Its nodes are in `view.found`. */
+/**
+ * Finds the cheapest replica nodes for one volume of a VM on `node`, and leaves them in
+ * `view.found`. Returns their cost, or Infinity unless it is below `limit`.
+ */
 function placeVolume(
   { context, request }: Search,
   view: VolumeView,
@@ -288,29 +362,35 @@ function placeVolume(
   failoverNode: number,
   limit: number,
 ): number {
-  const forced = request.failoverMode === 'Replica' ? [failoverNode] : []
-  if (request.locality === 'Ignored') return view.complete(forced, limit)
+  const requiredNodes = request.failoverMode === 'Replica' ? [failoverNode] : []
+  if (request.locality === 'Ignored') return view.complete(requiredNodes, limit)
 
-  const localCost = view.complete([node, ...forced], limit)
+  const localCost = view.complete([node, ...requiredNodes], limit)
   if (request.locality === 'Required') return localCost
 
-  const { locality } = context.costs
+  // Locality is only preferred: compare with a replica set that need not include the VM's node, but
+  // pays a penalty. That search overwrites `view.found`, so save the local set first.
+  const { locality: remotePenalty } = context.costs
   const localReplicaSet = localCost < Infinity ? view.found.slice() : undefined
-  const remoteCost = view.complete(forced, Math.min(localCost, limit) - locality) + locality
+  const remoteCost =
+    view.complete(requiredNodes, Math.min(localCost, limit) - remotePenalty) + remotePenalty
   if (remoteCost < localCost) return remoteCost
   if (localReplicaSet) view.found.set(localReplicaSet)
   return localCost
 }
 
-/** A pool that cannot hold all the replicas assigned to it; -1 if there is none. */
+/**
+ * Finds a pool that cannot hold all the new replicas assigned to it; -1 if there is none.
+ * `poolsByVolume` has the chosen pools for each volume in `views`.
+ */
 function overfullPool(
   { poolCapacity, poolProvisioned }: Fleet,
   views: readonly VolumeView[],
-  pools: readonly (readonly number[])[],
+  poolsByVolume: readonly (readonly number[])[],
 ): number {
   const bytesByPool = new Map<number, number>()
-  for (const [index, rows] of pools.entries()) {
-    for (const pool of rows) {
+  for (const [index, replicaPools] of poolsByVolume.entries()) {
+    for (const pool of replicaPools) {
       const sum =
         (bytesByPool.get(pool) ?? poolProvisioned[pool]!) + views[index]!.request.sizeBytes
       if (sum > poolCapacity[pool]!) return pool
@@ -322,7 +402,11 @@ function overfullPool(
   return -1
 }
 
-/** Resolves an overfull pool by excluding it for each of its volumes in turn; the cheapest wins. */
+/**
+ * Resolves a conflict in which several new volumes chose the pool `overfull`, but do not fit there
+ * together. Bans the pool for each of those volumes in turn, and places all volumes again. Returns
+ * the cheapest result below `limit`, or null. Stops early when the search's retry budget is spent.
+ */
 function splitVolumes(
   search: Search,
   views: readonly VolumeView[],
@@ -332,9 +416,12 @@ function splitVolumes(
   { overfull, pools }: { overfull: number; pools: readonly (readonly number[])[] },
 ): Replicas | null {
   const { budget, context, request } = search
-  const sharing = views.flatMap((_, index) => (pools[index]!.includes(overfull) ? [index] : []))
+  const competingVolumes = views.flatMap((_, index) =>
+    pools[index]!.includes(overfull) ? [index] : [],
+  )
+
   let best: Replicas | null = null
-  for (const excluded of sharing) {
+  for (const excluded of competingVolumes) {
     if (budget.splits-- <= 0) return best
 
     const trialViews = views.map((view, index) =>

@@ -41,9 +41,13 @@ interface VolumePart {
   refresh(): void
 }
 
+/**
+ * Creates the cached per-node costs of running a VM and of being its failover node. They are valid
+ * after `refresh`, which recomputes only the nodes that changed.
+ */
 function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
   const runningCosts = new Float64Array(fleet.nodeCount)
-  const { amounts, nodes, failoverMode } = request
+  const { amounts, nodes: allowedNodes, failoverMode } = request
   const needsFailover = failoverMode !== 'None'
   const failoverCosts = new Float64Array(needsFailover ? fleet.nodeCount : 0)
 
@@ -53,7 +57,10 @@ function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
       runningCosts[node] = costs.vm(request, node)
 
       if (needsFailover) {
-        failoverCosts[node] = nodes?.[node] === 0 ? Infinity : costs.failoverCost(amounts, node, -1)
+        // The VM's failure domain is not chosen yet. Domain -1 has no load, and gives a lower
+        // bound.
+        failoverCosts[node] =
+          allowedNodes?.[node] === 0 ? Infinity : costs.failoverCost(amounts, node, -1)
       }
     }
   })
@@ -61,6 +68,10 @@ function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
   return { running: runningCosts, failoverCosts, refresh }
 }
 
+/**
+ * Creates the cached cost of one replica on each node (`nodes`), with each node's cheapest pool
+ * (`pools`). They are valid after `refresh`, which recomputes only the nodes that changed.
+ */
 function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): VolumePart {
   const nodes = createRanking(fleet.nodeCount)
   const pools = new Int32Array(fleet.nodeCount)
@@ -74,7 +85,10 @@ function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): V
   return { nodes, pools, refresh }
 }
 
-/** Records a node's cheapest eligible pool and returns its cost. */
+/**
+ * Finds the node's cheapest pool for a replica, other than those in `view.without`. Stores the pool
+ * in `view.pools` and returns its cost; -1 and Infinity if no pool qualifies.
+ */
 function priceReplica(
   fleet: Fleet,
   costs: Costs,
@@ -97,7 +111,10 @@ function priceReplica(
   return cheapest
 }
 
-/** The same view with a pool left out. */
+/**
+ * Copies a volume's replica search with one more pool excluded, and reprices that pool's node. The
+ * copy is ready for a new search.
+ */
 export function viewWithout(
   fleet: Fleet,
   costs: Costs,
@@ -112,7 +129,11 @@ export function viewWithout(
   return copy
 }
 
-/** Sums the cached costs of a VM and its volumes into rankings of nodes and failover nodes. */
+/**
+ * Combines the cached per-node costs of a VM and its volumes into two rankings: `together` for
+ * running the VM with a local replica of each volume, and `failoverNodes` for being its failover
+ * node. `refresh` updates both for the nodes that changed.
+ */
 function createShape(
   fleet: Fleet,
   request: VmRequest,
@@ -126,11 +147,16 @@ function createShape(
   const failoverNeedsReplicas = request.failoverMode === 'Replica'
   const replicaCosts = volumes.map(({ nodes }) => nodes.costs)
 
+  /**
+   * Sets the cost of each changed node to the sum of `terms`: the VM's per-node costs, followed by
+   * those of each volume that needs a replica on the node.
+   */
   function update(ranking: Ranking, terms: readonly Float64Array[], changed: Int32Array): void {
     ranking.setSums(terms, changed)
 
     // With two or more volumes, a node may have space for each but not for all.
-    if (terms.length < 3) return
+    const volumeCount = terms.length - 1
+    if (volumeCount < 2) return
 
     for (const node of changed) {
       if (!hasSpaceForAll(fleet, request.volumes, node)) ranking.set(node, Infinity)
@@ -167,7 +193,11 @@ export interface ShapeCache {
   get(request: VmRequest): PricedShape
 }
 
-/** Keeps up to `capacity` shapes and twice as many of each part; 0 disables caching. */
+/**
+ * Creates an LRU cache of per-node placement costs for up to `capacity` request shapes (requests
+ * with equal sizes and rules); 0 disables caching. The parts of a shape (VM costs, volume costs and
+ * spread rules) are cached separately, so that different shapes can share them.
+ */
 export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): ShapeCache {
   const keys = createShapeKeys()
   const shapes = createLruCache<PricedShape>(capacity)
@@ -175,6 +205,7 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
   const volumes = createLruCache<VolumePart>(2 * capacity)
   const spreads = createLruCache<SpreadRules>(2 * capacity)
 
+  /** Builds a volume's replica search (`view`) on its cached per-node costs (`part`). */
   function viewOf(request: VolumeRequest): { view: VolumeView; part: VolumePart } {
     const part = volumes.get(keys.volume(request), () => createVolumePart(fleet, costs, request))
     const spread = spreads.get(keys.spread(request), () =>
@@ -184,6 +215,10 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
     return { part, view: createVolumeView(request, spread, part, costs) }
   }
 
+  /**
+   * Assembles a request's per-node costs from the cached costs of its VM and volumes. `refresh`
+   * updates those parts first, and then their sums.
+   */
   function priceShape(request: VmRequest): PricedShape {
     const vm = vms.get(keys.vm(request), () => createVmPart(fleet, costs, request))
     const views = request.volumes.map(viewOf)

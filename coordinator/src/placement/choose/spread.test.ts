@@ -10,10 +10,15 @@ function rule(domains: Int32Array, mode: DomainRule['mode'], maximumPerDomain = 
   return { domains, mode, maximumPerDomain }
 }
 
-describe('spread rules', () => {
+describe('rules that spread replicas over failure domains', () => {
   it.each([
-    ['no rules give one node class', [], [0, 0, 0, 0, 0, 0], 0],
-    ['one rule gives a class per domain', [rule(zone, 'Different')], [0, 0, 0, 0, 1, 1], 1],
+    ['without rules, all nodes are equivalent', [], [0, 0, 0, 0, 0, 0], 0],
+    [
+      'under one rule, the nodes of each domain are equivalent',
+      [rule(zone, 'Different')],
+      [0, 0, 0, 0, 1, 1],
+      1,
+    ],
     ['a required rule excludes unlabeled nodes', [rule(rack, 'Different')], [0, 0, 1, 1, 2, -1], 1],
     [
       'a preferred rule allows unlabeled nodes',
@@ -52,7 +57,7 @@ describe('spread rules', () => {
     expect(prepared.classCount).toBe(new Set(sorts.filter((sort) => sort >= 0)).size)
   })
 
-  it('do not constrain a single replica', () => {
+  it('do not constrain a volume with a single replica', () => {
     const prepared = createSpreadRules([rule(rack, 'Different')], 1, 6)
     expect(prepared.rules).toEqual([])
     expect([...prepared.classOf]).toEqual([0, 0, 0, 0, 0, 0])

@@ -17,18 +17,26 @@ export interface SpreadRules {
   readonly quota: number
 }
 
-/** Drops the redundant rules, and groups the nodes into classes under the remaining ones. */
+/**
+ * Prepares a volume's failure domain rules for the replica search. Drops rules that another rule
+ * implies, and groups the nodes into classes that have the same domain under every remaining rule.
+ * Nodes that lack a required label get class -1.
+ */
 export function createSpreadRules(
   spread: readonly DomainRule[],
   replicas: number,
   nodeCount: number,
 ): SpreadRules {
   const applicable = replicas > 1 ? spread : []
+
+  // Start with all nodes in class 0, and let each rule split the classes further.
   const classOf = new Int32Array(nodeCount)
   let classCount = nodeCount > 0 ? 1 : 0
   for (const rule of applicable) classCount = splitClasses(classOf, rule)
 
   const rules = applicable.filter((rule, index) => !isImplied(applicable, rule, index, classOf))
+
+  // The most replicas that one class may hold. The search counts them in a byte.
   let quota = 255
   for (const { maximumPerDomain, mode } of rules) {
     if (mode === 'Different') quota = Math.min(quota, maximumPerDomain)
@@ -38,37 +46,47 @@ export function createSpreadRules(
     return { rules, classOf, classCount, quota }
   }
 
-  // Fewer rules give coarser classes. Nodes that a dropped rule excluded stay excluded.
+  // Fewer rules give coarser classes, so split again from class 0. Nodes in class -1 stay there,
+  // even if the rule that excluded them was dropped.
   const coarse = classOf.map((nodeClass) => Math.min(nodeClass, 0))
   for (const rule of rules) classCount = splitClasses(coarse, rule)
   return { rules, classOf: coarse, classCount, quota }
 }
 
-/** Splits the node classes in place by the domains of one more rule; returns the class count. */
+/**
+ * Refines a partition of the nodes (`classOf`) in place, so that two nodes stay in one class only
+ * if they also share their failure domain under this rule. A node without the label of a mandatory
+ * rule is excluded, as class -1. Returns the new number of classes.
+ */
 function splitClasses(classOf: Int32Array, { domains, mode }: DomainRule): number {
   const classByKey = new Map<number, number>()
-  for (let row = 0; row < classOf.length; row++) {
-    if (classOf[row]! < 0) continue
+  for (let node = 0; node < classOf.length; node++) {
+    if (classOf[node]! < 0) continue
 
-    if (mode !== 'PreferDifferent' && domains[row]! < 0) {
-      classOf[row] = -1
+    if (mode !== 'PreferDifferent' && domains[node]! < 0) {
+      classOf[node] = -1
       continue
     }
 
-    const key = classOf[row]! * (classOf.length + 1) + domains[row]! + 1
+    // Encodes the pair (old class, domain) as one number.
+    const key = classOf[node]! * (classOf.length + 1) + domains[node]! + 1
     let nodeClass = classByKey.get(key)
     if (nodeClass === undefined) {
       nodeClass = classByKey.size
       classByKey.set(key, nodeClass)
     }
 
-    classOf[row] = nodeClass
+    classOf[node] = nodeClass
   }
 
   return classByKey.size
 }
 
-/** One replica per zone is also one per rack if racks lie in zones: the rack rule adds nothing. */
+/**
+ * Whether `rule`, at `index` in `rules`, is redundant because another rule implies it. For example,
+ * one replica per zone implies one per rack if each rack lies in one zone. Of two rules that imply
+ * each other, only the later one is redundant.
+ */
 function isImplied(
   rules: readonly DomainRule[],
   rule: DomainRule,
@@ -83,15 +101,20 @@ function isImplied(
   )
 }
 
+/**
+ * Whether satisfying the spread rule `coarse` (say, for zones) always satisfies `fine` (say, for
+ * racks): its limit is at least as strict, and each fine domain lies within one coarse domain.
+ * Excluded nodes, which have a negative class, are ignored.
+ */
 function implies(coarse: DomainRule, fine: DomainRule, classOf: Int32Array): boolean {
   if (coarse.mode !== 'Different' || fine.mode !== 'Different') return false
   if (coarse.maximumPerDomain > fine.maximumPerDomain) return false
 
   const outerByDomain = new Map<number, number>()
-  return fine.domains.every((domain, row) => {
-    if (classOf[row]! < 0) return true
+  return fine.domains.every((domain, node) => {
+    if (classOf[node]! < 0) return true
 
-    const outer = coarse.domains[row]!
+    const outer = coarse.domains[node]!
     const firstOuter = outerByDomain.get(domain) ?? outer
     outerByDomain.set(domain, firstOuter)
     return firstOuter === outer

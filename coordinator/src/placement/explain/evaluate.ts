@@ -48,10 +48,16 @@ export interface CandidateEvaluator {
   scores(row: number): RawScores
 }
 
-/** Evaluates the pools for a volume. */
+/**
+ * Creates the evaluator that tells a placement report why each pool can or cannot hold a replica of
+ * the volume, and how it scores. A row is a pool index. The steps are the volume's rules in order,
+ * followed by the check for free space.
+ */
 export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): CandidateEvaluator {
   const { mask, policy, preferences, request, rules } = volume
   const { poolCapacity, poolNode, poolProvisioned } = fleet
+
+  // Without the filter of allowed pools, so that space and cost are judged apart from the rules.
   const unmasked = { ...request, pools: undefined }
   let costs: Costs | undefined
   const steps = [...rules.map(({ name }) => name), 'space']
@@ -64,15 +70,16 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
     node: (row) => fleet.nodes[poolNode[row]!]!.name,
     pool: (row) => fleet.pools[row]!.name,
     failedSteps() {
-      const stages = new Int32Array(fleet.poolCount)
+      const failedStepByRow = new Int32Array(fleet.poolCount)
       const { sizeBytes } = request
-      for (let row = 0; row < stages.length; row++) {
+      for (let row = 0; row < failedStepByRow.length; row++) {
+        // `mask.failed` numbers the rules from 1, so this is -1 if the pool passes them all.
         const rule = mask.failed[row]! - 1
         const full = rule < 0 && poolProvisioned[row]! + sizeBytes > poolCapacity[row]!
-        stages[row] = full ? rules.length : rule
+        failedStepByRow[row] = full ? rules.length : rule
       }
 
-      return stages
+      return failedStepByRow
     },
     obstacle: (row) => volumeObstacle(fleet, unmasked, row),
     missing: (row) => request.sizeBytes - (poolCapacity[row]! - poolProvisioned[row]!),
@@ -99,7 +106,11 @@ function spaceReason({ has, needs }: CapacityObstacle): string {
   return `needs ${formatSize(needs)}, ${formatSize(has)} can be provisioned`
 }
 
-/** Evaluates the nodes for a VM. */
+/**
+ * Creates the evaluator that tells a placement report why each node can or cannot run the VM, and
+ * how it scores. A row is a node index. The steps are the VM's rules in order, followed by the
+ * capacity checks.
+ */
 export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEvaluator {
   const { mask, policy, preferences, request, rules } = vm
   const { weights } = policy
@@ -115,19 +126,21 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
     node: (row) => fleet.nodes[row]!.name,
     pool: () => '',
     failedSteps() {
-      const stages = new Int32Array(fleet.nodeCount)
+      const failedStepByRow = new Int32Array(fleet.nodeCount)
       const withoutFailover: VmRequest = { ...request, failoverMode: 'None' }
       const hasFailoverNode = createFailoverCheck(fleet, request)
-      for (let row = 0; row < stages.length; row++) {
-        stages[row] = mask.failed[row]! - 1
-        if (stages[row]! >= 0) continue
+      for (let row = 0; row < failedStepByRow.length; row++) {
+        // `mask.failed` numbers the rules from 1, so this is -1 if the node passes them all.
+        failedStepByRow[row] = mask.failed[row]! - 1
+        if (failedStepByRow[row]! >= 0) continue
 
+        // Failover ('standby') is checked separately, because `vmObstacle` would rescan all nodes.
         const obstacle = vmObstacle(fleet, withoutFailover, row)
         const rule = obstacle?.rule ?? (hasFailoverNode(row) ? '' : 'standby')
-        if (rule !== '') stages[row] = rules.length + capacityChecks.indexOf(rule)
+        if (rule !== '') failedStepByRow[row] = rules.length + capacityChecks.indexOf(rule)
       }
 
-      return stages
+      return failedStepByRow
     },
     obstacle: (row) => vmObstacle(fleet, request, row),
     missing(row) {
@@ -158,7 +171,10 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
   }
 }
 
-/** All link columns are reported as one step: users need not know which networks share a link. */
+/**
+ * The name of a capacity check in reports. All bandwidth checks appear as "link", because users
+ * need not know which networks share a link.
+ */
 function stepName(checkName: string): string {
   return checkName.startsWith(LINK_COLUMN) ? 'link' : checkName
 }
@@ -175,8 +191,9 @@ function capacityCheckNames({ columns }: Fleet, request: VmRequest): string[] {
 }
 
 /**
- * Whether the VM would have a failover node if placed on a given node. Called for every node, so
- * nodes that could never be its failover node are filtered out first.
+ * Creates a predicate that tells whether a VM on a given node would find a failover node; always
+ * true if the VM needs none. The predicate runs for every node, so nodes that could never be the
+ * failover node are filtered out in advance.
  */
 function createFailoverCheck(fleet: Fleet, request: VmRequest): (node: number) => boolean {
   const { amounts, nodes, failoverMode } = request
@@ -199,13 +216,17 @@ function createFailoverCheck(fleet: Fleet, request: VmRequest): (node: number) =
 /** A failure domain with no failover load. */
 const NO_DOMAIN = -1
 
-/** Runs only the named capacity check, whether or not the node passes the earlier ones. */
+/**
+ * Runs only the named capacity check on a node, and returns the shortage or null. `name` is a
+ * resource such as "memory", or "locality", "space" or "standby" (failover capacity).
+ */
 function obstacleOfCheck(
   fleet: Fleet,
   request: VmRequest,
   node: number,
   name: string,
 ): CapacityObstacle | null {
+  // `vmObstacle` stops at the first failure, so strip the request of all other demands.
   const column = fleet.columnRow(name)
   const reducedRequest: VmRequest = {
     ...request,
@@ -220,6 +241,7 @@ function obstacleOfCheck(
   return obstacle?.rule === name ? obstacle : null
 }
 
+/** Describes a VM's failed capacity check on a node, with the needed and available amounts. */
 function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObstacle): string {
   if (rule === 'cpu') {
     return `needs ${formatCpus(needs)} of CPU, ${formatCpus(Math.max(0, has))} are left`
@@ -278,6 +300,10 @@ function withoutPreference(parts: readonly ScorePart[]): ScorePart[] {
   return parts.filter(({ name, weight }) => name !== 'preference' && weight > 0)
 }
 
+/**
+ * The score component for a VM that prefers local replicas: the fraction of its existing volumes
+ * with a replica on the node. Empty if the VM has no such preference or no such volumes.
+ */
 function localityPart(
   { attached, locality }: VmRequest,
   weights: ChooseWeights,

@@ -22,7 +22,7 @@ function nodes(count: number, racks = 2): PlacementFixture {
   return scene
 }
 
-describe('a suggested fix works when applied', () => {
+describe('the report on a failed placement', () => {
   const refused = (scene: PlacementFixture, demand = volumeDemand()): PlacementReport => {
     const { places, report } = placeVolume(scene.state, subject, demand, BRIEF)
     expect(places).toEqual([])
@@ -32,7 +32,7 @@ describe('a suggested fix works when applied', () => {
   const fits = (scene: PlacementFixture, demand = volumeDemand()) =>
     placeVolume(scene.state, subject, demand, BRIEF).places.length > 0
 
-  it('moving another volume out of a full pool', () => {
+  it('suggests moving another volume out of a full pool, after which the new volume fits', () => {
     const scene = nodes(2)
     scene.volume('old', 30, ['n0'])
     scene.volume('older', 50, ['n0'])
@@ -48,7 +48,7 @@ describe('a suggested fix works when applied', () => {
     expect(fits(scene, demand)).toBe(true)
   })
 
-  it('growing the pool, if no volume can move', () => {
+  it('suggests growing the pool if no volume can move, after which the new volume fits', () => {
     const scene = nodes(1)
     scene.volume('old', 95, ['n0'], { pinned: true })
     expect(refused(scene).suggestedFix).toBe('add 5 GiB to pool n0/p')
@@ -56,7 +56,7 @@ describe('a suggested fix works when applied', () => {
     expect(fits(scene)).toBe(true)
   })
 
-  it('uncordoning a node', () => {
+  it('suggests uncordoning a node, after which placement succeeds', () => {
     const scene = nodes(1)
     scene.node('n0', 'r0', { spec: { schedulable: false } })
     expect(refused(scene).suggestedFix).toBe('keelson node uncordon n0')
@@ -64,7 +64,7 @@ describe('a suggested fix works when applied', () => {
     expect(fits(scene)).toBe(true)
   })
 
-  it('adding a missing node label', () => {
+  it('suggests adding a missing node label, after which placement succeeds', () => {
     const scene = nodes(1)
     scene.node('x', '')
 
@@ -75,13 +75,13 @@ describe('a suggested fix works when applied', () => {
     expect(fits(scene, demand)).toBe(true)
   })
 
-  it('requesting fewer replicas', () => {
+  it('suggests a lower replica count that would fit', () => {
     const scene = nodes(2)
     expect(refused(scene, volumeDemand({ replicas: 4 })).suggestedFix).toBe('2 replicas would fit')
     expect(fits(scene, volumeDemand({ replicas: 2 }))).toBe(true)
   })
 
-  it('moving another VM off a full node', () => {
+  it('suggests moving another VM off a full node, after which the new VM fits', () => {
     const scene = nodes(2)
     scene.vm('large', 'n0', { memoryBytes: 36 * GIB })
     scene.vm('small', 'n0', { memoryBytes: 8 * GIB })
@@ -98,7 +98,7 @@ describe('a suggested fix works when applied', () => {
 })
 
 describe('a placement explanation', () => {
-  it('counts the space of the explained volume as free', () => {
+  it("for an existing volume counts that volume's own space as free", () => {
     const scene = nodes(3)
     scene.volume('data', 80, ['n1'])
 
@@ -118,7 +118,7 @@ describe('a placement explanation', () => {
     )
   })
 
-  it('counts the capacity of the explained VM as free, and leaves the fleet unchanged', () => {
+  it("for an existing VM counts that VM's own reservation as free, and leaves the cluster model unchanged", () => {
     const scene = nodes(2)
     scene.vm('web', 'n1', { memoryBytes: 50 * GIB })
 
@@ -175,7 +175,7 @@ describe('a placement explanation', () => {
     expect(whyNot!.verdict.totalScore).toBe(other)
   })
 
-  it('handles a node without pools, and rejects a node that does not exist', () => {
+  it('says so if the queried node has no storage pool, and fails if the node does not exist', () => {
     const scene = nodes(1)
     scene.write({ kind: 'pool', id: 'n0/p', value: undefined })
     const explain = (whyNotNode: string) =>
@@ -185,7 +185,7 @@ describe('a placement explanation', () => {
     expect(() => explain('n9')).toThrow('node "n9" does not exist')
   })
 
-  it('has consistent numbers for any request', () => {
+  it('has score totals and rejection counts that match its per-pool entries, for any volume request', () => {
     const demand = fc.record({
       replicas: fc.integer({ min: 1, max: 3 }),
       sizeBytes: fc.constantFrom(GIB, 20 * GIB, 60 * GIB, 300 * GIB),
@@ -227,7 +227,7 @@ describe('a placement explanation', () => {
   })
 })
 
-describe('a report about 10,000 nodes', () => {
+describe('a placement report for a cluster of 10,000 nodes', () => {
   const scene = nodes(10_000, 400)
   scene.storageClass('wide', { replicas: 8, failureDomainMode: 'Different' })
   const serialised = (report: PlacementReport) => Buffer.byteLength(JSON.stringify(report))

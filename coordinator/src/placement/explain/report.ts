@@ -47,7 +47,11 @@ export interface ReportFrame {
   readonly parts?: readonly PlacementReport[]
 }
 
-/** The report of one decision. */
+/**
+ * Builds the report on a placement decision. `evaluator` judges each candidate node or pool, and
+ * `frame` has the outcome and the texts about the VM or volume. Rejected candidates are described
+ * only if the placement failed or an explanation was requested.
+ */
 export function buildPlacementReport(
   evaluator: CandidateEvaluator,
   frame: ReportFrame,
@@ -88,7 +92,10 @@ function maxVerdictsOf({ most: maxVerdicts = MAX_VERDICTS }: ReportFrame): numbe
   return maxVerdicts
 }
 
-/** How many candidates are left after each step; steps of one name count together. */
+/**
+ * Counts the candidates that remain after each filter step. `failedSteps` has the first step that
+ * each candidate fails, or -1. Consecutive steps with the same name become one entry.
+ */
 function funnelOf({ rowCount, steps }: CandidateEvaluator, failedSteps: Int32Array): FunnelStep[] {
   const rejected = new Int32Array(steps.length)
   for (const failedStep of failedSteps) {
@@ -107,7 +114,10 @@ function funnelOf({ rowCount, steps }: CandidateEvaluator, failedSteps: Int32Arr
   return funnel
 }
 
-/** A candidate's shortfall as a fraction of the demand, to rank those that fail the same step. */
+/**
+ * The fraction of the requested capacity that the candidate at `row` lacks, to rank candidates that
+ * fail the same check. It is 0 if the candidate failed a rule or the failover ('standby') check.
+ */
 function relativeShortfall(evaluator: CandidateEvaluator, row: number, failedStep: number): number {
   // A shortage of failover capacity is cluster-wide, and expensive to compute.
   if (evaluator.steps[failedStep] === 'standby') return 0
@@ -117,15 +127,17 @@ function relativeShortfall(evaluator: CandidateEvaluator, row: number, failedSte
 }
 
 /**
- * The rejected candidate that passed the most steps, with ties broken by the smallest shortfall; -1
- * if none was rejected.
+ * The index of the rejected candidate that came closest to fitting: it passed the most checks and,
+ * on a tie, lacks the least capacity. Returns -1 if none was rejected. `failedSteps` has the first
+ * check that each candidate fails, or -1 if it passes all.
  */
 export function closestRejected(evaluator: CandidateEvaluator, failedSteps: Int32Array): number {
   let best = -1
   let bestShortfall = 0
   for (let row = 0; row < failedSteps.length; row++) {
     const failedStep = failedSteps[row]!
-    if (failedStep < 0 || (best >= 0 && failedStep < failedSteps[best]!)) continue
+    const failedEarlierThanBest = best >= 0 && failedStep < failedSteps[best]!
+    if (failedStep < 0 || failedEarlierThanBest) continue
 
     const lacksCapacity = isCapacityStep(evaluator, failedStep)
     const shortfall = lacksCapacity ? relativeShortfall(evaluator, row, failedStep) : 0
@@ -162,6 +174,10 @@ function isCapacityStep(evaluator: CandidateEvaluator, step: number): boolean {
   return step >= evaluator.ruleCount
 }
 
+/**
+ * Describes why the rejected node or pool at `row` did not fit: the missing amount if it lacks
+ * space or memory, or else the reason given by the check that it failed.
+ */
 function describeClosestMiss(
   evaluator: CandidateEvaluator,
   row: number,
@@ -183,6 +199,10 @@ function describeClosestMiss(
 
 const NO_SCORES = { costs: [], merits: [] }
 
+/**
+ * Builds a report entry for each candidate node or pool in `rows`: its scores if it passed every
+ * check (its failed step is -1), or else the check that rejected it and why.
+ */
 function verdictsOf(
   evaluator: CandidateEvaluator,
   failedSteps: Int32Array,
@@ -212,7 +232,9 @@ function truncate(reason: string): string {
 }
 
 /**
- * Rows whose verdicts are reported; if not all are, those that passed the most checks come first.
+ * Selects the candidates (node or pool indexes) that a report lists. A successful placement lists
+ * only the chosen ones, unless an explanation was requested. Otherwise all are listed, or the most
+ * relevant ones up to the report's limit.
  */
 function shownRows(
   evaluator: CandidateEvaluator,
@@ -227,7 +249,7 @@ function shownRows(
 
   const shown = new Set([...chosen, ...(extraRows ?? [])])
 
-  const rowsAt = (failedStep: number) => {
+  const rowsWithFailedStep = (failedStep: number) => {
     const rows: number[] = []
     for (
       let row = failedSteps.indexOf(failedStep);
@@ -240,21 +262,23 @@ function shownRows(
     return rows
   }
 
-  const show = (rows: readonly number[]) => {
+  const showUpToLimit = (rows: readonly number[]) => {
     for (let index = 0; index < rows.length && shown.size < maxVerdicts; index++) {
       shown.add(rows[index]!)
     }
   }
 
-  const passed = rowsAt(-1).map((row) => ({ row, cost: evaluator.cost(row) }))
-  show(passed.sort((a, b) => a.cost - b.cost || a.row - b.row).map(({ row }) => row))
+  // First the candidates that failed no step (-1), cheapest first.
+  const passed = rowsWithFailedStep(-1).map((row) => ({ row, cost: evaluator.cost(row) }))
+  showUpToLimit(passed.sort((a, b) => a.cost - b.cost || a.row - b.row).map(({ row }) => row))
 
+  // Then the rejected candidates, starting with those that passed the most steps.
   for (
     let failedStep = evaluator.steps.length - 1;
     failedStep >= 0 && shown.size < maxVerdicts;
     failedStep--
   ) {
-    show(rowsAt(failedStep))
+    showUpToLimit(rowsWithFailedStep(failedStep))
   }
 
   return [...shown]
@@ -273,6 +297,7 @@ function groupsOf(evaluator: CandidateEvaluator, failedSteps: Int32Array): Verdi
   }
 
   const groups = [...rowsByStep].map(([filter, rows]): VerdictGroup => {
+    // Each group quotes one candidate's reason: for a capacity check, that of the nearest miss.
     const example = isCapacityStep(evaluator, failedSteps[rows[0]!]!)
       ? rowWithLeastShortfall(evaluator, rows, failedSteps)
       : rows[0]!
@@ -291,6 +316,7 @@ function groupsOf(evaluator: CandidateEvaluator, failedSteps: Int32Array): Verdi
   return groups.sort((a, b) => b.count - a.count)
 }
 
+/** Of the rejected candidates in `rows`, the one that lacks the least capacity. */
 function rowWithLeastShortfall(
   evaluator: CandidateEvaluator,
   rows: readonly number[],
@@ -309,6 +335,10 @@ function rowWithLeastShortfall(
   return best
 }
 
+/**
+ * The one-line summary of a placement report: where the VM or volume goes, or why it cannot be
+ * placed.
+ */
 function summaryOf(
   evaluator: CandidateEvaluator,
   failedSteps: Int32Array,
@@ -332,6 +362,7 @@ function summaryOf(
 
   if (contradictions.length > 0) return `${demand} cannot be placed: ${contradictions.join('; ')}`
 
+  // Count nodes, since several candidate pools may share one. A failed step of -1 means a fit.
   const fittingNodes = new Set<number>()
   const allNodes = new Set<number>()
   for (let row = 0; row < failedSteps.length; row++) {

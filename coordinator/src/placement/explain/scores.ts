@@ -10,10 +10,11 @@ export interface RawScores {
 }
 
 /**
- * A score is 1 minus the cost, where 1 stands for a typical node or pool, or the power of two that
- * the largest cost needs. All totals shift equally, which preserves differences and order.
+ * Converts each candidate's costs, which arrive negated, to scores from 0 (worst) to 1 (best).
+ * `merits` are already in that range, and are appended unchanged.
  */
 export function normalizeScores(candidates: readonly RawScores[]): ScorePart[][] {
+  // Each component's scale is the smallest power of two, at least 1, that covers its largest cost.
   const scales = new Map<string, number>()
   for (const { costs } of candidates) {
     for (const { name, value } of costs) {
@@ -22,6 +23,8 @@ export function normalizeScores(candidates: readonly RawScores[]): ScorePart[][]
     }
   }
 
+  // The score is 1 - cost / scale. Multiplying the weight by the scale makes all weighted totals
+  // shift equally, which preserves their order and differences.
   return candidates.map(({ costs, merits }) => [
     ...costs.map(({ name, value, weight }) => {
       const scale = scales.get(name)!

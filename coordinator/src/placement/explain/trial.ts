@@ -32,7 +32,9 @@ export function vmFits(fleet: Fleet, vm: CompiledVm, nodes: Uint8Array): boolean
 }
 
 /**
- * A copy of the mask that also allows `row`; undefined if the row fails any rule besides `step`.
+ * Simulates waiving the rule named `step` for the node or pool at index `row`. Returns a copy of
+ * `mask` (1 for each allowed candidate) that also allows that candidate, or undefined if another
+ * rule would still reject it.
  */
 export function maskWithRowAllowed(
   mask: Uint8Array,
@@ -49,7 +51,11 @@ export function maskWithRowAllowed(
   return open
 }
 
-/** A sentence naming a volume that could leave the pool to free space; empty if none would help. */
+/**
+ * Suggests moving an existing volume out of `pool`, which lacks `missingBytes` for the new
+ * `volume`. Simulates moving the smallest volumes that would free enough, and describes the first
+ * move after which the new volume fits. Returns an empty string if none helps.
+ */
 export function volumeToMove(
   view: FleetView,
   fleet: Fleet,
@@ -76,7 +82,7 @@ export function volumeToMove(
     })
 
     const fits = volumeFits(trial, volume, volume.request)
-    trial.putVolume(placed)
+    trial.putVolume(placed) // Undo the move.
     if (!fits) continue
 
     const from = fleet.nodes[fleet.poolNode[pool]!]!.name
@@ -86,7 +92,10 @@ export function volumeToMove(
   return ''
 }
 
-/** Another pool for one replica of a volume, under all its rules; -1 if there is none. */
+/**
+ * Finds a pool to which a volume's replica in `pool` could move: allowed by the volume's rules,
+ * with enough space, and on a node without another replica. Returns its index, or -1.
+ */
 function findOtherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool: number): number {
   const record = view.state.volumes.get(placed.name)
   if (!record) return -1
@@ -105,12 +114,15 @@ function findOtherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool
   return -1
 }
 
+/** Whether replicas on these nodes satisfy the volume's mandatory failure domain rules. */
 function satisfiesSpread({ spread }: VolumeRequest, nodes: readonly number[]): boolean {
   return spread.every(({ domains, maximumPerDomain, mode }) => {
     if (mode === 'PreferDifferent' || nodes.length < 2) return true
 
     const counts = new Map<number, number>()
     for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
+
+    // Domain -1 stands for nodes that lack the rule's label.
     if (counts.has(-1)) return false
     return mode === 'Same'
       ? counts.size === 1
@@ -118,7 +130,11 @@ function satisfiesSpread({ spread }: VolumeRequest, nodes: readonly number[]): b
   })
 }
 
-/** A sentence naming a VM that could leave the node to free capacity; empty if none would help. */
+/**
+ * Suggests moving an existing VM off `node`, which lacks the amount `missing` of a resource
+ * (`column`) for the new `vm`. Tries the smallest VMs that would free enough, and describes the
+ * first move after which both VMs fit. Returns an empty string if none helps.
+ */
 export function vmToMove(
   view: FleetView,
   fleet: Fleet,
@@ -152,23 +168,27 @@ function amountText(column: string, amount: number): string {
   return column.startsWith('device/') ? `${amount}` : formatSize(amount)
 }
 
-/** Whether a VM fits on another node once the new VM has displaced it. */
+/**
+ * Whether `newVm` fits once `existingVm` is removed, and `existingVm` then fits on a different node
+ * than before. Simulates this on `trial`, and restores `trial` afterward.
+ */
 function fitsAfterDisplacement(
   view: FleetView,
   trial: Fleet,
-  vm: CompiledVm,
-  placed: PlacedVm,
+  newVm: CompiledVm,
+  existingVm: PlacedVm,
 ): boolean {
-  const record = view.state.virtualMachines.get(placed.name)
+  const record = view.state.virtualMachines.get(existingVm.name)
   if (!record) return false
 
-  trial.removeVm(placed.name)
+  trial.removeVm(existingVm.name)
 
-  const chooser = uncachedChooser(trial, vm.policy.weights)
-  const choice = chooser.choose(vm.request)
+  const chooser = uncachedChooser(trial, newVm.policy.weights)
+  const choice = chooser.choose(newVm.request)
   let fitsElsewhere = false
   if (choice) {
-    const { amounts, name, volumes } = vm.request
+    // Add the new VM and its volumes.
+    const { amounts, name, volumes } = newVm.request
     for (const [index, { name: volume, sizeBytes }] of volumes.entries()) {
       trial.putVolume({ name: volume, sizeBytes, pools: choice.pools[index]!, pinned: false })
     }
@@ -176,15 +196,16 @@ function fitsAfterDisplacement(
     const { node, failoverNode } = choice
     trial.putVm({ name, amounts, volumes: [], pinned: false, node, failoverNode })
 
+    // Look for a place for the displaced VM, excluding its previous node.
     const displaced = compileVm(view, record.meta, demandOfVm(record), [])
     const nodes = displaced.mask.open.slice()
-    nodes[placed.node] = 0
+    nodes[existingVm.node] = 0
     fitsElsewhere = chooser.choose({ ...displaced.request, nodes }) !== null
 
     trial.removeVm(name)
     for (const volume of volumes) trial.removeVolume(volume.name)
   }
 
-  trial.putVm(placed)
+  trial.putVm(existingVm)
   return fitsElsewhere
 }

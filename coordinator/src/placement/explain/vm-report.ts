@@ -40,15 +40,20 @@ export function vmReport(
 ): PlacementReport {
   const evaluator = createNodeEvaluator(fleet, vm)
   const { contradictions, subject, volumes, warnings } = vm
+
+  // Each new volume gets a nested report, with a share of the limit on listed candidates.
   const maxVerdicts = Math.floor(MAX_VERDICTS / (1 + volumes.length))
   const parts = volumes.map((volume, index) => {
     // For an unplaced VM, report where each volume would go on its own.
-    const rows = choice
+    const chosenPools = choice
       ? choice.pools[index]!
       : createChooser(fleet, volume.policy.weights).chooseVolume(volume.request, volume.seed)
 
     const remark = choice ? volumeRemarks[index] : undefined
-    return volumeReport(view, fleet, volume, rows ?? [], options, { most: maxVerdicts, remark })
+    return volumeReport(view, fleet, volume, chosenPools ?? [], options, {
+      most: maxVerdicts,
+      remark,
+    })
   })
 
   const frame: ReportFrame = {
@@ -90,24 +95,27 @@ function suggestFix(
   vm: CompiledVm,
   evaluator: CandidateEvaluator,
 ): string {
+  // Start from the rejected node that came closest to fitting.
   const failedSteps = evaluator.failedSteps()
   const row = closestRejected(evaluator, failedSteps)
   if (row < 0) return ''
 
   const step = evaluator.steps[failedSteps[row]!]!
   const node = evaluator.node(row)
-  const failedRule = failedSteps[row]! < evaluator.ruleCount
-  const obstacle = failedRule ? null : evaluator.obstacle(row)
-  const column = obstacle ? fleet.columnRow(obstacle.rule) : -1
-  if (column >= 0) {
+  const rejectedByRule = failedSteps[row]! < evaluator.ruleCount
+  const obstacle = rejectedByRule ? null : evaluator.obstacle(row)
+  const shortResource = obstacle ? fleet.columnRow(obstacle.rule) : -1
+  if (shortResource >= 0) {
+    // The node lacks a resource: suggest moving a VM off it, or off a node with the same shortage.
     for (const candidate of similarlyRejected(evaluator, failedSteps, row)) {
-      const move = vmToMove(view, fleet, vm, candidate, column, evaluator.missing(candidate))
+      const move = vmToMove(view, fleet, vm, candidate, shortResource, evaluator.missing(candidate))
       if (move !== '') return move
     }
 
     return ''
   }
 
+  // Otherwise, suggest lifting the rule that rejected the node, if the VM would then fit.
   const relaxedMask = maskWithRowAllowed(vm.mask.open, evaluator, row, step)
   if (!relaxedMask || !vmFits(fleet, vm, relaxedMask)) return ''
   if (step === 'node-schedulable') return `keelson node uncordon ${node}`

@@ -13,7 +13,10 @@ import {
 } from './report.ts'
 import { maskWithRowAllowed, volumeFits, volumeToMove } from './trial.ts'
 
-/** Builds the report for a volume. `chosen` has its pool rows, and is empty if it does not fit. */
+/**
+ * Builds the placement report for a volume. `chosen` has the indexes of its pools. If it is empty,
+ * the volume does not fit, and the report says why and may suggest a fix.
+ */
 export function volumeReport(
   view: FleetView,
   fleet: Fleet,
@@ -49,7 +52,11 @@ export function volumeReport(
   return buildPlacementReport(evaluator, frame, options)
 }
 
-/** Describes the requirement for which too few nodes fit. */
+/**
+ * Explains why the nodes with space are not enough for a replicated volume, as a clause that
+ * follows "2 of 5 nodes with pools fit, ". Cites the first mandatory failure domain rule, or else
+ * the replica count. Empty if neither applies.
+ */
 function describeShortage(
   view: FleetView,
   fleet: Fleet,
@@ -57,35 +64,44 @@ function describeShortage(
 ): string {
   if (replicas < 2) return ''
 
-  const nodes = new Set<number>()
-  for (let row = 0; row < fleet.poolCount; row++) {
-    const free = fleet.poolCapacity[row]! - fleet.poolProvisioned[row]!
-    if (request.pools?.[row] !== 0 && free >= request.sizeBytes) nodes.add(fleet.poolNode[row]!)
+  const fittingNodes = new Set<number>()
+  for (let pool = 0; pool < fleet.poolCount; pool++) {
+    const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
+    if (request.pools?.[pool] !== 0 && free >= request.sizeBytes) {
+      fittingNodes.add(fleet.poolNode[pool]!)
+    }
   }
 
   for (const { domains, mode } of request.spread) {
     if (mode === 'PreferDifferent') continue
 
-    const counts = new Map<number, number>()
-    for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
+    const nodeCountByDomain = new Map<number, number>()
+    for (const node of fittingNodes) {
+      nodeCountByDomain.set(domains[node]!, (nodeCountByDomain.get(domains[node]!) ?? 0) + 1)
+    }
 
     const label = labelOf(view, domains)
     if (mode === 'Different') {
-      return `in ${counts.size} of the ${replicas} domains of ${label} that are needed`
+      return `in ${nodeCountByDomain.size} of the ${replicas} domains of ${label} that are needed`
     }
 
-    return `at most ${Math.max(0, ...counts.values())} of them in one domain of ${label}`
+    return `at most ${Math.max(0, ...nodeCountByDomain.values())} of them in one domain of ${label}`
   }
 
-  return nodes.size < replicas ? `${replicas} are needed` : ''
+  return fittingNodes.size < replicas ? `${replicas} are needed` : ''
 }
 
-/** Names the node label that a domain array was built from, recognizing the array by identity. */
+/**
+ * Recovers, for a message, the node label from which a node-to-domain array was built. The view
+ * caches these arrays, so they can be recognized by identity.
+ */
 function labelOf(view: FleetView, domains: Int32Array): string {
+  // One array groups the nodes by DRBD version instead of by a label.
   if (domains === view.modules()) return 'DRBD, whose versions 8 and 9 do not mix'
 
   const labels = new Set(view.fleet.nodes.flatMap((node) => Object.keys(node.labels)))
   for (const label of labels) {
+    // Each label has two arrays: with and without a shared domain for unlabeled nodes.
     if (view.domains(label, true) === domains || view.domains(label, false) === domains) {
       return label
     }
@@ -121,6 +137,10 @@ function suggestFix(
   return poolFix || suggestFewerReplicas(fleet, volume)
 }
 
+/**
+ * Suggests how to make the pool at index `row` pass the check that rejected it (`failedStep`).
+ * Returns an empty string if there is no simple fix, or if the volume still would not fit.
+ */
 function suggestPoolFix(
   view: FleetView,
   fleet: Fleet,
@@ -134,6 +154,7 @@ function suggestPoolFix(
   const step = evaluator.steps[failedStep]!
   if (step === 'space') return suggestSpaceFix(view, fleet, volume, evaluator, row)
 
+  // Simulate waiving the failed rule for this pool. That is no use if another rule rejects it too.
   const relaxedMask = maskWithRowAllowed(mask.open, evaluator, row, step)
   if (!relaxedMask) return ''
   if (step === 'failure-domain') return suggestLabelFix(fleet, volume, relaxedMask, evaluator, row)
@@ -165,7 +186,10 @@ function suggestSpaceFix(
   return `add ${missing} to pool ${evaluator.node(row)}/${evaluator.pool(row)}`
 }
 
-/** Suggests labeling the node, if the volume would fit with that node in a new failure domain. */
+/**
+ * Suggests the command that adds a missing failure domain label to the node of the pool at `row`;
+ * empty if the volume still would not fit. `relaxedMask` has the allowed pools, including this one.
+ */
 function suggestLabelFix(
   fleet: Fleet,
   volume: CompiledVolume,
@@ -175,6 +199,8 @@ function suggestLabelFix(
 ): string {
   const { request, rules } = volume
   const node = fleet.poolNode[row]!
+
+  // Simulate the label: wherever the node has no domain, give it a new domain of its own.
   const spread = request.spread.map((rule) => {
     if (rule.domains[node]! >= 0) return rule
 
@@ -186,6 +212,7 @@ function suggestLabelFix(
   const labelled: VolumeRequest = { ...request, pools: relaxedMask, spread }
   if (!volumeFits(fleet, volume, labelled)) return ''
 
+  // The rule's rejection message ends with the name of the missing label.
   const reason = rules.find(({ name }) => name === 'failure-domain')?.check(row) ?? ''
   const missingLabel = reason.slice(reason.lastIndexOf(' ') + 1)
   return `keelson node label ${evaluator.node(row)} ${missingLabel}=…`

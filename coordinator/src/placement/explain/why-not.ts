@@ -20,8 +20,9 @@ export interface WhyNot {
 }
 
 /**
- * Why `node` was not chosen. `rows` are its candidates: the node or its pools, of which the one
- * that passed the most checks is reported. The report must include all their verdicts.
+ * Explains why `node` was not chosen, with the result of every filter. `rows` are the indexes of
+ * its candidates: the node itself for a VM, or its pools for a volume. Of several pools, the one
+ * that passed the most checks is explained. `report` must include the verdicts on all of `rows`.
  */
 export function whyNot(
   evaluator: CandidateEvaluator,
@@ -37,14 +38,15 @@ export function whyNot(
     return verdict ? [{ row, verdict }] : []
   })
 
-  const progress = ({ chosen, rejectedBy }: NodeVerdict) => {
+  const checksPassed = ({ chosen, rejectedBy }: NodeVerdict) => {
     if (chosen) return Infinity
     return rejectedBy === '' ? evaluator.steps.length : evaluator.steps.indexOf(rejectedBy)
   }
 
   candidates.sort(
     (a, b) =>
-      progress(b.verdict) - progress(a.verdict) || b.verdict.totalScore - a.verdict.totalScore,
+      checksPassed(b.verdict) - checksPassed(a.verdict) ||
+      b.verdict.totalScore - a.verdict.totalScore,
   )
 
   const best = candidates[0]
@@ -75,6 +77,10 @@ function withoutPools(node: string): WhyNot {
   }
 }
 
+/**
+ * Says in one sentence why a candidate node or pool was or was not chosen. A candidate that fits
+ * but lost is compared with the lowest-scoring chosen candidate.
+ */
 function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict): string {
   const { chosen, node, pool, reason, rejectedBy, totalScore } = verdict
   const where = pool === '' ? node : `${node}/${pool}`

@@ -17,11 +17,17 @@ export interface NodeChanges {
 /** The number of changes that the ring buffer holds. */
 const LOG_SIZE = 4096
 
-/** Creates an empty change log. The fleet calls `add` whenever a node changes. */
+/**
+ * Creates a ring buffer that logs which nodes changed. The fleet calls `add` for each change.
+ * `since` returns the distinct node indexes that changed since an earlier value of `count`, or all
+ * nodes if the log does not reach back that far.
+ */
 export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: number): void } {
   const log = new Int32Array(LOG_SIZE)
   /** The slot in the ring buffer of each row's latest change. */
   const latestSlots = new Uint16Array(nodeCount)
+
+  /** Result buffers, allocated on first use and reused by every call of `since`. */
   let rows: { readonly all: Int32Array; readonly some: Int32Array } | undefined
 
   const changes = {
@@ -40,6 +46,8 @@ export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: 
       for (let change = first; change < count; change++) {
         const slot = change % LOG_SIZE
         const node = log[slot]!
+
+        // List each node only once, at its latest change.
         if (latestSlots[node] === slot) changedRows[length++] = node
       }
 

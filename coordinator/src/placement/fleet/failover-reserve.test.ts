@@ -9,7 +9,7 @@ const entry = fc.record({
   amount: fc.integer({ min: 1, max: 9 }),
 })
 
-it('a node reserves the largest failover load of any domain, after additions and removals', () => {
+it("a node's failover reserve equals its largest load from any one failure domain, as loads are added and removed", () => {
   fc.assert(
     fc.property(fc.array(entry), fc.array(fc.nat()), (entries, removals) => {
       const reserve = createFailoverReserve(NODES)

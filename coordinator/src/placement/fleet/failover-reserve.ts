@@ -29,7 +29,13 @@ export function createFailoverReserve(nodeCount: number): FailoverReserve {
 
 type Sums = Map<number, Map<number, number>>
 
+/**
+ * Implements the failover accounting of one resource. The load that a node takes over when a
+ * failure domain is lost is indexed both ways, in `byDomain` and `byNode`. `reserve` has each
+ * node's largest load from any one domain, because only one domain is assumed to fail at a time.
+ */
 function reserveOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverReserve {
+  /** Sets an entry of a sparse two-level map, which stores neither zeros nor empty inner maps. */
   function set(sums: Sums, outer: number, inner: number, amount: number): void {
     const row = sums.get(outer) ?? new Map<number, number>()
     if (amount === 0) row.delete(inner)

@@ -32,8 +32,8 @@ function put(fleet: Fleet, name: string, node: number, failoverNode: number, amo
   fleet.putVm({ name, node, failoverNode, amounts, volumes: [], pinned: false })
 }
 
-describe('a fleet', () => {
-  it('assigns indexes to nodes, pools, columns and domains', () => {
+describe("the fleet (the scheduler's capacity model)", () => {
+  it('assigns indexes to nodes, pools, resources and failure domains', () => {
     const fleet = createFleet(OPTIONS)
     expect([fleet.nodeRow('c'), fleet.nodeRow('z')]).toEqual([2, -1])
     expect([fleet.columnRow('cpu'), fleet.columnRow('gpu'), fleet.columnRow('z')]).toEqual([
@@ -61,7 +61,7 @@ describe('a fleet', () => {
     expect(countsOf(fleet)).toEqual(empty)
   })
 
-  it('and its clone can be modified independently', () => {
+  it('can be modified independently of its clone', () => {
     const fleet = createFleet(OPTIONS)
     put(fleet, 'm1', 0, 1, 10)
 
@@ -87,9 +87,9 @@ describe('a fleet', () => {
       (fleet) => fleet.putVolume({ name: 'v', sizeBytes: 1, pools: [0, 2], pinned: false }),
       [0, 2],
     ],
-    ['a capacity', (fleet) => fleet.setCapacity(3, 0, 1), [3]],
-    ['a capacity of a pool', (fleet) => fleet.setPoolCapacity(2, 1), [2]],
-  ])('logs the node rows that %s changes', (_, change, rows) => {
+    ['a new node capacity', (fleet) => fleet.setCapacity(3, 0, 1), [3]],
+    ['a new pool capacity', (fleet) => fleet.setPoolCapacity(2, 1), [2]],
+  ])('records in its change log which nodes are affected by %s', (_, change, rows) => {
     const fleet = createFleet(OPTIONS)
     change(fleet)
     const { changes, nodeVersion } = fleet
@@ -97,7 +97,7 @@ describe('a fleet', () => {
     expect([...nodeVersion.keys()].filter((row) => nodeVersion[row]! > 0)).toEqual(rows)
   })
 
-  it('lists each changed row once, and all rows if the change log has overflowed', () => {
+  it('lists each changed node once, and lists all nodes if the change log has overflowed', () => {
     const fleet = createFleet(OPTIONS)
     for (let i = 0; i < 5_000; i++) fleet.setCapacity(i % 2, 0, i)
     expect([...fleet.changes.since(4_999)]).toEqual([1])

@@ -152,7 +152,10 @@ export interface Fleet {
   describedAs(rows: Pick<FleetOptions, 'nodes' | 'pools'>): Fleet
 }
 
-/** A fleet with these nodes and pools and nothing placed. */
+/**
+ * Creates the scheduler's capacity model of these nodes and pools, with nothing placed. Each
+ * resource is a column: arrays of capacity and usage, indexed by node.
+ */
 export function createFleet(options: FleetOptions): Fleet {
   const names = ['memory', 'cpu', ...(options.columns ?? [])]
   const nodeCount = options.nodes.length
@@ -189,6 +192,11 @@ interface Contents {
   readonly nodeVersion: Uint32Array
 }
 
+/**
+ * Wraps capacity and usage arrays in the `Fleet` interface, whose methods keep the usage in step
+ * with the placed VMs and volumes. A row is the index of a node or pool, and a column is a
+ * resource. `contents` is used without copying; `layout` has the lookup tables that clones share.
+ */
 function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)): Fleet {
   const { options, columns, nodeVersion, poolCapacity, poolProvisioned } = contents
   let { vms, volumes } = contents
@@ -215,6 +223,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
     if (failoverNode >= 0) markChanged(failoverNode)
   }
 
+  /** Adds a volume's size to the pool of each replica, or subtracts it if `sign` is -1. */
   function accountVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
     for (const row of rows) {
       poolProvisioned[row]! += sign * sizeBytes
@@ -284,6 +293,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
 
       if (options.failoverColumns.length === 0) return
 
+      // Rebuild the failover reserves from the VMs, because the failure domains may have changed.
       for (const { amounts, node, failoverNode } of vms.values()) {
         for (const { amount, column } of failoverNode < 0 ? [] : amounts) {
           columns[column]!.reserve?.add(failoverNode, lossDomains[node]!, amount)
@@ -315,6 +325,10 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
   return fleet
 }
 
+/**
+ * Translates a VM's node indexes to those of a rebuilt fleet, where -1 means none or removed.
+ * Returns undefined if the VM's own node was removed.
+ */
 function remapVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
   const { amounts, name, pinned, volumes } = vm
   const node = nodes[vm.node]!
@@ -323,6 +337,10 @@ function remapVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
   return node < 0 ? undefined : { name, node, failoverNode, amounts, volumes, pinned }
 }
 
+/**
+ * Translates a volume's pool indexes to those of a rebuilt fleet, and drops the replicas whose pool
+ * was removed (mapped to -1).
+ */
 function remapVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
   const { name, pinned, sizeBytes } = volume
   if (volume.pools.every((row) => rows.pools[row] === row)) return volume
@@ -336,6 +354,7 @@ function remapVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
   }
 }
 
+/** Copies each value to the new index that `rows` gives for it, unless that is -1 (removed). */
 function copyRemapped(from: Float64Array, to: Float64Array, rows: readonly number[]): void {
   for (let row = 0; row < from.length; row++) {
     if (rows[row]! >= 0) to[rows[row]!] = from[row]!

@@ -16,13 +16,18 @@ interface LayoutInput {
   readonly lossLabel: string
 }
 
-/** Builds the lookup tables. See `Fleet` for the meaning of each. */
+/**
+ * Builds the lookup tables of a fleet: node indexes (rows) by name, the pools of each node, and
+ * each node's failure domains.
+ */
 export function buildFleetLayout({ nodes, lossLabel, pools }: LayoutInput) {
   const nodeRows = new Map(nodes.map(({ name }, row) => [name, row]))
   const poolNode = new Int32Array(pools.map(({ node }) => node))
   const poolsByNode: number[][] = nodes.map(() => [])
   for (const [row, { node }] of pools.entries()) poolsByNode[node]!.push(row)
 
+  // A flat form for hot loops: the pools of node n are in `poolRows`, from `poolStarts[n]` up to
+  // `poolStarts[n + 1]`.
   const poolStarts = new Int32Array(nodes.length + 1)
   for (const [node, rows] of poolsByNode.entries()) {
     poolStarts[node + 1] = poolStarts[node]! + rows.length
@@ -34,7 +39,11 @@ export function buildFleetLayout({ nodes, lossLabel, pools }: LayoutInput) {
   return { nodeRows, poolNode, poolsByNode, poolStarts, poolRows, domains, lossDomains }
 }
 
-/** Numbers a label's values in node order, once per label. */
+/**
+ * Creates a cached lookup from a label to each node's failure domain number. Nodes with the same
+ * label value share a number, and nodes without the label get -1. The empty label makes every node
+ * its own domain.
+ */
 function createDomains(nodes: readonly LabeledNode[]): (label: string) => Int32Array {
   const domainsByLabel = new Map<string, Int32Array>()
 
@@ -58,7 +67,8 @@ function createDomains(nodes: readonly LabeledNode[]): (label: string) => Int32A
 }
 
 /**
- * The failure domain of nodes without the label is unknown, so they are assumed to fail together.
+ * Puts all nodes without the label (domain -1) into one additional failure domain. Their real
+ * domain is unknown, so they are assumed to fail together.
  */
 function lossDomainsOf(domains: Int32Array): Int32Array {
   const unlabeledDomain = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1

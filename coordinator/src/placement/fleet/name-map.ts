@@ -40,8 +40,9 @@ export function createNameMap<T extends Named>(): NameMap<T> {
 }
 
 /**
- * `shared` is the name index that copies have in common, and is never modified. `own` indexes the
- * names added since, and takes precedence. Removed entries leave gaps in `entries`.
+ * Implements a map by name that is cheap to copy. Values are stored in `entries`, where removals
+ * leave gaps. Two indexes map names to positions: `shared` is common to all copies and never
+ * modified, while `own` has the names added since and takes precedence.
  */
 function nameMapOf<T extends Named>(
   entries: (T | undefined)[],
@@ -53,6 +54,7 @@ function nameMapOf<T extends Named>(
   const entryAt = (index: number) => (index < 0 ? undefined : entries[index])
   const values = () => entries.filter((entry) => entry !== undefined)
 
+  /** Closes the gaps that removed entries left, and rebuilds the name index as a private one. */
   function compact(): void {
     const all = values()
     entries = all
@@ -95,8 +97,10 @@ function nameMapOf<T extends Named>(
       return previous
     },
     copy(change) {
+      // Each copy duplicates the private index, so rebuild once it has grown large.
       if (shared.size > 0 && own.size > map.size / 4 + SLACK) compact()
 
+      // If no index is shared yet, the private index becomes the shared one.
       if (shared.size === 0) {
         shared = own
         own = new Map()

@@ -94,7 +94,7 @@ describe('the guarantee check of a placement', () => {
     for (const [index, reason] of breaches.entries()) expect(found[index]!.reason).toContain(reason)
   })
 
-  it('can pass for racks and fail for a label that cuts across them', () => {
+  it('can pass for the loss of a rack, yet fail for a failure domain that spans several racks', () => {
     const nodes = [
       { name: 'n1', labels: { rack: 'a', feed: '1' } },
       { name: 'n2', labels: { rack: 'b', feed: '1' } },
@@ -139,7 +139,7 @@ describe('the guarantee check of a placement', () => {
 })
 
 describe('assigning failover nodes', () => {
-  it('protects VMs that have none, and lists the VMs for which no node qualifies', () => {
+  it('gives a failover node to each VM that lacks one, and lists the VMs for which no node qualifies', () => {
     const fleet = createTestFleet(SIX)
     putVm(fleet, 'big', 14, 'n1')
     putVm(fleet, 'small', 2, 'n1')
@@ -162,7 +162,7 @@ describe('assigning failover nodes', () => {
     expect(fleet.vms.get('big')!.failoverNode, 'the fleet is as it was').toBe(-1)
   })
 
-  it('uses only nodes with a replica if the guarantee requires that', () => {
+  it("picks only nodes with a replica of the VM's volumes if failover requires local data", () => {
     const fleet = createTestFleet(SIX)
     putVolume(fleet, 'data', 10, ['n1', 'n5', 'n2'])
     putVm(fleet, 'db', 4, 'n1', { volumes: ['data'] })
@@ -187,7 +187,7 @@ describe('assigning failover nodes', () => {
     ])
   })
 
-  it('reassigns a whole domain if one-by-one assignment leaves VMs without capacity', () => {
+  it('reassigns all VMs of a failure domain if one-by-one assignment leaves some without a failover node', () => {
     const fleet = createTestFleet([
       ['n1', 16, 'a'],
       ['n2', 16, 'b'],
@@ -213,7 +213,7 @@ const anyVms = fc.array(
   { minLength: 1, maxLength: 14 },
 )
 
-describe('properties', () => {
+describe('N+1 guarantees in random clusters', () => {
   it('VMs with an assigned failover node survive the loss of any rack or node', () => {
     fc.assert(
       fc.property(anyVms, (vms) => {

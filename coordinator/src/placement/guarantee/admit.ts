@@ -12,11 +12,12 @@ export interface GuaranteeBreach {
 }
 
 /**
- * Lists how placing a covered VM would violate the guarantees to survive the loss of one domain of
- * each label. The choice must not be applied to the fleet yet. When asked for a failover node, the
- * chooser already covers the fleet's loss label and single nodes; labels that cut across those need
- * this check. Only the choice's own nodes are checked, so existing violations elsewhere do not
- * count.
+ * Lists the reasons why a VM and its new volumes, if placed as in `choice`, would not survive the
+ * loss of one failure domain of each of the node `labels`. The choice must not be applied to the
+ * fleet yet. Only its own nodes are checked, so existing violations elsewhere do not count.
+ *
+ * When it picks a failover node, the chooser already covers single nodes and `fleet.lossLabel`.
+ * This check is needed for labels whose domains cut across those.
  */
 export function breachesOfChoice(
   fleet: Fleet,
@@ -35,6 +36,10 @@ export function breachesOfChoice(
   })
 }
 
+/**
+ * Describes how a VM's placement would violate the guarantee to survive the loss of one failure
+ * domain of `label`; null if it would not.
+ */
 function vmBreach(
   fleet: Fleet,
   request: Pick<VmRequest, 'amounts'>,
@@ -50,6 +55,7 @@ function vmBreach(
     return `its failover node ${name} would be lost together with ${lostDomain}`
   }
 
+  // With the VM added, both of its nodes must still fit all the VMs that fail over to them.
   const added = { amounts: request.amounts, node, failoverNode }
   return (
     describeFailoverOverload(fleet, added, node, label) ??
@@ -61,12 +67,16 @@ function nodesOf({ poolNode }: Fleet, pools: readonly number[] = []): number[] {
   return pools.map((pool) => poolNode[pool]!)
 }
 
+/** The display name of a node's failure domain. The empty label stands for the node itself. */
 function domainNameOf({ nodes }: Fleet, label: string, row: number): string {
   const { labels, name } = nodes[row]!
   return domainName(label, label === '' ? name : (labels[label] ?? ''))
 }
 
-/** How an uncovered VM would take capacity that is reserved for failover; null if it would not. */
+/**
+ * For a VM that the guarantee for `label` does not cover, describes how running it on `node` would
+ * take capacity that other VMs need for failover; null if it would not.
+ */
 export function failoverReserveBreach(
   fleet: Fleet,
   { amounts }: Pick<VmRequest, 'amounts'>,
@@ -76,11 +86,15 @@ export function failoverReserveBreach(
   return describeFailoverOverload(fleet, { amounts, node, failoverNode: -1 }, node, label)
 }
 
-/** Describes any domain's failover load that would exceed a node's capacity once a VM is added. */
+/**
+ * Checks that, once the VM `added` is placed, `checkedNode` can still take over its assigned VMs
+ * after the loss of any one failure domain of `label`. Describes the first shortage, or returns
+ * null. Only resources with a failover reserve are checked.
+ */
 function describeFailoverOverload(
   fleet: Fleet,
   added: Pick<VmRequest, 'amounts'> & Pick<PlacementChoice, 'node' | 'failoverNode'>,
-  row: number,
+  checkedNode: number,
   label: string,
 ): string | null {
   const domains = fleet.domainsOf(label)
@@ -88,10 +102,10 @@ function describeFailoverOverload(
     if (!reserve) continue
 
     const loadByDomain = new Map<number, number>()
-    let free = capacity[row]! - used[row]!
+    let free = capacity[checkedNode]! - used[checkedNode]!
 
     const addFailoverLoad = (vm: typeof added) => {
-      if (vm.failoverNode !== row) return
+      if (vm.failoverNode !== checkedNode) return
 
       const domain = domains[vm.node]!
       loadByDomain.set(domain, (loadByDomain.get(domain) ?? 0) + amountIn(vm, column))
@@ -99,7 +113,7 @@ function describeFailoverOverload(
 
     for (const vm of fleet.vms.values()) addFailoverLoad(vm)
     addFailoverLoad(added)
-    if (added.node === row) free -= amountIn(added, column)
+    if (added.node === checkedNode) free -= amountIn(added, column)
 
     for (const [domain, amount] of loadByDomain) {
       if (amount <= free) continue
@@ -107,7 +121,7 @@ function describeFailoverOverload(
       const lostDomain = domainNameOf(fleet, label, domains.indexOf(domain))
       const has = formatColumnAmount(name, Math.max(0, free))
       const needs = formatColumnAmount(name, amount)
-      return `${fleet.nodes[row]!.name} has ${has}, but failover from ${lostDomain} needs ${needs}`
+      return `${fleet.nodes[checkedNode]!.name} has ${has}, but failover from ${lostDomain} needs ${needs}`
     }
   }
 

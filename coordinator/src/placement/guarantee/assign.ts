@@ -23,27 +23,30 @@ export interface FailoverAssignments {
 const MAX_REASSIGNED_DOMAINS = 16
 
 /**
- * Finds failover nodes for the covered VMs that lack a usable one, without modifying the fleet.
- * Capacity is reserved in the fleet's failover columns, for its loss label. That also covers every
- * label whose domains are nested in those, including single nodes. Only one domain is lost at a
- * time, so VMs compete for failover capacity only within their domain: if some get none, the VMs of
- * that domain are reassigned together.
+ * Finds failover nodes for the VMs that an N+1 guarantee covers but that lack a usable one. Returns
+ * the changed assignments and the VMs for which no node qualifies, without modifying the fleet.
+ *
+ * Capacity is reserved for the loss of one domain of `fleet.lossLabel`, such as a rack. That also
+ * covers any domain nested in it, including single nodes.
  */
 export function assignFailoverNodes(fleet: Fleet, rules: PlacedRules): FailoverAssignments {
   const trial = fleet.clone()
-  const lost = rules.offline ?? new Uint8Array(fleet.nodeCount)
+  const offlineNodes = rules.offline ?? new Uint8Array(fleet.nodeCount)
   const lacking = vmsLackingFailoverNode(trial, rules)
   for (const vm of lacking) trial.putVm({ ...vm, failoverNode: -1 })
 
+  // With the unusable assignments cleared, assign greedily, largest VM first.
   for (const { name } of largestFirst(fleet, lacking)) {
     const vm = trial.vms.get(name)!
-    const failoverNode = bestFailoverNode(trial, rules, vm, lost)
+    const failoverNode = bestFailoverNode(trial, rules, vm, offlineNodes)
     if (failoverNode >= 0) trial.putVm({ ...vm, failoverNode })
   }
 
   const unassignedVms = (model: Fleet) =>
     model.vms.byName((vm) => vm.failoverNode < 0 && guaranteeCovers(rules, vm))
 
+  // Only one domain is lost at a time, so VMs compete for failover capacity only with VMs of their
+  // own domain. Where some got none, reassign all VMs of that domain together.
   const domains = new Set(unassignedVms(trial).map(({ node }) => fleet.lossDomains[node]!))
   for (const domain of [...domains].slice(0, MAX_REASSIGNED_DOMAINS)) {
     reassignDomain(trial, rules, domain)
@@ -116,7 +119,11 @@ export function isAllowedFailoverNode(
   })
 }
 
-/** Reassigns a domain's failover nodes if that leaves fewer VMs without one. */
+/**
+ * Simulates the loss of a failure domain, and makes the node on which each of its VMs would restart
+ * that VM's failover node in `trial`. Changes nothing unless the simulation restarts a VM that has
+ * no failover node yet.
+ */
 function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void {
   const { lossDomains } = trial
   const nodes = [...lossDomains.keys()].filter((node) => lossDomains[node] === domain)
@@ -130,6 +137,7 @@ function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void 
   ).length
   if (restarts.size <= assignedBefore) return
 
+  // Release all old reservations first, so that they do not block the new ones.
   const restartable = vms.filter(({ name }) => restarts.has(name))
   for (const vm of restartable) trial.putVm({ ...vm, failoverNode: -1 })
 
@@ -155,9 +163,9 @@ function largestFirst({ columns }: Fleet, vms: PlacedVm[]): PlacedVm[] {
 const MAX_CANDIDATES = 64
 
 /**
- * The failover node whose reserve grows least relative to its capacity; -1 if none qualifies. The
- * VM may have no failover node in the fleet yet, and `lost` identifies the nodes whose data is
- * lost.
+ * Picks a failover node for a VM that has none in the fleet yet: of the first MAX_CANDIDATES
+ * eligible nodes, the one whose reserve grows least relative to its capacity. Returns -1 if none
+ * qualifies. `lost` has 1 for each node that is unavailable, along with its replicas.
  */
 export function bestFailoverNode(
   fleet: Fleet,
@@ -168,6 +176,9 @@ export function bestFailoverNode(
   const { nodeCount, lossDomains } = fleet
   const { nodes: mask, failoverMode } = rules.vm(vm.name)
   const domain = lossDomains[vm.node]!
+
+  // If the VM needs local replicas, only the nodes with its data are candidates. Otherwise
+  // `dataNodes` is undefined, and all nodes are.
   const findDataNodes = failoverMode === 'Replica' ? nodesWithAllData : survivingDataNodes
   const dataNodes = findDataNodes(fleet, rules, vm, lost)
   const count = dataNodes ? dataNodes.length : nodeCount
@@ -208,6 +219,11 @@ function nodesWithAllData(
   return first?.filter((node) => others.every((rows) => rows.includes(node)))
 }
 
+/**
+ * How much a node's failover reserve would grow to cover one more VM from `domain`, as a share of
+ * the node's capacity, summed over resources. A node reserves for the worst single domain, so the
+ * growth is 0 if the current reserve is already large enough.
+ */
 function reserveGrowth(
   { columns }: Fleet,
   { amounts }: PlacedVm,

@@ -19,7 +19,11 @@ export interface Domains {
   readonly of: Int32Array
 }
 
-/** Finds the failure domains; nodes without the label are assumed to fail together. */
+/**
+ * Groups the nodes into failure domains by the value of a label, and lists each domain's VMs and
+ * the volumes with a replica or tiebreaker there. The empty label makes every node its own domain.
+ * Nodes without the label are assumed to fail together.
+ */
 export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): Domains {
   const values = fleet.nodes.map(({ labels, name }) =>
     label === '' ? name : (labels[label] ?? ''),
@@ -40,6 +44,8 @@ export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): 
 
   const addVolume = (volume: PlacedVolume, domain: number) => {
     const { volumes } = list[domain]!
+
+    // Consecutive replicas of one volume in the same domain add it only once.
     if (volumes.at(-1) !== volume) volumes.push(volume)
   }
 
@@ -76,6 +82,7 @@ export function compareNatural(a: string, b: string): number {
   for (let i = 0; i < left.length && i < right.length; i++) {
     if (left[i] === right[i]) continue
 
+    // Splitting on a capture group puts the runs of digits at the odd indexes.
     const difference = i % 2 === 1 ? Number(left[i]) - Number(right[i]) : 0
     return difference || (left[i]! < right[i]! ? -1 : 1)
   }

@@ -25,24 +25,27 @@ export interface FailoverPlacement {
 }
 
 /**
- * Tries the assigned failover nodes first, and packs the other VMs around them. If some VMs still
- * do not fit, repacks all of them from scratch and returns the better result.
+ * Finds nodes on which to restart the VMs of lost nodes (1 in `lost`). If not all VMs fit, returns
+ * the best attempt, with a proof that no assignment fits them all if one is found.
  */
 export function findFailoverCapacity(
   fleet: Fleet,
   displacedVms: readonly DisplacedVm[],
   lost: Uint8Array,
 ): FailoverPlacement {
+  // Usually, every VM fits on its assigned failover node.
   const columns = countedColumns(fleet)
   const direct = tryFailoverNodesOnly(fleet, displacedVms, lost, columns)
   if (direct) return direct
 
+  // Otherwise, keep the assignments that work, and pack the other VMs around them.
   const freeCapacity = capacityAfterLoss(fleet, lost, columns)
   const { nodes, others } = placeOnFailoverNodes(freeCapacity, displacedVms)
   const rest = repackVms(freeCapacity, others)
   const incremental = { ...rest, nodes: new Map([...nodes, ...rest.nodes]) }
   if (rest.unplaced.length === 0) return toFailoverPlacement(freeCapacity, incremental, null)
 
+  // As a last resort, ignore the assignments and pack all VMs from scratch.
   const freshCapacity = capacityAfterLoss(fleet, lost, columns)
   const proof = whyImpossible(fleet, freshCapacity, displacedVms)
   const repacked = repackVms(freshCapacity, displacedVms)
@@ -68,7 +71,11 @@ function toFailoverPlacement(
   }
 }
 
-/** The common case, which checks only failover nodes: every VM has one, and all have capacity. */
+/**
+ * The fast path after a loss of nodes: restarts every VM on its assigned failover node. Returns
+ * null if any of those nodes is missing, forbidden, lost or short of capacity. `columns` lists the
+ * resources to check, in the same order as each VM's `needs`.
+ */
 function tryFailoverNodesOnly(
   { columns: allColumns }: Fleet,
   displacedVms: readonly DisplacedVm[],
@@ -76,14 +83,19 @@ function tryFailoverNodesOnly(
   columns: readonly number[],
 ): FailoverPlacement | null {
   const nodes = new Map<string, number>()
+
+  // The total demand that each failover node takes over, per resource.
   const inbound = new Map<number, number[]>()
   for (const displaced of displacedVms) {
     const { name, failoverNode } = displaced.vm
     if (!mayStart(displaced, failoverNode) || lost[failoverNode] === 1) return null
 
-    const sums = inbound.get(failoverNode) ?? columns.map(() => 0)
-    for (let index = 0; index < sums.length; index++) sums[index]! += displaced.needs[index]!
-    inbound.set(failoverNode, sums)
+    const demandByResource = inbound.get(failoverNode) ?? columns.map(() => 0)
+    for (let index = 0; index < demandByResource.length; index++) {
+      demandByResource[index]! += displaced.needs[index]!
+    }
+
+    inbound.set(failoverNode, demandByResource)
     nodes.set(name, failoverNode)
   }
 
@@ -92,9 +104,9 @@ function tryFailoverNodesOnly(
     return capacity[node]! - used[node]! - (inbound.get(node)?.[index] ?? 0)
   }
 
-  for (const [node, sums] of inbound) {
-    for (const [index, sum] of sums.entries()) {
-      if (sum > 0 && free(node, index) < 0) return null
+  for (const [node, demandByResource] of inbound) {
+    for (const [index, demand] of demandByResource.entries()) {
+      if (demand > 0 && free(node, index) < 0) return null
     }
   }
 
@@ -111,7 +123,10 @@ function mayStart({ mask, dataNodes }: DisplacedVm, node: number): boolean {
   return node >= 0 && maskAllows(mask, node) && (dataNodes?.includes(node) ?? true)
 }
 
-/** Places VMs on their failover nodes, highest priority first; the rest remain unplaced. */
+/**
+ * Puts VMs on their assigned failover nodes, highest priority first, and deducts their demand from
+ * `freeCapacity`. Returns the node of each placed VM, and the `others` that could not go there.
+ */
 function placeOnFailoverNodes(
   freeCapacity: FreeCapacity,
   displacedVms: readonly DisplacedVm[],

@@ -36,8 +36,10 @@ export interface LossVerdict {
 }
 
 /**
- * Evaluates whether VMs and volumes survive a loss. Ignores single-replica volumes, and workloads
- * that offline nodes have already stopped. `lost` masks both the lost and the offline nodes.
+ * Simulates losing a set of nodes at once. The verdict `holds` if every replicated volume stays
+ * usable and every VM under a guarantee can restart; otherwise `breaks` lists those that do not.
+ * Workloads that offline nodes have already stopped are ignored. `lost` has 1 for each node of the
+ * loss, and for each node that is already offline.
  */
 export function evaluateLoss(
   fleet: Fleet,
@@ -92,6 +94,11 @@ interface VolumeVerdicts {
   readonly reduced: number
 }
 
+/**
+ * Lists the volumes that a loss of nodes makes unusable (`breaks`), and counts those that stay
+ * usable with fewer replicas (`reduced`). Skips single-replica volumes, which no guarantee covers,
+ * and volumes that were unusable before the loss.
+ */
 function evaluateVolumes(
   fleet: Fleet,
   rules: PlacedRules,
@@ -146,6 +153,12 @@ interface AffectedVms {
   readonly uncovered: number
 }
 
+/**
+ * Sorts the VMs of lost nodes into three groups. `displacedVms` need a new node. `cutOff` VMs
+ * cannot restart, because a replicated volume is unusable. `uncovered` counts the VMs that no
+ * guarantee protects, including those that lose a single-replica volume. VMs on nodes that were
+ * already offline are skipped.
+ */
 function classifyVms(
   fleet: Fleet,
   rules: PlacedRules,
@@ -220,6 +233,7 @@ interface LossOutcome {
   readonly shortages: readonly Shortage[]
 }
 
+/** Summarizes in one sentence how a survivable loss of nodes affects VMs and volumes. */
 function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome): string {
   const parts: string[] = []
   const { size } = failover.packing.nodes
@@ -236,7 +250,10 @@ function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome):
   return `${loss.name}: ${parts.length === 0 ? 'no VM or volume is affected' : parts.join('; ')}`
 }
 
-/** Of the nodes that receive VMs, the one with the smallest free share. */
+/**
+ * Describes the tightest spot after a failover: among the nodes that receive VMs, the node and
+ * resource with the smallest free share, and the amount that is left.
+ */
 function describeFullestNode(
   fleet: Fleet,
   { free, packing: { nodes } }: FailoverPlacement,
@@ -258,6 +275,10 @@ function describeFullestNode(
   return `the fullest node ${fleet.nodes[fullest.node]!.name} with ${spare} to spare`
 }
 
+/**
+ * Summarizes in one sentence why a loss of nodes is not survived: the VMs that fit nowhere (and
+ * whether that is proven), the VMs that lose their volumes, and the unusable volumes.
+ */
 function describeFailure({ breaks, failover, loss, vms, shortages, volumes }: LossOutcome): string {
   const parts: string[] = []
   const { unplaced } = failover.packing
@@ -292,6 +313,7 @@ export function formatShortage(resource: string, missing: number): string {
   if (resource === 'hugepage_bytes') return formatColumnAmount('hugepages', missing)
 
   if (resource === 'storage_bytes') {
+    // Storage is formatted in the same byte units as memory.
     return `${formatColumnAmount('memory', missing).replace('memory', 'space')}`
   }
 

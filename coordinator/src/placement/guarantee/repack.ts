@@ -35,14 +35,20 @@ export interface RepackResult {
   readonly exhausted: boolean
 }
 
-/** The columns checked after a loss: those with a failover reserve, or all if none has one. */
+/**
+ * The indexes of the resources (columns) that must suffice after a loss of nodes: those with a
+ * failover reserve, or all if none has one.
+ */
 export function countedColumns({ columns }: Fleet): number[] {
   const all = columns.map((_, index) => index)
   const reserved = all.filter((index) => columns[index]!.reserve !== undefined)
   return reserved.length > 0 ? reserved : all
 }
 
-/** The free capacity without the nodes in `lost`. Failover reservations count as free. */
+/**
+ * Each node's free capacity in the `counted` resources, with the `lost` nodes marked as closed to
+ * VMs. Failover reservations count as free, because this is the failure that they are kept for.
+ */
 export function capacityAfterLoss(
   { columns, nodeCount }: Fleet,
   lost: Uint8Array,
@@ -99,8 +105,12 @@ export function hasCapacity(
 const MAX_EXHAUSTIVE_VMS = 24
 const MAX_SEARCH_STEPS = 400_000
 
-/** Places as many VMs as possible, and subtracts their demand from `freeCapacity`. */
+/**
+ * Places as many displaced VMs as possible, and subtracts their demand from `freeCapacity`. In the
+ * result, `exhausted` means that a complete search proved that they cannot all fit.
+ */
 export function repackVms(freeCapacity: FreeCapacity, vms: readonly DisplacedVm[]): RepackResult {
+  // First try best fit, largest VM first. `scale` makes different resources comparable.
   const scale = freeCapacity.free.map(largestOf)
   const bySize = [...vms].sort((a, b) => sizeOf(b, scale) - sizeOf(a, scale))
   const greedy = placeByBestFit(freeCapacity, bySize, scale)
@@ -108,6 +118,7 @@ export function repackVms(freeCapacity: FreeCapacity, vms: readonly DisplacedVm[
 
   undoPlacements(freeCapacity, vms, greedy.nodes)
 
+  // For a few VMs, try every assignment. Failing that, give the capacity to high priorities first.
   if (vms.length <= MAX_EXHAUSTIVE_VMS) {
     const { exhausted, nodes } = searchExhaustively(freeCapacity, bySize)
     if (nodes) return { nodes, unplaced: [], exhausted: false }
@@ -127,6 +138,7 @@ function largestOf(values: Float64Array): number {
   return largest
 }
 
+/** Gives the demand of each VM that has an entry in `nodes` back to that node's free capacity. */
 function undoPlacements(
   freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
@@ -143,12 +155,17 @@ function byPriority(vms: readonly DisplacedVm[]): DisplacedVm[] {
   return [...vms].sort((a, b) => b.priority - a.priority)
 }
 
+/** A VM's size for sorting: its largest demand for any resource, relative to `scale`. */
 function sizeOf({ needs }: DisplacedVm, scale: readonly number[]): number {
   let size = 0
   for (let i = 0; i < needs.length; i++) size = Math.max(size, needs[i]! / scale[i]!)
   return size
 }
 
+/**
+ * Places each VM, in order, on the node where it fits most tightly, and subtracts its demand from
+ * `freeCapacity`. Returns the node of each placed VM, and the VMs that fit nowhere.
+ */
 function placeByBestFit(
   freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
@@ -176,12 +193,19 @@ function placeByBestFit(
   return { nodes, unplaced }
 }
 
+/**
+ * Whether two VMs have the same demand and the same allowed nodes (`mask`), and neither is tied to
+ * the nodes with its data.
+ */
 function areInterchangeable(a: DisplacedVm, b: DisplacedVm): boolean {
   if (a.mask !== b.mask || a.dataNodes || b.dataNodes) return false
   return a.needs.every((need, index) => need === b.needs[index])
 }
 
-/** The node with the least free capacity afterward; -1 if the VM fits on none. */
+/**
+ * Of the allowed nodes on which a VM fits, the one with the least free capacity; -1 if there is
+ * none. Each resource is divided by its `scale`, so that different units can be added up.
+ */
 function bestFitNode(
   freeCapacity: FreeCapacity,
   displaced: DisplacedVm,
@@ -202,9 +226,10 @@ function bestFitNode(
     leastSpare = spare
   }
 
-  const rows = displaced.dataNodes ?? (displaced.mask && allowedRows(displaced.mask))
-  if (rows) {
-    for (const node of rows) consider(node)
+  // Scan only the nodes with the VM's data, or those that its rules allow, if it is so restricted.
+  const candidates = displaced.dataNodes ?? (displaced.mask && allowedRows(displaced.mask))
+  if (candidates) {
+    for (const node of candidates) consider(node)
   } else {
     for (let node = 0; node < freeCapacity.closed.length; node++) consider(node)
   }
@@ -212,7 +237,11 @@ function bestFitNode(
   return best
 }
 
-/** Backtracks to find nodes for all the VMs, and gives up after MAX_SEARCH_STEPS. */
+/**
+ * Backtracks to find a node for every VM. On success, returns the `nodes` by VM name and leaves
+ * their demand subtracted from `freeCapacity`. On failure, `exhausted` is true if every assignment
+ * was ruled out, and false if the search gave up after MAX_SEARCH_STEPS.
+ */
 function searchExhaustively(
   freeCapacity: FreeCapacity,
   vms: readonly DisplacedVm[],
@@ -228,12 +257,18 @@ function searchExhaustively(
 
   let stepsLeft = MAX_SEARCH_STEPS
 
+  /**
+   * Tries to place all VMs from `index` onward. Returns false, with the free capacity restored, if
+   * they do not fit or the step budget runs out.
+   */
   function placeFrom(index: number): boolean {
     if (index === vms.length) return true
 
     const { vm, mask, dataNodes, needs } = vms[index]!
     const tried = new Set<string>()
-    for (const node of dataNodes ?? (mask && allowedRows(mask)) ?? allNodes) {
+    // The nodes with the VM's data if it needs them, or else all nodes that its rules allow.
+    const candidates = dataNodes ?? (mask && allowedRows(mask)) ?? allNodes
+    for (const node of candidates) {
       if (--stepsLeft < 0) return false
       if ((mask && mask[node] !== 1) || !hasCapacity(freeCapacity, node, needs)) continue
 

@@ -5,7 +5,11 @@ import { formatColumnAmount } from './format.ts'
 import type { DisplacedVm } from './repack.ts'
 import { allowedRows, maskAllows, type PlacedRules, rowsIn } from './rules.ts'
 
-/** Explains in one clause why none of the surviving nodes can run a VM. */
+/**
+ * Explains in one clause why none of the surviving nodes can run a VM. `mask` has 1 for the nodes
+ * that the VM's rules allow, `dataNodes` lists the nodes with its replicas if it requires local
+ * ones, and `lost` has 1 for the failed nodes.
+ */
 export function whyCannotRestart(
   fleet: Fleet,
   rules: PlacedRules,
@@ -18,7 +22,7 @@ export function whyCannotRestart(
   const allowedWithDataCount =
     dataNodes?.filter((node) => survives(node) && maskAllows(mask, node)).length ?? allowedCount
 
-  // A forbidden node with free capacity is more informative than a full one.
+  // If a node has capacity but a rule excludes it, quote that rule: the user can act on it.
   const forbiddenNode = mask && firstForbidden(fleet, vm, mask, lost)
   const need = describeVmNeeds(fleet, vm)
   const rule = forbiddenNode === undefined ? null : rules.vm(vm.name).whyNot?.(forbiddenNode)

@@ -22,7 +22,9 @@ export function whyImpossible(
       !someCandidate(freeCapacity, displaced, (node) => fits(freeCapacity, displaced, node)),
   )
   if (unplaceable) {
-    const verb = someCandidate(freeCapacity, unplaceable, () => true) ? 'can' : 'may'
+    // "can": the allowed nodes lack capacity. "may": no remaining node is allowed at all.
+    const hasAllowedNode = someCandidate(freeCapacity, unplaceable, () => true)
+    const verb = hasAllowedNode ? 'can' : 'may'
     return `no remaining node ${verb} take ${unplaceable.vm.name}`
   }
 
@@ -50,7 +52,10 @@ function times(count: number): string {
   return count === 1 ? 'once' : `${count} times`
 }
 
-/** A column's free capacity across all nodes; with a size, how many times that size fits. */
+/**
+ * Sums the free capacity of the resource at `index` over the nodes that accept VMs. If `size` is
+ * above 0, counts instead how many VMs of that size fit on those nodes.
+ */
 function totalFree({ closed, free }: FreeCapacity, index: number, size: number): number {
   let sum = 0
   for (let node = 0; node < closed.length; node++) {
@@ -61,12 +66,17 @@ function totalFree({ closed, free }: FreeCapacity, index: number, size: number):
   return sum
 }
 
-/** Whether any of a VM's candidate nodes matches. Builds no list, since there may be very many. */
+/**
+ * Whether `matches` is true for any node on which a displaced VM may restart: one that accepts VMs,
+ * is allowed by the VM's rules (`mask`), and has its data if required. Builds no list of the nodes,
+ * since there may be very many.
+ */
 function someCandidate(
   { closed }: FreeCapacity,
   { mask, dataNodes }: DisplacedVm,
   matches: (node: number) => boolean,
 ): boolean {
+  // Undefined if the VM is unrestricted, in which case all nodes are scanned.
   const rows = dataNodes ?? (mask && allowedRows(mask))
   const count = rows?.length ?? closed.length
   for (let index = 0; index < count; index++) {
@@ -109,7 +119,10 @@ export function computeShortages(
   return [...missing].map(([resource, amount]) => ({ resource, where, missing: amount }))
 }
 
-/** The node with the smallest shortfall relative to its capacity. */
+/**
+ * Of the nodes on which a VM may restart, the one that lacks the least capacity for it, relative to
+ * the node's size; -1 if no node is allowed.
+ */
 function nodeWithLeastShortfall(
   fleet: Fleet,
   freeCapacity: FreeCapacity,
@@ -130,6 +143,7 @@ function nodeWithLeastShortfall(
       leastShortfall = shortfall
     }
 
+    // Never report a match, so that `someCandidate` visits every node.
     return false
   })
 

@@ -30,8 +30,8 @@ function told(fleet: Fleet, label = 'rack', losses = 1, rules = createTestRules(
   )
 }
 
-describe('the loss of each rack', () => {
-  it('is survived by using the assigned failover nodes', () => {
+describe('verifying that a cluster survives the loss of any rack', () => {
+  it('passes if the VMs can restart on their assigned failover nodes', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
     putVm(fleet, 'db', 6, 'n2', { failoverNode: 'n3' })
@@ -43,7 +43,7 @@ describe('the loss of each rack', () => {
     ])
   })
 
-  it('is survived without failover nodes if there is enough free capacity', () => {
+  it('passes without assigned failover nodes if there is enough free capacity', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')
     putVm(fleet, 'db', 12, 'n2')
@@ -56,7 +56,7 @@ describe('the loss of each rack', () => {
     ])
   })
 
-  it('reports the missing capacity, and that the shortage is proven', () => {
+  it('reports how much capacity is missing if the VMs do not fit, and marks the shortage as proven', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 10, 'n1')
     putVm(fleet, 'db', 12, 'n2')
@@ -76,7 +76,7 @@ describe('the loss of each rack', () => {
     })
   })
 
-  it('searches exhaustively for a few VMs if largest-first packing fails', () => {
+  it('falls back to an exhaustive search if largest-first packing fails for a small number of VMs', () => {
     const fleet = createTestFleet([
       ['n1', 64, 'a'],
       ['n2', 10, 'b'],
@@ -94,15 +94,18 @@ describe('the loss of each rack', () => {
     ['Off', ['n1', 'n2', 'n3'], true],
     ['Auto', ['n1', 'n3'], true],
     ['Majority', ['n1', 'n3'], false],
-  ] as const)('honours the quorum mode %s of the storage class', (quorumMode, nodes, holds) => {
-    const fleet = createTestFleet(FOUR)
-    putVolume(fleet, 'data', 10, [...nodes])
-    const rules = createTestRules({ volumes: { data: { quorumMode } } })
+  ] as const)(
+    'uses the quorum mode %s to decide whether a volume stays usable',
+    (quorumMode, nodes, holds) => {
+      const fleet = createTestFleet(FOUR)
+      putVolume(fleet, 'data', 10, [...nodes])
+      const rules = createTestRules({ volumes: { data: { quorumMode } } })
 
-    expect(verifyLoss(fleet, rules, 'rack').checks[0]!.holds).toBe(holds)
-  })
+      expect(verifyLoss(fleet, rules, 'rack').checks[0]!.holds).toBe(holds)
+    },
+  )
 
-  it('is not survived by a volume that keeps its data but loses quorum', () => {
+  it('fails if a volume would keep its data but lose quorum', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'two', 10, ['n1', 'n3'])
     putVolume(fleet, 'near', 10, ['n1', 'n2', 'n3'])
@@ -125,7 +128,7 @@ describe('the loss of each rack', () => {
     expect(b!.summary).toBe('rack=b: 2 volumes keep data and quorum with fewer replicas')
   })
 
-  it('is not survived by a volume that keeps only an outdated replica', () => {
+  it('fails if a volume would keep only an outdated replica', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
     const rules = createTestRules({ volumes: { data: { stale: [2] } } })
@@ -144,7 +147,7 @@ describe('the loss of each rack', () => {
     expect(told(fleet, 'rack', 1, rules)[0]).toBe('holds: rack=a: 2 VMs without a guarantee stop')
   })
 
-  it('restarts VMs that require local replicas only on nodes with their data', () => {
+  it('restarts a VM only on nodes with its data if the VM requires local replicas', () => {
     const fleet = createTestFleet(FOUR)
     putVolume(fleet, 'data', 10, ['n1', 'n3'])
     putVm(fleet, 'db', 8, 'n1', { volumes: ['data'] })
@@ -155,7 +158,7 @@ describe('the loss of each rack', () => {
     expect(told(fleet)[0]).toContain('1 VM starts again')
   })
 
-  it('treats nodes without the label as one failure domain', () => {
+  it('treats all nodes without a rack label as one failure domain', () => {
     const fleet = createTestFleet([
       ['n1', 16, ''],
       ['n2', 16, ''],
@@ -168,7 +171,7 @@ describe('the loss of each rack', () => {
   })
 })
 
-describe('several losses', () => {
+describe('verifying several failure scenarios', () => {
   it('a failover node in another rack covers both rack loss and node loss', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n1', { failoverNode: 'n3' })
@@ -201,7 +204,7 @@ describe('several losses', () => {
     ])
   })
 
-  it('only the fullest domains are checked if there are too many combinations', () => {
+  it('only the fullest failure domains are checked if there are too many combinations of simultaneous losses', () => {
     const fleet = createTestFleet(FOUR)
     putVm(fleet, 'web', 8, 'n2')
     putVm(fleet, 'mail', 8, 'n4')
@@ -314,7 +317,7 @@ function bruteForce(fleet: Fleet, rules: PlacedRules, rack: string): boolean {
   return fits(0)
 }
 
-describe('the loss of many domains at once', () => {
+describe('verifying the loss of many failure domains at once', () => {
   const racks = Array.from({ length: 40 }, (_, n): NodeLine => [`n${n}`, 16, `r${n}`])
   const fleet = createTestFleet(racks)
   putVm(fleet, 'web', 8, 'n0')
@@ -327,12 +330,15 @@ describe('the loss of many domains at once', () => {
     [2 ** 32 - 1, 1, 1],
   ]
 
-  it.each(cases)('%d losses: evaluates %d of %d domain sets', (losses, judged, sets) => {
-    const proof = verifyLoss(fleet, createTestRules(), 'rack', losses)
-    expect([proof.checks.length, proof.sets]).toEqual([judged, sets])
-  })
+  it.each(cases)(
+    'for %d simultaneous losses, evaluates %d of the %d possible sets of domains',
+    (losses, judged, sets) => {
+      const proof = verifyLoss(fleet, createTestRules(), 'rack', losses)
+      expect([proof.checks.length, proof.sets]).toEqual([judged, sets])
+    },
+  )
 
-  it('limits combinations to the fullest domains, but always checks every single loss', () => {
+  it('combines only the fullest domains, but checks every domain when only one is lost at a time', () => {
     const few = verifyLoss(fleet, createTestRules(), 'rack', 20)
     expect(few.sets).toBe(137846528820)
     expect(few.checks.length).toBeLessThan(20_000)
@@ -340,12 +346,12 @@ describe('the loss of many domains at once', () => {
     expect(verifyLoss(fleet, createTestRules(), 'rack', 1, { share: 1e-9 }).checks).toHaveLength(40)
   })
 
-  it('has no checks for a fleet without nodes', () => {
+  it('returns no checks for a cluster without nodes', () => {
     expect(verifyLoss(createTestFleet([]), createTestRules(), 'rack').checks).toEqual([])
   })
 })
 
-describe('properties', () => {
+describe('loss verification in random clusters', () => {
   it('verifyLoss agrees with exhaustive search, and every restart that it plans fits', () => {
     let broken = 0
     fc.assert(

@@ -30,8 +30,9 @@ export interface VerifyOptions {
 }
 
 /**
- * Evaluates the loss of every set of `losses` domains of a label; an empty label means single
- * nodes. If there are too many sets, only those among the domains with the most VMs are evaluated.
+ * Checks whether VMs and volumes survive when any `losses` failure domains of a label fail at once;
+ * an empty label means single nodes. Returns a verdict for each evaluated set of domains
+ * (`checks`), and the number of possible `sets`.
  */
 export function verifyLoss(
   fleet: Fleet,
@@ -42,17 +43,22 @@ export function verifyLoss(
 ): LossProof {
   const domains = createDomains(fleet, rules, lossLabel)
   const { list } = domains
-  const size = Math.min(losses, list.length)
-  const maxSets = mostSets ?? affordableSets(domains, size, share)
-  const sets = binomial(list.length, size)
+  const domainsPerSet = Math.min(losses, list.length)
+  const maxSets = mostSets ?? affordableSets(domains, domainsPerSet, share)
+  const sets = binomial(list.length, domainsPerSet)
 
+  // If there are too many sets to evaluate, combine only the domains with the most VMs.
   let candidateCount = list.length
-  while (candidateCount > size && binomial(candidateCount, size) > maxSets) candidateCount--
+  while (candidateCount > domainsPerSet && binomial(candidateCount, domainsPerSet) > maxSets) {
+    candidateCount--
+  }
+
   const heaviest =
     candidateCount < list.length ? heaviestOf(list, candidateCount) : [...list.keys()]
 
+  // One mask of lost nodes serves all sets: each marks its nodes, and resets them afterward.
   const mask = lostNodeMask(fleet, rules, [])
-  const checks = (size > 0 ? combinations(heaviest, size) : []).map((set) => {
+  const checks = (domainsPerSet > 0 ? combinations(heaviest, domainsPerSet) : []).map((set) => {
     const lost = set.map((index) => list[index]!)
     const loss = combinedDomainLoss(domains, lost)
 
@@ -72,11 +78,22 @@ const MAX_WORK = 750_000
 /** The work of checking a node, relative to that of one VM or volume. */
 const NODE_WORK = 1 / 8
 
-/** How many sets fit in the work budget; at least one per domain. */
-function affordableSets({ list, of: domainByNode }: Domains, size: number, share: number): number {
+/**
+ * How many sets of simultaneously lost domains can be evaluated with a share of the work budget.
+ * The work per set is estimated from the average VMs and volumes lost, plus a scan of all nodes.
+ * The result is at least the number of domains, so that every single loss is always checked.
+ */
+function affordableSets(
+  { list, of: domainByNode }: Domains,
+  domainsPerSet: number,
+  budgetShare: number,
+): number {
   const workloadCount = list.reduce((sum, { vms, volumes }) => sum + vms.length + volumes.length, 0)
-  const workPerSet = (size * workloadCount) / list.length + domainByNode.length * NODE_WORK
-  return Math.max(list.length, Math.min(MAX_SETS, Math.floor((share * MAX_WORK) / workPerSet)))
+  const workPerSet = (domainsPerSet * workloadCount) / list.length + domainByNode.length * NODE_WORK
+  return Math.max(
+    list.length,
+    Math.min(MAX_SETS, Math.floor((budgetShare * MAX_WORK) / workPerSet)),
+  )
 }
 
 /** Combines several domains into one simultaneous loss. */

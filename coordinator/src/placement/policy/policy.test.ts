@@ -23,7 +23,7 @@ const limits = {
   windows: [],
 }
 
-describe('a policy', () => {
+describe('a placement policy', () => {
   const refused: readonly [changes: Partial<PlacementPolicy>, message: RegExp][] = [
     [{ weights: { space: Number.NaN } }, /weight of "space" is NaN, it must be finite/],
     [{ weights: { space: Infinity } }, /weight of "space" is Infinity, it must be finite/],
@@ -71,7 +71,7 @@ describe('a policy', () => {
     ],
   ]
 
-  it.each(refused)('is refused: %j', (changes, message) => {
+  it.each(refused)('is rejected with the invalid settings %j', (changes, message) => {
     expect(() => checkPolicy(policy(changes))).toThrow(message)
 
     try {
