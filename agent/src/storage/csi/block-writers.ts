@@ -20,11 +20,18 @@ export interface BlockWriters {
   forget(target: string): Promise<void>
 }
 
-/** The records in `directory` outlive the agent, and count only while their mounts exist. */
+/**
+ * Tracks the pods to which block volumes are published, so that a VM's disk gets no second writer.
+ * `directory` has one file per target path, with the pod's name or `READER`. The files survive an
+ * agent restart, and count only while their target is mounted.
+ */
 export function createBlockWriters(directory: string): BlockWriters {
   const recordPathOf = (target: string): string => join(directory, hash('sha256', target))
 
-  /** The pods with write access. The kubelet keeps all targets of a volume in one directory. */
+  /**
+   * The names of the pods that already have write access to `device`. The kubelet keeps all target
+   * paths of a volume in one directory, so these are the device's mounts next to `target`.
+   */
   async function otherWriters(device: string, target: string): Promise<readonly string[]> {
     const { rdev } = await stat(device)
     const pods: string[] = []
@@ -61,18 +68,24 @@ export async function requireNoGuest(device: string): Promise<void> {
   )
 }
 
+/**
+ * Throws FAILED_PRECONDITION if giving `pod` write access would add a second writer to a VM's disk.
+ * `otherPods` are the pods that already have write access to the device.
+ */
 async function requireSoleWriter(
   device: string,
   pod: string,
   otherPods: readonly string[],
 ): Promise<void> {
-  // KubeVirt replaces the pod that holds a guest's hotplugged disks, and starts the new one first.
-  // Without an old one, the guest that has the disk open is a different, force-deleted guest.
+  // No running VM may have the device open, with one exception: KubeVirt replaces the helper pod of
+  // a VM's hotplugged disks by starting the new pod while the old one still exists. If there is no
+  // old helper pod, the VM that has the disk open is a different, force-deleted VM.
   const isHandover =
     isHotplugPod(pod) && otherPods.some((other) => other === UNKNOWN_POD || isHotplugPod(other))
   if (!isHandover) await requireNoGuest(device)
 
-  // Guests can share a CD-ROM or a shareable disk, and ordinary pods can share any volume.
+  // Refuse only a mix of VM pods and ordinary pods. VMs can share a CD-ROM or a shareable disk with
+  // each other, and ordinary pods can share any volume.
   const writer = otherPods.find(
     (other) => other !== UNKNOWN_POD && isGuestPod(other) !== isGuestPod(pod),
   )

@@ -52,8 +52,8 @@ export async function unmount(runner: CommandRunner, path: string): Promise<void
 }
 
 /**
- * Removes a pod's mount point if it is empty. Any files in it were written while nothing was
- * mounted.
+ * Removes a pod's unmounted mount point, a directory or a file. Throws if it is not empty, because
+ * it then holds data that was written while no volume was mounted.
  */
 export async function removeMountPoint(path: string): Promise<void> {
   const stats = await ifExists(stat(path))
@@ -75,7 +75,8 @@ export async function prepareFilesystem(
   device: string,
   requestedType: string,
 ): Promise<Filesystem> {
-  // A device that cannot be read would pass for an empty one. While it is open, it stays readable.
+  // An unreadable device would look blank and be formatted. So test a read first, and keep the
+  // device open until the end, so that it stays readable.
   const handle = await wrapSystemErrors(`open ${device}`, () => open(device))
   try {
     await wrapSystemErrors(`read ${device}`, () => handle.read(Buffer.alloc(4096), 0, 4096, 0))
@@ -107,6 +108,7 @@ export async function checkSectorSize(runner: CommandRunner, device: string): Pr
   )
 
   const sectorSize = await readNumber('blockdev', '--getss')
+  // If either size could not be read, it is NaN and the check passes.
   if (blockSize < sectorSize) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',

@@ -115,7 +115,7 @@ it("refuses to publish a running VM's disk to a second writer", async () => {
   expect(await publishDevice('virt-launcher-b')).toBe('block special file')
 })
 
-it("lets KubeVirt replace the pod of a running guest's hotplugged disk", async () => {
+it("publishes a running VM's hotplugged disk to the new pod when KubeVirt replaces the hotplug pod", async () => {
   await using _pod = await startPod('hp-volume-a')
   await using _qemu = await openInQemu('-fqcow2')
 
@@ -127,15 +127,18 @@ it.each([
   ['writer', 'virt-launcher-a'],
   ['writer', 'hp-volume-a'],
   ['virt-launcher-a', 'writer'],
-])('waits for pod %s to end before publishing its disk to %s', async (first, second) => {
-  {
-    await using _ = await startPod(first)
-    await expect(publishDevice(second)).rejects.toThrow(`pod ${first} can still write`)
-  }
+])(
+  'while pod %s can write to a block volume, refuses to publish the volume to pod %s',
+  async (first, second) => {
+    {
+      await using _ = await startPod(first)
+      await expect(publishDevice(second)).rejects.toThrow(`pod ${first} can still write`)
+    }
 
-  await using _reader = await startPod(first, true)
-  expect(await publishDevice(second)).toBe('block special file')
-})
+    await using _reader = await startPod(first, true)
+    expect(await publishDevice(second)).toBe('block special file')
+  },
+)
 
 it('lets two ordinary pods share a block volume', async () => {
   await using _ = await startPod('first')
@@ -145,12 +148,12 @@ it('lets two ordinary pods share a block volume', async () => {
 it.each([
   ['shares', ['-fraw']],
   ['only reads', ['-fqcow2', '-r']],
-])('publishes a disk that a VM %s', async (_, flags) => {
+])('publishes a block volume to a second VM if the running VM %s the disk', async (_, flags) => {
   await using _qemu = await openInQemu(...flags)
   expect(await publishDevice('virt-launcher-b')).toBe('block special file')
 })
 
-it('fails each retry until the file system has grown', async () => {
+it('fails every attempt to stage a volume for as long as its file system cannot be grown', async () => {
   await makeSmallXfs()
   const failing = runnerWithHook('xfs_growfs', () => Promise.reject(new Error('cannot grow')))
   await expect(stage(failing)).rejects.toThrow('cannot grow')
@@ -159,14 +162,14 @@ it('fails each retry until the file system has grown', async () => {
   expect(await mountedMiB()).toBeGreaterThan(500)
 })
 
-it('grows a file system that was mounted just before the agent crashed', async () => {
+it('staging grows a file system that an agent crash left mounted but not yet grown', async () => {
   await makeSmallXfs()
   await runTool('mount', device, place)
   await stage()
   expect(await mountedMiB()).toBeGreaterThan(500)
 })
 
-it('does not report an expansion before the device has grown', async () => {
+it('NodeExpandVolume fails with UNAVAILABLE while the device is smaller than the requested size', async () => {
   await stage()
   const request = NodeExpandVolumeRequest.fromPartial({
     volumeId: 'data',
@@ -178,7 +181,7 @@ it('does not report an expansion before the device has grown', async () => {
   await expect(expanding).rejects.toMatchObject({ code: 'UNAVAILABLE' })
 })
 
-it('mounts its own file system on 4Kn sectors, and explains why another cannot be', async () => {
+it('on a disk with 4 KiB sectors, mounts a file system that Keelson created, but rejects XFS made for 512-byte sectors', async () => {
   async function setSectorSize(bytes: number) {
     // A mount namespace that another program created meanwhile keeps its copy of the mount.
     const claim = async () => (await open(device, constants.O_RDONLY | constants.O_EXCL)).close()

@@ -52,6 +52,10 @@ export interface NodeServiceOptions {
 
 const MAX_CONCURRENT_VOLUMES = 8
 
+/**
+ * Creates the handlers of the CSI Node service. Calls that change a volume's mounts run one at a
+ * time per volume, and are safe for the kubelet to repeat.
+ */
 export function createNodeService(options: NodeServiceOptions): ServiceHandlers<Methods> {
   const { node, runner } = options
   const { run: runExclusive } = createKeyedQueue(MAX_CONCURRENT_VOLUMES)
@@ -104,7 +108,8 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const name = requiredName('volume_id', volumeId)
       const path = required('staging_target_path', stagingTargetPath)
       await runExclusive(name, async () => {
-        // A force-deleted guest keeps its hotplugged disks open after their pod is gone.
+        // Refuse while a VM still writes to the device. A force-deleted VM keeps its hotplugged
+        // disks open after their pod is gone.
         const device = options.find(name)?.devicePath
         if (device) await ifExists(requireNoGuest(device))
 
@@ -228,12 +233,18 @@ function requireReadyDevice(name: string, { devicePath, message, phase }: LocalV
   throw new KeelsonError('FAILED_PRECONDITION', `volume "${name}" is ${status}`)
 }
 
-/** Also accepts a volume that is not Ready: it stays mounted, and the kubelet repeats its calls. */
+/**
+ * The volume's device path, even if the volume is not Ready; throws if there is no path. A mounted
+ * volume can stop being Ready, and the kubelet's repeated calls for it must still succeed.
+ */
 function requireKnownDevice(name: string, volume: LocalVolume): string {
   return volume.devicePath || requireReadyDevice(name, volume)
 }
 
-/** Mounts a volume for all pods on the node. */
+/**
+ * Mounts a volume at its staging path, which all pods on the node share. Formats a blank device
+ * first, and grows a writable file system to the size of the device.
+ */
 async function stage(
   runner: CommandRunner,
   device: string,
@@ -241,11 +252,13 @@ async function stage(
   access: Extract<CsiVolumeAccess, { readonly as: 'Directory' }>,
 ): Promise<void> {
   const filesystem = await prepareFilesystem(runner, device, access.filesystem)
-  // A restored snapshot has the UUID of its volume, and XFS mounts only one of them.
+  // A restored snapshot has the same file system UUID as its source volume, and without `nouuid`
+  // XFS refuses to mount both.
   const options = filesystem === 'xfs' ? [...access.options, 'nouuid'] : access.options
   const flags = options.length > 0 ? ['-o', options.join(',')] : []
   await mount(runner, ['-t', filesystem, ...flags, device, mountPoint]).catch(
     async (error: unknown) => {
+      // Throws a clearer error if the sector size is the cause.
       await checkSectorSize(runner, device)
       throw error
     },
@@ -260,6 +273,7 @@ async function stage(
   })
 }
 
+/** Bind-mounts the staged file system at a pod's mount point, unless it is mounted already. */
 async function publishDirectory(
   runner: CommandRunner,
   device: string,
@@ -295,12 +309,14 @@ async function requireMountPath(path: string): Promise<string> {
   throw new KeelsonError('FAILED_PRECONDITION', `there is no directory for ${path}`)
 }
 
+/** The canonical form of `path`. Throws NOT_FOUND if nothing is mounted there. */
 async function mountPointAt(path: string): Promise<string> {
   const mountPoint = await resolveMountPath(path)
   if (mountPoint !== undefined && (await ifExists(findMountAt(mountPoint)))) return mountPoint
   throw new KeelsonError('NOT_FOUND', `no volume is mounted at ${path}`)
 }
 
+/** Builds a CSI usage entry. Each count is multiplied by `scale`, such as the block size. */
 function usageOf(
   unit: VolumeUsage['unit'],
   counts: { readonly total: number; readonly used: number; readonly available: number },

@@ -28,15 +28,18 @@ it.each([
     'unshare -m --propagation slave unshare -m --propagation shared',
     /mounts are private/,
   ],
-])('publishes a volume only if the node sees it, from %s', async (_, wrapper, expected) => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-csi-'))
-  const init = `printf kubelet >/proc/1/comm
+])(
+  'publishes a volume only if the mount would be visible to the kubelet (agent running in %s)',
+  async (_, wrapper, expected) => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-csi-'))
+    const init = `printf kubelet >/proc/1/comm
     mount -t tmpfs --make-shared none "$1"
     ${wrapper} "$0" --input-type=module -e "$2" "$1/pod"
     [ ! -c "$1/pod" ] || echo mounted`
 
-  const args = ['-ec', init, process.execPath, directory.path, PUBLISH]
-  expect(await runTool('unshare', '--pid', '--fork', '--mount-proc', 'sh', ...args)).toMatch(
-    expected,
-  )
-})
+    const args = ['-ec', init, process.execPath, directory.path, PUBLISH]
+    expect(await runTool('unshare', '--pid', '--fork', '--mount-proc', 'sh', ...args)).toMatch(
+      expected,
+    )
+  },
+)

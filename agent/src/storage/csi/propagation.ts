@@ -6,14 +6,16 @@ import { findProcesses, readProcessFile } from '../../processes/index.ts'
 import { parseMountinfo } from '../pools/index.ts'
 
 /**
- * Raises FAILED_PRECONDITION if a mount at `target` would reach neither init nor the running
- * kubelet. A pod would then write to the directory below the mount, and lose that data.
+ * Throws FAILED_PRECONDITION if a mount at `target` would propagate to the mount namespace of
+ * neither PID 1 nor the kubelet. A pod would then see the bare directory instead of its volume, and
+ * lose the data that it writes there.
  */
 export async function requireSharedMounts(target: string): Promise<void> {
   const ownTable = await readFile('/proc/self/mountinfo', 'utf8')
   if (propagates(target, ownTable, await readProcessFile(1, 'mountinfo'))) return
 
-  // The caller may share the agent's namespace, or be another program than a kubelet.
+  // The kubelet may see the mount although PID 1 does not, as when it shares the agent's namespace.
+  // If no kubelet runs, the CSI client is another program, which cannot be checked.
   const kubeletTables = await readKubeletMounts()
   if (
     kubeletTables.length === 0 ||
@@ -38,20 +40,25 @@ async function readKubeletMounts(): Promise<string[]> {
   return tables
 }
 
-/** Whether a new mount at `target` would appear in the namespace of the other mount table. */
+/**
+ * Whether a new mount at `target` would appear in another process's mount namespace. The tables are
+ * the contents of `/proc/PID/mountinfo` for the agent and for that process.
+ */
 function propagates(target: string, ownTable: string, otherTable: string): boolean {
   const mounts = ownTable
     .split('\n')
     .map((line) => ({ line, path: parseMountinfo(line)?.mountPoint ?? '' }))
 
+  // The innermost mount that contains `target` determines the propagation.
   const parent = mounts
     .filter(({ path }) => path !== '' && target.startsWith(join(path, '/')))
     .sort((a, b) => a.path.length - b.path.length)
     .at(-1)
-  // In a chroot, the table lacks the mount of the root directory.
+  // In a chroot, the table lacks the root mount. Propagation is then unknown, and assumed to work.
   if (!parent) return true
 
-  // Two tables have the same mount ID only if they are of the same namespace.
+  // The other process sees the new mount if it is in the same namespace (it has the parent's mount
+  // ID), or if one of its mounts is in the parent's shared peer group.
   const [id] = parent.line.split(' ')
   const peerGroup = / shared:(\d+) /.exec(parent.line)?.[1]
   return otherTable

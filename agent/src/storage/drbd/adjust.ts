@@ -2,9 +2,10 @@
 import type { DrbdContext } from './context.ts'
 
 /**
- * Applies a resource's configuration to the kernel with the DRBD tools. A device that is due to
- * grow keeps its size: the tools would resize it immediately, which DRBD refuses while it is unused
- * or resyncing, and that would block all other changes.
+ * Runs `drbdadm adjust` without resizing the device. If the configuration file has a new size, the
+ * current size is written into the file for the duration of the call. Otherwise drbdadm would also
+ * resize, which DRBD refuses while the device is unused or resyncing, and all other changes would
+ * fail with it.
  */
 export async function adjustResource(
   { files, tools, watch }: Pick<DrbdContext, 'files' | 'tools' | 'watch'>,
@@ -27,7 +28,10 @@ export async function adjustResource(
   }
 }
 
-/** The configuration with the size that `drbdsetup show` reports for an attached disk. Pure. */
+/**
+ * Replaces the size in the configuration `text` (in KiB) with the size that `drbdsetup show`
+ * reports (in 512-byte sectors). Returns `text` unchanged if no size is reported.
+ */
 export function withAttachedDiskSize(showOutput: string, text: string): string {
   const sectors = /^\s+size\s+(\d+)s;/m.exec(showOutput)?.[1]
   return sectors === undefined ? text : text.replace(/ size \d+k;/, ` size ${+sectors / 2}k;`)

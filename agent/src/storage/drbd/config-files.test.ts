@@ -18,7 +18,7 @@ const render = (options: Readonly<Record<string, string>>) =>
     twoPrimaries: false,
   })
 
-describe('configuration files', () => {
+describe('DRBD configuration files', () => {
   let directory: string
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'keelson-drbd-'))
@@ -64,26 +64,29 @@ describe('configuration files', () => {
     ['unknown option', { 'net.no-such-option': '1' }, /no-such-option/],
     ['invalid value', { 'net.ping-int': 'soon' }, /soon/],
     ['out of range', { 'net.ping-int': '100000' }, /ping-int/],
-  ])('are refused with the reason: %s', async (_, options, reason) => {
-    const error = await open()
-      .check('data', render(options))
-      .catch((refusal) => refusal)
+  ])(
+    "are rejected with drbdadm's error message if a user option is bad: %s",
+    async (_, options, reason) => {
+      const error = await open()
+        .check('data', render(options))
+        .catch((refusal) => refusal)
 
-    expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
-    expect(error.details.join('\n')).toMatch(reason)
-    expect(error.details.join('\n')).not.toContain('a-secret')
-    expect(await readdir(directory)).toEqual([])
-  })
+      expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' })
+      expect(error.details.join('\n')).toMatch(reason)
+      expect(error.details.join('\n')).not.toContain('a-secret')
+      expect(await readdir(directory)).toEqual([])
+    },
+  )
 
   it.each([
     { 'net.after-sb-0pri': 'discard-zero-changes' },
     { 'handlers.split-brain': '/bin/true' },
     { 'net.ping-int': '5; }' },
-  ])('never contain %j', (options) => {
+  ])('cannot be rendered with the reserved or malformed option %j', (options) => {
     expect(() => render(options)).toThrow(/replication option/)
   })
 
-  it("are included in the host's DRBD configuration, or a warning explains the failure", async () => {
+  it("get an include file for the host's own drbdadm, and a warning is returned if that file cannot be written", async () => {
     const path = join(directory, 'keelson.res')
     expect(await writeHostInclude(path, directory)).toBe(undefined)
     const problem = await writeHostInclude(join(directory, 'no', 'such', 'place'), directory)

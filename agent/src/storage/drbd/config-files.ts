@@ -27,7 +27,10 @@ export interface ConfigFiles {
   remove(name: string): Promise<void>
 }
 
-/** Keeps the files in `directory`, which must exist. */
+/**
+ * Manages two files per resource in `directory`, which must exist: `NAME.res` defines the resource,
+ * and `NAME.conf` is a wrapper for `drbdadm -c` that includes it.
+ */
 export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFiles {
   const pathOf = (name: string) => join(directory, `${name}.conf`)
   const resourcePathOf = (name: string) => join(directory, `${name}.res`)

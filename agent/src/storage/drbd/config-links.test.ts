@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { BATCH_FILE } from './config-files.ts'
 import { repairConfigLinks } from './config-links.ts'
 
-it('replaces the links to the batch file, and no others', async () => {
+it("repoints drbdadm's symlinks from the shared batch file to the resource's own file, and leaves other symlinks alone", async () => {
   const directory = await mkdtemp(join(tmpdir(), 'keelson-drbd-'))
   onTestFinished(() => rm(directory, { recursive: true }))
   await symlink(`/state/${BATCH_FILE}`, join(directory, 'drbd-minor-1000.conf'))

@@ -8,7 +8,11 @@ import { basename, join } from 'node:path'
 import { ifExists } from '../pools/index.ts'
 import { BATCH_FILE, type ConfigFiles } from './config-files.ts'
 
-/** Points a resource that came up in a batch to its own file: each batch replaces the last. */
+/**
+ * Repoints the symlinks by which drbdadm finds a resource's configuration, from the shared batch
+ * file to the resource's own file. Resources that are brought up together use the batch file, but
+ * the next batch overwrites it, and drbdadm would then no longer find this resource.
+ */
 export async function repairConfigLinks(
   files: Pick<ConfigFiles, 'pathOf'>,
   { minor, name }: { readonly minor: number; readonly name: string },

@@ -18,8 +18,9 @@ import { hashResourceConfig, peersToConnect, withoutTwoPrimaries } from './rende
 const PEER_WAIT_MS = 15_000
 
 /**
- * Validates, writes and applies the configuration with the DRBD tools. On failure, restores the
- * previous configuration so that the files match the kernel.
+ * Brings a DRBD resource up, or adjusts a running one, with its desired configuration. Then links
+ * its device path and records what was applied. If drbdadm fails, the previous configuration file
+ * is restored so that the file matches the kernel.
  */
 export async function configureResource(resource: ResourceContext): Promise<void> {
   const { context, config, record, kernel, signal } = resource
@@ -28,7 +29,8 @@ export async function configureResource(resource: ResourceContext): Promise<void
   const isRejoining = kernel() === undefined && record().wasUpToDate
   const removedPeers = formerPeers(record(), config)
 
-  // A plain `up` fails if the metadata is gone, so it needs no check in advance.
+  // A resource that is down and has no peers to remove needs only `drbdadm up`. That command fails
+  // if the metadata is gone, so only the `adjust` path has to check the metadata in advance.
   const isPlainUp = kernel() === undefined && removedPeers.length === 0
   if (config.disk !== undefined) {
     if (isPlainUp && record().hasMetadata) await relocateMetadata(resource)
@@ -58,6 +60,7 @@ export async function configureResource(resource: ResourceContext): Promise<void
 
   await repairConfigLinks(files, config)
   await resource.settle((state) => state?.device !== undefined)
+  // The volume may have failed over while this node was down, which only the peers may know.
   if (isRejoining && config.replication.primary) await awaitPeers(resource)
 
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
@@ -73,8 +76,9 @@ export async function configureResource(resource: ResourceContext): Promise<void
 }
 
 /**
- * The volume may have failed over while this node was down, and without a coordinator only the
- * peers know. Using it before they connect would cause split brain.
+ * Waits until all peers are connected, for at most `PEER_WAIT_MS`; a timeout is no error. The
+ * volume may have failed over while this node was down, and without a coordinator only the peers
+ * know that. Promoting this node before they connect would then cause a split brain.
  */
 export async function awaitPeers({
   config,
@@ -101,6 +105,7 @@ async function throwIfMetadataLost(resource: ResourceContext): Promise<void> {
 
 type FormerPeers = ResourceRecord['peers']
 
+/** The peers of the last applied configuration that the desired configuration no longer has. */
 function formerPeers(record: ResourceRecord, config: ResourceConfig): FormerPeers {
   const { peers } = config.replication
   return record.peers.filter(
@@ -109,9 +114,8 @@ function formerPeers(record: ResourceRecord, config: ResourceConfig): FormerPeer
 }
 
 /**
- * Disconnects former peers so that they can return only as outdated replicas. DRBD 9 tracks each
- * peer and must forget this one. 8.4 tracks only one: without a new data generation, the next peer
- * would take the former one's place, and the former one would be assumed to have all later writes.
+ * Disconnects the peers that were removed from the configuration, and makes sure that DRBD treats
+ * their data as outdated if they ever return.
  */
 async function removeFormerPeers(
   resource: ResourceContext,
@@ -119,7 +123,10 @@ async function removeFormerPeers(
 ): Promise<void> {
   const { context, config, kernel, signal } = resource
   const { tools, files, profile } = context
-  if (profile.kind === 'Full') {
+  const isDrbd9 = profile.kind === 'Full'
+
+  // DRBD 9 tracks each peer separately, so delete the peer from the kernel and the metadata.
+  if (isDrbd9) {
     for (const { nodeId } of removedPeers) {
       const id = String(nodeId)
       const isInKernel = kernel()?.peers.some((peer) => peer.nodeId === nodeId)
@@ -134,6 +141,7 @@ async function removeFormerPeers(
     return
   }
 
+  // DRBD 8.4 tracks a single, anonymous peer. First run the resource without any peer.
   const withoutPeers = { ...config, replication: { ...config.replication, peers: [] } }
   await files.write(config.name, renderDesiredConfig(context, withoutPeers).text)
   await adjustResource(context, config.name, signal)
@@ -146,6 +154,8 @@ async function removeFormerPeers(
       !['Attaching', 'Negotiating'].includes(state.device.disk),
   )
 
+  // Then start a new data generation. Otherwise the next peer would take the removed peer's place,
+  // and a returning removed peer would be assumed to have all later writes.
   if (['UpToDate', 'Consistent'].includes(kernel()?.device?.disk ?? '')) {
     await tools.setup(['new-current-uuid', String(config.minor)], { signal })
   }
@@ -175,11 +185,12 @@ export async function takeDown(resource: ResourceContext): Promise<void> {
 
   await removeLink(context, resource.record())
   await resource.remember({
+    // A parked replica stays down while another replaces it, so no configuration counts as applied.
     configHash: config.replication.parked ? '' : resource.record().configHash,
   })
 }
 
-/** Takes down and forgets a resource. */
+/** Takes a resource down, and deletes its device link, configuration files and record. */
 export async function removeRecorded(
   context: DrbdContext,
   record: ResourceRecord,
@@ -193,6 +204,7 @@ export async function removeRecorded(
   await context.records.remove(record.uid)
 }
 
+/** Runs `drbdsetup down` if the resource is up. Throws `in-use` while its device is open. */
 async function downByName(
   context: DrbdContext,
   record: ResourceRecord,
@@ -202,7 +214,8 @@ async function downByName(
   const kernel = watch.find(record.name)
   if (kernel === undefined) return
 
-  // Suspended writes would keep the device of an isolated primary open forever.
+  // A primary without quorum or data suspends writes, so the writer could never close the device. A
+  // forced demotion fails those writes.
   if (profile.canForceSecondary && isIsolatedPrimary(kernel)) {
     await tools.setup(['secondary', record.name, '--force=yes'], { signal })
   }
@@ -217,7 +230,10 @@ async function removeLink({ deviceDirectory }: DrbdContext, record: ResourceReco
   await removeLinkTo(deviceDirectory, record.name, `/dev/drbd${record.minor}`)
 }
 
-/** Revokes dual-primary mode when it expires, regardless of other work. */
+/**
+ * Turns `allow-two-primaries` off in the resource's file and in the kernel, and clears the recorded
+ * deadline of dual-primary mode.
+ */
 export async function expireDualPrimary(
   context: DrbdContext,
   record: ResourceRecord,

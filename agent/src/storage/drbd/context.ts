@@ -57,7 +57,10 @@ export interface ResourceContext {
 /** How long to wait for a step to take effect. The next driver call sees any later effect. */
 export const SETTLE_MS = 3_000
 
-/** Builds the context of one call. A resource without a record gets a new, unsaved one. */
+/**
+ * Bundles a resource's configuration with accessors for its stored record and its kernel state, for
+ * one driver call. A resource without a record gets a new one, which `remember` saves.
+ */
 export function createResourceContext(
   context: DrbdContext,
   config: ResourceConfig,
@@ -114,7 +117,10 @@ interface Rendered {
 /** Cached, because every kernel event compares all resources with their desired configuration. */
 const lastRendered = new WeakMap<object, Rendered & { readonly of: unknown }>()
 
-/** Renders the desired configuration. The size never shrinks, even if a smaller one is desired. */
+/**
+ * Returns the text and hash of a resource's desired configuration file, cached while the inputs are
+ * unchanged. The size is never less than the recorded size, because a device must not shrink.
+ */
 export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig): Rendered {
   const { profile, hostName, records } = context
   const sizeBytes = Math.max(config.sizeBytes, records.get(config.uid)?.sizeBytes ?? 0)

@@ -74,7 +74,7 @@ describe.each(KINDS)('drbd-utils with the $kind profile', ({ kind, profile, adm,
     expect(withoutTwoPrimaries(render(1, true))).toBe(render(1))
   })
   it.each([1, 64, 1000, 1024, 102_401, 3 * 1024 * 1024])(
-    'leave the computed usable size on a disk of %i MiB',
+    'leave exactly as much space for data as Keelson calculates, after creating metadata on a disk of %i MiB',
     async (sizeMib) => {
       for (const gross of [sizeMib * MIB, backingBytes(kind, sizeMib * MIB)]) {
         expect(dataBytes(kind, gross)).toBe(await measure(kind, format, gross))
@@ -124,7 +124,7 @@ it.each(KINDS)('drbdmeta finds $kind metadata after its disk has grown', async (
 })
 
 it.each(KINDS)(
-  'a disk that is larger than its source snapshot has no old $kind metadata in its data',
+  'the $kind DRBD metadata copied from a snapshot is erased from the data area when the new disk is larger',
   async (one) => {
     const image = join(directory, `${one.format}-restored.img`)
     const run = async (file: string, ...args: string[]) =>

@@ -13,9 +13,8 @@ const FORMATS = { Full: 'v09', TwoReplicas: 'v08' } as const
 const JUST_CREATED_UUID = '0000000000000004'
 
 /**
- * Creates a new replica's metadata. Metadata copied from a source volume is wiped, because DRBD
- * would see an old replica of that volume. Throws DATA_LOSS if the replica is recorded as existing
- * but its metadata is missing.
+ * Creates the DRBD metadata of a new replica, and records that it exists. For a replica that was
+ * already in use (`provisioned`), only checks the metadata, and throws DATA_LOSS if it is missing.
  */
 export async function makeMetadata(resource: ResourceContext): Promise<void> {
   const { config } = resource
@@ -26,6 +25,8 @@ export async function makeMetadata(resource: ResourceContext): Promise<void> {
     // While the disk is attached, the kernel has exclusive access to the metadata.
     if (!isAttached(resource)) await checkMetadata(resource)
   } else {
+    // A disk that is not blank may hold metadata copied from a source volume. Remove that first, or
+    // DRBD would take the disk for an old replica of that volume.
     if (config.blankBytes === undefined) await wipeMetadata(resource, disk)
     if (config.snapshotBytes !== undefined) await zeroMetadata(resource, disk, config.snapshotBytes)
 
@@ -42,7 +43,8 @@ export async function resetMetadata(resource: ResourceContext): Promise<void> {
   const disk = config.disk as string
   const deviceArgs = [String(config.minor), FORMATS.Full, disk, 'internal']
 
-  // The UUID goes first: after a crash, the old one with a cleared bitmap would skip blocks.
+  // Mark the replica as empty before `create-md` clears the bitmap. A crash could otherwise leave
+  // the old UUID with a cleared bitmap, and the next resync would skip blocks.
   const peerId = String(config.replication.peers[0]!.nodeId)
   const args = ['--node-id', peerId, ...deviceArgs, 'set-gi', JUST_CREATED_UUID]
   if ((await context.tools.meta(args, { signal })) === undefined) {
@@ -52,6 +54,7 @@ export async function resetMetadata(resource: ResourceContext): Promise<void> {
   await createMetadata(resource, disk)
 }
 
+/** Runs `drbdmeta create-md` on the disk. Only DRBD 9 (`Full`) takes a number of peer slots. */
 async function createMetadata(
   { context, config, signal }: ResourceContext,
   disk: string,
@@ -64,6 +67,7 @@ async function createMetadata(
   }
 }
 
+/** Erases any DRBD 8.4 or DRBD 9 metadata at the end of the disk. */
 async function wipeMetadata(
   { context, config, signal }: ResourceContext,
   disk: string,
@@ -77,14 +81,16 @@ async function wipeMetadata(
 }
 
 /**
- * A disk larger than its source snapshot has the source replica's metadata inside its data area.
- * That metadata differs between nodes, but all replicas must read the same.
+ * Zeroes the DRBD metadata that was copied from a snapshot onto a larger disk. That metadata ends
+ * at `snapshotBytes`, inside the new volume's data area. It differs between nodes, so the replicas
+ * would otherwise not be identical.
  */
 async function zeroMetadata(
   { context: { runner }, signal }: ResourceContext,
   disk: string,
   snapshotBytes: number,
 ): Promise<void> {
+  // Probe only the snapshot's range. blkid classes DRBD as "raid", and exits with 2 for no match.
   const probeRange = ['--offset', '0', '--size', String(snapshotBytes)]
   const args = ['--probe', '--usages', 'raid', ...probeRange, '--output', 'export', disk]
   const limits = { timeoutMs: 60_000, signal }
@@ -114,7 +120,10 @@ export async function relocateMetadata({
   await context.tools.meta([String(config.minor), ...deviceArgs, 'check-resize'], { signal })
 }
 
-/** Raises DATA_LOSS unless the disk of a known replica has its metadata. */
+/**
+ * Checks that the disk of a previously used replica still has its DRBD metadata. Throws DATA_LOSS
+ * if it has none, and FAILED_PRECONDITION if the metadata is of another DRBD major version.
+ */
 export async function checkMetadata(resource: ResourceContext): Promise<void> {
   if (resource.hasSeenMetadata) return
 
@@ -162,6 +171,7 @@ export function isAttached({ kernel }: ResourceContext): boolean {
   return ![undefined, 'Diskless'].includes(kernel()?.device?.disk)
 }
 
+/** Whether `drbdmeta` can read metadata of the given format from the disk. */
 async function hasMetadata(
   { tools }: DrbdContext,
   minor: number,
@@ -174,6 +184,7 @@ async function hasMetadata(
   return (await tools.meta(args, { signal })) !== undefined
 }
 
+/** Throws FAILED_PRECONDITION if the disk is too small for the volume plus DRBD's metadata. */
 async function checkSize(
   { context, config, signal }: ResourceContext,
   disk: string,

@@ -8,9 +8,9 @@ import { basename } from 'node:path'
 const MAX_DISCARD_BYTES = 1024 ** 3
 
 /**
- * Lets a resync discard zeros instead of copying them. DRBD 8.4 computes a disk's maximum discard
- * size in 32 bits, so the 16 GiB of thin pools overflows to 0, and a resync then allocates the
- * whole volume. Errors are ignored, because they cost only space, not data.
+ * Caps a disk's maximum discard size, so that a resync discards zeros instead of writing them. DRBD
+ * 8.4 holds that size in 32 bits, so the 16 GiB of thin pools overflows to 0, and a resync then
+ * allocates the whole volume. Errors are ignored, because they cost only space, not data.
  */
 export async function limitDiscards(disk: string): Promise<void> {
   try {

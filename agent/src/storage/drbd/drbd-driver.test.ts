@@ -61,7 +61,7 @@ async function beginDriver(
   return { clock, commands, driver, tell: await following.promise }
 }
 
-it('resumes I/O that a killed agent left suspended, even if the kernel reports it late', async () => {
+it('resumes I/O that a killed agent left suspended, even if the kernel is slow to report its state', async () => {
   await (await openRecords(stateDirectory)).save(newRecord(configFixture()))
   const { clock, commands, driver, tell } = await beginDriver()
   await clock.advance(60_000)
@@ -78,7 +78,7 @@ it('resumes I/O that a killed agent left suspended, even if the kernel reports i
   await stop()
 })
 
-it('runs no command after it has stopped, even if dual-primary mode is just expiring', async () => {
+it('a stopped driver runs no more DRBD commands, even if dual-primary mode expires during the stop', async () => {
   const record = { ...newRecord(configFixture()), twoPrimariesUntil: 1 }
   await (await openRecords(stateDirectory)).save(record)
   await writeFile(join(stateDirectory, 'data.res'), 'resource data {}\n')
@@ -102,7 +102,7 @@ it.each([
   ['connects again', ['Unconnected', 'Connecting'], 'Connecting'],
   ['refuses the peer', [], 'StandAlone'],
 ])(
-  'reports no dropped connection during a recovery, after which DRBD %s',
+  'reports a stuck peer as Connecting while the agent reconnects it, and its real state once DRBD %s',
   async (_, next, last) => {
     const peers = [{ node: 'n2', nodeId: 1 }]
     await (await openRecords(stateDirectory)).save({ ...newRecord(configFixture()), peers })

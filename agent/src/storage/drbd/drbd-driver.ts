@@ -58,8 +58,9 @@ const KERNEL_STATE_TIMEOUT_MS = 10_000
 const RETRY_MS = 5_000
 
 /**
- * Loads the module and watches its events. Throws FAILED_PRECONDITION, naming the missing
- * requirement, if the node has no usable DRBD.
+ * Creates the DRBD driver: loads the kernel module, reads the stored resource records, and starts
+ * following kernel events. Throws FAILED_PRECONDITION, naming the missing requirement, if the node
+ * has no usable DRBD.
  */
 export async function createDrbdDriver(options: DrbdDriverOptions): Promise<ReplicationDriver> {
   const { runner, stateDirectory, deviceDirectory, clock = systemClock, hostInclude } = options
@@ -83,6 +84,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     clock,
     follow: (onLine) => node.follow(['events2', '--statistics'], onLine),
     onChange() {
+      // Resume I/O that was left suspended. Events arrive only after `suspensions` is set below.
       suspensions.resumeLeftOver()
       options.onChange?.()
     },
@@ -106,11 +108,13 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     async toolsForSuspend(minor) {
       const devices = [`/dev/drbd${minor}`]
       if (profile.freezesOnSuspend) {
-        // The kernel's freeze cannot be interrupted, so leave it little to write.
+        // `suspend-io` freezes the file system itself and cannot be interrupted meanwhile, so flush
+        // first to keep that short.
         await syncFilesystems(runner, devices)
         return tools
       }
 
+      // Older modules do not freeze, so run the tools with any mounted file system frozen.
       const freezingRunner = await createFreezingRunner(runner, devices)
       return freezingRunner ? createDrbdTools(freezingRunner) : tools
     },
@@ -129,6 +133,10 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   return assembleDriver(context, suspensions, links.stop)
 }
 
+/**
+ * Builds the driver's methods, and starts its two background tasks: ending expired dual-primary
+ * mode and recovering stuck resources. A queue serializes the changes to each resource.
+ */
 function assembleDriver(
   context: DrbdContext,
   suspensions: ReturnType<typeof createSuspensions>,
@@ -167,6 +175,7 @@ function assembleDriver(
       const record = records.get(uid)
       const isUp = record !== undefined && watch.find(record.name) !== undefined
       const kernel = isUp ? await watch.read(record.name) : undefined
+      // Build the state as `list` does, but from the fresh reading instead of the event stream.
       return record && listResources({ ...context, watch: { find: () => kernel } }).get(uid)
     },
     suspend: (uids, leaseMs) => suspensions.begin(uids, leaseMs),
@@ -215,7 +224,10 @@ async function awaitKernelState({ watch }: DrbdContext, signal?: AbortSignal): P
   }
 }
 
-/** Runs the planned steps, each at most once. A repeated step has to wait for the next call. */
+/**
+ * Plans and runs steps until the resource needs none. Also stops if a step is planned a second
+ * time, so that a step without effect cannot loop; the next call tries it again.
+ */
 async function reconcileResource(
   context: DrbdContext,
   config: ResourceConfig,
@@ -239,8 +251,9 @@ async function reconcileResource(
 }
 
 /**
- * Ends dual-primary mode on this node when it expires, even without further calls. DRBD refuses
- * while two primaries remain, so this retries.
+ * Starts a timer that turns dual-primary mode off for each resource at its deadline. DRBD refuses
+ * that while two primaries remain, so failures are retried. Call the returned `follow` whenever a
+ * deadline may have changed.
  */
 function startDualPrimaryExpiry(
   context: DrbdContext,
@@ -251,7 +264,8 @@ function startDualPrimaryExpiry(
   let runningExpiry: Promise<unknown> = Promise.resolve()
   let isStopped = false
 
-  const expireAfter = (delayMs: number) => {
+  /** Replaces the timer. Each run waits for the previous run to end. */
+  function expireAfter(delayMs: number): void {
     timer?.cancel()
     if (isStopped) return
 
@@ -260,7 +274,8 @@ function startDualPrimaryExpiry(
     })
   }
 
-  const reschedule = () => {
+  /** Sets the timer to the earliest deadline. A deadline of 0 means that the mode is off. */
+  function reschedule(): void {
     timer?.cancel()
     const deadlines = records
       .all()
@@ -268,7 +283,8 @@ function startDualPrimaryExpiry(
     if (deadlines.length > 0) expireAfter(Math.max(0, Math.min(...deadlines) - clock.now()))
   }
 
-  const expireOverdue = async () => {
+  /** Ends dual-primary mode for every resource past its deadline, then sets the timer again. */
+  async function expireOverdue(): Promise<void> {
     const overdue = records
       .all()
       .filter(({ twoPrimariesUntil: deadline }) => deadline > 0 && deadline <= clock.now())
@@ -277,7 +293,7 @@ function startDualPrimaryExpiry(
     for (const { uid, name } of overdue) {
       await runExclusive(uid, async () => {
         const record = records.get(uid)
-        // The permission may have been renewed in the meantime.
+        // The deadline may have been extended while this task waited in the queue.
         if (record && record.twoPrimariesUntil <= clock.now()) {
           await expireDualPrimary(context, record)
         }

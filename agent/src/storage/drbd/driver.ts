@@ -93,10 +93,10 @@ export interface ReplicationDriver {
 
   /**
    * Reconciles metadata, configuration, connections, initial sync, role and size as far as
-   * currently possible. Steps that depend on another node wait for a later call; `lacks` reports
-   * them once they can run. Throws DATA_LOSS if a previously used replica has lost its metadata,
-   * FAILED_PRECONDITION if the installed module does not support the configuration, and `in-use` if
-   * the device must be demoted while open.
+   * currently possible. Steps that depend on another node wait for a later call; `pendingChange`
+   * reports them once they can run. Throws DATA_LOSS if a previously used replica has lost its
+   * metadata, FAILED_PRECONDITION if the installed module does not support the configuration, and
+   * `in-use` if the device must be demoted while open.
    */
   ensureResource(config: ResourceConfig, options?: ResourceCallOptions): Promise<void>
 

@@ -10,7 +10,10 @@ import { awaitPeers } from './configure.ts'
 import type { DrbdContext, ResourceContext } from './context.ts'
 import { findDisputedPeer } from './kernel/index.ts'
 
-/** Replaces the connection on which the initial sync was skipped. */
+/**
+ * Reconnects to the peer after a skipped initial sync, and records that this is done. On DRBD 8.4,
+ * a late state message on the old connection could otherwise mark an UpToDate peer as Inconsistent.
+ */
 export async function confirmFirstSync(resource: ResourceContext): Promise<void> {
   const [peer] = resource.kernel()?.peers.filter(isLinked) ?? []
   if (peer) await repeatHandshake(resource, peer.nodeId)
@@ -18,7 +21,11 @@ export async function confirmFirstSync(resource: ResourceContext): Promise<void>
   await resource.remember({ needsHandshake: false })
 }
 
-/** Reconnects to an Inconsistent peer without a resync, unless DRBD starts one within a moment. */
+/**
+ * Handles a disputed peer: one that is connected and Inconsistent, but gets no resync. Returns true
+ * if DRBD resolves that by itself within a moment. Otherwise reconnects to the peer, so that both
+ * compare their states again, and returns false, which delays the next attempt.
+ */
 export async function resolveDispute(resource: ResourceContext): Promise<boolean> {
   await resource.settle((kernel) => findDisputedPeer(kernel) === undefined)
   const peer = findDisputedPeer(resource.kernel())
@@ -41,7 +48,8 @@ export async function reconnect(
   whileDisconnected?: () => Promise<void>,
 ): Promise<void> {
   const isDrbd9 = profile.kind === 'Full'
-  // Only this connection, to keep quorum. A stuck peer may not answer a graceful disconnect.
+  // On DRBD 9, drop only this peer's connection, so that the others keep quorum. Use force, because
+  // a stuck peer may not answer a graceful disconnect.
   if (isDrbd9) await tools.setup(['disconnect', name, String(nodeId), '--force=yes'])
   else await tools.adm(files.pathOf(name), ['disconnect', name])
 
@@ -50,7 +58,11 @@ export async function reconnect(
   else await tools.adm(files.pathOf(name), ['connect', name])
 }
 
-/** Whether no block is out of sync with the only peer. Events omit that after a disconnect. */
+/**
+ * Whether this node has no writes that its only peer lacks: there is exactly one out-of-sync
+ * counter, and it is 0. Reads the kernel directly, because events omit the counter after a
+ * disconnect.
+ */
 export async function isUnwritten({ config, context, signal }: ResourceContext): Promise<boolean> {
   const statistics = await context.tools.setup(['events2', '--now', '--statistics', config.name], {
     signal,
@@ -59,11 +71,12 @@ export async function isUnwritten({ config, context, signal }: ResourceContext):
   return statistics.match(/(?<= out-of-sync:)\d+/g)?.join() === '0'
 }
 
+/** Reconnects to a peer so that both compare their data again, and waits for the connection. */
 async function repeatHandshake(resource: ResourceContext, nodeId: number): Promise<void> {
   await reconnect(resource.context, resource.config.name, nodeId, async () => {
     await protectUnsentWrites(resource)
 
-    // Until its event arrives, the old connection would pass for the new one.
+    // Wait for the disconnect event, or `awaitPeers` would take the old connection for the new one.
     await resource.settle(
       (kernel) =>
         !kernel?.peers.some((peer) => peer.nodeId === nodeId && peer.replication !== 'Off'),
@@ -73,11 +86,13 @@ async function repeatHandshake(resource: ResourceContext, nodeId: number): Promi
 }
 
 /**
- * Starts a data generation for unsent writes, which DRBD 8.4 omits for an Inconsistent peer. This
- * node then becomes the resync source. If the peer has written too, DRBD reports a split brain.
+ * On DRBD 8.4, starts a new data generation if this node may have writes that its peer lacks. 8.4
+ * does not do that by itself while the peer is Inconsistent. The next handshake then makes this
+ * node the resync source, or reports a split brain if the peer has written too.
  */
 async function protectUnsentWrites(resource: ResourceContext): Promise<void> {
   const { config, context, kernel } = resource
+  // Not needed on DRBD 9 (`Full`), or when the reconnect only confirms a skipped initial sync.
   if (context.profile.kind === 'Full' || resource.record().needsHandshake) return
   if (kernel()?.role !== 'Primary' && (await isUnwritten(resource))) return
 

@@ -7,8 +7,9 @@ import type { ResourceRecord } from './records.ts'
 type Device = Pick<ResourceRecord, 'name' | 'minor'>
 
 /**
- * Raises `in-use` with the holders while the device is open. DRBD 8.4 refuses by itself. DRBD 9
- * demotes under a read-only opener, which then blocks the promotion of every other node.
+ * On DRBD 9 (`Full`), throws an `in-use` error that lists the mounts and processes that have the
+ * device open. DRBD 9 would allow a demotion while the device is open read-only, and that reader
+ * would then block the promotion of every other node. DRBD 8.4 refuses the demotion by itself.
  */
 export async function requireClosed(context: DrbdContext, device: Device): Promise<void> {
   if (context.profile.kind !== 'Full') return
@@ -17,7 +18,10 @@ export async function requireClosed(context: DrbdContext, device: Device): Promi
   if (holders.length > 0) throw inUseError(device, holders)
 }
 
-/** Rethrows the error of a tool; an `in-use` error gets the holders of the device. */
+/**
+ * Rethrows a DRBD tool's error. An `in-use` error is replaced by one that lists the mounts and
+ * processes that have the device open.
+ */
 export async function rethrowWithHolders(device: Device, error: unknown): Promise<never> {
   if (!(error instanceof KeelsonError) || error.reason !== 'in-use') throw error
   throw inUseError(device, await describeHolders(`/dev/drbd${device.minor}`))

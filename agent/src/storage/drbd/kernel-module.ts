@@ -44,6 +44,10 @@ const VERSION_PATH = '/sys/module/drbd/version'
 const HELPER_PARAMETER_PATH = '/sys/module/drbd/parameters/usermode_helper'
 const ALGORITHMS = ['crc32c', 'hmac(sha256)']
 
+/**
+ * Loads the DRBD module if needed, and returns the features of the module and its tools. Problems
+ * with the node's setup are added to `limits`, the warnings for the administrator.
+ */
 async function prepareModule(runner: CommandRunner): Promise<DrbdProfile> {
   const moduleVersion = (await readVersion()) ?? (await loadModule(runner))
   const { stdout } = await runner.run({ file: 'drbdadm', args: ['--version'], timeoutMs: 10_000 })
@@ -59,6 +63,7 @@ async function readVersion(): Promise<string | undefined> {
   return (await ifExists(readFile(VERSION_PATH, 'utf8')))?.trim()
 }
 
+/** Loads the DRBD kernel module, and returns its version. */
 async function loadModule(runner: CommandRunner): Promise<string> {
   try {
     await runner.run({ file: 'modprobe', args: ['drbd'], timeoutMs: 30_000 })
@@ -72,9 +77,9 @@ async function loadModule(runner: CommandRunner): Promise<string> {
 }
 
 /**
- * Disables the usermode helper if the agent has its own mount namespace, whose files the helper
- * cannot see. Every module version ignores a missing helper, and newer ones recognize `disabled`.
- * Returns a warning if the helper cannot be disabled.
+ * Disables DRBD's usermode helper if the agent has its own mount namespace. The kernel runs the
+ * helper in the host's namespace, where it would not find the agent's configuration files, and its
+ * failure would drop connections. Returns a warning if the helper cannot be disabled.
  */
 async function disableUsermodeHelper(): Promise<string | undefined> {
   const [agentNamespace, hostNamespace] = await Promise.all(
@@ -84,12 +89,14 @@ async function disableUsermodeHelper(): Promise<string | undefined> {
 
   const helper = (await ifExists(readFile(HELPER_PARAMETER_PATH, 'utf8')))?.trim()
   if (helper === 'disabled') return undefined
+  // Newer modules recognize `disabled`. Older ones take it for a missing program, and ignore that.
   return writeFile(HELPER_PARAMETER_PATH, 'disabled').then(
     () => undefined,
     () => `DRBD calls ${helper} of the node, which does not know the volumes: connections may drop`,
   )
 }
 
+/** Returns a warning if the kernel lacks a hash algorithm that replication needs. */
 async function findMissingAlgorithms(): Promise<string | undefined> {
   const available = parseAlgorithms((await ifExists(readFile('/proc/crypto', 'utf8'))) ?? '')
   const missing = ALGORITHMS.filter((name) => !available.has(name))

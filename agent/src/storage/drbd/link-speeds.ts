@@ -26,8 +26,8 @@ export async function readLinkSpeeds(): Promise<LinkSpeeds> {
 }
 
 /**
- * Keeps the highest speed seen for each address: a link may come up after the agent, but one that
- * flaps must not reconfigure every volume.
+ * Polls the link speeds into a live map by IP address, because a link may come up after the agent.
+ * The map keeps the highest speed seen, so that a flapping link does not reconfigure every volume.
  */
 export async function watchLinkSpeeds(
   clock: Clock,

@@ -19,7 +19,10 @@ export async function setSyncPaused(resource: ResourceContext, paused: boolean):
   await resource.settle((kernel) => !kernel?.peers.some(needsChange))
 }
 
-/** Starts an online verify with the peers that this node is responsible for. */
+/**
+ * Starts an online verify with each peer for which this node is the initiator, and records the
+ * request's token so that it runs only once. Always returns true: the step needs no backoff.
+ */
 export async function startOnlineVerify(resource: ResourceContext): Promise<boolean> {
   const { config, context, kernel } = resource
   for (const peer of peersToVerify(config, context.profile, kernel())) {
@@ -38,6 +41,10 @@ export async function startOnlineVerify(resource: ResourceContext): Promise<bool
   return true
 }
 
+/**
+ * Runs a DRBD command for one peer: by node ID on DRBD 9 (`Full`), and for the whole resource on
+ * DRBD 8.4, which has a single peer.
+ */
 async function runForPeer(
   { config, context, signal }: ResourceContext,
   command: string,
@@ -45,7 +52,8 @@ async function runForPeer(
 ): Promise<void> {
   const { files, profile, tools } = context
   if (profile.kind === 'Full') {
-    await tools.setup([command, config.name, String(nodeId), '0'], { signal })
+    const volumeNumber = '0'
+    await tools.setup([command, config.name, String(nodeId), volumeNumber], { signal })
   } else {
     await tools.adm(files.pathOf(config.name), [command, config.name], { signal })
   }

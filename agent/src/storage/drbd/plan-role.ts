@@ -21,9 +21,11 @@ export function isIsolatedPrimary(kernel: KernelResource | undefined): boolean {
 }
 
 /**
- * Whether to demote although the device is open, which fails its pending I/O. A process that waits
- * on an isolated primary can neither close the device nor be killed, and none of those writes was
- * acknowledged. A node whose changes are to be discarded has nothing left to protect.
+ * Whether a demotion should use `--force`, which works on an open device and fails its pending I/O.
+ *
+ * A primary without quorum or data needs that, because a process that waits on its I/O can neither
+ * close the device nor be killed. Those writes were never acknowledged, so failing them is safe.
+ * Force is also safe on a split-brain victim, whose changes are to be discarded anyway.
  */
 export function needsForcedDemotion({ config, kernel, profile }: RoleInput): boolean {
   return (
@@ -45,8 +47,9 @@ export function acceptsOutdatedData(input: RoleInput): boolean {
 }
 
 /**
- * Whether the new configuration would disconnect a diskful primary. That peer has returned since
- * the coordinator replaced it, and would keep writing alone to a replica that is to be deleted.
+ * Whether the desired configuration removes a peer that is currently a connected, UpToDate Primary.
+ * This happens when the coordinator replaced an unreachable node that has since returned. Once
+ * disconnected, that peer would keep writing alone to a replica that is about to be deleted.
  */
 export function dropsWriter({ config, kernel, record }: RoleInput): boolean {
   const desiredNodes = config.replication.peers.map(({ node }) => node)

@@ -76,7 +76,7 @@ function situation(
 const HEALTHY = 'Secondary UpToDate; Connected Established Secondary UpToDate'
 const FRESH = 'Secondary Inconsistent; Connected Established Secondary Inconsistent'
 
-describe('the next step for a DRBD state', () => {
+describe('the DRBD step planner', () => {
   it.each<[string | undefined, Wanted, string | undefined]>([
     [undefined, {}, 'configure'],
     [undefined, { parked: true }, undefined],
@@ -120,9 +120,12 @@ describe('the next step for a DRBD state', () => {
       { verifyToken: 'one' },
       undefined,
     ],
-  ])('%s, %j: %s', (state, wanted, step) => {
-    expect(planResourceStep(situation(state, wanted))?.step).toBe(step)
-  })
+  ])(
+    'in the DRBD state "%s" with the desired settings %j, plans the step %s',
+    (state, wanted, step) => {
+      expect(planResourceStep(situation(state, wanted))?.step).toBe(step)
+    },
+  )
 
   it.each<[string, string | undefined]>([
     [FRESH, 'firstSync'],
@@ -132,17 +135,20 @@ describe('the next step for a DRBD state', () => {
     ['Secondary Inconsistent; Connected Established Secondary Outdated', undefined],
     ['Secondary Inconsistent; Connected Established Secondary Consistent', undefined],
     ['Secondary Inconsistent; Connected SyncTarget Secondary UpToDate', undefined],
-  ])('the first sync of %s: %s', (state, step) => {
-    const record = { ...RECORD, wasUpToDate: false }
-    for (const firstSync of ['Skip', 'Full'] as const) {
-      expect(planResourceStep(situation(state, { firstSync }, { record }))?.step).toBe(step)
-    }
+  ])(
+    'starts the initial sync only if all replicas are connected and empty: in state "%s", plans %s',
+    (state, step) => {
+      const record = { ...RECORD, wasUpToDate: false }
+      for (const firstSync of ['Skip', 'Full'] as const) {
+        expect(planResourceStep(situation(state, { firstSync }, { record }))?.step).toBe(step)
+      }
 
-    expect(planResourceStep(situation(state, {}, { record }))?.step).toBe(undefined)
+      expect(planResourceStep(situation(state, {}, { record }))?.step).toBe(undefined)
 
-    // A replica that was once UpToDate is not new, regardless of its current disk state.
-    expect(planResourceStep(situation(state, { firstSync: 'Full' }))?.step).toBe(undefined)
-  })
+      // A replica that was once UpToDate is not new, regardless of its current disk state.
+      expect(planResourceStep(situation(state, { firstSync: 'Full' }))?.step).toBe(undefined)
+    },
+  )
 
   it('creates metadata before any other step, and only once', () => {
     const fresh = { ...RECORD, hasMetadata: false }
@@ -202,7 +208,7 @@ it('demotes one of two primaries when dual-primary mode has expired', () => {
   expect(planResourceStep(left)?.step).toBe('demote')
 })
 
-it('reconnects a primary that cannot be demoted', () => {
+it('plans a reconnect for a StandAlone primary after the attempt to demote it has failed', () => {
   const alone = 'Primary UpToDate; StandAlone'
 
   const stepWithout = (...delayed: string[]) => {
@@ -227,7 +233,7 @@ describe('updates of the resource record', () => {
   const news = (state: string, wanted: Wanted, record: Partial<ResourceRecord> = {}) =>
     findRecordUpdates(situation(state, wanted, { record: { ...RECORD, ...record } }))
 
-  it('discards split-brain changes only once per request', () => {
+  it('records a completed discard of split-brain changes, so that one request never discards twice', () => {
     expect(news(HEALTHY, { discardChanges: true })).toMatchObject({ discarded: true })
     const later = { ...RECORD, discarded: true }
     const apart = 'Secondary UpToDate; Connecting'
@@ -275,7 +281,7 @@ describe('a node without quorum', () => {
   const stepOf = (wanted: Wanted, change: Partial<ResourcePlanInput> = {}) =>
     planResourceStep(situation(undefined, wanted, { kernel: isolated, ...change }))?.step
 
-  it('is promoted once for each quorum override', () => {
+  it("is promoted only with an administrator's quorum override, and only once per override", () => {
     const ordered = { primary: true, quorumOverride: 'one' }
     expect(stepOf({ primary: true, useOldData: true })).toBe(undefined)
     expect(stepOf(ordered)).toBe('promote')
@@ -283,7 +289,7 @@ describe('a node without quorum', () => {
     expect(stepOf(ordered, { record: { ...RECORD, ...news } })).toBe(undefined)
   })
 
-  it('is demoted before anything that would wait for its I/O', () => {
+  it('is demoted before it is reconfigured, because reconfiguring would wait for its suspended I/O', () => {
     const change = { kernel: { ...isolated, role: 'Primary' }, configHash: 'another' }
     expect(stepOf({}, change)).toBe('demote')
   })
@@ -292,13 +298,13 @@ describe('a node without quorum', () => {
 describe('an online verify', () => {
   const ordered = { verifyToken: 'one' }
 
-  it('starts again after it lost its connection', () => {
+  it('is no longer recorded as started after the peer disconnects, so that it runs again', () => {
     const record = { ...RECORD, ...ordered }
     const cut = situation('Secondary UpToDate; Connecting', ordered, { record })
     expect(findRecordUpdates(cut)).toMatchObject({ verifyToken: '' })
   })
 
-  it('waits while stale out-of-sync marks would falsify its result', () => {
+  it('does not start while leftover out-of-sync blocks would be counted as differences', () => {
     const peers = [{ ...kernel(HEALTHY).peers[0]!, outOfSyncBytes: 4096, isUnverified: true }]
     expect(planResourceStep(situation(HEALTHY, ordered))?.step).toBe('verify')
     expect(
@@ -314,18 +320,18 @@ describe.each(['8.4.11', '9.3.3'])(
     const peer = 'Connected Established Secondary Inconsistent'
     const disputed = `Secondary UpToDate; ${peer}`
 
-    it('is reconnected before a promotion', () => {
+    it('is reconnected before the local node is promoted', () => {
       const lack = planResourceStep(situation(disputed, { primary: true }, { profile }))
       expect(lack?.step).toBe('resolveDispute')
     })
 
-    it('prevents a promotion and a resize until the next reconnect', () => {
+    it('blocks the promotion and the resize of the local device while the reconnect is in backoff', () => {
       const config = configFixture(1, { sizeBytes: 2 * SIZE }, { primary: true })
       const isDue = (step: string): boolean => step !== 'resolveDispute'
       expect(planResourceStep(situation(disputed, {}, { config, profile, isDue }))).toBe(undefined)
     })
 
-    it('is reconnected before a demotion if it has missed writes', () => {
+    it('is reconnected before the local primary is demoted, but only on DRBD 8.4, where it has missed writes', () => {
       const lack = planResourceStep(situation(`Primary UpToDate; ${peer}`, {}, { profile }))
       expect(lack?.step).toBe(profile.kind === 'Full' ? 'demote' : 'resolveDispute')
     })
@@ -337,14 +343,14 @@ it('promotes despite an Inconsistent peer if a third node can resync that peer',
   expect(planResourceStep(situation(state, { primary: true }))?.step).toBe('promote')
 })
 
-it('confirms a skipped initial sync before a promotion, also after an agent restart', () => {
+it('plans the reconnect that confirms a skipped initial sync before it plans a promotion', () => {
   const record = { ...RECORD, needsHandshake: true }
   expect(planResourceStep(situation(HEALTHY, { primary: true }, { record }))?.step).toBe(
     'confirmFirstSync',
   )
 })
 
-describe('a new replica that a peer refuses', () => {
+describe('a new replica whose connection a peer refuses', () => {
   const REFUSED = 'Secondary Inconsistent; StandAlone'
   const SYNCING = `${REFUSED}; Connected SyncTarget Secondary UpToDate`
   const adopted: ResourceRecord = { ...RECORD, wasUpToDate: false }
@@ -352,16 +358,61 @@ describe('a new replica that a peer refuses', () => {
   const reset: ResourceRecord = { ...adopted, origin: 'Reset' }
 
   it.each<[string, string, Partial<ResourcePlanInput>, string | undefined]>([
-    ['reconnects first', SYNCING, { isDue: () => true }, 'connect'],
-    ['then restarts its sync', SYNCING, {}, 'restartSync'],
-    ['lets the restarted sync finish', SYNCING, { record: reset }, undefined],
-    ['restarts again without a source', REFUSED, { record: reset }, 'restartSync'],
-    ['backs off', REFUSED, { isDue: () => false }, undefined],
-    ['waits for an unreachable peer', 'Secondary Inconsistent; Connecting', {}, undefined],
-    ['keeps former data', REFUSED, { record: { ...created, wasUpToDate: true } }, undefined],
-    ['keeps complete data', 'Secondary Outdated; StandAlone', {}, undefined],
-    ['keeps metadata of unknown age', REFUSED, { record: adopted }, undefined],
-    ['is left alone on 8.4', REFUSED, { profile: profileOf('8.4.11', '9.22.0') }, undefined],
+    [
+      'tries a plain reconnect before it restarts its initial sync',
+      SYNCING,
+      { isDue: () => true },
+      'connect',
+    ],
+    ['restarts its initial sync after a plain reconnect has failed', SYNCING, {}, 'restartSync'],
+    [
+      'does not restart its sync a second time while that sync is running',
+      SYNCING,
+      { record: reset },
+      undefined,
+    ],
+    [
+      'restarts its sync a second time if no peer is syncing to it',
+      REFUSED,
+      { record: reset },
+      'restartSync',
+    ],
+    [
+      'does not restart its sync while that step is in backoff',
+      REFUSED,
+      { isDue: () => false },
+      undefined,
+    ],
+    [
+      'does not restart its sync if the peer is merely unreachable',
+      'Secondary Inconsistent; Connecting',
+      {},
+      undefined,
+    ],
+    [
+      'does not restart its sync if its disk was once UpToDate',
+      REFUSED,
+      { record: { ...created, wasUpToDate: true } },
+      undefined,
+    ],
+    [
+      'does not restart its sync if its data is complete but Outdated',
+      'Secondary Outdated; StandAlone',
+      {},
+      undefined,
+    ],
+    [
+      'does not restart its sync if the origin of its metadata is unknown',
+      REFUSED,
+      { record: adopted },
+      undefined,
+    ],
+    [
+      'does not restart its sync on DRBD 8.4',
+      REFUSED,
+      { profile: profileOf('8.4.11', '9.22.0') },
+      undefined,
+    ],
   ])('%s', (_, state, change, step) => {
     const input = situation(state, {}, { record: created, isDue: (one) => one !== 'connect' })
     const config = configFixture(1, { provisioned: true })

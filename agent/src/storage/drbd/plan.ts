@@ -64,17 +64,24 @@ export interface ResourcePlanInput {
   readonly isDue: (step: StepName) => boolean
 }
 
-/** The first needed step that can run now, if any. */
+/**
+ * Returns the next step that brings a DRBD resource closer to its desired state, or undefined if
+ * none is needed or possible now. The candidates are tried in order of priority.
+ */
 export function planResourceStep(input: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, kernel } = input
+  // A parked replica keeps its data, but stays down while another replica replaces it.
   if (config.replication.parked) {
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
   }
 
+  // Only a demotion is allowed while two primaries remain after dual-primary mode has expired, or
+  // while the new configuration would disconnect a peer that is still writing.
   if (isDualPrimaryOverdue(input)) return planDemotion(input) ?? planYield(input)
   if (dropsWriter(input)) return planDemotion(input)
 
-  // Reconfiguring waits for I/O, which an isolated primary never completes.
+  // A forced demotion goes first: reconfiguring waits for pending I/O, which a primary without
+  // quorum never completes.
   const demotion = needsForcedDemotion(input) ? planDemotion(input) : undefined
   return (
     demotion ??
@@ -92,14 +99,19 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
   )
 }
 
-/** Dual-primary mode has expired with two primaries: DRBD rejects changes until one is demoted. */
+/**
+ * Whether this node and a peer are both Primary although dual-primary mode is no longer allowed.
+ * DRBD rejects the new configuration until one of them is demoted.
+ */
 function isDualPrimaryOverdue({ kernel, twoPrimaries }: ResourcePlanInput): boolean {
   const hasPrimaryPeer = kernel?.peers.some((peer) => peer.role === 'Primary') === true
   return kernel?.role === 'Primary' && hasPrimaryPeer && !twoPrimaries
 }
 
 /**
- * A node that is not using the device demotes itself, leaving one primary without a coordinator.
+ * Plans the `yield` step after dual-primary mode has expired, unless it is in backoff. That step
+ * demotes this node only if its device is closed, so the node that uses the volume remains the
+ * single primary, even without a coordinator.
  */
 function planYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (!isDue('yield')) return undefined
@@ -131,13 +143,18 @@ function planSetup({
   return undefined
 }
 
-/** New facts to persist, and requests that have completed. */
+/**
+ * Compares a resource's stored record with the kernel state and the current requests. Returns the
+ * fields to save, or undefined if the record is up to date.
+ */
 export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRecord> | undefined {
   const { config, record, kernel } = input
   if (record === undefined || kernel === undefined) return undefined
 
   const { discardChanges, quorumOverride, twoPrimariesUntil } = config.replication
   const { twoPrimariesUntil: recordedUntil } = record
+
+  // A request to discard split-brain changes is complete once all peers have reconnected.
   const discarded = discardChanges && (record.discarded || areAllPeersConnected(input))
   const updates = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
@@ -145,10 +162,13 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     verifyToken: startedVerifyToken(input, record),
     // A new deadline only updates the record. Ending dual-primary mode needs a reconfiguration.
     twoPrimariesUntil: recordedUntil > 0 ? (twoPrimariesUntil ?? recordedUntil) : 0,
+    // True from the start of dual-primary mode until it has ended and all peers are connected.
     wasShared: recordedUntil > 0 || (record.wasShared === true && !areAllPeersConnected(input)),
+    // A request to promote without quorum is used up once this node is Primary.
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
 
+  // A record without `wasShared` must compare equal to one where it is false.
   const recorded = { wasShared: false, ...record }
   const hasChanges = (Object.keys(updates) as (keyof typeof updates)[]).some(
     (key) => updates[key] !== recorded[key],
@@ -157,7 +177,10 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   return hasChanges ? updates : undefined
 }
 
-/** The token of the verify that counts as started. A verify restarts after a disconnect. */
+/**
+ * The token to record as that of the online verify request that has been started. It is empty if no
+ * verify is requested or a peer is disconnected, so that an interrupted verify starts again.
+ */
 function startedVerifyToken(
   { config, kernel, profile }: ResourcePlanInput,
   record: ResourceRecord,
@@ -166,6 +189,7 @@ function startedVerifyToken(
   const peers = peersToVerify(config, profile, kernel)
   if (verifyToken === '' || !peers.every((peer) => peer && isLinked(peer))) return ''
 
+  // On DRBD 8.4 either node may start the verify, so any running verify fulfills the request.
   const isStartedByPeer = profile.kind !== 'Full' && kernel?.peers.some(isVerifying)
   return isStartedByPeer ? verifyToken : record.verifyToken
 }
@@ -175,7 +199,11 @@ function planRecordUpdate(input: ResourcePlanInput): PendingResourceStep | undef
   return findRecordUpdates(input) && { step: 'remember', text }
 }
 
-/** Comes before a demotion, so that unsent writes are resynced before the peer can be promoted. */
+/**
+ * Plans a reconnect that makes two peers compare their states again. That is needed after a skipped
+ * initial sync, and for a disputed peer: one that is Inconsistent but gets no resync. It is planned
+ * before a demotion, so that unsent writes are resynced before the peer can be promoted.
+ */
 function planHandshake({
   config,
   profile,
@@ -205,15 +233,17 @@ function planDemotion({ config, kernel }: ResourcePlanInput): PendingResourceSte
 }
 
 /**
- * An open device cannot be demoted, and goes on writing. It must still reconnect, because only a
- * handshake with its peers can prove that its replica is current.
+ * Plans for a primary that needs both a demotion and a reconnect; undefined in any other case. An
+ * open device cannot be demoted and goes on writing, so the reconnect must not wait for the
+ * demotion: only a handshake with the peers can prove that this replica is current.
  */
 function planConnectBeforeDemotion(input: ResourcePlanInput): PendingResourceStep | undefined {
   const demotion = planDemotion(input)
   const connection = demotion && planConnections(input)
   if (!demotion || connection?.step !== 'connect') return undefined
 
-  // A closed device is demoted first, because two primaries refuse each other.
+  // Try the demotion first, because two primaries refuse to connect. If the device is open,
+  // `tryDemote` goes into backoff, and the reconnect runs instead.
   return input.isDue('tryDemote') ? { ...demotion, step: 'tryDemote' } : connection
 }
 
@@ -224,9 +254,8 @@ export function hasDropped(kernel: KernelResource | undefined, nodeId: number): 
 }
 
 /**
- * Plans changes to StandAlone or unneeded connections. A plain reconnect loses no data: DRBD
- * detects a split brain again and disconnects, until one side is set to discard its changes. That
- * side must find its peer waiting, so the peer keeps trying.
+ * Plans a connection change: disconnects if the resource should have no peers, discards local
+ * split-brain changes if that is requested, or else reconnects to peers that DRBD has dropped.
  */
 function planConnections(input: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, record, kernel, isDue } = input
@@ -244,6 +273,8 @@ function planConnections(input: ResourcePlanInput): PendingResourceStep | undefi
     return isDue('discard') ? { step: 'discard', text } : undefined
   }
 
+  // Reconnecting loses no data even after a split brain, because DRBD detects it and disconnects
+  // again. The survivor must keep trying, so that the side that discards finds it listening.
   const droppedPeers = desiredPeers.filter(({ nodeId }) => hasDropped(kernel, nodeId))
   if (droppedPeers.length === 0 || !isDue('connect')) return undefined
 
@@ -252,17 +283,26 @@ function planConnections(input: ResourcePlanInput): PendingResourceStep | undefi
 }
 
 /**
- * Restarts the sync of a new replica that a peer still refuses after a reconnect. It has never had
- * usable data, so none is lost. A running sync is abandoned only once, so that it can finish.
+ * Plans restarting, from empty metadata, the initial sync of a new DRBD 9 replica that a peer keeps
+ * refusing to connect to. The replica has never had usable data, so none is lost.
  */
 function planSyncRestart(input: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, isDue, kernel, profile, record } = input
-  if (profile.kind !== 'Full' || !record?.origin || record.wasUpToDate) return undefined
-  if (kernel?.role !== 'Secondary' || kernel.device?.disk !== 'Inconsistent') return undefined
-  if (record.origin === 'Reset' && kernel.peers.some(isSyncTarget)) return undefined
 
-  // A move fails if its target loses the disk before it is provisioned.
-  if (!config.provisioned || isDue('connect') || !isDue('restartSync')) return undefined
+  // `origin` is set only if this record has tracked the metadata since its creation.
+  const isNewReplica = record?.origin && !record.wasUpToDate
+  if (profile.kind !== 'Full' || !isNewReplica) return undefined
+  if (kernel?.role !== 'Secondary' || kernel.device?.disk !== 'Inconsistent') return undefined
+
+  // A running sync is abandoned only once, so that it can eventually finish.
+  if (record?.origin === 'Reset' && kernel.peers.some(isSyncTarget)) return undefined
+
+  // The restart detaches the disk, which would fail a replica move whose target is not yet recorded
+  // as provisioned.
+  if (!config.provisioned) return undefined
+
+  // A plain reconnect must have failed first, which leaves that step in backoff.
+  if (isDue('connect') || !isDue('restartSync')) return undefined
 
   const names = findRefusingPeers(config, kernel).map(({ node }) => node)
   if (names.length === 0) return undefined
@@ -286,8 +326,10 @@ export function isSyncTarget(peer: KernelPeer | undefined): boolean {
 }
 
 /**
- * DRBD sees a split brain when two primaries disconnect, even if one wrote nothing. Returns whether
- * this node may then resync from its peer. The caller must check that this node wrote nothing.
+ * Whether this node may resolve a split brain by discarding its own side. DRBD sees a split brain
+ * whenever two primaries disconnect, even if one wrote nothing. So this applies to an unused
+ * Secondary that was in dual-primary mode (`wasShared`) with its only peer, unless an administrator
+ * chose its data (`useOldData`). The caller must still check that this node wrote nothing.
  */
 export function canAutoResolveSplitBrain({
   config,
@@ -299,7 +341,10 @@ export function canAutoResolveSplitBrain({
   return record?.wasShared === true && isIdle && !useOldData && peers.length === 1
 }
 
-/** Plans the initial sync only if no node can have data: all are connected and Inconsistent. */
+/**
+ * Plans the initial sync on the node that is designated to start it (`firstSync`). That overwrites
+ * the peers, so no replica may have data: all must be connected, idle and Inconsistent.
+ */
 function planFirstSync({
   config,
   record,
@@ -315,6 +360,10 @@ function planFirstSync({
   return { step: 'firstSync', text: 'has not started its initial sync' }
 }
 
+/**
+ * Plans growing an UpToDate device to its desired size, once all diskful peers are connected and
+ * none is resyncing or stuck as Inconsistent.
+ */
 function planResize({ config, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
@@ -329,9 +378,11 @@ function planResize({ config, kernel, isDue }: ResourcePlanInput): PendingResour
   return { step: 'resize', text }
 }
 
+/** Plans a requested promotion, if this node reaches usable data and may safely write to it. */
 function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, kernel, twoPrimaries, isDue } = input
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
+  // A peer that is Inconsistent without a resync could miss writes, so it is reconnected first.
   if (findDisputedPeer(kernel)) return undefined
 
   const { device, peers } = kernel
@@ -373,6 +424,7 @@ function planResyncOrVerify({
     return { step: 'resumeSync', text: 'needs its resync resumed' }
   }
 
+  // Each verify request has its own token, which is recorded once that verify has started.
   if (verifyToken === '' || verifyToken === record?.verifyToken || !isDue('verify')) {
     return undefined
   }
@@ -381,7 +433,7 @@ function planResyncOrVerify({
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
-  // Stale marks would count as differences, so wait until a reconnect has cleared them.
+  // Leftover out-of-sync blocks would count as differences, so wait until a reconnect clears them.
   if (activePeers.some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
@@ -397,7 +449,11 @@ export function isVerifying({ replication }: KernelPeer): boolean {
   return replication.startsWith('Verify')
 }
 
-/** On DRBD 9 the lower node ID of each pair starts the verify, so every pair is compared once. */
+/**
+ * The diskful peers with which this node starts an online verify; an entry is undefined if the
+ * kernel does not list that peer. On DRBD 9 (`Full`), these are only the peers with a higher node
+ * ID, so that each pair is compared once.
+ */
 export function peersToVerify(
   config: ResourceConfig,
   profile: DrbdProfile,

@@ -5,8 +5,9 @@ import { errnoOf } from '../pools/index.ts'
 import type { ResourceConfig } from './driver.ts'
 
 /**
- * Throws FAILED_PRECONDITION, reason `port-taken`, if the port cannot be bound. Only for a resource
- * that is not listening yet. The kernel would drop the connection silently.
+ * Throws FAILED_PRECONDITION, reason `port-taken`, if another program uses the resource's TCP port.
+ * DRBD itself would drop the connection without an error. The check binds the port briefly, so call
+ * it only while the resource is not listening.
  */
 export async function checkPort(config: ResourceConfig): Promise<void> {
   const { port, replication } = config

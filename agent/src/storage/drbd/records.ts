@@ -50,7 +50,10 @@ export interface RecordStore {
 
 const SUFFIX = '.record.json'
 
-/** Reads all records of a directory, created if missing; raises DATA_LOSS for a damaged one. */
+/**
+ * Opens the store of DRBD resource records, one JSON file each in `directory`, which is created if
+ * missing. Throws DATA_LOSS if a file is damaged.
+ */
 export async function openRecords(directory: string): Promise<RecordStore> {
   await mkdir(directory, { recursive: true, mode: 0o700 })
   const records = new Map<string, ResourceRecord>()

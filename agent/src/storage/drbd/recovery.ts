@@ -11,8 +11,9 @@ import type { ResourceRecord } from './records.ts'
 const CHECK_INTERVAL_MS = 30_000
 
 /**
- * Starts the checks. The returned function stops them and waits for a running recovery. A recovery
- * waits for other work on its resource.
+ * Periodically looks for stuck DRBD resources, and reconnects or restarts them. `runExclusive`
+ * serializes that with other work on the resource. The returned function stops the loop, and waits
+ * for a running recovery.
  */
 export function startRecoveryLoop(
   context: DrbdContext,
@@ -30,6 +31,7 @@ export function startRecoveryLoop(
     return findHealthProblems(resources, history, clock.now())
   }
 
+  /** Logs each problem that is not in backoff, and applies its remedy if it has one. */
   const checkAndRecover = async () => {
     const allRecords = records.all()
     const health = checkHealth()
@@ -45,7 +47,8 @@ export function startRecoveryLoop(
       await runExclusive(record.uid, async () => {
         if (!problem.remedy) return
 
-        // Roles may have changed while this waited, and with them the direction of a resync.
+        // Check again: roles may have changed while this task was queued, and a reconnect could
+        // then resync in the wrong direction.
         const persists = checkHealth().problems.some((current) => sameData(current, problem))
         if (!persists) return
 
@@ -73,7 +76,11 @@ export function startRecoveryLoop(
   }
 }
 
-/** Applies a remedy. The connections that it drops are reported as Connecting meanwhile. */
+/**
+ * Reconnects or restarts a stuck resource, and waits briefly for its connections to return. While
+ * the resource is in `reconnecting`, its dropped connections are reported as Connecting, so that
+ * the coordinator does not suspect a split brain.
+ */
 async function recover(
   context: DrbdContext,
   record: ResourceRecord,
@@ -83,7 +90,8 @@ async function recover(
   const isDropped = (): boolean =>
     record.peers.some(({ nodeId }) => hasDropped(watch.find(record.name), nodeId))
 
-  // Without this wait, the old connection would pass for the new one.
+  // Events lag. Without a wait for the disconnect event, the old connection would be taken for the
+  // restored one.
   const awaitDrop = async (): Promise<void> => void (await watch.until(isDropped, SETTLE_MS))
 
   reconnecting.add(record.uid)
@@ -95,10 +103,15 @@ async function recover(
     reconnecting.delete(record.uid)
   }
 
-  // DRBD has refused the new connection, and no further event would get that reported.
+  // If DRBD has refused the new connection, no further event follows. A refresh triggers the status
+  // report that shows the connection as dropped.
   if (isDropped()) await watch.refresh()
 }
 
+/**
+ * Reconnects to one peer or, for the `restart` remedy, takes the resource down and up again.
+ * `whileDisconnected` runs between the two halves.
+ */
 async function applyRemedy(
   context: DrbdContext,
   { name, minor }: ResourceRecord,
@@ -108,7 +121,8 @@ async function applyRemedy(
   const { tools, files, findHolders } = context
   if (remedy === 'reconnect') return reconnect(context, name, nodeId, whileDisconnected)
 
-  // The kernel ends the forced errors when the last holder closes the device.
+  // A restart is meant to end the I/O errors after a forced demotion. Skip it while the device is
+  // open: the kernel ends those errors itself when the last process closes the device.
   if ((await findHolders(`/dev/drbd${minor}`)).length > 0) return
 
   await tools.setup(['down', name])

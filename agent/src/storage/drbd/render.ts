@@ -87,6 +87,10 @@ const THIN_RESYNC_OPTIONS: Options = {
 /** After a failover, the old primary steps down when it meets newer data, even with no agent. */
 const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-secondary' }
 
+/**
+ * The DRBD options of a resource, by section. In each section, the entries before the user's
+ * options are defaults, and the entries after them cannot be overridden.
+ */
 function optionsOf(config: ResourceConfig, context: RenderContext): Record<OptionSection, Options> {
   const { replication } = config
   const userOptions = groupOptionsBySection(replication.options)
@@ -107,7 +111,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
     },
     net: {
       'verify-alg': 'crc32c',
-      // The failover delay assumes that an isolated node notices it this quickly.
+      // The VM failover delay assumes that a partitioned node detects its lost peers this quickly.
       ...(replication.quorum && { 'ping-int': String(QUORUM_PING_SECONDS) }),
       ...resync.net,
       ...userOptions.net,
@@ -129,7 +133,11 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   }
 }
 
-/** The coordinator sends the pair's secret to a DRBD 9 node whose peer runs 8.4. */
+/**
+ * The `shared-secret` of a resource. DRBD 8.4 accepts any caller that has the secret, so it uses a
+ * secret derived for this pair of nodes, which keeps former peers out. DRBD 9 (`Full`) uses the
+ * coordinator's value, which is already the derived secret if the peer runs 8.4.
+ */
 function secretOf(config: ResourceConfig, profile: DrbdProfile): string {
   const { secret, peers } = config.replication
   return profile.kind === 'Full' ? secret : pairSecret(config.uid, secret, [config, ...peers])
@@ -156,7 +164,10 @@ function peerSection(peer: DesiredPeer, context: RenderContext): HostSection {
   return { host: peerHost(peer, context), nodeId, minor, disk, address }
 }
 
-/** The tools would mistake a peer named like the local hostname for this node. */
+/**
+ * The host name of a peer in the configuration. A peer that is named like the local hostname gets a
+ * suffix, because drbdadm would otherwise mistake it for this node.
+ */
 function peerHost({ node }: DesiredPeer, { hostName }: RenderContext): string {
   return node === hostName ? `${node}.peer` : node
 }

@@ -23,7 +23,10 @@ const STANDALONE_PEER: Omit<PeerState, 'node'> = {
   outOfSyncBytes: 0,
 }
 
-/** Every resource that has a record, by uid; one that is down is `Unconfigured`. */
+/**
+ * The state of every DRBD resource that this agent manages, by volume UID. While the agent itself
+ * is reconnecting a resource, its StandAlone peers are shown as Connecting.
+ */
 export function listResources(sources: ListSources): ReadonlyMap<string, ResourceState> {
   const { records, watch, deviceDirectory, reconnecting } = sources
   const states = records.all().map((record) => {
@@ -38,13 +41,14 @@ export function listResources(sources: ListSources): ReadonlyMap<string, Resourc
 }
 
 /**
- * The peer as reported while the agent itself sets up the connection. The coordinator takes
- * StandAlone to mean that DRBD has refused the peer, as it does after a split brain.
+ * Shows a StandAlone peer as Connecting, for use while the agent itself sets up the connection. The
+ * coordinator would take StandAlone to mean that DRBD has refused the peer, as after a split brain.
  */
 export function asConnecting(peer: PeerState): PeerState {
   return peer.connection === 'StandAlone' ? { ...peer, connection: 'Connecting' } : peer
 }
 
+/** Combines a resource's stored record with its kernel state, which is undefined while down. */
 function stateOf(
   record: ResourceRecord,
   kernel: KernelResource | undefined,
@@ -70,7 +74,7 @@ function stateOf(
   }
 }
 
-/** The configured peers. If the kernel no longer lists one, it has stopped trying to connect. */
+/** The state of each configured peer. A peer that the kernel does not list is StandAlone. */
 function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
   return record.peers.map(({ node, nodeId }) => {
     const peer = findPeer(kernel, nodeId)

@@ -13,11 +13,15 @@ import { findPeer, isSyncTarget } from './plan.ts'
 /** A refusing peer reconnects with backoff too, which a primary limits to 15 s. */
 const SYNC_START_MS = 45_000
 
-/** Discards the partial sync, and reconnects to its source last. */
+/**
+ * Restarts the initial sync of a new replica that some peers refuse as "unrelated data", because
+ * they do not know the UUID that it adopted from its sync source. Resets the metadata, starts a
+ * sync from the refusing (disconnected) peers, and only then reconnects to the other peers.
+ */
 export async function restartInitialSync(resource: ResourceContext): Promise<void> {
   const { config, context, kernel, signal } = resource
   const { files, tools, watch } = context
-  const setup = (...args: (string | number)[]): Promise<string> =>
+  const drbdsetup = (...args: (string | number)[]): Promise<string> =>
     tools.setup(args.map(String), { signal })
 
   const { peers } = config.replication
@@ -28,27 +32,28 @@ export async function restartInitialSync(resource: ResourceContext): Promise<voi
 
   context.warn(`restarting the initial sync of volume ${config.name}, because a peer refuses it`)
 
-  // All peers stay configured, so that the handshake marks every block for each of them.
-  for (const { nodeId } of peers) await setup('disconnect', config.name, nodeId, '--force=yes')
+  // Disconnect the peers but keep them configured, so that the next handshake marks every block as
+  // out of sync for each of them.
+  for (const { nodeId } of peers) await drbdsetup('disconnect', config.name, nodeId, '--force=yes')
 
-  // The sync may have finished since this step was planned.
+  // Reset only a disk that is still Inconsistent: the sync may have finished since the planning.
   if ((await watch.read(config.name))?.device?.disk === 'Inconsistent') {
-    await setup('detach', config.minor)
+    await drbdsetup('detach', config.minor)
     await resetMetadata(resource)
     await resource.remember({ origin: 'Reset' })
     await tools.adm(files.pathOf(config.name), ['attach', config.name], { signal })
   }
 
-  for (const { nodeId } of disconnectedPeers) await setup('connect', config.name, nodeId)
+  for (const { nodeId } of disconnectedPeers) await drbdsetup('connect', config.name, nodeId)
 
-  const hasStarted = (): boolean =>
+  const hasSyncStarted = (): boolean =>
     kernel()?.device?.disk === 'UpToDate' ||
     disconnectedPeers.some(({ nodeId }) => isSyncTarget(findPeer(kernel(), nodeId)))
 
-  await watch.until(hasStarted, SYNC_START_MS, signal)
-  for (const { nodeId } of connectedPeers) await setup('connect', config.name, nodeId)
+  await watch.until(hasSyncStarted, SYNC_START_MS, signal)
+  for (const { nodeId } of connectedPeers) await drbdsetup('connect', config.name, nodeId)
 
-  // Until their events arrive, these peers would pass for refusing ones.
+  // Wait for the connect events, or the planner would see StandAlone and assume another refusal.
   await resource.settle((state) =>
     connectedPeers.every(({ nodeId }) => findPeer(state, nodeId)?.connection !== 'StandAlone'),
   )

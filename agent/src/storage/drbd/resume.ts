@@ -23,7 +23,11 @@ export interface IoResumer {
   stop(): Promise<void>
 }
 
-/** `isLeased` identifies volumes that must stay suspended. */
+/**
+ * Creates the resumer, which runs `drbdsetup resume-io` on resources that were suspended for a
+ * snapshot, and retries until that works. `isLeased` says whether a snapshot still needs a volume
+ * to stay suspended.
+ */
 export function createIoResumer(
   context: DrbdContext,
   isLeased: (uid: string) => boolean,
@@ -33,22 +37,32 @@ export function createIoResumer(
   let retryTimer: Timer | undefined
   let isStopped = false
 
-  /** A failure must not keep I/O suspended, and the planner restores a missing connection. */
+  /**
+   * Connects or disconnects a resource. A failure is only logged, because it must not keep I/O
+   * suspended, and the planner restores a missing connection later.
+   */
   async function changeConnection(verb: 'connect' | 'disconnect', name: string): Promise<void> {
     await tools
       .adm(files.pathOf(name), [verb, name])
       .catch((error) => warn(`cannot ${verb} volume ${name}: ${errorChain(error)}`))
   }
 
+  /**
+   * Resumes a resource's I/O, unless it must stay suspended. Returns true if I/O was still
+   * suspended at the call, whether or not it is resumed now; false if it was not, or on an error.
+   */
   async function tryResume({ uid, name, minor }: ResourceRecord): Promise<boolean> {
     try {
       const kernel = await watch.read(name)
       if (!kernel || !isUserSuspended(kernel)) return false
 
-      // Without quorum, `resume-io` would start a data generation that the majority does not have.
+      // Stay suspended while a snapshot needs it, or while quorum is lost: `resume-io` would then
+      // start a data generation that the majority does not have.
       if (isLeased(uid) || isIsolatedPrimary(kernel)) return true
 
-      // Disconnecting first is crash-safe: the next agent still finds I/O suspended.
+      // DRBD 8.4 completes requests that were in flight at `suspend-io` only if it is resumed while
+      // disconnected. A crash after the disconnect is safe: the next agent still finds I/O
+      // suspended.
       const needsReconnect = hasStuckRequests(profile, kernel) && !isDualPrimary(kernel)
       if (needsReconnect) await changeConnection('disconnect', name)
 
@@ -61,6 +75,10 @@ export function createIoResumer(
     }
   }
 
+  /**
+   * Starts an attempt to resume the resource, or joins the running attempt. A later sweep retries
+   * if I/O is still suspended. Resolves to whether I/O was suspended until now.
+   */
   function resume(record: ResourceRecord): Promise<boolean> {
     const result =
       running.get(record.uid) ??
@@ -74,6 +92,7 @@ export function createIoResumer(
     return result
   }
 
+  /** Resumes every suspended resource that no snapshot needs, except for isolated primaries. */
   function sweep(): void {
     if (isStopped) return
 

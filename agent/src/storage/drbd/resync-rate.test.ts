@@ -16,15 +16,15 @@ it.each<[number | undefined, string[]]>([
   [1_000, []],
   [10_000, ['max-buffers 30518', 'c-fill-target 2442k', 'c-max-rate 610351k']],
   [400_000, ['max-buffers 131072', 'c-fill-target 10486k', 'c-max-rate 2621440k']],
-])('sets the resync rate for a link of %s Mbit/s', (speedMbps, options) => {
+])("derives DRBD's resync rate options from a link speed of %s Mbit/s", (speedMbps, options) => {
   expect(rendered(speedMbps)).toEqual(options)
 })
 
-it("prefers the storage class's rate", () => {
+it('a c-max-rate option in the storage class overrides the resync rate derived from the link speed', () => {
   expect(rendered(10_000, { 'disk.c-max-rate': '50M' })).toContain('c-max-rate 50M')
 })
 
-it('follows a link that gets faster, but not one that flaps', async () => {
+it('the link speed watcher keeps the highest speed it has seen when a link speeds up and slows down again', async () => {
   const clock = createFakeClock()
   const current = new Map<string, number>()
   const watch = await watchLinkSpeeds(clock, async () => current, expect.unreachable)

@@ -18,6 +18,7 @@ export interface RetryTracker {
 
 const BACKOFF: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
 
+/** Tracks a growing backoff per key. Every attempt counts as failed until `forget` is called. */
 export function createRetryTracker(wallClock: Clock, rng: Rng): RetryTracker {
   const clock = createSteadyClock(wallClock)
   const attempts = new Map<string, { readonly failures: number; readonly nextAt: number }>()

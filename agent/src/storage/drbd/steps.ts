@@ -65,7 +65,10 @@ type Kernel = ReturnType<ResourceContext['kernel']>
 const isStandAlone = (kernel: Kernel) =>
   !!kernel?.peers.every((peer) => peer.connection === 'StandAlone')
 
-/** Runs a step, and delays its next attempt if `action` returns false, meaning no effect. */
+/**
+ * Runs a step's `action`, which returns whether it had its effect. If it returns false, the step
+ * goes into backoff, and the planner skips it until that ends.
+ */
 async function withBackoff(
   resource: ResourceContext,
   step: StepName,
@@ -76,7 +79,8 @@ async function withBackoff(
   const isInUse = resource.config.replication.primary
   attempts.recordAttempt(key, isInUse ? MAX_BACKOFF_IN_USE_MS : undefined)
 
-  // The caller retries a step that throws. Without backoff it stays planned, so its error shows.
+  // An error clears the backoff too. The caller has its own retries for errors, and reports an
+  // error only while the step is still planned.
   const hadEffect = await action().catch((error) => {
     attempts.forget(key)
     throw error
@@ -84,6 +88,7 @@ async function withBackoff(
   if (hadEffect) attempts.forget(key)
 }
 
+/** Runs a drbdadm command on the resource. `options` are passed through to drbdsetup. */
 function drbdadm(
   { context, config, signal }: ResourceContext,
   command: string,
@@ -93,11 +98,13 @@ function drbdadm(
   return context.tools.adm(context.files.pathOf(config.name), [...args, config.name], { signal })
 }
 
+/** Reattaches a detached disk by reapplying the configuration. Returns whether that worked. */
 async function attach(resource: ResourceContext): Promise<boolean> {
   await configureResource(resource)
   return resource.settle((kernel) => kernel?.device?.disk !== 'Diskless')
 }
 
+/** Makes this node Secondary. Throws `in-use` if the device is open, unless force applies. */
 async function demote(resource: ResourceContext): Promise<void> {
   const { config, context, signal } = resource
   if (needsForcedDemotion(planInputOf(resource))) {
@@ -111,7 +118,7 @@ async function demote(resource: ResourceContext): Promise<void> {
   await resource.settle((kernel) => kernel?.role === 'Secondary')
 }
 
-/** Returns false if the device is open: this node is then using it, and stays Primary. */
+/** Demotes this node and returns true, or returns false and stays Primary if the device is open. */
 async function demoteIfClosed(resource: ResourceContext): Promise<boolean> {
   try {
     await demote(resource)
@@ -122,6 +129,10 @@ async function demoteIfClosed(resource: ResourceContext): Promise<boolean> {
   }
 }
 
+/**
+ * Makes this node Primary, with `--force` if an administrator has accepted outdated data or missing
+ * quorum. Returns whether the kernel reports the new role in time.
+ */
 async function promote(resource: ResourceContext): Promise<boolean> {
   const input = planInputOf(resource)
   const force = acceptsOutdatedData(input) || overridesQuorum(input) ? ['--force'] : []
@@ -138,11 +149,14 @@ async function linkDevice({ context, config }: ResourceContext): Promise<void> {
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
 }
 
+/** Restores the resource's dropped connections. Returns whether the peers connected in time. */
 async function connect(resource: ResourceContext): Promise<boolean> {
   const { config, context, kernel, record } = resource
   // A StandAlone resource does not listen, so another program may have taken its port.
   if (isStandAlone(kernel())) await checkPort(config)
 
+  // Two primaries that lost their connection are in split brain even if one wrote nothing. If that
+  // is this node, it can discard its side without losing data.
   const canAutoResolve = canAutoResolveSplitBrain({ config, kernel: kernel(), record: record() })
   if (canAutoResolve && (await isUnwritten(resource))) return discard(resource)
 
@@ -153,7 +167,10 @@ async function connect(resource: ResourceContext): Promise<boolean> {
   return resource.settle((kernel) => !!kernel?.peers.length && kernel.peers.every(isLinked))
 }
 
-/** Discards local writes made since the split brain. */
+/**
+ * Resolves a split brain by reconnecting with `--discard-my-data`, which gives up this node's
+ * writes since the split. Returns whether replication with a peer has started.
+ */
 async function discard(resource: ResourceContext): Promise<boolean> {
   const { config, kernel } = resource
   if (kernel()?.role === 'Primary') {
@@ -170,12 +187,16 @@ async function discard(resource: ResourceContext): Promise<boolean> {
   return resource.settle((state) => !!state?.peers.some((peer) => peer.replication !== 'Off'))
 }
 
-/** Makes this node the source of the initial sync. */
+/**
+ * Makes the disk of a new volume UpToDate. If requested and safe, skips the initial sync by
+ * declaring all replicas identical. Otherwise a forced promotion makes this node the sync source.
+ */
 async function firstSync(resource: ResourceContext): Promise<void> {
   const { context, config, signal } = resource
   const { firstSync: mode, primary, peers } = config.replication
   const isAlone = !peers.some((peer) => peer.role === 'Diskful')
   if (mode === 'Skip' && context.profile.canSkipFirstSync && !isAlone) {
+    // On DRBD 8.4, the peers may disagree on their disk states after a skip, until they reconnect.
     if (context.profile.kind !== 'Full') await resource.remember({ needsHandshake: true })
 
     const args = ['new-current-uuid', '--clear-bitmap', String(config.minor)]
@@ -189,8 +210,9 @@ async function firstSync(resource: ResourceContext): Promise<void> {
 }
 
 /**
- * Grows the device to the size that all backing devices allow. DRBD needs a primary for this; if
- * there is none, the diskful node with the lowest ID is promoted briefly.
+ * Grows the DRBD device to its desired size, and returns whether it has reached that size. DRBD
+ * needs a primary for this; if there is none, the diskful node with the lowest ID is promoted
+ * briefly.
  */
 async function resize(resource: ResourceContext): Promise<boolean> {
   const { context, config, kernel, signal } = resource
@@ -204,7 +226,7 @@ async function resize(resource: ResourceContext): Promise<boolean> {
 
   try {
     const size = `--size=${config.sizeBytes / 1024}k`
-    // DRBD 8.4 keeps the size that it last agreed on with a peer, even if it has none.
+    // Without the flag, DRBD 8.4 keeps the size last agreed with a peer, even if that peer is gone.
     const isAlone = diskfulPeers.length === 0 && context.profile.kind !== 'Full'
     const flags = isAlone ? [size, '--assume-peer-has-space'] : [size]
     await context.tools.setup(['resize', String(config.minor), ...flags], { signal })
@@ -216,6 +238,10 @@ async function resize(resource: ResourceContext): Promise<boolean> {
   return resource.settle((state) => (state?.device?.sizeBytes ?? 0) >= config.sizeBytes)
 }
 
+/**
+ * Builds a planner input, so that a running step can reuse the planner's checks on roles and record
+ * updates. Those do not read `configHash`, `twoPrimaries` or `isDue`, which are only placeholders.
+ */
 function planInputOf({ context, config, record, kernel }: ResourceContext): ResourcePlanInput {
   return {
     config,

@@ -18,26 +18,33 @@ export function isDrained({ device, peers }: KernelResource): boolean {
 }
 
 /**
- * DRBD 8.4 withholds the completion of requests that were in flight at `suspend-io`. `resume-io`
- * releases them only if the peer is disconnected; otherwise their application waits for ever.
+ * Whether a suspended DRBD 8.4 (`TwoReplicas`) device has requests that were in flight at
+ * `suspend-io`. `resume-io` completes those only while the peer is disconnected; otherwise the
+ * application that issued them waits forever.
  */
 export function hasStuckRequests({ kind }: DrbdProfile, { device }: KernelResource): boolean {
   return kind === 'TwoReplicas' && (device?.upperPending ?? 0) > 0
 }
 
-/** Whether a disconnect would cause a split brain. */
+/**
+ * Whether this node and a peer are both Primary, so that a disconnect would cause a split brain.
+ */
 export function isDualPrimary({ peers, role }: KernelResource): boolean {
   return role === 'Primary' && peers.some((peer) => peer.role === 'Primary')
 }
 
-/** The node of a diskful peer that is disconnected or resyncing, so its snapshot would differ. */
+/**
+ * Returns the node name of the first diskful peer that is disconnected or resyncing, and whose
+ * snapshot would therefore differ. Undefined if all are in sync.
+ */
 export function findUnsyncedPeer(
   record: ResourceRecord,
   kernel: KernelResource,
 ): string | undefined {
   return record.peers.find(({ nodeId }) => {
     const peer = findPeer(kernel, nodeId)
-    // Two diskless nodes have no connection.
+    // A peer that the kernel does not list is disconnected. That counts only if this node has a
+    // disk (and so metadata), because two diskless nodes never connect to each other.
     if (peer === undefined) return record.hasMetadata
     if (peer.isClient) return false
     return peer.disk !== 'UpToDate' || !/^(Established|Verify[ST])$/.test(peer.replication)

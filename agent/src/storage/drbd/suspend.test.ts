@@ -78,8 +78,8 @@ function setUp(suspendMs: number, kind = 'Full') {
   return { begin, clock, commands, heldMinors, kernel, signals, suspensions }
 }
 
-describe('suspended I/O', () => {
-  it('stays suspended until the caller resumes it', async () => {
+describe('suspending DRBD I/O for a snapshot', () => {
+  it('keeps I/O suspended until the caller resumes it', async () => {
     const { begin, heldMinors } = setUp(100)
     const lease = await begin()
     expect([...heldMinors]).toEqual(['1000', '1001'])
@@ -91,15 +91,18 @@ describe('suspended I/O', () => {
     ['TwoReplicas', 1, ['suspend-io', 'disconnect', 'resume-io', 'connect']],
     ['TwoReplicas', 0, ['suspend-io', 'resume-io']],
     ['Full', 1, ['suspend-io', 'resume-io']],
-  ])('with the profile %s and %i pending requests runs %j', async (kind, pending, verbs) => {
-    const { begin, commands, kernel } = setUp(100, kind)
-    kernel.upperPending = pending
-    const lease = await begin()
-    expect(await lease.resume()).toBe(true)
-    expect(commands.filter((one) => one.endsWith('1000'))).toEqual(
-      verbs.map((verb) => `${verb} 1000`),
-    )
-  })
+  ])(
+    'with the DRBD profile %s and %i pending requests, suspends and resumes with the commands %j',
+    async (kind, pending, verbs) => {
+      const { begin, commands, kernel } = setUp(100, kind)
+      kernel.upperPending = pending
+      const lease = await begin()
+      expect(await lease.resume()).toBe(true)
+      expect(commands.filter((one) => one.endsWith('1000'))).toEqual(
+        verbs.map((verb) => `${verb} 1000`),
+      )
+    },
+  )
 
   it('is refused on DRBD 8.4 with two primaries', async () => {
     const { begin, commands, kernel } = setUp(100, 'TwoReplicas')
@@ -108,7 +111,7 @@ describe('suspended I/O', () => {
     expect(commands).toEqual([])
   })
 
-  it('fails when the lease expires, and resumes if the kernel obeys later', async () => {
+  it('fails if suspend-io outlasts the time limit, and resumes I/O if that command takes effect later', async () => {
     const { begin, clock, heldMinors, signals } = setUp(LEASE_MS * 2)
     await expect(begin(LEASE_MS)).rejects.toThrow('writes were still in flight after 10 s')
     expect(signals.map(({ aborted }) => aborted)).toEqual([true])
@@ -116,26 +119,29 @@ describe('suspended I/O', () => {
     expect([...heldMinors]).toEqual([])
   })
 
-  it('fails when suspend-io succeeds without effect', async () => {
+  it('fails if suspend-io exits successfully but the kernel does not show I/O as suspended', async () => {
     const { begin, kernel } = setUp(100)
     kernel.obeys = false
     await expect(begin()).rejects.toThrow('DRBD did not suspend I/O')
   })
 
-  it.each(['Off', 'WFBitMapS', 'SyncSource'])('fails while a peer is %s', async (replication) => {
-    const { begin, kernel } = setUp(100)
-    kernel.replication = replication
-    await expect(begin()).rejects.toThrow('on n2 is disconnected or resyncing')
-  })
+  it.each(['Off', 'WFBitMapS', 'SyncSource'])(
+    'fails while a peer is disconnected or resyncing (replication state %s)',
+    async (replication) => {
+      const { begin, kernel } = setUp(100)
+      kernel.replication = replication
+      await expect(begin()).rejects.toThrow('on n2 is disconnected or resyncing')
+    },
+  )
 
-  it('reports that another program resumed it', async () => {
+  it('returns false from resume() if another program has already resumed I/O', async () => {
     const { begin, heldMinors } = setUp(100)
     const lease = await begin()
     heldMinors.delete('1001')
     expect(await lease.resume()).toBe(false)
   })
 
-  it('is not resumed before quorum is back', async () => {
+  it('keeps I/O suspended past the time limit while quorum is lost, and resumes it when quorum returns', async () => {
     const { begin, clock, heldMinors, kernel, suspensions } = setUp(100)
     await begin()
     kernel.quorum = false

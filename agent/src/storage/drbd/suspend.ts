@@ -24,14 +24,20 @@ export interface Suspensions {
   end(): Promise<void>
 }
 
-/** Starts with no lease. */
+/**
+ * Manages time-limited I/O suspensions (leases) for snapshots. `begin` suspends several volumes and
+ * returns a lease. I/O resumes when the caller ends the lease, when it expires, or if suspending
+ * fails.
+ */
 export function createSuspensions(context: DrbdContext): Suspensions {
   const leases = new Map<SuspendLease, readonly string[]>()
   const resumer = createIoResumer(context, (uid) =>
     [...leases.values()].some((uids) => uids.includes(uid)),
   )
 
+  /** Suspends I/O on each resource, and waits until all earlier writes are on every replica. */
   async function suspendAll(records: readonly ResourceRecord[], signal: AbortSignal) {
+    // A `resume-io` that is still running could undo the new suspension.
     await resumer.idle()
 
     for (const { minor } of records) {
@@ -48,12 +54,16 @@ export function createSuspensions(context: DrbdContext): Suspensions {
 
   return {
     async begin(uids, leaseMs) {
-      const records = uids.map((uid) => findSuspendable(context, uid))
+      const records = uids.map((uid) => requireSuspendable(context, uid))
       const abortController = new AbortController()
+      // Rejects when the lease expires, which fails this call if it is still suspending.
       const expiry = Promise.withResolvers<never>()
       let isExpired = false
       let released: Promise<boolean> | undefined
 
+      /**
+       * Ends the lease. Returns whether all volumes stayed suspended until now, within its time.
+       */
       const release = async (): Promise<boolean> => {
         leases.delete(lease)
         timer.cancel()
@@ -62,6 +72,8 @@ export function createSuspensions(context: DrbdContext): Suspensions {
         return !isExpired && wereSuspended.every(Boolean)
       }
 
+      // The caller, the timer and the error path can all end the lease, but it is released only
+      // once.
       const lease: SuspendLease = { resume: () => (released ??= release()) }
       const timer = context.clock.after(leaseMs, () => {
         isExpired = true
@@ -112,14 +124,16 @@ async function confirmSuspended(
   }
 }
 
-function findSuspendable({ profile, records, watch }: DrbdContext, uid: string): ResourceRecord {
+/** Returns the record of a volume whose I/O can be suspended now, or throws the reason why not. */
+function requireSuspendable({ profile, records, watch }: DrbdContext, uid: string): ResourceRecord {
   const record = records.get(uid)
   const kernel = record && watch.find(record.name)
   if (!record || !kernel) {
     throw new KeelsonError('NOT_FOUND', `volume ${uid} has no DRBD device on this node`)
   }
 
-  // Resuming may need a disconnect (see `hasStuckRequests`), which would cause a split brain.
+  // On DRBD 8.4, resuming may need a disconnect (see `hasStuckRequests`), and disconnecting two
+  // primaries would cause a split brain.
   if (profile.kind === 'TwoReplicas' && isDualPrimary(kernel)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',

@@ -24,7 +24,7 @@ it.each([10, 20])(
   },
 )
 
-it('recognizes a peer that still has this node as diskless', async () => {
+it('classifies a drbdadm failure as peer-not-ready if a peer still has this node configured as diskless', async () => {
   // As recorded from DRBD 9.3.3.
   const stderr = [
     '1000: State change failed: (-10) State change was refused by peer node',

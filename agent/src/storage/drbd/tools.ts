@@ -33,6 +33,10 @@ const METADATA_LIMITS = { timeoutMs: 30 * 60_000, stallMs: 45_000 } as const
  */
 const METADATA_FAILURES = [1, 255]
 
+/**
+ * Wraps drbdadm, drbdsetup and drbdmeta with timeouts and error classification. Each method returns
+ * the tool's output; `meta` returns undefined if its command fails, as on a disk without metadata.
+ */
 export function createDrbdTools(runner: CommandRunner): DrbdTools {
   const run = async (file: string, args: readonly string[], call: ToolCall, limits: object) => {
     const { signal, failureCode = 'FAILED_PRECONDITION' } = call
@@ -67,6 +71,7 @@ function classifyError(error: KeelsonError): KeelsonError {
   )
 
   const text = details.join('\n')
+  // -12 is DRBD's error code for a device that is held open.
   if (/\(-12\)|held open/.test(text)) {
     return new KeelsonError('FAILED_PRECONDITION', 'another process has the device open', {
       reason: 'in-use',
@@ -74,7 +79,7 @@ function classifyError(error: KeelsonError): KeelsonError {
     })
   }
 
-  // A tiebreaker can get its disk before its peers have applied the new configuration.
+  // When a tiebreaker becomes a diskful replica, peers with the old configuration refuse its disk.
   if (/intentional diskless on a peer/.test(text)) {
     return new KeelsonError('UNAVAILABLE', 'waiting for its peers to accept its disk', {
       reason: 'peer-not-ready',

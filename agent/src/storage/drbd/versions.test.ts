@@ -12,18 +12,24 @@ describe('the features of a DRBD version', () => {
     ['9.3.2', 8, 'copy', 'data only'],
     ['9.3.3', 8, 'skip', 'anywhere'],
     ['9.4.0-rc.1', 8, 'skip', 'anywhere'],
-  ])('%s: %i replicas, first sync: %s, used: %s', (version, replicas, first, used) => {
-    const profile = profileOf(version, '9.22.0')
-    expect(profile.abilities.maximumReplicas).toBe(replicas)
-    expect(profile.canSkipFirstSync).toBe(first === 'skip')
-    expect(profile.canPromoteDiskless).toBe(used === 'anywhere')
+  ])(
+    'DRBD %s supports %i replicas (initial sync: %s; nodes that may be Primary: %s)',
+    (version, replicas, first, used) => {
+      const profile = profileOf(version, '9.22.0')
+      expect(profile.abilities.maximumReplicas).toBe(replicas)
+      expect(profile.canSkipFirstSync).toBe(first === 'skip')
+      expect(profile.canPromoteDiskless).toBe(used === 'anywhere')
 
-    const isLimited = first === 'copy' || used === 'data only'
-    expect(profile.abilities.limits.length > 0).toBe(isLimited)
-  })
-  it.each(['8.3.16', '9.0.30', 'unknown'])('rejects module version %s', (version) => {
-    expect(() => profileOf(version, '9.22.0')).toThrow(/too old/)
-  })
+      const isLimited = first === 'copy' || used === 'data only'
+      expect(profile.abilities.limits.length > 0).toBe(isLimited)
+    },
+  )
+  it.each(['8.3.16', '9.0.30', 'unknown'])(
+    'rejects kernel module version %s as too old',
+    (version) => {
+      expect(() => profileOf(version, '9.22.0')).toThrow(/too old/)
+    },
+  )
   it('explains why a configuration is unsupported', () => {
     const old = profileOf('8.4.11', '9.22.0')
     const full = profileOf('9.2.17', '9.22.0')
@@ -35,7 +41,7 @@ describe('the features of a DRBD version', () => {
     expect(whyUnsupported(full, configFixture(2, noData))).toBe(undefined)
     expect(whyUnsupported(full, configFixture(2, noData, { primary: true }))).toMatch(/9\.2\.17/)
   })
-  it('reads the version of the tools', () => {
+  it('parses the drbd-utils version from the output of drbdadm --version', () => {
     expect(parseToolsVersion('DRBD_KERNEL_VERSION=0\nDRBDADM_VERSION=9.22.0\n')).toBe('9.22.0')
   })
 })

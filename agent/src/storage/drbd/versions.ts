@@ -45,8 +45,9 @@ const FREEZES_ON_SUSPEND = [9, 3, 0]
 const OLDEST_DRBD9 = [9, 1, 0]
 
 /**
- * The profile of a module version such as `8.4.11` and a tools version such as `9.22.0`. Raises
- * FAILED_PRECONDITION for a module that is too old to be trusted with data.
+ * Derives the supported features, and warnings about known defects, from a module version such as
+ * `8.4.11` and a drbd-utils version such as `9.22.0`. Throws FAILED_PRECONDITION if the module is
+ * too old to be trusted with data, or the tools cannot control it.
  */
 export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProfile {
   const module = parseVersion(moduleVersion)
@@ -139,6 +140,7 @@ export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): st
     return `cannot be used on a node without a replica with DRBD ${moduleVersion}`
   }
 
+  // The remaining limits are those of DRBD 8.4.
   if (disk === undefined || replication.peers.some((peer) => peer.role !== 'Diskful')) {
     return `cannot have a diskless peer: DRBD ${moduleVersion} does not support it`
   }
@@ -157,7 +159,10 @@ export function parseAlgorithms(procCrypto: string): ReadonlySet<string> {
   return new Set([...procCrypto.matchAll(/^name\s*: (\S+)$/gm)].map((match) => match[1] ?? ''))
 }
 
-/** Compares with the fixed release of the same minor branch, or else with the newest fix. */
+/**
+ * Whether `version` has a bug fix. `fixes` lists the first fixed release of each minor branch,
+ * oldest first. A version on any other branch must be newer than the last of them.
+ */
 function includesFix(version: readonly number[], fixes: readonly (readonly number[])[]): boolean {
   const sameBranch = fixes.find((fix) => fix[1] === version[1])
   const newest = fixes.at(-1) ?? []
@@ -168,6 +173,7 @@ function parseVersion(version: string): number[] {
   return (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '').split('.').map(Number)
 }
 
+/** Negative if `a` is older than `b`, positive if newer, and 0 if all parts of `b` match. */
 function compareVersions(a: readonly number[], b: readonly number[]): number {
   for (let index = 0; index < b.length; index++) {
     const difference = (a[index] ?? 0) - (b[index] ?? 0)

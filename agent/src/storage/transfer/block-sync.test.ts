@@ -56,12 +56,15 @@ function sparseData(seed: number): Buffer {
 }
 
 describe('block sync', () => {
-  it.each([1, 2, 3])('overwrites any old content, seed %i', async (seed) => {
-    const source = memoryDevice(sparseData(seed))
-    const target = memoryDevice(sparseData(seed + 100))
-    await sync(source, target)
-    expect(target.data.equals(source.data)).toBe(true)
-  })
+  it.each([1, 2, 3])(
+    'makes the target equal to the source, whatever the target held before (random seed %i)',
+    async (seed) => {
+      const source = memoryDevice(sparseData(seed))
+      const target = memoryDevice(sparseData(seed + 100))
+      await sync(source, target)
+      expect(target.data.equals(source.data)).toBe(true)
+    },
+  )
 
   it('writes only the pages that differ', async () => {
     const source = memoryDevice(Buffer.alloc(SIZE).fill(1, 5 * MIB, 5 * MIB + 1))
@@ -73,7 +76,7 @@ describe('block sync', () => {
     expect(target.writtenBytes).toBe(2 * PAGE)
   })
 
-  it('discards freed segments, and zeroes what the discard leaves', async () => {
+  it('discards target segments that are all zeros on the source, and zeroes any data that survives the discard', async () => {
     const source = memoryDevice(Buffer.alloc(SIZE))
     const target = memoryDevice(Buffer.alloc(SIZE).fill(1, 0, 4 * MIB))
 
@@ -97,7 +100,7 @@ describe('block sync', () => {
     expect(target.data.equals(source.data)).toBe(true)
   })
 
-  it('fails if the target loses a write', async () => {
+  it('fails if the target device silently drops a write', async () => {
     const target = { ...memoryDevice(Buffer.alloc(SIZE)), write: async () => undefined }
     await expect(sync(memoryDevice(sparseData(5)), target, { isMutable: false })).rejects.toThrow(
       'verification failed',

@@ -27,7 +27,11 @@ const ZERO = 1
 const DATA = 2
 const ZEROS = Buffer.alloc(SEGMENT_BYTES)
 
-/** Answers the target's requests. Raises UNAVAILABLE when the target disconnects. */
+/**
+ * Runs the source side of a device copy. Each request from the target has a segment's offset and a
+ * digest of each of its blocks. The reply tags each block as SAME, ZERO, or DATA followed by the
+ * content. Never returns: it throws UNAVAILABLE when the target disconnects.
+ */
 export async function sendBlocks(
   frames: FrameStream,
   device: BlockDevice,
@@ -65,7 +69,10 @@ export interface ReceiveOptions extends CallOptions {
   readonly discard: (offsetBytes: number, lengthBytes: number) => Promise<void>
 }
 
-/** Copies, flushes, then reads back and compares. Raises DATA_LOSS if the devices still differ. */
+/**
+ * Runs the target side of a device copy: writes the segments that differ from the source, flushes,
+ * then reads back and compares. Throws DATA_LOSS if the devices still differ.
+ */
 export async function receiveBlocks(
   frames: FrameStream,
   device: BlockDevice,
@@ -78,15 +85,14 @@ export async function receiveBlocks(
   const offsets = Array.from({ length: segmentCount }, (_, index) => index * SEGMENT_BYTES)
   const writtenOffsets: number[] = []
   const buffer = alignedBuffer(SEGMENT_BYTES)
-  for await (const { local, offset, reply } of compareSegments(
-    frames,
-    device,
-    offsets,
-    totalBytes,
-  )) {
+
+  // First pass: copy. `local` is this device's data, and `reply` says how the source's differs.
+  const segmentsToCopy = compareSegments(frames, device, offsets, totalBytes)
+  for await (const { local, offset, reply } of segmentsToCopy) {
     if (!isSame(reply, local)) {
       const sourceData = applyReply(reply, local, buffer)
       if (isZero(sourceData)) {
+        // A discard need not leave zeros, so reread the range. Any other data is overwritten below.
         await discard(offset, local.length)
         await device.read(local, offset)
       }
@@ -100,13 +106,10 @@ export async function receiveBlocks(
 
   await device.flush()
 
-  const unverified = isMutable ? offsets : writtenOffsets
-  for await (const { local, offset, reply } of compareSegments(
-    frames,
-    device,
-    unverified,
-    totalBytes,
-  )) {
+  // Second pass: verify the written segments, or all segments if the source could have changed.
+  const offsetsToVerify = isMutable ? offsets : writtenOffsets
+  const segmentsToVerify = compareSegments(frames, device, offsetsToVerify, totalBytes)
+  for await (const { local, offset, reply } of segmentsToVerify) {
     if (!isSame(reply, local)) {
       throw new KeelsonError(
         'DATA_LOSS',
@@ -125,7 +128,11 @@ interface Segment {
   readonly local: Buffer
 }
 
-/** Yields each segment with the source's reply to its digests. */
+/**
+ * Reads the local segment at each offset, sends its block digests to the source, and yields the
+ * segment with the source's reply. Up to `WINDOW` requests are in flight, each with a reused
+ * buffer.
+ */
 async function* compareSegments(
   frames: FrameStream,
   device: BlockDevice,
@@ -145,12 +152,16 @@ async function* compareSegments(
   for (const segment of inFlight) yield { ...segment, reply: await frames.receive() }
 }
 
+/** Whether the source's reply tags every block of the local segment as SAME. */
 function isSame(reply: Buffer, local: Buffer): boolean {
   const blocks = Math.ceil(local.length / BLOCK_BYTES)
   return reply.length === blocks && reply.every((tag) => tag === SAME)
 }
 
-/** Builds the source's version of a segment in `buffer`. */
+/**
+ * Rebuilds the source's version of a segment in `buffer`, starting from a copy of the local data.
+ * The reply has one tag per block: SAME, ZERO, or DATA followed by the block's content.
+ */
 function applyReply(reply: Buffer, local: Buffer, buffer: Buffer): Buffer {
   const sourceData = buffer.subarray(0, local.copy(buffer))
   let position = 0
@@ -163,23 +174,30 @@ function applyReply(reply: Buffer, local: Buffer, buffer: Buffer): Buffer {
   return sourceData
 }
 
+/**
+ * Writes the pages of `sourceData` that differ from `local`, the device's current data at `offset`.
+ * Each run of adjacent changed pages takes one write.
+ */
 async function writeChangedPages(
   device: BlockDevice,
   offset: number,
   local: Buffer,
   sourceData: Buffer,
 ): Promise<void> {
-  const differs = (at: number) =>
+  const pageDiffersAt = (at: number) =>
     at < local.length && local.compare(sourceData, at, at + PAGE_BYTES, at, at + PAGE_BYTES) !== 0
 
   for (let end = 0; end < local.length; end += PAGE_BYTES) {
     const start = end
-    while (differs(end)) end += PAGE_BYTES
+    while (pageDiffersAt(end)) end += PAGE_BYTES
     if (end > start) await device.write(sourceData.subarray(start, end), offset + start)
   }
 }
 
-/** Most blocks of a thin volume are zeros, which are much faster to detect than to hash. */
+/**
+ * The SHA-256 of a block, or an all-zero digest for a block of zeros. Most blocks of a thin volume
+ * are zeros, which are much faster to detect than to hash.
+ */
 function digestOf(block: Buffer): Buffer {
   return isZero(block) ? ZEROS.subarray(0, DIGEST_BYTES) : hash('sha256', block, 'buffer')
 }

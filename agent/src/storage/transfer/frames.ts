@@ -6,6 +6,8 @@ import type { Duplex } from 'node:stream'
 import { type Code, errorChain, KeelsonError } from '@keelson/shared/errors'
 
 const HEADER_BYTES = 5
+/** The position of the type byte in the header, after the 32-bit payload length. */
+const TYPE_OFFSET = 4
 const MAXIMUM_PAYLOAD_BYTES = 8 * 2 ** 20
 const DATA = 0
 const ERROR = 1
@@ -20,7 +22,10 @@ export interface FrameStream {
   receive(): Promise<Buffer>
 }
 
-/** Wraps a stream. `peer` names the other node in errors. */
+/**
+ * Sends and receives whole messages over a byte stream. Each frame has a 32-bit payload length, a
+ * type byte (DATA or ERROR) and the payload. `peer` names the other node in errors.
+ */
 export function createFrameStream(stream: Duplex, peer: string): FrameStream {
   // `receive` reports stream errors.
   stream.on('error', () => undefined)
@@ -31,6 +36,7 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
     throw new KeelsonError('UNAVAILABLE', `the connection to node ${peer} was lost`, { cause })
   }
 
+  /** Waits for the next `length` bytes, and keeps any surplus in `buffered` for the next call. */
   async function readExactly(length: number): Promise<Buffer> {
     const parts = [buffered]
     for (let bytes = buffered.length; bytes < length; ) {
@@ -49,7 +55,7 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
   function send(type: number, parts: readonly Buffer[]): void {
     const frame = Buffer.concat([Buffer.alloc(HEADER_BYTES), ...parts])
     frame.writeUInt32BE(frame.length - HEADER_BYTES)
-    frame.writeUInt8(type, 4)
+    frame.writeUInt8(type, TYPE_OFFSET)
     if (stream.writable) stream.write(frame)
   }
 
@@ -67,7 +73,7 @@ export function createFrameStream(stream: Duplex, peer: string): FrameStream {
       }
 
       const payload = await readExactly(length)
-      if (header.readUInt8(4) === DATA) return payload
+      if (header.readUInt8(TYPE_OFFSET) === DATA) return payload
 
       const { code, message } = JSON.parse(payload.toString()) as { code: Code; message: string }
       throw new KeelsonError(code, message)

@@ -37,7 +37,10 @@ export interface ReceiveTools {
   readonly clock: Clock
 }
 
-/** Receives one item. A snapshot is created only from verified data, so it is never partial. */
+/**
+ * Copies a volume or snapshot from another node into a local volume. For a snapshot, that volume is
+ * then snapshotted, but only after its data is verified, so a snapshot is never partial.
+ */
 export async function receiveTransfer(
   { clock, driver, transport }: ReceiveTools,
   { pool, snapshot, transfer, volume: config }: ReceiveRequest,
@@ -64,7 +67,10 @@ export async function receiveTransfer(
   return { volume, snapshot: await driver.createSnapshot(pool, snapshot, { signal }) }
 }
 
-/** Retries while the source is unreachable, and reports the reason as progress. */
+/**
+ * Runs `pull`, and retries while the source is UNAVAILABLE, with the error as a progress note.
+ * Gives up after `TRANSFER_TIMEOUT_MS` without progress, or after too many interrupted attempts.
+ */
 async function withReconnects(
   clock: Clock,
   { onProgress, signal }: CallOptions,
@@ -85,6 +91,7 @@ async function withReconnects(
     try {
       return await pull({ signal, onProgress: report })
     } catch (error) {
+      // Only an attempt that had made progress counts as interrupted.
       if (progress !== progressBefore) interruptions++
 
       const hasTimedOut = clock.now() - progressAt >= TRANSFER_TIMEOUT_MS

@@ -18,13 +18,17 @@ export interface Sender {
   close(): Promise<void>
 }
 
-/** Creates a sender. It claims the volume from the first connection until it is closed. */
+/**
+ * Creates the source side of one transfer. If the volume itself moves, its device is held open
+ * exclusively from the first connection until `close`, so that nothing can mount it.
+ */
 export function createSender(transfer: DesiredTransfer, source: TransferSource): Sender {
   const { replicated, snapshotSizesBytes, snapshotUids, volumeUid } = transfer
   let exclusiveHandle: FileHandle | undefined
   let connection: Duplex | undefined
   let sending = Promise.resolve()
 
+  /** Serves the blocks of the volume or snapshot with this UID until the target disconnects. */
   async function send(frames: FrameStream, uid: string): Promise<void> {
     if (volumeUid !== undefined) {
       exclusiveHandle ??= await claimDevice(source.volumeDevice(volumeUid), transfer.source.node)
@@ -32,6 +36,7 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
 
     const sendFrom = async (path: string) => {
       await using device = await openBlockDevice(path, 'read')
+      // The snapshot of a replicated volume ends with DRBD metadata, which is not sent.
       const dataBytes = replicated ? snapshotSizesBytes[snapshotUids.indexOf(uid)] : undefined
       await sendBlocks(frames, device, dataBytes ?? (await device.sizeBytes()))
     }
@@ -54,6 +59,7 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
       connection = peerEnd
 
       const frames = createFrameStream(senderEnd, transfer.target.node)
+      // Start only after the previous connection's send has ended. Errors go to the target.
       sending = sending.then(() => send(frames, uid)).catch(frames.sendError)
       return peerEnd
     },
@@ -70,7 +76,7 @@ async function claimDevice(device: string, node: string): Promise<FileHandle> {
   const inUseError = (holders: readonly string[]) =>
     new KeelsonError('FAILED_PRECONDITION', `${sourceInUseMessage(node)}: ${holders[0]}`)
 
-  // QEMU and most other programs open a device without claiming it.
+  // QEMU and most other programs do not use O_EXCL, so the open below would not detect them.
   const holders = await findHolders(device)
   if (holders.length > 0) throw inUseError(holders)
 

@@ -88,10 +88,20 @@ describe('the TLS transport', () => {
   })
 
   it.each([
-    ['a node without a transfer', 'n4', 'for-n2', 'has not accepted'],
-    ['the target of another transfer', 'n3', 'for-n2', 'no transfer to-n2 to node n3'],
-    ['a snapshot outside the transfer', 'n2', 'for-n3', 'not part of transfer to-n2'],
-  ])('refuses %s', async (_, node, uid, message) => {
+    ['from a node that is the target of no transfer', 'n4', 'for-n2', 'has not accepted'],
+    [
+      'from the target node of a different transfer',
+      'n3',
+      'for-n2',
+      'no transfer to-n2 to node n3',
+    ],
+    [
+      'for a snapshot that is not part of the transfer',
+      'n2',
+      'for-n3',
+      'not part of transfer to-n2',
+    ],
+  ])('refuses a request %s', async (_, node, uid, message) => {
     expect(await pull(node, transferTo('n2'), uid)).toContain(message)
   })
 })

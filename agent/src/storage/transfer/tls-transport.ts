@@ -34,13 +34,20 @@ export interface TlsTransportOptions {
   readonly warn: (error: unknown) => void
 }
 
-/** Creates the transport of a real node. */
+/**
+ * Creates the transport that copies volumes and snapshots between nodes over mutual TLS. `serve`
+ * sets the outgoing transfers, each of which gets a sender; `pull` copies from another node.
+ */
 export function createTlsTransport(options: TlsTransportOptions): TransferTransport {
   const { address, clock, warn } = options
   const senders = new Map<string, Sender>()
   let listener: PeerListener | undefined
   let updating = Promise.resolve()
 
+  /**
+   * Listens while this node has outgoing transfers, and closes the listener when it has none. Only
+   * the target node of a transfer may connect to that transfer.
+   */
   async function updateListener(): Promise<void> {
     if (senders.size === 0) {
       await listener?.close()
@@ -95,6 +102,7 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
   }
 }
 
+/** Connects to the transfer's source node, and copies one volume or snapshot to a local device. */
 async function pull(
   { clock, proof, runner }: TlsTransportOptions,
   { device: path, grow, isThin, transfer, uid }: PullRequest,
@@ -107,7 +115,7 @@ async function pull(
     (cause) => {
       if (!isCode(cause, 'PERMISSION_DENIED')) throw cause
 
-      // The source may get its desired state later than the target.
+      // The source may learn of the transfer later than this node, so make the error retryable.
       throw new KeelsonError('UNAVAILABLE', 'the source has not accepted the transfer', { cause })
     },
   )
@@ -121,7 +129,7 @@ async function pull(
 
     const args = ['--force', '--offset', `${offsetBytes}`, '--length', `${lengthBytes}`, path]
 
-    // A device without discard support gets zeros written instead.
+    // A failure is harmless: `receiveBlocks` rereads the range, and writes zeros where needed.
     await runner.run({ file: 'blkdiscard', args, timeoutMs: STALL_MS }).catch(() => undefined)
   }
 

@@ -7,7 +7,10 @@ import { join } from 'node:path'
 import { type DesiredReplica, isStorageName } from '@keelson/shared/model'
 import { makePublicDirectory } from '../pools/index.ts'
 
-/** Returns a function that updates the links in the directory. Its calls must not overlap. */
+/**
+ * Returns a function that keeps one symlink in `directory` for each migrated volume, from the
+ * volume's own name (its alias) to the name of its new storage. Calls must not overlap.
+ */
 export function createAliasLinker(
   directory: string,
 ): (replicas: readonly DesiredReplica[]) => Promise<void> {
@@ -18,9 +21,11 @@ export function createAliasLinker(
     const key = JSON.stringify([...linksToCreate])
     if (key === appliedKey) return
 
+    // If this update fails halfway, the next call must not be skipped.
     appliedKey = undefined
     await makePublicDirectory(directory)
 
+    // Keep the links that are correct. Remove outdated aliases, and entries in a new alias's way.
     for (const name of await readdir(directory)) {
       const target = await readlink(join(directory, name)).catch(() => '')
       if (target === linksToCreate.get(name)) {
@@ -35,13 +40,15 @@ export function createAliasLinker(
   }
 }
 
-/** Maps each alias to its storage name. The old replica owns the path until it has been deleted. */
+/** Maps the name of each migrated volume (its alias) to the name of its new storage. */
 function aliasesOf(replicas: readonly DesiredReplica[]): Map<string, string> {
   const aliases = new Map<string, string>()
   for (const { alias, intent, volume } of replicas) {
     if (alias !== undefined && intent === 'Present') aliases.set(alias, volume)
   }
 
+  // The replica from before the migration still has the volume's own name, and keeps that device
+  // path until it has been deleted.
   for (const { volume } of replicas) aliases.delete(volume)
   return aliases
 }

@@ -96,7 +96,7 @@ describe('locating a disk', () => {
     expect(node.lit.size).toBe(0)
   })
 
-  it('follows a shortened or extended deadline', async () => {
+  it('turns the LED off at the new deadline when the task is shortened or extended', async () => {
     const node = createNode()
     const tasks = startAgent(node)
     tasks.offer([locate])
@@ -110,7 +110,7 @@ describe('locating a disk', () => {
     expect(node.lit.size).toBe(0)
   })
 
-  it('keeps the LED on for another task with a later deadline', async () => {
+  it('keeps the LED on after one task expires if a second task for the same LED has a later deadline', async () => {
     const node = createNode()
     const tasks = startAgent(node)
     tasks.offer([locate, { ...locate, id: 't2', until: 90_000 }])

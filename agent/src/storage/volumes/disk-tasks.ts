@@ -87,7 +87,10 @@ interface LitLed {
 const LED_QUEUE_KEY = 'leds'
 const MAX_CONCURRENT_TASKS = 8
 
-/** Creates the task runner, which adopts the LEDs that the previous agent process left on. */
+/**
+ * Creates the runner for disk tasks, which turn on a disk's locate LED or wipe a disk. The runner
+ * also turns off, at their deadlines, the LEDs that the previous agent process left on.
+ */
 export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
   const { clock, log, onChange, tools } = options
   const { taskStore } = tools
@@ -105,7 +108,10 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     onChange()
   }
 
-  /** Queues an action under `key`. If the action throws, the task is reported as Failed. */
+  /**
+   * Queues the action of task `id` behind other actions with the same `key`. If the action throws,
+   * the task is reported as Failed.
+   */
   function enqueue(id: string, key: string, action: () => Promise<void>): void {
     const ended = queue
       .run(key, async () => (stopping.signal.aborted ? undefined : action()))
@@ -118,10 +124,12 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     running.add(ended)
   }
 
+  /** Turns a disk's locate LED on until the task's deadline, or off if that has passed. */
   async function locate({ diskUid, id, until }: DesiredDiskTask): Promise<void> {
     if (clock.now() >= until) return turnOffLed(id)
 
     const led = litLeds.get(id)?.led ?? (await tools.findLed(diskUid))
+    // Record the LED first, so that it is still turned off if the agent restarts.
     await taskStore.write({ id, until, state: 'Begun', message: '', led })
     scheduleLedOff(id, led, until)
 
@@ -144,6 +152,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     litLeds.set(id, { led, timer })
   }
 
+  /** Ends a locate task. Its LED is turned off unless another task uses the same LED. */
   async function turnOffLed(id: string): Promise<void> {
     const taskLed = litLeds.get(id)
     taskLed?.timer.cancel()
@@ -159,6 +168,10 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     setStatus(id, 'Absent')
   }
 
+  /**
+   * Wipes a disk at most once per task. A task can be resent after the disk has received new data,
+   * so a task that already has a record only reports its earlier result.
+   */
   async function wipe({ diskUid, id, until }: DesiredDiskTask): Promise<void> {
     const existingRecord = await taskStore.read(id)
     if (existingRecord !== undefined) return reportRecordedWipe(existingRecord)
@@ -187,6 +200,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     setStatus(id, 'Ready')
   }
 
+  /** Reports the result of an earlier wipe. A wipe that began but never ended counts as Failed. */
   function reportRecordedWipe({ id, message, state }: DiskTaskRecord): void {
     if (state === 'Done') {
       setStatus(id, 'Ready')
@@ -199,7 +213,7 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
     }
   }
 
-  /** Takes over the previous agent's LEDs, regardless of the desired state. */
+  /** Schedules turning off each LED that the previous agent process recorded as lit. */
   async function adoptLitLeds(): Promise<void> {
     for (const { id, led, until } of await taskStore.list()) {
       if (led !== undefined) scheduleLedOff(id, led, until)
@@ -220,7 +234,8 @@ export function createDiskTasks(options: DiskTasksOptions): DiskTasks {
       for (const task of desiredTasks) {
         const { id, type, until } = task
         const existing = tasks.get(id)
-        // Turning an LED off or extending its time changes the task's deadline.
+        // A known wipe never runs again. A known locate task runs again only if its deadline has
+        // changed, which is how the coordinator turns an LED off early or keeps it on longer.
         if (existing && (type === 'Wipe' || existing.until === until)) continue
 
         const observed = existing?.observed ?? { id, phase: 'Pending', message: '' }

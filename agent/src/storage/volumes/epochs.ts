@@ -9,7 +9,11 @@ import type { Step } from './step.ts'
 /** Acknowledges no epoch. */
 const NO_EPOCH = 0
 
-/** Adds the desired state's epoch, and the peers in that epoch, to a replica's planned report. */
+/**
+ * Adds the epoch and the desired peers to the planned status of a DRBD replica. The epoch is a
+ * number that the coordinator changes when it needs a fresh report; by echoing it, the node
+ * confirms that the status was observed after that change.
+ */
 export function withEpoch(
   context: PlanContext,
   replica: DesiredReplica,
@@ -22,17 +26,25 @@ export function withEpoch(
     nodes: replica.replication.peers.map(({ node }) => node),
   }
 
-  // After an agent restart, the device may be Primary although DRBD has not reported that yet.
+  // After an agent restart, the device may be Primary although DRBD has not reported that yet. So
+  // the epoch is confirmed only once the kernel's state is known.
   const knowsKernelState = context.replication?.list() !== undefined
   const epoch = knowsKernelState ? knownPeers.epoch : NO_EPOCH
   return { ...plan, observed: { ...plan.observed, epoch, knownPeers } }
 }
 
-/** Clears the report's epoch while a step from an earlier epoch may still promote the device. */
-export function withholdEpoch(report: ObservedReplica, running: Step | undefined): ObservedReplica {
-  if (running?.type !== 'EnsureResource' || !report.epoch) return report
+/**
+ * Clears the epoch (the version of the desired state that a report acknowledges) while a step from
+ * an earlier epoch may still promote the device. Otherwise the coordinator could rely on a report
+ * of Secondary from a node that becomes Primary a moment later.
+ */
+export function withholdEpoch(
+  report: ObservedReplica,
+  runningStep: Step | undefined,
+): ObservedReplica {
+  if (runningStep?.type !== 'EnsureResource' || !report.epoch) return report
 
-  const { epoch, primary } = running.resource.replication
+  const { epoch, primary } = runningStep.resource.replication
   const isStalePromotion = primary && epoch !== report.epoch
   return isStalePromotion ? { ...report, epoch: NO_EPOCH } : report
 }

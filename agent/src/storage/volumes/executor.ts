@@ -96,6 +96,11 @@ interface RunningEntry extends RunningStep {
   readonly ended: Promise<void>
 }
 
+/**
+ * Creates the executor, which runs at most one storage step per item (pool, replica or snapshot).
+ * It has no queue: the caller offers all needed steps on every pass, and those that locks, backoff
+ * and concurrency limits allow are started.
+ */
 export function createExecutor(options: ExecutorOptions): Executor {
   const { clock, rng } = options
   const backoff = options.backoff ?? RETRY
@@ -105,17 +110,20 @@ export function createExecutor(options: ExecutorOptions): Executor {
   let untried = 0
   let stopped = false
 
+  /** The last failure of the step's item, but only if that was an attempt of this same step. */
   function failureOf(step: Step): FailedStep | undefined {
     const failure = failed.get(step.item)
     return failure && stepFingerprint(failure.step) === stepFingerprint(step) ? failure : undefined
   }
 
+  /** Whether an identical step succeeded within the last `REPEAT_DELAY_MS`. */
   function succeededRecently(step: Step): boolean {
     const lastSuccess = recentSuccesses.get(step.item)
     if (lastSuccess === undefined || clock.now() - lastSuccess.at >= REPEAT_DELAY_MS) return false
     return lastSuccess.fingerprint === stepFingerprint(step)
   }
 
+  /** Whether the step is due, conflicts with no running step, and is within its class's limit. */
   function canStart(step: Step): boolean {
     if (running.has(step.item) || succeededRecently(step) || options.isDeferred?.(step)) {
       return false
@@ -135,14 +143,18 @@ export function createExecutor(options: ExecutorOptions): Executor {
     return runningInClass < MAX_CONCURRENT_STEPS[concurrencyClass]
   }
 
-  /** Aborts a slow resize in favor of a DRBD change. The resize restarts after that change. */
+  /**
+   * If the given step is a DRBD change, aborts a running resize of the same replica's thick LVM
+   * volume, which can take hours. The resize restarts after the DRBD change.
+   */
   function preemptGrowth({ item, type }: Step): void {
-    const other = running.get(item)
-    if (type === 'EnsureResource' && isSlowGrowth(other?.step)) {
-      other?.abort.abort(new KeelsonError('CANCELLED', 'a DRBD change comes first'))
+    const runningEntry = running.get(item)
+    if (type === 'EnsureResource' && isSlowGrowth(runningEntry?.step)) {
+      runningEntry?.abort.abort(new KeelsonError('CANCELLED', 'a DRBD change comes first'))
     }
   }
 
+  /** Runs a step in the background, tracks its progress, and reports its outcome when it ends. */
   function start(step: Step): void {
     const abort = new AbortController()
     const startedAt = clock.now()
@@ -185,6 +197,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
     }
   }
 
+  /** Remembers a success, or a failure with its retry time. A cancellation counts as neither. */
   function recordOutcome(step: Step, outcome: StepOutcome): void {
     const previousFailure = failureOf(step)
     failed.delete(step.item)
@@ -204,6 +217,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
     offer(steps, keep) {
       if (stopped) return
 
+      // Forget the failures of items that no longer need a step, unless the caller keeps them.
       const items = new Set(steps.map(({ item }) => item))
       for (const item of failed.keys()) {
         if (!items.has(item) && !keep?.has(item) && !running.has(item)) failed.delete(item)
@@ -213,6 +227,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
         if (clock.now() - at >= REPEAT_DELAY_MS) recentSuccesses.delete(item)
       }
 
+      // Start every step that can run, and count those still waiting for their first attempt.
       untried = 0
 
       for (const step of steps) {
@@ -253,6 +268,7 @@ export function createExecutor(options: ExecutorOptions): Executor {
   }
 }
 
+/** Whether two steps share a lock key, or share a pool that one of them needs exclusively. */
 function locksConflict(a: StepLocks, b: StepLocks): boolean {
   const samePool = a.poolUid !== undefined && a.poolUid === b.poolUid
   if (samePool && (a.poolExclusive || b.poolExclusive)) return true

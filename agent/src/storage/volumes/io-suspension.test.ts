@@ -32,7 +32,7 @@ function setup(inherited: DesiredHold[] = []) {
 }
 
 describe('I/O suspension', () => {
-  it('suspends and resumes once each, following the desired state', async () => {
+  it('suspends writes once when the desired state requests it, and resumes them once when it requests the release', async () => {
     const { clock, holder, log } = setup()
     holder.offer([hold])
     holder.offer([hold])
@@ -50,7 +50,7 @@ describe('I/O suspension', () => {
     expect(holder.observed()).toEqual([])
   })
 
-  it('reports a failure if the lease expired before the requested resume', async () => {
+  it('reports a failure if the suspension timed out before its release was requested', async () => {
     const { clock, holder, lease } = setup()
     holder.offer([hold])
     await clock.advance(1)
@@ -60,7 +60,7 @@ describe('I/O suspension', () => {
     expect(holder.observed()).toMatchObject([{ phase: 'Failed' }])
   })
 
-  it('resumes when the hold leaves the desired state, and when the agent stops', async () => {
+  it('resumes writes when the suspension is dropped from the desired state, and when the agent stops', async () => {
     const { clock, holder, log } = setup()
     holder.offer([hold])
     await clock.advance(1)
@@ -79,7 +79,7 @@ describe('I/O suspension', () => {
     expect(log).toEqual([])
   })
 
-  it('does not confirm the release of a suspension that an earlier agent process made', () => {
+  it('reports Failed when asked to release a suspension that this agent process did not start', () => {
     const { holder, log } = setup()
     holder.offer([release])
     expect(holder.observed()).toMatchObject([{ phase: 'Failed' }])

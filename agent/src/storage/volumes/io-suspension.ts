@@ -24,7 +24,11 @@ interface Hold {
   releasing: boolean
 }
 
-/** Starts with nothing suspended. */
+/**
+ * Creates the tracker of holds. A hold is the coordinator's request to suspend writes to some
+ * volumes for a snapshot. Its phase is Ready while writes are suspended, Absent after a timely
+ * release, and Failed if writes could not be suspended or resumed too early.
+ */
 export function createIoSuspender(options: {
   readonly replication: Pick<ReplicationDriver, 'suspend'>
   readonly clock: Clock
@@ -38,12 +42,17 @@ export function createIoSuspender(options: {
     options.inherited?.map(({ uid }) => [uid, holdLostByRestart(uid, clock.now())]),
   )
 
+  /**
+   * Updates the reported status of an I/O suspension. Absent means released in time, so it also
+   * confirms that writes stayed suspended throughout.
+   */
   function setStatus(uid: string, hold: Hold, phase: ObservedHold['phase'], message = ''): void {
     const heldMs = clock.now() - hold.startedAt
     hold.observed = { uid, phase, message, heldMs, ...(phase === 'Absent' && { confirmed: true }) }
     onChange()
   }
 
+  /** Begins to suspend writes to the volumes, and reports Ready once they are suspended. */
   function startHold({ uid, volumeUids, leaseMs }: DesiredHold): void {
     const lease = replication.suspend(volumeUids, leaseMs)
     const observed: ObservedHold = { uid, phase: 'Pending', message: '', heldMs: 0 }
@@ -59,6 +68,10 @@ export function createIoSuspender(options: {
     )
   }
 
+  /**
+   * Resumes the writes of one I/O suspension (hold). Reports Absent if they stayed suspended until
+   * now, and Failed otherwise. Repeated calls do nothing.
+   */
   async function release(uid: string, hold: Hold): Promise<void> {
     if (hold.releasing) return
 
@@ -82,6 +95,8 @@ export function createIoSuspender(options: {
         if (!desiredByUid.has(uid)) holds.delete(uid)
       }
 
+      // Start the new suspensions. If the release of an unknown suspension is requested, this
+      // process cannot confirm that writes stayed suspended, so it reports a failure.
       for (const hold of desiredHolds) {
         if (holds.has(hold.uid)) continue
         if (hold.intent === 'Present') startHold(hold)
@@ -95,7 +110,10 @@ export function createIoSuspender(options: {
   }
 }
 
-/** A hold that this process did not start. It is Failed, because writes resumed at the restart. */
+/**
+ * Builds the entry for an I/O suspension (hold) that this agent process did not start. The entry is
+ * Failed and has nothing left to release, because writes resume when the agent restarts.
+ */
 function holdLostByRestart(uid: string, now: number): Hold {
   const message = 'the agent restarted and writes resumed'
   const observed: ObservedHold = { uid, phase: 'Failed', message, heldMs: 0 }

@@ -8,7 +8,10 @@ import type { StorageDriver } from '../pools/driver.ts'
 import type { ObservedItemStore } from './observed-items.ts'
 import { toPoolConfig } from './plan.ts'
 
-/** Each lookup uses the current desired and observed state. */
+/**
+ * Gives drivers such as backup and export access to this node's snapshots and writable volume
+ * devices. A lookup returns undefined unless the item is currently desired and Ready.
+ */
 export function createNodeStorage(
   driver: StorageDriver,
   desired: () => DesiredState | undefined,
@@ -35,12 +38,16 @@ export function createNodeStorage(
       const status = observed.replicas.get(volumeUid)
       if (replica?.intent !== 'Present' || status?.phase !== 'Ready') return undefined
 
-      // The initial sync also promotes the device, but only briefly.
+      // The Primary role must also be desired: the initial sync promotes the device only briefly.
       const isPrimary = replica.replication?.primary && status.replication?.role === 'Primary'
       if (replica.replication && !isPrimary) return undefined
 
-      if (replica.offline) return (status.devicePath === '' && status.kernelDevice) || undefined
-      return status.devicePath || undefined
+      if (!replica.offline) return status.devicePath || undefined
+
+      // A volume that is offline for a migration is written through its kernel device, but only
+      // after its stable path has been removed, so that no consumer can open it.
+      const isPathRemoved = status.devicePath === ''
+      return (isPathRemoved && status.kernelDevice) || undefined
     },
   }
 }

@@ -42,13 +42,16 @@ describe('the store of observed items', () => {
     ['an orphan', { orphans: ['x'] }, true],
   ]
 
-  it.each(news)('reports only significant pool changes: %s', (_, more, expected) => {
-    const itemStore = createObservedItemStore()
-    expect(itemStore.update(state([pool()]))).toBe(true)
-    const before = itemStore.pools.get('p1')
-    expect(itemStore.update(state([pool(more)]))).toBe(expected)
-    expect(itemStore.pools.get('p1') === before).toBe(!expected)
-  })
+  it.each(news)(
+    "reports a pool's status again only if the change is significant (change: %s)",
+    (_, more, expected) => {
+      const itemStore = createObservedItemStore()
+      expect(itemStore.update(state([pool()]))).toBe(true)
+      const before = itemStore.pools.get('p1')
+      expect(itemStore.update(state([pool(more)]))).toBe(expected)
+      expect(itemStore.pools.get('p1') === before).toBe(!expected)
+    },
+  )
 
   it('reports small changes in free space once they add up', () => {
     const itemStore = createObservedItemStore()
@@ -67,13 +70,16 @@ describe('the store of observed items', () => {
     ['a small volume filling up', { sizeBytes: GIB, allocatedBytes: GIB + 2 ** 24 }, true],
     ['a volume that grew', { sizeBytes: 11 * GIB }, true],
     ['another device', { kernelDevice: '/dev/loop2' }, true],
-  ])('reports only significant replica changes: %s', (_, more, expected) => {
-    const itemStore = createObservedItemStore()
-    itemStore.update(state([], [replica()]))
-    expect(itemStore.update(state([], [replica(more)]))).toBe(expected)
-  })
+  ])(
+    "reports a replica's status again only if the change is significant (change: %s)",
+    (_, more, expected) => {
+      const itemStore = createObservedItemStore()
+      itemStore.update(state([], [replica()]))
+      expect(itemStore.update(state([], [replica(more)]))).toBe(expected)
+    },
+  )
 
-  it('drops items that are no longer listed, and reports a new applied generation', () => {
+  it('drops items that an update no longer lists, and counts a newly applied desired-state generation as a change', () => {
     const itemStore = createObservedItemStore()
     itemStore.update(state([pool()], [replica()]))
     expect(itemStore.update(state([pool()], []))).toBe(true)

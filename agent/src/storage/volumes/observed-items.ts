@@ -31,7 +31,10 @@ const MIN_ALLOCATION_CHANGE_BYTES = 16 * 2 ** 20
 /** Resync progress below this fraction of the volume size is not reported. */
 const MIN_RESYNC_FRACTION = 0.02
 
-/** Creates an empty store. */
+/**
+ * Creates an empty store for the item statuses that the node reports. Its `update` returns whether
+ * anything changed enough to report; the `dampen…` functions hide small changes in space usage.
+ */
 export function createObservedItemStore(): ObservedItemStore {
   const pools = new Map<string, ObservedPool>()
   const replicas = new Map<string, ObservedReplica>()
@@ -72,7 +75,10 @@ export function createObservedItemStore(): ObservedItemStore {
 /** The input of each stored entry. Most inputs repeat unchanged, and then need no comparison. */
 const lastInputs = new WeakMap<object, object>()
 
-/** Makes `map` hold exactly `items`, ignoring insignificant changes. Returns whether it changed. */
+/**
+ * Replaces the contents of `map` with `items`, and returns whether anything changed. `dampen`
+ * returns the status to store, in which insignificant changes keep their previous values.
+ */
 function replaceAll<T extends { readonly message: string }>(
   map: Map<string, T>,
   items: readonly T[],
@@ -83,6 +89,7 @@ function replaceAll<T extends { readonly message: string }>(
   for (const item of items) {
     const uid = uidOf(item)
     const previous = map.get(uid)
+    // Skip the comparison if the last update passed this very same object.
     if (previous && lastInputs.get(previous) === item) continue
 
     const bounded = { ...item, message: truncateMessage(item.message) }
@@ -95,6 +102,7 @@ function replaceAll<T extends { readonly message: string }>(
     changed = true
   }
 
+  // The map now has every item, so it can only be larger if it has entries to remove.
   if (map.size === items.length) return changed
 
   const currentUids = new Set(items.map(uidOf))
@@ -135,22 +143,24 @@ function dampenPool(previous: ObservedPool, current: ObservedPool): ObservedPool
   return { ...current, freeBytes: isSameCapacity ? previous.freeBytes : freeBytes }
 }
 
-/** Keeps the previous allocation and resync progress if they have changed only slightly. */
+/**
+ * Returns the replica status to report: `current`, but with the previous allocated size and resync
+ * progress if those have changed too little to be worth a report.
+ */
 function dampenReplica(previous: ObservedReplica, current: ObservedReplica): ObservedReplica {
   const dampened = dampenAllocation(previous, current)
   const deltaBytes = Math.abs(outOfSyncBytes(previous) - outOfSyncBytes(current))
   const thresholdBytes = current.sizeBytes * MIN_RESYNC_FRACTION
-  if (deltaBytes === 0 || deltaBytes >= thresholdBytes || outOfSyncBytes(current) === 0) {
-    return dampened
-  }
+  const isMinorProgress =
+    deltaBytes !== 0 && deltaBytes < thresholdBytes && outOfSyncBytes(current) !== 0
+  if (!isMinorProgress) return dampened
 
-  if (
+  const hasStateChanged =
     !sameData(stateWithoutCounters(previous), stateWithoutCounters(current)) ||
     previous.phase !== current.phase
-  ) {
-    return dampened
-  }
+  if (hasStateChanged) return dampened
 
+  // Only the resync counters moved. The message quotes them, so keep the previous message too.
   const { message, replication } = previous
   return { ...dampened, message, ...(replication && { replication }) }
 }

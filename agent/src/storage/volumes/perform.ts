@@ -49,6 +49,7 @@ export function performStep(
     : performResourceStep(tools, step, options)
 }
 
+/** Performs a step on a pool, volume or snapshot, and returns the item's new state, if any. */
 async function performStorageStep(
   { clock = systemClock, driver, transfers }: StepTools,
   step: StorageStep,
@@ -84,6 +85,7 @@ async function performStorageStep(
   }
 }
 
+/** Performs a step that formats a volume, or that configures or removes its DRBD resource. */
 async function performResourceStep(
   { replication, makeFilesystem }: StepTools,
   step: ResourceStep,
@@ -91,6 +93,7 @@ async function performResourceStep(
 ): Promise<StepResult> {
   if (step.type === 'MakeFilesystem') {
     await makeFilesystem?.(step.device, step.filesystem, options)
+    // A DRBD device was promoted for formatting, so restore its desired role.
     if (step.resource) await replication?.ensureResource(step.resource, options)
     return { filesystem: step.filesystem }
   }

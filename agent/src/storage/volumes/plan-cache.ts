@@ -34,6 +34,7 @@ export function planReplicaCached(
     !volumeTransfer(context.desired, volumeUid) &&
     context.pool(poolUid) !== undefined
 
+  // While a failed step leaves any item of the pool uncertain, the listing may be out of date.
   const canUseCache = isCacheable && view?.kind === 'Listed' && view.listing.uncertain.size === 0
   const volume = canUseCache ? view.listing.volumes.get(volumeUid) : undefined
   if (!volume) return planReplica(context, replica)
@@ -43,6 +44,7 @@ export function planReplicaCached(
   if (cached?.volume === volume && cached.filesystem === filesystem) return cached.planned
 
   const planned = planReplica(context, replica)
+  // Cache only the plans of idle replicas, which need no step.
   if (!planned.step) cache.set(replica, { volume, filesystem, planned })
   return planned
 }

@@ -65,7 +65,10 @@ export type PoolLookup =
   | { readonly pool: PlanPool; readonly listing: PoolListing }
   | { readonly phase: ItemPhase; readonly message: string; readonly uncertain?: true }
 
-/** Finds the pool of a replica or snapshot. */
+/**
+ * Returns the pool of a replica or snapshot, with the listing from its last scan. If there is no
+ * usable listing, returns the phase and message to report for the item instead.
+ */
 export function lookUpPool(
   context: PlanContext,
   item: ItemKey,
@@ -84,12 +87,14 @@ export function lookUpPool(
 
   if (view.kind !== 'Listed') {
     const problem = view.kind === 'Unlisted' ? view.problem : 'it was removed'
+    // An encrypted pool that is locked, or a pool whose scan is slow, still has its data.
     const isIntact = view.kind === 'Unlisted' && (view.state === 'Locked' || view.state === 'Slow')
     const mayHaveLostData = provisioned && !removing && !isIntact
     const phase = mayHaveLostData ? 'Failed' : 'Pending'
     return { phase, message: `${waitMessage}: ${problem}` }
   }
 
+  // A step on the item has failed since the last scan, so the item may or may not exist.
   if (view.listing.uncertain.has(item)) {
     return { phase: 'Pending', message: 'being checked again', uncertain: true }
   }

@@ -12,8 +12,9 @@ export function lacksFilesystem(
 }
 
 /**
- * Adds the requested file system to a replica's plan. The replica stays Pending until `device` is
- * formatted and, with DRBD, has returned to the configuration in `resource`.
+ * Extends a replica's plan with the step that formats `device`, if a file system is requested and
+ * does not exist yet. The replica is Pending until then. `resource` is the DRBD configuration to
+ * apply afterwards, which undoes the promotion that formatting needs.
  */
 export function withFilesystem(
   context: PlanContext,
@@ -32,6 +33,7 @@ export function withFilesystem(
   const message = `making an ${filesystem} file system`
   const reason = 'a file system is requested'
   const pendingPlan = { ...plan, observed: { ...observed, phase: 'Pending' as const, message } }
+  // A replica has one step at a time, so formatting waits for any step that is already planned.
   if (step !== undefined || device === undefined) return pendingPlan
 
   return {

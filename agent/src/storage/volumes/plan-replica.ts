@@ -25,6 +25,10 @@ import { planMovingReplica } from './plan-transfer.ts'
 import { type EnsureReplica, isSlowGrowth } from './step.ts'
 import type { PoolListing } from './view.ts'
 
+/**
+ * Returns the status to report for one replica, and the next step, if any, that creates, updates,
+ * transfers or removes it.
+ */
 export function planReplica(
   context: PlanContext,
   replica: DesiredReplica,
@@ -33,6 +37,7 @@ export function planReplica(
   const refusal = removing ? undefined : whyUnsupported(context, replica)
   if (refusal !== undefined) return minimalReplicaPlan(replica, 'Failed', refusal)
 
+  // A DRBD resource must be down before its backing volume is removed below.
   if (removing) {
     const resourceRemoval = planResourceRemoval(context, replica)
     if (resourceRemoval !== undefined) return resourceRemoval
@@ -40,13 +45,14 @@ export function planReplica(
 
   if (!removing && isReplicated(replica)) return planReplicated(context, replica)
 
-  // Without replication, a tiebreaker needs no setup and is Ready immediately.
+  // A diskless replica has no backing volume, so nothing is left to create or remove.
   if (replica.role !== 'Diskful') {
     return minimalReplicaPlan(replica, removing ? 'Absent' : 'Ready', '')
   }
 
   const lookup = lookUpPool(context, replicaItemKey(replica), replica)
   if ('phase' in lookup) {
+    // The pool has no usable listing, so only report the reason.
     const { phase, message, ...uncertainty } = lookup
     return { ...minimalReplicaPlan(replica, phase, message), ...uncertainty }
   }
@@ -61,7 +67,10 @@ export function planReplica(
   return withFilesystem(context, replica, plan, plan.observed.devicePath)
 }
 
-/** Plans the backing device first, then the DRBD resource on top of it. */
+/**
+ * Returns the status and next step of a DRBD replica. Steps on the backing device come first, then
+ * steps on the DRBD resource on top of it.
+ */
 function planReplicated(
   context: PlanContext,
   replica: Replicated,
@@ -73,6 +82,7 @@ function planReplicated(
 
   const lookup = lookUpPool(context, replicaItemKey(replica), replica)
   if ('phase' in lookup) {
+    // The pool has no usable listing, so the state of the backing device is unknown.
     const { phase, message, ...uncertainty } = lookup
     return planWithoutBacking(context, replica, {
       ...minimalReplicaPlan(replica, phase, message),
@@ -82,28 +92,38 @@ function planReplicated(
 
   const { pool, listing } = lookup
   const volume = listing.volumes.get(replica.volumeUid)
-  const attainable = volume ? withAttainableSize(replica, replication) : replica
-  const backingPlan = planPresence(context, backingOf(attainable, replication), pool, listing)
+  const sizeLimitedReplica = volume ? withAttainableSize(replica, replication) : replica
+  const backingPlan = planPresence(
+    context,
+    backingOf(sizeLimitedReplica, replication),
+    pool,
+    listing,
+  )
   if (volume?.ready !== true) {
-    // The backing device is not the volume yet, so no path or size is reported.
+    // Consumers use the DRBD device, so the backing device's path and size are not reported.
     const { phase, message } = backingPlan.observed
     const { item, step } = backingPlan
     const plan = { ...minimalReplicaPlan(replica, phase, message), item, ...(step && { step }) }
     return planWithoutBacking(context, replica, plan)
   }
 
+  // Growing a thick LVM volume can take hours, so a due promotion or demotion goes first.
   const roleChange = isSlowGrowth(backingPlan.step) && planRoleChange(context, replica, volume)
   if (roleChange) return roleChange
 
-  const plan = planResource(context, attainable, volume)
+  const plan = planResource(context, sizeLimitedReplica, volume)
   return backingPlan.step ? { ...plan, step: backingPlan.step } : plan
 }
 
-/** Why this node cannot have the replica at all; an error is better than unreplicated data. */
+/**
+ * Explains why this agent cannot have a replica that needs DRBD; undefined if it can. Failing such
+ * a replica is safer than serving its data unreplicated.
+ */
 function whyUnsupported(
   { abilities, replication }: PlanContext,
   replica: DesiredReplica,
 ): string | undefined {
+  // A diskless client needs a DRBD driver. For a tiebreaker, simulated replication is enough.
   const isRoleSupported =
     replica.role === 'Diskless' ? replication !== undefined : abilities.replication
   if (replica.role !== 'Diskful' && !isRoleSupported) {
@@ -117,6 +137,10 @@ function whyUnsupported(
   return undefined
 }
 
+/**
+ * Plans the removal of a replica's volume, including a volume whose data is lost (`missing`).
+ * Reports Absent once the pool lists neither.
+ */
 function planRemoval(
   replica: DesiredReplica,
   pool: PoolConfig,
@@ -135,6 +159,10 @@ function planRemoval(
   }
 }
 
+/**
+ * Plans a replica whose volume should exist in the pool. An existing volume is maintained. A new
+ * volume is created, empty or from its source snapshot. A lost volume is reported as Failed.
+ */
 function planPresence(
   context: PlanContext,
   replica: DesiredReplica,
@@ -146,6 +174,7 @@ function planPresence(
     const plan = planExisting(replica, pool, volume)
     if (replica.provisioned) return plan
 
+    // The volume is new. It stays Pending until the node has recorded its creation on disk.
     const created = { kind: 'Replica', uid: volume.uid, poolUid: replica.poolUid } as const
     return {
       ...plan,
@@ -179,15 +208,24 @@ function planPresence(
   const sizeBytes = Math.max(replica.sizeBytes, listing.snapshots.get(snapshotUid)?.sizeBytes ?? 0)
   return {
     ...minimalReplicaPlan(replica, 'Pending', creationMessage(replica)),
-    step: ensureReplicaStep({ ...replica, sizeBytes }, pool, 'it does not exist yet', true),
+    step: ensureReplicaStep({ ...replica, sizeBytes }, pool, 'it does not exist yet', {
+      creates: true,
+    }),
   }
 }
 
-/** The message until creation is recorded, so that the recording causes no extra report. */
+/**
+ * The status message of a new replica. It stays the same from the start of the creation until the
+ * node has recorded it, which saves one report to the coordinator.
+ */
 function creationMessage({ sourceSnapshotUid }: DesiredReplica): string {
   return sourceSnapshotUid === '' ? 'being created' : 'being restored'
 }
 
+/**
+ * Plans a replica whose volume exists: takes it offline for a migration, attaches it, grows it or
+ * repairs it, whichever is needed first.
+ */
 function planExisting(
   replica: DesiredReplica,
   pool: PoolConfig,
@@ -198,14 +236,16 @@ function planExisting(
   const status = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
 
   if (replica.offline) {
-    if (!volume.ready && kernelDevice !== '') {
+    // An offline volume keeps its kernel device, but not the stable path that consumers open.
+    const isAlreadyOffline = !volume.ready && kernelDevice !== ''
+    if (isAlreadyOffline) {
       return {
         ...base,
         observed: { ...status, devicePath: '', message: 'offline for a migration' },
       }
     }
 
-    const step = ensureReplicaStep(replica, pool, 'it is being migrated', false)
+    const step = ensureReplicaStep(replica, pool, 'it is being migrated')
     return {
       ...base,
       observed: status,
@@ -217,7 +257,7 @@ function planExisting(
     return {
       ...base,
       observed: { ...status, phase: 'Pending', message: 'being attached' },
-      step: ensureReplicaStep(replica, pool, 'it is not attached', false),
+      step: ensureReplicaStep(replica, pool, 'it is not attached'),
     }
   }
 
@@ -228,27 +268,28 @@ function planExisting(
     return {
       ...base,
       observed: { ...status, message: `growing to ${formatSize(requestedBytes)}` },
-      step: { ...ensureReplicaStep(replica, pool, reason, false), grows: true },
+      step: { ...ensureReplicaStep(replica, pool, reason), grows: true },
     }
   }
 
   const observed = { ...status, message: volume.warnings.join('; ') }
   if (volume.repair === undefined) return { ...base, observed }
-  return { ...base, observed, step: ensureReplicaStep(replica, pool, volume.repair, false) }
+  return { ...base, observed, step: ensureReplicaStep(replica, pool, volume.repair) }
 }
 
+/** Builds the step that updates a replica's existing volume or, with `creates`, creates it. */
 function ensureReplicaStep(
   replica: DesiredReplica,
   pool: PoolConfig,
   reason: string,
-  creates: boolean,
+  { creates }: { readonly creates: boolean } = { creates: false },
 ): EnsureReplica {
   const { volumeUid: uid, volume: name, sizeBytes, sourceSnapshotUid } = replica
   const volume: VolumeConfig = {
     uid,
     name,
     sizeBytes,
-    // A listed volume must not be recreated if it disappears before the step runs.
+    // This forbids the driver to recreate an existing volume that vanishes before the step runs.
     provisioned: !creates,
     ...(creates && sourceSnapshotUid !== '' && { sourceSnapshotUid }),
     ...(isReplicated(replica) && { backing: true }),

@@ -96,11 +96,11 @@ function planOne(
   return { step, one: planned.replicas[0]!, observed: planned.replicas[0]!.observed }
 }
 
-describe('the epoch of a report', () => {
+describe("the epoch (desired-state version) that a replica's status acknowledges", () => {
   const attached = wanted({ replication: { ...replication, primary: true, epoch: 4 } })
   const detached = wanted({ replication: { ...replication, epoch: 5 } })
 
-  it('is repeated only once DRBD has listed its resources', () => {
+  it('is reported only after DRBD has listed its resources', () => {
     expect(planOne(detached, view(resource())).observed.epoch).toBe(5)
     expect(planOne(detached, { ...view(), list: () => undefined }).observed.epoch).toBe(0)
   })
@@ -116,7 +116,7 @@ describe('the epoch of a report', () => {
 })
 
 describe('a DRBD replica', () => {
-  it('gets its backing device first, larger by the metadata and without a path of its own', () => {
+  it('gets its backing device first, with extra space for DRBD metadata and without a device path for consumers', () => {
     const { observed, step } = planOne(wanted({ provisioned: false }), view(), [])
     expect(observed).toMatchObject({ phase: 'Pending', devicePath: '', sizeBytes: 0 })
     expect(step).toMatchObject({
@@ -170,7 +170,7 @@ describe('a DRBD replica', () => {
     expect(planOne({ ...larger, provisioned: false }, view()).step).toMatchObject(grown)
   })
 
-  it('changes its role before it zeroes added space in a thick pool', () => {
+  it('is promoted or demoted before its thick backing volume grows, because zeroing the new space is slow', () => {
     const stepFor = (primary: boolean, role: ResourceState['role']) => {
       const desired = desiredState({
         pools: [desiredPool('p1', { kind: 'LVM' })],
@@ -202,10 +202,13 @@ describe('a DRBD replica', () => {
     ['new', { provisioned: false }, MIB + METADATA_BYTES],
     ['restored from a snapshot', { provisioned: false, sourceSnapshotUid: 's1' }, undefined],
     ['already provisioned', {}, undefined],
-  ])('counts as blank only if its disk was never written: %s', (_, more, blankBytes) => {
-    const { step } = planOne(wanted(more), view(undefined, 'is new'))
-    expect(step?.type === 'EnsureResource' && step.resource.blankBytes).toBe(blankBytes)
-  })
+  ])(
+    'is passed to the DRBD driver as blank only if its disk was never written (the replica is %s)',
+    (_, more, blankBytes) => {
+      const { step } = planOne(wanted(more), view(undefined, 'is new'))
+      expect(step?.type === 'EnsureResource' && step.resource.blankBytes).toBe(blankBytes)
+    },
+  )
 
   it('is recorded as provisioned before its size is reported', () => {
     const { observed, one } = planOne(wanted({ provisioned: false }), view(resource()))
@@ -278,9 +281,12 @@ describe('a DRBD replica', () => {
       'Inconsistent, waiting for n2',
     ],
     ['lost its disk', { disk: 'Diskless' }, 'Failed', 'its disk is Diskless'],
-  ])('reports its phase and message when it %s', (_, state, phase, message) => {
-    expect(planOne(wanted(), view(resource(state))).observed).toMatchObject({ phase, message })
-  })
+  ])(
+    'reports the phase and message that match its DRBD state when it %s',
+    (_, state, phase, message) => {
+      expect(planOne(wanted(), view(resource(state))).observed).toMatchObject({ phase, message })
+    },
+  )
 
   it('is taken down before its backing device is removed', () => {
     const leaving = wanted({ intent: 'Absent' })

@@ -29,23 +29,28 @@ export function isReplicated(replica: DesiredReplica): replica is Replicated {
   return replica.replication !== undefined
 }
 
-/** The backing device of a replica, as a replica of its own: larger by DRBD's metadata. */
+/** Returns the replica with the size that its backing device needs: data plus DRBD metadata. */
 export function backingOf(replica: Replicated, replication: ReplicationView): DesiredReplica {
   return { ...replica, sizeBytes: replication.backingBytes(replica.sizeBytes) }
 }
 
 /**
- * Limits the replica to the size that is possible now. DRBD keeps its metadata at the end of the
- * disk, and moves it on a resize only while attached. So after a boot, attach comes before resize.
+ * Returns the replica with its size capped at the current size while its backing device must not
+ * grow. DRBD keeps its metadata at the end of the disk, and moves it on a resize only while the
+ * disk is attached. So after a boot, the disk has to be attached before it grows.
  */
 export function withAttainableSize(replica: Replicated, replication: ReplicationView): Replicated {
   const state = replication.list()?.get(replica.volumeUid)
   const canGrow = state ? hasDisk(state) : !replica.provisioned
   if (canGrow) return replica
+  // Volumes never shrink, so a size of 0 leaves the backing device as it is.
   return { ...replica, sizeBytes: Math.min(replica.sizeBytes, state?.sizeBytes ?? 0) }
 }
 
-/** Takes the DRBD resource down before its backing device is removed; undefined if it is gone. */
+/**
+ * Plans taking down the DRBD resource of a replica that is being removed. Returns undefined if
+ * there is no such resource (any more), so that the backing device can be removed.
+ */
 export function planResourceRemoval(
   { replication }: PlanContext,
   replica: DesiredReplica,
@@ -68,9 +73,11 @@ export function planResourceRemoval(
 }
 
 /**
- * A replica with a lost disk or unresponsive pool stays in use and reports that, or the volume
- * would be given to another node. Once a replica without a disk should no longer be used here, its
- * device is taken down, because no other node can be primary while it is.
+ * Amends the `plan` of a replica whose backing device is unavailable, if its DRBD device is still
+ * Primary. The status must show that role, or the coordinator would attach the volume elsewhere.
+ *
+ * If the disk is lost and this node should no longer be Primary, the resource is also taken down,
+ * because it would otherwise block the promotion of every other node.
  */
 export function planWithoutBacking(
   { replication }: PlanContext,
@@ -94,7 +101,10 @@ export function planWithoutBacking(
   }
 }
 
-/** Plans the DRBD resource; `backing` is undefined for a diskless replica. */
+/**
+ * Returns the status of a replica's DRBD resource, with a step if the resource differs from its
+ * desired configuration or needs formatting. `backing` is undefined for a diskless replica.
+ */
 export function planResource(
   context: PlanContext,
   replica: Replicated,
@@ -108,7 +118,7 @@ export function planResource(
 
   const state = resources.get(replica.volumeUid)
   const needsFormat = lacksFilesystem(context, replica) && state?.disk === 'UpToDate'
-  const config = resourceConfig(context, replica, backing, needsFormat)
+  const config = resourceConfig(context, replica, backing, { needsFormat })
   const pendingChange = replication.pendingChange(config)
 
   const item = replicaItemKey(replica)
@@ -131,42 +141,46 @@ export function planResource(
   }
 
   if (replica.provisioned || replica.role !== 'Diskful') {
-    return withFilesystem(
-      context,
-      replica,
-      plan,
-      state?.kernelDevice,
-      resourceConfig(context, replica, backing, false),
-    )
+    const configAfterFormat = resourceConfig(context, replica, backing, { needsFormat: false })
+    return withFilesystem(context, replica, plan, state?.kernelDevice, configAfterFormat)
   }
 
-  // The replica counts as provisioned once DRBD uses its metadata. Losing that is then an error.
+  // This is a new diskful replica. Once DRBD has attached its disk, `created` has the node record
+  // it as provisioned. From then on, missing metadata counts as data loss.
   if (state === undefined || !hasDisk(state)) return asUnprovisioned(plan, 'being created')
 
   const created = { kind: 'Replica', uid: replica.volumeUid, poolUid: replica.poolUid } as const
   return { ...asUnprovisioned(plan, 'being created'), created }
 }
 
-/** Plans a due promotion or demotion at the current size, so that it need not wait for a resize. */
+/**
+ * Plans a due promotion or demotion at the device's current size, so that it need not wait for a
+ * resize. Returns undefined if the role is already as desired, or no step can run now.
+ */
 export function planRoleChange(
   context: PlanContext,
   replica: Replicated,
   backing: VolumeState,
 ): StorageItemPlan<ObservedReplica> | undefined {
   const state = context.replication?.list()?.get(replica.volumeUid)
-  if (!state?.sizeBytes || (state.role === 'Primary') === replica.replication.primary) {
-    return undefined
-  }
+  if (!state?.sizeBytes) return undefined
+
+  const isPrimary = state.role === 'Primary'
+  if (isPrimary === replica.replication.primary) return undefined
 
   const plan = planResource(context, { ...replica, sizeBytes: state.sizeBytes }, backing)
-  return plan.step && plan
+  return plan.step ? plan : undefined
 }
 
+/**
+ * Builds the DRBD driver's configuration for a replica. Its role can differ from the desired one:
+ * `needsFormat` adds a promotion, and an unsafe promotion is withheld.
+ */
 function resourceConfig(
   context: PlanContext,
   replica: Replicated,
   backing: VolumeState | undefined,
-  needsFormat: boolean,
+  { needsFormat }: { readonly needsFormat: boolean },
 ): ResourceConfig {
   const { drbdMinor: minor = 0, drbdNodeId: nodeId = 0, drbdPort: port = 0 } = replica
   const { provisioned, replication, sizeBytes, volume: name, volumeUid: uid } = replica
@@ -192,24 +206,34 @@ function resourceConfig(
 }
 
 /**
- * While this node was off, it may have been fenced and the volume attached elsewhere. Quorum guards
- * against that, but only for a node with data: a diskless one cannot tell that a quorum is stale.
- * Any other promotion needs a coordinator's confirmation, or a connection to every data replica.
+ * Whether it is safe to follow a desired state that makes this node Primary. That state may be
+ * stale: while the node was off, it may have been fenced and the volume attached elsewhere. A
+ * promotion would then cause a split brain.
  */
 function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Replicated): boolean {
+  // The desired state is trusted if a connected coordinator has confirmed it, or if DRBD's quorum
+  // would stop a stale promotion. A diskless node cannot tell that its quorum has only stale data.
   const isGuardedByQuorum = replication.quorum && role === 'Diskful'
-  if (!replication.unconfirmed && (!context.isUnconfirmed || isGuardedByQuorum)) return true
+  const isDesiredStateTrusted = !context.isUnconfirmed || isGuardedByQuorum
 
+  // The coordinator sets `unconfirmed` if this node may reach only stale data.
+  if (!replication.unconfirmed && isDesiredStateTrusted) return true
+
+  // A node that is already Primary keeps its role.
   const state = context.replication?.list()?.get(volumeUid)
   if (state?.role === 'Primary') return true
 
+  // Otherwise every diskful peer must be connected, so that DRBD sees any newer data.
   const connectedNodes = state?.peers.filter(isLinked).map(({ node }) => node) ?? []
   return replication.peers.every(
     ({ node, role }) => role !== 'Diskful' || connectedNodes.includes(node),
   )
 }
 
-/** Whether a new backing device reads as zeros. Older agents did not zero thick LVM volumes. */
+/**
+ * Whether a new backing device is known to contain only zeros. That excludes a device restored from
+ * a snapshot, and a thick LVM volume, which an older agent may have created without zeroing.
+ */
 function readsAsZeros(context: PlanContext, { poolUid, sourceSnapshotUid }: Replicated): boolean {
   return sourceSnapshotUid === '' && context.pool(poolUid)?.config.kind !== 'LVM'
 }
@@ -225,7 +249,7 @@ function snapshotBytesOf(context: PlanContext, replica: Replicated): number | un
   return isLargerThanSnapshot ? sizeBytes : undefined
 }
 
-/** In a thin pool, zeros take no space and discarded blocks read as zeros. */
+/** Whether the replica's pool is thin-provisioned, so that discarded blocks read as zeros. */
 function isInThinPool(context: PlanContext, { poolUid }: Replicated): boolean {
   const kind = context.pool(poolUid)?.config.kind
   return kind !== undefined && isThin(kind)
@@ -236,6 +260,7 @@ function hasDisk({ disk }: ResourceState): boolean {
   return ['Inconsistent', 'Outdated', 'Consistent', 'UpToDate'].includes(disk)
 }
 
+/** Builds a plan without a step, which only reports the replica's current DRBD state. */
 function reportResource(
   replica: Replicated,
   state: ResourceState,
@@ -256,6 +281,7 @@ function reportResource(
   }
 }
 
+/** The part of a resource's DRBD state that is reported to the coordinator. */
 function stateOf(replica: Replicated, state: ResourceState): ReplicationState {
   const { role, disk, suspended, peers } = state
   // DRBD 9 prints `quorum:yes` also when quorum is off.
@@ -263,7 +289,10 @@ function stateOf(replica: Replicated, state: ResourceState): ReplicationState {
   return { role, disk, suspended, ...(quorum !== undefined && { quorum }), peers }
 }
 
-/** Whether the requested online verify has finished. */
+/**
+ * Whether the requested online verify has started and is no longer running with any peer. Each
+ * request has its own `verifyToken`, which the state repeats once that verify has started.
+ */
 function isVerifyFinished(
   { replication }: Replicated,
   state: ResourceState | undefined,
@@ -282,6 +311,7 @@ function statusOf(
   replica: Replicated,
   state: ResourceState,
 ): Pick<ObservedReplica, 'phase' | 'message'> {
+  // A parked replica keeps its data, but its DRBD resource is deliberately down.
   if (replica.replication.parked) {
     return { phase: 'Pending', message: 'parked while another replica replaces it' }
   }
@@ -336,6 +366,7 @@ function describeMissingPeers({ peers }: ResourceState): string {
     : `waiting for ${disconnected.join(', ')}`
 }
 
+/** Changes a plan to report Pending and no size, until the replica's creation is recorded. */
 function asUnprovisioned(
   plan: StorageItemPlan<ObservedReplica>,
   message: string,

@@ -15,7 +15,7 @@ const asked = 'its removal was requested'
 
 const snapshots = [
   {
-    title: 'waits for the volume of a snapshot',
+    title: 'keeps a snapshot Pending until its volume has been created',
     desired: desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
     view: storageView({ p1: listed() }),
     expected: [
@@ -87,6 +87,6 @@ const snapshots = [
   },
 ]
 
-it.each(snapshots)('$title', ({ desired, view, expected }) => {
+it.each(snapshots)('the storage planner $title', ({ desired, view, expected }) => {
   expect(show(desired, view)).toEqual(expected)
 })

@@ -14,12 +14,14 @@ import type { PoolListing } from './view.ts'
 /** The message until creation is recorded, so that the recording causes no extra report. */
 const CREATION_MESSAGE = 'being taken'
 
+/** Returns a snapshot's status, and the step, if any, that takes, receives or removes it. */
 export function planSnapshot(
   context: PlanContext,
   snapshot: DesiredSnapshot,
 ): StorageItemPlan<ObservedSnapshot> {
   const lookup = lookUpPool(context, keyOf(snapshot), snapshot)
   if ('phase' in lookup) {
+    // The pool has no usable listing, so only report the reason.
     const { phase, message, ...uncertainty } = lookup
     return { ...minimalPlan(snapshot, phase, message), ...uncertainty }
   }
@@ -36,6 +38,7 @@ export function planSnapshot(
 
   if (snapshot.provisioned) return { item: keyOf(snapshot), observed: observedOf(existing) }
 
+  // The snapshot is new. It stays Pending until the node has recorded its creation on disk.
   const { uid, poolUid } = snapshot
   return {
     ...minimalPlan(snapshot, 'Pending', CREATION_MESSAGE),
@@ -59,6 +62,7 @@ function planRemoval(
   }
 }
 
+/** Plans taking a snapshot that is not in the pool, or reports why it cannot be taken now. */
 function planCreation(
   { desired, replication }: PlanContext,
   snapshot: DesiredSnapshot,
@@ -93,6 +97,8 @@ function planCreation(
     resource?.role === 'Primary'
       ? desired.node
       : resource?.peers.find(({ role }) => role === 'Primary')?.node
+  // A `quiet` snapshot assumes that no node writes to the volume. A former writer may not have been
+  // demoted yet, so wait until no node is Primary.
   if (snapshot.quiet && primaryNode !== undefined) {
     return minimalPlan(
       snapshot,
@@ -119,6 +125,7 @@ function observedOf(existing: SnapshotState): ObservedSnapshot {
   return { uid, phase: 'Ready', message: '', method, sizeBytes, allocatedBytes, copiedBytes }
 }
 
+/** A plan that reports only a phase and a message: no sizes and no step. */
 function minimalPlan(
   { uid }: DesiredSnapshot,
   phase: ObservedSnapshot['phase'],

@@ -22,12 +22,19 @@ import {
 import type { Receive, RemoveReplica } from './step.ts'
 import type { PoolListing } from './view.ts'
 
+/** The snapshot index that means that no snapshot is left to receive. */
+const NO_SNAPSHOT = -1
+
 /** The transfer that moves a volume from or to this node. */
 export function volumeTransfer(desired: DesiredState, uid: string): DesiredTransfer | undefined {
   return desired.transfers?.find(({ volumeUid }) => volumeUid === uid)
 }
 
-/** Plans a replica that moves offline; undefined for any other, and for one whose data is lost. */
+/**
+ * Plans an unreplicated volume that is being copied to another node, on either end of the transfer.
+ * Both nodes first take the volume offline. The target then receives the snapshots, and finally the
+ * volume's own data. Returns undefined if the volume has no transfer, or its data is lost.
+ */
 export function planMovingReplica(
   { desired, received }: PlanContext,
   replica: DesiredReplica,
@@ -43,14 +50,15 @@ export function planMovingReplica(
   const message = isSource ? `offline while it moves to ${transfer.target.node}` : ''
   const plan = minimalReplicaPlan(replica, 'Pending', message)
   const item = replicaItemKey(replica)
-  const snapshotIndex = isSource ? -1 : nextSnapshotIndex(transfer, listing)
+  const snapshotIndex = isSource ? NO_SNAPSHOT : nextSnapshotIndex(transfer, listing)
 
-  // Volumes cannot shrink, so the target starts at the size of the smallest snapshot.
+  // Volumes cannot shrink, so the target gets only the size of the next snapshot to receive.
   const sizeBytes = transfer.snapshotSizesBytes[snapshotIndex] ?? replica.sizeBytes
   const volume: VolumeConfig = { uid, name: replica.volume, sizeBytes, provisioned, unlinked: true }
   const reason = `it moves from ${transfer.source.node} to ${transfer.target.node}`
 
-  // A transfer needs the volume attached, but without its stable path, so that nothing can use it.
+  // A transfer needs the volume to have a kernel device, but no stable path that a consumer could
+  // open. A `ready` volume still has that path.
   if (existing?.kernelDevice === undefined || existing.ready) {
     return {
       ...plan,
@@ -58,20 +66,25 @@ export function planMovingReplica(
     }
   }
 
+  // The source only waits to be read. Snapshots are received by steps of their own.
   const observed = { ...plan.observed, allocatedBytes: existing.allocatedBytes }
-  if (isSource || snapshotIndex >= 0) return { item, observed }
+  if (isSource || snapshotIndex !== NO_SNAPSHOT) return { item, observed }
 
   if (!provisioned && !received.has(transfer.id)) {
     return { item, observed, step: { type: 'Receive', item, pool, transfer, volume, reason } }
   }
 
+  // All data has arrived, so report the transfer as received.
   return {
     item,
     observed: { ...observed, sizeBytes: existing.sizeBytes, receivedTransfer: transfer.id },
   }
 }
 
-/** Plans a missing snapshot that this node is to receive; undefined for any other. */
+/**
+ * Plans receiving a snapshot from another node. Returns undefined if no transfer brings the
+ * snapshot here, and an empty plan while it waits for earlier snapshots or for its target volume.
+ */
 export function planIncomingSnapshot(
   { desired }: PlanContext,
   { name, provisioned, uid }: DesiredSnapshot,
@@ -82,6 +95,8 @@ export function planIncomingSnapshot(
   if (provisioned || transfer?.target.node !== desired.node) return undefined
 
   const snapshotIndex = nextSnapshotIndex(transfer, listing)
+  // The data is written to a volume, which is then snapshotted. If only snapshots move, a temporary
+  // (scratch) volume is used.
   const scratchUid = `${SCRATCH_PREFIX}${transfer.id}`
   const targetVolume =
     transfer.volumeUid === undefined
@@ -108,7 +123,10 @@ function nextSnapshotIndex({ snapshotUids }: DesiredTransfer, listing: PoolListi
   return snapshotUids.findIndex((uid) => !listing.snapshots.has(uid))
 }
 
-/** Removes the scratch volumes of transfers, backups and exports that have ended. */
+/**
+ * Plans the removal of a pool's temporary (scratch) volumes that no transfer, backup or export
+ * needs any more. Their UID is `SCRATCH_PREFIX` plus the ID of a transfer or snapshot.
+ */
 export function planScratchRemoval(context: PlanContext, poolUid: string): RemoveReplica[] {
   const pool = context.pool(poolUid)
   if (pool?.view?.kind !== 'Listed') return []

@@ -148,8 +148,8 @@ function listingOf(view: NodeStorageView, uid: string): PoolListing | undefined 
   return seen?.kind === 'Listed' ? seen.listing : undefined
 }
 
-describe('every plan', () => {
-  it('removes nothing whose intent is not Absent', () => {
+describe('every storage plan', () => {
+  it('removes only items that the desired state marks as Absent', () => {
     always((steps, desired) => {
       for (const step of steps) {
         if (step.type.startsWith('Remove')) expect(intentOf(desired, step)).toBe('Absent')
@@ -157,7 +157,7 @@ describe('every plan', () => {
     })
   })
 
-  it('creates nothing whose intent is not Present', () => {
+  it('creates only items that the desired state marks as Present', () => {
     always((steps, desired) => {
       for (const step of steps) {
         if (isProvisioningStep(step)) expect(intentOf(desired, step)).toBe('Present')
@@ -244,7 +244,7 @@ describe('every plan', () => {
     })
   })
 
-  it('makes no decision about an item whose state is uncertain', () => {
+  it('makes no decision about an item whose last step failed, until its pool has been scanned again', () => {
     always((steps, _, view) => {
       for (const step of steps) {
         expect(listingOf(view, step.pool.uid)?.uncertain.has(step.item) ?? false).toBe(false)

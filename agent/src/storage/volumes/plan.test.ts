@@ -118,7 +118,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'leaves a good replica alone',
+    title: 'plans no step for a replica that already matches its desired state',
     desired: desiredState({ replicas: [desiredReplica('v1', { provisioned: true })] }),
     view: storageView({ p1: listed({ volumes: [volume('v1')] }) }),
     expected: ['pool/p1 Ready', 'replica/v1 Ready'],
@@ -146,7 +146,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'never shrinks a replica, and knows sizes are rounded up',
+    title: 'plans no resize for a replica whose volume is larger than requested',
     desired: desiredState({
       replicas: [
         desiredReplica('v1', { sizeBytes: 4096, provisioned: true }),
@@ -196,7 +196,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'does not confirm a removal while the pool cannot be seen',
+    title: 'does not report a deleted replica as Absent while its pool cannot be scanned',
     desired: desiredState({ replicas: [desiredReplica('v1', { intent: 'Absent' })] }),
     view: storageView({ p1: vanished }),
     expected: [
@@ -206,7 +206,7 @@ const replicas: readonly Case[] = [
     ],
   },
   {
-    title: 'removes existing and lost replicas, and reports the others as Absent',
+    title: 'removes deleted replicas that the pool still lists, and reports the rest as Absent',
     desired: desiredState({
       replicas: ['v1', 'v2', 'v3'].map((uid) => desiredReplica(uid, { intent: 'Absent' })),
     }),
@@ -318,7 +318,7 @@ describe.each([
   })
 })
 
-describe('a plan', () => {
+describe('a storage plan', () => {
   it('reports items outside the desired state as orphans, and plans no step for them', () => {
     const view = storageView({
       p1: listed({
@@ -339,7 +339,7 @@ describe('a plan', () => {
     ])
   })
 
-  it('keeps working on items not yet recorded as provisioned, but reports none as Ready', () => {
+  it('has steps for new items whose creation is not yet recorded, but reports none of them as Ready', () => {
     const desired = desiredState({
       replicas: [
         desiredReplica('v1'),
@@ -404,7 +404,7 @@ describe('a plan', () => {
     ])
   })
 
-  it('lets only an empty pool be forgotten as lost', () => {
+  it('lets the driver forget a vanished pool only if the desired state has no replica or snapshot in it', () => {
     const lost = (desired: DesiredState) =>
       stepsOf(planStorage(desired, storageView({ p1: vanished }), abilities)).map((step) =>
         step.type === 'RemovePool' ? step.lost : step.type,
@@ -433,7 +433,7 @@ describe('a plan', () => {
     ])
   })
 
-  it('serves replicated volumes where replication is simulated', () => {
+  it('creates the volume of a DRBD replica on an agent that only simulates replication', () => {
     const desired = desiredState({ replicas: [desiredReplica('v1', { drbdNodeId: 0 })] })
     const can = { ...abilities, replication: true }
     expect(show(desired, storageView({ p1: listed() }), can)[0]).toContain(

@@ -55,7 +55,10 @@ export interface PlanInputs extends Pick<PlanContext, 'isUnconfirmed'> {
   readonly planCache?: ReplicaPlanCache
 }
 
-/** Plans all storage items of the node. */
+/**
+ * Compares the desired state with the scanned pools (`view`). Returns the status and next step of
+ * every pool, replica and snapshot, plus the cleanup steps that are due (`reclaims`).
+ */
 export function planStorage(
   desired: DesiredState,
   view: NodeStorageView,
@@ -113,7 +116,7 @@ function withCachedList(replication: ReplicationView): ReplicationView {
   }
 }
 
-/** The items that exist and must be recorded before they are reported. */
+/** The new replicas and snapshots whose creation the node has yet to record on its disk. */
 export function newlyProvisionedItems({ replicas, snapshots }: StoragePlan): ProvisionedItem[] {
   return [...replicas, ...snapshots].filter(({ created }) => created).map(({ created }) => created!)
 }
@@ -137,6 +140,10 @@ export function stepsOf({ pools, replicas, snapshots, reclaims }: StoragePlan): 
   return ranked.map(({ step }) => step)
 }
 
+/**
+ * The start order of a step, lowest first: removals, which free space; then pools and existing
+ * volumes; then new volumes and snapshots; and trash cleanup last.
+ */
 function rankOf(step: Step): number {
   switch (step.type) {
     case 'RemoveResource':
@@ -167,6 +174,7 @@ export function toPoolConfig(desired: DesiredState, pool: DesiredPool): PoolConf
   return { ...config, ...encrypted, clusterId: desired.clusterId }
 }
 
+/** Returns a pool's status, and the step, if any, that prepares, repairs or removes it. */
 function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<ObservedPool> {
   const { desired, view, abilities } = context
   const item: ItemKey = `pool/${pool.uid}`
@@ -206,6 +214,8 @@ function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<Obse
     return { item, observed, step: { type: 'PreparePool', item, pool: config, reason: repair } }
   }
 
+  // The pool could not be listed. Try to prepare it, unless its scan is overdue (Slow) or hung
+  // (Silent), because that step would hang too.
   const state = poolView.kind === 'Unlisted' ? poolView.state : 'New'
   const problem = poolView.kind === 'Unlisted' ? poolView.problem : 'it was removed'
   const reason = state === 'New' ? 'it has not been prepared yet' : problem
@@ -229,6 +239,10 @@ function unsupportedKindMessage({ missing }: StorageCapabilities, kind: string):
   return `this node does not support ${kind} pools${requirement ? `: ${requirement}` : ''}`
 }
 
+/**
+ * Plans the removal of a pool, which must be responsive and empty first. `report` builds the pool's
+ * status from a phase and a message.
+ */
 function planPoolRemoval(
   { desired }: PlanContext,
   pool: DesiredPool,
@@ -238,6 +252,7 @@ function planPoolRemoval(
   const item: ItemKey = `pool/${pool.uid}`
   if (poolView.kind === 'Removed') return { item, observed: report('Absent', '') }
 
+  // The coordinator's view: the replicas and snapshots that it still lists in this pool.
   const desiredCount = [...desired.replicas, ...desired.snapshots].filter(
     ({ poolUid }) => poolUid === pool.uid,
   ).length
@@ -245,6 +260,8 @@ function planPoolRemoval(
     return { item, observed: report('Pending', `cannot be removed: ${poolView.problem}`) }
   }
 
+  // The node's view: what the scan found. Items that the coordinator does not list are never
+  // removed, so waiting for them would be pointless.
   const storedCount = poolView.kind === 'Listed' ? countStoredItems(poolView.listing) : 0
   if (storedCount > 0) {
     const isWaiting = desiredCount > 0
@@ -253,7 +270,8 @@ function planPoolRemoval(
     return { item, observed: report(isWaiting ? 'Pending' : 'Failed', message) }
   }
 
-  // A reinstalled node finds nothing to remove, but the coordinator still needs the pool's record.
+  // A reinstalled node finds the pool empty, but the coordinator needs the pool's record for as
+  // long as it lists items in the pool.
   if (pool.provisioned && desiredCount > 0) {
     return {
       item,
@@ -268,6 +286,7 @@ function planPoolRemoval(
       type: 'RemovePool',
       item,
       pool: toPoolConfig(desired, pool),
+      // With no items left, the driver may simply forget a pool whose storage has vanished.
       lost: desiredCount === 0,
       reason: 'its removal was requested',
     },
@@ -278,10 +297,15 @@ function countStoredItems(listing: PoolListing): number {
   return listing.volumes.size + listing.missing.size + listing.snapshots.size
 }
 
-/** Everything in the pool that is not in the desired state. */
+/**
+ * Describes each orphan of a pool: any content that is not in the desired state, except for the
+ * agent's own temporary (scratch) volumes.
+ */
 function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListing): string[] {
   const isInPool = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid
   const poolReplicas = desired.replicas.filter(isInPool)
+
+  // Fast path: if the counts show that every volume is desired, the volumes are not searched.
   const listedCount = poolReplicas.filter(({ volumeUid }) => listing.volumes.has(volumeUid)).length
   const areAllVolumesDesired = listedCount === listing.volumes.size && listing.missing.size === 0
   const replicaUids = new Set(
@@ -311,12 +335,13 @@ function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListin
   ]
 }
 
+/** Plans the cleanup of a pool's trash, if that is due and the pool's last scan was on time. */
 function planReclaim(
   { desired, view }: PlanContext,
   pool: DesiredPool,
-  due: ReadonlySet<string>,
+  duePoolUids: ReadonlySet<string>,
 ): Reclaim[] {
-  if (!due.has(pool.uid) || pool.intent === 'Absent') return []
+  if (!duePoolUids.has(pool.uid) || pool.intent === 'Absent') return []
 
   const poolView = view.get(pool.uid)
   if (poolView?.kind !== 'Listed' || poolView.warning) return []

@@ -8,8 +8,8 @@ type PoolCapacity = Omit<ObservedPool, 'uid' | 'phase' | 'message' | 'orphans'>
 export const NO_CAPACITY: PoolCapacity = { totalBytes: 0, freeBytes: 0, reflink: false }
 
 /**
- * The capacity of a listed pool. Shared backing storage counts once: each pool gets its usage plus
- * an equal share of the rest.
+ * The capacity to report for a scanned pool. If several pools share their backing storage, its
+ * space is divided among them, so that the coordinator does not count it twice.
  */
 export function computePoolCapacity(view: NodeStorageView, listing: PoolListing): PoolCapacity {
   const { metadata, supportsReflink: reflink, unzeroed } = listing.state
@@ -33,6 +33,10 @@ function poolsSharingSpace(view: NodeStorageView, listing: PoolListing): readonl
   )
 }
 
+/**
+ * One pool's share of the backing storage that all `pools` (including this one) have in common. Its
+ * total is its own usage plus an equal part of the unused space. Free space is split equally.
+ */
 function shareOf(
   pools: readonly PoolListing[],
   listing: PoolListing,

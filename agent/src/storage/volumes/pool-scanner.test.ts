@@ -46,7 +46,7 @@ async function phasesDuring(node: TestNode, seconds: number): Promise<string[]> 
   return seen
 }
 
-it('keeps replicas Ready while every scan is slow', async () => {
+it('keeps replicas Ready even if every scan of their pool is slow', async () => {
   const scan = { durationMs: 0 }
   const node = await start(scan)
   scan.durationMs = 100_000
@@ -61,21 +61,24 @@ it('does not fail replicas when the first scan after a restart is slow', async (
 it.each<[string, Scan]>([
   ['hangs', { durationMs: 300_000 }],
   ['keeps timing out', { durationMs: 30_000, timesOut: true }],
-])('fails a pool whose scan %s for two minutes, until it answers', async (_, fault) => {
-  const scan = { durationMs: 0 }
-  const node = await start(scan)
-  Object.assign(scan, fault)
-  expect(await phasesDuring(node, 120)).toEqual(['Ready Ready'])
-  expect(node.pool()?.message).toBe('scanning the pool takes more than 10 s')
-  expect(await phasesDuring(node, 120)).toEqual(['Ready Ready', 'Failed Failed'])
-  expect(node.pool()?.message).toContain('has not answered for 120 s')
-  scan.durationMs = 0
-  await node.clock.advance(120_000)
-  expect(node.pool()).toMatchObject({ phase: 'Ready', message: '' })
-  expect(node.replica('v1')?.phase).toBe('Ready')
-})
+])(
+  'reports a pool as Failed after its scan %s for two minutes, and as Ready once a scan succeeds',
+  async (_, fault) => {
+    const scan = { durationMs: 0 }
+    const node = await start(scan)
+    Object.assign(scan, fault)
+    expect(await phasesDuring(node, 120)).toEqual(['Ready Ready'])
+    expect(node.pool()?.message).toBe('scanning the pool takes more than 10 s')
+    expect(await phasesDuring(node, 120)).toEqual(['Ready Ready', 'Failed Failed'])
+    expect(node.pool()?.message).toContain('has not answered for 120 s')
+    scan.durationMs = 0
+    await node.clock.advance(120_000)
+    expect(node.pool()).toMatchObject({ phase: 'Ready', message: '' })
+    expect(node.replica('v1')?.phase).toBe('Ready')
+  },
+)
 
-it('defers the steps of a slow pool, and of no other', async () => {
+it('postpones storage steps in a pool whose scan is slow, but still runs those in other pools', async () => {
   const scan = { durationMs: 0 }
   const node = await start(scan)
   scan.durationMs = 60_000

@@ -94,6 +94,11 @@ function isLowOnSpace({ view }: PoolRecord): boolean {
   return freeBytes < LOW_SPACE_FRACTION * totalBytes
 }
 
+/**
+ * The pool's state for the planner. Normally that is the result of the last scan. While a scan is
+ * overdue, the last listing is kept with a warning; after `HUNG_MS`, the pool counts as hung
+ * (`Silent`).
+ */
 function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefined {
   if (!overdue || view?.kind === 'Removed') return view
 
@@ -108,7 +113,10 @@ function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefine
   return { kind: 'Unlisted', problem: warning, state: 'Slow' }
 }
 
-/** Starts with no pool scanned. */
+/**
+ * Creates a cache of the volumes and snapshots in each pool. `refresh` rescans the pools that are
+ * due, and `settled` applies the result of a finished step between scans.
+ */
 export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   const { clock, driver, isBusy = () => false, onLateScan } = options
   const records = new Map<string, PoolRecord>()
@@ -136,30 +144,35 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     return clock.now() - record.listedAt >= maximumMs
   }
 
+  /** Lists a pool's contents, and stores the listing, or the reason for a failure, in `record`. */
   async function scanPool(pool: PoolConfig, record: PoolRecord): Promise<void> {
     const startedAt = clock.now()
     record.isStale = false
     record.changesDuringScan = []
 
+    // An item is uncertain after its step has failed. This scan settles only the items whose step
+    // failed before the scan began.
     const uncertainBefore = [...record.uncertain]
     try {
       const inventory = await driver.listPool(pool)
       for (const item of uncertainBefore) record.uncertain.delete(item)
 
       const listing = listingOf(inventory, record)
+      // The scan may have missed the effects of steps that finished while it ran.
       for (const change of record.changesDuringScan) change(listing)
       for (const uid of listing.snapshots.keys()) record.everSeen.add(uid)
 
       record.listing = listing
       record.view = { kind: 'Listed', listing }
     } catch (error) {
-      // A tool's own timeout says no more about the disks than an overdue scan does.
+      // A tool's timeout does not prove that the pool is gone, so treat it as an overdue scan.
       if (isCode(error, 'DEADLINE_EXCEEDED')) {
         record.overdue ??= { poolName: pool.name, startedAt }
         record.isStale = true
         return
       }
 
+      // A pool that was never listed may only need preparing. One that was listed before is lost.
       const missingState = record.listing === undefined ? 'New' : 'Lost'
       const state = KeelsonError.from(error).reason === 'locked' ? 'Locked' : missingState
       record.view = { kind: 'Unlisted', problem: describeError(error), state }
@@ -172,6 +185,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   /** Starts a scan if one is due, and waits until the running scan ends or becomes overdue. */
   async function awaitScan(pool: PoolConfig, record: PoolRecord): Promise<void> {
     if (needsScan(record)) {
+      // `answer` is a placeholder until the scan has started, two lines below.
       const currentScan = { startedAt: clock.now(), late: false, answer: Promise.resolve() }
       record.runningScan = currentScan
       currentScan.answer = scanPool(pool, record).finally(() => {
@@ -186,6 +200,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     await waitAtMost(clock, currentScan.startedAt + SCAN_WAIT_MS - clock.now(), currentScan.answer)
     if (record.runningScan !== currentScan) return
 
+    // The wait timed out. The scan continues in the background, and calls `onLateScan` at its end.
     currentScan.late = true
     record.overdue ??= { poolName: pool.name, startedAt: currentScan.startedAt }
   }
@@ -217,6 +232,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       if (record === undefined) return
 
       if (!outcome.ok) {
+        // A failed step may have had part of its effect, which only a new scan can show.
         record.uncertain.add(step.item)
         record.isStale = true
         return
@@ -225,6 +241,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       if (step.type === 'RemovePool') record.view = { kind: 'Removed' }
       if (step.type === 'PreparePool' || step.type === 'Reclaim') record.isStale = true
 
+      // Update the cached listing now, and later also the listing that a running scan returns.
       const change = (listing: MutableListing) => applyStepResult(listing, step, outcome.result)
       if (record.runningScan) record.changesDuringScan.push(change)
       if (record.listing) change(record.listing)
@@ -263,6 +280,7 @@ function listingOf(inventory: PoolInventory, record: PoolRecord): MutableListing
   }
 }
 
+/** Updates a cached pool listing with what a successful step created, changed or removed. */
 function applyStepResult(
   listing: MutableListing,
   step: StorageStep,

@@ -33,6 +33,10 @@ export interface ProvisioningRecorder {
   stop(): Promise<void>
 }
 
+/**
+ * Creates the recorder that durably marks new replicas and snapshots as provisioned, so that they
+ * are never recreated empty after a loss. It runs one write at a time, with backoff after failures.
+ */
 export function createProvisioningRecorder(
   options: ProvisioningRecorderOptions,
 ): ProvisioningRecorder {
@@ -42,6 +46,7 @@ export function createProvisioningRecorder(
   let failures = 0
   let stopped = false
 
+  /** Durably marks the items as provisioned. On failure, stores the error and a retry time. */
   async function write(items: readonly ProvisionedItem[]): Promise<void> {
     try {
       await options.recordMade(items)

@@ -66,13 +66,16 @@ function mixedDisks(drbd: () => Promise<boolean>, stayedPaused = true) {
   return { story, suspend }
 }
 
-it.each([true, false])('pauses a VM around the DRBD suspension; pause held: %s', async (held) => {
-  const { story, suspend } = mixedDisks(async () => true, held)
-  expect(await (await suspend(['a', 'b'], 1)).resume()).toBe(held)
-  expect(story).toEqual(['pause data', 'suspend a', 'resume', 'unpause'])
-})
+it.each([true, false])(
+  'pauses a VM before suspending DRBD and unpauses it last, returning whether the pause lasted (%s)',
+  async (held) => {
+    const { story, suspend } = mixedDisks(async () => true, held)
+    expect(await (await suspend(['a', 'b'], 1)).resume()).toBe(held)
+    expect(story).toEqual(['pause data', 'suspend a', 'resume', 'unpause'])
+  },
+)
 
-it('resumes the VM if DRBD cannot be suspended', async () => {
+it('unpauses the paused VM if suspending its DRBD volume fails', async () => {
   const { story, suspend } = mixedDisks(() => Promise.reject(new Error('no')))
   await expect(suspend(['a', 'b'], 1)).rejects.toThrow('no')
   expect(story.at(-1)).toBe('unpause')

@@ -11,7 +11,10 @@ export interface QuiesceOptions {
   readonly desired: () => DesiredState | undefined
 }
 
-/** Suspends writes after the guests have flushed theirs. */
+/**
+ * Wraps `suspend` so that guest file systems are frozen before writes are suspended, and thawed
+ * when writes resume or the suspension fails.
+ */
 export function quiesceAndSuspend(
   { suspend }: Pick<ReplicationDriver, 'suspend'>,
   options: QuiesceOptions,
@@ -29,7 +32,11 @@ export function quiesceAndSuspend(
   }
 }
 
-/** Suspends writes to replicated volumes in DRBD, and to the others by pausing their VMs. */
+/**
+ * Returns a `suspend` that stops writes to any mix of volumes: DRBD suspends the replicated ones,
+ * and the VMs that use unreplicated ones are paused. The lease's `resume` undoes both, and returns
+ * true only if both lasted until then.
+ */
 export function suspendOrPause(
   replication: Pick<ReplicationDriver, 'suspend'> | undefined,
   pause: Runner['pause'],
@@ -51,7 +58,7 @@ export function suspendOrPause(
         (uid) => !unreplicated.some((replica) => replica.volumeUid === uid),
       )
 
-      // QEMU flushes its disks when it pauses, which a suspended DRBD device would block.
+      // Pause first: QEMU flushes its disks when it pauses, which suspended DRBD I/O would block.
       const pauseLease = await pause(
         unreplicated.map(({ volume }) => volume),
         leaseMs,
@@ -74,7 +81,10 @@ export function suspendOrPause(
   }
 }
 
-/** Performs a step. A snapshot without an I/O suspension freezes the guests itself. */
+/**
+ * Calls `perform`. If the step takes a snapshot, the file systems of the guests that use the volume
+ * are frozen meanwhile, unless an I/O suspension (hold) covers the volume and does the freezing.
+ */
 export function performQuiesced<T>(
   step: Step,
   perform: () => Promise<T>,
@@ -90,6 +100,7 @@ export function performQuiesced<T>(
   return freezeGuests([volumeUid], options).then((thaw) => perform().finally(thaw))
 }
 
+/** Freezes the guests that use these volumes, and resolves to a function that thaws them. */
 function freezeGuests(uids: readonly string[], { desired, quiesce }: QuiesceOptions) {
   const replicas = desired()?.replicas.filter(({ volumeUid }) => uids.includes(volumeUid)) ?? []
   return quiesce(replicas.map(({ volume }) => volume))

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { desiredPool, desiredReplica, desiredSnapshot, desiredState } from './fixture.ts'
 import { createTestReconciler, HOUR_MS } from './reconciler-fixture.ts'
 
-it('reports nothing in a locked pool as failed, and keeps trying to unlock it', async () => {
+it('keeps trying to unlock a locked encrypted pool, without reporting its contents as Failed', async () => {
   const encrypted = { path: '/srv/p1', disks: ['/dev/sdb'], encryption: { tpm: true, tang: [] } }
   const first = createTestReconciler(
     desiredState({

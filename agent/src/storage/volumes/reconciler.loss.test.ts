@@ -9,7 +9,7 @@ import { createTestReconciler, HOUR_MS } from './reconciler-fixture.ts'
 
 const LOST_SNAPSHOT = 'its data is gone from pool p1; it is not taken again'
 
-describe('lost data', () => {
+describe('the storage reconciler after data loss', () => {
   it('reports a vanished pool without recreating it, and recovers when the pool returns', async () => {
     const wanted = [desiredReplica('v1', { provisioned: true }), desiredReplica('v2')]
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }))
@@ -83,7 +83,7 @@ describe('lost data', () => {
   })
 })
 
-describe('a newly created item', () => {
+describe('a newly created replica or snapshot', () => {
   const wanted = desiredState({
     replicas: [desiredReplica('v1')],
     snapshots: [desiredSnapshot('s1')],
@@ -100,7 +100,7 @@ describe('a newly created item', () => {
     return { ...ledger, recordMade: (items) => recordMade(() => ledger.recordMade(items)) }
   }
 
-  it('is recorded before it is reported, in one write with the items created meanwhile', async () => {
+  it("is recorded on the node's disk before it is reported, and items created meanwhile share one write", async () => {
     let writes = 0
     const node = createTestReconciler(wanted, {
       ledger: ledgerWith(async (record) => {
@@ -137,7 +137,7 @@ describe('a newly created item', () => {
     await node.reconciler.stop()
   })
 
-  it('fails if it is lost during a restart, even if no coordinator marked it provisioned', async () => {
+  it('is reported as Failed if its data is lost during a restart, even if no coordinator marked it as provisioned', async () => {
     const first = createTestReconciler(wanted)
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
@@ -180,7 +180,7 @@ describe('a newly created item', () => {
     await second.reconciler.stop()
   })
 
-  it('waits while its record cannot be written, without blocking other items', async () => {
+  it('stays Pending while the node cannot record its creation, without blocking other items', async () => {
     let full = true
     const tries: number[] = []
     const node = createTestReconciler(wanted, {

@@ -276,7 +276,7 @@ async function live(seed: number): Promise<void> {
 }
 
 describe('a node under random faults', () => {
-  it('keeps the data safety rules, and converges to the desired state', async () => {
+  it("never violates the storage planner's data safety rules, and ends in the desired state", async () => {
     await fc.assert(fc.asyncProperty(fc.nat(), live), { numRuns: 25 })
   })
 })

@@ -164,7 +164,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('runs eight steps at once, and none twice', async () => {
+  it('runs up to eight storage steps concurrently, and never starts the same step twice', async () => {
     const volumes = names('v', 30)
     const running = new Map<string, number>()
     let most = 0
@@ -194,7 +194,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('reports a failure, and retries with backoff, or at once if the desired state changes', async () => {
+  it('reports a failed step and retries it with backoff, or immediately if the desired state changes', async () => {
     let broken = true
     const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] }),
@@ -263,7 +263,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('keeps a volume that cannot grow in service, and says why it cannot', async () => {
+  it('keeps a volume usable when growing it fails, and reports the error', async () => {
     const node = createTestReconciler(desiredState({ replicas: [desiredReplica('v1')] }), {
       disk: createFakeDisk({ totalBytes: 4 * MIB }),
     })
@@ -334,7 +334,7 @@ describe('the reconciler', () => {
     it.each([
       ['succeeds despite the cancellation', false],
       ['has its effect but fails', true],
-    ])('removes the item when the step %s', async (_, fails) => {
+    ])('still removes the item if the cancelled creation step %s', async (_, fails) => {
       const node = createTestReconciler(making, {
         async before({ method }) {
           if (method === 'createSnapshot') await sleep(node.clock, 5_000)
@@ -427,7 +427,7 @@ describe('the reconciler', () => {
     await node.reconciler.stop()
   })
 
-  it('empties the trash in time, and removes a pool with everything in it when asked to', async () => {
+  it("empties a pool's trash when that is due, and removes a pool with all its contents on request", async () => {
     const node = createTestReconciler(
       desiredState({ replicas: [desiredReplica('v1')], snapshots: [desiredSnapshot('s1')] }),
     )

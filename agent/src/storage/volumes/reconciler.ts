@@ -89,7 +89,11 @@ export interface Reconciler {
 /** How often each pool's trash is cleaned up. */
 const RECLAIM_INTERVAL_MS = 60_000
 
-/** Starts to reconcile; the first pass begins at once. */
+/**
+ * Starts the loop that brings this node to its desired state. Each pass scans the pools, plans and
+ * starts storage steps, and updates the reported status. It also hands non-storage items, such as
+ * VMs and networks, to their drivers. The first pass begins at once.
+ */
 export function startReconciler(options: ReconcilerOptions): Reconciler {
   const { abilities, driver, isCurrent = () => true, log, replication, rng } = options
   // Setting the clock back must not delay retries of earlier failures.
@@ -103,6 +107,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   let hasScannedOnce = false
   let isStopped = false
   let isScanning = false
+  // Whether the last replan used a desired state from a connected coordinator.
   let isOfferCurrent = false
   let retryTimer: Timer | undefined
   let replanTimer: Timer | undefined
@@ -171,6 +176,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     onChange: replanSoon,
   })
 
+  /** Logs a finished step, stores its result for the planner, and schedules a new plan. */
   function onSettled(step: Step, outcome: StepOutcome): void {
     if (step.type === 'Reclaim') reclaimedAt.set(step.pool.uid, clock.now())
 
@@ -189,7 +195,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     replanSoon()
   }
 
-  /** A plan covers the whole node, so steps that finish together share one replan. */
+  /** Schedules one replan for the next timer tick, shared by all steps that finish until then. */
   function replanSoon(): void {
     replanTimer ??= clock.after(0, replan)
   }
@@ -209,7 +215,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
     const desired = options.desired()
 
-    // Networks do not wait for pools.
+    // Non-storage items, such as networks, do not wait for the first scan of the pools.
     itemRunner.offer(desired?.items ?? [])
     isOfferCurrent = isCurrent()
     if (!hasScannedOnce) return
@@ -236,33 +242,35 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
     cancelUnwanted(desired, executor)
 
-    const uncertain = [...plan.pools, ...plan.replicas, ...plan.snapshots]
+    // After a failed step, an item has no step until its pool is rescanned. The executor must keep
+    // the failure meanwhile, or the backoff would start over.
+    const uncertainItems = [...plan.pools, ...plan.replicas, ...plan.snapshots]
       .filter((item) => item.uncertain)
       .map(({ item }) => item)
 
-    executor.offer(stepsOf(plan), new Set(uncertain))
+    executor.offer(stepsOf(plan), new Set(uncertainItems))
     recorder.offer(newlyProvisionedItems(plan))
     scheduleRetry()
 
-    // A generation counts as applied once each of its steps has been attempted.
+    // A version (generation) of the desired state is applied once all its steps were attempted.
     const applied = executor.untried() === 0 ? plan.generation : itemStore.appliedGeneration
     report(plan, applied)
   }
 
+  /**
+   * Combines each item's planned status with the progress or failure of its step, and stores the
+   * result. Notifies the item drivers and the owner of the reconciler if anything has changed.
+   */
   function report(plan: StoragePlan | undefined, appliedGeneration: number): void {
     const stepState = { executor, unrecorded: recorder.failure() }
     const statuses = {
       appliedGeneration,
       pools: (plan?.pools ?? []).map((item) => withStepStatus(item, stepState, itemStore.pools)),
       replicas: (plan?.replicas ?? []).map((item) => {
-        const replica = whileConnecting(
-          withStepStatus(item, stepState, itemStore.replicas),
-          item,
-          executor,
-        )
-
-        const running = executor.running(item.item)?.step
-        return withholdEpoch(withProgress(replica, item, executor), running)
+        const status = withStepStatus(item, stepState, itemStore.replicas)
+        const replica = whileConnecting(status, item, executor)
+        const runningStep = executor.running(item.item)?.step
+        return withholdEpoch(withProgress(replica, item, executor), runningStep)
       }),
       snapshots: (plan?.snapshots ?? []).map((item) =>
         withProgress(withStepStatus(item, stepState, itemStore.snapshots), item, executor),
@@ -277,6 +285,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     options.onChange()
   }
 
+  /** The UIDs of the pools whose trash is due for its periodic cleanup. */
   function reclaimDue(desired: DesiredState): ReadonlySet<string> {
     const isDue = (uid: string) => {
       const lastReclaimAt = reclaimedAt.get(uid)
@@ -286,6 +295,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     return new Set(desired.pools.map(({ uid }) => uid).filter(isDue))
   }
 
+  /** Schedules a replan for when the next backoff of a failed step or record write ends. */
   function scheduleRetry(): void {
     retryTimer?.cancel()
     const delaysMs = [executor.nextRetryAt(), recorder.nextRetryAt()].flatMap((retryAt) =>
@@ -308,13 +318,13 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       const pools = (desired?.pools ?? []).map((pool) => toPoolConfig(desired!, pool))
       isScanning = true
 
-      const hasScanned = await scanner.refresh(pools)
+      const mayHaveNewListings = await scanner.refresh(pools)
       isScanning = false
       if (signal.aborted) return
 
       const isFirstPass = !hasScannedOnce
       hasScannedOnce = true
-      if (isFirstPass || hasScanned) replan()
+      if (isFirstPass || mayHaveNewListings) replan()
 
       lowSpaceTimer?.cancel()
 

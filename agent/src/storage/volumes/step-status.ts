@@ -14,7 +14,11 @@ import type { Step } from './step.ts'
 
 type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
 
-/** An item's planned status, adjusted for a running or failed step or an unrecorded creation. */
+/**
+ * Returns the status to report for a pool, replica or snapshot: the planner's status, adjusted for
+ * a running or failed step. `unrecorded` is the error, if any, that keeps the node from recording
+ * newly `created` items on its disk.
+ */
 export function withStepStatus<T extends Reported>(
   { item, observed, step, uncertain, created }: StorageItemPlan<T>,
   { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
@@ -24,6 +28,7 @@ export function withStepStatus<T extends Reported>(
   if (!(step || uncertain || created || running)) return observed
 
   const uid = item.slice(item.indexOf('/') + 1)
+  // After a failed step, the item's state is unknown until the next scan, so repeat the last one.
   if (uncertain) return lastReported.get(uid) ?? observed
 
   // Never report Absent while a running step may still create the item.
@@ -31,7 +36,8 @@ export function withStepStatus<T extends Reported>(
     return { ...observed, phase: 'Pending', message: 'being stopped' }
   }
 
-  // The step is retried. A Failed report would end the move that adds this replica.
+  // A peer that is not ready is a temporary error, and the step is retried. Reporting Failed would
+  // make the coordinator end the replica move that is adding this replica.
   const failure = step && executor.failure(step)
   if (failure?.error.reason === 'peer-not-ready') {
     return { ...observed, phase: 'Pending', message: failure.error.message }
@@ -48,6 +54,7 @@ export function withStepStatus<T extends Reported>(
     return { ...observed, message: `created, but not recorded: ${describeError(unrecorded)}` }
   }
 
+  // The step has failed. Report its error, but do not fail a usable item or a locked pool.
   const message = describeError(failure.error)
   const keepsPhase = observed.phase === 'Ready' || 'locked' in observed
   const phase = keepsPhase ? observed.phase : 'Failed'
@@ -59,7 +66,10 @@ function portOf(step: Step): number | undefined {
   return step.type === 'EnsureResource' ? step.resource.port : undefined
 }
 
-/** Peers are added to the kernel one by one, so a missing peer is not yet StandAlone. */
+/**
+ * Hides transient DRBD states from a replica's status while a step is configuring its resource, so
+ * that the coordinator does not act on them.
+ */
 export function whileConnecting(
   status: ObservedReplica,
   { item }: StorageItemPlan<ObservedReplica>,
@@ -69,16 +79,21 @@ export function whileConnecting(
   const step = executor.running(item)?.step
   if (!replication || step?.type !== 'EnsureResource') return status
 
+  // Peers are added to the kernel one by one. A peer that is still missing would show as
+  // StandAlone, which the coordinator takes for a refused connection.
   const peers = replication.peers.map(asConnecting)
 
-  // The first sync promotes the device briefly, which an attach must not mistake for its own work.
+  // The initial sync promotes the device briefly. Report Pending meanwhile, or a volume attach
+  // could take that Primary role for the promotion that it is waiting for.
   const { firstSync, primary } = step.resource.replication
-  const isSeeding = firstSync !== undefined && !primary && replication.role === 'Primary'
-  const phase = isSeeding && status.phase === 'Ready' ? 'Pending' : status.phase
+  const isPromotedForInitialSync =
+    firstSync !== undefined && !primary && replication.role === 'Primary'
+
+  const phase = isPromotedForInitialSync && status.phase === 'Ready' ? 'Pending' : status.phase
   return { ...status, phase, replication: { ...replication, peers } }
 }
 
-/** A pending item with the progress of its copy. */
+/** Adds the progress of a running copy to the status of a Pending replica or snapshot. */
 export function withProgress<T extends ObservedReplica | ObservedSnapshot>(
   status: T,
   { item }: StorageItemPlan<T>,

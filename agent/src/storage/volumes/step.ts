@@ -123,13 +123,17 @@ export interface StepLocks {
   readonly keys: readonly string[]
 }
 
-/** Locks of a step: one volume with its snapshots, and the snapshot that is being copied from. */
+/**
+ * The locks that a step holds while it runs: its pool (exclusively, if it prepares or removes the
+ * pool), and a key for each volume and snapshot that it reads or changes.
+ */
 export function locksOf(step: Step): StepLocks {
   const poolUid = isStorageStep(step) ? step.pool.uid : undefined
   const poolExclusive = step.type === 'PreparePool' || step.type === 'RemovePool'
   return { poolUid, poolExclusive, keys: lockKeysOf(step) }
 }
 
+/** A lock key for each object that the step uses. Steps that share a key never run together. */
 function lockKeysOf(step: Step): readonly string[] {
   switch (step.type) {
     case 'PreparePool':
@@ -167,6 +171,11 @@ function lockKeysOf(step: Step): readonly string[] {
  */
 export type ConcurrencyClass = 'Copy' | 'Return' | 'Transfer' | 'Work' | 'Zero'
 
+/**
+ * The group whose concurrency limit applies to a step, so that slow steps do not delay fast ones.
+ * `Copy` may copy a whole volume, `Transfer` copies from another node, `Zero` fills a new thick LVM
+ * volume, `Return` reactivates or updates an existing volume, and `Work` is everything else.
+ */
 export function concurrencyClassOf(step: Step): ConcurrencyClass {
   if (step.type === 'CreateSnapshot') return 'Copy'
   if (step.type === 'Receive') return 'Transfer'
@@ -190,8 +199,9 @@ export function isProvisioningStep(step: Step): boolean {
 }
 
 /**
- * Equal for a retry, and different when the desired configuration changes. DRBD takes several steps
- * for one configuration, so there it includes the reason.
+ * A string that is equal for two steps if one is a retry of the other. The step's reason is
+ * ignored, except for DRBD, where only the reason tells apart successive steps towards one
+ * configuration.
  */
 export function stepFingerprint(step: Step): string {
   return JSON.stringify(step.type === 'EnsureResource' ? step : { ...step, reason: '' })

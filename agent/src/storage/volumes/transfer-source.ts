@@ -15,7 +15,10 @@ export interface TransferSourceDeps {
   readonly scanner: PoolScanner
 }
 
-/** Creates the source for all transfers of a node. */
+/**
+ * Gives outgoing transfers read access to this node's volumes and snapshots. The methods throw
+ * UNAVAILABLE while the volume is not offline yet, or the pool has not been scanned.
+ */
 export function createTransferSource(deps: TransferSourceDeps): TransferSource {
   const { driver, executor, scanner } = deps
   return {

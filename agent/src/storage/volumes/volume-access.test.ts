@@ -18,7 +18,7 @@ it.each([
   ],
   ['has quorum off and all peers', { peers }, { peers: [linked('n2'), linked('n3')] }, 'Given'],
 ])(
-  'derives whether the peers permit the use of a volume that %s',
+  'decides from quorum and peer connections whether this node may use a volume that %s',
   (_, wanted, seen, peerVerdict) => {
     const replica = { volume: 'root', volumeUid: 'a', intent: 'Present', replication: wanted }
     const observed = new Map([['a', { replication: seen } as unknown as ObservedReplica]])
@@ -31,7 +31,7 @@ it.each([
   },
 )
 
-it('reads the kernel directly to check that a volume is connected to a node', async () => {
+it('findDisconnectedVolume returns a DRBD volume that is not connected to the given node, and ignores unreplicated volumes', async () => {
   const replicas = [{ volume: 'local' }, { volume: 'root', volumeUid: 'a', replication: { peers } }]
   const seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
   const driver = { read: async () => ({ peers: seen }) as never }

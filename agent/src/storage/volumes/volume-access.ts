@@ -9,7 +9,10 @@ import {
 import type { LocalVolumeAccess, PeerVerdict } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
 
-/** The access state of each desired volume; `observed` is by UID. */
+/**
+ * Returns, by volume name, whether each volume can be written on this node and whether its DRBD
+ * peers permit that. Drivers such as the VM driver use this. `observed` is keyed by volume UID.
+ */
 export function volumeAccessByName(
   desired: DesiredState | undefined,
   observed: ReadonlyMap<string, ObservedReplica>,
@@ -24,7 +27,8 @@ export function volumeAccessByName(
 
       const peerVerdict = peerVerdictOf(replica, status)
 
-      // A detached replica may be stale, so no VM may start on it before its demotion.
+      // A replica that is still Primary after the volume was detached from this node may be stale.
+      // It already counts as Secondary, so that no VM starts on it.
       const awaitsDemotion = isUsable && replica.replication?.primary === false
       const isSecondary = status?.replication?.role === 'Secondary' || awaitsDemotion
       const needsQuorum = replica.replication?.quorum === true
@@ -33,7 +37,8 @@ export function volumeAccessByName(
     }),
   )
 
-  // A replica that was replaced while this node was away is stale, but can still be Primary.
+  // Mark the DRBD replicas that are being removed as unusable. A replica that was replaced while
+  // this node was unreachable has stale data, but can still be Primary.
   for (const { drbdNodeId, role, volume } of desired?.replicas ?? []) {
     if (drbdNodeId === undefined || access.has(volume)) continue
 
@@ -50,7 +55,10 @@ const BEING_REMOVED: LocalVolumeAccess = {
   sizeBytes: 0,
 }
 
-/** Whether the peers permit local use: by quorum if enabled, otherwise by all being connected. */
+/**
+ * Whether a volume's DRBD peers permit its use on this node. With quorum, permission is Given or
+ * Refused by the quorum state. Without, it is Given if all peers are connected, and else Unknown.
+ */
 function peerVerdictOf(
   { replication }: DesiredReplica,
   status: ObservedReplica | undefined,
@@ -65,8 +73,9 @@ function peerVerdictOf(
 }
 
 /**
- * Finds a DRBD volume among `volumes` that the kernel does not show as connected to a primary on
- * `node`. After even a brief link failure, DRBD demotes a migration's target and fails its I/O.
+ * Returns the name of the first DRBD volume among `volumes` that is not connected to a Primary on
+ * `node`, or undefined if all are. A live migration needs this check: after even a brief link
+ * failure, DRBD demotes the migration's target and fails its I/O.
  */
 export async function findDisconnectedVolume(
   desired: DesiredState | undefined,

@@ -107,7 +107,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       expect(await second.read(stateOf(pair, 1), 4096, TEXT.length)).toBe(TEXT)
     })
 
-    it('takes a parked replica down, and resyncs it when it is unparked', async () => {
+    it('takes a replica down while it is parked (set aside with its data), and resyncs it when it returns to service', async () => {
       const pair = await startedPair(current())
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 1, {}, { parked: true })

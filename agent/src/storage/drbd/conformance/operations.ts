@@ -16,7 +16,7 @@ import {
 /** Operations on healthy replicas. */
 export function describeReplicaOperations(current: () => ReplicaPair): void {
   describe('a healthy pair of replicas', () => {
-    it('allows two primaries until the deadline, and only one afterwards', async () => {
+    it('allows two primaries until dual-primary mode expires, and only one primary afterwards', async () => {
       const pair = current()
       const [first, second] = pair.h.hosts
       setDesiredConfig(pair, 0, {}, { primary: true })
@@ -47,7 +47,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       expect(stateOf(pair, 0).role).toBe('Secondary')
     })
 
-    it('demotes a node that gets its demotion and the end of dual-primary mode together', async () => {
+    it('demotes a node when a single configuration change both requests the demotion and ends dual-primary mode', async () => {
       const pair = current()
       const shared = { twoPrimariesUntil: pair.h.now() + 600_000, primary: true }
       setDesiredConfig(pair, 0, {}, { primary: true })
@@ -66,7 +66,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await release()
     })
 
-    it('keeps only the node with the open device Primary when dual-primary mode expires', async () => {
+    it('when dual-primary mode expires, leaves the Primary role only to the node that has the device open', async () => {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
@@ -86,7 +86,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await release()
     })
 
-    it('does not resync after a reconnect until the paused resync is resumed', async () => {
+    it('starts no resync after a reconnect while resync is paused, and resyncs once it is resumed', async () => {
       const pair = current()
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
@@ -104,7 +104,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'copied', () => isHealthy(pair))
     })
 
-    it('runs one online verify per token, even across an agent restart', async () => {
+    it('runs each requested online verify only once, even across an agent restart', async () => {
       const pair = current()
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
       setDesiredConfig(pair, 0, {}, { verifyToken: 'one' })

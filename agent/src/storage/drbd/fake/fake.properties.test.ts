@@ -18,11 +18,11 @@ interface Volume {
   readonly off: Set<TestNode>
 }
 
-describe('acknowledged writes survive', () => {
+describe('the simulated DRBD under random failures', () => {
   it.each([
     { name: 'two replicas and a tie-breaker', count: 3, tiebreakers: 1 },
     { name: 'three replicas', count: 3, tiebreakers: 0 },
-  ])('$name', async ({ count, tiebreakers }) => {
+  ])('loses no acknowledged write on a volume with $name', async ({ count, tiebreakers }) => {
     let writes = 0
     for (let seed = FROM; seed < FROM + SEEDS; seed++) {
       const net = await createTestNetwork(count, {

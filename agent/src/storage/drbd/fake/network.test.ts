@@ -56,7 +56,7 @@ function cutOff({ hosts, network }: Cluster, name: string, connected = false): v
 }
 
 describe('a simulated volume of two replicas and a tie-breaker', () => {
-  it('accepts writes with only the tiebreaker connected, and suspends them when isolated', async () => {
+  it('accepts writes while the primary reaches only the tiebreaker, and suspends them when it reaches no peer', async () => {
     const cluster = await useVolume(3, 1)
     const { clock, hosts, network } = cluster
     const [first, second] = hosts as [TestNode, TestNode]
@@ -186,7 +186,7 @@ describe('data written to a simulated volume', () => {
   })
 })
 
-it('replicates a write that a resync between two secondaries has interrupted', async () => {
+it('the simulated DRBD still replicates a write that was interrupted by a resync between two secondaries', async () => {
   const cluster = await useVolume(3, 0)
   const { configs, hosts, network } = cluster
 

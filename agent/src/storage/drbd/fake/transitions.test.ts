@@ -10,7 +10,7 @@ import {
 import { createTestNetwork } from './fixture.ts'
 
 it.each(RECORDINGS.map((path) => [basename(path), path]))(
-  'the simulated DRBD follows the real module in %s',
+  'the simulated DRBD reproduces the state transitions recorded from the real kernel module in %s',
   async (_, path) => {
     const recording = await readFile(path, 'utf8')
     const { clock, hosts, network } = await createTestNetwork(countNodes(recording), {

@@ -35,12 +35,15 @@ it.each<[string, boolean, string, string[]]>([
   ['a resync from a third node', true, 'n2', [PROMOTED, DEMOTED, ...RESYNCED, MARKED]],
   ['a verify', false, 'n2', [PROMOTED, VERIFYING, MARKED]],
   ['a verify before a reconnect', false, 'peer', [VERIFYING, DISCONNECTED, MARKED, PROMOTED]],
-])('a reconnect may clear the marks of %s: %s', (_, expected, peerName, changes) => {
-  const kernel = stateAfter(peerName, changes).find('data')!
-  expect(canClearOutOfSyncBlocks(kernel, kernel.peers[0]!)).toBe(expected)
-})
+])(
+  'decides whether a reconnect can safely resync blocks marked out of sync by %s (expected: %s)',
+  (_, expected, peerName, changes) => {
+    const kernel = stateAfter(peerName, changes).find('data')!
+    expect(canClearOutOfSyncBlocks(kernel, kernel.peers[0]!)).toBe(expected)
+  },
+)
 
-it('ignores the counters of a resync that has ended since they were read', () => {
+it('ignores a polled out-of-sync counter if its resync has ended since the counter was read', () => {
   const state = stateAfter('n2', [])
   const line = 'exists peer-device name:data peer-node-id:0 replication:SyncSource out-of-sync:64'
   state.applyCounters(parseEvent(line)!)

@@ -5,9 +5,10 @@
 import type { KernelPeer, KernelResource } from './state.ts'
 
 /**
- * A connected peer that this node considers Inconsistent, although no resync is running and no
- * third node could be its source. The peer may consider itself UpToDate. DRBD 8.4 sends it no
- * writes, and does not start a new data generation for them.
+ * Finds a connected peer that this UpToDate node sees as Inconsistent, although no resync is
+ * running and no third node could supply one. The state is "disputed" because the peer may see
+ * itself as UpToDate. That is dangerous on DRBD 8.4, which sends such a peer no writes, and starts
+ * no new data generation for them.
  */
 export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined
@@ -24,8 +25,9 @@ export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer
 }
 
 /**
- * The peer that an Inconsistent replica should resync from, if no resync is running. DRBD 9 keeps a
- * disk Inconsistent after a resync from an unstable source, and does not always start another.
+ * If the local disk is Inconsistent and no resync is running, returns the peer to resync from. DRBD
+ * 9 can get stuck like this after a resync from a secondary that was itself receiving writes from a
+ * primary (an "unstable" source).
  */
 export function findIdleSyncSource({ device, peers }: KernelResource): KernelPeer | undefined {
   const isIdle = peers.every(({ replication }) => ['Established', 'Off'].includes(replication))
@@ -35,7 +37,7 @@ export function findIdleSyncSource({ device, peers }: KernelResource): KernelPee
     ({ disk, replication }) => disk === 'UpToDate' && replication === 'Established',
   )
 
-  // A secondary is an unstable source while another node is primary.
+  // Prefer the primary, because a resync from a secondary could end the same way again.
   return sources.find(({ role }) => role === 'Primary') ?? sources[0]
 }
 
@@ -49,14 +51,18 @@ export function isOutOfSyncWithoutResync({
 }
 
 /**
- * Whether a reconnect can safely clear the marks of an idle connection. DRBD resyncs from whichever
- * node is Primary, regardless of which one marked the blocks.
+ * Whether it is safe to reconnect in order to resync blocks that are marked out of sync with an
+ * UpToDate peer. DRBD then copies from whichever node is Primary, even if the other node has the
+ * good data.
  */
 export function canClearOutOfSyncBlocks(kernel: KernelResource, peer: KernelPeer): boolean {
-  // A block that a verify marked can be damaged on either side.
+  // If an online verify has run, it may have marked the blocks, and either copy may be the bad one.
   if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
+
+  // A sole primary has the newest data. Disconnecting two primaries would cause a split brain.
   if (kernel.role === 'Primary') return peer.role !== 'Primary'
 
-  // DRBD 9 leaves marks for writes that both sides got from a third node.
+  // A secondary is safe if the marked blocks cannot be its own unsent writes. So are two
+  // secondaries with a third node: DRBD 9 leaves marks for writes that both got from that node.
   return !peer.mayLackLocalWrites || (peer.role !== 'Primary' && kernel.peers.length > 1)
 }

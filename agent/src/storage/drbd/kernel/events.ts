@@ -31,9 +31,13 @@ const TIMESTAMP = /^\d{4}-\d\d-\d\dT\S+ /
 const STATE_KINDS: ReadonlySet<string> = new Set(['exists', 'create', 'change', 'destroy'])
 const OBJECTS: ReadonlySet<string> = new Set(['resource', 'device', 'connection', 'peer-device'])
 
-/** The event of a line, or undefined when the line cannot be understood. */
+/**
+ * Parses one line of `drbdsetup events2`, which has the form `KIND OBJECT name:value…`. Returns
+ * undefined for a malformed line.
+ */
 export function parseEvent(line: string): DrbdEvent | undefined {
   const [kind = '', object = '', ...words] = line.replace(TIMESTAMP, '').trimEnd().split(' ')
+  // `exists -` ends the initial state dump, and `- skipped N` reports a gap in the events.
   if (kind === 'exists' && object === '-') return { kind: 'complete' }
   if (kind === '-' && object === 'skipped') return { kind: 'skipped', count: Number(words[0]) }
   if (!STATE_KINDS.has(kind) && !['rename', 'call', 'response'].includes(kind)) return undefined

@@ -104,13 +104,17 @@ describe('detection of stuck DRBD states', () => {
     ['blocks that a verify found', 'Primary', { outOfSyncBytes: 4096 }],
     ['writes that the primary lacks', 'Secondary', { ...written, role: 'Primary' }],
     ['writes that the only peer lacks', 'Secondary', written],
-    ['such writes in a resync queue', 'Secondary', { ...written, syncSuspended: ['dependency'] }],
-    ['marks between two primaries', 'Primary', { ...written, role: 'Primary' }],
+    [
+      'unsent writes while a resync is queued',
+      'Secondary',
+      { ...written, syncSuspended: ['dependency'] },
+    ],
+    ['out-of-sync blocks between two primaries', 'Primary', { ...written, role: 'Primary' }],
     ['a stalled resync of two primaries', 'Primary', { ...copying, role: 'Primary' }],
-  ])('reports %s without a repair', (_, role, peer) => {
+  ])('reports a problem, but proposes no automatic repair, for %s', (_, role, peer) => {
     expect(remediesAfter(lasting(resource(peer, { device, role }), 60))).toEqual([undefined])
   })
-  it('resyncs unsent writes from the primary that made them', () => {
+  it('reconnects to start a resync if the local primary has writes that its peer lacks', () => {
     const state = resource(written, { device, role: 'Primary' })
     expect(remediesAfter(lasting(state, 1))).toEqual(['reconnect'])
   })
@@ -129,12 +133,12 @@ describe('detection of stuck DRBD states', () => {
       expect(later.problems).toMatchObject([{ remedy: 'reconnect', nodeId: primary.nodeId }])
     })
 
-    it('is left alone while it resyncs from the other peer', () => {
+    it('is not reported as stuck while it resyncs from the Secondary peer', () => {
       const syncing = { ...stuck, peers: [{ ...PEER, ...copying }, primary] }
       expect(remediesAfter(lasting(syncing, 4))).toEqual([])
     })
 
-    it('keeps its connections while it is the primary', () => {
+    it('is reported as stuck, but not reconnected, while it is Primary itself', () => {
       const serving = { ...stuck, role: 'Primary', peers: [PEER, { ...PEER, nodeId: 2 }] }
       expect(remediesAfter(lasting(serving, 1))).toEqual([undefined])
     })

@@ -46,7 +46,10 @@ const TRANSIENT_CONNECTION_STATES: ReadonlySet<string> = new Set([
   'Unconnected',
 ])
 
-/** Checks all resources on a node; pass the returned history to the next call. */
+/**
+ * Returns the problems of a node's resources: the symptoms that have outlasted their grace period.
+ * `history` records when each symptom was first seen; pass it to the next call.
+ */
 export function findHealthProblems(
   resources: readonly KernelResource[],
   previousHistory: HealthHistory,
@@ -58,6 +61,7 @@ export function findHealthProblems(
   for (const resource of resources) {
     for (const symptom of findSymptoms(resource, isAnyResyncRunning)) {
       const { graceMs, progress = '', ...problem } = symptom
+      // The progress counter is part of the key, so any progress restarts the grace period.
       const key = `${resource.name} ${problem.text} ${progress}`
       const since = previousHistory.get(key) ?? now
       history.set(key, since)
@@ -68,16 +72,19 @@ export function findHealthProblems(
   return { problems, history }
 }
 
+/** The states of a resource and its connections that count as stuck if they outlast `graceMs`. */
 function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Symptom[] {
   const { name, role, suspended, forcesIoFailures, peers } = resource
   const symptoms = peers.map((peer) => findPeerSymptom(resource, peer, isAnyResyncRunning))
+  // A `user` suspension is deliberate, as for a snapshot.
   const reasons = suspended.filter((reason) => reason !== 'user')
   if (reasons.length > 0) {
     const text = `has suspended I/O (${reasons.join(', ')})`
     symptoms.push({ resource: name, text, graceMs: MINUTE_MS })
   }
 
-  // The I/O errors were meant for the process that had the device open when it was demoted.
+  // A forced demotion fails the I/O of the process that had the device open. If the errors persist,
+  // they would also hit the next user of the device.
   if (forcesIoFailures && role === 'Secondary') {
     symptoms.push({
       resource: name,
@@ -90,6 +97,10 @@ function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Sy
   return symptoms.filter((symptom) => symptom !== undefined)
 }
 
+/**
+ * Returns the first sign that the connection to a peer may be stuck, with how long it may last
+ * (`graceMs`). The symptom has a reconnect as its remedy only where that is safe.
+ */
 function findPeerSymptom(
   kernel: KernelResource,
   peer: KernelPeer,
@@ -124,7 +135,7 @@ function findPeerSymptom(
 
   if (peer === findIdleSyncSource(kernel)) {
     const text = `is Inconsistent, but no resync from ${name} is running`
-    // An Inconsistent primary reads its data through this connection.
+    // An Inconsistent primary reads its data through this connection, so it must not reconnect.
     return { resource, text, ...(kernel.role === 'Primary' ? {} : recovery), graceMs: MINUTE_MS }
   }
 

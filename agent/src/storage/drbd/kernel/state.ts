@@ -82,7 +82,10 @@ const COUNTER_FIELDS: ReadonlySet<string> = new Set([
 /** Fields of one resource's objects by key, such as `peer-device 1`. */
 type Objects = Map<string, Fields>
 
-/** An empty state that waits for events. */
+/**
+ * Creates an empty model of DRBD's kernel state, to be fed with `drbdsetup events2` events. It
+ * keeps the raw fields of each resource's objects, and `find` builds a cached, typed view of them.
+ */
 export function createKernelState(): KernelState {
   const resources = new Map<string, Objects>()
   const resourceCache = new Map<string, KernelResource>()
@@ -110,7 +113,8 @@ export function createKernelState(): KernelState {
 
       const key = keyOf(event)
       const currentFields = resources.get(event.resource)?.get(key)
-      // The counters of a resync that has since ended would look like unsent writes.
+      // Ignore counters that were read in another replication state. The out-of-sync count of a
+      // resync that has since ended would look like unsent writes.
       if (currentFields === undefined || currentFields.replication !== event.fields.replication) {
         return
       }
@@ -134,10 +138,12 @@ export function createKernelState(): KernelState {
 
 type StateEvent = Extract<DrbdEvent, { object: EventObject }>
 
+/** The key of an event's object within its resource: the type, a space, and any peer node ID. */
 function keyOf({ object, fields }: StateEvent): string {
   return `${object} ${fields['peer-node-id'] ?? ''}`
 }
 
+/** Creates, updates or deletes the stored fields of the DRBD object that an event is about. */
 function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): void {
   const { kind, object, resource, fields } = event
   const objects = resources.get(resource) ?? new Map<string, Fields>()
@@ -150,6 +156,7 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
   if (kind === 'destroy') {
     objects.delete(key)
   } else {
+    // A `change` event has only some of the fields, so it is merged into the stored ones.
     const before = kind === 'change' ? objects.get(key) : undefined
     objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
     trackLocalWrites(objects, event)
@@ -158,19 +165,27 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
   resources.set(resource, objects)
 }
 
-/** The kernel does not report why a block is out of sync, so this is derived from its events. */
+/**
+ * Derives the synthetic field `unverified` from an event, because the kernel does not report why a
+ * block is out of sync. It is `no` once an online verify runs, and `yes` when no out-of-sync block
+ * can stem from a verify. An empty result keeps the previous value.
+ */
 function verifyHistory({ kind, fields }: StateEvent): Fields {
   if (fields.replication?.startsWith('Verify')) return { unverified: 'no' }
 
   const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
   const isClean = fields['out-of-sync'] === '0'
 
-  // DRBD 8.4 keeps the marks of a verify across a reconnect.
+  // A disconnect ends the effect of a verify on DRBD 9, but 8.4 keeps the blocks that it marked.
   const resetsMarks = fields.replication === 'Off' && (isClean || isDrbd9)
   return (kind === 'exists' && isClean) || resetsMarks ? { unverified: 'yes' } : {}
 }
 
-/** Notes on each peer whether it is known to have all writes that were made on this node. */
+/**
+ * Updates the synthetic field `local-writes` of each peer, which says whether the peer may lack
+ * writes made on this node. It is `yes` while this node is Primary. After a demotion, it becomes
+ * `no` when that peer resyncs or is in sync, or when the local data is itself being overwritten.
+ */
 function trackLocalWrites(objects: Objects, event: StateEvent): void {
   const { kind, fields } = event
   const isPrimary = objects.get('resource ')?.role === 'Primary'
@@ -188,6 +203,10 @@ function trackLocalWrites(objects: Objects, event: StateEvent): void {
   }
 }
 
+/**
+ * Builds a typed resource from the raw event fields of its objects. Their keys are the object type,
+ * a space and any peer node ID, such as `device ` or `connection 1`.
+ */
 function buildResource(name: string, objects: Objects): KernelResource {
   const resource = objects.get('resource ') ?? {}
   const device = objects.get('device ')
@@ -215,24 +234,25 @@ function buildDevice(device: Fields): KernelDevice {
   }
 }
 
-function buildPeer(connection: Fields, device: Fields): KernelPeer {
+/** Builds a peer's state from the raw fields of its `connection` and `peer-device` objects. */
+function buildPeer(connection: Fields, peerDevice: Fields): KernelPeer {
   return {
     nodeId: parseCount(connection['peer-node-id']),
     // The name of the single peer in 8.4, which is unnamed while disconnected.
     name: connection['conn-name'] ?? ONLY_PEER,
     connection: connection.connection ?? 'StandAlone',
     role: connection.role ?? 'Unknown',
-    disk: device['peer-disk'] ?? 'DUnknown',
-    replication: device.replication ?? 'Off',
-    syncSuspended: parseReasons(device['resync-suspended']),
-    outOfSyncBytes: parseCount(device['out-of-sync']) * 1024,
+    disk: peerDevice['peer-disk'] ?? 'DUnknown',
+    replication: peerDevice.replication ?? 'Off',
+    syncSuspended: parseReasons(peerDevice['resync-suspended']),
+    outOfSyncBytes: parseCount(peerDevice['out-of-sync']) * 1024,
     inFlight:
-      parseCount(device.pending) +
-      parseCount(device.unacked) +
+      parseCount(peerDevice.pending) +
+      parseCount(peerDevice.unacked) +
       parseCount(connection['ap-in-flight']),
-    isClient: device['peer-client'] === 'yes',
-    isUnverified: device.unverified === 'yes',
-    mayLackLocalWrites: device['local-writes'] !== 'no',
+    isClient: peerDevice['peer-client'] === 'yes',
+    isUnverified: peerDevice.unverified === 'yes',
+    mayLackLocalWrites: peerDevice['local-writes'] !== 'no',
   }
 }
 

@@ -39,16 +39,24 @@ async function startWatch(outOfSync = 0, planMs = 0) {
 }
 
 it.each([
-  { what: 'keeps its state when events are reordered', skips: [1, -2, 1], starts: 1 },
-  { what: 'reads the state again when events are lost', skips: [3], starts: 2 },
-])('$what', async ({ skips, starts }) => {
+  {
+    what: 'keeps following the same event stream when DRBD events only arrive out of order',
+    skips: [1, -2, 1],
+    starts: 1,
+  },
+  {
+    what: 'restarts the event stream to reload the kernel state when DRBD events are lost',
+    skips: [3],
+    starts: 2,
+  },
+])('the DRBD kernel watcher $what', async ({ skips, starts }) => {
   const { clock, streams, tell } = await startWatch()
   for (const count of skips) tell(`- skipped ${count}`)
   await clock.advance(10_000)
   expect(streams).toHaveLength(starts)
 })
 
-it('notices out-of-sync blocks that were cleared without an event', async () => {
+it('polls the out-of-sync counter, and so notices when DRBD clears it without sending an event', async () => {
   const { clock, peer } = await startWatch(12_288)
   expect(peer()?.outOfSyncBytes).toBe(12 * 2 ** 20)
   await clock.advance(5_000)
@@ -58,29 +66,35 @@ it('notices out-of-sync blocks that were cleared without an event', async () => 
 it.each([
   { version: '9', fields: ' conn-name:n2', isReset: true },
   { version: '8.4', fields: '', isReset: false },
-])('tells whether out-of-sync blocks may be from a verify on DRBD $version', async (drbd) => {
-  const { peer, tell } = await startWatch(4)
-  expect(peer()?.isUnverified).toBe(false)
-  const seen = ['Off', 'Established', 'VerifyS', 'Established'].map((replication) => {
-    tell(`change ${PEER}${drbd.fields} replication:${replication}`)
-    return peer()?.isUnverified
-  })
+])(
+  'tracks across a reconnect whether an online verify may have marked the out-of-sync blocks, on DRBD $version',
+  async (drbd) => {
+    const { peer, tell } = await startWatch(4)
+    expect(peer()?.isUnverified).toBe(false)
+    const seen = ['Off', 'Established', 'VerifyS', 'Established'].map((replication) => {
+      tell(`change ${PEER}${drbd.fields} replication:${replication}`)
+      return peer()?.isUnverified
+    })
 
-  // DRBD 8.4 keeps the marks of a verify across a reconnect.
-  expect(seen).toEqual([drbd.isReset, drbd.isReset, false, false])
-})
+    // DRBD 8.4 keeps the marks of a verify across a reconnect.
+    expect(seen).toEqual([drbd.isReset, drbd.isReset, false, false])
+  },
+)
 
 it.each([
   { planMs: 1, idleMs: 0, pauseMs: 50 },
   { planMs: 20, idleMs: 0, pauseMs: 200 },
   { planMs: 20, idleMs: 200, pauseMs: 50 },
   { planMs: 900, idleMs: 0, pauseMs: 500 },
-])('delays an event $idleMs ms after a plan of $planMs ms by $pauseMs ms', async (times) => {
-  const { clock, plans, tell } = await startWatch(0, times.planMs)
-  await clock.advance(50 + times.idleMs)
-  tell('change resource name:data role:Primary')
-  await clock.advance(times.pauseMs - 1)
-  expect(plans()).toBe(1)
-  await clock.advance(1)
-  expect(plans()).toBe(2)
-})
+])(
+  'throttles replanning: an event that arrives $idleMs ms after a replan that took $planMs ms waits $pauseMs ms',
+  async (times) => {
+    const { clock, plans, tell } = await startWatch(0, times.planMs)
+    await clock.advance(50 + times.idleMs)
+    tell('change resource name:data role:Primary')
+    await clock.advance(times.pauseMs - 1)
+    expect(plans()).toBe(1)
+    await clock.advance(1)
+    expect(plans()).toBe(2)
+  },
+)

@@ -61,7 +61,11 @@ function eventsIn(output: string): readonly DrbdEvent[] {
   return output.split('\n').flatMap((line) => (line === '' ? [] : (parseEvent(line) ?? [])))
 }
 
-/** Starts following the kernel's events, and restarts the stream whenever it ends. */
+/**
+ * Keeps a model of DRBD's kernel state current by following `drbdsetup events2`. If the stream
+ * ends, loses events or cannot be parsed, the model is rebuilt from a new stream. Counters that
+ * have no events, such as resync progress, are polled.
+ */
 export function watchKernel(options: WatchOptions): KernelWatch {
   const { clock, tools, warn } = options
   const waiters = new Set<() => void>()
@@ -73,8 +77,10 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   let notifyTimer: Timer | undefined
   let pauseUntil = 0
 
+  /** Schedules a throttled `onChange`, and rechecks the conditions of all `until` calls now. */
   const notify = () => {
-    // A booting node has bursts of events, and each notification replans all volumes.
+    // A booting node has bursts of events, and each `onChange` replans all volumes. So pause after
+    // each call, in proportion to how long it took.
     const pauseMs = Math.min(LONGEST_PAUSE_MS, pauseUntil - clock.now())
     notifyTimer ??= clock.after(Math.max(NOTIFY_DELAY_MS, pauseMs), () => {
       notifyTimer = undefined
@@ -86,6 +92,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     for (const checkCondition of [...waiters]) checkCondition()
   }
 
+  /** Discards the state and ends the stream, which `followEvents` then restarts. */
   const reloadState = (reason: string) => {
     warn(`reading the state of DRBD again: ${reason}`)
     state = createKernelState()
@@ -95,6 +102,10 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   let missingEvents = 0
   let gapTimer: Timer | undefined
 
+  /**
+   * Tracks gaps in the event sequence, and reloads the state if a gap stays open. `count` is
+   * negative when a late event arrives.
+   */
   const noteSkipped = (count: number) => {
     missingEvents += count
     gapTimer?.cancel()
@@ -103,7 +114,8 @@ export function watchKernel(options: WatchOptions): KernelWatch {
 
   let areCountersStale = false
 
-  const onLine = (streamState: KernelState) => (line: string) => {
+  /** Returns the line handler of one stream, which goes quiet once its state is discarded. */
+  const lineHandlerFor = (streamState: KernelState) => (line: string) => {
     if (streamState !== state || stopped) return
 
     const event = parseEvent(line)
@@ -117,6 +129,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     else if (event.kind !== 'other' && state.isComplete()) notify()
   }
 
+  /** Feeds a fresh state from a new event stream, and schedules a restart when that ends. */
   const followEvents = async () => {
     const streamState = createKernelState()
     state = streamState
@@ -124,7 +137,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     gapTimer?.cancel()
 
     try {
-      stream = await options.follow(onLine(streamState))
+      stream = await options.follow(lineHandlerFor(streamState))
       if (stopped) stream.stop()
 
       const endReason: KeelsonError = await stream.ended
@@ -143,6 +156,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
 
   let running = followEvents()
 
+  /** Polls the kernel's counters, and applies them unless the state was discarded meanwhile. */
   const refresh = async () => {
     const streamState = state
     const output = await tools.setup(['events2', '--now', '--statistics'])
@@ -158,6 +172,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   let refreshing = Promise.resolve()
   let refreshTimer: Timer
 
+  /** Polls the counters every `REFRESH_MS`, but only if they may have changed. */
   const scheduleRefresh = () => {
     refreshTimer = clock.after(REFRESH_MS, () => {
       if (areCountersStale || areCountersMoving()) {
@@ -180,6 +195,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     refresh,
     until(isTrue, timeoutMs, signal) {
       return new Promise((resolve, reject) => {
+        // The wait ends with whichever comes first: the condition, the abort signal or the timeout.
         const finish = (settle: () => void) => {
           waiters.delete(checkCondition)
           timeout.cancel()
@@ -212,7 +228,10 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   }
 }
 
-/** DRBD 9 also clears out-of-sync blocks of an idle connection, and sends no event for that. */
+/**
+ * Whether a peer's out-of-sync counter can change without an event, and so must be polled. It can
+ * during a resync or verify, and DRBD 9 also clears leftover blocks of an idle connection.
+ */
 function hasMovingCounters({ disk, outOfSyncBytes, replication }: KernelPeer): boolean {
   return !isSyncIdle(replication) || (disk === 'UpToDate' && outOfSyncBytes > 0)
 }
