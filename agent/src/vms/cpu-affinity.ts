@@ -20,7 +20,11 @@ export interface AffinityGuest {
   readonly binding: VmBinding | undefined
 }
 
-/** Returns a function that corrects the affinity of all guests which libvirt does not pin. */
+/**
+ * Returns a function that sets the CPU affinity of all VMs that libvirt does not pin itself. VMs
+ * without dedicated CPUs are confined to the shared CPUs, which are the online CPUs that are
+ * neither isolated nor dedicated to any VM.
+ */
 export function createCpuAffinity(
   runner: CommandRunner,
   sysroot: string,
@@ -32,11 +36,17 @@ export function createCpuAffinity(
   const readCpus = async (path: string): Promise<readonly number[]> =>
     parseCpuList(await readOrEmpty(`sys/devices/system/${path}`))
 
+  /**
+   * Uses taskset to confine each thread of the VM's QEMU to the dedicated CPUs in its spec, or to
+   * `sharedCpus` if it has none. Among those, CPUs on the VM's NUMA nodes are preferred.
+   */
   async function setGuestAffinity(
     guest: AffinityGuest,
     sharedCpus: readonly number[],
   ): Promise<void> {
     const { binding, cpuIds, pid, uid, vcpus } = guest
+
+    // Skip a VM that is not running, or whose domain XML already pins it to CPUs.
     if (!pid || binding?.cpuIds.length || !(await isVmProcess(uid, pid, sysroot))) return
 
     const cpusByNumaNode = await Promise.all(
@@ -47,8 +57,11 @@ export function createCpuAffinity(
     for (const thread of await readdir(join(sysroot, `proc/${pid}/task`)).catch(() => [])) {
       const status = await readOrEmpty(`proc/${pid}/task/${thread}/status`)
       const current = parseCpuList(/^Cpus_allowed_list:\s*(\S+)/m.exec(status)?.[1] ?? '')
-      const vcpu = /^Name:\s*CPU (\d+)\//m.exec(status)?.[1]
-      const wanted = threadCpus(usable, cpusByNumaNode, Number(vcpu) / vcpus).join()
+
+      // QEMU names its vCPU threads "CPU <index>/…". For any other thread the position is NaN.
+      const vcpuIndex = /^Name:\s*CPU (\d+)\//m.exec(status)?.[1]
+      const vcpuPosition = Number(vcpuIndex) / vcpus
+      const wanted = threadCpus(usable, cpusByNumaNode, vcpuPosition).join()
       if (wanted === '' || wanted === current.join()) continue
 
       const args = ['--pid', '--cpu-list', wanted, thread]
@@ -62,6 +75,8 @@ export function createCpuAffinity(
     const dedicated = guests.flatMap(({ binding, cpuIds }) => cpuIds.concat(binding?.cpuIds ?? []))
     const isRestricted =
       dedicated.length > 0 || guests.some(({ binding }) => binding?.numaNodes.length)
+
+    // After the last restriction has gone, one more pass is needed to widen the affinities again.
     if (!isRestricted && !wasRestricted) return
 
     const excluded = new Set(dedicated.concat(await readCpus('cpu/isolated')))
@@ -73,8 +88,12 @@ export function createCpuAffinity(
 }
 
 /**
- * The usable CPUs on a thread's NUMA node, or all usable CPUs if that node has none. `position` is
- * the vCPU's index divided by the number of vCPUs, and NaN for other threads.
+ * Chooses the host CPUs for one QEMU thread: those of `usable` that are on the thread's NUMA node,
+ * or all of `usable` if there are none.
+ *
+ * A VM's vCPUs are spread evenly over its NUMA nodes, so `position` (the vCPU's index divided by
+ * the number of vCPUs) selects the NUMA node. It is NaN for a thread that is not a vCPU, which may
+ * use all of the VM's NUMA nodes.
  */
 export function threadCpus(
   usable: readonly number[],

@@ -4,9 +4,12 @@ import { join } from 'node:path'
 import { findQemuProcess } from './process.ts'
 
 /**
+ * Deletes a leftover device node from QEMU's private /dev, for the device that the volume symlink
+ * `link` points to. Call this before QEMU opens `link`; libvirt then recreates the device node.
+ *
  * libvirt keeps a reference count in an attribute of each device node. It cannot decrement the
- * count once the volume's symlink is gone, as after a cancelled copy, and then refuses the next
- * volume with this device number. Call this before QEMU opens `link`; libvirt recreates the node.
+ * count once a volume's symlink is gone, as after a cancelled copy, and would then refuse the next
+ * volume that gets the same device number.
  */
 export async function removeStaleNode(uid: string, link: string, sysroot: string): Promise<void> {
   const [pid, device] = await Promise.all([findQemuProcess(uid, sysroot), realpath(link)])

@@ -26,7 +26,11 @@ export interface DiskPlan {
   readonly needsRestart: boolean
 }
 
-/** Plans the next disk operation. `volumes` has the sizes of the available volumes, by name. */
+/**
+ * Compares a running VM's desired and attached disks, and plans the next hotplug, unplug, resize or
+ * I/O limit change. The plan also notes a missing volume, and changes that need a VM restart.
+ * `volumes` has the sizes of the available volumes, by name.
+ */
 export function planDisks(
   wanted: readonly DiskSpec[],
   observed: readonly ObservedVmDisk[],
@@ -58,12 +62,15 @@ export function planDisks(
     }
   }
 
-  // Disks with an empty device path stay: they are the cloud-init seed or an ejected CD-ROM.
+  // Unplug the disks that are no longer desired. Those with an empty device path stay: they are the
+  // cloud-init seed or an ejected CD-ROM.
   const devicesToKeep = new Set(['', ...wanted.map(deviceOf)])
   for (const { bus, device, target } of observed) {
     if (devicesToKeep.has(device)) continue
 
-    // A restored coordinator may not know that the missing volume was migrated to this one.
+    // While a desired volume is missing, keep any disk that a storage migration has created. It may
+    // be that very volume, under a new name that a coordinator restored from a backup does not
+    // know.
     if (plan.waitsFor !== '' && isStorageName(basename(device))) continue
 
     const sourceAndTarget = `<source dev='${escapeXml(device)}'/><target dev='${target}' bus='${bus}'/>`
@@ -76,13 +83,18 @@ export function planDisks(
   return plan
 }
 
+/**
+ * Plans a change to an attached disk: a resize if its volume, which has `sizeBytes`, is larger than
+ * the guest sees it, or else an update of its I/O limits. Returns undefined if neither is due.
+ */
 function planAttached(
   { isReadOnly, limits }: DiskSpec,
   observed: ObservedVmDisk,
   sizeBytes = 0,
 ): DiskStep | undefined {
   const { target } = observed
-  if (!isReadOnly && (observed.sizeBytes ?? Number.NaN) < sizeBytes) {
+  const hasVolumeGrown = observed.sizeBytes !== undefined && observed.sizeBytes < sizeBytes
+  if (!isReadOnly && hasVolumeGrown) {
     return { type: 'Resize', target, sizeBytes }
   }
 

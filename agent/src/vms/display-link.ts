@@ -6,12 +6,17 @@ import { exists } from '@keelson/shared/exec'
 import type { VmPlanInput } from './plan-context.ts'
 import { findQemuProcess } from './process.ts'
 
-/** Points "<uid>.vnc" in the console directory at the socket, or removes it if there is none. */
+/**
+ * Maintains the symlink "<uid>.vnc" in the console directory, which points at the VM's VNC socket.
+ * Removes the symlink if the VM has no such socket.
+ */
 export async function linkDisplay(
   { host, observed, uid }: VmPlanInput,
   sysroot: string,
 ): Promise<void> {
   const link = join(host.consoleDirectory, `${uid}.vnc`)
+
+  // Only domains that Keelson manages have metadata.
   const socket = observed?.metadata && observed.displaySocket
   if (socket && (await exists(link))) return
 
@@ -21,7 +26,7 @@ export async function linkDisplay(
   const path = join(sysroot, socket)
   if (await exists(path)) return symlink(path, link)
 
-  // libvirt is in another mount namespace than the agent.
+  // The socket is in libvirt's own mount namespace, so link to it through QEMU's /proc/PID/root.
   const pid = await findQemuProcess(uid, sysroot)
   if (pid !== undefined) await symlink(join(sysroot, 'proc', String(pid), 'root', socket), link)
 }

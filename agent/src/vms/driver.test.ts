@@ -189,7 +189,7 @@ describe('the VM driver', () => {
     await run('umount /files')
   })
 
-  it('pauses a VM for a snapshot until it ends, the agent restarts or the lease expires', async () => {
+  it('pauses a VM for a snapshot, and resumes it when the snapshot ends, the agent restarts or the pause times out', async () => {
     for (const end of [() => undefined, node.killAgent]) {
       node.tell({ still: ['data'], pauseMs: 600_000 })
       await expect.poll(() => node.told(web)).toBeDefined()
@@ -282,7 +282,7 @@ describe('the VM driver', () => {
     expect(node.libvirt.virsh('domstate', web)).toContain('running')
   })
 
-  it('starts VMs by priority after a boot without a coordinator, once DRBD peers allow it', async () => {
+  it('after a node boots without a coordinator, starts its VMs in priority order once their DRBD peers allow it', async () => {
     const [first, last] = [uidOf(5), uidOf(6)]
     const wanted = [
       vm(last, { disks: [], stopSeconds: 0 }),

@@ -22,7 +22,10 @@ import {
   WATCHDOG_CAPABILITY,
 } from './status.ts'
 
-/** The VM driver of a real node. */
+/**
+ * Creates the driver that reconciles this node's VMs with libvirt. The reconcile loop passes the
+ * desired VMs to `accept`, then calls `plan` and `perform` for each VM until no step is left.
+ */
 export function createVmDriver(
   node: VmDriverDeps,
   context: DriverContext,
@@ -40,6 +43,10 @@ export function createVmDriver(
     for (const uid of permissions.refresh()) context.wake(uid)
   }
 
+  /**
+   * Takes in the node's new set of desired VMs, and updates their run permissions, the self-fencing
+   * lease and the live migrations to match.
+   */
   function accept(items: ReadonlyMap<string, TrackedItem<'machine'>>): void {
     for (const uid of vms.keys()) {
       if (!items.has(uid)) vms.delete(uid)
@@ -56,14 +63,20 @@ export function createVmDriver(
     selfFencing.renew()
     arrivals.expect([...vms.values()].flatMap(asIncomingVm))
 
+    // Cancel outgoing live migrations that are no longer requested. `order` is this node's role in
+    // the VM's migration. A VM whose spec was refused as invalid is left as it is.
     for (const [uid, { desired }] of vms) {
       if (desired.refusal !== undefined) continue
 
-      departures.cancelOthers(uid, desired.order?.role === 'Leaves' ? desired.order.id : '')
+      const requestedMigrationId = desired.order?.role === 'Leaves' ? desired.order.id : ''
+      departures.cancelOthers(uid, requestedMigrationId)
+
+      // No migration involves another node any more, so stop retrying the handover.
       if (!desired.order) departures.release(uid)
     }
   }
 
+  /** The UIDs of the VMs that use any of these volumes as a writable disk or for firmware state. */
   function vmsWritingTo(volumes: readonly string[]): readonly string[] {
     return [...vms].flatMap(([uid, { desired }]) => {
       const { disks = [], firmwareVolume = '' } = specOf(desired) ?? {}
@@ -137,6 +150,7 @@ export function createVmDriver(
   }
 }
 
+/** A one-element list if the VM is valid and due to live-migrate to this node; otherwise empty. */
 function asIncomingVm({ desired, item }: TrackedVm): readonly ExpectedVm[] {
   if (desired.refusal !== undefined || !desired.spec || desired.order?.role !== 'Arrives') return []
   return [{ uid: item.desired.uid, spec: desired.spec, order: desired.order }]

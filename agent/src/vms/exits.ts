@@ -30,7 +30,7 @@ export function createExitRecord(reason: ShutoffReason): VmExitRecord {
   return { type: 'NoteEnd', why: EXIT_MESSAGES[reason], isFailure: reason !== 'ShutDown' }
 }
 
-/** The delay after this many consecutive exits. */
+/** The delay before restarting a VM. It doubles with each consecutive exit, up to a maximum. */
 export function restartBackoffMs(exitCount: number): number {
   return Math.min(MAX_BACKOFF_MS, INITIAL_BACKOFF_MS * 2 ** Math.min(exitCount - 1, 20))
 }

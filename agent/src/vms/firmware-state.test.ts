@@ -43,7 +43,7 @@ async function tear(place: number): Promise<void> {
   await file.write('torn', place * 2 ** 21 + 100)
 }
 
-it('restores firmware state from the volume, but keeps local files if this node saved last', async () => {
+it("restores a VM's firmware state from its volume, but keeps the local files if this node made the last save", async () => {
   const [n1, n2] = [nodeOf('n1'), nodeOf('n2')]
   expect(await n1.start()).toBe('nothing')
   await n1.save('one')
@@ -54,7 +54,7 @@ it('restores firmware state from the volume, but keeps local files if this node 
   expect(await n1.start()).toBe('two')
 })
 
-it('uses the previous firmware state after a torn write, and fails if both slots are damaged', async () => {
+it('falls back to the previous firmware state after a torn write, and fails if both saved copies are damaged', async () => {
   const [n1, n2] = [nodeOf('n1'), nodeOf('n2')]
   await n1.save('first')
   await tear(0)
@@ -98,12 +98,12 @@ const WANTED = { firmwareVolume: 'state' }
 const MIGRATED = { leaving: { node: 'n2' }, firmware: { volume: 'state' } }
 
 it.each<[string, DomainAction, object, string, string]>([
-  ['the VM returns', DEFINE, { wanted: WANTED }, 'older', 'older'],
+  ['the VM returns to this node', DEFINE, { wanted: WANTED }, 'older', 'older'],
   ['the VM is only edited', DEFINE, { wanted: WANTED, observed: {} }, 'older', 'newer'],
   ['the VM gets its first firmware volume', DEFINE, { wanted: WANTED }, '', 'newer'],
   ['the VM has migrated away', { type: 'Forget' }, { record: MIGRATED }, '', 'nothing'],
 ])(
-  'chooses between local and saved UEFI variables when %s',
+  "a node's local UEFI variables are used at the next start only if they cannot be outdated (case: %s)",
   async (_, step, facts, saved, used) => {
     const firmware = openFirmwareStateStore({
       node: 'n1',

@@ -44,7 +44,10 @@ export interface FirmwareStateOptions {
 /** The modification time of a stale file. */
 const STALE_TIME = 0
 
-/** Opens the store of a node. */
+/**
+ * Opens the store that copies each VM's TPM state and UEFI variables between libvirt's local files
+ * and the VM's firmware volume, so that the VM can start on another node.
+ */
 export function openFirmwareStateStore({
   deviceDirectory,
   libvirtDirectory,
@@ -86,7 +89,8 @@ export function openFirmwareStateStore({
 
       for (const [kind, path] of pathsOf(uid)) {
         const content = saved?.files[kind]
-        // If this node saved the file last, only the local copy can have changed since.
+        // If this node made the last save, its local file is at least as new as the saved copy.
+        // Keep that file, unless it is missing or marked stale.
         if (!content || (saved.node === node && (await isCurrent(path)))) continue
 
         await makePublicDirectory(dirname(path))
@@ -95,6 +99,8 @@ export function openFirmwareStateStore({
 
       if (mode === undefined || mode === saved?.mode) return
 
+      // Save the new firmware mode. If it replaces another mode, reset the UEFI variables, because
+      // they hold the Secure Boot keys.
       const files = { ...saved?.files }
       if (saved?.mode !== undefined) {
         delete files.uefi
@@ -106,11 +112,16 @@ export function openFirmwareStateStore({
   }
 }
 
+/** Whether a local firmware file exists, and is not marked stale by its modification time. */
 async function isCurrent(path: string): Promise<boolean> {
   const file = await ignoreMissing(stat(path))
   return file !== undefined && file.mtimeMs !== STALE_TIME
 }
 
+/**
+ * Durably writes a VM's firmware state to its volume. The volume's two slots are used alternately,
+ * so a power loss during the write leaves the `previous` state intact.
+ */
 async function writeNextSlot(
   device: FileHandle,
   volume: string,
@@ -130,7 +141,10 @@ async function writeNextSlot(
   await device.sync()
 }
 
-/** The newest intact slot; undefined if no save to the volume has ever completed. */
+/**
+ * Reads the newest intact firmware state from the volume's two slots. Returns undefined if no save
+ * has ever completed, and throws DATA_LOSS if one has but neither slot is intact.
+ */
 async function readNewestSlot(
   device: FileHandle,
   volume: string,
@@ -138,7 +152,8 @@ async function readNewestSlot(
   const slots = await Promise.all([0, 1].map((slotIndex) => readSlot(device, slotIndex)))
   const intact = slots.filter((slot) => typeof slot === 'object')
 
-  // The first save goes to slot 0. While slot 1 is empty, damage counts as an interrupted save.
+  // The first save goes to slot 0 and the second to slot 1. While slot 1 is empty, a damaged slot 0
+  // therefore counts as an interrupted first save, not as lost data.
   if (intact.length > 0 || slots[1] === 'Empty') {
     return intact.sort((a, b) => b.sequence - a.sequence)[0]
   }

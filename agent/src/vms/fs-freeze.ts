@@ -34,16 +34,25 @@ const FREEZE_TIMEOUT_MS = 10_000
 /** The guests are thawed after this time even if the snapshot has not finished. */
 const MAX_FROZEN_MS = 15_000
 
-/** Starts with no guest frozen. */
+/**
+ * Creates the service that freezes guest file systems for snapshots. `hold` freezes VMs, and
+ * returns a function that withdraws the request. The VM planner then thaws every frozen guest that
+ * no request covers.
+ */
 export function createFreezer(options: FreezerOptions): Freezer {
   const { clock, libvirt, log, records, onNews, run, signal } = options
   const freezeRequests = new Set<ReadonlySet<string>>()
-  const holds = (uid: string) => [...freezeRequests].some((uids) => uids.has(uid))
+  const isFreezeRequested = (uid: string) => [...freezeRequests].some((uids) => uids.has(uid))
 
+  /**
+   * Freezes a running guest's file systems if it has a guest agent, and saves its TPM and UEFI
+   * state. The freeze is recorded first, so that a restarted node agent thaws the guest.
+   */
   async function freeze(uid: string): Promise<void> {
     const [observed, record] = await Promise.all([libvirt.inspect(uid, signal), records.read(uid)])
-    // The migration target would not know that the guest is frozen.
-    if (observed?.power.is !== 'Running' || record.leaving || !holds(uid)) return
+    // Skip a VM that is migrating away (`leaving`), because its target node would not know that it
+    // must thaw the guest. Also skip a request that was withdrawn while it was queued.
+    if (observed?.power.is !== 'Running' || record.leaving || !isFreezeRequested(uid)) return
 
     if (observed.hasAgent && !record.isFrozen) {
       await records.write(uid, { ...record, isFrozen: true })
@@ -54,7 +63,7 @@ export function createFreezer(options: FreezerOptions): Freezer {
   }
 
   return {
-    holds,
+    holds: isFreezeRequested,
     async hold(vms) {
       const uids = new Set(vms)
       freezeRequests.add(uids)
@@ -65,11 +74,14 @@ export function createFreezer(options: FreezerOptions): Freezer {
         ),
       )
 
+      // Wait only for a limited time. Without the freeze, the snapshot is still crash-consistent.
       const timeoutControl = new AbortController()
       const timeout = sleep(clock, FREEZE_TIMEOUT_MS, timeoutControl.signal).catch(() => undefined)
       await Promise.race([Promise.all(freezes), timeout])
       timeoutControl.abort()
 
+      // Withdraws the request, and triggers the reconcile that thaws the guests. A timer does so if
+      // the snapshot takes too long.
       const release = () => {
         timer.cancel()
         freezeRequests.delete(uids)
@@ -82,7 +94,10 @@ export function createFreezer(options: FreezerOptions): Freezer {
   }
 }
 
-/** Writes a running guest's newest TPM and UEFI state to its volume. Needs the VM's lock. */
+/**
+ * Saves a running VM's TPM and UEFI state to its firmware volume, if the files' modification stamp
+ * has changed since the last save. The caller must hold the VM's lock.
+ */
 export async function flushFirmware(
   uid: string,
   { firmware, records }: Pick<FreezerOptions, 'firmware' | 'records'>,

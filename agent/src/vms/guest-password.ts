@@ -9,7 +9,10 @@ export type SetGuestPassword = (request: Omit<GuestPasswordQuestion, 'id'>) => P
 const TIMEOUT_MS = 20_000
 const MAX_MESSAGE_LENGTH = 200
 
-/** virsh reads the command from a pipe, so the password is in no process's arguments. */
+/**
+ * Returns a function that sets an account's password through the QEMU guest agent, one request per
+ * VM at a time. virsh reads the command from a pipe, so the password appears in no command line.
+ */
 export function createGuestPasswordSetter(openVirsh: () => Virsh): SetGuestPassword {
   const resetsInProgress = new Set<string>()
 
@@ -37,6 +40,7 @@ export function createGuestPasswordSetter(openVirsh: () => Virsh): SetGuestPassw
   }
 }
 
+/** Turns a failed password reset into a message for the VM's owner, with the password redacted. */
 function explainFailure({ code, message }: KeelsonError, password: string): string {
   if (code === 'DEADLINE_EXCEEDED') {
     return `the guest agent did not answer within ${TIMEOUT_MS / 1_000} s; the password may have changed`

@@ -76,7 +76,7 @@ beforeAll(async () => {
 afterEach(() => remove(WEB, { isDeleted: true }))
 afterAll(() => node.stop())
 
-it('gives Windows SATA, e1000e, Hyper-V, local time, a tablet and VNC on a Unix socket', async () => {
+it('a Windows VM gets SATA, an e1000e NIC, Hyper-V enlightenments, a local-time clock, a tablet and VNC on a Unix socket', async () => {
   const windows: Change = { isWindows: true, interfaces: [nic(1, 'E1000e')] }
   await apply({ ...windows, disks: [disk('root', { bus: 'Sata' })] })
 
@@ -107,7 +107,7 @@ it('gives Windows SATA, e1000e, Hyper-V, local time, a tablet and VNC on a Unix 
   expect(readdirSync(join(directory, 'run'))).not.toContain(`${WEB}.vnc`)
 })
 
-it('sets, changes and removes disk limits while QEMU runs', async () => {
+it('sets, changes and removes the I/O limits of a disk while its VM is running', async () => {
   const limit = async (limits: VmDiskSpec['limits']) => {
     const { startedAt } = await apply({ disks: [disk('root', { limits }), disk('data')] })
     const found = monitor('info block').matchAll(/ bps=(\d+).* iops=(\d+)/g)
@@ -123,7 +123,7 @@ it('sets, changes and removes disk limits while QEMU runs', async () => {
   expect(await limit(undefined)).toEqual({ startedAt, limits: [] })
 })
 
-it('keeps the machine type and addresses over hotplug, removal and a start on a new node', async () => {
+it('a VM keeps its machine type and device addresses when devices are added or removed, and when it starts on a new node', async () => {
   const first = { machineType: 'pc-q35-6.2', pciBuses: {}, diskTargets: {} }
   await apply({ layout: first, disks: [disk('root')], interfaces: [nic(1)] })
 
@@ -142,7 +142,7 @@ it('keeps the machine type and addresses over hotplug, removal and a start on a 
   expect(liveLayout()).toMatchObject({ ...layout, machineType: 'pc-q35-6.2', pciBuses })
 })
 
-it('assigns the addresses that libvirt chose for VMs of earlier releases', async () => {
+it('assigns the same PCI addresses as libvirt would, so that VMs from earlier releases keep their addresses', async () => {
   const disks = [disk('root'), disk('logs', { bus: 'Scsi' }), disk('data')]
   const { layout } = await apply({
     isRunning: false,
@@ -156,7 +156,7 @@ it('assigns the addresses that libvirt chose for VMs of earlier releases', async
   expect(liveLayout()).toEqual(layout)
 })
 
-it('puts every SCSI disk on the virtio controller', async () => {
+it('attaches every SCSI disk to the virtio-scsi controller, including sdh and later disks', async () => {
   const diskTargets = { 'disk/data': 'sdh', 'disk/logs': 'sdaa' }
   const disks = ['root', 'data', 'logs'].map((name) => disk(name, { bus: 'Scsi' }))
   await apply({ disks, layout: { machineType: 'q35', pciBuses: {}, diskTargets } })
@@ -167,7 +167,7 @@ it('puts every SCSI disk on the virtio controller', async () => {
   ])
 })
 
-it('applies CPU pinning and NUMA binding, and keeps other VMs off the CPU until it is freed', async () => {
+it('pins a VM to its dedicated CPU and NUMA node, and keeps other VMs off that CPU until the VM is removed', async () => {
   const cpu = allowedCpus('/proc/self').at(-1)!
   await apply({ isHeadless: true })
 
@@ -187,7 +187,7 @@ it('splits the vCPUs and memory of a multi-NUMA VM into guest NUMA nodes', async
   )
 })
 
-it('keeps UEFI variables over a stop: on the node, or on a firmware volume', async () => {
+it('a stopped VM keeps its UEFI variables, on its firmware volume if it has one and otherwise on the node', async () => {
   const variables = join(directory, 'libvirt/lib/qemu/nvram', `${WEB}_VARS.fd`)
   await apply({ firmware: 'Uefi' })
   await remove(WEB)
@@ -206,7 +206,7 @@ it('keeps UEFI variables over a stop: on the node, or on a firmware volume', asy
   expect(readFileSync(variables).includes(marker)).toBe(true)
 })
 
-it('gives hardware version 2 a generation ID and a queue per vCPU, also with hotplug', async () => {
+it('a VM of hardware version 2 gets a VM generation ID and one NIC queue per vCPU, also on hotplugged NICs', async () => {
   const queues = (): number => new Set(monitor('info network').match(/index=\d+,type=tap/g)).size
   const old = { vcpus: 2, memoryBytes: 2 ** 30, interfaces: [nic(1)] }
   await apply(old)
@@ -222,13 +222,13 @@ it('gives hardware version 2 a generation ID and a queue per vCPU, also with hot
   expect(queues()).toBe(3)
 })
 
-it('reports the CPU features of the running guest, not those of its next start', async () => {
+it('after a change of CPU model, a running VM reports its old CPU features until it restarts', async () => {
   expect((await apply({})).cpuFeatures).toContain('sse2')
   expect((await apply({ cpuModel: 'Westmere' })).cpuFeatures).not.toContain('aes')
   expect((await apply({ cpuModel: 'Westmere', starts: 1 })).cpuFeatures).toContain('aes')
 })
 
-it('gives the guest its SMBIOS UUID and sector sizes, and changes them at the next start', async () => {
+it('a guest gets the SMBIOS UUID and disk sector sizes of its spec, and changes to them apply at its next start', async () => {
   const smbiosUuid = crypto.randomUUID()
   const large = { sectorSizeBytes: 4096 } as const
   const disks = [disk('root', large), disk('data', { ...large, bus: 'Scsi' })]

@@ -23,7 +23,9 @@ export type HotplugStep =
 const MEMORY_BLOCK_BYTES = 2 ** 27
 
 /**
- * The next step, if any. Only NICs are unplugged, because a guest need not release CPUs or memory.
+ * Plans the next hotplug step that brings a running VM's vCPUs, memory or NICs closer to its spec;
+ * undefined if there is none. vCPUs and memory are only added, because a guest may refuse to
+ * release them.
  */
 export function planHotplug(
   wanted: VmSpec,
@@ -69,6 +71,10 @@ export function hasDesiredSize({ memoryBytes, vcpus }: VmSpec, { size }: Observe
   return size.vcpus === vcpus && size.memoryBytes === memoryBytes
 }
 
+/**
+ * Whether an attached NIC matches a desired one. Its libvirt alias is a hash of its settings; a NIC
+ * that was defined without an alias is matched by its MAC address.
+ */
 function isSameNic(wanted: InterfaceSpec, { alias, macAddress }: ObservedVmNic): boolean {
   return alias === ''
     ? macAddress === wanted.macAddress.toLowerCase()

@@ -29,7 +29,10 @@ export interface VmHousekeeping {
 /** TPM changes made within this time before a node failure do not reach other nodes. */
 const FIRMWARE_POLL_MS = 1_000
 
-/** `vms` is the driver's live map, by UID. */
+/**
+ * Creates the periodic maintenance of running VMs: it sets their OOM scores and CPU affinity, and
+ * polls their TPM and UEFI files for changes. `vms` is the driver's live map, by UID.
+ */
 export function createHousekeeping(
   vms: ReadonlyMap<string, TrackedVm>,
   { clock, firmware, records, onNews, runner, sysroot, system }: HousekeepingOptions,
@@ -46,6 +49,7 @@ export function createHousekeeping(
       return spec && item.report?.status.state === 'Running' ? { ...spec, uid } : []
     })
 
+  /** Sets each running QEMU's OOM score from its VM's priority. Only changed scores are written. */
   async function updateOomScores(): Promise<void> {
     const guests = runningVms()
     const scoreByPriority = oomScoresByPriority(guests.map(({ priority = 0 }) => priority))
@@ -72,6 +76,10 @@ export function createHousekeeping(
     return { uid, pid, vcpus, cpuIds, binding }
   }
 
+  /**
+   * Polls the TPM and UEFI files of running VMs that have a firmware volume. If they have changed
+   * since the last save, `onNews` triggers a reconcile of the VM, which saves them.
+   */
   function watchFirmware(): void {
     const vmsWithFirmware = runningVms().filter(
       ({ firmwareVolume }) => firmwareVolume !== undefined,

@@ -44,7 +44,7 @@ it('runs the KVM test guest to completion in QEMU, and leaves no file', async ()
   expect(readdirSync(join(root, 'run'))).toEqual([])
 })
 
-it('offers KVM only after the test guest has run, and rarely repeats a failed test', async () => {
+it('reports KVM as usable only after a test guest has succeeded, and waits ten minutes before repeating a failed test', async () => {
   const details = ['EFER=0000000000000000']
   const run = vi
     .fn()

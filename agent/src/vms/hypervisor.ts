@@ -40,6 +40,10 @@ export function createHypervisorProbe(
   let lastVerdict = UNTESTED
   let retestAt = 0
 
+  /**
+   * Runs a tiny test guest to find out whether KVM works. A success is cached for good, and a KVM
+   * fault for `RETEST_MS`. Any other failure, such as a timeout, keeps the previous verdict.
+   */
   async function testKvm(): Promise<Verdict> {
     if (lastVerdict === WORKING || clock.now() < retestAt) return lastVerdict
 
@@ -78,7 +82,10 @@ export function domainTypeOf({ accelerator }: Verdict): 'kvm' | 'qemu' {
   return accelerator === 'qemu' ? 'qemu' : 'kvm'
 }
 
-/** The remedy for a failed probe. The texts are fixed, because a change reconnects the agent. */
+/**
+ * Tells the administrator what to install or start after libvirt could not be probed. The texts
+ * leave out the error's own message, because the agent reconnects whenever this report changes.
+ */
 export async function explainLibvirtFailure(error: unknown): Promise<string> {
   if ((await findTool('virsh')) === undefined) {
     return 'libvirt is not installed; install libvirt-daemon-system and qemu-system-x86'
@@ -91,6 +98,7 @@ export async function explainLibvirtFailure(error: unknown): Promise<string> {
   return 'libvirt does not respond; install libvirt-daemon-system and start libvirtd'
 }
 
+/** Diagnoses from /dev/kvm and the CPU flags why libvirt offers no KVM, and names the remedy. */
 async function explainMissingKvm(sysroot: string): Promise<string> {
   const device = await stat(join(sysroot, 'dev/kvm')).catch(() => undefined)
   if (device?.isCharacterDevice()) {

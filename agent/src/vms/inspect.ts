@@ -88,7 +88,10 @@ const UNREPORTED_STEPS: ReadonlySet<VmAction['type']> = new Set([
   'Unpause',
 ])
 
-/** Plans the next step of a VM. */
+/**
+ * Reads a VM's current state and runs the planners on it. Returns the next step to perform or, if
+ * there is none, the VM's status report and the time of its next inspection.
+ */
 export async function inspectVm(
   vm: TrackedVm,
   domainSettings: SharedDomainSettings,
@@ -96,6 +99,8 @@ export async function inspectVm(
   signal: AbortSignal,
 ): Promise<ItemPlan<'machine', VmStep>> {
   const { desired, item, power } = vm
+
+  // An invalid spec is only reported; the VM is left as it is.
   if (desired.refusal !== undefined) {
     const state = power && power.is !== 'Off' ? 'Running' : 'Failed'
     return { report: plainReport('Failed', state, desired.refusal) }
@@ -111,6 +116,7 @@ export async function inspectVm(
     .linkDisplay(input)
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
 
+  // The planners are in order of precedence: the first that returns a plan decides.
   const plan =
     planWatchdog(input) ??
     planCrash(input) ??
@@ -130,7 +136,8 @@ export async function inspectVm(
 
   const copy = diskCopyStatusOf(input)
   if (copy) {
-    // The guest may be paused, and its layout may name the other copy, so neither is read.
+    // During a storage migration the guest may be paused, and its device layout may name either
+    // volume. So the report repeats the last IP addresses, and leaves the layout out.
     const percent = copy.percent ?? (await readCopyPercent(input, options.libvirt, signal))
     const { status, ...report } = buildVmReport(plan, desired.spec, record.startedAt, new Map())
     const addresses = item.report?.status.addresses
@@ -140,25 +147,28 @@ export async function inspectVm(
     }
   }
 
-  const hasAgent = plan.state === 'Running' && observed?.hasAgent === true
-  // A frozen guest does not answer, so it keeps its last report.
-  if (hasAgent && record.isFrozen && input.isHeld) return { nextAt: now + ACTIVE_POLL_MS }
+  const hasGuestAgent = plan.state === 'Running' && observed?.hasAgent === true
+  // A guest that is frozen for a snapshot does not answer, so it keeps its last report.
+  if (hasGuestAgent && record.isFrozen && input.isHeld) return { nextAt: now + ACTIVE_POLL_MS }
 
-  // A completed incoming migration is reported before the guest agent is queried.
-  const isUnreported = record.arrival !== undefined && item.report?.phase !== 'Ready'
-  const hasJustMigrated = isUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
+  // Right after an incoming live migration, do not ask the guest agent for IP addresses. That would
+  // delay the report that the migration is complete.
+  const isArrivalUnreported = record.arrival !== undefined && item.report?.phase !== 'Ready'
+  const hasJustMigrated = isArrivalUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
   const addresses =
-    hasAgent && !hasJustMigrated ? await options.libvirt.addresses(uid, signal) : new Map()
+    hasGuestAgent && !hasJustMigrated ? await options.libvirt.addresses(uid, signal) : new Map()
 
-  const regularPollMs = hasAgent || plan.phase === 'Pending' ? ACTIVE_POLL_MS : IDLE_POLL_MS
+  const regularPollMs = hasGuestAgent || plan.phase === 'Pending' ? ACTIVE_POLL_MS : IDLE_POLL_MS
   const fastPollMs = hasJustMigrated ? SETTLE_MS : RETRY_POLL_MS
 
   // If QEMU was too busy to say why it is paused, the guest may have crashed.
   const isPauseUnexplained =
     plan.state === 'Running' && observed?.power.is === 'Paused' && observed.power.by === 'Libvirt'
 
+  // Inspect again soon while any information is missing.
   const isIncomplete = isPauseUnexplained || lacksDiskSizes(input)
-  const waitMs = (hasAgent && addresses.size === 0) || isIncomplete ? fastPollMs : regularPollMs
+  const lacksAddresses = hasGuestAgent && addresses.size === 0
+  const waitMs = lacksAddresses || isIncomplete ? fastPollMs : regularPollMs
 
   const report = withHardware(buildVmReport(plan, desired.spec, record.startedAt, addresses), input)
 
@@ -170,7 +180,10 @@ export async function inspectVm(
   }
 }
 
-/** Asks libvirt once per start, and never during a migration. */
+/**
+ * Returns a running guest's CPU features, which are cached in `vm.cpu` until its next start.
+ * Returns undefined if the VM is not running, has a live migration `order`, or the query fails.
+ */
 async function readCpuFeatures(
   vm: TrackedVm,
   { record: { startedAt }, order, observed, uid }: VmPlanInput,
@@ -189,6 +202,10 @@ async function readCpuFeatures(
   }
 }
 
+/**
+ * Adds a managed VM's device addresses (`layout`) and its host CPUs, NUMA nodes and PCI devices
+ * (`binding`) to its status report.
+ */
 function withHardware(report: ItemReport<'machine'>, input: VmPlanInput): ItemReport<'machine'> {
   const { observed, wanted } = input
   if (!wanted || !observed?.metadata) return report
@@ -203,6 +220,10 @@ function lacksDiskSizes({ observed }: VmPlanInput): boolean {
   return observed.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
 }
 
+/**
+ * Collects the planners' input for one VM: its libvirt domain, its stored record, its volumes, and
+ * the state of live migration, snapshots and self-fencing.
+ */
 async function gatherPlanInput(
   uid: string,
   { isDeleted, maxStopSeconds, order, spec: wanted }: ValidVm,

@@ -17,7 +17,7 @@ async function guest(name: string, device: string, isInPod = true): Promise<Chil
   return child
 }
 
-it('kills only the KubeVirt VM whose volume has long had neither quorum nor a coordinator', async () => {
+it('kills a KubeVirt VM if its volume lacks quorum for the whole timeout and no coordinator is connected, and spares other VMs', async () => {
   const [writer] = await Promise.all([
     guest('tenant-shop_web', '/dev/full'),
     guest('tenant-shop_other-disk', '/dev/zero'),

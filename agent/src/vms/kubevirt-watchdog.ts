@@ -32,7 +32,10 @@ export async function seesPodProcesses(): Promise<boolean> {
   return (await readlink('/proc/self/ns/pid').catch(() => '')) === HOST_PID_NAMESPACE
 }
 
-/** Starts the watchdog. It keeps killing, because KubeVirt may restart a VM on this node. */
+/**
+ * Starts the loop that kills KubeVirt VMs while this node has neither a coordinator nor quorum on
+ * their volumes. The loop continues after a kill, because KubeVirt may restart the VM on this node.
+ */
 export function startKubeVirtWatchdog(options: KubeVirtWatchdogOptions): ReconcileLoop {
   const { clock, log, rng } = options
   return startReconcileLoop({
@@ -46,7 +49,10 @@ export function startKubeVirtWatchdog(options: KubeVirtWatchdogOptions): Reconci
   })
 }
 
-/** Returns one pass of the watchdog. */
+/**
+ * Returns the watchdog's periodic check. While no coordinator is connected, it kills every KubeVirt
+ * QEMU process that uses a volume which has had no quorum for `WATCHDOG_MS`.
+ */
 export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Promise<void> {
   const { clock, cluster, deviceOf, log } = options
   let quorumLostAt = new Map<string, number>()
@@ -57,6 +63,7 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
       ([, { peerVerdict }]) => peerVerdict === 'Refused',
     )
 
+    // Keep the time at which each volume lost quorum, and forget volumes that have regained it.
     quorumLostAt = new Map(
       withoutQuorum.map(([volume]) => [volume, quorumLostAt.get(volume) ?? now]),
     )
@@ -75,8 +82,10 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
   }
 }
 
+/** Whether the process is a QEMU that runs a KubeVirt VM in a pod. */
 async function isKubeVirtQemu(pid: number): Promise<boolean> {
-  // Unlike the status, the command line of a process that hangs in I/O can block its reader.
+  // Check /proc/PID/status first: reading the command line of a process that hangs in I/O can
+  // block.
   return (
     QEMU_IN_POD.test(await readProcessFile(pid, 'status')) &&
     KUBEVIRT_DOMAIN.test(await readProcessFile(pid, 'cmdline'))
@@ -88,7 +97,10 @@ async function openDevices(pid: number): Promise<readonly string[]> {
   return deviceIds(descriptors.map((fd) => `/proc/${pid}/fd/${fd}`))
 }
 
-/** A pod has its own device nodes, so devices are compared by type and number. */
+/**
+ * Returns an ID, made of the device type and number, for each path that is a device. Paths cannot
+ * be compared directly, because a pod has its own device nodes.
+ */
 async function deviceIds(paths: readonly string[]): Promise<readonly string[]> {
   const files = await Promise.all(paths.map((path) => stat(path).catch(() => undefined)))
   return files.flatMap((file) =>

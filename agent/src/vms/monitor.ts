@@ -33,7 +33,10 @@ const PROBE_MS = 60_000
 const RECONNECT_MS = 1_000
 const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
 
-/** Subscribes to libvirt's events when the node gets its first VM. */
+/**
+ * Creates the monitor that tracks libvirt's capabilities, and triggers a reconcile (`wake`) of each
+ * VM whose domain changes. It subscribes to libvirt's events when the node gets its first VM.
+ */
 export function createLibvirtMonitor(
   vms: ReadonlyMap<string, TrackedVm>,
   { arrivals, departures, libvirt, probe, system }: VmServices,
@@ -50,10 +53,15 @@ export function createLibvirtMonitor(
   let listening: Promise<void> | undefined
   let events: LineStream | undefined
 
+  /**
+   * Triggers a reconcile of each VM that libvirt reports an event for, until the agent stops.
+   * Reconnects whenever the event stream ends.
+   */
   async function listen(): Promise<void> {
     while (!signal.aborted) {
       events = await libvirt.watchEvents((uid) => {
-        // An inspection would wait for the migration, and prolong the guest's downtime.
+        // Ignore events during a live migration's transfer: inspecting the VM would wait for the
+        // migration, and prolong the guest's downtime.
         if (!arrivals.isTransferring(uid) && !departures.isTransferring(uid)) wake(uid)
       })
 
@@ -62,12 +70,17 @@ export function createLibvirtMonitor(
       log.debug({ err: await events.ended }, 'the libvirt event stream has ended')
       await sleep(clock, RECONNECT_MS, signal)
 
-      // A restarted libvirtd may find another QEMU, and the events in between are lost.
+      // Force a new probe, because a restarted libvirtd may use another QEMU, and a rescan, because
+      // events were lost in between.
       probedAt = 0
       wake()
     }
   }
 
+  /**
+   * Starts the event listener if needed, refreshes the hypervisor's capabilities when due, and
+   * triggers a reconcile of each VM whose power state has changed since the last scan.
+   */
   async function scan(): Promise<void> {
     if (!(await system.hasTool('virsh'))) throw new KeelsonError('FAILED_PRECONDITION', NO_VIRSH)
 

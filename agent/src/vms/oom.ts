@@ -7,7 +7,11 @@ import type { CommandRunner } from '@keelson/shared/exec'
 const MIN_SCORE = 100
 const MAX_SCORE = 1_000
 
-/** Evenly spaced scores, all above those of the node's daemons, which can restart a VM. */
+/**
+ * Maps each VM priority to an oom_score_adj, evenly spaced so that the kernel kills the lowest
+ * priority first. All scores are above those of the node's daemons, which must survive to restart
+ * the VM.
+ */
 export function oomScoresByPriority(priorities: readonly number[]): ReadonlyMap<number, number> {
   const levels = [...new Set(priorities)].sort((a, b) => b - a)
   const step = (MAX_SCORE - MIN_SCORE) / Math.max(1, levels.length - 1)

@@ -6,7 +6,11 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { PauseLease } from '../reconcile/index.ts'
 import { type FreezerOptions, flushFirmware } from './fs-freeze.ts'
 
-/** Pauses the guests for at most `leaseMs`. If one cannot be paused, none stays paused. */
+/**
+ * Pauses the VMs for a snapshot, each for at most `leaseMs`. The returned `resume` ends the pause,
+ * and tells whether all VMs stayed paused until then. If any VM cannot be paused, the others are
+ * resumed and the error is thrown.
+ */
 export async function pauseGuests(
   uids: readonly string[],
   leaseMs: number,
@@ -26,15 +30,26 @@ export async function pauseGuests(
   return { resume }
 }
 
-/** Holds the VM's lock throughout, so that no step starts or resumes the guest meanwhile. */
+/**
+ * Pauses one VM, and resolves once it is paused. A background task resumes it when the returned
+ * `resume` is called or `leaseMs` has passed. That task holds the VM's lock throughout, so that
+ * nothing else starts or resumes the guest meanwhile.
+ */
 function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Promise<PauseLease> {
   const { clock, libvirt, records, onNews, run, signal } = options
+
+  // The task's signal to the caller that the VM is paused.
   const paused = Promise.withResolvers<PauseLease>()
+
+  // The signal to the task to end the pause: true from the caller, false from the lease timer.
   const released = Promise.withResolvers<boolean>()
   const isRunning = async (): Promise<boolean> =>
     (await libvirt.inspect(uid, signal))?.power.is === 'Running'
 
-  /** Returns whether the guest stayed paused until the caller released it, within the lease. */
+  /**
+   * Pauses the VM if it is running, waits for the caller's release or the end of the lease, and
+   * resumes it. Returns true only if the release came in time and the guest was still not running.
+   */
   async function pauseUntilReleased(): Promise<boolean> {
     const record = await records.read(uid)
     if (record.leaving) throw new KeelsonError('FAILED_PRECONDITION', 'the VM is migrating')
@@ -47,6 +62,8 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
     }
 
     const timer = clock.after(leaseMs, () => released.resolve(false))
+
+    // Tell the caller that the VM is paused, and give it the function that ends the wait below.
     paused.resolve({ resume })
 
     const isReleasedInTime = await released.promise
@@ -67,7 +84,7 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
     return pauseResult
   }
 
-  // After a failure, the planner resumes the guest.
+  // Reconcile the VM afterwards, so that the planner resumes it if the task has failed.
   const pauseResult = run(uid, pauseUntilReleased).finally(() => onNews(uid))
   pauseResult.catch(paused.reject)
   return paused.promise

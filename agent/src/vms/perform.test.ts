@@ -39,11 +39,11 @@ async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> 
   return records.read('web')
 }
 
-it('remembers that a guest is frozen when its start is recorded', async () => {
+it('recording a VM as running keeps the flag that says its file systems are frozen', async () => {
   expect(await notesAfter({ type: 'NoteStart' })).toMatchObject({ isFrozen: true })
 })
 
-it('retries the thaw if the guest agent does not answer', async () => {
+it("thawing a guest's file systems fails, so that it is retried, if the guest agent does not answer", async () => {
   await expect(notesAfter({ type: 'Thaw' }, 'Guest agent is not responding')).rejects.toThrow(
     'not responding',
   )
@@ -52,6 +52,9 @@ it('retries the thaw if the guest agent does not answer', async () => {
 it.each([
   'Command guest-fsfreeze-thaw has been disabled',
   'The command guest-fsfreeze-thaw has not been found',
-])('gives up the thaw after the error "%s"', async (error) => {
-  expect(await notesAfter({ type: 'Thaw' }, error)).toEqual({ isFrozen: false })
-})
+])(
+  'stops trying to thaw a guest\'s file systems if the guest agent does not support the command ("%s")',
+  async (error) => {
+    expect(await notesAfter({ type: 'Thaw' }, error)).toEqual({ isFrozen: false })
+  },
+)

@@ -53,6 +53,10 @@ export async function performStep(
 ): Promise<void> {
   const writeRecord = (next: VmRunRecord) => records.write(uid, next)
 
+  /**
+   * Replaces the VM's record with that of a running VM. Only the exit count, an unfinished disk
+   * copy and, if the VM was already running ("NoteStart"), its file system freeze are carried over.
+   */
   const recordStart = async (startedAt: number, starts = wanted?.starts ?? 0) => {
     const pid = await system.findProcess(uid)
     const frozen = step.type === 'NoteStart' && record.isFrozen && { isFrozen: true }
@@ -67,7 +71,10 @@ export async function performStep(
     })
   }
 
-  /** Saves the last TPM and UEFI changes, unless the VM may have run on another node since. */
+  /**
+   * Saves unsaved TPM and UEFI changes to the VM's firmware volume. Skipped after a node reboot, a
+   * migration or a loss of quorum: the VM may have run elsewhere and saved newer state since.
+   */
   const saveFirmware = async () => {
     const { stamp, volume } = record.firmware ?? {}
     const ranHereLast =
@@ -82,7 +89,10 @@ export async function performStep(
   const removeSeed = () => system.removeSeed(uid)
   const isOnOpenVswitch = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
 
-  /** Ignores an error if the VM ends up in `expected`: libvirt refuses a repeated command. */
+  /**
+   * Starts or powers off the VM. An error is ignored if the VM is in the `expected` state anyway,
+   * because libvirt refuses a repeated command.
+   */
   const changePower = (command: 'start' | 'destroy', expected: DomainPowerState['is']) =>
     libvirt.call(signal, command, uid).catch(async (error) => {
       const domain = await libvirt.inspect(uid, signal)
@@ -93,7 +103,8 @@ export async function performStep(
 
   switch (step.type) {
     case 'Define':
-      // Files without a domain are from an earlier run, and the VM may have been rolled back since.
+      // Without a domain, local firmware files are left from an earlier run. The VM may have been
+      // rolled back since, so the state on its firmware volume must take precedence.
       if (!observed && wanted?.firmwareVolume) await firmware.markStale(uid)
       return libvirt.callWithXml(signal, step.xml, ['define'])
     case 'Undefine': {

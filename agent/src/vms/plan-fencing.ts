@@ -17,16 +17,20 @@ const PROMPT_TAKEOVER_MS = DEFAULT_FAILOVER_AFTER_MS - SESSION_DETECTION_MS
 /** The exit reason of a self-fenced VM. */
 export const FENCED = 'self-fenced: its node had neither quorum nor a coordinator'
 
-/** Reports a VM that will be fenced, and has libvirt destroy one that the watchdog has missed. */
+/**
+ * Plans for an active VM whose node has neither a coordinator nor quorum on one of the VM's
+ * volumes; undefined for any other VM. Until the self-fencing timeout expires (`isFenced`), this
+ * only reports the problem. Then it powers the VM off through libvirt, in case the watchdog's kill
+ * missed it.
+ */
 export function planWatchdog({
   isFenced,
   now,
   permission,
   observed,
 }: VmPlanInput): VmPlan | undefined {
-  if (permission?.peerVerdict !== 'Refused' || !observed?.metadata || observed.power.is === 'Off') {
-    return undefined
-  }
+  const lacksQuorum = permission?.peerVerdict === 'Refused'
+  if (!lacksQuorum || !observed?.metadata || observed.power.is === 'Off') return undefined
 
   // A coordinator sees the loss of quorum itself, and removes the VM if it can run elsewhere.
   if (permission.isCoordinatorConnected) return undefined
@@ -50,13 +54,16 @@ export function planWait(input: VmPlanInput): VmPlan | undefined {
 }
 
 /**
+ * Returns why a VM's start must wait for another node to self-fence, or undefined if it need not.
+ *
  * After a failover, the VM is in two nodes' desired state until the old node reaches a coordinator.
- * DRBD promotes only one node at a time, but the other node's guest runs until it is self-fenced.
- * If such a guest may exist, this node must be Primary for the failover delay before a start.
+ * DRBD lets only one of them be Primary, but a guest on the other keeps running until that node's
+ * watchdog kills it. If such a guest may exist, this node starts the VM only after it has been
+ * Primary with quorum for the whole failover delay.
  */
 function whyMayRunElsewhere(
   {
-    heldSince = Number.POSITIVE_INFINITY,
+    heldSince: primarySince = Number.POSITIVE_INFINITY,
     isCoordinatorConnected,
     quorumVolumes = [],
   }: RunPermission,
@@ -66,7 +73,10 @@ function whyMayRunElsewhere(
 
   const { failover, takeover } = wanted
 
-  const isLateTakeover = takeover !== undefined && heldSince > takeover.at + PROMPT_TAKEOVER_MS
+  // With a coordinator, the desired state is current, so there is normally no need to wait. The
+  // exception is a node that became Primary long after the failover (`takeover`): by then, the old
+  // node may have regained quorum and restarted the guest.
+  const isLateTakeover = takeover !== undefined && primarySince > takeover.at + PROMPT_TAKEOVER_MS
   if (isCoordinatorConnected && !isLateTakeover) return undefined
 
   const delayMs = Math.max(
@@ -74,12 +84,23 @@ function whyMayRunElsewhere(
     failover?.afterMs ?? 0,
     takeover?.delayMs ?? 0,
   )
-  if (now >= heldSince + delayMs) return undefined
+  if (now >= primarySince + delayMs) return undefined
   return `waiting ${delayMs / 1_000} s, so that another node that may run the VM can self-fence`
 }
 
+/**
+ * Returns why a stopped VM may not start on this node yet, or undefined if it may. `peerVerdict` is
+ * "Refused" if `volume` has no quorum here, and "Unknown" if its DRBD peers have not confirmed that
+ * this node may use it.
+ */
 function whyStartBlocked(
-  { after, peerVerdict, isCoordinatorConnected, secondary, volume }: RunPermission,
+  {
+    after: higherPriorityVm,
+    peerVerdict,
+    isCoordinatorConnected,
+    secondary: secondaryVolume,
+    volume,
+  }: RunPermission,
   isFirstStartSinceBoot: boolean,
 ) {
   if (peerVerdict === 'Refused') {
@@ -91,8 +112,13 @@ function whyStartBlocked(
     return `may have failed over: waiting for a coordinator or the peers of volume ${volume}`
   }
 
-  // A node that rejoins after a failover has quorum, but the VM's new node is Primary.
-  if (secondary) return `waiting for volume ${secondary} to become Primary on the VM's node`
+  // Quorum is not enough: a node that rejoins after a failover has quorum, while the VM's new node
+  // is Primary.
+  if (secondaryVolume) {
+    return `waiting for volume ${secondaryVolume} to become Primary on the VM's node`
+  }
+
+  // VMs start in order of priority only after the node has booted.
   if (!isFirstStartSinceBoot) return undefined
-  return after && `starts after ${after}, whose priority is higher`
+  return higherPriorityVm && `starts after ${higherPriorityVm}, whose priority is higher`
 }

@@ -88,11 +88,14 @@ describe('a VM that has exited', () => {
     ['OnFailure', true, { step: { type: 'Start' } }],
     ['Never', false, { phase: 'Ready', state: 'Stopped', message: 'why' }],
     ['Never', true, { phase: 'Failed', state: 'Failed', message: 'why' }],
-  ] as const)('follows restart policy %s (failed: %s)', (restarts, isFailure, expected) => {
-    const { step, ...fate } = plan(off('Unknown'), ended('why', isFailure), { restarts })
-    expect({ ...fate, step }).toMatchObject(expected)
-    expect(step === undefined).toBe(!('step' in expected))
-  })
+  ] as const)(
+    'is restarted or left off as the restart policy %s requires (exit was a failure: %s)',
+    (restarts, isFailure, expected) => {
+      const { step, ...fate } = plan(off('Unknown'), ended('why', isFailure), { restarts })
+      expect({ ...fate, step }).toMatchObject(expected)
+      expect(step === undefined).toBe(!('step' in expected))
+    },
+  )
 
   it('restarts with exponential backoff', () => {
     const message = 'crashed, 4 times in a row: restarting after a delay of 8 s'
@@ -149,10 +152,13 @@ it.each([
   [{ memoryBytes: 2 ** 27 + 2 ** 20 }, undefined],
   [{ memoryBytes: 2 ** 30 }, undefined],
   [{ memoryBytes: 2 ** 26 }, undefined],
-])('plans the change %j of a running VM as the hotplug step %s', (change, type) => {
-  const { message, step } = plan(ON, STARTED, change)
-  expect([step?.type, message.includes('at the next start')]).toEqual([type, type === undefined])
-})
+])(
+  "when a running VM's spec changes to %j, the hotplug step is %s (undefined: the change waits for the next start)",
+  (change, type) => {
+    const { message, step } = plan(ON, STARTED, change)
+    expect([step?.type, message.includes('at the next start')]).toEqual([type, type === undefined])
+  },
+)
 
 describe('the permission to run a VM', () => {
   const alone = { isCoordinatorConnected: false, peerVerdict: 'Unknown', volume: 'root' } as const
@@ -170,21 +176,27 @@ describe('the permission to run a VM', () => {
       'boot-2',
       'waiting for volume root to have quorum',
     ],
-  ] as const)('given %j and a last run in %s, waits with "%s"', (permission, bootId, why) => {
-    const { message, step } = plan(off('Unknown'), { bootId }, {}, { permission })
-    expect([message.slice(0, why.length), step?.type]).toEqual([why, why ? undefined : 'Start'])
-  })
+  ] as const)(
+    'with the cluster state %j and a last run during %s, a stopped VM waits with the message "%s" (empty: it starts)',
+    (permission, bootId, why) => {
+      const { message, step } = plan(off('Unknown'), { bootId }, {}, { permission })
+      expect([message.slice(0, why.length), step?.type]).toEqual([why, why ? undefined : 'Start'])
+    },
+  )
 
   it.each([
     [refused, true, 'Abandon'],
     [refused, false, undefined],
     [{ ...refused, isCoordinatorConnected: true }, true, undefined],
     [alone, true, undefined],
-  ] as const)('given %j and isFenced %s, plans the step %s', (permission, isFenced, type) => {
-    expect(plan(ON, STARTED, {}, { isFenced, permission }).step?.type).toBe(type)
-  })
+  ] as const)(
+    'a running VM is powered off only without quorum and coordinator, after the fencing timeout (state %j, timed out: %s, step: %s)',
+    (permission, isFenced, type) => {
+      expect(plan(ON, STARTED, {}, { isFenced, permission }).step?.type).toBe(type)
+    },
+  )
 
-  it('skips the graceful shutdown of a VM whose volume has no quorum', () => {
+  it('a stopping VM whose volume has no quorum is powered off without a graceful shutdown', () => {
     const permission = { ...refused, isCoordinatorConnected: true }
     expect(plan(ON, STARTED, { isRunning: false }, { permission }).step?.type).toBe('SwitchOff')
   })
@@ -196,7 +208,7 @@ it('thaws a frozen guest once no snapshot needs the freeze', () => {
   expect(steps).toEqual([undefined, 'Thaw'])
 })
 
-it('stops a guest in time although it cannot be thawed', () => {
+it('requests a shutdown and powers the VM off at the deadline, even if its file systems cannot be thawed', () => {
   const askedAt = (at: number): VmRunRecord => ({ asked: { firstAt: at, lastAt: at } })
   for (const more of [{}, { wanted: undefined }]) {
     const steps = [{}, askedAt(NOW - 15_000), askedAt(NOW - 30_000)].map(
@@ -208,7 +220,7 @@ it('stops a guest in time although it cannot be thawed', () => {
   }
 })
 
-it('shortens the grace period of a VM that is removed with a limit', () => {
+it('powers a VM off before its own shutdown grace period ends if its removal request sets a lower maxStopSeconds', () => {
   const record = { ...STARTED, asked: { firstAt: NOW - 15_000, lastAt: NOW } }
 
   expect(plan(ON, record, {}, { wanted: undefined }).step).toBeUndefined()
@@ -239,14 +251,14 @@ it.each([
   expect(() => readVmSpec({ ...spec, ...change })).toThrow(problem)
 })
 
-it('records a KVM internal error and then powers off, but resumes after a disk error', () => {
+it('a VM paused by a KVM internal error is recorded as crashed and powered off, but a VM paused by a disk error is resumed', () => {
   const stopped: DomainPowerState = { is: 'Paused', by: 'Kvm' }
   expect(plan(stopped, STARTED).step).toMatchObject({ type: 'NoteEnd', isFailure: true })
   expect(plan(stopped, ended('crashed', true)).step).toEqual({ type: 'SwitchOff' })
   expect(plan({ is: 'Paused', by: 'Disk' }, STARTED).step).toEqual({ type: 'Resume' })
 })
 
-it('does not unplug a disk that a restored spec lacks while keepsDevices is set', () => {
+it("does not unplug a running VM's disk that is missing from its spec if the spec sets keepsDevices", () => {
   const disk = { device: '/run/volumes/newer', target: 'vda', bus: 'virtio' } as ObservedVmDisk
   const stepOf = (keepsDevices: boolean) =>
     plan(ON, STARTED, { keepsDevices }, {}, [disk]).step?.type

@@ -15,25 +15,29 @@ import { type VmSpec, volumesOf } from './spec.ts'
 const SHUTDOWN_RETRY_MS = 10_000
 const GONE: VmPlan = { phase: 'Absent', state: 'Stopped', message: '' }
 
-/** Plans the next step for a VM. */
+/**
+ * Compares a VM's spec (`wanted`, undefined if the VM is to be removed) with its libvirt domain
+ * (`observed`). Returns its status and next step: define, start, stop, change or undefine it.
+ */
 export function planVm(input: VmPlanInput): VmPlan {
   const { host, maxStopSeconds = Infinity, observed, uid, wanted } = input
-  const isForeign = observed !== undefined && observed.metadata === undefined
+  const isUnmanagedDomain = observed !== undefined && observed.metadata === undefined
   if (wanted === undefined) {
-    if (observed === undefined || isForeign) return GONE
+    if (observed === undefined || isUnmanagedDomain) return GONE
 
     const stopSeconds = Math.min(observed.metadata?.stopSeconds ?? 0, maxStopSeconds)
     if (observed.power.is !== 'Off') return planStop(input, stopSeconds)
     return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
   }
 
-  if (isForeign) {
+  if (isUnmanagedDomain) {
     const message =
       'libvirt has a domain with this UUID that Keelson does not manage; it is left alone'
 
     return { phase: 'Failed', state: 'Failed', message }
   }
 
+  // Define the domain if it is missing, or if its definition no longer matches the spec.
   const { metadata, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, input), host)
   if (
     observed?.metadata?.definition !== metadata.definition ||
@@ -54,7 +58,11 @@ export function planVm(input: VmPlanInput): VmPlan {
   return planRunning(input, wanted, observed, metadata.compute)
 }
 
-/** A block copy rewrites the disk in the definition, even if its migration fails afterwards. */
+/**
+ * Whether a stopped VM's definition points at a leftover of a storage migration: a temporary
+ * overlay, or a copy of a volume that is not in the spec. libvirt's block copy rewrites the
+ * definition even if the migration fails afterwards, so such a VM must be redefined.
+ */
 function wouldStartOnOtherCopy({ disks, power }: ObservedDomain, wanted: VmSpec): boolean {
   if (power.is === 'Off' && disks.some(({ hasOverlay }) => hasOverlay)) return true
 
@@ -62,7 +70,10 @@ function wouldStartOnOtherCopy({ disks, power }: ObservedDomain, wanted: VmSpec)
   return power.is === 'Off' && copies.some((name) => !volumesOf(wanted).includes(name))
 }
 
-/** Powers off a guest that KVM has stopped, after which its run policy applies. */
+/**
+ * Plans for a VM that a KVM internal error has paused; undefined for any other VM. The crash is
+ * recorded first, and then the VM is powered off, after which its restart policy applies.
+ */
 export function planCrash({ record, observed }: VmPlanInput): VmPlan | undefined {
   if (!observed?.metadata || observed.power.is !== 'Paused' || observed.power.by !== 'Kvm') {
     return undefined
@@ -86,14 +97,19 @@ export function resolveDeviceLayout(wanted: VmSpec, { host, observed }: VmPlanIn
 }
 
 /**
- * Thaws or unpauses a guest that no snapshot holds any more. This comes before other changes,
- * because a frozen guest accepts no other command.
+ * Plans to unpause a VM, or to thaw its file systems, once no snapshot needs that any more;
+ * undefined if neither is due. This precedes other changes, because a frozen guest accepts no other
+ * command.
  */
 export function planThaw(input: VmPlanInput): VmPlan | undefined {
-  const { isHeld, record, observed } = input
-  const needsThaw = record.isFrozen && !isHeld && observed?.power.is === 'Running'
-  // A snapshot holds the VM's lock throughout its pause, so a pause recorded here is a leftover.
-  if (!record.isPaused && (!needsThaw || isStopDue(input))) return undefined
+  const { isHeld: isFreezeRequested, record, observed } = input
+  const needsThaw = record.isFrozen && !isFreezeRequested && observed?.power.is === 'Running'
+
+  // A snapshot holds the VM's lock while it pauses the VM, so the planner sees `isPaused` only if
+  // that snapshot was interrupted. A thaw may fail forever, so a due shutdown step goes first.
+  const hasStep = record.isPaused || (needsThaw && !isStopDue(input))
+  if (!hasStep) return undefined
+
   return {
     phase: 'Ready',
     state: 'Running',
@@ -102,14 +118,23 @@ export function planThaw(input: VmPlanInput): VmPlan | undefined {
   }
 }
 
-/** A hung guest agent fails every thaw. A shutdown must still begin, and end at its deadline. */
+/**
+ * Whether a VM that must stop is due for its first shutdown request or for its forced power-off.
+ * These steps take precedence over a thaw, which would block them forever if the guest agent hangs.
+ */
 function isStopDue(input: VmPlanInput): boolean {
-  const { record, order, wanted } = input
-  if (order || (wanted?.isRunning && !isRestartRequested(input))) return false
-  return !record.asked || planVm(input).step?.type === 'SwitchOff'
+  const { record, order: migrationOrder, wanted } = input
+  const shouldKeepRunning = migrationOrder || (wanted?.isRunning && !isRestartRequested(input))
+  if (shouldKeepRunning) return false
+
+  const needsShutdownRequest = !record.asked
+  return needsShutdownRequest || planVm(input).step?.type === 'SwitchOff'
 }
 
-/** Whether a start has been requested since the recorded one. */
+/**
+ * Whether the spec requests a restart: its `starts` counter has increased since the VM was last
+ * started, during the node's current boot.
+ */
 function isRestartRequested({ bootId, record, wanted }: VmPlanInput): boolean {
   const isStartRecorded = record.startedAt !== undefined && record.bootId === bootId
   return isStartRecorded && (wanted?.starts ?? 0) > (record.starts ?? 0)
@@ -117,25 +142,26 @@ function isRestartRequested({ bootId, record, wanted }: VmPlanInput): boolean {
 
 /** Plans a graceful shutdown, and a forced power-off after `stopSeconds`. */
 function planStop({ record, now, permission, observed }: VmPlanInput, stopSeconds: number): VmPlan {
-  const { asked } = record
+  const { asked: shutdownRequest } = record
   const plan = pending('Stopping', 'asked to shut down')
 
-  // Without quorum or after a demotion, the guest cannot write, so it cannot shut down cleanly.
+  // If a volume has lost quorum ("Refused") or DRBD has demoted it, the guest cannot write. It
+  // cannot shut down cleanly then, so it is powered off at once.
   const isDemoted =
     observed?.power.is === 'Paused' && observed.power.by === 'Disk' && permission?.secondary
   if (permission?.peerVerdict === 'Refused' || isDemoted) {
     return { ...plan, message: '', step: { type: 'SwitchOff' } }
   }
 
-  if (asked === undefined) return { ...plan, step: { type: 'AskToStop' } }
+  if (shutdownRequest === undefined) return { ...plan, step: { type: 'AskToStop' } }
 
-  const deadline = asked.firstAt + stopSeconds * 1_000
+  const deadline = shutdownRequest.firstAt + stopSeconds * 1_000
   if (now >= deadline) {
     const message = `did not shut down within ${stopSeconds} s: switched off`
     return { ...plan, message, step: { type: 'SwitchOff' } }
   }
 
-  const retryAt = asked.lastAt + SHUTDOWN_RETRY_MS
+  const retryAt = shutdownRequest.lastAt + SHUTDOWN_RETRY_MS
   if (now >= retryAt) return { ...plan, step: { type: 'AskToStop' } }
   return { ...plan, nextAt: Math.min(deadline, retryAt) }
 }
@@ -183,6 +209,8 @@ function planRunning(
   const { bootId, firmwareStamp, host, record, now, volumes } = input
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
 
+  // Record the VM as running if that is missing, or to clear an old shutdown request that it
+  // survived.
   const isStartRecorded =
     record.startedAt !== undefined && record.bootId === bootId && !record.ended
 
@@ -190,8 +218,9 @@ function planRunning(
     record.asked && now >= record.asked.firstAt + wanted.stopSeconds * 1_000
   if (!isStartRecorded || hasExpiredStopRequest) return { ...running, step: { type: 'NoteStart' } }
 
-  // The majority replaced this node's replica during a partition, which ended before the node
-  // self-fenced. Quorum no longer protects the guest.
+  // During a network partition, the majority replaced this node's replica of a disk, and the
+  // partition ended before this node self-fenced. Quorum no longer protects the guest's writes to
+  // that replica, so the VM is powered off.
   if (observed.disks.some(({ device }) => basename(device) === input.permission?.replaced)) {
     const why = 'powered off, because a replica was replaced while its node was unreachable'
     return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
@@ -206,6 +235,7 @@ function planRunning(
     return planDiskFault(input, wanted, observed)
   }
 
+  // The TPM or UEFI files have changed since they were last saved to the firmware volume.
   if (firmwareStamp !== undefined && firmwareStamp !== record.firmware?.stamp) {
     return { ...running, step: { type: 'SaveFirmware' } }
   }
@@ -240,7 +270,10 @@ function planRunning(
   return { ...running, message: remarks.filter((remark) => remark !== '').join('; ') }
 }
 
-/** A guest that is paused by an I/O error resumes as soon as its disk works again. */
+/**
+ * Plans for a VM that an I/O error has paused. Keeps trying to resume it, unless DRBD has demoted
+ * one of its disks, in which case it is powered off.
+ */
 function planDiskFault(
   { host, permission }: VmPlanInput,
   wanted: VmSpec,

@@ -21,12 +21,16 @@ export interface VmSwitchPorts {
 
 const TIMEOUT_MS = 15_000
 
-/** The Open vSwitch whose database listens at `socket`. */
+/** Manages the ports for VM tap devices on the Open vSwitch whose database listens at `socket`. */
 export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwitchPorts {
+  /**
+   * Runs the commands in one ovs-vsctl transaction, and throws UNAVAILABLE if it fails. With
+   * `waitsForSwitch`, also waits until ovs-vswitchd has applied them.
+   */
   async function runVsctl(
     commands: readonly string[][],
     signal: AbortSignal,
-    waitsForSwitch = false,
+    { waitsForSwitch = false } = {},
   ): Promise<void> {
     if (commands.length === 0) return
 
@@ -44,10 +48,13 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
 
   return {
     async plug(interfaces, signal) {
-      // The userspace datapath keeps reading a restarted VM's old link unless ovs-vswitchd sees
-      // the port removed. A daemon that is down has no old link, so a timeout is harmless.
+      // First remove any old ports, and wait for ovs-vswitchd. Otherwise its userspace datapath
+      // would keep reading a restarted VM's old tap device. A timeout is harmless, because a daemon
+      // that is down has no device open.
       const removals = interfaces.map((nic) => ['--if-exists', 'del-port', tapDeviceName(nic)])
-      await runVsctl(removals, signal, true).catch(() => signal.throwIfAborted())
+      await runVsctl(removals, signal, { waitsForSwitch: true }).catch(() =>
+        signal.throwIfAborted(),
+      )
 
       const commands = interfaces.flatMap((nic) => {
         const link = tapDeviceName(nic)
@@ -63,15 +70,16 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
     },
     async setUp(interfaces, signal) {
       // The userspace datapath reads a new device's flags, and later writes them back with PROMISC.
-      // If libvirt sets the device up in between, that sets it down again.
+      // If libvirt brings the device up in between, that write takes it down again. So wait until
+      // the switch has opened each device, and then bring it up.
       const links = interfaces.map(tapDeviceName)
       const untilOpened = links.map((link) => ['wait-until', 'Interface', link, 'ofport>0'])
 
-      // A daemon that is down reads the final flags when it starts.
+      // A timeout is harmless: an ovs-vswitchd that is down reads the final flags when it starts.
       await runVsctl(untilOpened, signal).catch(() => signal.throwIfAborted())
 
       for (const link of links) {
-        // The device is gone if the guest has stopped already.
+        // Exit code 1 is accepted, because the device is gone if the guest has already stopped.
         const args = ['link', 'set', link, 'up']
         await runner.run({
           file: 'ip',

@@ -14,7 +14,8 @@ export async function findQemuProcess(uid: string, sysroot: string): Promise<num
 }
 
 /**
- * Whether the VM's process has this PID; false once it starts exiting. Throws if that is unknown.
+ * Whether the process with this PID is the VM's QEMU; false once it starts exiting. Throws if its
+ * command line cannot be read for any reason other than its exit.
  */
 export async function isVmProcess(uid: string, pid: number, sysroot: string): Promise<boolean> {
   const file = join(sysroot, 'proc', String(pid), 'cmdline')

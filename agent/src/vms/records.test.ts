@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { openVmRecordStore } from './records.ts'
 
-it('treats a missing or corrupt record as empty, but retries one that it cannot read', async () => {
+it('a missing or corrupt VM record reads as empty, but an I/O error is thrown and the next read tries the file again', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-test-'))
   const records = openVmRecordStore(directory.path)
   const file = join(directory.path, 'web.json')

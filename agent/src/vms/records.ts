@@ -94,6 +94,7 @@ export function openVmRecordStore(directory: string): VmRecordStore {
   }
 }
 
+/** Reads a VM's record. A missing or corrupt file gives an empty record. */
 async function readRecordFile(file: string): Promise<VmRunRecord> {
   try {
     return Object(JSON.parse(await readFile(file, 'utf8')))
@@ -101,7 +102,8 @@ async function readRecordFile(file: string): Promise<VmRunRecord> {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'
     if (isMissing || error instanceof SyntaxError) return {}
 
-    // An empty record would be written back, and forget an unfinished migration or disk copy.
+    // Other errors may be temporary. If they gave an empty record, the caller would write that
+    // back, and lose track of an unfinished migration or disk copy.
     throw error
   }
 }

@@ -39,7 +39,11 @@ interface VolumeSummary
 const START_ORDER_MS = 120_000
 const WORST_FIRST: readonly PeerVerdict[] = ['Refused', 'Unknown']
 
-/** `vms` is the driver's live map, by UID. */
+/**
+ * Tracks the facts that decide whether each VM may run on this node: the DRBD quorum and role of
+ * its volumes, the coordinator connection, and the start order by priority. `vms` is the driver's
+ * live map, by UID.
+ */
 export function createRunPermissions(
   vms: ReadonlyMap<string, RunCandidate>,
   cluster: ClusterView | undefined,
@@ -48,6 +52,11 @@ export function createRunPermissions(
   const summaries = new Map<string, VolumeSummary>()
   const startOrderEndsAt = clock.now() + START_ORDER_MS
 
+  /**
+   * Condenses the DRBD state of a VM's volumes on this node into one summary. `heldSince` is the
+   * time since which this node has continuously been Primary, with quorum, on all volumes that need
+   * quorum.
+   */
   function summarizeVolumes(
     uid: string,
     desired: DesiredVm,
@@ -61,6 +70,8 @@ export function createRunPermissions(
     const findVolumeWith = (peerVerdict: PeerVerdict) =>
       volumes.find((name) => accessByVolume.get(name)?.peerVerdict === peerVerdict)
 
+    // The VM gets the worst verdict of its volumes: "Refused" (no quorum), then "Unknown", then
+    // "Given" (the DRBD peers allow this node to use the volume).
     const peerVerdict = WORST_FIRST.find(findVolumeWith) ?? 'Given'
 
     const quorumVolumes = volumes.filter((name) => accessByVolume.get(name)?.needsQuorum)

@@ -56,7 +56,7 @@ function startNode(
   return node
 }
 
-it('kills only the overdue VMs, although they hang and the work queue is blocked', async () => {
+it("kills exactly the VMs whose self-fencing timeout has expired, even if they hang and the agent's work queue is blocked", async () => {
   const spared = await Promise.all([
     hungGuest({ afterMs: 60_000 }),
     hungGuest({ volumes: ['healthy'] }),
@@ -73,7 +73,7 @@ it('kills only the overdue VMs, although they hang and the work queue is blocked
   expect(spared.map(signalOf)).toEqual([null, null, null, null])
 })
 
-it('does not renew the lease on a session that may have died while the agent stalled', async () => {
+it('after an agent stall, the coordinator connection renews the watchdog lease only once a dead session would have been detected', async () => {
   const node = startNode([await hungGuest({ volumes: ['healthy'] })], true)
 
   node.stalledMs = 15_000

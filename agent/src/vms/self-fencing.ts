@@ -37,7 +37,12 @@ export interface SelfFencing {
 /** A longer gap between renewals means that the agent was not running. */
 const STALL_MS = 3 * WATCHDOG_TICK_MS
 
-/** Protects `vms`, the driver's live map by UID. */
+/**
+ * Starts the agent's side of self-fencing, which kills a VM when its node has had neither a
+ * coordinator nor DRBD quorum for too long. The agent keeps renewing a lease, which lists the VMs
+ * and the time of the last coordinator contact. Both an in-process watchdog and the separate
+ * watchdog service act on that lease. `vms` is the driver's live map, by UID.
+ */
 export function createSelfFencing(
   vms: ReadonlyMap<string, { readonly desired: DesiredVm; readonly isForeign?: boolean }>,
   { clock, cluster, host, log, records, onNews, permissions, run }: SelfFencingOptions,
@@ -72,18 +77,23 @@ export function createSelfFencing(
     },
   })
 
-  /** Records the real exit reason, because libvirt reports a kill by either watchdog as a crash. */
+  /**
+   * Records self-fencing as the VM's exit reason, because libvirt reports the watchdog's kill as a
+   * crash. Then triggers a reconcile of the VM.
+   */
   async function recordFenced(uid: string): Promise<void> {
     const ended = { at: clock.now(), why: FENCED, isFailure: true }
 
     await run(uid, async () => {
       const record = await records.read(uid)
-      const wasRunning = record.startedAt !== undefined && record.ended?.isFailure !== false
+      const hasShutDownCleanly = record.ended?.isFailure === false
+      const wasRunning = record.startedAt !== undefined && !hasShutDownCleanly
       if (wasRunning) await records.write(uid, { ...record, ended })
     })
     onNews(uid)
   }
 
+  /** The VMs that the watchdog must guard: the managed VMs with a volume that needs quorum. */
   function leasedVms(): readonly LeasedVm[] {
     return [...vms].flatMap(([uid, { desired, isForeign }]) => {
       const volumes = permissions.quorumVolumesOf(uid)
@@ -92,12 +102,20 @@ export function createSelfFencing(
     })
   }
 
-  /** After a stall, a session that died meanwhile looks open until its keepalive fails. */
+  /**
+   * Whether the agent can trust its coordinator connection. A long gap since the last lease shows
+   * that the agent was stalled. A session that died meanwhile looks open until its keepalive fails,
+   * so it is not trusted for `SESSION_DETECTION_MS` after a stall.
+   */
   function isConnected(now: number): boolean {
     if (lease && now - lease.writtenAt > STALL_MS) stalledAt = now
     return (cluster?.isCoordinatorConnected() ?? true) && now - stalledAt > SESSION_DETECTION_MS
   }
 
+  /**
+   * Writes a new lease for the watchdogs, with the VMs to guard and the time of the last
+   * coordinator contact, and schedules the next renewal.
+   */
   function renew(): void {
     if (isStopped) return
 
@@ -108,12 +126,15 @@ export function createSelfFencing(
     const previous = lease
     const connectedAt = isConnected(now) ? now : previous?.connectedAt
     lease = { writtenAt: now, connectedAt, vms: leasedVms() }
+
+    // A published lease without VMs need not be rewritten.
     if (isPublished && previous?.vms.length === 0 && lease.vms.length === 0) return
 
     try {
       host.publish(lease)
       isPublished = true
     } catch (err) {
+      // Log only the first of consecutive failures.
       if (isPublished || !previous) log.warn({ err }, 'cannot write the lease of the VM watchdog')
 
       isPublished = false

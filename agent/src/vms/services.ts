@@ -61,7 +61,10 @@ export interface VmBackends {
   readonly proof: () => Promise<PeerCredentials>
 }
 
-/** The backends of a real node. */
+/**
+ * Opens the VM driver's I/O backends on a real node. `proof` loads the credentials with which the
+ * node authenticates to its peers.
+ */
 export function openVmBackends(node: VmDriverDeps, context: DriverContext): VmBackends {
   const { clock, rng } = context
   const identity = node.identityDirectory && createIdentityStore(node.identityDirectory, rng)
@@ -86,7 +89,11 @@ export interface VmServices extends InspectOptions, VmBackends {
   readonly housekeeping: VmHousekeeping
 }
 
-/** `vms` is the driver's live map, by UID. */
+/**
+ * Wires up the VM driver's services on top of its I/O backends: outgoing and incoming live
+ * migration, file system freezing, housekeeping and self-fencing. `vms` is the driver's live map,
+ * by UID.
+ */
 export function createVmServices(
   node: VmDriverDeps,
   vms: ReadonlyMap<string, TrackedVm>,
@@ -115,6 +122,7 @@ export function createVmServices(
       ...common,
       directory: runDirectory,
       isEmulatorSound: node.isEmulatorSound ?? false,
+      // Finds a volume of the VM that is not replicating to a Primary on the target node.
       async findApart(uid, targetNode) {
         const spec = specOf(vms.get(uid)?.desired)
         return spec && cluster?.findApart(volumesOf(spec), targetNode)

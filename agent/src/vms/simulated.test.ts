@@ -36,7 +36,7 @@ it('starts a VM only when its volume is Primary and has quorum', () => {
   expect(runner.observed()).toMatchObject([{ status: { state: 'Running' } }])
 })
 
-it('simulates immediate starts and delayed migrations, and validates specs like a real node', async () => {
+it('a simulated node starts VMs at once, completes live migrations after a delay, and validates specs like a real node', async () => {
   const clock = createFakeClock({ now: 7_000 })
   const log = createLogger({ process: 'agent', level: 'silent' })
   const node = startRunner([simulateVms], {

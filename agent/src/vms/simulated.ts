@@ -33,6 +33,7 @@ interface Guest {
   arrival?: { readonly timer: Timer; isDone: boolean } | undefined
 }
 
+/** Whether a simulated VM has not started yet, although it should run or is migrating here. */
 function isWaitingToStart({ arrival, desired, startedAt }: Guest): boolean {
   return startedAt === undefined && (arrival !== undefined || specOf(desired)?.isRunning === true)
 }
@@ -41,6 +42,10 @@ function isWaitingToStart({ arrival, desired, startedAt }: Guest): boolean {
 export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDriver<'machine'> {
   const guests = new Map<string, Guest>()
 
+  /**
+   * Applies a new desired state to a simulated VM: marks it as not started after a stop or restart
+   * request, and begins or ends its incoming migration. An invalid spec changes nothing else.
+   */
   function update(guest: Guest, desired: DesiredVm): void {
     const startsBefore = specOf(guest.desired)?.starts ?? 0
     guest.desired = desired
@@ -80,6 +85,11 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     })
   }
 
+  /**
+   * Builds a simulated VM's status from its spec, its volumes and this node's role in a live
+   * migration (`order`). The VM counts as started from the first time that it is reported as
+   * running.
+   */
   function reportOf(guest: Guest): ItemReport<'machine'> {
     const { arrival, desired } = guest
     if (desired.refusal !== undefined) return plainReport('Failed', 'Failed', desired.refusal)

@@ -52,7 +52,7 @@ export interface ValidVm {
 /** A decoded VM item, or why it is invalid. An invalid VM is left as it is. */
 export type DesiredVm = ValidVm | { readonly refusal: string }
 
-/** Undefined if the VM is to be removed or is invalid. */
+/** The spec of a desired VM; undefined if the VM is to be removed, or was refused as invalid. */
 export function specOf(desired: DesiredVm | undefined): VmSpec | undefined {
   return desired?.refusal === undefined ? desired?.spec : undefined
 }
@@ -60,7 +60,10 @@ export function specOf(desired: DesiredVm | undefined): VmSpec | undefined {
 /** The UID is the domain's name in libvirt, and the guest's hardware UUID. */
 const UID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 
-/** Decodes an item; never throws. */
+/**
+ * Decodes a VM from the node's desired state into its spec and live migration order, or into a
+ * removal request. Never throws: for an invalid VM, it returns the reason as `refusal`.
+ */
 export function readDesiredVm({ intent, spec, uid }: DesiredItem): DesiredVm {
   if (!UID.test(uid)) return { refusal: `VM refused: its uid ${JSON.stringify(uid)} is not a UUID` }
 
@@ -81,7 +84,10 @@ export function readVmSpec(spec: object): VmSpec {
   return { ...vm, firmwareVolume, disks: guestDisks(vm.disks) }
 }
 
-/** The guest's volume-backed disks. The cloud-init disk becomes the `seed` of the first disk. */
+/**
+ * Returns the disks that the guest sees and that are backed by volumes, which excludes the firmware
+ * volume. The cloud-init disk, which has `files`, is attached to the first disk as its `seed`.
+ */
 function guestDisks(disks: readonly VmDiskSpec[]): readonly DiskSpec[] {
   const seeds = disks.flatMap(({ files, volume }) => (files ? { name: volume, files } : []))
   return disks

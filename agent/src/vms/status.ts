@@ -27,7 +27,10 @@ export function removalReport(removalId = 0): ItemReport<'machine'> {
   return { phase: 'Absent', message: '', status: { state: 'Stopped', addresses: [], removalId } }
 }
 
-/** The report that follows from a plan. `addresses` are by MAC address. */
+/**
+ * Builds a VM's status report for the coordinator from its plan. `addresses` has the guest's IP
+ * addresses, by MAC address.
+ */
 export function buildVmReport(
   { gaveUp, message, movedTo, phase, state, step }: VmPlan,
   spec: VmSpec | undefined,
@@ -49,6 +52,7 @@ export function buildVmReport(
       startedAt: state === 'Running' ? startedAt : undefined,
       movedTo,
       gaveUp: gaveUp || undefined,
+      // The spec's generation counts as applied only when no step is left.
       generation: step ? undefined : spec?.generation,
       failoverRevision: spec?.failover?.revision,
       addresses: interfaceAddresses,

@@ -56,7 +56,7 @@ export interface VmDirectories {
   readonly runDirectory: string
 }
 
-/** The real system. */
+/** Gives the VM driver access to the devices, files and processes of a real node. */
 export function openVmSystem({ deviceDirectory, runDirectory, sysroot }: VmDirectories): VmSystem {
   return {
     bootId: () => readBootId(sysroot),

@@ -20,7 +20,10 @@ const MAX_UNMANAGED_NAMES = 20
 const MAX_NAME_LENGTH = 63
 const KIB = 1_024
 
-/** Reads usage from the libvirt at `uri`. */
+/**
+ * Creates a periodic probe that reads all VMs' resource usage from the libvirt at `uri`. `current`
+ * returns the latest readings, and `problem` the error if the latest attempt failed.
+ */
 export function createVmUsageSource(uri: string, clock: Clock): VmUsageSource {
   const virsh = openVirsh(uri, clock)
   let latest: MachineReadings | undefined
@@ -65,6 +68,7 @@ export function parseVmUsage(text: string): Omit<MachineReadings, 'collectedAt'>
   }
 }
 
+/** Converts one VM's `virsh domstats` values to its CPU, memory, disk and network usage. */
 function readVm(uid: string, stats: ReadonlyMap<string, string>): MachineReading {
   const stat = (key: string) => Number(stats.get(key) ?? 0)
 

@@ -22,8 +22,9 @@ export async function readSizes(
 }
 
 /**
- * Why a disk cannot be opened as the VM needs it; undefined if it can. An unmanaged VM may be using
- * the volume, and two writers would corrupt it. Also rebuilds the disk's cloud-init seed.
+ * Returns why a VM cannot use a disk, or undefined if it can. The reason is the error from opening
+ * the device or, for a writable disk, another user of it, such as an unmanaged VM: two writers
+ * would corrupt the volume. As a side effect, rebuilds the disk's cloud-init seed.
  */
 export async function whyDiskUnusable(
   { isReadOnly, seed, volume }: Pick<DiskSpec, 'isReadOnly' | 'seed' | 'volume'>,

@@ -18,17 +18,20 @@ const ROCK_RIDGE = 'SP\x07\x01\xbe\xef\0ER\x12\x01\x0a\0\0\x01RRIP_1991A'
 
 /** Builds an image with this label and these files. File names may have letters, digits and "-". */
 export function buildIsoImage(label: string, files: Readonly<Record<string, string>>): Buffer {
-  let sector = FILES_SECTOR
+  // Lay the files out in sequence, each starting at a sector boundary.
+  let nextFreeSector = FILES_SECTOR
   const contents = Object.entries(files).map(([name, text]) => {
     const content = Buffer.from(text)
-    const extent = { name, content, sector }
-    sector += Math.ceil(content.length / SECTOR_BYTES)
+    const extent = { name, content, sector: nextFreeSector }
+    nextFreeSector += Math.ceil(content.length / SECTOR_BYTES)
     return extent
   })
 
-  const image = Buffer.alloc(sector * SECTOR_BYTES)
+  const image = Buffer.alloc(nextFreeSector * SECTOR_BYTES)
   const sectorAt = (number: number) => image.subarray(number * SECTOR_BYTES)
 
+  // The root directory lists itself ("\0"), its parent ("\x01") and the files. Each file has an
+  // upper-case ISO 9660 name, and its real name in a Rock Ridge "NM" entry.
   const rootExtent = { ...DIRECTORY, sector: ROOT_SECTOR, sizeBytes: SECTOR_BYTES }
   const records = [
     directoryRecord('\0', rootExtent, Buffer.from(ROCK_RIDGE, 'latin1')),
@@ -46,10 +49,12 @@ export function buildIsoImage(label: string, files: Readonly<Record<string, stri
   root.copy(sectorAt(ROOT_SECTOR))
   for (const file of contents) file.content.copy(sectorAt(file.sector))
 
+  // The primary descriptor takes the root's 34-byte record without Rock Ridge entries. The
+  // descriptor after it terminates the list of descriptors.
   writePrimaryDescriptor(
     sectorAt(SYSTEM_SECTORS),
     label,
-    sector,
+    nextFreeSector,
     directoryRecord('\0', rootExtent).subarray(0, 34),
   )
   sectorAt(SYSTEM_SECTORS + 1).write('\xffCD001\x01', 'latin1')
@@ -60,28 +65,29 @@ export function buildIsoImage(label: string, files: Readonly<Record<string, stri
   return image
 }
 
+/** Fills `sector` with the primary volume descriptor. The byte offsets are fixed by ISO 9660. */
 function writePrimaryDescriptor(
   sector: Buffer,
   label: string,
-  sectors: number,
-  root: Buffer,
+  totalSectors: number,
+  rootRecord: Buffer,
 ): void {
-  sector.write('\x01CD001\x01', 'latin1')
-  sector.fill(' ', 8, 72).write(label, 40)
-  writeBothEndian32(sector, 80, sectors)
-  writeBothEndian16(sector, 120, 1)
-  writeBothEndian16(sector, 124, 1)
+  sector.write('\x01CD001\x01', 'latin1') // descriptor type, magic and version
+  sector.fill(' ', 8, 72).write(label, 40) // system and volume identifiers
+  writeBothEndian32(sector, 80, totalSectors)
+  writeBothEndian16(sector, 120, 1) // number of volumes in the set
+  writeBothEndian16(sector, 124, 1) // sequence number of this volume
   writeBothEndian16(sector, 128, SECTOR_BYTES)
-  writeBothEndian32(sector, 132, 10)
+  writeBothEndian32(sector, 132, 10) // size of a path table in bytes
   sector.writeUInt32LE(PATHS_SECTOR, 140)
   sector.writeUInt32BE(PATHS_SECTOR + 1, 148)
-  root.copy(sector, 156)
-  sector[156] = root.length
-  sector.fill(' ', 190, 813)
+  rootRecord.copy(sector, 156)
+  sector[156] = rootRecord.length // the record's own length field
+  sector.fill(' ', 190, 813) // unused identifiers, such as the publisher
 
   // Four unspecified timestamps.
   for (let time = 0; time < 4; time++) sector.fill('0', 813 + 17 * time, 829 + 17 * time)
-  sector[881] = 1
+  sector[881] = 1 // file structure version
 }
 
 interface Extent {
@@ -91,7 +97,10 @@ interface Extent {
   readonly mode: number
 }
 
-/** A directory record. The Rock Ridge entries follow the identifier. */
+/**
+ * Encodes the ISO 9660 directory record of one file or directory: a 33-byte header, the identifier,
+ * the given Rock Ridge entries, and a Rock Ridge "PX" entry with the POSIX mode.
+ */
 function directoryRecord(
   identifier: string,
   extent: Extent,
@@ -103,14 +112,14 @@ function directoryRecord(
   const posixAttributes = Buffer.alloc(36)
   posixAttributes.write('PX\x24\x01')
   writeBothEndian32(posixAttributes, 4, extent.mode)
-  writeBothEndian32(posixAttributes, 12, 1)
+  writeBothEndian32(posixAttributes, 12, 1) // link count
 
   const record = Buffer.alloc(padToEven(headerBytes + rockRidge.length + posixAttributes.length))
   record[0] = record.length
   writeBothEndian32(record, 2, extent.sector)
   writeBothEndian32(record, 10, extent.sizeBytes)
   record[25] = extent.flags
-  writeBothEndian16(record, 28, 1)
+  writeBothEndian16(record, 28, 1) // volume sequence number
   record[32] = identifier.length
   record.write(identifier, 33, 'latin1')
   rockRidge.copy(record, headerBytes)

@@ -9,12 +9,15 @@ import { createConnection, Socket } from 'node:net'
 const O_PATH = 0o10000000
 
 /**
- * Follows `path` if it is a symlink, but no second one: a compromised QEMU could replace its socket
- * with a link to any other. Failures are emitted as "error".
+ * Connects to a Unix socket of QEMU. `path` may be a symlink, but its target must be the socket
+ * itself: a compromised QEMU could replace its socket with a symlink to any other socket on the
+ * node. Never throws; a failure is emitted as "error" on the returned socket.
  */
 export function connectToQemu(path: string): Socket {
   try {
     const target = lstatSync(path).isSymbolicLink() ? readlinkSync(path) : path
+
+    // Connect through a descriptor, so that the file cannot be swapped after it was checked.
     const descriptor = openSync(target, O_PATH | constants.O_NOFOLLOW)
     const socket = fstatSync(descriptor).isSocket()
       ? createConnection({ path: `/proc/self/fd/${descriptor}` })

@@ -46,23 +46,33 @@ function socketName({ display, machineUid }: ConsoleInput): string {
   return `${machineUid.replaceAll('/', '')}.${display ? 'vnc' : 'console'}`
 }
 
-/** Relays the sockets "<uid>.console" and "<uid>.vnc" in `directory`. */
+/**
+ * Returns the relay between remote clients and the VMs' serial console and VNC sockets, which are
+ * "<uid>.console" and "<uid>.vnc" in `directory`.
+ */
 export function openConsoles(directory: string): Consoles {
   const sessions = new Map<string, ConsoleSession>()
   /** The highest ID opened so far. Late input for a closed console must not reopen it. */
   let newestId = 0
 
+  /**
+   * Connects to the VM's serial console or VNC socket, and forwards its output through `send`. A
+   * client that is already attached to that socket is disconnected.
+   */
   function openSession(input: ConsoleInput, send: SendConsoleOutput): ConsoleSession {
     const { display, id } = input
     const name = socketName(input)
     sessions.get(name)?.end('taken')
 
     const socket = connectToQemu(join(directory, name))
+
+    // Flow control for VNC: how much more output may be sent before the client acknowledges some.
     let windowBytes = display ? DISPLAY_WINDOW_BYTES : Number.POSITIVE_INFINITY
     let isSending = false
     let hasConnected = false
     let isClosed = false
 
+    /** Closes the session, at most once, and tells the client why. */
     const end = (why: keyof typeof CONSOLE_CLOSE_REASONS) => {
       if (isClosed) return
 
@@ -80,13 +90,13 @@ export function openConsoles(directory: string): Consoles {
       }).catch(() => undefined)
     }
 
-    const resume = () => {
+    const resumeReadingIfAllowed = () => {
       if (!isSending && windowBytes > 0) socket.resume()
     }
 
     const acknowledge = (bytes: number) => {
       windowBytes += bytes
-      resume()
+      resumeReadingIfAllowed()
     }
 
     socket.on('data', (data) => {
@@ -97,15 +107,18 @@ export function openConsoles(directory: string): Consoles {
       void sendInChunks(id, data, send).then(
         () => {
           isSending = false
-          resume()
+          resumeReadingIfAllowed()
         },
         () => end('stopped'),
       )
     })
     socket.on('connect', () => (hasConnected = true))
 
-    // A QEMU that exits with unread input resets the connection; "close" follows.
-    socket.on('error', () => hasConnected || end(display ? 'noDisplay' : 'none'))
+    // An error before the connection is established means that the VM has no such socket. A later
+    // error, as when QEMU exits with unread input, is followed by "close" and handled there.
+    socket.on('error', () => {
+      if (!hasConnected) end(display ? 'noDisplay' : 'none')
+    })
     socket.on('close', () => end('stopped'))
 
     const opened = { id, socket, end, acknowledge }
@@ -122,6 +135,8 @@ export function openConsoles(directory: string): Consoles {
         return
       }
 
+      // Session IDs only increase, so this is late input for a closed session. It must not reopen
+      // it.
       if (existing?.id !== input.id && input.id <= newestId) return
 
       newestId = Math.max(newestId, input.id)

@@ -38,17 +38,21 @@ export function encodePng({ height, pixels, width }: Picture): Uint8Array {
   const header = Buffer.alloc(13)
   header.writeUInt32BE(width, 0)
   header.writeUInt32BE(height, 4)
-  header.set([8, COLOUR_TYPE_RGB], 8)
+  const bitDepth = 8
+  header.set([bitDepth, COLOUR_TYPE_RGB], 8)
 
+  // Each row starts with a byte that names its filter. The Sub filter stores each colour value as
+  // its difference from the pixel on the left, which is three bytes earlier.
   const rowBytes = width * 3
   const rows = Buffer.alloc((rowBytes + 1) * height)
   for (let y = 0; y < height; y++) {
-    const to = y * (rowBytes + 1)
-    const from = y * rowBytes
-    rows[to] = FILTER_SUB
+    const outputOffset = y * (rowBytes + 1)
+    const inputOffset = y * rowBytes
+    rows[outputOffset] = FILTER_SUB
 
     for (let x = 0; x < rowBytes; x++) {
-      rows[to + 1 + x] = pixels[from + x]! - (x < 3 ? 0 : pixels[from + x - 3]!)
+      rows[outputOffset + 1 + x] =
+        pixels[inputOffset + x]! - (x < 3 ? 0 : pixels[inputOffset + x - 3]!)
     }
   }
 

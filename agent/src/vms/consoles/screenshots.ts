@@ -14,7 +14,10 @@ const TIMEOUT_MS = 25_000
 /** A screenshot must fit in one message to the coordinator. */
 const MAX_BYTES = 3 * 2 ** 20
 
-/** Uses the libvirt at `libvirtUri`, with temporary files in `directory`. */
+/**
+ * Returns a function that takes a PNG screenshot of a VM with `virsh screenshot`. Its temporary
+ * files go to `directory`.
+ */
 export function createScreenshotCapture(
   runner: CommandRunner,
   libvirtUri: string,
@@ -48,13 +51,17 @@ export function createScreenshotCapture(
   }
 }
 
+/**
+ * Converts a PPM screenshot to PNG, and returns a PNG unchanged. Throws for any other format, or if
+ * the PNG is too large to send to the coordinator.
+ */
 function toPng(file: Uint8Array): Uint8Array {
-  const picture = isPng(file) ? undefined : readPpm(file)
-  if (!isPng(file) && !picture) {
+  const decodedPpm = isPng(file) ? undefined : readPpm(file)
+  if (!isPng(file) && !decodedPpm) {
     throw new KeelsonError('INTERNAL', 'libvirt wrote a screenshot that is neither PNG nor PPM')
   }
 
-  const png = picture ? encodePng(picture) : file
+  const png = decodedPpm ? encodePng(decodedPpm) : file
   if (png.length <= MAX_BYTES) return png
 
   const size = formatSize(png.length)

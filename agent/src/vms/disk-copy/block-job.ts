@@ -22,7 +22,10 @@ export interface BlockJobs {
 const REUSE = ['--reuse-external', '--transient-job']
 const RAW_DEVICE = ['--blockdev', '--format=raw', ...REUSE]
 
-/** `disk` is the disk's target name in libvirt, such as "vda". */
+/**
+ * Returns the virsh block job operations (mirror, overlay, pivot, abort) for one disk of a VM.
+ * `disk` is the disk's target name in libvirt, such as "vda".
+ */
 export function blockJobsOf(
   libvirt: Libvirt,
   uid: string,

@@ -67,9 +67,12 @@ it('fails the copy if the NBD client dies', async () => {
   expect(serverError).toBe('the connection to QEMU was closed')
 })
 
-it.each(['write', 'zero', 'flush'])('fails at both ends if the disk fails to %s', async (call) => {
-  const failing = { [call]: () => Promise.reject(new Error('no space')) }
-  const result = await runClient(['write 0 4k', 'write -z 0 4k', 'flush'], failing)
+it.each(['write', 'zero', 'flush'])(
+  'both the NBD server and its client report an error if a %s request fails on the disk',
+  async (call) => {
+    const failing = { [call]: () => Promise.reject(new Error('no space')) }
+    const result = await runClient(['write 0 4k', 'write -z 0 4k', 'flush'], failing)
 
-  expect(result).toMatchObject({ serverError: 'no space', hasClientFailed: true })
-})
+    expect(result).toMatchObject({ serverError: 'no space', hasClientFailed: true })
+  },
+)

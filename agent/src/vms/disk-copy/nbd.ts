@@ -38,9 +38,12 @@ const MAXIMUM_PAYLOAD_BYTES = 32 * 2 ** 20
 const MAXIMUM_IN_FLIGHT = 16
 
 /**
- * Resolves if the client disconnected cleanly and every request succeeded. The first error closes
- * the connection, which fails the client's job. Either way, no write is in progress afterwards.
- * The server must accept with `pauseOnConnect`.
+ * Serves `disk` to one NBD client, executing its requests concurrently. The socket must have been
+ * accepted with `pauseOnConnect`.
+ *
+ * Resolves if the client disconnected cleanly and every request succeeded. Otherwise the first
+ * error closes the connection, which fails QEMU's mirror job, and is thrown. Either way, no write
+ * is in progress afterwards.
  */
 export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void> {
   const { fill, socket } = createSocketReader(accepted)
@@ -50,6 +53,7 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
   const spareBuffers: Buffer[] = []
   const errors: unknown[] = []
 
+  /** Reads exactly `lengthBytes` from the socket, into `spare` if that is large enough. */
   async function read(lengthBytes: number, spare?: Buffer): Promise<Buffer> {
     if (lengthBytes > MAXIMUM_PAYLOAD_BYTES) throw protocolError('an oversized request')
 
@@ -64,6 +68,7 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
     socket.destroy()
   }
 
+  /** Executes a request, recycles the buffer of a write, and sends the success reply. */
   async function answer(request: Request): Promise<void> {
     await execute(request, disk)
     if (request.command === COMMAND.write) spareBuffers.push(Buffer.from(request.data.buffer))
@@ -99,7 +104,10 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
   if (errors.length > 0) throw errors[0]
 }
 
-/** Declines every option until the client asks for the export. */
+/**
+ * Performs the server side of the NBD handshake. Declines every option until the client sends
+ * NBD_OPT_GO, then announces the export's size and supported commands.
+ */
 async function negotiate(socket: Socket, read: ReadBytes, sizeBytes: number): Promise<void> {
   await send(socket, Buffer.from(GREETING))
 
@@ -107,6 +115,8 @@ async function negotiate(socket: Socket, read: ReadBytes, sizeBytes: number): Pr
   await read(4)
 
   for (;;) {
+    // An option header has 8 bytes of magic, the option code, and the length of the option's data,
+    // which is read and discarded.
     const header = await read(16)
     const option = header.readUInt32BE(8)
     await read(header.readUInt32BE(12))
@@ -131,6 +141,10 @@ function optionReply(option: number, type: number, data: Buffer = Buffer.alloc(0
   return Buffer.concat([header, data])
 }
 
+/**
+ * Reads one NBD request: its 28-byte header and, for a write, the data. The data goes into a buffer
+ * taken from `spareBuffers` if possible.
+ */
 async function readRequest(read: ReadBytes, spareBuffers: Buffer[]): Promise<Request> {
   const header = await read(28)
   if (header.readUInt32BE() !== MAGIC.request) throw protocolError('a malformed request')

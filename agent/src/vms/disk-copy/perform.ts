@@ -17,7 +17,15 @@ export function isDiskCopyStep(step: VmAction): step is DiskCopyStep {
   return step.type.endsWith('DiskCopy')
 }
 
-/** Each step records its intent first, so that a restarted agent can undo it. */
+/**
+ * Performs one step of a live storage migration, in which QEMU mirrors a running VM's disk from the
+ * `source` volume to the `target` volume and then switches to it. Steps write their intent to the
+ * VM's record before they act, so that a restarted agent can undo them.
+ *
+ * A sparse copy keeps the target thin: QEMU writes it through the agent's NBD server, and the
+ * switch uses a temporary qcow2 overlay. The firmware volume (TPM and UEFI state) is not a QEMU
+ * disk, so the agent copies it itself during the switch.
+ */
 export async function performDiskCopy(
   step: DiskCopyStep,
   { host, record, observed, uid, volumes, wanted }: VmPlanInput,
@@ -39,7 +47,10 @@ export async function performDiskCopy(
     })
   }
 
-  /** A restart of libvirtd or the agent does not end QEMU's job. */
+  /**
+   * Rethrows an error that is due to a stopping agent or an unavailable libvirtd or device. QEMU's
+   * job survives those, so the step must be retried instead of failing the copy.
+   */
   function rethrowIfTransient(error: unknown): void {
     if (signal.aborted || isCode(error, 'UNAVAILABLE')) throw error
   }
@@ -49,11 +60,13 @@ export async function performDiskCopy(
     await updateCopyRecord({ error: errorChain(error) })
   }
 
+  /** Checks that both volumes have the same size, records the copy, and starts mirroring. */
   async function start(): Promise<void> {
     const sizeBytes = await writableBytes(system, targetPath)
     requireEqualSize(volumes.get(source) ?? 0, sizeBytes)
 
-    // A repeated start keeps its method, because QEMU may still have the earlier job.
+    // A retry keeps the recorded choice between a sparse and a full copy, because QEMU may still be
+    // running the job of the earlier attempt.
     const isSparse = !isFirmware && (record.diskCopy ?? wanted!.diskCopy!).isSparse === true
     await updateCopyRecord({ isSparse, isStarted: false })
     if (!isFirmware) await startJob(isSparse)
@@ -61,6 +74,10 @@ export async function performDiskCopy(
     await updateCopyRecord({ isStarted: true })
   }
 
+  /**
+   * Starts QEMU's mirror job. A full (non-sparse) copy continues the job of an earlier attempt, if
+   * QEMU still has it.
+   */
   async function startJob(isSparse: boolean): Promise<void> {
     if (!jobs) {
       throw new KeelsonError('FAILED_PRECONDITION', 'the VM gets this disk only at its next start')
@@ -74,19 +91,31 @@ export async function performDiskCopy(
     await jobs.mirrorToDevice(targetPath, wanted!.diskCopy!.bytesPerSecond)
   }
 
-  /** QEMU zeroes all of its target first, for which thin LVM would allocate every block. */
+  /**
+   * Starts an NBD server for the target volume, and has QEMU mirror the disk to it. QEMU zeroes its
+   * whole target first. The server skips those zeros, for which thin LVM would allocate every
+   * block.
+   */
   async function startSparseJob(jobs: BlockJobs, hasEarlierJob: boolean): Promise<void> {
-    // The earlier job may have failed by itself. If it survives, libvirt refuses the new job.
+    // Aborting the earlier job fails if it has already ended, so that error is ignored. This is
+    // safe: if the job is still running, libvirt refuses the new job below.
     if (hasEarlierJob) await jobs.end().catch(rethrowIfTransient)
 
     const { bytesPerSecond, limitBytes } = wanted!.diskCopy!
+
+    // Without a record of an earlier attempt, the target has never been written and reads as zeros.
     const isNew = record.diskCopy === undefined
     const socket = await servers!.start(uid, { path: targetPath, isNew, limitBytes })
     await system.removeStaleNode(uid, targetPath)
     await jobs.mirrorToSocket(socket, bytesPerSecond)
   }
 
+  /**
+   * Pauses the guest and switches it to the target volume. The guest stays paused until the
+   * coordinator has decided which of the two volumes to keep.
+   */
   async function complete(): Promise<void> {
+    // Lift the bandwidth limit to keep the pause short. With an overlay, the limited job is over.
     if (!disk?.hasOverlay) await jobs?.unthrottle()
 
     if (observed?.power.is !== 'Paused') {
@@ -104,6 +133,7 @@ export async function performDiskCopy(
     await updateCopyRecord({ isComplete: true })
   }
 
+  /** Has QEMU switch the disk to the target volume, verifies the switch, and flushes the target. */
   async function pivot(): Promise<void> {
     if (disk && record.diskCopy?.isSparse) {
       await prepareSparsePivot(
@@ -122,6 +152,10 @@ export async function performDiskCopy(
     await device.flush()
   }
 
+  /**
+   * After a failed switch, merges the temporary qcow2 overlay back into the source volume. If the
+   * overlay remains, records that, so that the planner powers the VM off.
+   */
   async function revertOverlay(): Promise<void> {
     await jobs!.commitOverlay().catch(rethrowIfTransient)
 
@@ -130,7 +164,10 @@ export async function performDiskCopy(
     if (reverted?.hasOverlay) await updateCopyRecord({ isStuckOnOverlay: true })
   }
 
-  /** libvirt may still be adding the overlay for a call that timed out, or for a killed agent. */
+  /**
+   * Whether the disk of a sparse copy has gained its temporary overlay since this step was planned.
+   * libvirt may still have been adding it for a call that timed out, or for a killed agent.
+   */
   async function hasLateOverlay(): Promise<boolean> {
     if (!record.diskCopy?.isSparse || !disk || observed?.power.is !== 'Paused') return false
 
@@ -139,10 +176,15 @@ export async function performDiskCopy(
     return findOpenDisk(await libvirt.inspect(uid, signal), source)?.hasOverlay === true
   }
 
+  /**
+   * Ends the copy, whether it succeeded or not: resumes the guest if the copy paused it, stops the
+   * NBD server, and removes the copy from the VM's record.
+   */
   async function cleanUp(): Promise<void> {
+    // Writes to the temporary overlay would be lost, so the planner must revert it before a resume.
     if (await hasLateOverlay()) return
 
-    const { diskCopy, ...rest } = record
+    const { diskCopy, ...recordWithoutCopy } = record
     if (diskCopy?.isPaused && observed?.power.is === 'Paused') {
       await libvirt.call(signal, 'resume', uid)
     }
@@ -152,10 +194,14 @@ export async function performDiskCopy(
       await servers!.removeOverlay(uid)
     }
 
+    // If the firmware volume was migrated, record its new name. The empty stamp matches no local
+    // files, so the TPM and UEFI state is saved to it again.
     const hasFirmwareMoved = wanted?.firmwareVolume === target
     await records.write(
       uid,
-      hasFirmwareMoved ? { ...rest, firmware: { volume: target, stamp: '' } } : rest,
+      hasFirmwareMoved
+        ? { ...recordWithoutCopy, firmware: { volume: target, stamp: '' } }
+        : recordWithoutCopy,
     )
   }
 
@@ -173,7 +219,10 @@ export async function performDiskCopy(
   }
 }
 
-/** Throws UNAVAILABLE, which is retried, while a DRBD device is missing or not yet Primary. */
+/**
+ * Opens the device for writing, and returns its size. Throws UNAVAILABLE, which is retried, while a
+ * DRBD device is missing or not yet Primary.
+ */
 async function writableBytes(system: VmSystem, path: string): Promise<number> {
   await using device = await system.openDevice(path, 'write').catch((cause) => {
     throw new KeelsonError('UNAVAILABLE', 'waiting for the target of a storage migration', {

@@ -68,9 +68,12 @@ it.each([
   ['switch', 'on new', SPARSE, 'CompleteDiskCopy Mirrored'],
   ['failed', 'overlay', SPARSE, 'RevertDiskCopy'],
   ['failed', 'overlay', { ...SPARSE, isStuckOnOverlay: true }, 'Abandon'],
-] as const)('desired: %s, QEMU: %s, record: %o gives %s', (desired, qemu, record, expected) => {
-  expect(outcomeOf(desired, qemu, record)).toBe(expected)
-})
+] as const)(
+  'for a disk copy in phase "%s", with the QEMU disk "%s" and the stored record %o, the next step and status are "%s"',
+  (desired, qemu, record, expected) => {
+    expect(outcomeOf(desired, qemu, record)).toBe(expected)
+  },
+)
 
 it('does not pause the guest for the disk switch while no coordinator is connected', () => {
   expect(outcomeOf('switch', 'mirrored', STARTED, false)).toBe('hold Mirrored')

@@ -21,7 +21,13 @@ export function findOpenDisk(
   return observed?.disks.find(({ device }) => basename(device) === volume)
 }
 
-/** Plans the next step of a live storage migration; undefined if the other planners may act. */
+/**
+ * Plans the next step of a live storage migration. The coordinator first requests mirroring, then
+ * the switch to the new volume (`isSwitching`), and finally withdraws the request.
+ *
+ * Returns undefined if the VM's other planners may act. A plan without a step, such as `RUNNING`,
+ * keeps them from acting.
+ */
 export function planDiskCopy(input: VmPlanInput): VmPlan | undefined {
   const { record, permission, observed, wanted } = input
   const request = wanted?.diskCopy
@@ -34,6 +40,7 @@ export function planDiskCopy(input: VmPlanInput): VmPlan | undefined {
   if (!request.isSwitching) {
     if (!isPoweredOn) return undefined
 
+    // Start mirroring, or start again if an agent restart has ended the copy's NBD server.
     if (state === 'Copying' && (!copyRecord?.isStarted || hasLostServer(input, copyRecord))) {
       return { ...RUNNING, step: { type: 'StartDiskCopy' } }
     }
@@ -43,6 +50,7 @@ export function planDiskCopy(input: VmPlanInput): VmPlan | undefined {
     return state !== 'Copying' && observed.power.is === 'Paused' ? RUNNING : undefined
   }
 
+  // During the switch, a stopped VM must not start: it is undecided which volume will be kept.
   if (!isPoweredOn) {
     return {
       phase: 'Pending',
@@ -51,24 +59,31 @@ export function planDiskCopy(input: VmPlanInput): VmPlan | undefined {
     }
   }
 
-  // Without a coordinator, the pause would last until one returns.
+  // The switch pauses the guest until the coordinator confirms the result, so it does not begin
+  // while no coordinator is connected.
   const shouldSwitch =
     state !== 'Complete' && state !== 'Failed' && permission?.isCoordinatorConnected !== false
 
   return shouldSwitch ? { ...RUNNING, step: { type: 'CompleteDiskCopy' } } : RUNNING
 }
 
-/** Cleans up a copy that is no longer requested. The VM's spec now names the volume to use. */
+/**
+ * Plans the cleanup of a disk copy that is no longer requested. The VM's spec now names the volume
+ * to keep: the target if the migration was committed, otherwise the source.
+ */
 function planCleanup({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyRecord): VmPlan {
   const { isStuckOnOverlay, source, target } = copyRecord
   const disk = findOpenDisk(observed, source)
+
+  // First end the mirror job, then remove the temporary qcow2 overlay of an unfinished switch.
   if (disk?.mirror) return { ...RUNNING, step: { type: 'AbortDiskCopy' } }
   if (disk?.hasOverlay && !isStuckOnOverlay) return { ...RUNNING, step: { type: 'RevertDiskCopy' } }
 
   const isCommitted = wanted !== undefined && volumesOf(wanted).includes(target)
   const discardedVolume = isCommitted ? source : target
 
-  // The guest must never resume on the discarded volume or an overlay: its writes would be lost.
+  // Ending the copy resumes the guest. If QEMU is still on the overlay or on the discarded volume,
+  // the guest's writes would be lost, so the VM is powered off ("Abandon") instead.
   if (!disk?.hasOverlay && !findOpenDisk(observed, discardedVolume)) {
     return { ...RUNNING, step: { type: 'EndDiskCopy' } }
   }
@@ -77,12 +92,19 @@ function planCleanup({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyReco
   return { phase: 'Pending', state: 'Stopping', message: why, step: { type: 'Abandon', why } }
 }
 
-/** A restart of the agent ends the NBD server of a sparse copy, whatever QEMU's job still says. */
+/**
+ * Whether a sparse copy has lost the NBD server through which QEMU writes the target. The server
+ * ends with the agent's process, although QEMU may still report its mirror job as healthy.
+ */
 function hasLostServer({ copyServer }: VmPlanInput, { isSparse }: DiskCopyRecord): boolean {
   return isSparse === true && copyServer === undefined
 }
 
-/** The status of the requested copy. A failure is final. */
+/**
+ * Derives the status of the requested disk copy from the VM's record and QEMU's state; undefined if
+ * no copy is requested. A copy goes from Copying to Mirrored (the target is in sync) to Complete
+ * (QEMU has switched to the target). Failed is final.
+ */
 export function diskCopyStatusOf(input: VmPlanInput): DiskCopyStatus | undefined {
   const { copyServer, record, observed, wanted } = input
   if (!wanted?.diskCopy) return undefined
@@ -98,6 +120,7 @@ export function diskCopyStatusOf(input: VmPlanInput): DiskCopyStatus | undefined
   if (copyRecord.error !== undefined) return failed(copyRecord.error)
   if (!observed || observed.power.is === 'Off') return failed('the VM has stopped')
 
+  // A temporary overlay on the source, or an open target, shows that the switch has begun.
   const { hasOverlay, mirror } = findOpenDisk(observed, source) ?? {}
   if (hasOverlay || findOpenDisk(observed, target)) return { id, state: 'Mirrored', percent: 100 }
 
@@ -105,6 +128,7 @@ export function diskCopyStatusOf(input: VmPlanInput): DiskCopyStatus | undefined
     return failed(`${copyServer.error}; check the free space and the disks of the new pool`)
   }
 
+  // The copy is still running, or has yet to be started or restarted.
   if (mirror === 'Copying' || !copyRecord.isStarted || hasLostServer(input, copyRecord)) {
     // Starting over during the switch would keep the guest paused for a whole new copy.
     return copyRecord.isSparse && isSwitching

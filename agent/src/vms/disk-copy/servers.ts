@@ -29,10 +29,17 @@ interface DomainDirectory {
 const SOCKET = 'copy.sock'
 const OVERLAY = 'switch.qcow2'
 
-/** `sysroot` is the root of the host's file system. */
+/**
+ * Manages the NBD servers through which QEMU writes the target volume of a live storage migration,
+ * at most one per VM. `sysroot` is the root of the host's file system.
+ */
 export function createCopyServers(sysroot: string): CopyServers {
   const servers = new Map<string, RunningServer>()
 
+  /**
+   * Starts the VM's NBD server for the device at `path`, replacing any earlier server. Returns the
+   * socket path for QEMU. `isNew` means that the VM's record shows no earlier attempt at this copy.
+   */
   async function start(uid: string, { isNew, limitBytes, path }: CopyTarget): Promise<string> {
     await stop(uid)
     const directory = await findDomainDirectory(uid, sysroot)
@@ -48,9 +55,11 @@ export function createCopyServers(sysroot: string): CopyServers {
     const device = server.resources.use(await openBlockDevice(path, 'write'))
     const sizeBytes = await device.sizeBytes()
 
-    // Treating a used target as blank would corrupt the copy. The marker file prevents that even
-    // if the VM's record was lost.
-    const isBlank = (await markAsUsed(directory, path)) && isNew
+    // On a blank target, the writer skips zeros without reading the device. If an earlier attempt
+    // had written there, its data would remain and corrupt the copy. A marker file detects such an
+    // attempt even if the VM's record was lost.
+    const isFirstUse = await markAsUsed(directory, path)
+    const isBlank = isFirstUse && isNew
     const writer = createSparseWriter(device, { isBlank, limitBytes, sizeBytes })
 
     await listen(server, directory, { ...writer, sizeBytes, flush: device.flush })
@@ -76,7 +85,11 @@ export function createCopyServers(sysroot: string): CopyServers {
   }
 }
 
-/** Serves one connection only, so that QEMU cannot reconnect and continue after an error. */
+/**
+ * Exports `disk` over NBD on a Unix socket in libvirt's directory for the domain, and stores the
+ * outcome in `server.state`. Accepts only one connection, so that QEMU cannot reconnect and
+ * continue after an error.
+ */
 async function listen(
   server: RunningServer,
   { forAgent }: DomainDirectory,
@@ -95,6 +108,8 @@ async function listen(
   const listener = createServer({ pauseOnConnect: true }, (socket) => {
     listener.close()
     const served = serve(socket)
+
+    // Stopping the server closes the connection, and waits for the writes in progress.
     server.resources.defer(() => {
       socket.destroy()
       return served
@@ -107,12 +122,16 @@ async function listen(
   await rm(path, { force: true })
   await once(listener.listen(path), 'listening')
 
-  // QEMU owns the directory, so a link in it must not be followed.
+  // Give the socket to QEMU's user, who owns the directory. QEMU could have replaced the socket
+  // with a symlink, which lchown does not follow.
   const { gid, uid } = await stat(forAgent)
   await lchown(path, uid, gid)
 }
 
-/** True only the first time that this QEMU process copies to the target. */
+/**
+ * Creates a marker file which records that this QEMU process has copied to the target volume.
+ * Returns false if the marker already exists or cannot be created.
+ */
 function markAsUsed({ forAgent }: DomainDirectory, targetPath: string): Promise<boolean> {
   return writeFile(join(forAgent, `${basename(targetPath)}.used`), '', { flag: 'wx' }).then(
     () => true,
@@ -120,6 +139,10 @@ function markAsUsed({ forAgent }: DomainDirectory, targetPath: string): Promise<
   )
 }
 
+/**
+ * Finds libvirt's private directory for a running domain in QEMU's command line, and returns its
+ * path both as QEMU and as the agent sees it. Returns undefined if there is none.
+ */
 async function findDomainDirectory(
   uid: string,
   sysroot: string,
@@ -133,6 +156,7 @@ async function findDomainDirectory(
   const forQemu = pattern.exec(commandLine)?.[0]
   if (forQemu === undefined) return undefined
 
+  // If libvirt is in another mount namespace, the agent reaches it through /proc/PID/root.
   const root = (await exists(join(sysroot, forQemu))) ? sysroot : join(processDirectory, 'root')
   return { forQemu, forAgent: join(root, forQemu) }
 }

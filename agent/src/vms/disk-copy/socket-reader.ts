@@ -15,23 +15,26 @@ export interface SocketReader {
 
 const CHUNK_BYTES = 256 * 1024
 
-/** Takes over a connection that was accepted with `pauseOnConnect`. */
+/**
+ * Takes over a connection that was accepted with `pauseOnConnect`, and returns a reader that
+ * receives its data into recycled buffers, to avoid garbage collection.
+ */
 export function createSocketReader(accepted: Socket): SocketReader {
-  const received: Uint8Array[] = []
-  const spare: Uint8Array[] = []
-  let wake: (() => void) | undefined
+  const receivedChunks: Uint8Array[] = []
+  const spareChunks: Uint8Array[] = []
+  let wakeReader: (() => void) | undefined
 
   // Node.js takes `onread` only when it constructs a socket, so the handle moves to a new one.
   const options = {
     handle: Reflect.get(accepted, '_handle'),
     onread: {
-      buffer: (): Uint8Array => spare.pop() ?? new Uint8Array(CHUNK_BYTES),
+      buffer: (): Uint8Array => spareChunks.pop() ?? new Uint8Array(CHUNK_BYTES),
       callback(lengthBytes: number, chunk: Uint8Array): boolean {
-        received.push(chunk.subarray(0, lengthBytes))
-        wake?.()
+        receivedChunks.push(chunk.subarray(0, lengthBytes))
+        wakeReader?.()
 
         // False pauses the socket while the reader is behind.
-        return received.length === 1
+        return receivedChunks.length === 1
       },
     },
   }
@@ -43,22 +46,24 @@ export function createSocketReader(accepted: Socket): SocketReader {
   accepted.once('close', () => socket.destroy())
   socket.once('close', () => {
     accepted.destroy()
-    wake?.()
+    wakeReader?.()
   })
 
+  /** Returns the next received chunk, waiting for one if necessary. Throws if the socket closes. */
   async function nextChunk(): Promise<Uint8Array> {
-    while (received.length === 0) {
+    while (receivedChunks.length === 0) {
       if (socket.destroyed) throw new KeelsonError('ABORTED', 'the connection to QEMU was closed')
 
       await new Promise<void>((resolve) => {
-        wake = resolve
+        wakeReader = resolve
         socket.resume()
       })
     }
 
-    return received.shift()!
+    return receivedChunks.shift()!
   }
 
+  /** Fills the whole buffer with the next bytes from the socket. */
   async function fill(buffer: Buffer): Promise<void> {
     for (let filledBytes = 0; filledBytes < buffer.length; ) {
       const chunk = await nextChunk()
@@ -66,8 +71,9 @@ export function createSocketReader(accepted: Socket): SocketReader {
       buffer.set(used, filledBytes)
       filledBytes += used.length
 
-      if (used.length < chunk.length) received.unshift(chunk.subarray(used.length))
-      else spare.push(new Uint8Array(chunk.buffer))
+      // Put the unread rest of the chunk back, or recycle a chunk that has been read completely.
+      if (used.length < chunk.length) receivedChunks.unshift(chunk.subarray(used.length))
+      else spareChunks.push(new Uint8Array(chunk.buffer))
     }
   }
 

@@ -23,13 +23,21 @@ export interface SparseSwitch {
 const POLL_MS = 10
 const TIMEOUT_MS = 60_000
 
-/** Returns when the disk has a mirror job to the target's device that is ready to pivot. */
+/**
+ * Prepares a paused VM's disk to pivot to the target device, which QEMU has so far written through
+ * the agent's NBD server.
+ *
+ * libvirt can pivot only to the destination of a mirror job, and the guest must not depend on the
+ * agent. So this ends the NBD mirror, puts an empty overlay on the disk, and mirrors only that
+ * overlay directly to the device. It returns when this second job is ready to pivot.
+ */
 export async function prepareSparsePivot(
   { clock, disk, disks, libvirt, servers, targetPath, uid }: SparseSwitch,
   signal: AbortSignal,
 ): Promise<void> {
   const jobs = blockJobsOf(libvirt, uid, disk.target, signal)
 
+  /** Polls `isDone` until it is true. Throws on a timeout, or if the NBD server has failed. */
   async function waitUntil(isDone: () => Promise<boolean> | boolean): Promise<void> {
     const deadline = clock.now() + TIMEOUT_MS
     while (!(await isDone())) {
@@ -46,30 +54,34 @@ export async function prepareSparsePivot(
 
   async function hasCaughtUp(): Promise<boolean> {
     const progress = await jobs.progress()
-    if (!progress) throw jobEnded()
+    if (!progress) throw jobEndedError()
     return progress.done === progress.total
   }
 
+  /** Whether the overlay's mirror job is ready. Throws if it has ended or the VM is not paused. */
   async function isReadyToPivot(): Promise<boolean> {
     const observed = await libvirt.inspect(uid, signal)
-    // If the guest ran between the end of the first job and the overlay, no job copied its writes.
+    // The guest must stay paused. Writes made after the NBD mirror ended and before the overlay was
+    // added would be copied by neither job, and be missing from the target.
     if (observed?.power.is !== 'Paused') {
       throw new KeelsonError('ABORTED', 'the VM was resumed or stopped during the switch')
     }
 
     const mirror = observed.disks.find(({ target }) => target === disk.target)?.mirror
-    if (!mirror) throw jobEnded()
+    if (!mirror) throw jobEndedError()
     return mirror === 'Ready'
   }
 
-  function jobEnded(): KeelsonError {
+  function jobEndedError(): KeelsonError {
     const why = servers.stateOf(uid)?.error ?? 'QEMU has ended the copy; check the old pool'
     return new KeelsonError('ABORTED', why)
   }
 
-  // The overlay comes last, so it proves to a restarted agent that the target is complete.
+  // The overlay is added only after the target is complete. If an interrupted attempt has left an
+  // overlay, these steps are therefore already done.
   if (!disk.hasOverlay) {
-    // libvirt does not report an error in a job that it is ending, so nothing may be left to copy.
+    // Let the job copy everything first: libvirt would not report an error that occurs while it is
+    // ending the job.
     await waitUntil(hasCaughtUp)
     await jobs.end()
     await waitUntil(() => servers.stateOf(uid)?.isFinished === true)

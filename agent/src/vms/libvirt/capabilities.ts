@@ -11,7 +11,7 @@ export interface CpuCapabilities {
   readonly cpuFeatures: readonly string[]
 }
 
-/** The usable models, and the features of the host model. */
+/** Asks libvirt which CPU models guests can use on this node, and which features host-model has. */
 export async function queryCpuCapabilities(
   libvirt: Libvirt,
   accelerator: Accelerator,
@@ -48,8 +48,8 @@ function selectHypervisor(accelerator: Accelerator): readonly string[] {
 }
 
 /**
- * Lists all features of a CPU that libvirt describes as a model plus exceptions. The "baseline" of
- * that single CPU is the full list.
+ * Expands a <cpu> element, which names a model plus added or removed features, into the sorted list
+ * of all its features. `virsh hypervisor-cpu-baseline` does the expansion when given a single CPU.
  */
 async function expandFeatures(
   libvirt: Libvirt,

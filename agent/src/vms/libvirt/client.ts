@@ -100,7 +100,10 @@ const setDowntimeCommand = (name: string, ms: number) => [
 /** For calls that depend on the guest agent or on QEMU, either of which can hang. */
 const GUEST_TIMEOUT_MS = 5_000
 
-/** The libvirt at `uri`; `directory` is for files that virsh reads. */
+/**
+ * Creates a virsh-based client for the libvirt daemon at `uri`. `directory` holds the temporary XML
+ * files that are passed to virsh.
+ */
 export function openLibvirt(uri: string, directory: string, clock: Clock): Libvirt {
   const { close, run } = openVirsh(uri, clock)
   let fileCount = 0
@@ -110,7 +113,10 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     timeoutMs = TIMEOUT_MS,
   ) => run([args], timeoutMs, signal)
 
-  /** For details that only QEMU has; empty if it hangs, as it may on a suspended disk. */
+  /**
+   * Runs a virsh command that needs an answer from QEMU. Returns an empty string on a timeout,
+   * because QEMU can hang on a disk whose I/O is suspended.
+   */
   const askQemu = (signal: AbortSignal, args: readonly string[]): Promise<string> =>
     virsh(signal, args, GUEST_TIMEOUT_MS).catch((error: KeelsonError) => {
       if (error.code !== 'DEADLINE_EXCEEDED') throw error
@@ -124,6 +130,10 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     return use(file).finally(() => unlink(file))
   }
 
+  /**
+   * Reads a domain's power state, its live and persistent XML and its disk sizes. For a paused
+   * domain, also finds out whether a disk error or a KVM internal error is the cause.
+   */
   async function inspectDomain(name: string, signal: AbortSignal): Promise<ObservedDomain> {
     const commands = [
       ['domstats', '--raw', '--state', name],
@@ -137,7 +147,8 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     const power = parsePowerState(statsOf(state))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
 
-    // For an incoming VM whose source node is unreachable, libvirt would wait 30 s for disk sizes.
+    // Skip the disk sizes if libvirt itself paused the VM, as in an incoming migration. If the
+    // source node is unreachable, libvirt would block this query for 30 s.
     const diskStats =
       pausedBy === 'Libvirt'
         ? ''
@@ -151,7 +162,8 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       errors,
     )
 
-    // libvirt has no pause reason for a KVM internal error. Reason 0 is "unknown".
+    // libvirt reports a KVM internal error as a pause with reason 0 ("unknown"). Only in that case
+    // is QEMU asked for the real reason.
     if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return observed
 
     const status = await askQemu(signal, [
@@ -217,6 +229,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
       const totalBytes = numberOf('memory_total')
       const remainingBytes = numberOf('memory_remaining')
 
+      // A migration that has not converged after several passes over memory gets a longer downtime.
       if (numberOf('memory_iteration') >= DOWNTIME.rounds) {
         await virsh(signal, setDowntimeCommand(name, DOWNTIME.laterMs), GUEST_TIMEOUT_MS)
       }

@@ -25,7 +25,10 @@ const WINDOWS_CLOCK = [
   "<timer name='hypervclock' present='yes'/></clock>",
 ].join('')
 
-/** The elements that come before the devices. */
+/**
+ * Renders the part of the domain XML that precedes <devices>: memory, vCPUs, pinning, NUMA,
+ * firmware and clock.
+ */
 export function renderCompute(
   spec: VmSpec,
   machineType: string,
@@ -61,7 +64,10 @@ export function renderMemory(sizeBytes: number): string {
   return `<memory model='dimm'>${target}</memory>`
 }
 
-/** libvirt's <sysinfo> accepts only the domain's own UUID, which has to be unique on the node. */
+/**
+ * Renders the VM's custom SMBIOS UUID, if any, as a raw QEMU argument. libvirt's <sysinfo> cannot
+ * be used: it accepts only the domain's own UUID, which has to be unique on the node.
+ */
 function renderSmbiosUuid({ smbiosUuid }: VmSpec): string {
   if (smbiosUuid === undefined) return ''
 
@@ -82,12 +88,17 @@ function numaCellCount({ numaNodes }: VmSpec): number {
   return numaNodes?.length ?? 1
 }
 
+/** The vCPU count up to which hotplug can grow a VM. Pinned and multi-NUMA VMs cannot grow. */
 function maxVcpus(spec: VmSpec): number {
   const { cpuIds, vcpus } = spec
   if (cpuIds.length > 0 || numaCellCount(spec) > 1) return vcpus
   return Math.max(vcpus, Math.min(HOTPLUG_FACTOR * vcpus, MAX_HOTPLUG_VCPUS))
 }
 
+/**
+ * The memory size up to which hotplug can grow a VM. Very small VMs, and those with huge pages or
+ * several NUMA nodes, cannot grow.
+ */
 function maxMemoryBytes(spec: VmSpec): number {
   const { hugepageSizeBytes, memoryBytes } = spec
   const isFixed =
@@ -96,6 +107,7 @@ function maxMemoryBytes(spec: VmSpec): number {
   return isFixed ? memoryBytes : Math.min(HOTPLUG_FACTOR * memoryBytes, HOTPLUG_BYTES.most)
 }
 
+/** Renders the <cpu> element: model, topology, physical address width and guest NUMA nodes. */
 function renderCpu(spec: VmSpec): string {
   const { cpuModel, memoryBytes } = spec
   const model =
@@ -113,32 +125,44 @@ function renderCpu(spec: VmSpec): string {
 }
 
 /**
- * QEMU 7.2 and 10.0 report different features (ht, cmp_legacy) for a socket with several cores, so
- * libvirt refuses to migrate such a guest between them. Cores remain for guests that never migrate,
- * and for Windows, whose desktop editions use at most two sockets.
+ * The number of CPU sockets that the guest sees. Normally each vCPU is its own socket, because QEMU
+ * 7.2 and 10.0 report different features (ht, cmp_legacy) for a multi-core socket, so libvirt
+ * refuses to migrate such a guest between them.
+ *
+ * These VMs get one multi-core socket per NUMA node instead: those of hardware version 1, pinned or
+ * NUMA-bound VMs, which never migrate, and Windows, whose desktop editions use at most two sockets.
  */
 function socketCount(spec: VmSpec): number {
   const { cpuIds, hardwareVersion = 1, isWindows, numaNodes } = spec
-  const hasCores = hardwareVersion < 2 || isWindows || cpuIds.length > 0 || numaNodes !== undefined
-  return hasCores ? numaCellCount(spec) : maxVcpus(spec)
+  const hasMultiCoreSockets =
+    hardwareVersion < 2 || isWindows || cpuIds.length > 0 || numaNodes !== undefined
+
+  return hasMultiCoreSockets ? numaCellCount(spec) : maxVcpus(spec)
 }
 
-/** A host-passthrough guest already has the width of its node. */
+/**
+ * Renders <maxphysaddr> for a VM whose memory needs more address bits than QEMU's default. A
+ * host-passthrough guest needs none, because it inherits the host CPU's address width.
+ */
 function renderAddressWidth({ cpuModel, memoryBytes }: VmSpec): string {
   const bits = cpuModel === 'host-passthrough' ? undefined : addressBitsFor(memoryBytes)
   return bits === undefined ? '' : `<maxphysaddr mode='emulate' bits='${bits}'/>`
 }
 
+/**
+ * Renders the guest's NUMA nodes, and divides its vCPUs and memory evenly among them. Memory is
+ * split at multiples of 1 MiB, or of the huge page size.
+ */
 function renderNumaCells(spec: VmSpec): string {
   const count = numaCellCount(spec)
   const cores = maxVcpus(spec) / count
   const unitBytes = Math.max(2 ** 20, spec.hugepageSizeBytes)
-  const startOf = (cell: number): number =>
+  const memoryStartOf = (cell: number): number =>
     Math.ceil(((spec.memoryBytes / unitBytes) * cell) / count) * unitBytes
 
   const cells = Array.from({ length: count }, (_, id) => {
     const cpus = `${id * cores}-${(id + 1) * cores - 1}`
-    return `<cell id='${id}' cpus='${cpus}' memory='${startOf(id + 1) - startOf(id)}' unit='b'/>`
+    return `<cell id='${id}' cpus='${cpus}' memory='${memoryStartOf(id + 1) - memoryStartOf(id)}' unit='b'/>`
   })
 
   return `<numa>${cells.join('')}</numa>`
@@ -154,6 +178,10 @@ function renderPinning({ cpuIds, vcpus }: VmSpec): string {
   return `<cputune>${pins.join('')}<emulatorpin ${cpuset}/><iothreadpin iothread='1' ${cpuset}/></cputune>`
 }
 
+/**
+ * Renders <numatune>, which binds the memory of each guest NUMA node to its host NUMA node. Returns
+ * an empty string for a VM without NUMA binding.
+ */
 function renderNumaBinding({ numaNodes }: VmSpec): string {
   if (numaNodes === undefined) return ''
 
@@ -165,7 +193,10 @@ function renderNumaBinding({ numaNodes }: VmSpec): string {
   return `<numatune>${memoryPolicy}${cells.length > 1 ? cells.join('') : ''}</numatune>`
 }
 
-/** libvirt selects the UEFI firmware files, and stores each VM's variables on its node. */
+/**
+ * Renders the <os> element for BIOS (the default), UEFI, or UEFI with Secure Boot. libvirt selects
+ * the UEFI firmware files, and stores each VM's variables on its node.
+ */
 function renderFirmware({ firmware }: VmSpec, machineType: string): string {
   const type = `<type arch='x86_64' machine='${escapeXml(machineType)}'>hvm</type>`
   if (firmware === undefined) return `<os>${type}</os>`

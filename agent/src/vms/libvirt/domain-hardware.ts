@@ -5,7 +5,10 @@ import type { VmBinding, VmLayout } from '@keelson/shared/node-items'
 import { diskKey, interfaceKey } from './layout.ts'
 import { attributeAt, findAll, type XmlElement } from './xml.ts'
 
-/** The layout of a domain, including the controllers that libvirt has added. */
+/**
+ * Reads a domain's machine type, each device's PCI bus and each disk's target name from its XML.
+ * This includes the controllers that libvirt has added.
+ */
 export function readLayout(domain: XmlElement): VmLayout {
   const pciBuses: Record<string, number> = {}
   const diskTargets: Record<string, string> = {}
@@ -21,6 +24,10 @@ export function readLayout(domain: XmlElement): VmLayout {
   return { machineType: attributeAt(domain, 'os/type', 'machine'), pciBuses, diskTargets }
 }
 
+/**
+ * The stable key under which a device's address is stored: NICs go by MAC address, disks by volume,
+ * controllers by type and number, and other devices by `index` among those of their kind.
+ */
 function layoutKeyOf(device: XmlElement, index: number): string {
   const { attributes, name } = device
   if (name === 'interface') return interfaceKey(attributeAt(device, 'mac', 'address'))
@@ -40,7 +47,10 @@ export function readBinding(domain: XmlElement): VmBinding | undefined {
   return isBound ? { cpuIds, numaNodes, devices } : undefined
 }
 
-/** The path of a disk's block device, also below the overlay of a storage migration. */
+/**
+ * The path of a disk's block device. While a storage migration has put an overlay file on the disk,
+ * the device is the overlay's backing store.
+ */
 export function readDiskDevice(disk: XmlElement): string {
   return attributeAt(disk, 'source', 'dev') || attributeAt(disk, 'backingStore/source', 'dev')
 }

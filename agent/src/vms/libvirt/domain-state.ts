@@ -181,6 +181,7 @@ export function parseDomain(
   }
 }
 
+/** The state of a disk's block copy or commit job; undefined if it has no such job. */
 function mirrorOf(disk: XmlElement): ObservedVmDisk['mirror'] {
   if (attributeAt(disk, 'mirror', 'job') === '') return undefined
   return attributeAt(disk, 'mirror', 'ready') === 'yes' ? 'Ready' : 'Copying'
@@ -199,7 +200,10 @@ function readNics(domain: XmlElement): readonly ObservedVmNic[] {
   })
 }
 
-/** libvirt prints memory in KiB, whatever unit the definition used. */
+/**
+ * Reads a domain's current vCPUs and memory, and their hotplug limits. libvirt prints memory in
+ * KiB, whatever unit the definition used.
+ */
 function sizeOf(domain: XmlElement): ObservedVmSize {
   const maxVcpus = Number(textAt(domain, 'vcpu'))
   const memoryBytes = 1_024 * Number(textAt(domain, 'memory'))
@@ -216,6 +220,7 @@ function sizeOf(domain: XmlElement): ObservedVmSize {
   }
 }
 
+/** Reads Keelson's metadata element from a domain; undefined if Keelson did not define it. */
 function readMetadata(domain: XmlElement): DomainMetadata | undefined {
   const [metadata] = findAll(domain, 'metadata/keelson:machine')
   if (metadata === undefined) return undefined

@@ -45,7 +45,7 @@ it('renders the firmware for BIOS, UEFI, and UEFI with Secure Boot', () => {
   expect(() => render({ firmware: 'Coreboot' })).toThrow('firmware "Coreboot" is invalid')
 })
 
-it('attaches the cloud-init seed as a CD-ROM, whose content does not change the definition', () => {
+it("attaches the cloud-init seed as a CD-ROM, and keeps the domain definition the same when the seed's content changes", () => {
   const seed = { name: 'cloud-init', volume: `cloud-init.${uid}`, bus: 'Scsi', isReadOnly: true }
   const withSeed = (text: string) =>
     render({ disks: [...vm.disks, { ...seed, files: { 'user-data': text } }] })
@@ -62,7 +62,7 @@ it('pins the emulator threads to the dedicated CPU that no vCPU uses', () => {
   expect(xml).toContain("<vcpupin vcpu='1' cpuset='5'/><emulatorpin cpuset='6'/>")
 })
 
-it("falls back to the node's machine type if its QEMU lacks the stored one", () => {
+it("uses the node's default machine type if its QEMU does not support the VM's stored machine type", () => {
   const stored = { machineType: 'pc-q35-10.0', pciBuses: { 'disk/root': 9 }, diskTargets: {} }
   const layout = assignLayout(readVmSpec(vm), [stored], node.machineTypes)
   expect(layout).toMatchObject({ ...stored, machineType: 'pc-q35-7.2' })
@@ -73,15 +73,21 @@ it.each([
   [{ hardwareVersion: 2 }, 8, 1],
   [{ hardwareVersion: 2, isWindows: true }, 1, 8],
   [{ hardwareVersion: 2, cpuIds: [4, 5] }, 1, 2],
-])('gives a VM with %o %i sockets of %i cores', (change, sockets, cores) => {
-  const { xml } = render({ vcpus: 2, ...change })
-  expect(xml).toContain(`sockets='${sockets}' dies='1' cores='${cores}'`)
-})
+])(
+  'a VM with the settings %o gets a CPU topology of %i sockets with %i cores each',
+  (change, sockets, cores) => {
+    const { xml } = render({ vcpus: 2, ...change })
+    expect(xml).toContain(`sockets='${sockets}' dies='1' cores='${cores}'`)
+  },
+)
 
 it.each([
   [960, undefined],
   [1000, '42'],
   [4096, '43'],
-])('gives %i GiB of memory %s address bits', (gib, bits) => {
-  expect(/ bits='(\d+)'/.exec(render({ memoryBytes: gib * 2 ** 30 }).xml)?.[1]).toBe(bits)
-})
+])(
+  'for a VM with %i GiB of memory, the physical address width in the domain XML is %s',
+  (gib, bits) => {
+    expect(/ bits='(\d+)'/.exec(render({ memoryBytes: gib * 2 ** 30 }).xml)?.[1]).toBe(bits)
+  },
+)

@@ -63,7 +63,11 @@ const DISPLAY = [
   "<video><model type='vga'/></video><input type='tablet' bus='usb'/>",
 ].join('')
 
-/** A VM's domain definition, with Keelson's metadata marker. */
+/**
+ * Renders a VM's libvirt domain XML, and the metadata embedded in it. The metadata has two hashes:
+ * `definition` covers all settings and shows when to redefine the domain, and `compute` covers only
+ * those that need a VM restart.
+ */
 export function renderDomain(
   uid: string,
   spec: VmSpec,
@@ -78,8 +82,12 @@ export function renderDomain(
   ])
 
   const title = `<title>${escapeXml(spec.name)}</title>`
+
+  // Render again with placeholders for hotpluggable settings, to keep those out of the hash.
   const restartOnlyXml = renderBody(uid, { ...spec, ...HOTPLUG_PLACEHOLDERS }, NO_LAYOUT, node)
   const compute = digest(node.virtualization, ...restartOnlyXml)
+
+  // Without a firmware volume, the node must keep a stopped VM's UEFI variables (NVRAM).
   const nvram = spec.firmware && !spec.firmwareVolume ? " nvram='keep'" : ''
   const definition = digest(
     compute,
@@ -147,8 +155,12 @@ export function renderDisk(
   ].join('')
 }
 
-/** libvirt would put "sdh" and later disks on an emulated LSI controller. */
+/**
+ * Renders the address of a SCSI disk on the virtio-scsi controller: "sda" is unit 0, "sdb" unit 1,
+ * and so on. Without an address, libvirt would put "sdh" and later on an emulated LSI controller.
+ */
 function renderScsiAddress(target: string): string {
+  // Read the letters after "sd" as a base-26 number: "a" (character code 97) is 1, "aa" is 27.
   const position = [...target.slice(2)].reduce(
     (sum, letter) => sum * 26 + letter.charCodeAt(0) - 96,
     0,
@@ -157,7 +169,10 @@ function renderScsiAddress(target: string): string {
   return `<address type='drive' controller='0' bus='0' target='0' unit='${position - 1}'/>`
 }
 
-/** The seed is a CD-ROM, so a VM that migrates to a node without the seed continues without it. */
+/**
+ * Renders the disk with the cloud-init seed. It is a CD-ROM, so a VM that migrates to a node
+ * without the seed file continues with an empty drive.
+ */
 function renderSeed({ name }: Seed, { deviceDirectory }: DomainNodeSettings): string {
   const file = escapeXml(seedPath(deviceDirectory, name))
   return [
@@ -167,7 +182,7 @@ function renderSeed({ name }: Seed, { deviceDirectory }: DomainNodeSettings): st
   ].join('')
 }
 
-/** Empty for a device that is not on a PCIe root port. */
+/** Renders a device's PCI address from the VM's layout; empty if it is not on a PCIe root port. */
 function renderAddress({ pciBuses }: VmLayout, key: string): string {
   const bus = pciBuses[key]
   return bus === undefined ? '' : `<address type='pci' bus='${bus}' slot='0' function='0'/>`
@@ -247,6 +262,10 @@ export function renderInterface(
   ].join('')
 }
 
+/**
+ * Renders the <hostdev> that passes through the host PCI device at `address`, such as
+ * "0000:3b:00.1". `guestAddress` is the XML of its address in the guest.
+ */
 function renderPciPassthrough(address: string, guestAddress: string): string {
   const [pciFunction, slot, bus, domain = '0'] = address.split(/[:.]/).reverse()
   const hostAddress = `domain='0x${domain}' bus='0x${bus}' slot='0x${slot}' function='0x${pciFunction}'`

@@ -19,19 +19,22 @@ export function interfaceKey(macAddress: string): string {
 }
 
 /**
- * The layout for a spec. Each device keeps its address from the first `previous` layout with one.
- * `machineTypes` are those of the node's QEMU, with its default first.
+ * Chooses a VM's machine type, the PCI bus of each device and the target name of each disk. Values
+ * from the `previous` layouts are kept, with the first taking precedence, so that the guest sees
+ * stable hardware. `machineTypes` are those of the node's QEMU, with its default first.
  */
 export function assignLayout(
   spec: VmSpec,
   previous: readonly VmLayout[],
   machineTypes: readonly string[],
 ): VmLayout {
-  // Starting with another machine type is better than not failing over at all.
+  // If this node's QEMU lacks the VM's machine type, use the default, so the VM can still fail
+  // over.
   const supported = previous.find(({ machineType }) => machineTypes.includes(machineType))
   return {
     machineType: supported?.machineType ?? machineTypes[0]!,
     pciBuses: allocateAddresses(
+      // The candidates for a new device are the buses 1, 2, 3, …; bus 0 is the root bus.
       pciKeys(spec).map((key) => ({ key, nth: (index) => index + 1 })),
       previous.map(({ pciBuses }) => pciBuses),
     ),
@@ -42,7 +45,10 @@ export function assignLayout(
   }
 }
 
-/** In libvirt's assignment order, so that a stopped VM with no saved layout keeps its addresses. */
+/**
+ * The layout keys of the VM's PCI devices. They are in the order in which libvirt itself assigns
+ * buses, so that a stopped VM with no saved layout gets the addresses that it had before.
+ */
 function pciKeys({ devices, disks, interfaces }: VmSpec): readonly string[] {
   return [
     ...interfaces.map(({ macAddress }) => interfaceKey(macAddress)),
@@ -64,7 +70,11 @@ interface AddressRequest<T> {
   readonly canKeep?: (address: T) => boolean
 }
 
-/** A new device avoids all previous addresses: the guest may still hold a removed device. */
+/**
+ * Assigns an address to each requested device, and returns the addresses by device key. A device
+ * keeps its address from `previous`, where earlier entries take precedence. A new device avoids
+ * even the addresses of removed devices, because the guest may not have released those yet.
+ */
 function allocateAddresses<T>(
   requests: readonly AddressRequest<T>[],
   previous: readonly Readonly<Record<string, T>>[],
@@ -75,10 +85,13 @@ function allocateAddresses<T>(
   }
 
   const assigned: Record<string, T> = {}
-  for (const { canKeep = () => true, key, nth } of requests) {
-    let address = [...owners].find(([held, owner]) => owner === key && canKeep(held))?.[0]
+  for (const { canKeep = () => true, key, nth: candidateAt } of requests) {
+    // Reuse the device's previous address if still valid, or else take its first free candidate.
+    let address = [...owners].find(
+      ([previousAddress, owner]) => owner === key && canKeep(previousAddress),
+    )?.[0]
     for (let index = 0; address === undefined; index++) {
-      if (!owners.has(nth(index))) address = nth(index)
+      if (!owners.has(candidateAt(index))) address = candidateAt(index)
     }
 
     owners.set(address, key)
@@ -88,6 +101,10 @@ function allocateAddresses<T>(
   return assigned
 }
 
+/**
+ * Describes the target names that a disk may get: "vda", "vdb", … on virtio, and "sda", "sdb", … on
+ * other buses. A disk keeps its previous name only if the prefix still fits its bus.
+ */
 function targetRequest({ bus, volume }: DiskSpec): AddressRequest<string> {
   const prefix = bus === 'Virtio' ? 'vd' : 'sd'
   return {

@@ -36,7 +36,10 @@ const CONNECTION_ERROR =
 
 const NO_FIRMWARE = /Unable to find (any|'efi') firmware/
 
-/** The libvirt at `uri`. */
+/**
+ * Creates a pool of interactive virsh processes for the libvirt at `uri`. Each call takes an idle
+ * process or starts a new one; processes that stay idle are ended.
+ */
 export function openVirsh(uri: string, clock: Clock): Virsh {
   const idle = new Map<InteractiveProcess, Timer>()
   let isClosed = false
@@ -47,7 +50,10 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
     shell.end()
   }
 
-  /** Prefers the most recently used process, so that the others time out under low load. */
+  /**
+   * Takes a healthy virsh process from the idle pool, or starts a new one. Prefers the most
+   * recently used process, so that the others time out under low load.
+   */
   async function acquireProcess(): Promise<InteractiveProcess> {
     for (const [shell, timer] of [...idle].reverse()) {
       timer.cancel()
@@ -84,6 +90,8 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
 
       const errorLines = stderr.split('\n').filter((line) => !line.includes(OVER))
       const failure = parseFailure(errorLines)
+
+      // Return the process to the pool, unless the pool is closed or the connection was lost.
       if (isClosed || failure?.code === 'UNAVAILABLE') {
         shell.end()
       } else {
@@ -101,7 +109,11 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
   }
 }
 
-/** virsh skips a whole line if it cannot parse it, so the final markers are on a separate line. */
+/**
+ * Builds the input for an interactive virsh. The first line runs the commands between the BEGIN and
+ * END markers. The second prints OVER on stderr and stdout to end the response. It is a separate
+ * line because virsh skips a whole line that it cannot parse.
+ */
 function buildInput(commands: readonly VirshCommand[]): string {
   // The empty quotes keep virsh's echo of the input from matching the marker.
   const echo = (marker: string, flag = '') => `echo ${flag} ${marker.replace('<<', "<''<")}`
@@ -113,11 +125,15 @@ function buildInput(commands: readonly VirshCommand[]): string {
   return lines.map((line) => `${line.join('; ')}\n`).join('')
 }
 
+/** Whether virsh has printed the final marker on both streams. On stdout, a prompt may follow. */
 function isResponseComplete({ stderr, stdout }: InteractiveOutput): boolean {
   return stderr.endsWith(`${OVER}\n`) && stdout.includes(OVER, Math.max(0, stdout.length - 100))
 }
 
-/** Rejects control characters, which virsh's line editor would interpret as keystrokes. */
+/**
+ * Quotes an argument for virsh's shell. Rejects control characters, which its line editor would
+ * interpret as keystrokes.
+ */
 function quote(word: string): string {
   if (/\p{Cc}/u.test(word)) {
     throw new KeelsonError('INVALID_ARGUMENT', `cannot pass ${JSON.stringify(word)} to virsh`)
@@ -126,6 +142,7 @@ function quote(word: string): string {
   return /^[\w./:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
 }
 
+/** Converts virsh's stderr lines to an error with a fitting code; undefined if they have none. */
 function parseFailure(lines: readonly string[]): KeelsonError | undefined {
   if (!lines.some((line) => line.startsWith('error: '))) return undefined
 

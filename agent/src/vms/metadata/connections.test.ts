@@ -5,7 +5,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { serveGuests } from './connections.ts'
 
-it('limits the number and lifetime of the connections of each guest', async () => {
+it('the metadata server limits how many connections each guest may open, and how long they stay open', async () => {
   const clock = createFakeClock()
   await using server = createServer().listen(0, '127.0.0.1')
   serveGuests(server, clock, (_, response) => response.end('hello'))

@@ -11,7 +11,10 @@ const MAX_PER_GUEST = 16
 const MAX_PER_NETWORK = 256
 const LIFETIME_MS = 10_000
 
-/** Answers one request on each connection to `server`. */
+/**
+ * Serves HTTP on `server`, with one request per connection. Guests are untrusted, so connections
+ * have a short lifetime, and their number is limited per guest address and in total.
+ */
 export function serveGuests(server: Server, clock: Clock, listener: RequestListener): void {
   const http = createServer((request, response) =>
     listener(request, response.setHeader('connection', 'close')),
@@ -26,7 +29,8 @@ export function serveGuests(server: Server, clock: Clock, listener: RequestListe
 
     connectionCounts.set(guest, count + 1)
 
-    // Node.js enforces its own HTTP timeouts only on a server that listens itself.
+    // The HTTP server is only handed connections and never listens, so Node.js does not apply its
+    // own timeouts.
     const deadline = clock.after(LIFETIME_MS, () => socket.destroy())
     socket.once('close', () => {
       deadline.cancel()

@@ -15,7 +15,10 @@ import {
 import { findMetadataNetworks, type MetadataNetwork } from './guests.ts'
 import { metadataResponse } from './responses.ts'
 
-/** Serves metadata on a real node. */
+/**
+ * Creates the driver of the instance metadata service. For each tenant network that enables the
+ * service and has guests on this node, it runs an HTTP server in a dedicated network namespace.
+ */
 export function createMetadataDriver(
   node: MetadataEndpointDeps,
   { clock, log }: Environment,
@@ -56,6 +59,8 @@ export function createMetadataDriver(
 
       for (const [uid, network] of networks) {
         const endpoint = await endpoints.ensure(uid, network, signal)
+
+        // Keep the network's server, unless its namespace has been recreated.
         const existing = listeners.get(uid)
         if (existing?.endpoint.namespaceId === endpoint.namespaceId) continue
 
@@ -75,6 +80,10 @@ export function createMetadataDriver(
   }
 }
 
+/**
+ * Answers a metadata request for the guest that has the request's source IP address. Any other
+ * request gets a 404.
+ */
 function respond(
   { headers, method, socket, url = '/' }: IncomingMessage,
   response: ServerResponse,

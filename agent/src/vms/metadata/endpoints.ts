@@ -53,7 +53,10 @@ done`
 const digest = (text: string, length: number) =>
   createHash('sha256').update(text).digest('hex').slice(0, length)
 
-/** Manages the endpoints of a real node. */
+/**
+ * Manages the metadata service's endpoints on this node. A tenant network's endpoint is a network
+ * namespace that has the metadata address, and a veth pair to the OVN integration bridge.
+ */
 export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpoints {
   const prefix = `keelson-${digest(node.directory, 4)}-`
   const namespaceOf = (network: string) => `${prefix}${digest(network, 6)}`
@@ -74,7 +77,10 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
     return names.map((line) => line.replace(/ .*/, '')).filter((name) => name.startsWith(prefix))
   }
 
-  /** Creates the veth pair, or completes one whose setup was interrupted. */
+  /**
+   * Creates the veth pair between the host and the namespace `name`, and gives its inner end the
+   * metadata address. Also completes a setup that was interrupted.
+   */
   async function ensureVethPair(name: string, signal: AbortSignal): Promise<void> {
     const link = linkOf(name)
     const peer = ['type', 'veth', 'peer', 'name', 'eth0', 'netns', name]

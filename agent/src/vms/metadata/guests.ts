@@ -22,15 +22,18 @@ export interface MetadataNetwork {
   readonly guests: ReadonlyMap<string, Guest>
 }
 
-/** The networks, by UID, with guests on `node` that may use the service. */
+/**
+ * Finds the networks that enable the metadata service and have guests on `node`. Returns them by
+ * UID, each with its IPv4 subnets and its local guests by IPv4 address.
+ */
 export function findMetadataNetworks(
   items: readonly DesiredItem[],
   node: string,
 ): ReadonlyMap<string, MetadataNetwork> {
-  const served = [...presentSpecs('network', items)].filter(([, spec]) => spec.hasMetadata)
-  if (served.length === 0) return new Map()
+  const enabledNetworks = [...presentSpecs('network', items)].filter(([, spec]) => spec.hasMetadata)
+  if (enabledNetworks.length === 0) return new Map()
 
-  const filesByVm = new Map(
+  const cloudInitFilesByVm = new Map(
     [...presentSpecs('machine', items).values()].map(({ disks, name }) => [
       name,
       disks.find((disk) => disk.files)?.files ?? {},
@@ -44,14 +47,22 @@ export function findMetadataNetworks(
   )
 
   return new Map(
-    served.flatMap(([uid, spec]) => {
+    enabledNetworks.flatMap(([uid, spec]) => {
       const networkGuests = (portsByNetwork.get(uid) ?? []).flatMap((port) => {
+        // A port's name starts with its VM's name, up to the first slash.
         const vm = port.name.replace(/\/.*/, '')
         const name = port.hostnames?.[0]?.split('.')[0] ?? vm
         const { macAddress } = port
         return port.addresses
           .filter((address) => isIPv4(address))
-          .map((address): Guest => ({ name, address, macAddress, files: filesByVm.get(vm) ?? {} }))
+          .map(
+            (address): Guest => ({
+              name,
+              address,
+              macAddress,
+              files: cloudInitFilesByVm.get(vm) ?? {},
+            }),
+          )
       })
 
       const guests = new Map(networkGuests.map((guest) => [guest.address, guest]))

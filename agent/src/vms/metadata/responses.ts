@@ -11,11 +11,16 @@ interface NoCloudMetadata {
 
 /** The response to a guest's request; undefined for an unknown path. */
 export function metadataResponse(guest: Guest, url: string): string | undefined {
+  // Drop the query string, and treat every dated EC2 API version as "latest".
   const path = url.replace(/[?#].*/s, '').replace(/^\/(latest|20\d\d-\d\d-\d\d)\//, '/latest/')
   const responses = responsesByPath(guest)
   return responses.get(path) ?? responses.get(`${path}/`)
 }
 
+/**
+ * Builds all of a guest's metadata responses, by URL path: EC2-style keys and directory listings
+ * under /latest, and cloud-init's NoCloud files at the root.
+ */
 function responsesByPath({ address, files, macAddress, name }: Guest): ReadonlyMap<string, string> {
   const metadata = JSON.parse(files['meta-data'] ?? '{}') as NoCloudMetadata
   const publicKeys = metadata['public-keys'] ?? []

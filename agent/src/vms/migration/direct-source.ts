@@ -44,7 +44,11 @@ const PROBE_TIMEOUT_MS = 5_000
 const LEASE_TIMEOUT_MS = 120_000
 const RETRY = { initialMs: 50, maximumMs: 500 }
 
-/** Negotiates a route with the target. The error says why there is none. */
+/**
+ * Negotiates a port and certificates with the target node, so that QEMU can send the VM's memory
+ * directly. Retries for a while on ABORTED, which means that another migration is using either
+ * node's certificate directory. Throws the reason if there is no direct route.
+ */
 export async function openDirectRoute(
   uid: string,
   peer: PeerEndpoint,
@@ -68,7 +72,13 @@ export async function openDirectRoute(
   }
 }
 
-/** Takes both nodes' leases or neither, so migrations in opposite directions cannot deadlock. */
+/**
+ * Makes one attempt to set up a direct QEMU-to-QEMU migration. Locks this node's certificate
+ * directory, has the target lock its own and offer a port, and installs the client certificate.
+ *
+ * On failure the local lock (`lease`) is released, so two migrations in opposite directions cannot
+ * deadlock, each holding one node's directory.
+ */
 async function negotiate(
   uid: string,
   peer: PeerEndpoint,
@@ -107,7 +117,10 @@ async function negotiate(
   }
 }
 
-/** Fails fast behind a firewall that drops packets, where QEMU would try for two minutes. */
+/**
+ * Throws UNAVAILABLE unless a TCP connection to the target's migration port succeeds quickly.
+ * Behind a firewall that drops packets, QEMU itself would keep trying for two minutes.
+ */
 async function checkPortReachable(
   { address, node }: PeerEndpoint,
   port: number,

@@ -30,7 +30,10 @@ const PORTS = { first: 49_152, last: 49_215 }
 const CLAIM_TIMEOUT_MS = 30_000
 
 /**
- * Until it is claimed, the port accepts and closes connections, so that the source can test it.
+ * Prepares this node to receive a direct live migration: installs new TLS certificates for QEMU,
+ * and reserves a port with a placeholder listener, which also lets the source test the route. The
+ * reservation expires unless `claim` hands the port to QEMU in time.
+ *
  * Throws ABORTED if the caller should retry, and otherwise FAILED_PRECONDITION.
  */
 export async function reserveDirectMigration(
@@ -45,6 +48,9 @@ export async function reserveDirectMigration(
 
     const { listener, port } = await listenOnFreePort(address)
 
+    /**
+     * Closes the placeholder so that QEMU can listen. Returns whether the port was still reserved.
+     */
     const claim = (): boolean => {
       const wasListening = listener.listening
       expiry.cancel()

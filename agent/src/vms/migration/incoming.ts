@@ -75,7 +75,10 @@ interface IncomingVm extends ExpectedVm {
 /** Time allowed for the source node to make contact again, as after an agent restart. */
 const SOURCE_GRACE_MS = 15_000
 
-/** Creates the target side of a node. */
+/**
+ * Creates the target side of live migration. While VMs are expected, it serves their source nodes'
+ * requests: to prepare for a VM, to connect to libvirt for the transfer, and to take the VM over.
+ */
 export function createIncomingMigrations(options: IncomingMigrationOptions): IncomingMigrations {
   const { clock, libvirt, records, onNews, plugs, proof, run, sockets, system, warn } = options
   const guests = new Map<string, IncomingVm>()
@@ -83,6 +86,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   let listener: Promise<PeerListener | undefined> = Promise.resolve(undefined)
   let address = ''
 
+  /** Whether the VM's source node is connected, or was so recently that it may still hand over. */
   const isIncoming = (uid: string) => {
     const guest = guests.get(uid)
     return (
@@ -104,7 +108,10 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     return interfaces.filter(({ bridge }) => !bridges.has(bridge))
   }
 
-  /** Prepares the disks, the switch ports and the record that the incoming VM needs. */
+  /**
+   * Prepares the disks, the switch ports and the record that an incoming VM needs. Returns the
+   * sizes of its volumes on this node, which the source compares with its own.
+   */
   async function prepareTarget({ order, spec, uid }: IncomingVm): Promise<TargetReadiness> {
     const [observed, record] = await Promise.all([
       libvirt.inspect(uid, shutdown.signal),
@@ -121,7 +128,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       )
     }
 
-    // Wait for the promotion: later, the source treats a Secondary target as demoted, and aborts.
+    // Wait until DRBD has promoted all volumes here. Once the transfer runs, the source would take
+    // a Secondary volume on this node for a demotion, and abort the migration.
     const secondary = volumesOf(spec).find(options.isSecondary)
     if (secondary !== undefined) {
       throw new KeelsonError('UNAVAILABLE', `waits for volume ${secondary} to become primary`)
@@ -139,7 +147,11 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     return { sizesBytes: Object.fromEntries(await system.volumeSizes(volumesOf(spec))) }
   }
 
-  /** Takes ownership of the VM and resumes it. Queries are kept few, as they add to downtime. */
+  /**
+   * Handles the source's confirmation that its QEMU is gone: records this node as the VM's owner,
+   * and resumes the paused guest. A repeated call does nothing. The guest is down meanwhile, so
+   * libvirt is queried only after an error.
+   */
   async function takeOver({ order, spec, uid }: IncomingVm): Promise<undefined> {
     const record = await records.read(uid)
     if (!record.arrival) throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
@@ -156,6 +168,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       // If the domain is still active, the planner retries the resume.
       if (observed && observed.power.is !== 'Off') return warn(error)
 
+      // The migrated domain is gone, so undo the takeover.
       await records.write(uid, record)
       throw new KeelsonError('NOT_FOUND', 'the VM is not on the target node')
     })
@@ -166,13 +179,19 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       .catch(warn)
   }
 
-  /** Lets a source that must no longer hand the VM over ask whether that has already happened. */
+  /**
+   * Throws NOT_FOUND unless this node has already taken the VM over. The source asks this when a
+   * handover is no longer safe, to learn whether an earlier handover request got through.
+   */
   async function requireTakenOver({ uid }: IncomingVm): Promise<undefined> {
     if ((await records.read(uid)).arrival?.takenAt === undefined) {
       throw new KeelsonError('NOT_FOUND', 'the VM is not running on the target node')
     }
   }
 
+  /**
+   * Throws if the VM's migration is no longer requested, or this node has already taken it over.
+   */
   async function checkExpected(guest: IncomingVm): Promise<void> {
     const { arrival } = await records.read(guest.uid)
     if (guest.isOver || arrival?.takenAt !== undefined) {
@@ -180,6 +199,10 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     }
   }
 
+  /**
+   * Reserves a port and certificates for a direct QEMU-to-QEMU transfer, replacing the VM's earlier
+   * reservation. Returns the port and client credentials for the source.
+   */
   async function offerDirect(guest: IncomingVm): Promise<DirectOffer> {
     await checkExpected(guest)
     await guest.reservation?.release()
@@ -192,15 +215,23 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     return guest.reservation.offer
   }
 
+  /**
+   * Opens a connection to the local libvirt on behalf of the VM's source node. Returns it with a
+   * filter that lets only migration calls through. `endpoint` is the last part of the request path.
+   */
   async function connectToLibvirt(guest: IncomingVm, endpoint: string): Promise<PeerUpstream> {
     await checkExpected(guest)
 
     const socket = sockets.connect(await sockets.findLibvirtSocket(options.libvirtUri))
     const { order, reservation } = guest
+
+    // Once libvirt has answered the Prepare call, QEMU has loaded its certificates, so the next
+    // migration may use the certificate directory.
     const release = (): void => void reservation?.release()
     socket.on('data', watchPrepare(release)).once('close', release)
 
-    // Agents before 0.4.0 connect to "libvirt", later ones to "rpc".
+    // Agents before 0.4.0 request "libvirt" instead of "rpc". They cannot migrate directly or
+    // report that, so this node reports why the memory is relayed through the agents.
     const isOldSource = endpoint === 'libvirt'
     guest.relayReason = isOldSource ? `the agent on ${order.peer.node} needs an upgrade` : undefined
     if (isOldSource) onNews(guest.uid)
@@ -212,9 +243,15 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       onNews(guest.uid)
     })
 
-    return { stream: socket, look: createRpcFilter(reservation?.claim()) }
+    // QEMU may listen for a direct transfer only if a port is still reserved for it.
+    const allowsDirect = reservation?.claim()
+    return { stream: socket, look: createRpcFilter(allowsDirect) }
   }
 
+  /**
+   * Authorizes a source node's migration request, and dispatches it by its action. All actions
+   * except "direct" run under the VM's lock, and then trigger a reconcile of the VM.
+   */
   async function answerPeer(node: string, path: string): Promise<object> {
     const [guest, action] = authorizeRequest(node, path)
     if (action === 'direct') return offerDirect(guest)
@@ -238,6 +275,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     if (newAddress === address) return
 
     address = newAddress
+
+    // Chain onto the previous listener's promise, so that address changes apply in order.
     listener = listener
       .then((previous) => previous?.close())
       .then(async () => {
@@ -254,6 +293,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       })
       .catch((error) => {
         warn(error)
+
+        // Forget the address, so that the next call tries again.
         address = ''
         return undefined
       })
@@ -265,6 +306,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     relayReason: (uid) => guests.get(uid)?.relayReason,
     expect(vms) {
       const expectedUids = new Set(vms.map(({ uid }) => uid))
+
+      // Drop the VMs that are no longer expected, unless their source may still hand them over.
       for (const [uid, guest] of guests) {
         guest.isOver = !expectedUids.has(uid)
         if (!guest.isOver) continue
@@ -280,6 +323,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
         guests.set(vm.uid, Object.assign(guest, vm, { isOver: false }))
       }
 
+      // Listen for source nodes only while there is an incoming VM.
       void listenAt([...guests.values()][0]?.order.address ?? '')
     },
     async stop() {

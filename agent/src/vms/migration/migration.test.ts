@@ -288,7 +288,7 @@ describe('a live migration', () => {
   })
 })
 
-describe('a direct migration', () => {
+describe('a direct (QEMU-to-QEMU) live migration', () => {
   beforeAll(async () => {
     if (moves === 0) two.hosts[0].want(present())
 
@@ -351,7 +351,7 @@ describe('a direct migration', () => {
     await expectDirect(to, from)
   })
 
-  it('runs in both directions at once', async () => {
+  it('succeeds when two nodes migrate VMs to each other at the same time', async () => {
     const [from, to] = sourceAndTarget()
     const other = crypto.randomUUID()
     const small = { name: 'other', memoryBytes: 2 ** 25, disks: [], interfaces: [] }
@@ -371,7 +371,7 @@ describe('a direct migration', () => {
     from.libvirt.virsh('destroy', other)
   })
 
-  it('falls back to the relay if a firewall drops its packets', async () => {
+  it("falls back to relaying memory through the agents if a firewall drops the direct connection's packets", async () => {
     const [from, to] = sourceAndTarget()
     const rule = ['sport', '49152-49215', 'blackhole']
     to.libvirt.run('ip', 'rule', 'add', ...rule)
@@ -384,30 +384,36 @@ describe('a direct migration', () => {
   it.each([
     ['source', 0],
     ['target', 1],
-  ] as const)('falls back to the relay if QEMU on the %s cannot read its key', async (_, index) => {
-    const nodes = sourceAndTarget()
-    const [from, to] = nodes
-    const { libvirt } = nodes[index]
-    libvirt.run('chmod', '700', '/etc/pki')
-    onTestFinished(() => void libvirt.run('chmod', '755', '/etc/pki'))
-    send(from, to)
-    await expect.poll(() => relayReasonOf(from)).toContain('Permission denied')
-    expect(await follow(from, to)).toBe(to)
-  })
+  ] as const)(
+    'falls back to relaying memory through the agents if QEMU on the %s cannot read its TLS key',
+    async (_, index) => {
+      const nodes = sourceAndTarget()
+      const [from, to] = nodes
+      const { libvirt } = nodes[index]
+      libvirt.run('chmod', '700', '/etc/pki')
+      onTestFinished(() => void libvirt.run('chmod', '755', '/etc/pki'))
+      send(from, to)
+      await expect.poll(() => relayReasonOf(from)).toContain('Permission denied')
+      expect(await follow(from, to)).toBe(to)
+    },
+  )
 
   it.each<readonly [string, (from: MigrationTestNode, to: MigrationTestNode) => unknown]>([
     ["the target's QEMU", (_, to) => to.libvirt.killVm(uid)],
     ["the target's libvirtd", (_, to) => to.libvirt.killDaemon()],
     ["the target's agent", (_, to) => to.killAgent()],
     ["the source's libvirtd", (from) => from.libvirt.killDaemon()],
-  ])('leaves the guest on the source if %s is killed while memory flows', async (_, kill) => {
-    const [from, to] = sourceAndTarget()
-    const pid = from.libvirt.pidOf(uid)
-    await sendSlowly(from, to)
-    await kill(from, to)
-    for (const node of two.hosts) node.revive()
-    await expectToStay(from, to, pid)
-  })
+  ])(
+    'leaves the VM on the source node if %s is killed during the memory transfer',
+    async (_, kill) => {
+      const [from, to] = sourceAndTarget()
+      const pid = from.libvirt.pidOf(uid)
+      await sendSlowly(from, to)
+      await kill(from, to)
+      for (const node of two.hosts) node.revive()
+      await expectToStay(from, to, pid)
+    },
+  )
 
   it('resumes the guest on the source if the target dies during the switchover', async () => {
     const [from, to] = sourceAndTarget()

@@ -59,7 +59,10 @@ const PREPARE_TIMEOUT_MS = 600_000
 const HANDOVER_TIMEOUT_MS = 120_000
 const RETRY = { initialMs: 50, maximumMs: 2_000 }
 
-/** Creates the source side of a node. */
+/**
+ * Creates the source side of live migration. Each migration runs in the background: the target node
+ * prepares, the memory is transferred, and the target is then told to take the VM over.
+ */
 export function createOutgoingMigrations(options: OutgoingMigrationOptions): OutgoingMigrations {
   const { clock, libvirt, records, onNews, proof, rng } = options
   const migrations = new Map<string, Migration>()
@@ -67,12 +70,17 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
   const transferring = new Set<string>()
   const shutdown = new AbortController()
 
+  /** Stores a migration's state and, unless a newer one has replaced it, reconciles the VM. */
   function reportState(uid: string, migration: Migration, outgoing: OutgoingMigrationState): void {
     migration.outgoing = { ...outgoing, relayReason: migration.relayReason }
     if (migrations.get(uid) === migration) onNews(uid)
   }
 
-  /** Retries until the target node accepts. `isFinal` decides whether to give up after an error. */
+  /**
+   * Sends a request to the target node: to prepare for the VM ("expect"), to resume it ("take"), or
+   * to confirm that it has resumed it ("taken"). Retries with backoff, and reports each error in
+   * the VM's status, until `isFinal` says to give up.
+   */
   async function callTarget(
     uid: string,
     migration: Migration,
@@ -91,7 +99,8 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         const refusal = KeelsonError.from(error)
         if (isFinal(refusal, clock.now() - startedAt)) throw refusal
 
-        // After the transfer, no node is known to run the guest. "paused" makes the VM not Ready.
+        // "take" and "taken" follow the transfer, when no node is known to run the guest. The word
+        // "paused" in the status message makes the VM count as not Ready.
         const state = action === 'expect' ? 'waits' : `paused unless ${peer.node} has taken over`
         reportState(uid, migration, { is: 'UnderWay', message: `${state}: ${refusal.message}` })
         await sleep(clock, backoffMs(failures, RETRY, rng), signal)
@@ -112,6 +121,10 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     }
   }
 
+  /**
+   * Sends the VM's memory to the target node, and reports the progress in its status. Unless
+   * `isLive`, the guest is paused throughout.
+   */
   async function transferMemory(uid: string, migration: Migration, isLive: boolean): Promise<void> {
     const { peer, cancel } = migration
 
@@ -141,10 +154,12 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     if (!hasMigratedAway(observed, await records.read(uid))) {
       if (observed?.power.is !== 'Running') return forget(uid)
 
+      // Have the target prepare its volumes and switch ports.
       const hasTimedOut = (_: KeelsonError, elapsedMs: number) => elapsedMs > PREPARE_TIMEOUT_MS
       const readiness = await callTarget(uid, migration, 'expect', cancel.signal, hasTimedOut)
       checkSizes(observed, readiness as TargetReadiness)
 
+      // Record the target before the transfer, so that a restarted agent can finish the handover.
       const record = await records.read(uid)
       await records.write(uid, { ...record, leaving: peer, links: observed.links })
       reportState(uid, migration, {
@@ -154,16 +169,19 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
 
       // Without KVM, QEMU before 9.0 misses some writes: the guest would arrive with broken memory.
       const isLive = !observed.isEmulated || options.isEmulatorSound
-      const failure = await queue
+      const transferError = await queue
         .run(uid, () => transferMemory(uid, migration, isLive))
         .then(
           () => undefined,
           (error) => error,
         )
       // Despite an error, libvirt may have completed the migration, with only its reply lost.
-      if (failure !== undefined && !(await hasLeft(uid))) throw cancel.signal.reason ?? failure
+      if (transferError !== undefined && !(await hasLeft(uid))) {
+        throw cancel.signal.reason ?? transferError
+      }
     }
 
+    // The VM has left this node. Only the handover remains, in which the target resumes it.
     const isFinal = ({ code }: KeelsonError, elapsedMs: number) =>
       code === 'NOT_FOUND' || elapsedMs > HANDOVER_TIMEOUT_MS
 
@@ -174,7 +192,8 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
       const isDisconnected = (await options.findApart(uid, peer.node)) !== undefined
       await callTarget(uid, migration, isDisconnected ? 'taken' : 'take', signal, isFinal)
     } catch (cause) {
-      // If the VM is running there anyway, the coordinator lets no other node start it.
+      // The VM is reported as lost. That is safe even if the target did resume it, because the
+      // coordinator lets no other node start it meanwhile.
       throw new KeelsonError('NOT_FOUND', `the VM is not on ${peer.node}`, { cause })
     }
 
@@ -187,6 +206,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     onNews(uid)
   }
 
+  /** Cancels the VM's outgoing migration, unless it is the migration with this ID. */
   function cancelOthers(uid: string, id: string): void {
     const migration = migrations.get(uid)
     if (migration?.id !== id) {

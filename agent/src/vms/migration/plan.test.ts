@@ -40,7 +40,7 @@ function plan(power: DomainPowerState | undefined, rest: Partial<VmPlanInput>) {
   return next?.step?.type ?? next?.state
 }
 
-describe('the source node', () => {
+describe('the source node of a live migration', () => {
   it.each<Case>([
     ['starts migrating a running VM', on, { order: leaves }, 'Depart'],
     [
@@ -57,7 +57,12 @@ describe('the source node', () => {
     ],
     ['does not start a VM that has no domain', undefined, { order: leaves }, 'Stopped'],
     ['does not restart a crashed VM', crashed, { order: leaves }, 'Stopped'],
-    ['hands over a VM that has left', undefined, { order: leaves, record: left }, 'Depart'],
+    [
+      'hands the VM over to the target once its memory has been transferred',
+      undefined,
+      { order: leaves, record: left },
+      'Depart',
+    ],
     [
       'hands over a migrated VM that libvirt still lists',
       moved,
@@ -85,7 +90,7 @@ describe('the source node', () => {
       'Starting',
     ],
     [
-      'waits for the release even if the target denies having the VM',
+      'waits for the target to release the VM, even if the target denies having it',
       undefined,
       { order: waits, record: left, ...outgoing('Lost') },
       'Starting',
@@ -108,7 +113,7 @@ describe('the source node', () => {
   })
 })
 
-describe('the target node', () => {
+describe('the target node of a live migration', () => {
   it.each<Case>([
     ['does not start an expected VM itself', undefined, { order: arrives }, 'Arriving'],
     [
@@ -125,7 +130,12 @@ describe('the target node', () => {
     ],
     ['resumes the VM after the handover', paused, { order: arrives, record: taken }, 'TakeOver'],
     ['reports Running after the handover', on, { order: arrives, record: taken }, 'Running'],
-    ['never resumes a copy without a handover', paused, { record: copy }, 'SwitchOff'],
+    [
+      'destroys a paused migration copy that was never handed over, instead of resuming it',
+      paused,
+      { record: copy },
+      'SwitchOff',
+    ],
     ['does not mistake a running VM for a migration copy', on, { record: copy }, undefined],
     [
       'destroys the copy after a cancellation',

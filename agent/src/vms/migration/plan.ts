@@ -12,17 +12,23 @@ import type { VmRunRecord } from '../records.ts'
 const TAKEOVER_GRACE_MS = 600_000
 const RECHECK_MS = 2_000
 
-/** Plans for a migrating or migrated VM; undefined if the migration needs nothing. */
+/**
+ * Plans this node's next step as the source or target of a VM's live migration. Returns undefined
+ * if no migration needs anything, so that the regular VM planner decides.
+ */
 export function planMigration(input: VmPlanInput): VmPlan | undefined {
   const { record, order, observed, wanted } = input
-  if (observed && !observed.metadata) return undefined
+  const isUnmanagedDomain = observed && !observed.metadata
+  if (isUnmanagedDomain) return undefined
 
+  // This node is the target. `takenAt` is set once the source has handed the VM over.
   if (record.arrival) {
     const plan =
       record.arrival.takenAt === undefined ? planBeforeTakeover(input) : planAfterTakeover(input)
     if (plan) return plan
   }
 
+  // The VM no longer belongs on this node. Once its domain is gone, delete its record.
   if (!wanted) {
     const hasLeftoverRecord = !observed && Object.keys(record).length > 0
     return hasLeftoverRecord ? { ...pending('Stopping', ''), step: { type: 'Forget' } } : undefined
@@ -32,7 +38,11 @@ export function planMigration(input: VmPlanInput): VmPlan | undefined {
   return planOutgoing(input)
 }
 
-/** This node may have a copy of a VM that another node still owns. */
+/**
+ * Plans for the target node of a live migration before the handover, while the source still owns
+ * the VM. Waits as long as the handover may come, and then destroys the paused local copy. Returns
+ * undefined if there is no such copy.
+ */
 function planBeforeTakeover({
   isIncoming,
   record,
@@ -40,16 +50,19 @@ function planBeforeTakeover({
   order,
   observed,
 }: VmPlanInput): VmPlan | undefined {
-  const until = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
-  const isStillExpected = until === undefined ? isIncoming : now < until
+  // A requested migration is expected until its deadline. A cancelled migration has no deadline,
+  // and is expected only while the source is still in contact.
+  const deadline = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
+  const isStillExpected = deadline === undefined ? isIncoming : now < deadline
   if (isStillExpected) {
     return {
       ...pending('Arriving', `migrating from ${record.arrival?.from}`),
-      nextAt: until ?? now + RECHECK_MS,
+      nextAt: deadline ?? now + RECHECK_MS,
     }
   }
 
-  // A migration copy is always paused. A running domain is a later start that is not yet recorded.
+  // Before the handover, a migrated copy is always paused. A running domain must come from a later
+  // regular start that is not recorded yet, so it is left alone.
   if (observed?.power.is !== 'Paused') return undefined
   return {
     ...pending('Stopping', 'removing an unused migration copy'),
@@ -57,11 +70,15 @@ function planBeforeTakeover({
   }
 }
 
-/** This node owns the VM, but the desired state may not reflect that yet. */
+/**
+ * Plans for the target node of a live migration after the handover. This node now owns the VM, but
+ * its desired state may not say so yet. Returns undefined to leave the VM to the regular planner.
+ */
 function planAfterTakeover(input: VmPlanInput): VmPlan | undefined {
   const { isDeleted, record, now, order, observed, wanted } = input
   const power = observed?.power.is
-  // A guest that an I/O error has paused has run here, and resuming it would only pause it again.
+  // Resume a guest that is still paused from the migration. If an I/O error paused it, it has
+  // already run here, and resuming would only pause it again.
   if (observed?.power.is === 'Paused' && observed.power.by !== 'Disk') {
     return { ...pending('Arriving', ''), step: { type: 'TakeOver' } }
   }
@@ -69,17 +86,24 @@ function planAfterTakeover(input: VmPlanInput): VmPlan | undefined {
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
   if (order?.role === 'Arrives') return running
 
+  // The desired state now places the VM here, so record it as an ordinary running VM.
   const isPoweredOn = power !== undefined && power !== 'Off'
   if (wanted) return isPoweredOn ? { ...running, step: { type: 'NoteStart' } } : undefined
 
+  // The VM arrived although its migration was cancelled. This is its only instance, so keep it
+  // running for a grace period, in which the coordinator can learn where it is.
   const nextAt = (record.arrival?.takenAt ?? 0) + TAKEOVER_GRACE_MS
   if (!isPoweredOn || isDeleted || now >= nextAt) return undefined
   return { ...running, message: `migrated from ${record.arrival?.from}`, nextAt }
 }
 
-/** Plans the source node's side, both while the domain is active and after it has left. */
+/**
+ * Plans for the source node of a live migration; undefined leaves the VM to the regular planner.
+ * `order` is the coordinator's request, `outgoing` the state of the background migration, and
+ * `record.leaving` the target node of a transfer that has begun.
+ */
 function planOutgoing({
-  isHeld,
+  isHeld: isFrozenForSnapshot,
   outgoing,
   record,
   order,
@@ -88,12 +112,16 @@ function planOutgoing({
   const { leaving } = record
   if (outgoing?.is === 'UnderWay') return migrating(outgoing.message)
 
+  // The VM is still active on this node.
   if (observed && observed.power.is !== 'Off') {
     const { power } = observed
+
+    // A failed transfer has left the guest paused.
     if (power.is === 'Paused' && power.by === 'Libvirt' && leaving) {
       return { ...migrating('resuming on the source node'), step: { type: 'Resume' } }
     }
 
+    // No migration is requested any more. Recording the VM as running here clears `leaving`.
     if (!order) return leaving && { ...pending('Running', ''), step: { type: 'NoteStart' } }
     if (order.role !== 'Leaves' || power.is !== 'Running') return undefined
 
@@ -102,18 +130,21 @@ function planOutgoing({
       return { phase: 'Ready', state: 'Running', message: outgoing.message, gaveUp: id }
     }
 
-    if (isHeld) return migrating('waiting for a snapshot to finish')
+    if (isFrozenForSnapshot) return migrating('waiting for a snapshot to finish')
     return { ...migrating(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
   }
 
+  // The VM is not active here: it has either migrated or stopped. If no migration is requested any
+  // more, only the record of its departure is left to delete.
   const hasLeft = leaving !== undefined && hasMigratedAway(observed, record)
   if (!order) return hasLeft ? { ...pending('Starting', ''), step: { type: 'Forget' } } : undefined
 
-  // The VM is fully transferred to the target node, and awaits the handover.
+  // The target has taken the VM over, which is reported to the coordinator.
   if (hasLeft && outgoing?.is === 'Arrived') {
     return { ...migrating(outgoing.message), movedTo: leaving.node }
   }
 
+  // The VM is transferred, but the handover is unconfirmed. "Depart" continues with the handover.
   const id = order.role === 'Leaves' ? order.id : ''
   if (hasLeft && outgoing?.is !== 'Lost') {
     return {
@@ -129,7 +160,10 @@ function planOutgoing({
   return pending('Starting', `waiting for ${order.peer.node} to release the VM`)
 }
 
-/** Whether the VM has left this node. libvirt eventually forgets such domains. */
+/**
+ * Whether a migrating VM has left this node. It has if libvirt no longer knows the domain, or if
+ * the domain is off and either libvirt or the agent's record attributes that to the migration.
+ */
 export function hasMigratedAway(
   observed: ObservedDomain | undefined,
   { hasLeft = false }: VmRunRecord,

@@ -10,7 +10,10 @@ import type { Duplex } from 'node:stream'
 import { joinStreams } from '../../connection/peers/index.ts'
 import { detectMigrationFinish } from './rpc-filter.ts'
 
-/** Listens at `path`. Calls `onFinish` when the target's libvirt reports that it has the VM. */
+/**
+ * Listens on a Unix socket at `path`, and forwards each connection to the migration target's
+ * libvirt through `connect`. Calls `onFinish` when that libvirt reports that it has the whole VM.
+ */
 export async function openMigrationProxy(
   path: string,
   connect: () => Promise<Duplex>,

@@ -37,8 +37,10 @@ interface RpcHeader {
 }
 
 /**
- * Throws PERMISSION_DENIED at the first call that is not part of a migration, before libvirt has
- * all of it. QEMU may open a port only with `allowsDirect`.
+ * Returns an inspector for the libvirt RPC stream from a migration's source node. It throws
+ * PERMISSION_DENIED at the header of any call that is not part of a migration, before libvirt has
+ * the whole call. The Prepare call that makes QEMU listen on a port passes only with
+ * `allowsDirect`.
  */
 export function createRpcFilter(allowsDirect = false): ChunkInspector {
   return inspectHeaders(({ procedure, program }) => {
@@ -57,7 +59,10 @@ export function detectMigrationFinish(onFinish: () => void): ChunkInspector {
   })
 }
 
-/** Reports libvirt's answer to the call that starts the target's QEMU, successful or not. */
+/**
+ * Returns an inspector for libvirt's RPC replies. It calls `onAnswer` when the migration's Prepare
+ * call, which starts the target's QEMU, has been answered, successfully or not.
+ */
 export function watchPrepare(onAnswer: () => void): ChunkInspector {
   return inspectHeaders(({ procedure, program }) => {
     if (program === LIBVIRT && [PREPARE_DIRECT, PREPARE_TUNNEL].includes(procedure)) onAnswer()
@@ -74,6 +79,7 @@ function inspectHeaders(onHeader: (header: RpcHeader) => void): ChunkInspector {
 
   return (chunk) => {
     for (let offset = 0; offset < chunk.length; ) {
+      // Skip the rest of the previous message's body, then collect the next header.
       const skippedBytes = Math.min(bodyBytesLeft, chunk.length - offset)
       bodyBytesLeft -= skippedBytes
 
@@ -84,6 +90,7 @@ function inspectHeaders(onHeader: (header: RpcHeader) => void): ChunkInspector {
 
       filledBytes = 0
 
+      // The header's 32-bit words are: length, program, version, procedure, type, serial, status.
       const word = (index: number) => header.readUInt32BE(4 * index)
       bodyBytesLeft = word(0) - HEADER_BYTES
 

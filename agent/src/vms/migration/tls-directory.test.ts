@@ -42,14 +42,14 @@ it('leases the TLS directory to one migration at a time, and ignores a repeated 
   expect(() => directory.lease()).toThrow('another migration is still starting')
 })
 
-it('replaces the files that a killed agent left', async () => {
+it('installing migration certificates replaces the certificate files that a killed agent left behind', async () => {
   await openTlsDirectory(root).lease().install('server', server)
   writeFileSync(path('client-key.pem'), '')
   await openTlsDirectory(root).lease().install('client', client)
   expect(readdirSync(path())).toEqual(['ca-cert.pem', 'client-cert.pem', 'client-key.pem'])
 })
 
-it("leaves an administrator's certificates alone", async () => {
+it("refuses to install migration certificates over an administrator's own certificate, and leaves that file unchanged", async () => {
   mkdirSync(path(), { recursive: true })
   writeFileSync(path('ca-cert.pem'), client.authorityPem)
 
@@ -65,8 +65,11 @@ it.each([
   ['migrate_tls_x509_cert_dir = "/etc/tls"', 'is not /etc/pki/qemu'],
   ['default_tls_x509_verify = 0\nmigrate_tls_x509_verify = 1', undefined],
   ['default_tls_x509_cert_dir = "/etc/pki/qemu/"\r\n', undefined],
-])('checks the libvirt settings %j', async (config, problem) => {
-  configure(config)
-  const installed = openTlsDirectory(root).lease().install('server', server)
-  expect(await installed.catch(String)).toEqual(problem && expect.stringContaining(problem))
-})
+])(
+  'installs migration certificates only if qemu.conf keeps client verification and the default directory (case: %j)',
+  async (config, problem) => {
+    configure(config)
+    const installed = openTlsDirectory(root).lease().install('server', server)
+    expect(await installed.catch(String)).toEqual(problem && expect.stringContaining(problem))
+  },
+)

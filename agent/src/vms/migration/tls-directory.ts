@@ -31,7 +31,10 @@ const QEMU_HOME = '/var/lib/libvirt/qemu'
 const HEADER = '# Temporary file of keelson-agent\n'
 const REQUIRED_SETTINGS = { cert_dir: DIRECTORY, verify: '1' }
 
-/** `root` is the root of libvirt's file system. */
+/**
+ * Guards QEMU's certificate directory, which all VMs of the node share, so that only one migration
+ * at a time can lease it and install certificates. `root` is the root of libvirt's file system.
+ */
 export function openTlsDirectory(root: string): TlsDirectory {
   let isLeased = false
   return {
@@ -42,7 +45,7 @@ export function openTlsDirectory(root: string): TlsDirectory {
       let released: Promise<void> | undefined
 
       const release = async (): Promise<void> => {
-        // The next installation tries again, and reports the error.
+        // A failure is ignored here: the next `install` repeats the removal, and reports the error.
         await removeOwnFiles(join(root, DIRECTORY)).catch(() => undefined)
         isLeased = false
       }
@@ -55,6 +58,11 @@ export function openTlsDirectory(root: string): TlsDirectory {
   }
 }
 
+/**
+ * Writes a migration's certificates and key to QEMU's certificate directory, readable only by
+ * QEMU's user. Throws FAILED_PRECONDITION if the administrator has other TLS settings or
+ * certificates there.
+ */
 async function install(
   root: string,
   role: 'server' | 'client',
@@ -87,12 +95,16 @@ async function install(
   }
 }
 
-/** With other settings, QEMU would ignore these certificates or accept any client. */
+/**
+ * Throws unless the TLS settings in the text of qemu.conf are unset or have the required values.
+ * With other values, QEMU would ignore the agent's certificates or accept any client.
+ */
 function checkSettings(config: string): void {
   for (const [name, required] of Object.entries(REQUIRED_SETTINGS)) {
     const find = (scope: string): RegExpExecArray | null =>
       new RegExp(`^\\s*(${scope}_tls_x509_${name})\\s*=\\s*["']?([^"'\\s#]*)`, 'm').exec(config)
 
+    // A migrate_tls_* setting overrides the corresponding default_tls_* setting.
     const [, key, value = required] = find('migrate') ?? find('default') ?? []
     if (value.replace(/\/$/, '') !== required) {
       throw new KeelsonError('FAILED_PRECONDITION', `${key} in ${CONFIG} is not ${required}`)
@@ -107,7 +119,7 @@ async function removeOwnFiles(directory: string): Promise<readonly string[]> {
     if (!name.endsWith('.pem')) continue
 
     const text = await readFile(join(directory, name), 'utf8')
-    // A power cut can leave a new file empty.
+    // The agent's files start with `HEADER`, or are empty if a power cut interrupted the write.
     if (text === '' || text.startsWith(HEADER)) await rm(join(directory, name))
     else foreign.push(name)
   }

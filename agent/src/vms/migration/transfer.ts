@@ -41,7 +41,11 @@ const PROGRESS_MS = 1_000
 /** Polling for the exit of the source's QEMU. */
 const EXIT_POLL = { intervalMs: 4, timeoutMs: 1_000 }
 
-/** If this throws, the guest may be on either node. */
+/**
+ * Migrates a VM's memory to the target node. Tries a direct QEMU-to-QEMU connection first. If that
+ * fails before any memory was sent, relays the memory through both agents instead. If this throws,
+ * the guest may be on either node.
+ */
 export async function transferGuest(transfer: Transfer, options: TransferOptions): Promise<void> {
   const { cancel, peer, signal, uid } = transfer
   const { clock, libvirt, log, records, sockets, system } = options
@@ -53,7 +57,10 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
   let hasProgress = false
 
-  /** Throws unless all volumes replicate to the target, where the guest must find its writes. */
+  /**
+   * Throws unless all of the VM's volumes replicate to the target node and are Primary there.
+   * Otherwise the guest could resume on the target without its latest writes.
+   */
   async function checkVolumes(): Promise<void> {
     const volume = await options.findApart(uid, peer.node)
     if (volume !== undefined) {
@@ -67,27 +74,37 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   const cancelIfDisconnected = (): Promise<void> =>
     checkVolumes().catch((error) => cancel.abort(error))
 
+  /**
+   * Runs one `virsh migrate`. libvirt reaches the target's libvirt through a local proxy socket.
+   * The memory takes the direct `route` if there is one, and is otherwise tunnelled through the
+   * proxy.
+   */
   async function migrate(route?: DirectRoute): Promise<void> {
     const path = join(options.directory, `${uid}.way`)
     const { pid } = await records.read(uid)
     const isPidCurrent = pid !== undefined && (await system.isProcess(uid, pid))
 
+    // To shorten the downtime, the handover starts as soon as the target reports that it has the
+    // VM. An error is harmless: the caller repeats the handover when `virsh migrate` has returned.
     let handover: Promise<void> | undefined
+
+    const startEarlyHandover = (): void => {
+      if (isPidCurrent) handover ??= handOver(pid).catch(() => undefined)
+    }
+
     const proxy = await sockets.openMigrationProxy(
       path,
       async () => sockets.openPeerStream(peer, `/machines/${uid}/rpc`, await callOptions()),
-      () => {
-        // An error is harmless: the caller repeats the handover when libvirt has answered.
-        if (isPidCurrent) handover ??= handOver(pid).catch(() => undefined)
-      },
+      startEarlyHandover,
     )
 
-    const closed = new AbortController()
-    const done = new AbortController()
-    proxy.on('connection', (socket) => socket.once('close', () => closed.abort()))
-    monitor(route, closed.signal, done.signal).catch(() => undefined)
+    const connectionClosed = new AbortController()
+    const attemptEnded = new AbortController()
+    proxy.on('connection', (socket) => socket.once('close', () => connectionClosed.abort()))
+    monitor(route, connectionClosed.signal, attemptEnded.signal).catch(() => undefined)
 
-    // Only libvirt can end the migration so that the guest continues here.
+    // A cancellation goes through libvirt, because only libvirt can abort the migration in a way
+    // that keeps the guest running on this node.
     const abort = (): void => void libvirt.abortMigration(uid).catch(() => undefined)
     cancel.signal.addEventListener('abort', abort)
 
@@ -97,22 +114,27 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
       await libvirt.migrate(uid, path, route?.flags ?? ['--tunnelled'], transfer.isLive, signal)
     } finally {
       cancel.signal.removeEventListener('abort', abort)
-      done.abort()
+      attemptEnded.abort()
       proxy.close()
       await handover
     }
   }
 
-  /** Runs until `done`. `closed` is aborted when libvirt's connection to the target has ended. */
+  /**
+   * Polls a running migration: reports its progress, and cancels it if a volume stops replicating.
+   * Ends by throwing when `attemptEnded` aborts. `connectionClosed` aborts when libvirt's
+   * connection to the target has ended.
+   */
   async function monitor(
     route: DirectRoute | undefined,
-    closed: AbortSignal,
-    done: AbortSignal,
+    connectionClosed: AbortSignal,
+    attemptEnded: AbortSignal,
   ): Promise<never> {
     for (;;) {
-      // libvirt gets one interval to end the migration by itself.
-      const shouldEnd = closed.aborted || cancel.signal.aborted
-      await sleep(clock, PROGRESS_MS, done)
+      // After a cancellation or a lost connection, libvirt gets one interval to end the migration.
+      // Then QEMU's direct connections are reset, so that it does not wait for a TCP timeout.
+      const shouldEnd = connectionClosed.aborted || cancel.signal.aborted
+      await sleep(clock, PROGRESS_MS, attemptEnded)
 
       if (shouldEnd) {
         await route?.disconnect().catch((err) => log.warn({ err, uid }, 'cannot disconnect QEMU'))
@@ -120,17 +142,24 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
 
       await cancelIfDisconnected()
 
-      const job = await libvirt.migrationProgress(uid, done).catch(() => undefined)
-      if (!job || done.aborted) continue
+      const job = await libvirt.migrationProgress(uid, attemptEnded).catch(() => undefined)
+      if (!job || attemptEnded.aborted) continue
 
       hasProgress = true
       transfer.onProgress(job.doneBytes, job.totalBytes)
+
+      // Memory is flowing, so QEMU has connected and no longer needs the certificate files.
       await route?.release()
     }
   }
 
-  /** Has the target resume the guest as soon as QEMU exits here; libvirt notices 200 ms later. */
+  /**
+   * Tells the target to resume the guest as soon as the local QEMU process has exited, which is
+   * about 200 ms before libvirt notices the exit.
+   */
   async function handOver(pid: number): Promise<void> {
+    // The request is sent only after this callback has succeeded, so the VM never runs on both
+    // nodes.
     await sockets.callPeer(peer, `/machines/${uid}/take`, await callOptions(), async () => {
       for (let waitedMs = 0; await system.isProcess(uid, pid); waitedMs += EXIT_POLL.intervalMs) {
         if (waitedMs >= EXIT_POLL.timeoutMs) {
@@ -145,7 +174,10 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     })
   }
 
-  /** Has the target discard a failed attempt, but only if the guest still runs here. */
+  /**
+   * Has the target discard a failed attempt and prepare again, and returns true. Returns false
+   * instead if the guest no longer runs here, because the target may then have its only copy.
+   */
   async function prepareRetry(): Promise<boolean> {
     const [observed, record] = await Promise.all([libvirt.inspect(uid, signal), records.read(uid)])
     if (observed?.power.is !== 'Running' || record.hasLeft) return false
@@ -161,6 +193,8 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
   } catch (error) {
     // If memory was flowing, the route works and the relay would do no better.
     if (cancel.signal.aborted || hasProgress) throw error
+
+    // If a direct attempt was started, the target must discard it before the relayed attempt.
     if (route && !(await prepareRetry().catch(() => false))) throw error
 
     log.warn({ err: error, uid }, 'relaying a live migration through the agents')

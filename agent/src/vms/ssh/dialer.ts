@@ -52,7 +52,11 @@ export function sshDialerDepsOf(
   }
 }
 
-/** Also removes the namespaces that an earlier agent process has left. */
+/**
+ * Returns a function that connects to a guest's SSH port. Tenants' addresses overlap, so it
+ * connects from a network namespace attached to the guest's network, which exists only while it has
+ * connections. Namespaces left by an earlier agent process are removed at the start.
+ */
 export function createSshDialer(deps: SshDialerDeps): DialSsh {
   const prefix = `keelson-ssh-${hash('sha256', deps.directory).slice(0, 8)}-`
   const queue = createKeyedQueue(1)
@@ -67,18 +71,24 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
   const vsctl = (...args: string[]): Promise<unknown> =>
     run('ovs-vsctl', `--db=unix:${deps.switchSocket}`, '--timeout=20', ...args)
 
+  /** Deletes this agent's SSH namespaces that have no connections, with their ports and links. */
   async function removeUnusedNamespaces(): Promise<void> {
     for (const name of await readdir('/run/netns').catch(() => [])) {
       if (!name.startsWith(prefix) || connectionCounts.has(name)) continue
 
       await vsctl('--if-exists', 'del-port', linkOf(name))
 
-      // The kernel would remove the link only later. It is missing if the setup was interrupted.
+      // Delete the veth link explicitly, because the kernel removes a deleted namespace's links
+      // only later. The link is missing if its setup was interrupted.
       await run('ip', 'link', 'delete', linkOf(name)).catch(() => undefined)
       await run('ip', 'netns', 'delete', name)
     }
   }
 
+  /**
+   * Creates a network namespace, and attaches it with a veth pair to the OVN port that the tenant
+   * network has for relayed SSH connections.
+   */
   async function createNamespace(
     name: string,
     { mtuBytes, networkKey, networkUid }: SshTarget,
@@ -104,6 +114,10 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
     await vsctl('--may-exist', 'add-port', 'br-keelson', link, '--', 'set', 'Interface', link, id)
   }
 
+  /**
+   * Makes the guest's `address` reachable from the namespace `name`, by adding the source address,
+   * a host route and a neighbor entry.
+   */
   async function addRoute(
     name: string,
     { address, macAddress, sourceAddress }: SshTarget,
@@ -111,7 +125,8 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
     const replace = (object: string, key: string, ...args: string[]): Promise<unknown> =>
       run('ip', '-n', name, object, 'replace', key, 'dev', 'eth0', ...args)
 
-    // The VM may have got an address that an earlier connection uses as its source.
+    // An earlier connection may have used the guest's present address as its source address. Remove
+    // it from the namespace, or packets for the guest would be delivered locally.
     await run('ip', '-n', name, 'address', 'flush', 'dev', 'eth0', 'to', address)
     await replace('address', sourceAddress, ...(isIPv6(sourceAddress) ? ['nodad'] : []))
     await replace('route', address, 'src', sourceAddress)

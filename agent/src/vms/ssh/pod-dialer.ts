@@ -11,7 +11,11 @@ const COMMAND_MS = 30_000
 /** The PID of the QEMU that is the only writer of a volume, if there is one. */
 export type FindGuest = (volume: string) => Promise<number | undefined>
 
-/** Extends a dialer to KubeVirt guests on the pod network. */
+/**
+ * Wraps an SSH dialer so that it also reaches KubeVirt guests, whose targets name a `guestVolume`.
+ * The QEMU that writes that volume identifies the pod, and the connection goes to the pod's
+ * address.
+ */
 export function withPodNetwork(
   dial: DialSsh,
   runner: CommandRunner,
@@ -27,7 +31,7 @@ export function withPodNetwork(
     const socket = connect(SSH_PORT, address)
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(CONNECT_MS)])
     try {
-      // The coordinator tries again while the guest boots.
+      // A failed connection is not an error: the coordinator retries while the guest boots.
       const isConnected = await once(socket, 'connect', { signal: deadline }).catch(() => false)
       if (isConnected) await use(socket)
     } finally {
@@ -36,7 +40,10 @@ export function withPodNetwork(
   }
 }
 
-/** KubeVirt passes the pod's address to the guest, and also keeps it on the pod's `eth0`. */
+/**
+ * Reads the IP address of the pod that runs the process `pid`. KubeVirt passes that address to the
+ * guest, and also keeps it on the pod's `eth0`.
+ */
 async function podAddress(runner: CommandRunner, pid: number): Promise<string | undefined> {
   const show = ['ip', '-oneline', 'address', 'show', 'dev', 'eth0', 'scope', 'global']
   const { stdout } = await runner.run({

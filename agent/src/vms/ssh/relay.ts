@@ -24,7 +24,10 @@ const MAX_CONNECTING_PER_VM = 2
 /** Detects a guest that was reset. */
 const KEEPALIVE_MS = 15_000
 
-/** Extends the consoles to accept SSH connections. */
+/**
+ * Wraps the VM consoles so that console messages with an `ssh` target are relayed to the guest's
+ * SSH port. All other messages go to `consoles` unchanged.
+ */
 export function withSshRelay(
   consoles: Consoles,
   dial: DialSsh,
@@ -34,21 +37,29 @@ export function withSshRelay(
   /** Input for a connection that has ended must not open a new one. */
   let newestId = 0
 
+  /**
+   * Runs one relayed SSH connection: checks the VM's connection limits, connects to the guest, and
+   * forwards its output. Always ends by telling the client why the connection has closed.
+   */
   async function serve(
     { id, machineUid: vmUid }: ConsoleInput,
     target: SshTarget,
     send: SendConsoleOutput,
   ): Promise<void> {
-    const end = (ended: string, stopped: boolean): Promise<void> =>
+    // Sends the final message. Unless `stopped` is set, the client gets `ended` as an error.
+    const end = (ended: string, { stopped }: { stopped: boolean }): Promise<void> =>
       send({ id, data: new Uint8Array(), ended, stopped })
 
     const others = [...connections.values()].filter((other) => other.vmUid === vmUid)
     if (others.length >= MAX_PER_VM) {
-      return end(`the VM has reached the limit of ${MAX_PER_VM} SSH connections`, false)
+      return end(`the VM has reached the limit of ${MAX_PER_VM} SSH connections`, {
+        stopped: false,
+      })
     }
 
-    if (others.filter(({ socket }) => !socket).length >= MAX_CONNECTING_PER_VM) {
-      return end('too many SSH connections to the VM are being opened', true)
+    const stillConnecting = others.filter(({ socket }) => !socket)
+    if (stillConnecting.length >= MAX_CONNECTING_PER_VM) {
+      return end('too many SSH connections to the VM are being opened', { stopped: true })
     }
 
     const closing = new AbortController()
@@ -70,13 +81,15 @@ export function withSshRelay(
         onError(error)
 
         // Tenants read this message, so the cause goes only to the log.
-        return end("the node cannot connect to the VM's network; see the agent's log", false)
+        return end("the node cannot connect to the VM's network; see the agent's log", {
+          stopped: false,
+        })
       }
     } finally {
       if (connections.get(id) === connection) connections.delete(id)
     }
 
-    return end('the connection was closed', true)
+    return end('the connection was closed', { stopped: true })
   }
 
   return {
@@ -104,6 +117,10 @@ export function withSshRelay(
   }
 }
 
+/**
+ * Sends the guest's output to the client until the connection closes. Stops reading while a full
+ * window of data is unacknowledged.
+ */
 async function forward(
   connection: Connection,
   socket: Socket,
@@ -122,6 +139,10 @@ async function forward(
   }
 }
 
+/**
+ * Handles a client message: writes its data to the guest, and applies its acknowledgement. Closes
+ * the connection if the client asks for that, or if the guest leaves too much input unread.
+ */
 function receive(
   connection: Connection,
   { acknowledgedBytes = 0, closes, data }: ConsoleInput,

@@ -18,7 +18,10 @@ export interface FencingHost {
   kill(uids: readonly string[]): Promise<readonly string[]>
 }
 
-/** The implementation for a real node. */
+/**
+ * Gives self-fencing its access to a real node: the monotonic clock, atomic writes of the lease
+ * file that the watchdog service reads, and killing QEMU processes.
+ */
 export function createFencingHost(leasePath: string, sysroot: string): FencingHost {
   return {
     now: () => Number(process.hrtime.bigint() / 1_000_000n),
@@ -43,12 +46,16 @@ export function readLeaseFile(path: string): Lease | undefined {
   }
 }
 
-/** Signals QEMU directly, because suspended disks can block every libvirt call about the VM. */
+/**
+ * Sends SIGKILL to the QEMU processes of these VMs, and returns the UIDs of those that had one. It
+ * bypasses libvirt, because suspended disks can block every libvirt call about the VM.
+ */
 async function killGuests(uids: readonly string[], proc: string): Promise<readonly string[]> {
   const pids = await listPids(proc)
 
+  /** Kills the process if it is the QEMU of a VM in `uids`, and returns the matching UIDs. */
   async function killIfListed(pid: number): Promise<readonly string[]> {
-    // Unlike its name, the command line of a process that hangs in I/O can block its reader.
+    // Check the name first: reading the command line of a process that hangs in I/O can block.
     if (!/^(qemu|kvm)/.test(readFileSync(`${proc}/${pid}/comm`, 'utf8'))) return []
 
     const commandLine = await readFile(`${proc}/${pid}/cmdline`, 'utf8')

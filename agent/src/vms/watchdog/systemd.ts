@@ -44,7 +44,8 @@ export interface WatchdogService {
 }
 
 /**
- * Starts the service unless it runs already. Returns undefined if the agent is not a systemd
+ * Starts the VM watchdog as a transient systemd service. If the service already exists, it is
+ * restarted once a coordinator is connected. Returns undefined if the agent is not a systemd
  * service itself, or if the start fails.
  */
 export async function startWatchdogService(
@@ -60,7 +61,10 @@ export async function startWatchdogService(
     return (await runner.run({ file, args, timeoutMs: COMMAND_TIMEOUT_MS })).stdout.trim()
   }
 
-  /** The restart loads an upgraded executable. It waits until no countdown can be running. */
+  /**
+   * Restarts the watchdog service, so that it loads an upgraded executable. Waits for a coordinator
+   * connection first, because the restart then cannot interrupt a self-fencing countdown.
+   */
   function restartOnceConnected(): void {
     if (!isConnected()) {
       timer = clock.after(WATCHDOG_TICK_MS, restartOnceConnected)
@@ -92,7 +96,10 @@ export async function startWatchdogService(
   return { release: () => timer?.cancel() }
 }
 
-/** Returns a function for the watchdog to call on each tick, which tells systemd that it works. */
+/**
+ * Returns a function that the VM watchdog calls on each tick, to send keepalives to systemd's own
+ * service watchdog. A keepalive goes out four times per systemd timeout, and when that changes.
+ */
 export function createSystemdPing(
   now: () => number,
   { log, runner }: SystemdDeps,

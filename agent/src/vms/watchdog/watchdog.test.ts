@@ -82,14 +82,14 @@ it.each<[string, Phase[]]>([
     'the watchdog starts on a slow node with an old lease',
     [[60, 'dead', 'quorum'], 'watchdog restarts', [60, 'dead', 'slow']],
   ],
-])('keeps a VM running if %s', async (_, phases) => {
+])('the self-fencing watchdog does not kill a VM if %s', async (_, phases) => {
   expect(await killedAt(phases)).toBeUndefined()
 })
 
 it.each<[string, Phase[], number]>([
   ['the node is isolated', [[30, 'disconnected', 'no quorum']], 20],
   [
-    'quorum is lost long after the agent',
+    'quorum is lost long after the agent has died',
     [
       [100, 'dead', 'quorum'],
       [30, 'dead', 'no quorum'],
@@ -113,6 +113,9 @@ it.each<[string, Phase[], number]>([
   ],
   ['drbdsetup fails', [[30, 'dead', 'fails']], 20],
   ['drbdsetup hangs', [[30, 'dead', 'hangs']], 21],
-])('kills a VM in time if %s', async (_, phases, second) => {
-  expect(await killedAt(phases)).toBe(second)
-})
+])(
+  'the self-fencing watchdog kills a VM when its timeout expires if %s',
+  async (_, phases, second) => {
+    expect(await killedAt(phases)).toBe(second)
+  },
+)

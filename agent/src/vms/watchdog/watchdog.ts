@@ -54,6 +54,11 @@ const STALE_MS = 2 * WATCHDOG_TICK_MS
 /** The coordinator can miss a shorter return of quorum, and go on counting toward a failover. */
 const STABLE_MS = 3 * WATCHDOG_TICK_MS
 
+/**
+ * Starts the self-fencing loop. Each VM in the agent's lease has a countdown, which restarts
+ * whenever the node has a coordinator, or DRBD quorum on all of the VM's volumes. When a countdown
+ * expires, the VM is killed, because the cluster may be about to restart it on another node.
+ */
 export function startWatchdog(options: WatchdogOptions): Watchdog {
   const { clock, kill, log, now, readLease, volumesWithoutQuorum } = options
   const startedAt = now()
@@ -63,13 +68,17 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   let isStopped = false
   let timer: Timer = clock.after(0, run)
 
+  /**
+   * Keeps one self-fencing countdown for each VM in the agent's lease, and renews each as of the
+   * agent's last coordinator contact.
+   */
   function applyLease({ connectedAt, vms, writtenAt }: Lease): void {
     const previous = countdowns
     countdowns = new Map()
 
     for (const vm of vms) {
-      // A restarted agent does not reset the countdown. A restarted watchdog counts from the
-      // agent's last sign of life.
+      // An existing countdown continues, so an agent restart cannot postpone fencing. A new
+      // countdown, as after a watchdog restart, runs from the time at which the lease was written.
       const countdown = previous.get(vm.uid) ?? { vm, safeAt: writtenAt, state: 'Counting' }
       countdown.vm = vm
       if (connectedAt !== undefined) renew(countdown, connectedAt)
@@ -78,6 +87,10 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     }
   }
 
+  /**
+   * Queries DRBD, and renews the countdown of each VM whose volumes all have stable quorum. For a
+   * VM without quorum, records an outage that has not ended.
+   */
   async function renewByQuorum(): Promise<void> {
     // Renew from the start of the query, because a slow result may already be outdated.
     const queriedAt = now()
@@ -90,7 +103,10 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     }
   }
 
-  /** Waits one tick at most, so that a hung query cannot delay a kill. */
+  /**
+   * Starts a DRBD quorum query, which renews the VMs' countdowns, unless one is still running.
+   * Waits for it for one tick at most, so that a hung query cannot delay a kill.
+   */
   async function checkQuorum(): Promise<void> {
     query ??= renewByQuorum()
       .catch((err) => log.warn({ err }, 'the watchdog cannot read DRBD quorum'))
@@ -104,16 +120,26 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     limit.cancel()
   }
 
+  /**
+   * Whether the VM must be killed now, because its timeout has passed since the node last had
+   * quorum or a coordinator (`safeAt`).
+   */
   function shouldFence({ outage, safeAt, state, vm }: Countdown): boolean {
-    // Quorum that has returned in time gets the chance to become stable.
+    // Quorum has just returned, but renews the countdown only once it has lasted for `STABLE_MS`.
+    // Hold off long enough for that to happen.
     if (outage?.returnedAt !== undefined && now() < outage.returnedAt + 2 * STABLE_MS) return false
 
-    // An old lease alone is no reason to kill: the agent may have died long ago on a healthy node.
+    // A newly started watchdog may find an old `safeAt` merely because the agent died long ago on a
+    // healthy node. Until it has read the quorum once, it counts from its own start at the
+    // earliest.
     const since = hasReadQuorum ? safeAt : Math.max(safeAt, startedAt)
     return state !== 'Dead' && now() - since >= vm.timeoutMs
   }
 
-  /** Repeats on every tick until the process is gone. */
+  /**
+   * Kills the VMs whose countdowns have expired. A VM that still had a process becomes "Killing",
+   * and is killed again on the next tick. It becomes "Dead" once no process is found.
+   */
   async function fence(due: readonly Countdown[]): Promise<void> {
     const killed = await kill(due.map(({ vm }) => vm.uid))
 
@@ -127,6 +153,10 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     }
   }
 
+  /**
+   * One pass of the watchdog: reads the agent's lease and, unless that shows a recent coordinator
+   * contact, checks DRBD quorum and kills the VMs whose countdowns have expired.
+   */
   async function tick(): Promise<void> {
     // If the lease is unreadable, the countdowns of the previous lease continue.
     const lease = readLease()
@@ -155,6 +185,11 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   }
 }
 
+/**
+ * Renews a VM's self-fencing countdown because its volumes had quorum at the time `at`. After an
+ * outage, quorum must first last for `STABLE_MS`: the coordinator can miss a shorter return of
+ * quorum, and go on counting toward a failover.
+ */
 function renewOnceStable(countdown: Countdown, at: number): void {
   const { outage } = countdown
   if (outage) {
@@ -165,6 +200,7 @@ function renewOnceStable(countdown: Countdown, at: number): void {
   renew(countdown, at)
 }
 
+/** Restarts a VM's self-fencing countdown from the time `at`, unless it already starts later. */
 function renew(countdown: Countdown, at: number): void {
   if (at <= countdown.safeAt) return
 
