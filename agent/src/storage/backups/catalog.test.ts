@@ -4,7 +4,7 @@ import { seededRng } from '@keelson/shared/runtime'
 import { expect, it } from 'vitest'
 import { layerFile, MANIFEST_FILE, planDeletion, tagsFor } from './catalog.ts'
 
-it('keeps exactly the needed layers, whatever the order of deletions and interruptions', () => {
+it('deleting backups in any order, even with interruptions, keeps exactly the layers that the remaining backups need', () => {
   const rng = seededRng(1)
   const pick = <T>(items: readonly T[]): T | undefined =>
     items[Math.floor(rng.next() * items.length)]
@@ -60,7 +60,7 @@ it('keeps exactly the needed layers, whatever the order of deletions and interru
   }
 })
 
-it('keeps the base of an upload that has no manifest yet', () => {
+it('deleting a backup keeps its layer if an unfinished incremental upload builds on that layer', () => {
   const stored: ResticSnapshot[] = [
     { id: 'full', file: '0.qcow2', tags: ['backup=old'], tree: '', createdAt: 0 },
     {

@@ -14,7 +14,10 @@ export function layerFile(index: number): string {
   return `${index}.qcow2`
 }
 
-/** A layer is tagged as needing all layers below it, and a manifest each disk's top layer. */
+/**
+ * The restic tags of a stored file: the backup that it belongs to, and the layers (qcow2 images)
+ * that it depends on. A layer needs all layers below it, and a manifest each disk's top layer.
+ */
 export function tagsFor(backup: string, needs: readonly BackupLayer[]): string[] {
   return [`backup=${backup}`, ...needs.map(({ id }) => `needs=${id}`)]
 }
@@ -29,13 +32,21 @@ export function committedBackups(snapshots: readonly ResticSnapshot[]): Set<stri
   return new Set(snapshots.filter(({ file }) => file === MANIFEST_FILE).map(backupOf))
 }
 
-/** The defect, if any, of each backup that has a manifest. `defects` is by restic snapshot ID. */
+/**
+ * Maps each backup that has a manifest to its defect, or to undefined if it is intact. A backup
+ * inherits the defects of all restic snapshots that it depends on. `defects` is by snapshot ID.
+ */
 export function defectsOfBackups(
   snapshots: readonly ResticSnapshot[],
   defects: ReadonlyMap<string, Defect>,
 ): Map<string, Defect | undefined> {
   const storedIds = new Set(snapshots.map(({ id }) => id))
 
+  /**
+   * The defect of a manifest or of any layer that it needs; undefined if all are intact. A layer
+   * that the repository does not list is "Missing". Of several defects, the first in the list below
+   * wins.
+   */
   function defectOf(manifest: ResticSnapshot): Defect | undefined {
     const chainDefects = [...withDependencies(snapshots, new Set([manifest]))]
       .flatMap((snapshot) => [snapshot.id, ...tagValues(snapshot, 'needs=')])
@@ -46,21 +57,24 @@ export function defectsOfBackups(
     )
   }
 
-  // The newest manifest of a backup decides, because an earlier one may be truncated.
+  // A backup can have several manifests, because an interrupted commit leaves a truncated one. The
+  // newest comes last, so its entry replaces the others in the map.
   const manifests = snapshots.filter(({ file }) => file === MANIFEST_FILE)
   return new Map(manifests.map((manifest) => [backupOf(manifest), defectOf(manifest)]))
 }
 
 /**
- * The snapshots to forget, in three stages. Manifests go first, so that no listed backup lacks a
- * layer. The backups' own layers go last, so that a retry still finds the layers below them.
+ * Returns the IDs of the restic snapshots to forget when deleting `backups`, in three stages that
+ * must run in order. Layers (qcow2 images) that any other backup builds on are kept.
  */
 export function planDeletion(
   snapshots: readonly ResticSnapshot[],
   backups: readonly string[],
 ): string[][] {
-  const requested = new Set(snapshots.filter((snapshot) => backups.includes(backupOf(snapshot))))
-  const candidates = withDependencies(snapshots, requested)
+  // Candidates are the backups' own snapshots and the older layers below them. A candidate stays if
+  // any snapshot outside that set depends on it.
+  const ownSnapshots = new Set(snapshots.filter((snapshot) => backups.includes(backupOf(snapshot))))
+  const candidates = withDependencies(snapshots, ownSnapshots)
   const stillNeeded = withDependencies(
     snapshots,
     new Set(snapshots.filter((snapshot) => !candidates.has(snapshot))),
@@ -69,9 +83,12 @@ export function planDeletion(
   const unused = [...candidates].filter((snapshot) => !stillNeeded.has(snapshot))
 
   const stages = [
+    // Manifests go first, so that an interruption leaves no listed backup without its layers.
     unused.filter((snapshot) => snapshot.file === MANIFEST_FILE),
-    unused.filter((snapshot) => !requested.has(snapshot)),
-    unused.filter((snapshot) => requested.has(snapshot) && snapshot.file !== MANIFEST_FILE),
+    // Then the older layers that only these backups still needed.
+    unused.filter((snapshot) => !ownSnapshots.has(snapshot)),
+    // The backups' own layers go last, because a retry finds the older layers through their tags.
+    unused.filter((snapshot) => ownSnapshots.has(snapshot) && snapshot.file !== MANIFEST_FILE),
   ]
 
   return stages.map((stage) => stage.map(({ id }) => id))
@@ -84,6 +101,8 @@ function withDependencies(
 ): Set<ResticSnapshot> {
   const byId = new Map(snapshots.map((snapshot) => [snapshot.id, snapshot]))
   const reached = new Set(roots)
+
+  // Iterating over a Set also visits the entries that are added during the loop.
   for (const snapshot of reached) {
     for (const id of tagValues(snapshot, 'needs=')) {
       const needed = byId.get(id)

@@ -28,7 +28,10 @@ export function downloadBytes(disks: readonly ManifestDisk[]): number {
   return disks.flatMap(({ layers }) => layers).reduce((sum, layer) => sum + layer.lengthBytes, 0)
 }
 
-/** Yields one layer, and throws at its end if the checksum differs. */
+/**
+ * Streams one layer (a qcow2 image) of a backed-up disk from restic. Throws a LayerError if restic
+ * finds damage or, after the last chunk, if the checksum differs from the manifest's.
+ */
 export async function* downloadLayer(
   repository: Repository,
   disk: ManifestDisk,
@@ -58,7 +61,10 @@ export async function* downloadLayer(
   }
 }
 
-/** Decodes everything that a restore would, and discards it. */
+/**
+ * Checks that a backup can be restored: downloads and decodes all of its qcow2 layers, and discards
+ * the data. Throws if any is missing or damaged.
+ */
 export async function verifyBackup(
   repository: Repository,
   backup: string,

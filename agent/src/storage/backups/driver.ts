@@ -31,7 +31,11 @@ const BULK_TASKS: ReadonlySet<JobSpec['task']['type']> = new Set([
   'Delete',
 ])
 
-/** `directory` holds the results of jobs and restic's temporary files. */
+/**
+ * Creates the driver that queues, runs and cancels this node's backup jobs. Results are stored on
+ * disk, so a finished job does not run again after an agent restart. `directory` holds them and
+ * restic's temporary files.
+ */
 export function createBackupDriver(
   directory: string,
   context: DriverContext,
@@ -44,8 +48,9 @@ export function createBackupDriver(
   let hasRestic = false
   let poll: Timer | undefined
 
+  /** Names what a job must wait for, for its status message; undefined if it can start now. */
   function waitingFor({ target, task }: JobSpec): string | undefined {
-    // The stored desired state may name a job that has since been cancelled.
+    // Without a coordinator, the stored desired state may name a job that has since been cancelled.
     if (cluster?.isCoordinatorConnected() === false) return 'the coordinator'
     if (task.type === 'Upload' && !storage?.snapshot(task.snapshotUid)) return 'the snapshot'
     if (task.type === 'Restore' && !storage?.writableDevice(task.volumeUid)) return 'the volume'
@@ -62,6 +67,10 @@ export function createBackupDriver(
     return mustWait ? 'other backup jobs on the node' : undefined
   }
 
+  /**
+   * Runs a job's task and returns its success report. Meanwhile publishes its progress, at the
+   * start of each phase and then at most once per `PROGRESS_MS`.
+   */
   async function execute(uid: string, spec: JobSpec, signal: AbortSignal): Promise<JobReport> {
     assert(storage, "backup jobs need the node's storage")
     let progress: JobReport['status'] = {}
@@ -89,6 +98,7 @@ export function createBackupDriver(
     return { phase: 'Ready', message: '', status: { ...progress, ...result } }
   }
 
+  /** Runs a job, then stores and logs its success or failure. A cancelled job leaves no result. */
   async function runAndRecord(uid: string, spec: JobSpec, signal: AbortSignal): Promise<void> {
     const report = await execute(uid, spec, signal).catch(failureReport)
     if (signal.aborted) return
@@ -107,6 +117,8 @@ export function createBackupDriver(
     if (lastReport && lastReport.phase !== 'Pending') return lastReport
 
     const spec = decodeItem('backupJob', 'spec', encoded)
+
+    // The job may have been cancelled while its stored result was being read.
     const obstacle = wanted?.has(uid) ? waitingFor(spec) : 'cancellation'
     if (obstacle) {
       poll ??= clock.after(QUEUE_POLL_MS, () => wake())
@@ -169,8 +181,8 @@ export function createBackupDriver(
 }
 
 /**
- * A deletion must not overlap another job on the same repository. Even a cancelled job holds its
- * restic lock for a moment.
+ * Whether two tasks must not run at the same time: they use the same restic repository, and one is
+ * a deletion. This also applies to a cancelled job, which holds its restic lock for a moment.
  */
 function conflicts(a: JobSpec['task'], b: JobSpec['task']): boolean {
   if (a.type === 'Scan' || b.type === 'Scan') return false

@@ -17,18 +17,22 @@ import { listSnapshots } from './manifests.ts'
 /** The readable snapshots of a repository, and which of them lack data. */
 export type Survey = Pick<Damage, 'snapshots' | 'defects' | 'hasIndexGaps' | 'salvage'>
 
-/** Inspects a repository, which may not exist. */
+/**
+ * Lists a restic repository's snapshots, and finds those with missing or corrupt data. `depth` sets
+ * how much data is read. A missing or empty repository gives an empty result.
+ */
 export async function surveyRepository(repository: Repository, depth: ReadDepth): Promise<Survey> {
   const isEmpty = (await repository.snapshotIds()).size === 0
   const damage = isEmpty ? undefined : await inspectRepository(repository, depth)
   const snapshots = damage?.snapshots ?? (await listSnapshots(repository))
 
-  // A share that was unmounted in the meantime looks like lost data.
+  // Check that the backup target is still there. A share that was unmounted during the inspection
+  // would otherwise be reported as lost data.
   await requireTarget(repository.target, repository.options.signal)
   return damage ?? { snapshots, defects: new Map(), hasIndexGaps: false, salvage: [] }
 }
 
-/** The result of a survey, as the coordinator gets it. */
+/** Sorts a repository's backups into intact and damaged ones, for the report to the coordinator. */
 export function healthOf(
   { name }: Repository,
   { defects, snapshots }: Pick<Survey, 'defects' | 'snapshots'>,
@@ -48,6 +52,7 @@ export function healthOf(
 export async function throwWithHealth(repository: Repository, error: unknown): Promise<never> {
   if (!isFailure(error, 'Damaged', 'WrongKey', 'Other')) throw error
 
+  // A missing repository can cause any of these failures, so check for that first.
   await requireTarget(repository.target, repository.options.signal)
 
   if (!(await repository.exists())) {
@@ -61,6 +66,8 @@ export async function throwWithHealth(repository: Repository, error: unknown): P
 
   if (error.failure !== 'Damaged') throw error
 
+  // Look for further damage; if that fails, throw the original error. The survey reads only a
+  // sample, so add the damaged layer that the job itself has found.
   const survey = await surveyRepository(repository, 'Sample').catch(() => Promise.reject(error))
   const defects = new Map(survey.defects)
   if (error instanceof LayerError && !defects.has(error.layer)) {

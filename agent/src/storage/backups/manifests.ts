@@ -84,7 +84,10 @@ export async function readManifest(
   throw failure
 }
 
-/** Deletes backups and frees their space. Safe to repeat after an interruption. */
+/**
+ * Deletes backups and frees their space. With `partialOnly`, deletes only those that were never
+ * completed with a manifest. Safe to repeat after an interruption.
+ */
 export async function deleteBackups(
   repository: Repository,
   { backups, partialOnly }: BackupTask<'Delete'>,
@@ -93,7 +96,8 @@ export async function deleteBackups(
 
   const snapshots = await listSnapshots(repository)
 
-  // restic skips a snapshot that it cannot read, whose layers would then look unused.
+  // restic's listing omits snapshots that it cannot read. The layers that such a snapshot needs
+  // would look unused and be deleted. So try a repair, and refuse to go on if one stays unreadable.
   const readableIds = new Set(snapshots.map(({ id }) => id))
   const findUnreadable = async (): Promise<string | undefined> =>
     [...(await repository.snapshotIds())].find((id) => !readableIds.has(id))

@@ -28,7 +28,10 @@ const PROBE_BYTES = 65_536
 
 const pathOf = (name: string): string => `${MARKER_REPOSITORY}/${name}`
 
-/** The names that have a marker with this prefix. */
+/**
+ * Lists the backup target's marker files that start with `prefix`, and returns the rest of their
+ * names: cluster IDs for "writer-", and repository names for "deleted-".
+ */
 export async function readMarkers(
   target: BackupTargetAccess,
   prefix: Prefix,
@@ -38,7 +41,10 @@ export async function readMarkers(
   return files.filter((file) => file.startsWith(prefix)).map((file) => file.slice(prefix.length))
 }
 
-/** Creates or removes each marker according to its `isSet`, in the given order. */
+/**
+ * Creates or deletes the empty marker files "<prefix><name>" on the backup target, according to
+ * each entry's `isSet` and in the given order.
+ */
 export async function setMarkers(
   target: BackupTargetAccess,
   prefix: Prefix,
@@ -68,7 +74,11 @@ export async function requireWriter(
   throw new JobError(error, { otherWriter })
 }
 
-/** Makes `writer` the target's writer. If two clusters do so at once, both are refused later. */
+/**
+ * Registers the cluster with the ID `writer` as the backup target's only writer, with a marker
+ * file. If another cluster is registered, throws, or with `takeOver` removes that cluster's marker.
+ * If two clusters register at once, both markers remain, and the later writes of both are refused.
+ */
 export async function claimTarget(
   target: BackupTargetAccess,
   writer: string,
@@ -97,7 +107,10 @@ export async function requireDurable(
   )
 }
 
-/** Fills the reserve, and throws unless there is space beyond it. */
+/**
+ * Throws unless a small test file can be written to the backup target. First creates the reserve
+ * file, which sets space aside so that backups can still be deleted when the target is full.
+ */
 export async function testWrite(target: BackupTargetAccess, { signal }: JobContext): Promise<void> {
   const shareBytes = Math.floor((await targetBytes(target, signal)) * RESERVE_SHARE)
   const wantedBytes = Math.min(RESERVE_BYTES, shareBytes)
@@ -112,7 +125,10 @@ export async function testWrite(target: BackupTargetAccess, { signal }: JobConte
   await deleteFile(target, pathOf(PROBE), signal)
 }
 
-/** Runs a deletion. On a full target, frees the reserve for restic's lock and index files. */
+/**
+ * Runs a deletion of backups. restic needs space for lock and index files even to delete. So if the
+ * target is full, this removes the reserve file kept for that purpose, retries, and recreates it.
+ */
 export async function withReserve(
   target: BackupTargetAccess,
   context: JobContext,

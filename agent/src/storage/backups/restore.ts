@@ -28,7 +28,11 @@ const BLOCK_BYTES = 4096
 const HOLE_BYTES = 65_536
 const ZEROS = Buffer.alloc(BATCH_BYTES)
 
-/** Resolves once the volume has been flushed and reads back as the backup. */
+/**
+ * Restores one disk of a backup to a volume, and verifies it by reading it back. Zeros are not
+ * written, so a volume with old data must be erased: up front if the task says so, or else after a
+ * first attempt has failed to verify.
+ */
 export async function restoreDisk(
   repository: Repository,
   task: BackupTask<'Restore'>,
@@ -53,8 +57,10 @@ export async function restoreDisk(
   allClusters.mark('Data', 0, disk.sizeBytes)
 
   if (!task.erasesFirst) {
-    const compared = task.isZeroed ? createClusterMap(disk.sizeBytes) : allClusters
-    if (await writeAndCompare(repository, disk, device, compared, context)) return
+    // If the volume is known to read as zeros, start with an empty map, so that only the written
+    // ranges are read back.
+    const rangesToVerify = task.isZeroed ? createClusterMap(disk.sizeBytes) : allClusters
+    if (await writeAndCompare(repository, disk, device, rangesToVerify, context)) return
 
     // A pool that does not zero new blocks leaves old data where nothing was written.
     context.log.warn(
@@ -80,6 +86,7 @@ async function erase(device: BlockDevice, context: JobContext): Promise<void> {
   const allClusters = createClusterMap(sizeBytes, BATCH_BYTES)
   allClusters.mark('Data', 0, sizeBytes)
 
+  // Overwrite only the parts that are not zero yet, so that a thin volume stays thin.
   for await (const extent of readDevice(device, allClusters, 'erasing', context)) {
     for (const { data, offsetBytes } of withoutHoles(extent)) {
       await device.write(data.fill(0), offsetBytes)
@@ -109,7 +116,10 @@ async function writeAndCompare(
   return actual === expected
 }
 
-/** Returns the checksum that the device should now have. */
+/**
+ * Writes a disk's chain of qcow2 layers to the device, newest first, so that each block is written
+ * at most once. Marks the written ranges in `written`, and returns the checksum of their data.
+ */
 async function writeLayers(
   repository: Repository,
   disk: ManifestDisk,
@@ -118,12 +128,16 @@ async function writeLayers(
   context: JobContext,
 ): Promise<number> {
   const addProgress = startProgress(context, 'restoring', downloadBytes([disk]))
-  const covered = createBitmap(disk.sizeBytes / BLOCK_BYTES)
+  const coveredByNewerLayers = createBitmap(disk.sizeBytes / BLOCK_BYTES)
   let checksum = 0
 
+  /**
+   * Writes the parts of a layer's extents that are neither zeros nor replaced by a newer layer, and
+   * adds them to the checksum.
+   */
   async function write(extents: readonly Extent[]): Promise<void> {
     const visible = extents
-      .flatMap((extent) => uncoveredParts(extent, covered))
+      .flatMap((extent) => uncoveredParts(extent, coveredByNewerLayers))
       .flatMap(withoutHoles)
 
     const writes = visible.map(({ data, offsetBytes }) => device.write(data, offsetBytes))
@@ -137,10 +151,11 @@ async function writeLayers(
     const { clusterBytes, data, zero } = await readQcow2(chunks, disk.sizeBytes, write)
     if (index === 0) break
 
+    // Whatever this layer stores or zeroes hides the same blocks of the older layers.
     const blocksPerCluster = clusterBytes / BLOCK_BYTES
     for (const clusters of [data, zero]) {
       for (const [start, end] of clusters.runs()) {
-        covered.add(start * blocksPerCluster, end * blocksPerCluster)
+        coveredByNewerLayers.add(start * blocksPerCluster, end * blocksPerCluster)
       }
     }
   }
@@ -148,6 +163,7 @@ async function writeLayers(
   return checksum
 }
 
+/** Yields the device's content for the data clusters of `map`, and reports the job's progress. */
 async function* readDevice(
   device: BlockDevice,
   map: ClusterMap,
@@ -169,29 +185,41 @@ async function* readDevice(
   }
 }
 
-/** The parts of an extent that no newer layer has replaced. */
+/**
+ * The parts of a backup layer's extent that no newer layer has replaced. `covered` has a bit set
+ * for each replaced block.
+ */
 function uncoveredParts(extent: Extent, covered: Bitmap): Extent[] {
   const firstBlock = extent.offsetBytes / BLOCK_BYTES
-  const runs = covered.runs(false, firstBlock, firstBlock + extent.data.length / BLOCK_BYTES)
-  return Array.from(runs, ([start, end]) =>
+  const endBlock = firstBlock + extent.data.length / BLOCK_BYTES
+  const isCovered = false
+  const uncoveredRuns = covered.runs(isCovered, firstBlock, endBlock)
+  return Array.from(uncoveredRuns, ([start, end]) =>
     slice(extent, (start - firstBlock) * BLOCK_BYTES, (end - firstBlock) * BLOCK_BYTES),
   )
 }
 
+/** Splits an extent into its parts with data, leaving out each all-zero piece of `HOLE_BYTES`. */
 function withoutHoles(extent: Extent): Extent[] {
   const parts: Extent[] = []
-  let start = 0
-  for (let offset = 0; start < extent.data.length; offset += HOLE_BYTES) {
-    if (!isZero(extent.data.subarray(offset, offset + HOLE_BYTES))) continue
-    if (offset > start) parts.push(slice(extent, start, offset))
+  let partStart = 0
 
-    start = offset + HOLE_BYTES
+  // Each hole ends the part before it. The empty piece past the end of the data counts as a hole
+  // too, which ends the last part and the loop.
+  for (let offset = 0; partStart < extent.data.length; offset += HOLE_BYTES) {
+    if (!isZero(extent.data.subarray(offset, offset + HOLE_BYTES))) continue
+    if (offset > partStart) parts.push(slice(extent, partStart, offset))
+
+    partStart = offset + HOLE_BYTES
   }
 
   return parts
 }
 
-/** Sums a CRC of each non-zero block, seeded with its position, so the order does not matter. */
+/**
+ * Adds an extent to a running checksum of a disk. The checksum is the sum of the CRCs of all
+ * non-zero blocks, each seeded with its block number, so extents can be added in any order.
+ */
 function addChecksum(checksum: number, { data, offsetBytes }: Extent): number {
   if (isZero(data)) return checksum
 

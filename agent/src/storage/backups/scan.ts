@@ -35,7 +35,12 @@ const MAX_PROBLEMS = 20
 /** Sorts after every backup UID. */
 const REPOSITORY_END = '~'
 
-/** Tests the credentials and the recovery key, and whether the target can be written. */
+/**
+ * Tests a backup target's credentials and recovery key, initializing the target if requested, and
+ * counts its repositories. Unless the target is read-only, also registers this cluster as its
+ * writer and tests a write. A refused write is returned as `writeError`, because restores still
+ * work.
+ */
 export async function checkTarget(
   target: BackupTargetAccess,
   task: BackupTask<'Check'>,
@@ -48,6 +53,8 @@ export async function checkTarget(
   }
 
   await requireTarget(target, context.signal)
+
+  // The listing fails if the recovery key is wrong.
   await markerRepository.snapshots()
 
   const repositories = (await listRepositories(target, context)).length
@@ -67,7 +74,11 @@ export async function checkTarget(
   }
 }
 
-/** Returns one page of complete backups. A damaged repository does not hide the others. */
+/**
+ * Lists one page of the target's complete backups that are not in `task.known`, with the health of
+ * their repositories. `next` is the "<repository>/<backup>" cursor to pass as `task.after` for the
+ * following page. Unreadable repositories and backups are listed in `problems` and skipped.
+ */
 export async function scanTarget(
   target: BackupTargetAccess,
   task: BackupTask<'Scan'>,
@@ -84,6 +95,10 @@ export async function scanTarget(
 
   let lastError = ''
 
+  /**
+   * Returns the result of `read`. If that fails, adds the error to the scan's problems and returns
+   * undefined. Throws only if the job is cancelled or the whole backup target is unavailable.
+   */
   async function readOrRecordProblem<T>(
     subject: string,
     read: () => Promise<T>,
@@ -102,6 +117,7 @@ export async function scanTarget(
   }
 
   for (const name of await listRepositories(target, context)) {
+    // Skip the repositories that earlier pages have covered completely.
     if (name < lastRepository || task.after === `${name}/${REPOSITORY_END}`) continue
 
     const repository = openRepository(target, sourceAccess(task.dataKey, name), context)
@@ -136,7 +152,11 @@ export async function scanTarget(
   return { found, health, problems }
 }
 
-/** Reindexing recovers backups whose pack files still exist, as after the loss of an index file. */
+/**
+ * Checks a restic repository for damage. If its index has gaps and this cluster may write to it,
+ * indexes the unindexed pack files and checks again. That recovers backups whose data still exists,
+ * as after the loss of an index file.
+ */
 async function surveyAndReindex(
   repository: Repository,
   { readData = false }: BackupTask<'Scan'>,

@@ -21,7 +21,10 @@ interface SimulatedTarget {
 
 const targets = new Map<string, SimulatedTarget>()
 
-/** A location that ends in /unreachable, /full or /damaged fails in that way. */
+/**
+ * The backup driver of a simulated node, whose jobs end at once and move no data. A target location
+ * that ends in /unreachable, /full or /damaged simulates that failure.
+ */
 export function simulateBackups(): BatchDriver<'backupJob'> {
   let reports = new Map<string, JobReport>()
   return {
@@ -38,6 +41,7 @@ export function simulateBackups(): BatchDriver<'backupJob'> {
   }
 }
 
+/** Applies a backup job to an in-memory target, and returns the job's final report. */
 function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobReport {
   if (location.endsWith('/unreachable')) {
     return failed('Unreachable', 'the backup target is unreachable')
@@ -81,7 +85,10 @@ function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobRep
   }
 }
 
-/** Volumes are a quarter full, and 1/64 of them changes between backups. */
+/**
+ * Makes up the layer chain of a simulated upload: the base's layers plus a new one. A full layer
+ * has a quarter of the volume's size, and an incremental layer 1/64.
+ */
 function layersOf({ base, sizeBytes, snapshotUid }: BackupTask<'Upload'>): BackupLayer[] {
   const below = base && base.layers.length < MAX_LAYERS ? base.layers : []
   const id = createHash('sha256').update(snapshotUid).digest('hex')

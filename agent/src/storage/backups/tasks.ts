@@ -14,7 +14,10 @@ import { restoreDisk } from './restore.ts'
 import { checkTarget, scanTarget } from './scan.ts'
 import { uploadLayer } from './upload.ts'
 
-/** Every task can start over after an interruption. */
+/**
+ * Checks the backup target, and runs the handler for the job's task. Every task is safe to run
+ * again after an interruption.
+ */
 export async function runTask(
   { target, task }: ItemSpec<'backupJob'>,
   context: JobContext,

@@ -21,7 +21,11 @@ interface LayerPlan {
   readonly canBeBase: boolean
 }
 
-/** Uploads one layer, which becomes part of a backup only once a manifest names it. */
+/**
+ * Uploads a volume snapshot as one layer: an incremental qcow2 image if the previous backup's
+ * layers are intact, or else a full image. Returns the disk's new layer chain, which becomes a
+ * backup only once a manifest names it.
+ */
 export async function uploadLayer(
   repository: Repository,
   task: Upload,
@@ -46,7 +50,9 @@ export async function uploadLayer(
     result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
   })
 
-  if (!hasDamage && !task.readData && result.layers!.length > 1) return result
+  // A routine incremental upload has learned nothing new about the earlier backups.
+  const isRoutineIncremental = !hasDamage && !task.readData && result.layers!.length > 1
+  if (isRoutineIncremental) return result
 
   // Report the health of earlier backups: they may be lost, or repaired by the chunks just stored.
   const survey = hasDamage
@@ -61,6 +67,11 @@ async function intactSnapshots(repository: Repository): Promise<ReadonlySet<stri
   return new Set(snapshots.map(({ id }) => id).filter((id) => !defects.has(id)))
 }
 
+/**
+ * Plans an incremental layer with the ranges that changed since the `base` backup. Returns
+ * undefined if a full layer is needed: there is no base, the volume is smaller than the base, the
+ * chain is too long or incomplete, or the pool cannot list the changes.
+ */
 async function planIncremental(
   snapshot: SnapshotSource,
   { base, sizeBytes }: Upload,
@@ -73,6 +84,7 @@ async function planIncremental(
   const { signal } = context
   const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, 4096))
 
+  /** Marks only the part of a range that lies beyond the size of the base backup. */
   const markGrowth: RangeSink = (kind, offsetBytes, lengthBytes) => {
     const start = Math.max(offsetBytes, base.sizeBytes)
     map.mark(kind, start, offsetBytes + lengthBytes - start)
@@ -81,7 +93,8 @@ async function planIncremental(
   try {
     await snapshot.scan({ baseUid: base.snapshotUid, onRange: map.mark, signal })
 
-    // Growth exposes unchanged blocks that no earlier layer has, such as old DRBD metadata.
+    // If the volume has grown, also store everything allocated in the added part. It can hold
+    // blocks that have not changed but are in no earlier layer, such as old DRBD metadata.
     if (sizeBytes > base.sizeBytes) await snapshot.scan({ onRange: markGrowth, signal })
     return { map, below: base.layers, canBeBase: true }
   } catch (error) {
@@ -90,6 +103,10 @@ async function planIncremental(
   }
 }
 
+/**
+ * Plans a full layer with the snapshot's allocated ranges, or with all of it if the pool cannot
+ * list them. `canBeBase` tells whether the next backup can be incremental to this one.
+ */
 async function planFull(
   snapshot: SnapshotSource,
   { sizeBytes }: Upload,
@@ -106,12 +123,17 @@ async function planFull(
   }
 }
 
+/** Logs why an upload falls back to reading more data. Throws instead if the job was cancelled. */
 function logFallback(error: unknown, message: string, { log, signal }: JobContext): void {
   signal.throwIfAborted()
   const isExpected = isCode(error, 'UNIMPLEMENTED') || isCode(error, 'NOT_FOUND')
   log[isExpected ? 'debug' : 'warn']({ err: error }, message)
 }
 
+/**
+ * Streams the planned clusters of the snapshot device at `path` to restic as a qcow2 image, whose
+ * backing file is the top layer of `below`. Returns the new layer's ID, length and checksum.
+ */
 async function storeLayer(
   repository: Repository,
   backup: string,

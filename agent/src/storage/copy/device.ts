@@ -27,8 +27,9 @@ export function requireEqualSize(sourceBytes: number, targetBytes: number): void
 }
 
 /**
- * Writes only the blocks that differ, so a thin target stays thin and a repeated copy resumes.
- * Neither device can be mounted meanwhile. The target is durable when this returns.
+ * Copies a block device to another of the same size, and flushes the target. Only blocks that
+ * differ are written, so a thin target stays thin and a repeated copy skips the finished part. Both
+ * devices are opened exclusively, so neither can be mounted meanwhile.
  */
 export async function copyDevice(
   sourcePath: string,

@@ -23,7 +23,10 @@ interface Run {
 const POLL_MS = 1_000
 const PENDING: ItemReport<'volumeCopy'> = { phase: 'Pending', message: '', status: {} }
 
-/** The copy driver of a real node. */
+/**
+ * Creates the driver for offline volume copies. Each copy runs once in the background, and is
+ * cancelled when the desired state drops it.
+ */
 export function createCopyDriver({
   clock,
   cluster,
@@ -33,6 +36,11 @@ export function createCopyDriver({
 }: DriverContext): ItemDriver<'volumeCopy', CopyStep> {
   const runs = new Map<string, Run>()
 
+  /**
+   * Copies the source device to the target, and keeps the progress and result in `run.report`.
+   * Fails if the source is in use before or after the copy, because writes to it could have been
+   * missed.
+   */
   async function copy(step: CopyStep, run: Run): Promise<void> {
     const { bytesPerSecond, limitBytes, source, target, uid } = step
     const options: CopyOptions = {

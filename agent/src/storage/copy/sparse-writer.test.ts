@@ -39,7 +39,7 @@ const request = fc.record({
   value: fc.constantFrom(0, 1, 2, 'zero', 'retry'),
 })
 
-it('leaves the last written data on the device, and allocates only blocks that ever had data', () =>
+it('after any sequence of writes, the device holds the latest data, and blocks that only received zeros stay unallocated', () =>
   fc.assert(
     fc.asyncProperty(fc.array(request), async (requests) => {
       const device = createDevice()
@@ -66,7 +66,7 @@ it('leaves the last written data on the device, and allocates only blocks that e
     }),
   ))
 
-it('fails at the allocation limit, and counts neither rewrites nor zeros toward it', async () => {
+it('the sparse writer fails once new blocks exceed its allocation limit; rewritten blocks and zeros do not count', async () => {
   const device = createDevice()
   const writer = createSparseWriter(device, { isBlank: true, sizeBytes, limitBytes: MIB })
 

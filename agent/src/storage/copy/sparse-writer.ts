@@ -28,18 +28,29 @@ const BLOCK_BYTES = 64 * 1024
 /** The unit in which the writer remembers where the device may hold data. */
 const REGION_BYTES = 2 ** 20
 
-/** Nothing else may write to the device while the writer is in use. */
+/**
+ * Creates a writer that compares data with the device's content, and writes only the blocks that
+ * differ, so that zeros take no space on a thin device. Nothing else may write to the device while
+ * the writer is in use.
+ */
 export function createSparseWriter(
   device: Pick<BlockDevice, 'read' | 'write'>,
   { isBlank, limitBytes = Number.POSITIVE_INFINITY, sizeBytes }: SparseWriterOptions,
 ): SparseWriter {
   const zeros = Buffer.alloc(REGION_BYTES)
+
+  // One flag per region. 0 means that the region is known to be zeros, and need not be read.
   const mayHoldData = new Uint8Array(Math.ceil(sizeBytes / REGION_BYTES)).fill(isBlank ? 0 : 1)
+
+  // One bit per block, set once the block has been counted toward `limitBytes`.
   const allocatedBlocks = new Uint8Array(Math.ceil(sizeBytes / BLOCK_BYTES / 8))
   const spareBuffers: Buffer[] = []
   let allocatedBytes = 0
 
-  /** Counts each block once, however often it is rewritten. */
+  /**
+   * Counts the block at this offset toward the allocation limit, and throws if it exceeds it. A
+   * bitmap ensures that a rewritten block is counted only once.
+   */
   function allocate(offsetBytes: number): void {
     const block = Math.floor(offsetBytes / BLOCK_BYTES)
     const index = Math.floor(block / 8)
@@ -57,7 +68,11 @@ export function createSparseWriter(
     allocatedBytes += BLOCK_BYTES
   }
 
-  /** Allocates the blocks that differ, and returns them as merged ranges of the buffers. */
+  /**
+   * Compares `wanted` with `current`, the device's content at `offsetBytes`, block by block. Counts
+   * the differing blocks toward the allocation limit, and returns their ranges within the buffers,
+   * with adjacent blocks merged.
+   */
   function allocateChanges(wanted: Buffer, current: Buffer, offsetBytes: number): readonly Range[] {
     const changes: Range[] = []
     for (const block of splitRange(offsetBytes, wanted.length, BLOCK_BYTES)) {
@@ -74,11 +89,16 @@ export function createSparseWriter(
     return changes
   }
 
+  /**
+   * Writes the blocks of `wanted` that differ from the device's content, and returns the number of
+   * bytes written. The data must lie within one region of `REGION_BYTES`.
+   */
   async function writeInRegion(wanted: Buffer, offsetBytes: number): Promise<number> {
     const region = Math.floor(offsetBytes / REGION_BYTES)
     const buffer = spareBuffers.pop() ?? alignedBuffer(REGION_BYTES)
 
-    // Zeros may be skipped only where the device has zeros: a guest can erase what was copied.
+    // Read the current content, unless the region is known to be zeros. Simply skipping all zeros
+    // would be wrong: a guest can zero a block whose old data has already been copied.
     let current: Buffer = zeros
     if (mayHoldData[region]) {
       current = buffer.subarray(0, wanted.length)
@@ -87,7 +107,7 @@ export function createSparseWriter(
 
     let writtenBytes = 0
     for (const { end, start } of allocateChanges(wanted, current, offsetBytes)) {
-      // Set first, because a write that fails may have changed the device.
+      // Flag the region before the write, because even a failed write may have changed the device.
       mayHoldData[region] = 1
       writtenBytes += wanted.copy(buffer, start, start, end)
       await device.write(buffer.subarray(start, end), offsetBytes + start)

@@ -17,7 +17,10 @@ interface SendStep extends ItemSpec<'volumeExport'> {
   readonly uid: string
 }
 
-/** The export driver of a real node. */
+/**
+ * Creates the driver for volume exports. It streams each export's snapshot to the coordinator
+ * through `write`, once, and cancels the transfer when the desired state drops the export.
+ */
 export function createExportDriver(
   write: NodeDriverDeps['writeExport'],
   { storage }: Environment,

@@ -31,7 +31,7 @@ async function receive(start: Buffer): Promise<Buffer> {
   return file
 }
 
-it('exports a snapshot without zeros or DRBD metadata, and resumes at any byte', async () => {
+it('a snapshot export omits zeros and DRBD metadata, and gives the same file when resumed at any byte offset', async () => {
   const whole = await receive(Buffer.alloc(0))
   expect(whole.length).toBeLessThan(4 * MIB)
   expect(whole.subarray(-DATA.length).equals(DATA)).toBe(true)
@@ -41,7 +41,7 @@ it('exports a snapshot without zeros or DRBD metadata, and resumes at any byte',
   }
 })
 
-it('starts the export over if the receiver has lost its partial file', async () => {
+it('an export fails with the retryable error UNAVAILABLE if the receiver has lost its partial file', async () => {
   await expect(sendSnapshot(snapshot, 8 * MIB, async () => 0, context)).rejects.toMatchObject({
     code: 'UNAVAILABLE',
   })

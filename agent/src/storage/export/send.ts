@@ -17,7 +17,10 @@ import { openBlockDevice } from '../transfer/index.ts'
 /** Progress is coarse, because the coordinator stores each report. */
 const STEP_PERCENT = 5
 
-/** Sends the file in order. `write` returns how many bytes of it the receiver has. */
+/**
+ * Encodes a snapshot as a qcow2 file, and sends it in order through `write`. `write` returns how
+ * many bytes of the file the receiver has, so a repeated export skips the part already received.
+ */
 export function sendSnapshot(
   snapshot: SnapshotSource,
   sizeBytes: number,
@@ -41,11 +44,14 @@ export function sendSnapshot(
     for await (const chunk of chunks) {
       reportProgress(context, 'copying', offsetBytes / lengthBytes)
       const endBytes = offsetBytes + chunk.length
+
+      // Send the part of this chunk that the receiver does not have yet.
       while (receivedBytes < endBytes) {
         const sentFrom = receivedBytes
         const data = chunk.subarray(sentFrom - offsetBytes)
         receivedBytes = await write({ data, offsetBytes: sentFrom, sizeBytes: lengthBytes })
 
+        // No progress means that the receiver has lost its partial file, as after a leader change.
         if (receivedBytes <= sentFrom) {
           throw new KeelsonError('UNAVAILABLE', 'the leader has changed; starting again')
         }
@@ -56,6 +62,9 @@ export function sendSnapshot(
   })
 }
 
+/**
+ * Reads the `allocated` clusters from the device, and returns a map of those that are not zeros.
+ */
 async function withoutZeros(
   allocated: ClusterMap,
   device: ImageSource,

@@ -27,8 +27,9 @@ const PROGRESS_MS = 5_000
 const ZEROS = Buffer.alloc(2 ** 20)
 
 /**
- * Throws INVALID_ARGUMENT as soon as the output exceeds the limit, DATA_LOSS for damaged input,
- * RESOURCE_EXHAUSTED without disk space, and DEADLINE_EXCEEDED after the time limit.
+ * Decompresses the file `job.from` into the sparse file `job.to`, with the tool in a sandbox.
+ * Throws INVALID_ARGUMENT as soon as the output exceeds the size limit, DATA_LOSS for damaged
+ * input, RESOURCE_EXHAUSTED without disk space, and DEADLINE_EXCEEDED after the time limit.
  */
 export async function decompress(
   job: Decompression,
@@ -46,7 +47,7 @@ export async function decompress(
 
   const input = createReadStream(from)
 
-  // The exit code shows whether the tool received all of its input.
+  // Pipe errors are ignored, because the exit code shows whether the tool got all of its input.
   pipeline(input, child.stdin).catch(() => undefined)
 
   const reportProgress = (): void =>
@@ -63,7 +64,7 @@ export async function decompress(
   try {
     reportProgress()
 
-    // Node discards the output of a child that exits before it has a reader.
+    // Attach a reader at once: Node.js discards the output of a child that exits without one.
     await writeSparse(child.stdout.pipe(new PassThrough()), job)
 
     const exitDescription = await exited
@@ -90,6 +91,10 @@ export async function decompress(
   }
 }
 
+/**
+ * Writes decompressed output to the file `to`, leaving holes for chunks of zeros. Throws if the
+ * output exceeds the image size limit or the node's free space.
+ */
 async function writeSparse(
   output: AsyncIterable<Buffer>,
   { limit, to }: Decompression,

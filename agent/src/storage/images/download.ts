@@ -50,7 +50,8 @@ export async function download(request: Download): Promise<void> {
     const { parts, totalBytes } = await openSource(request, abortOrStall)
     requireFreeSpace(totalBytes, freeBytes)
 
-    // Until the server answers, the error of the last attempt stays the image's message.
+    // Report progress only now, so that the image's status keeps showing the previous attempt's
+    // error until the server answers.
     onProgress(0)
 
     await using file = await open(path, 'w', 0o600)
@@ -89,7 +90,10 @@ export async function download(request: Download): Promise<void> {
   })
 }
 
-/** Returns the file's chunks in order, and its size, which is 0 if unknown. */
+/**
+ * Opens an image at its URL or, if the URL is empty, the file that was uploaded to the coordinator.
+ * Returns its chunks in order, and its size, which is 0 if unknown.
+ */
 async function openSource(
   { checksum, readUpload, url }: Download,
   signal: AbortSignal,

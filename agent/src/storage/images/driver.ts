@@ -35,7 +35,10 @@ const REJECTED_RETRY_MS = 3_600_000
 /** How often to look for expired files and for qemu-img. */
 const SWEEP_MS = 60_000
 
-/** The image driver of a real node. */
+/**
+ * Creates the driver that downloads VM images into the node's file cache, writes them to volumes,
+ * and removes cached files that are no longer needed.
+ */
 export function createImageDriver(
   node: Pick<NodeDriverDeps, 'dataDirectory' | 'deviceDirectory' | 'readUpload' | 'runner'>,
   { clock, log }: Environment,
@@ -95,6 +98,10 @@ export function createImageDriver(
   }
 }
 
+/**
+ * Looks up an image in the node's cache; undefined if it has no record. If its download was
+ * recently rejected as invalid, the result has a `finding` that reports the image as failed.
+ */
 async function findCached(
   { clock, cache }: ImageStepDeps,
   uid: string,
@@ -112,6 +119,10 @@ async function findCached(
   }
 }
 
+/**
+ * Plans an image's next step: to download it, to write it to the next volume that lacks it, or to
+ * remove it from the cache. Returns undefined if there is nothing to do now.
+ */
 function nextStep(
   { intent, spec, uid }: DesiredItem,
   cached: CachedImage | undefined,
@@ -132,11 +143,14 @@ function nextStep(
   const fetchStep: ImageStep = { type: 'Fetch', uid, source: { url, checksum, limit } }
   if (cached?.record.checksum !== checksum) return fetchStep
 
+  // `facts` exist once the image has been verified. After that, the file is needed again only if it
+  // was evicted from the cache and a volume is still unwritten.
   const { facts, written } = cached.record
-  const unwritten = volumes.find((candidate) => !written.includes(candidate.uid))
-  const needsDownload = !facts || (unwritten && !cached.hasFile)
+  const unwrittenVolume = volumes.find((candidate) => !written.includes(candidate.uid))
+  const needsDownload = !facts || (unwrittenVolume && !cached.hasFile)
 
   // A recently rejected file is not fetched, because it would be rejected again.
-  if (needsDownload) return cached.finding ? undefined : fetchStep
-  return unwritten && { type: 'Write', uid, volume: unwritten }
+  const wasRecentlyRejected = cached.finding !== undefined
+  if (needsDownload) return wasRecentlyRejected ? undefined : fetchStep
+  return unwrittenVolume && { type: 'Write', uid, volume: unwrittenVolume }
 }

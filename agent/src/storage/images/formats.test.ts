@@ -78,17 +78,24 @@ it.each([
   [STREAM, undefined],
   [STREAM, 'gzip'],
   ['vhdx', undefined],
-])('writes the exact disk from %s with compression %s', async (format, compression) => {
-  const { host, notes, uid } = await fetchFile(converted(format, compression))
-  expect(notes.refusal).toBeUndefined()
-  expect(notes.facts).toEqual({ format: format.split(' ')[0], sizeBytes: DISK.length, compression })
-  writeFileSync(loop, Buffer.alloc(DISK.length, 'old'), { flush: true })
+])(
+  'writes the exact disk content to the volume from an image in format %s with compression %s',
+  async (format, compression) => {
+    const { host, notes, uid } = await fetchFile(converted(format, compression))
+    expect(notes.refusal).toBeUndefined()
+    expect(notes.facts).toEqual({
+      format: format.split(' ')[0],
+      sizeBytes: DISK.length,
+      compression,
+    })
+    writeFileSync(loop, Buffer.alloc(DISK.length, 'old'), { flush: true })
 
-  // udev may still be probing the device.
-  await expect.poll(() => writeImage(host, uid, VOLUME, context)).toBeUndefined()
-  expect(readFileSync(join(directory, 'volume')).equals(DISK)).toBe(true)
-  expect(statSync(loop).uid).toBe(0)
-})
+    // udev may still be probing the device.
+    await expect.poll(() => writeImage(host, uid, VOLUME, context)).toBeUndefined()
+    expect(readFileSync(join(directory, 'volume')).equals(DISK)).toBe(true)
+    expect(statSync(loop).uid).toBe(0)
+  },
+)
 
 const created = (args: string, filter = 'cat'): Buffer =>
   shell(`qemu-img create -q ${args}; ${filter} <out`)
@@ -125,13 +132,13 @@ it.each<[string, () => Buffer, string]>([
     () => Buffer.concat(Array(4096).fill(gzipSync(Buffer.alloc(MIB)))),
     'expands past the limit of 8 MiB',
   ],
-])('refuses %s and keeps no file', async (_, make, message) => {
+])('rejects an unusable image (%s), and deletes the downloaded file', async (_, make, message) => {
   const { notes, uid } = await fetchFile(make())
   expect(notes.refusal?.message).toContain(message)
   expect(readdirSync(join(directory, uid))).toEqual([`${uid}.json`])
 })
 
-it("runs tools without privileges, network or access to the agent's files", async () => {
+it("the image sandbox runs tools without privileges, network access or access to the agent's files", async () => {
   const files = ['status', 'limits', 'net/route'].map((name) => `/proc/self/${name}`)
   const command = await sandboxCommand('cat', [...files, join(directory, 'disk.raw')])
   const { stderr, stdout } = await runner.run({

@@ -98,7 +98,7 @@ export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
   const firstSector = head.toString('latin1', 0, SECTOR_BYTES)
   if (firstSector.startsWith('KDMV')) return inspectVmdk(head, fileBytes)
 
-  // QEMU has no support for the parents of differencing VHDX images.
+  // VHDX needs no check for references to other files: QEMU cannot open a VHDX image's parent.
   if (firstSector.startsWith('vhdxfile')) return { format: 'vhdx' }
 
   if (firstSector.includes('# Disk DescriptorFile')) {
@@ -114,16 +114,27 @@ export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
   return facts
 }
 
+/**
+ * Validates the header of a sparse VMDK. Throws INVALID_ARGUMENT if the image is truncated or
+ * depends on other files.
+ */
 function inspectVmdk(head: Buffer, fileBytes: number): ImageHeader {
   if (head.length < SECTOR_BYTES) throw invalidImageError(`it has ${head.length} bytes only`)
 
+  // The header gives sizes and offsets as 64-bit sector counts.
   const bytesAt = (offset: number): number => Number(head.readBigUInt64LE(offset)) * SECTOR_BYTES
+  const capacityBytes = bytesAt(12)
+  const grainBytes = bytesAt(20)
+  const descriptorStart = bytesAt(28)
+  const descriptorBytes = bytesAt(36)
+  const dataStart = bytesAt(64)
+
   // Without a capacity, QEMU opens the extent files that the descriptor lists.
-  if (bytesAt(12) === 0) {
+  if (capacityBytes === 0) {
     throw invalidImageError('it is a VMware image whose data is in other files', CONVERT)
   }
 
-  const descriptor = head.toString('latin1', bytesAt(28), bytesAt(28) + bytesAt(36))
+  const descriptor = head.toString('latin1', descriptorStart, descriptorStart + descriptorBytes)
   if (descriptor.includes('parentFileNameHint')) {
     throw invalidImageError('it is a snapshot that needs its parent disk', CONVERT)
   }
@@ -132,10 +143,8 @@ function inspectVmdk(head: Buffer, fileBytes: number): ImageHeader {
     throw invalidImageError('it is one part of a split VMDK', CONVERT)
   }
 
-  // QEMU would read the missing part of the last grain as zeros.
-  const capacityBytes = bytesAt(12)
-  const grainBytes = bytesAt(20)
-  const dataStart = bytesAt(64)
+  // Uncompressed data consists of whole grains (VMDK's allocation unit), except at the end of the
+  // disk. Any other remainder means truncation, and QEMU would read the missing part as zeros.
   const isCompressed = head.readUInt16LE(77) !== 0
   const partialBytes = (fileBytes - dataStart) % grainBytes
   if (!isCompressed && partialBytes !== 0 && partialBytes !== capacityBytes % grainBytes) {
@@ -145,6 +154,10 @@ function inspectVmdk(head: Buffer, fileBytes: number): ImageHeader {
   return { format: 'vmdk' }
 }
 
+/**
+ * Validates a qcow2 header, and returns the virtual size. Throws INVALID_ARGUMENT if the image
+ * refers to other files, is encrypted or is marked as damaged.
+ */
 function inspectQcow2(head: Buffer): ImageFacts {
   if (head.length < 104) throw invalidImageError(`it has ${head.length} bytes only`)
 
@@ -165,7 +178,11 @@ function inspectQcow2(head: Buffer): ImageFacts {
   return { format: 'qcow2', sizeBytes: Number(head.readBigUInt64BE(24)) }
 }
 
-/** Any file could be a raw image, so an MBR boot signature or an ISO 9660 header is required. */
+/**
+ * Validates a file that has no known image header as a raw disk. Any file could pass as raw, so
+ * known unsupported types are rejected, and an MBR boot signature or an ISO 9660 header is
+ * required.
+ */
 function inspectRaw(head: Buffer, fileBytes: number): ImageFacts {
   for (const [offset, hex, fileType, remedy] of UNSUPPORTED) {
     if (head.subarray(offset, offset + hex.length / 2).toString('hex') === hex) {

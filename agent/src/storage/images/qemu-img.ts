@@ -18,9 +18,12 @@ export interface ImageInput {
 const CORRUPT = 2
 const LEAKS = 3
 
+/** The data size of a command that reads only metadata, which gets the shortest time limit. */
+const METADATA_ONLY = 0
+
 /** The virtual size. Throws DATA_LOSS if the image cannot be opened. */
 export async function readVirtualSize(input: ImageInput): Promise<number> {
-  const result = await runQemuImg(input, ['info', '--output=json', sourceOf(input)], 0)
+  const result = await runQemuImg(input, ['info', '--output=json', sourceOf(input)], METADATA_ONLY)
   if (result.exitCode !== 0) throw damaged(causeOf(result))
   return Number(JSON.parse(result.stdout)['virtual-size'])
 }
@@ -28,13 +31,14 @@ export async function readVirtualSize(input: ImageInput): Promise<number> {
 /** Checks the metadata and reads all data. Throws DATA_LOSS if either is damaged. */
 export async function verifyImage(input: ImageInput, sizeBytes: number): Promise<void> {
   // A conversion alone would turn the missing end of a truncated file into zeros.
-  const check = await runQemuImg(input, ['check', '--output=json', sourceOf(input)], 0)
+  const check = await runQemuImg(input, ['check', '--output=json', sourceOf(input)], METADATA_ONLY)
   if (check.exitCode === CORRUPT) {
     throw damaged(`${JSON.parse(check.stdout).corruptions} of its parts are missing`)
   }
 
   if (check.exitCode !== 0 && check.exitCode !== LEAKS) throw damaged(causeOf(check))
 
+  // Read all data by converting the image to QEMU's null driver, which discards it.
   const discard = ['--target-is-zero', '--target-image-opts', `driver=null-co,size=${sizeBytes}`]
   const read = await runQemuImg(input, ['convert', '-n', sourceOf(input), ...discard], sizeBytes)
   if (read.exitCode !== 0) throw damaged(causeOf(read))
@@ -47,6 +51,8 @@ export async function convertImage(
   device: string,
 ): Promise<void> {
   await using target = await openForSandbox(input.runner, device)
+
+  // The sandboxed qemu-img inherits the image as descriptor 3, and the target as descriptor 4.
   const args = ['convert', '-n', '-t', 'none', '-O', 'raw', sourceOf(input), '/proc/self/fd/4']
   const result = await runQemuImg(input, args, sizeBytes, [target.fd])
   if (result.exitCode !== 0) {
@@ -56,6 +62,7 @@ export async function convertImage(
   await target.sync()
 }
 
+/** The qemu-img argument that opens the image from inherited descriptor 3, with a fixed format. */
 function sourceOf({ format }: ImageInput): string {
   const file = { driver: 'file', filename: '/proc/self/fd/3' }
   // An explicit null stops QEMU from opening a backing file that the image names.
@@ -63,6 +70,11 @@ function sourceOf({ format }: ImageInput): string {
   return `json:${JSON.stringify({ driver: format, file, backing })}`
 }
 
+/**
+ * Runs qemu-img in the sandbox, with the image as descriptor 3 and `outputs` as the descriptors
+ * after it. `sizeBytes` is the amount of data to process, which sets the time limit. The caller
+ * must check the exit code.
+ */
 async function runQemuImg(
   { path, runner, signal }: ImageInput,
   args: readonly string[],
@@ -88,7 +100,10 @@ async function runQemuImg(
   return result
 }
 
-/** Opens an unlinked copy of the device node, so that the real one keeps its owner. */
+/**
+ * Opens a block device so that the sandbox user can reopen it through the descriptor. That user
+ * gets a temporary, unlinked copy of the device node, so that the real node keeps its owner.
+ */
 async function openForSandbox(runner: CommandRunner, device: string): Promise<FileHandle> {
   const path = `/dev/.keelson-image-${randomUUID()}`
   try {
@@ -102,6 +117,7 @@ async function openForSandbox(runner: CommandRunner, device: string): Promise<Fi
   }
 }
 
+/** The first line of qemu-img's error output, without its prefix and limited in length. */
 function causeOf({ stderr }: CommandResult): string {
   const [line = ''] = stderr.trim().split('\n')
   return line.replace(/^qemu-img: (Could not open '.*?': )?/, '').slice(0, 300)

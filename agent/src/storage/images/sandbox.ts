@@ -12,21 +12,25 @@ const BASE_TIMEOUT_MS = 600_000
 const TIMEOUT_PER_GIB_MS = 120_000
 const MAX_TIMEOUT_MS = 24 * 3_600_000
 
-/** The command that runs a tool confined. Throws FAILED_PRECONDITION if it is not installed. */
+/**
+ * Builds the command that runs a tool with resource limits and, if the agent is root, as an
+ * unprivileged user without network access. Throws FAILED_PRECONDITION if the tool is not
+ * installed.
+ */
 export async function sandboxCommand(tool: string, args: readonly string[]): Promise<Companion> {
-  // A file size limit does not apply to pipes and block devices.
+  // --fsize=0 forbids writing regular files. Pipes and block devices stay writable.
   const limits = [`--as=${MEMORY_BYTES}`, '--fsize=0', '--core=0', '--']
   const namespaces = ['unshare', '--net', '--ipc', '--pid', '--fork', '--kill-child']
   const user = [`--reuid=${SANDBOX_ID}`, `--regid=${SANDBOX_ID}`, '--clear-groups']
   const privileges = ['--no-new-privs', '--inh-caps=-all', '--bounding-set=-all']
 
-  // Changing the user clears the parent-death signal.
+  // Changing the user clears the parent-death signal, so --pdeathsig sets it again.
   const confinement = [...namespaces, 'setpriv', ...user, ...privileges, '--pdeathsig=KILL']
   const isRoot = process.getuid?.() === 0
   return {
     file: 'prlimit',
     args: [...limits, ...(isRoot ? confinement : []), await requireTool(tool), ...args],
-    // Each further arena reserves 64 MiB of the address space.
+    // Each additional malloc arena would reserve 64 MiB of the limited address space.
     env: { MALLOC_ARENA_MAX: '2' },
   }
 }

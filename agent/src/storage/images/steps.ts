@@ -41,7 +41,10 @@ export interface ImageSource {
 /** Errors that the same file would cause again. */
 const PERMANENT = ['DATA_LOSS', 'INVALID_ARGUMENT'] as const
 
-/** Downloads and verifies an image. An invalid file is recorded as refused. */
+/**
+ * Downloads an image, decompresses it if needed, validates it and stores it in the cache. If the
+ * file itself is unusable, a refusal is recorded instead. Errors that a retry may fix are thrown.
+ */
 export async function fetchImage(
   node: ImageStepDeps,
   uid: string,
@@ -50,9 +53,12 @@ export async function fetchImage(
 ): Promise<void> {
   const { clock, cache } = node
   const { checksum } = source
+
+  // ".part" is a file that is being written, and ".original" the complete download.
   const partPath = `${cache.pathOf(uid)}.part`
   const originalPath = `${cache.pathOf(uid)}.original`
 
+  // Continue the existing record if it is for the same file, but drop an earlier refusal.
   const cached = (await cache.read()).get(uid)
   const { refusal: _, ...record } =
     cached?.checksum === checksum ? cached : { checksum, written: [] }
@@ -96,6 +102,7 @@ export async function fetchImage(
   } catch (error) {
     await rm(partPath, { force: true })
 
+    // A timeout after the download means that the file takes too long to decompress or check.
     const isTooSlow = isDownloaded && isCode(error, 'DEADLINE_EXCEEDED')
     const isPermanent = isTooSlow || PERMANENT.some((code) => isCode(error, code))
     // After a missing tool or a full disk, the retry reuses the download.

@@ -25,7 +25,10 @@ interface OpenVolume {
   writers: number
 }
 
-/** The import driver of a real node. */
+/**
+ * Creates the driver for volume imports. While the desired state has any import, several workers
+ * poll the coordinator for chunks of disk data, and write them to the imports' volumes.
+ */
 export function createImportDriver(
   poll: NodeDriverDeps['pollImport'],
   { clock, log, signal: stopped, storage, wake }: DriverContext,
@@ -35,11 +38,16 @@ export function createImportDriver(
   let polling: AbortController | undefined
   let workers: Promise<unknown> = Promise.resolve()
 
+  /**
+   * Writes a chunk to its volume, and returns the result for the coordinator. A chunk is declined
+   * without an error if its volume is not being imported or is not writable on this node.
+   */
   async function write(chunk: ImportedChunk, buffer: Buffer): Promise<ImportedChunkResult> {
     const { id, volumeUid } = chunk
     const path = writableUids.has(volumeUid) && storage?.writableDevice(volumeUid)
     if (!path) return { id, written: false, error: '' }
 
+    // Concurrent writes share one open device, and the last of them closes it.
     const volume = openVolumes.get(volumeUid) ?? {
       device: openBlockDevice(path, 'write'),
       writers: 0,
@@ -58,11 +66,16 @@ export function createImportDriver(
       if (--volume.writers === 0) {
         openVolumes.delete(volumeUid)
         await volume.device.then((device) => device[Symbol.asyncDispose]()).catch(() => undefined)
+
+        // If the import was removed meanwhile, its removal can now be reported as complete.
         if (!writableUids.has(volumeUid)) wake(volumeUid)
       }
     }
   }
 
+  /**
+   * One worker's loop: each poll delivers the previous chunk's result, and fetches the next chunk.
+   */
   async function pollAndWrite(signal: AbortSignal): Promise<void> {
     const buffer = alignedBuffer(IMPORT_CHUNK.maxDataBytes)
     let result: ImportedChunkResult | undefined
@@ -92,6 +105,8 @@ export function createImportDriver(
       } else if (!polling) {
         polling = new AbortController()
         const signal = AbortSignal.any([stopped, polling.signal])
+
+        // Include earlier workers that are still stopping, so that `close` waits for them too.
         workers = Promise.all([
           workers,
           ...Array.from({ length: WORKERS }, () => pollAndWrite(signal)),

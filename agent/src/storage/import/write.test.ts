@@ -25,20 +25,20 @@ function deviceOn(disk: Buffer, writes: Map<number, Buffer> = new Map()): BlockD
   }
 }
 
-it('erases old data in holes, and touches nothing outside the chunk', async () => {
+it('writing an imported chunk zeroes old data in the gaps between its extents, and changes nothing outside the chunk', async () => {
   const disk = Buffer.alloc(8 * MIB, 9)
   await writeChunk(deviceOn(disk), CHUNK, Buffer.alloc(2 * MIB))
   const expected = [9, 0, 0, 0, 1, 0, 0, 9].map((byte) => Buffer.alloc(MIB, byte))
   expect(disk.equals(Buffer.concat(expected))).toBe(true)
 })
 
-it('leaves empty holes unallocated', async () => {
+it('writing an imported chunk skips gaps that already read as zeros, so they stay unallocated', async () => {
   const writes = new Map<number, Buffer>()
   await writeChunk(deviceOn(Buffer.alloc(8 * MIB), writes), CHUNK, Buffer.alloc(2 * MIB))
   expect([...writes.keys()]).toEqual([4 * MIB])
 })
 
-it('fails if the device loses a write', async () => {
+it('writing an imported chunk fails its read-back check if the device silently drops the write', async () => {
   const device = { ...deviceOn(Buffer.alloc(8 * MIB)), write: async () => undefined }
   await expect(writeChunk(device, CHUNK, Buffer.alloc(2 * MIB))).rejects.toThrow('not read back')
 })

@@ -9,8 +9,9 @@ const ZEROS = Buffer.alloc(IMPORT_CHUNK.maxDataBytes)
 type Extent = ImportedChunk['extents'][number]
 
 /**
- * Resolves once the chunk is durable and reads back correctly. `buffer` must be aligned for direct
- * I/O, and large enough for any chunk's data.
+ * Writes a chunk of an imported disk, flushes it, and verifies it by reading it back. The gaps
+ * (holes) between the chunk's extents must read as zeros. `buffer` is scratch space, which must be
+ * aligned for direct I/O and large enough for any chunk's data.
  */
 export async function writeChunk(
   device: BlockDevice,
@@ -48,7 +49,12 @@ export async function writeChunk(
   }
 }
 
+/**
+ * Yields the gaps before, between and after a chunk's data extents, as extents of zeros. Long gaps
+ * are split into pieces no larger than `ZEROS`.
+ */
 function* holesOf(chunk: ImportedChunk): Generator<Extent> {
+  // An empty extent at the end of the chunk makes the loop yield the final gap too.
   const end: Extent = { offsetBytes: chunk.offsetBytes + chunk.lengthBytes, data: Buffer.alloc(0) }
   let position = chunk.offsetBytes
   for (const { data, offsetBytes } of [...chunk.extents, end]) {

@@ -8,7 +8,7 @@ export interface Bitmap {
   runs(value?: boolean, start?: number, end?: number): Generator<readonly [number, number]>
 }
 
-/** An empty bitmap. Numbers from `length` on are ignored. */
+/** Creates a bitmap of `length` clear bits. Attempts to set bits beyond that are ignored. */
 export function createBitmap(length: number): Bitmap {
   const bytes = new Uint8Array(Math.ceil(length / 8))
   // Indexes can exceed 32 bits, so they are divided rather than shifted.
@@ -19,6 +19,7 @@ export function createBitmap(length: number): Bitmap {
     bytes[Math.floor(index / 8)]! |= 1 << (index % 8)
   }
 
+  /** The index of the first bit in [start, end) that equals `value`, or `end` if there is none. */
   function findNext(value: boolean, start: number, end: number): number {
     const nonMatchingByte = value ? 0 : 0xff
     let index = start
@@ -35,6 +36,8 @@ export function createBitmap(length: number): Bitmap {
     add(start, end) {
       let first = start
       let after = Math.min(end, length)
+
+      // Set single bits at both ends until the range is byte-aligned, then fill whole bytes.
       while (first < after && first % 8 !== 0) set(first++)
       while (first < after && after % 8 !== 0) set(--after)
       if (first < after) bytes.fill(0xff, first / 8, after / 8)

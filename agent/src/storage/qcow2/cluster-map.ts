@@ -33,7 +33,10 @@ export function clusterSizeFor(sizeBytes: number, preferredBytes: number): numbe
   return Math.min(BATCH_BYTES, Math.max(preferredBytes, neededBytes))
 }
 
-/** An empty map. `clusterBytes` is a power of two from 4 KiB to 2 MiB. */
+/**
+ * Creates an empty map of the clusters that a qcow2 image stores as data or marks as zeros.
+ * `clusterBytes` is a power of two from 4 KiB to 2 MiB.
+ */
 export function createClusterMap(
   sizeBytes: number,
   clusterBytes: number = clusterSizeFor(sizeBytes, 65_536),
@@ -49,11 +52,14 @@ export function createClusterMap(
     mark(kind, offsetBytes, lengthBytes) {
       if (offsetBytes >= sizeBytes || lengthBytes <= 0) return
 
+      // `start` and `end` are in clusters, and fractional if the range is not aligned.
       const start = offsetBytes / clusterBytes
       const endBytes = offsetBytes + lengthBytes
       const end = endBytes >= sizeBytes ? count : endBytes / clusterBytes
       if (kind === 'Data') return data.add(Math.floor(start), Math.ceil(end))
 
+      // Only whole clusters can be marked as zeros. A partly covered cluster at either edge is
+      // stored as data.
       zero.add(Math.ceil(start), Math.floor(end))
       for (const edge of [start, end]) data.add(Math.floor(edge), Math.ceil(edge))
     },
@@ -68,7 +74,11 @@ export interface ClusterBatch {
   readonly extents: readonly Extent[]
 }
 
-/** Lays out the stored clusters in file order, alternating between two buffers. */
+/**
+ * Packs the map's data clusters into batches of up to `BATCH_BYTES`, in disk order. Each batch has
+ * a buffer for the caller to fill, and extents that map parts of that buffer to disk offsets. Two
+ * buffers alternate, so one batch can be filled while the previous one is still in use.
+ */
 export function* batchStoredClusters({
   clusterBytes,
   data,
@@ -80,11 +90,15 @@ export function* batchStoredClusters({
   for (const [start, end] of data.runs()) {
     for (let offsetBytes = start * clusterBytes; offsetBytes < end * clusterBytes; ) {
       const buffer = buffers[0]!
+
+      // Take as much of this run of clusters as fits into the batch.
       const lengthBytes = Math.min(end * clusterBytes - offsetBytes, BATCH_BYTES - usedBytes)
       const dataEnd = usedBytes + Math.min(lengthBytes, sizeBytes - offsetBytes)
       extents.push({ offsetBytes, data: buffer.subarray(usedBytes, dataEnd) })
       offsetBytes += lengthBytes
       usedBytes += lengthBytes
+
+      // If the disk ends within its last cluster, pad that cluster with zeros.
       buffer.fill(0, dataEnd, usedBytes)
       if (usedBytes < BATCH_BYTES) continue
 

@@ -44,7 +44,7 @@ async function* inPieces(image: Buffer): AsyncGenerator<Buffer> {
 }
 
 it.each([1, 2])(
-  'agrees with qemu-img on a growing chain of mixed cluster sizes (seed %i)',
+  'qemu-img and the qcow2 reader both recover the disk from a backing chain with mixed cluster sizes (seed %i)',
   async (seed) => {
     const rng = seededRng(seed)
     const below = (limit: number): number => Math.floor((rng.next() * limit) / 512) * 512
@@ -88,7 +88,7 @@ it.each([1, 2])(
   },
 )
 
-it('addresses the end of a 64 TiB disk', async () => {
+it('encodes data in the last cluster of a 64 TiB disk so that qemu-img finds it at the correct offset', async () => {
   const sizeBytes = 64 * 2 ** 40
   const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, 4096))
   map.mark('Data', sizeBytes - 1, 1)
@@ -100,7 +100,7 @@ it('addresses the end of a 64 TiB disk', async () => {
   expect(ranges.at(-1)).toMatchObject({ start: sizeBytes - 2 * MiB, data: true })
 })
 
-it('encodes an empty disk', async () => {
+it('encodes a disk without data as a qcow2 image that passes qemu-img check', async () => {
   const path = join(directory, 'empty.qcow2')
   await writeFile(path, await encode(createClusterMap(4096), Buffer.alloc(0)))
   expect(await qemuImg('check', path)).toContain('No errors')
@@ -111,7 +111,7 @@ it.each<[string, (image: Buffer) => Buffer]>([
   ['has trailing data', (image) => Buffer.concat([image, Buffer.alloc(1)])],
   ['has no qcow2 header', (image) => image.fill(0, 0, 1)],
   ['is larger than the disk', (image) => image.fill(1, 24, 25)],
-])('refuses an image that %s', async (problem, damage) => {
+])('the qcow2 reader rejects an image that %s', async (problem, damage) => {
   const map = createClusterMap(MiB)
   map.mark('Data', 0, 1)
   const image = damage(await encode(map, Buffer.alloc(MiB, 1)))

@@ -28,7 +28,10 @@ interface ByteReader extends AsyncDisposable {
   isAtEnd(): Promise<boolean>
 }
 
-/** Reads a whole image and returns its map. Throws DATA_LOSS if it is truncated or malformed. */
+/**
+ * Decodes a streamed qcow2 image, passes its data to `sink`, and returns the map of its data and
+ * zero clusters. Throws DATA_LOSS if the image is truncated or malformed.
+ */
 export async function readQcow2(
   chunks: AsyncIterable<Buffer>,
   maxSizeBytes: number,
@@ -39,6 +42,8 @@ export async function readQcow2(
 
   let previousBatch: readonly Extent[] = []
   for (const { buffer, extents } of batchStoredClusters(map)) {
+    // Read this batch while the sink handles the previous one. Both must end before an error is
+    // thrown.
     for (const result of await Promise.allSettled([sink(previousBatch), input.fill(buffer)])) {
       if (result.status === 'rejected') throw result.reason
     }
@@ -51,6 +56,11 @@ export async function readQcow2(
   return map
 }
 
+/**
+ * Reads a qcow2 stream up to its first data cluster, and returns the map of its data and zero
+ * clusters. The stream cannot seek, so the L2 tables and then the data must follow the L1 table
+ * without gaps and in disk order. Throws DATA_LOSS otherwise.
+ */
 async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<ClusterMap> {
   const header = await input.fill(Buffer.alloc(HEADER_BYTES))
   check(header.readUInt32BE(HEADER_OFFSETS.magic) === MAGIC, 'it has no qcow2 header')
@@ -65,6 +75,7 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
   check(clusterBytes >= 4096 && clusterBytes <= BATCH_BYTES, 'its cluster size is unsupported')
   check(sizeBytes <= maxSizeBytes, 'it is larger than the disk')
 
+  // Skip the rest of the header's cluster and the refcounts, which precede the L1 table.
   const cluster = Buffer.alloc(clusterBytes)
   const l1Offset = Number(header.readBigUInt64BE(HEADER_OFFSETS.l1Offset))
   await input.fill(cluster.subarray(HEADER_BYTES))
@@ -76,6 +87,9 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
 
   let nextOffset = input.position()
 
+  /**
+   * Throws unless an L1 or L2 entry points at the next cluster of the file, and advances by one.
+   */
   function expectNext(entry: bigint): void {
     check(entry === encodeTableEntry(nextOffset), 'its clusters are not in order')
     nextOffset += clusterBytes
@@ -104,17 +118,19 @@ function* nonEmptyEntries(table: Buffer): Generator<readonly [index: number, ent
   }
 }
 
+/** Wraps a stream of arbitrary chunks in a reader that fills buffers of an exact length. */
 function createByteReader(chunks: AsyncIterable<Buffer>): ByteReader {
   const iterator = chunks[Symbol.asyncIterator]()
-  let rest: Buffer = Buffer.alloc(0)
+  let unread: Buffer = Buffer.alloc(0)
   let position = 0
 
+  /** Whether the stream is exhausted. If not, `unread` holds at least one byte afterwards. */
   async function isAtEnd(): Promise<boolean> {
-    while (rest.length === 0) {
+    while (unread.length === 0) {
       const next = await iterator.next()
       if (next.done) return true
 
-      rest = next.value
+      unread = next.value
     }
 
     return false
@@ -126,8 +142,8 @@ function createByteReader(chunks: AsyncIterable<Buffer>): ByteReader {
     async fill(buffer) {
       for (let filled = 0; filled < buffer.length; ) {
         check(!(await isAtEnd()), 'it is truncated')
-        const copied = rest.copy(buffer, filled)
-        rest = rest.subarray(copied)
+        const copied = unread.copy(buffer, filled)
+        unread = unread.subarray(copied)
         filled += copied
       }
 

@@ -40,7 +40,10 @@ const REFCOUNT_ONE = Buffer.from([0, 1])
 const BACKING_FORMAT_EXTENSION = 0xe2_79_2a_ca
 const BACKING_FILE_OFFSET = 128
 
-/** Encodes the clusters in `map`. All others read from the qcow2 `backingFile`, or as zeros. */
+/**
+ * Encodes the clusters in `map` as a streamed qcow2 image, reading their data from `source`. In the
+ * image, all other clusters come from the qcow2 `backingFile`, or are zeros if there is none.
+ */
 export function writeQcow2(
   map: ClusterMap,
   source: ImageSource,
@@ -58,31 +61,47 @@ export function writeQcow2(
   return { lengthBytes: layout.end * map.clusterBytes, chunks: chunks() }
 }
 
+/**
+ * Computes the cluster number at which each section of the qcow2 file starts. The order is: header,
+ * refcount table, refcount blocks, L1 table, L2 tables, data.
+ */
 function layoutOf({ clusterBytes, data, sizeBytes, zero }: ClusterMap): Layout {
   const entriesPerTable = clusterBytes / ENTRY_BYTES
   const l1Entries = Math.ceil(sizeBytes / clusterBytes / entriesPerTable)
-  const isUsed = (table: number): boolean =>
+
+  // An L2 table is needed only if its range of the disk has a data or zero cluster.
+  const needsL2Table = (table: number): boolean =>
     [data, zero].some(
       (bits) =>
         !bits.runs(true, table * entriesPerTable, (table + 1) * entriesPerTable).next().done,
     )
 
-  const tables = Array.from({ length: l1Entries }, (_, table) => table).filter(isUsed)
+  const tables = Array.from({ length: l1Entries }, (_, table) => table).filter(needsL2Table)
   let dataClusters = 0
   for (const [start, end] of data.runs()) dataClusters += end - start
 
-  // The refcount blocks also count themselves.
-  for (let blocks = 1; ; blocks++) {
-    const refcountBlocks = 1 + Math.ceil(blocks / entriesPerTable)
-    const l1 = refcountBlocks + blocks
-    const l2 = l1 + Math.ceil(l1Entries / entriesPerTable)
-    const end = l2 + tables.length + dataClusters
-    if (end * REFCOUNT_ONE.length <= blocks * clusterBytes) {
-      return { l1Entries, tables, refcountBlocks, l1, l2, data: l2 + tables.length, end }
+  // The refcount blocks must cover every cluster of the file, including themselves. So try more and
+  // more blocks until they are enough.
+  for (let blockCount = 1; ; blockCount++) {
+    const refcountBlocksStart = 1 + Math.ceil(blockCount / entriesPerTable)
+    const l1Start = refcountBlocksStart + blockCount
+    const l2Start = l1Start + Math.ceil(l1Entries / entriesPerTable)
+    const end = l2Start + tables.length + dataClusters
+    if (end * REFCOUNT_ONE.length <= blockCount * clusterBytes) {
+      return {
+        l1Entries,
+        tables,
+        refcountBlocks: refcountBlocksStart,
+        l1: l1Start,
+        l2: l2Start,
+        data: l2Start + tables.length,
+        end,
+      }
     }
   }
 }
 
+/** Encodes the first cluster of a qcow2 version 3 file: the header and any backing file's name. */
 function encodeHeader(
   { clusterBytes, sizeBytes }: ClusterMap,
   layout: Layout,
@@ -101,6 +120,7 @@ function encodeHeader(
   buffer.writeUInt32BE(HEADER_BYTES, HEADER_OFFSETS.headerLength)
   if (backingFile === undefined) return buffer
 
+  // A header extension (type, length, data) declares the format of the backing file.
   const formatLength = buffer.write('qcow2', HEADER_BYTES + 8)
   buffer.writeUInt32BE(BACKING_FORMAT_EXTENSION, HEADER_BYTES)
   buffer.writeUInt32BE(formatLength, HEADER_BYTES + 4)
@@ -111,25 +131,39 @@ function encodeHeader(
   return buffer
 }
 
+/**
+ * Yields the qcow2 refcount table and then its refcount blocks, which give every cluster of the
+ * file a refcount of 1. The layout's positions are cluster numbers in the file.
+ */
 function* encodeRefcounts(
   { clusterBytes }: ClusterMap,
-  { end, l1, refcountBlocks }: Layout,
+  { end: totalClusters, l1: l1Start, refcountBlocks: refcountBlocksStart }: Layout,
 ): Generator<Buffer> {
-  const blocks = l1 - refcountBlocks
-  const table = Buffer.alloc((refcountBlocks - 1) * clusterBytes)
-  for (let index = 0; index < blocks; index++) {
-    table.writeBigUInt64BE(BigInt((refcountBlocks + index) * clusterBytes), index * ENTRY_BYTES)
+  const blockCount = l1Start - refcountBlocksStart
+
+  // The table lies between the header (one cluster) and the blocks, and points at each block.
+  const table = Buffer.alloc((refcountBlocksStart - 1) * clusterBytes)
+  for (let index = 0; index < blockCount; index++) {
+    table.writeBigUInt64BE(
+      BigInt((refcountBlocksStart + index) * clusterBytes),
+      index * ENTRY_BYTES,
+    )
   }
 
   yield table
 
+  // All blocks are full of ones, except that entries beyond the end of the file are zero.
   const block = Buffer.alloc(clusterBytes, REFCOUNT_ONE)
-  for (let index = 0; index < blocks; index++) {
-    const remainingBytes = end * REFCOUNT_ONE.length - index * clusterBytes
+  for (let index = 0; index < blockCount; index++) {
+    const remainingBytes = totalClusters * REFCOUNT_ONE.length - index * clusterBytes
     yield block.fill(0, Math.min(clusterBytes, remainingBytes))
   }
 }
 
+/**
+ * Yields the qcow2 L1 table, and then each L2 table that is in use. Data clusters get consecutive
+ * positions in the file, in disk order.
+ */
 function* encodeMappingTables(
   { clusterBytes, data, zero }: ClusterMap,
   layout: Layout,
@@ -163,7 +197,10 @@ function* encodeMappingTables(
   }
 }
 
-/** Reads the stored clusters, each batch while the previous one is being consumed. */
+/**
+ * Reads the map's data clusters from `source`, and yields them in batches. It reads one batch ahead
+ * while the caller consumes the previous one.
+ */
 export async function* readBatches(
   map: ClusterMap,
   source: ImageSource,
