@@ -22,6 +22,7 @@ declare module '../../common/command.ts' {
 
 export const app = defineKind({ decisions: { RecordAppDeed: decideRecordAppDeed } })
 
+/** Emits an event for a user's action on a managed app, such as reading its secret. */
 function decideRecordAppDeed(
   state: StateView,
   { message, reason, stamp, subject }: CommandOf<'RecordAppDeed'>,

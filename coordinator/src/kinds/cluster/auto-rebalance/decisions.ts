@@ -15,7 +15,10 @@ export interface AutomaticMove {
   readonly explanation: string
 }
 
-/** Starts the migration. Unlike a user's, it is also refused if it breaks a warn-only guarantee. */
+/**
+ * Starts a live migration that automatic rebalancing has planned. Throws FAILED_PRECONDITION if the
+ * move is no longer allowed, or if it would break a failover capacity guarantee.
+ */
 export function decideAutomaticMove(
   state: StateView,
   { dryRun, explanation, fromNode, name, stamp, toNode }: CommandOf<'StartAutomaticMove'>,
@@ -39,6 +42,8 @@ export function decideAutomaticMove(
   migrateVm(draft, { name, stamp, toNode })
   recordMove(draft, vm)
 
+  // A guarantee in warn-only mode lets a migration pass with a warning event. That is enough for a
+  // user's migration, but an automatic move is refused if it causes such a warning.
   const decision = draft.decision({ name })
   for (const { kind, value } of decision.writes) {
     if (kind === 'event' && value?.reason === 'GuaranteeWarning') {

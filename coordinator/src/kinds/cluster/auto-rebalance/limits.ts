@@ -80,7 +80,11 @@ export function whyOnHold(state: StateView, now: number): string | undefined {
   return undefined
 }
 
-/** Whether the VM can migrate live without copying a disk, and its cooldown is over. */
+/**
+ * Whether automatic rebalancing may move the VM now. The VM must be able to migrate live without
+ * copying a disk, no operation may have claimed (locked) the VM or its volumes, and the cooldown
+ * after its last automatic move must be over.
+ */
 export function mayMoveAutomatically(state: StateView, vm: VirtualMachine, now: number): boolean {
   const { meta, spec, status } = vm
   if (status.phase !== 'Running' || spec.rules.pinned || spec.evictionPolicy === 'Block') {

@@ -41,7 +41,13 @@ const SUSTAINED_SHARE = 0.9
 /** Each candidate is checked against every node, on the coordinator's main thread. */
 const MAX_CANDIDATES = 64
 
-/** A VM's samples count toward its current node, so a migration has its full effect at once. */
+/**
+ * Finds the overloaded nodes from the last `sampleCount` CPU samples of each VM. The result also
+ * has functions that select and rank the migrations that would relieve those nodes.
+ *
+ * All samples of a VM count toward the node that it is on now, even those taken on another node. A
+ * migration therefore lowers the load of its source node at once.
+ */
 export function surveyLoad(
   state: StateView,
   seriesByUid: ReadonlyMap<string, VmLoadSeries>,
@@ -51,11 +57,13 @@ export function surveyLoad(
   const minimumGain = SETTINGS.rebalanceMinimumGainPercent.read(state)
   const { loads, nodes } = sumByNode(state, seriesByUid, sampleCount)
 
+  /** The node's mean CPU load in percent, after adding millicores (negative to remove them). */
   const loadPercentOf = (node: string, addedMillis: number = 0): number => {
     const { capacityMillis, meanMillis } = nodes.get(node)!
     return (100 * (meanMillis + addedMillis)) / capacityMillis
   }
 
+  /** The percentage points by which moving a load lowers the peak load of the two nodes. */
   const gainOf = (millis: number, from: string, to: string): number =>
     loadPercentOf(from) - Math.max(loadPercentOf(from, -millis), loadPercentOf(to, millis))
 
@@ -63,6 +71,7 @@ export function surveyLoad(
     .filter((node) => isOverloaded(nodes.get(node)!, threshold))
     .sort((a, b) => loadPercentOf(b) - loadPercentOf(a))
 
+  /** The node's VMs that may move, were measured there for long enough, and are worth moving. */
   function candidatesOn(node: string, now: number): readonly VirtualMachine[] {
     return [...state.nodeIndex.vmsOn(node)]
       .map((name) => state.virtualMachines.get(name)!)
@@ -74,6 +83,9 @@ export function surveyLoad(
       .filter((vm) => mayMoveAutomatically(state, vm, now))
   }
 
+  /**
+   * The nodes that can take the VM without being overloaded, and with at least the minimum gain.
+   */
   function targetsOf(vm: VirtualMachine, now: number): readonly string[] {
     const millis = loads[vm.meta.name]!
     const incompatible = incompatibleMigrationTargets(state, vm)
@@ -91,6 +103,7 @@ export function surveyLoad(
     return `VMs used ${Math.round(loadPercentOf(node))}% of the CPU of ${node} over ${period}`
   }
 
+  /** Adds a sentence to the move that gives the load of both nodes after the migration. */
   function explain({ fromNode, subject, toNode }: Move): AutomaticMove {
     const name = subjectName({ subject })
     const millis = loads[name]!
@@ -121,11 +134,21 @@ export function surveyLoad(
   }
 }
 
+/**
+ * Whether the node's CPU load reaches the threshold in at least `SUSTAINED_SHARE` of its samples.
+ */
 function isOverloaded({ capacityMillis, totals }: NodeLoad, thresholdPercent: number): boolean {
-  const above = totals.filter((millis) => 100 * millis >= thresholdPercent * capacityMillis)
-  return above.length >= SUSTAINED_SHARE * totals.length
+  const samplesAboveThreshold = totals.filter(
+    (millis) => 100 * millis >= thresholdPercent * capacityMillis,
+  )
+
+  return samplesAboveThreshold.length >= SUSTAINED_SHARE * totals.length
 }
 
+/**
+ * Adds up the CPU samples of the VMs on each node. Returns the mean millicores by VM name (`loads`)
+ * and the sums by node name (`nodes`). A migrating VM counts toward its destination.
+ */
 function sumByNode(
   state: StateView,
   seriesByUid: ReadonlyMap<string, VmLoadSeries>,
@@ -133,6 +156,7 @@ function sumByNode(
 ): { readonly loads: Record<string, number>; readonly nodes: ReadonlyMap<string, NodeLoad> } {
   const nodes = new Map<string, NodeLoad>()
   for (const [name, capacityMillis] of cpuCapacityOf(state)) {
+    // One sum of millicores per sample, the newest first.
     const totals = new Float64Array(sampleCount)
     nodes.set(name, { capacityMillis, totals, meanMillis: 0, isMeasured: true })
   }

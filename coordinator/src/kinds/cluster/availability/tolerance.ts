@@ -58,7 +58,11 @@ const EMPTY: Tolerance = { outcome: 'Empty', gaps: [] }
 /** The last result for each state. Every metrics scrape and console refresh requests it. */
 const cache = new WeakMap<StateView, { readonly key: string; readonly result: FailureTolerance }>()
 
-/** The worst outcome if any one server failed now; undefined for no or too many nodes. */
+/**
+ * The worst outcome for data, VMs and the control plane if any single server failed now. The result
+ * is cached until the state or the control plane changes. Returns undefined if the cluster has no
+ * nodes, or is too large to evaluate.
+ */
 export function failureTolerance(
   state: StateView,
   plane: ControlPlane,
@@ -75,45 +79,54 @@ export function failureTolerance(
   return cache.get(state)!.result
 }
 
+/**
+ * Assumes the failure of each server in turn, and summarizes the outages separately for volumes,
+ * VMs, Keelson's control plane and Kubernetes.
+ */
 function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
   const hasData = state.volumes.sortedIds().some((name) => !isImageCopy(name))
   const hasVms = [...state.virtualMachines.values()].some(({ status }) => status.node !== '')
 
+  // Find the workloads that would fit nowhere else after the loss of their node. The empty failure
+  // domain label makes each node a domain of its own.
   const view = fleetView(state)
   const { checks } = verifyLoss(view.fleet, placedRules(view), '')
-  const online = state.nodes.sortedIds().filter((node) => isOnline(state, node))
-  const breaks = checks.flatMap((check) => check.breaks)
+  const onlineNodes = state.nodes.sortedIds().filter((node) => isOnline(state, node))
+  const capacityFailures = checks.flatMap((check) => check.breaks)
 
   const servers = new Set([...plane.coordinators, ...plane.voters].map(({ server }) => server))
-  const outages = [...servers].flatMap((server) => {
+  const controlPlaneExposures = [...servers].flatMap((server) => {
     const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
     return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
   })
 
   const voters = kubernetesVoters(state)
-  const kubernetes = voters.flatMap(({ server }) =>
+  const kubernetesExposures = voters.flatMap(({ server }) =>
     kubernetesOutages(voters, server).map((outage) => ({ ...outage, subject: `node/${server}` })),
   )
 
-  const data = withAlreadyDown(
+  const volumeExposures = withAlreadyDown(
     unavailableVolumes(state),
-    online.flatMap((node) => exposedVolumes(state, node)),
+    onlineNodes.flatMap((node) => exposedVolumes(state, node)),
   )
 
-  const vms = withAlreadyDown(
+  const vmExposures = withAlreadyDown(
     unavailableVms(state),
-    online.flatMap((node) => exposedVms(state, plane, [node], breaks)),
+    onlineNodes.flatMap((node) => exposedVms(state, plane, [node], capacityFailures)),
   )
 
   return {
-    data: hasData ? summarize(data) : EMPTY,
-    vms: hasVms || vms.length > 0 ? summarize(vms) : EMPTY,
-    controlPlane: summarize(outages),
-    ...(voters.length > 0 && { kubernetes: summarize(kubernetes) }),
+    data: hasData ? summarize(volumeExposures) : EMPTY,
+    vms: hasVms || vmExposures.length > 0 ? summarize(vmExposures) : EMPTY,
+    controlPlane: summarize(controlPlaneExposures),
+    ...(voters.length > 0 && { kubernetes: summarize(kubernetesExposures) }),
   }
 }
 
-/** Reports subjects that are already down as unavailable, in place of their other exposures. */
+/**
+ * Merges the VMs or volumes that are `down` now with those that a failure would take down
+ * (`exposures`). A resource that is in both lists is reported only as "Unavailable".
+ */
 function withAlreadyDown(
   down: readonly string[],
   exposures: readonly Exposure[],
@@ -125,15 +138,16 @@ function withAlreadyDown(
   ]
 }
 
+/** The volumes that are unavailable already, as "volume/NAME". Cached images are left out. */
 function unavailableVolumes(state: StateView): readonly string[] {
   // Checks the nodes directly, because a volume's status is updated shortly after its node's.
-  const isStranded = ({ status }: Volume): boolean =>
+  const lacksOnlineReplica = ({ status }: Volume): boolean =>
     status.phase !== 'Deleting' &&
     !status.replicas.some((replica) => isDiskful(replica) && isOnline(state, replica.node))
 
   return [...state.volumes.values()]
     .filter(({ meta }) => !isImageCopy(meta.name))
-    .filter((volume) => isStranded(volume) || whyVolumeUnavailable(volume))
+    .filter((volume) => lacksOnlineReplica(volume) || whyVolumeUnavailable(volume))
     .map(({ meta }) => `volume/${meta.name}`)
 }
 
@@ -143,7 +157,11 @@ function unavailableVms(state: StateView): readonly string[] {
     .map(({ meta }) => `vm/${meta.name}`)
 }
 
-/** Adds the VMs that would not restart automatically to the capacity check of one domain. */
+/**
+ * Extends a capacity check for the loss of one failure domain with the VMs that have capacity
+ * elsewhere but still would not restart automatically, for example for lack of fencing. Returns the
+ * check unchanged if it covers several domains, or the cluster is too large to evaluate.
+ */
 export function withFailover(
   state: StateView,
   plane: ControlPlane,
@@ -151,24 +169,26 @@ export function withFailover(
 ): GuaranteeCheck {
   if (isTooLarge(state) || check.domains.length !== 1) return check
 
+  // Find the nodes of the domain. With an empty label, each node is a domain of its own.
   const label = check.guarantee.failureDomain
   const { fleet } = fleetView(state)
-  const nodes = fleet.nodes
+  const domainNodes = fleet.nodes
     .filter(({ labels, name }) => {
       const domain = label === '' ? name : (labels[label] ?? '')
       return domain === check.domains[0]
     })
     .map(({ name }) => name)
 
-  const lostNodes = nodes.filter((node) => isOnline(state, node))
+  const lostNodes = domainNodes.filter((node) => isOnline(state, node))
 
   // VMs that have not failed over from a node of the domain that is already offline.
-  const stranded = nodes
+  const stranded = domainNodes
     .filter((node) => !isOnline(state, node))
     .flatMap((node) => [...state.nodeIndex.vmsOn(node)])
     .filter((name) => isVmDown(state, state.virtualMachines.get(name)!))
     .map((name) => `vm/${name}`)
 
+  // The check already reports the VMs that lack capacity, so only the other causes are added.
   const withoutCapacity = new Set(check.breaks.map(({ subject }) => subject))
   const exposed = withAlreadyDown(stranded, exposedVms(state, plane, lostNodes, [])).filter(
     ({ subject }) => !withoutCapacity.has(subject),
@@ -192,6 +212,9 @@ function isTooLarge({ nodes, virtualMachines, volumes }: StateView): boolean {
   return nodes.size > MAX_NODES || virtualMachines.size + volumes.size > MAX_VMS_AND_VOLUMES
 }
 
+/**
+ * Describes why a VM or volume would not survive a failure, with the standard texts for the reason.
+ */
 function exposure(subject: string, reason: Reason): Exposure {
   const [problem, remedy] = CAUSES[reason]
   return { subject, reason, problem, remedy }
@@ -201,6 +224,7 @@ function needsManualFencing({ reason }: Cause): boolean {
   return reason === 'NoFencing'
 }
 
+/** The volumes that would become unavailable if the node failed, each with the reason. */
 function exposedVolumes(state: StateView, node: string): readonly Exposure[] {
   return [...state.nodeIndex.volumesOn(node)].flatMap((name) => {
     const reason = whyUnavailable(state, name, node)
@@ -208,6 +232,10 @@ function exposedVolumes(state: StateView, node: string): readonly Exposure[] {
   })
 }
 
+/**
+ * Why the named volume would become unavailable if `node` failed: it would lose its last up-to-date
+ * replica, or its DRBD quorum. Returns undefined if the volume would stay available.
+ */
 function whyUnavailable(state: StateView, name: string, node: string): Reason | undefined {
   const volume = state.volumes.get(name)
   // A cached image is downloaded again when it is needed.
@@ -225,15 +253,20 @@ function whyUnavailable(state: StateView, name: string, node: string): Reason | 
     : undefined
 }
 
+/**
+ * The VMs on `lostNodes` that would not restart automatically if those nodes failed together, each
+ * with the reason. `capacityFailures` lists the workloads that would fit on no other node.
+ */
 function exposedVms(
   state: StateView,
   plane: ControlPlane,
   lostNodes: readonly string[],
-  breaks: readonly Impact[],
+  capacityFailures: readonly Impact[],
 ): readonly Exposure[] {
   const hasControlPlane = outagesWithout(plane, lostNodes).length === 0
-  const withoutCapacity = new Set(breaks.map(({ subject }) => subject))
+  const withoutCapacity = new Set(capacityFailures.map(({ subject }) => subject))
 
+  /** Why the VM would not fail over from the node; undefined if it would, or does not need to. */
   function reasonOf(name: string, node: string): Reason | undefined {
     const vm = state.virtualMachines.get(name)!
     const { meta, spec, status } = vm
@@ -250,12 +283,11 @@ function exposedVms(
     )
     if (hasExposedDisk) return 'NotReplicated'
 
-    const { automatic, reason } = verdictOnLoss(
-      state,
-      vm,
-      lostNodes,
-      () => !withoutCapacity.has(`vm/${name}`),
-    )
+    const hasCapacity = () => !withoutCapacity.has(`vm/${name}`)
+    const { automatic, reason } = verdictOnLoss(state, vm, lostNodes, hasCapacity)
+
+    // Missing fencing is reported last: an administrator can make up for it by fencing manually,
+    // but only if nothing else prevents the failover.
     if (!automatic && reason !== 'NoFencing') return reason as Reason
     if (!hasControlPlane) return 'NoControlPlane'
     return automatic ? undefined : 'NoFencing'
@@ -269,6 +301,11 @@ function exposedVms(
   )
 }
 
+/**
+ * Groups the resources that a failure would take down by cause, and derives the overall outcome:
+ * "Survives" if there are none, "Manual" if all only need manual fencing, and otherwise "Stops".
+ * Causes that only need manual fencing are listed last.
+ */
 function summarize(exposures: readonly Exposure[]): Tolerance {
   const groups = Map.groupBy(exposures, ({ problem, remedy }) => `${problem} ${remedy}`)
   const gaps = [...groups.values()].map((group): ToleranceGap => {

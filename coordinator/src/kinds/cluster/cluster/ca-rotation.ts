@@ -31,7 +31,9 @@ export function decideRotateCa(state: StateView, { next, stamp }: CommandOf<'Rot
   return draft.decision({ name: 'ca' })
 }
 
-/** Records the CAs that an agent has stored. */
+/**
+ * Records which CAs a node's agent trusts and which CA issued its certificate, if that has changed.
+ */
 export function decideRecordNodeTrust(
   state: StateView,
   { node, stamp, trust }: CommandOf<'RecordNodeTrust'>,
@@ -42,7 +44,10 @@ export function decideRecordNodeTrust(
   return draft.decision({ name: node })
 }
 
-/** Whether the stage Trusting is complete. Offline nodes catch up when they return. */
+/**
+ * Whether a CA rotation can start issuing node certificates from the new CA, which requires that
+ * every online node trusts that CA. Offline nodes catch up when they return.
+ */
 export function canReissue(state: StateView): boolean {
   if (state.authority.get('ca')?.next?.stage !== 'Trusting') return false
   return laggingNodes(state).every(({ status }) => status.phase !== 'Online')
@@ -63,7 +68,11 @@ export function decideReissueCertificates(
   return draft.decision({ name: 'ca' })
 }
 
-/** Replaces the old CA, and deletes its key and the join tokens that pin it. */
+/**
+ * Completes a CA rotation: the new CA replaces the old CA, whose key is deleted. Throws
+ * FAILED_PRECONDITION while nodes or clients still depend on the old CA, or no backup contains the
+ * new CA.
+ */
 export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>): Decision {
   const { adminToken, replicationKey, stamp } = command
   const { next } = findCa(state)
@@ -73,6 +82,8 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
     })
   }
 
+  // Collect every obstacle, so that one error lists them all. --ignore-nodes has no effect in the
+  // first stage, in which the nodes are still learning to trust the new CA.
   const isTrusting = next.stage === 'Trusting'
   const nodes = command.ignoreNodes && !isTrusting ? [] : pendingNodes(state)
   const details = [
@@ -112,13 +123,18 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
     draft.event('Normal', 'UserTokenCreated', `userToken/${id}`, 'admin token for --cli-context')
   }
 
-  // If not all join tokens fit in the transaction, those that expire soonest are left.
+  // Join tokens pin the old CA, so they are deleted too. If they do not all fit in the transaction,
+  // those that expire soonest are left. 20 writes are reserved for the other records.
   const tokens = [...state.joinTokens.values()].sort((a, b) => b.expiresAt - a.expiresAt)
   for (const { id } of tokens.slice(0, MAXIMUM_WRITES - 20)) draft.remove('joinToken', id)
   return draft.decision({ name: 'ca' })
 }
 
-/** Nodes that have not completed the current stage, or that the last rotation left behind. */
+/**
+ * The nodes that have not completed the current stage of a CA rotation, or that missed the last
+ * rotation. Each comes with the reason, and with whether it will catch up by itself
+ * (`progressing`).
+ */
 export function pendingNodes(state: StateView): readonly CaPendingNode[] {
   const isRotating = state.authority.get('ca')?.next !== undefined
   return laggingNodes(state).map(({ meta: { name }, status }) => {
@@ -137,6 +153,8 @@ export function pendingNodes(state: StateView): readonly CaPendingNode[] {
 /** Describes why a rotation in progress is waiting, and the administrator's next step. */
 export function describeRotationWait(state: StateView): string {
   const isTrusting = state.authority.get('ca')?.next?.stage === 'Trusting'
+
+  // The first stage, in which nodes learn to trust the new CA, does not wait for offline nodes.
   const [node, ...more] = pendingNodes(state).filter(({ online }) => online || !isTrusting)
   if (node) {
     const others = more.length > 0 ? ` and ${more.length} more` : ''
@@ -155,6 +173,11 @@ export function needsCaBackup(state: StateView): boolean {
   return next !== undefined && (state.cluster.get('info')?.lastBackupAt ?? 0) <= next.startedAt
 }
 
+/**
+ * The nodes that are behind in the current or last CA rotation. In the stage Trusting, these are
+ * the nodes that do not trust the new CA yet. Afterwards, they are the nodes whose certificate is
+ * not from the new CA. Revoked nodes are ignored.
+ */
 function laggingNodes(state: StateView): readonly Node[] {
   const { next, rotated } = state.authority.get('ca') ?? {}
   const fingerprint = (next ?? rotated)?.fingerprint
@@ -173,6 +196,9 @@ function laggingNodes(state: StateView): readonly Node[] {
     .map((name) => state.nodes.get(name)!)
 }
 
+/**
+ * The first `MAX_LISTED` lines of an error's details, followed by the advice; empty without lines.
+ */
 function withAdvice(lines: readonly string[], advice: string): readonly string[] {
   if (lines.length === 0) return []
 

@@ -25,7 +25,11 @@ const surplusOperations = createSurplusFinder<Operation>({
   orderOf: ({ finishedAt = 0 }) => finishedAt,
 })
 
-/** Prunes as many records as fit in one transaction. The limits apply per top-level tenant. */
+/**
+ * Deletes the oldest events and finished operations beyond the numbers to keep, which apply per
+ * top-level tenant, and deletes expired tokens. Each type of record gets only a part of the
+ * transaction's write limit, so a large backlog takes several calls.
+ */
 export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHistory'>): Decision {
   const draft = createDraft(state, command.stamp)
 

@@ -3,7 +3,10 @@ import { createDraft, type StateView, storedSchemaVersions } from '../../../stat
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 
-/** Starts writing another schema version, or records that no record has an older version. */
+/**
+ * Stores the schema versions of the store (`forms`) in the cluster record. Emits an event if the
+ * version in which records are written changes, because older coordinators cannot lead afterwards.
+ */
 export function decideSetRecordForms(
   state: StateView,
   { forms, stamp }: CommandOf<'SetRecordForms'>,

@@ -70,6 +70,9 @@ export function decideCreateUserToken(
   if (tenant !== undefined) requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
 
   const draft = createDraft(state, stamp)
+
+  // A token with a parent is a browser session. End the parent's oldest sessions, so that the new
+  // session stays within the limit.
   if (parentId !== undefined) {
     for (const oldest of sessionsOf(state, parentId).slice(MAX_SESSIONS - 1)) {
       draft.remove('userToken', oldest.id)
@@ -95,6 +98,7 @@ export function decideCreateUserToken(
 /** A token that expires sooner does not count as a remaining admin token. */
 const MIN_ADMIN_VALIDITY_MS = 24 * 3600 * 1000
 
+/** Whether this is a cluster-wide admin token, and not a browser or single sign-on session. */
 function isStaticAdmin({ oidcEpoch, parentId, role, tenant }: UserToken): boolean {
   const isSession = parentId !== undefined || oidcEpoch !== undefined
   return role === 'admin' && tenant === undefined && !isSession

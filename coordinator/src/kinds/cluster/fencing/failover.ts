@@ -22,7 +22,11 @@ export function failoverVerdict(state: StateView, vm: VirtualMachine): FailoverV
   return verdictOnLoss(state, vm, [node], () => fitsElsewhere(state, vm))
 }
 
-/** The failover verdict if the VM's node fails together with the other `lostNodes`. */
+/**
+ * Predicts whether the VM would restart automatically on another node if all `lostNodes`, which
+ * include its own node, failed together. The verdict names the first obstacle, or else the
+ * mechanism that makes the restart safe. `hasCapacity` tells whether another node can take the VM.
+ */
 export function verdictOnLoss(
   state: StateView,
   vm: VirtualMachine,
@@ -30,11 +34,11 @@ export function verdictOnLoss(
   hasCapacity: () => boolean,
 ): FailoverVerdict {
   const { node } = vm.status
-  const immovable = whyNotMovable(state, vm)
-  if (immovable) return noFailover('NotMovable', immovable)
+  const notMovableReason = whyNotMovable(state, vm)
+  if (notMovableReason) return noFailover('NotMovable', notMovableReason)
 
-  const unreplicated = whyNotReplicated(state, vm)
-  if (unreplicated) return noFailover('NotReplicated', unreplicated)
+  const notReplicatedReason = whyNotReplicated(state, vm)
+  if (notReplicatedReason) return noFailover('NotReplicated', notReplicatedReason)
 
   if (sharesVolume(state, vm.meta.name)) {
     return noFailover(
@@ -50,29 +54,38 @@ export function verdictOnLoss(
     )
   }
 
-  const unfenced = whyNoFencing(state, node, lostNodes)
-  if (!unfenced) return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
+  // The VM may restart only once the old guest can no longer write. Either power fencing or the
+  // loss of DRBD quorum ensures that.
+  const noFencingReason = whyNoFencing(state, node, lostNodes)
+  if (!noFencingReason) {
+    return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
+  }
 
   if (isProtectedByQuorum(state, vm, lostNodes)) {
     return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
   }
 
-  return noFailover('NoFencing', `${unfenced}, and DRBD quorum does not protect the VM`)
+  return noFailover('NoFencing', `${noFencingReason}, and DRBD quorum does not protect the VM`)
 }
 
 function noFailover(reason: string, message: string): FailoverVerdict {
   return { automatic: false, reason, message }
 }
 
+/** Why the VM's own state or policy rules out a failover; undefined if they allow it. */
 function whyNotMovable(state: StateView, vm: VirtualMachine): string | undefined {
   const { meta, spec, status } = vm
   if (meta.deletionRequestedAt !== undefined) return 'it is being deleted'
   if (!needsPlacement(spec)) return 'it is being stopped'
   if (spec.rules.pinned) return 'it is pinned to its node'
   if (spec.evictionPolicy === 'Block') return 'its eviction policy is Block'
+
+  // `engine` is set once libvirt or KubeVirt has reported on the VM. Until then, name the hold that
+  // keeps the VM from starting, if there is any.
   return status.engine ? undefined : (findVmHold(state, vm)?.message ?? 'it has not started yet')
 }
 
+/** Why the VM's disks would not survive the loss of its node; undefined if they all would. */
 function whyNotReplicated(state: StateView, { status }: VirtualMachine): string | undefined {
   if (status.disks.length === 0) return 'it has no replicated disk'
 
@@ -86,10 +99,12 @@ function whyNotReplicated(state: StateView, { status }: VirtualMachine): string 
   )
 }
 
+/** Whether the scheduler finds another node to which the VM could fail over. */
 function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
   try {
     const limits = { excludedNodes: [vm.status.node], isFailover: true }
-    return placeExistingVm(state, vm, limits, false).node !== ''
+    const explain = false
+    return placeExistingVm(state, vm, limits, explain).node !== ''
   } catch (error) {
     // The scheduler rejects contradictory rules, such as excluding the only allowed node.
     if (error instanceof KeelsonError) return false
@@ -97,6 +112,10 @@ function fitsElsewhere(state: StateView, vm: VirtualMachine): boolean {
   }
 }
 
+/**
+ * Why the named node would not be powered off automatically if all `lostNodes` failed together.
+ * Returns undefined if it would be, or is already confirmed to be off.
+ */
 function whyNoFencing(
   state: StateView,
   name: string,
@@ -115,6 +134,10 @@ function whyNoFencing(
     : undefined
 }
 
+/**
+ * Whether DRBD quorum makes a failover safe without power fencing: the VM's agent stops the guest
+ * when it loses quorum, and every writable volume keeps quorum on the surviving nodes.
+ */
 function isProtectedByQuorum(
   state: StateView,
   vm: VirtualMachine,
@@ -128,6 +151,9 @@ function isProtectedByQuorum(
   )
 }
 
+/**
+ * Whether the volume uses DRBD quorum, and would keep its quorum and its data without `lostNodes`.
+ */
 function keepsQuorum(
   state: StateView,
   volume: Volume | undefined,

@@ -7,19 +7,24 @@ type Identity = Pick<BmcCommand, 'uuid' | 'serial'>
 /** Values that board vendors leave in the firmware of many servers. */
 const PLACEHOLDER = /^[0f-]*$|-0006-000700080009$|^0?1234567890?$/i
 
-const COUNTS = {
+const NODE_COUNTS_BY_VALUE = {
   uuid: createTally((section: HardwareSection) => identifier(section, 'uuid')),
   serial: createTally((section: HardwareSection) => identifier(section, 'serial')),
 }
 
-/** A node's UUID and serial number. Each is empty unless it identifies only this node. */
+/**
+ * The system UUID and serial number by which a fencer recognizes the node's BMC. A value is
+ * returned as empty if another node reports it too, or if it is a vendor's placeholder.
+ */
 export function systemIdentity({ inventory }: StateView, node: string): Identity {
-  const unique = (field: keyof Identity): string => {
+  const valueIfUnique = (field: keyof Identity): string => {
     const value = identifier(inventory.get(`${node}/system`), field)
-    return COUNTS[field](inventory).get(value) === 1 && !PLACEHOLDER.test(value) ? value : ''
+    return NODE_COUNTS_BY_VALUE[field](inventory).get(value) === 1 && !PLACEHOLDER.test(value)
+      ? value
+      : ''
   }
 
-  return { uuid: unique('uuid'), serial: unique('serial') }
+  return { uuid: valueIfUnique('uuid'), serial: valueIfUnique('serial') }
 }
 
 function identifier(section: HardwareSection | undefined, field: keyof Identity): string {

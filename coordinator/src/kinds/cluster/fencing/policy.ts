@@ -28,7 +28,8 @@ export function whyNotFence(state: StateView, node: Node, now: number): string |
   const peer = connectedPeer(state, name)
   if (peer !== undefined) return `${peer} still replicates with it, so only its agent may be down`
 
-  // This spares drained nodes, which may be in the middle of a firmware update.
+  // Fencing only helps if a volume can then fail over to another node. This check also keeps the
+  // power on for drained nodes, which may be offline for a firmware update.
   if (!volumesNeededOn(state, name).some((volume) => hasSurvivor(state, volume, name))) {
     return 'it uses no volume that is known to be up to date on another node'
   }
@@ -52,21 +53,31 @@ export function exceedsOfflineLimit(state: StateView, ...lost: readonly string[]
   return whyTooManyOffline(state, lost) !== undefined
 }
 
-/** The limits prevent mass power-offs, so they do not apply to nodes that are off already. */
+/**
+ * Guards against mass power-offs. Returns why the nodes in `lost` must not be fenced, given how
+ * many other nodes are offline, or undefined if they may be.
+ */
 function whyTooManyOffline(state: StateView, lost: readonly string[]): string | undefined {
   const targets = lost.flatMap((name) => state.nodes.get(name) ?? [])
+
+  // Fencing nodes that are already off cuts no power, so the limits do not apply.
   if (targets.every(isKnownOff)) return undefined
 
-  const unplanned = offlineNodes(state.nodes).filter((node) => !isDownForMaintenance(node))
-  const failed = [...new Set([...targets, ...unplanned])]
+  // Nodes that are off for maintenance have not failed, and Pending nodes have never connected.
+  const unexpectedlyOffline = offlineNodes(state.nodes).filter(
+    (node) => !isDownForMaintenance(node),
+  )
+
+  const failed = [...new Set([...targets, ...unexpectedlyOffline])]
   const possiblyRunningCount = failed.filter((node) => !isKnownOff(node)).length
-  const total = state.nodes.size - (countByPhase(state.nodes).get('Pending') ?? 0)
-  if (possiblyRunningCount > 1 && possiblyRunningCount * 3 > total) {
+  const nodeCount = state.nodes.size - (countByPhase(state.nodes).get('Pending') ?? 0)
+  if (possiblyRunningCount > 1 && possiblyRunningCount * 3 > nodeCount) {
     return 'more than a third of all nodes are offline and may be running, which suggests a network failure'
   }
 
-  // A fault that follows its workload must not power off one node after the other.
-  if (failed.length > 1 && failed.length * 2 > total) {
+  // A workload that crashes its node would fail over and crash the next node too. Counting the
+  // nodes that are already off stops this from powering off the whole cluster, node by node.
+  if (failed.length > 1 && failed.length * 2 > nodeCount) {
     return 'more than half of all nodes have failed, including those that are off'
   }
 
@@ -79,7 +90,10 @@ function isKnownOff(node: Node): boolean {
   return power?.state === 'Off' || currentOffConfirmation(node) !== undefined
 }
 
-/** A cordoned node counts only if it is known to be off. Otherwise it may be partitioned. */
+/**
+ * Whether the node is cordoned and known to be off. Being cordoned and offline is not enough,
+ * because such a node may be partitioned and still running.
+ */
 function isDownForMaintenance(node: Node): boolean {
   return !node.spec.schedulable && isKnownOff(node)
 }
@@ -98,7 +112,10 @@ export function isNodeAlive(state: StateView, node: string): boolean {
   return isOnline(state, node) || connectedPeer(state, node) !== undefined
 }
 
-/** Whether another online node has all data of the volume. */
+/**
+ * Whether the volume's data would survive the loss of `node`: another online node has an UpToDate
+ * replica, and `node` is not known to have newer data than that replica.
+ */
 export function hasSurvivor(state: StateView, volume: Volume, node: string): boolean {
   return volume.status.replicas.some((replica) => {
     if (replica.node === node || !isDiskful(replica) || replica.phase === 'Deleting') return false
@@ -112,13 +129,20 @@ export function hasSurvivor(state: StateView, volume: Volume, node: string): boo
   })
 }
 
-/** A peer that was down while the node was Offline may have missed unreported writes. */
+/**
+ * Whether `peer` is online, and has been without interruption since `node` went offline. Otherwise
+ * the peer may have missed writes that `node` made but could not report.
+ */
 function stayedOnline({ nodes }: StateView, peer: string, node: string): boolean {
+  // While `node` is not offline, the default of infinity lets every online peer pass.
   const { offlineSince = Number.POSITIVE_INFINITY } = nodes.get(node)?.status ?? {}
   const ready = nodes.get(peer)?.status.conditions.find(({ type }) => type === 'Ready')
   return ready?.status === 'True' && ready.lastTransitionAt <= offlineSince
 }
 
+/**
+ * A node that still has a DRBD connection to `node`, for any volume; undefined if there is none.
+ */
 function connectedPeer(state: StateView, node: string): string | undefined {
   for (const volume of state.nodeIndex.volumesOn(node)) {
     const peer = connectedPeerOf(state, state.volumes.get(volume)!, node)

@@ -15,7 +15,10 @@ const UNCHECKED: NodePower = {
   notFencedReason: '',
 }
 
-/** Stores a node's BMC state. Writes nothing if it is unchanged, or the node has been deleted. */
+/**
+ * Merges the reported fields into a node's stored BMC state, or removes that state if the command
+ * has none. Writes nothing if the state is unchanged, or the node has been deleted.
+ */
 export function decideRecordNodePower(
   state: StateView,
   { node: name, power: change, stamp }: CommandOf<'RecordNodePower'>,
@@ -24,9 +27,13 @@ export function decideRecordNodePower(
   const node = state.nodes.get(name)
   if (!node) return draft.decision({ name })
 
+  // `poweredOnAt` protects a booting node from fencing, so it is kept only until the boot is over.
   const before = node.status.power ?? UNCHECKED
-  const { poweredOnAt: _, ...notBooting } = before
-  const power = change && { ...(isBooting(node, stamp.now) ? before : notBooting), ...change }
+  const { poweredOnAt: _, ...withoutPowerOnTime } = before
+  const power = change && {
+    ...(isBooting(node, stamp.now) ? before : withoutPowerOnTime),
+    ...change,
+  }
   if (!sameData(power, node.status.power)) putPower(draft, node, power)
 
   if (power?.problem && before.problem === '') {
@@ -61,8 +68,13 @@ export function decideBeginPowerChange(
     )
   }
 
-  const { poweredOnAt: _, ...notBooting } = power
-  putPower(draft, node, action === 'Off' ? notBooting : { ...power, poweredOnAt: stamp.now })
+  // Every action except Off boots the node. `poweredOnAt` protects it from fencing meanwhile.
+  const { poweredOnAt: _, ...withoutPowerOnTime } = power
+  putPower(
+    draft,
+    node,
+    action === 'Off' ? withoutPowerOnTime : { ...power, poweredOnAt: stamp.now },
+  )
 
   const message = `power ${action.toLowerCase()} through ${power.bmcAddress}`
   draft.event('Normal', 'NodePowerRequested', `node/${name}`, message)

@@ -14,7 +14,11 @@ import { RETRY_AFTER_POWER_OFF_HINT, refuseStillReplicating } from './still-runn
 
 const MAXIMUM_REASON_LENGTH = 200
 
-/** Releases the node's workloads; FAILED_PRECONDITION if the node is still reachable. */
+/**
+ * Records the confirmation that an offline node is powered off, which allows its VMs and volumes to
+ * fail over, and returns those workloads. Throws FAILED_PRECONDITION if the node is still
+ * reachable.
+ */
 export function decideConfirmNodeOff(
   state: StateView,
   { node: name, stamp, why }: CommandOf<'ConfirmNodeOff'>,
@@ -61,7 +65,11 @@ function refuseStillReachable(state: StateView, { meta, status }: Node): void {
   refuseStillReplicating(state, name)
 }
 
-/** The volumes that a partitioned node can write to alone. A failover discards those writes. */
+/**
+ * The replicated volumes that the node may still be writing to if it is partitioned rather than
+ * off, because it uses them and DRBD quorum cannot be relied on to stop it. A failover would
+ * discard those writes.
+ */
 export function volumesAtRiskOn(state: StateView, node: string): readonly string[] {
   if (currentOffConfirmation(state.nodes.get(node))) return []
 
@@ -74,11 +82,15 @@ export function volumesAtRiskOn(state: StateView, node: string): readonly string
   })
 }
 
-/** The VMs and volumes that manual fencing of the node would release for failover. */
+/**
+ * The effect of confirming that the node is off. `machines` are its VMs, and `volumes` are the
+ * volumes in use on it that can then be used elsewhere. `waiting` lists the volumes and snapshots
+ * that must wait for the node to return, because only it has their newest data.
+ */
 export function workloadsReleasedBy(state: StateView, node: string): ReleasedWorkloads {
   const { lost: waiting } = nodeLossImpact(state, node, { isFenced: true })
 
-  const isHeldByNode = (name: string) => {
+  const isReleasedByFencing = (name: string) => {
     const volume = state.volumes.get(name)!
     const isDetachedFromNode =
       volume.status.attachments?.every((attachment) => attachment.node !== node) ?? false
@@ -86,6 +98,6 @@ export function workloadsReleasedBy(state: StateView, node: string): ReleasedWor
     return isUsedOn(volume, node) && !isDetachedFromNode && !waiting.includes(name)
   }
 
-  const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isHeldByNode)
+  const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isReleasedByFencing)
   return { volumes, waiting, machines: [...state.nodeIndex.vmsOn(node)].sort() }
 }

@@ -35,6 +35,9 @@ export function outagesWithout(
   const isLost = ({ server }: ControlPlaneMember): boolean => lostServers.includes(server)
   const remains = (member: ControlPlaneMember): boolean => !member.isDown && !isLost(member)
 
+  /**
+   * Advises bringing back the members that are down on other servers, or else returns `fallback`.
+   */
   function remedy(members: readonly ControlPlaneMember[], fallback: string): string {
     const down = members.filter((member) => member.isDown && !isLost(member))
     return down.length > 0
@@ -74,7 +77,9 @@ export function kubernetesVoters(state: StateView): readonly ControlPlaneMember[
     }))
 }
 
-/** Empty if Kubernetes keeps its quorum without the node. */
+/**
+ * The outage of Kubernetes' etcd that losing the node would cause; empty if etcd keeps its quorum.
+ */
 export function kubernetesOutages(
   voters: readonly ControlPlaneMember[],
   node: string,
@@ -86,18 +91,20 @@ export function kubernetesOutages(
 }
 
 /**
- * Reasons against a reboot of the node. A component that runs only on this node does not block the
- * reboot, because waiting would never help. Members on offline nodes count as down: they may be
- * shutting down.
+ * The reasons why rebooting the node would stop the coordinators, their etcd or Kubernetes' etcd,
+ * one sentence each. Empty if the reboot is safe for all three.
  */
 export function controlPlaneBlockers(
   state: StateView,
   plane: ControlPlane,
   node: string,
 ): readonly string[] {
+  /** A component's members as the check should see them; empty to exempt the component. */
   function membersToCheck(members: readonly ControlPlaneMember[]): readonly ControlPlaneMember[] {
+    // A component that runs only on this node is exempt, because waiting would never help.
     if (members.every(({ server }) => server === node)) return []
 
+    // A member on an offline node counts as down even if it responds: it may be shutting down.
     return members.map((member) =>
       state.nodes.get(member.server)?.status.phase === 'Offline'
         ? { ...member, isDown: true }
@@ -105,7 +112,7 @@ export function controlPlaneBlockers(
     )
   }
 
-  const checked = {
+  const planeToCheck = {
     coordinators: membersToCheck(plane.coordinators),
     voters: membersToCheck(plane.voters),
   }
@@ -115,7 +122,7 @@ export function controlPlaneBlockers(
   const hasQuorum = voters.filter(({ isDown }) => !isDown).length * 2 > voters.length
 
   const outages = [
-    ...outagesWithout(checked, [node]),
+    ...outagesWithout(planeToCheck, [node]),
     ...(hasQuorum ? kubernetesOutages(voters, node) : []),
   ]
 

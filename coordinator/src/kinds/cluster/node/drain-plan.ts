@@ -38,7 +38,10 @@ export type BusyVolumes = Readonly<Record<string, string>>
 /**
  * Plans a destination for each workload on the node or pool, and lists the workloads that cannot
  * move. Each move is decided on the state that the earlier moves leave, assuming that no new
- * workloads arrive. With `isEvicted`, the plan assumes that the node has released all its volumes.
+ * workloads arrive.
+ *
+ * With `isEvicted`, the plan assumes that the node's pods are gone and all its volumes are
+ * detached. `busy` names the volumes that the node reports as unable to move, with the reasons.
  */
 export function planDrain(
   state: StateView,
@@ -51,8 +54,9 @@ export function planDrain(
 }
 
 /**
- * Creates a trial state in which the node or pool is cordoned. FAILED_PRECONDITION if the node is
- * not online.
+ * Creates a scratch copy of the state for simulating a drain, in which the node or pool is
+ * cordoned. With `isEvicted`, all volumes are also detached from the node, as they will be once its
+ * pods are evicted. Throws FAILED_PRECONDITION if the node is not online.
  */
 export function createDrainTrial(
   state: StateView,
@@ -91,6 +95,9 @@ export function whyDrainPlanStale(
   isEvicted = false,
 ): string | undefined {
   const trial = createDrainTrial(state, source, isEvicted)
+
+  // First, the plan must cover every workload that is on the node now: as a move, as a blocker, or
+  // as a disk or stopped VM that another move takes along.
   const workloads = workloadsOn(trial, source)
   const plannedSubjects = new Set([...moves, ...blockers].map(({ subject }) => subject))
   const disksMovedWithVms = moves.flatMap((move) => {
@@ -108,6 +115,7 @@ export function whyDrainPlanStale(
     return `the plan does not include ${summarizeBlockers(unplanned, () => undefined)}`
   }
 
+  // Second, replay the moves on the scratch state. Each must still work exactly as planned.
   for (const move of moves) {
     const { copiedBytes, subject, toNode } = move
     if (!workloads.includes(subject)) return `${subject} is no longer on the node`
@@ -117,7 +125,7 @@ export function whyDrainPlanStale(
       return `${subject} has ${formatSize(bytes)} to copy, not ${formatSize(copiedBytes)}`
     }
 
-    const moveOrRefusal = tryMove(trial, stamp, source, move, true)
+    const moveOrRefusal = tryMove(trial, stamp, source, move, { isDestinationFixed: true })
     if (typeof moveOrRefusal === 'string') {
       return `${subject} cannot move to ${toNode}: ${moveOrRefusal}`
     }
@@ -142,7 +150,11 @@ function volumeReleaseOn(state: StateView, node: string): (name: string) => Writ
   }
 }
 
-/** Plans a drain on a trial state in which the target is cordoned, and applies the moves to it. */
+/**
+ * Plans a drain by moving each workload in turn on `trial`, a scratch state in which the node or
+ * pool is already cordoned. Modifies `trial`. Returns the moves, and the workloads that cannot move
+ * (`blockers`), which include the volumes in `busy`.
+ */
 export function simulateDrain(
   trial: ClusterState,
   stamp: Stamp,
@@ -150,10 +162,12 @@ export function simulateDrain(
   busy: BusyVolumes = {},
 ): DrainPlan {
   const { node, pool, vmsOnly } = source
-  // A node drain is planned as one problem; in a pool drain, each volume is placed separately.
+
+  // For a full node drain, the scheduler proposes destinations for all workloads together. In a
+  // pool drain or maintenance mode there are no proposals, and `tryMove` places each workload.
   const steps = pool === undefined && !vmsOnly ? [{ type: 'DrainNode', node } as const] : []
   const [simulation] = simulateSteps(buildClusterModel(fleetView(trial)), steps)
-  const simulatedMoves = new Map(simulation?.moves.map((move) => [move.subject, move]))
+  const proposedMoves = new Map(simulation?.moves.map((move) => [move.subject, move]))
 
   const moves: Move[] = []
   const blockers: { subject: string; reason: string }[] = []
@@ -172,7 +186,7 @@ export function simulateDrain(
     }
 
     const move =
-      simulatedMoves.get(subject) ??
+      proposedMoves.get(subject) ??
       moveWithoutTarget(subject, node, dataBytesOn(trial, subject, node))
 
     const vmMoveNumber = vmMoveByVolume.get(subject)
@@ -187,7 +201,10 @@ export function simulateDrain(
       continue
     }
 
-    const number = moves.push({ ...moveOrRefusal, number: moves.length + 1 })
+    const number = moves.length + 1
+    moves.push({ ...moveOrRefusal, number })
+
+    // A VM's volumes are free to move once the VM has left, so their moves will depend on this one.
     if (moveOrRefusal.kind !== 'Replica') {
       for (const name of releaseVolumesOfMovedVm(trial, moveOrRefusal)) {
         vmMoveByVolume.set(`volume/${name}`, number)
@@ -200,15 +217,19 @@ export function simulateDrain(
 }
 
 /**
- * A VM that is held stopped and has unreplicated disks needs no move of its own: it changes nodes
- * with the first of those disks.
+ * Whether the subject is a stopped VM that needs no move of its own, because it is reassigned to
+ * another node when the first of its unreplicated disks moves there. Never true in maintenance mode
+ * (`vmsOnly`), where no disks move.
  */
 function leavesWithDisks(trial: StateView, subject: string, { vmsOnly }: DrainTarget): boolean {
   const vm = subject.startsWith('vm/') && trial.virtualMachines.get(moveSubjectName({ subject }))
   return !!vm && !vmsOnly && followsItsDisks(trial, vm)
 }
 
-/** Whether an earlier VM move has taken the volume along, and left no snapshot on the node. */
+/**
+ * Whether the subject is a volume that has neither a replica nor a snapshot left on the node.
+ * During drain planning, this means that an earlier VM move has taken the volume along.
+ */
 function hasLeftWithVm(trial: StateView, subject: string, node: string): boolean {
   const volume = subject.startsWith('volume/') && trial.volumes.get(moveSubjectName({ subject }))
   if (!volume || volume.status.replicas.some((replica) => replica.node === node)) return false
@@ -247,7 +268,10 @@ export function cordonWrite(state: StateView, { node: name, pool }: DrainTarget)
   return { kind: 'node', id: name, value: { ...node, spec } }
 }
 
-/** A move whose destination is chosen later, for subjects without data or a simulated placement. */
+/**
+ * Builds a placeholder move of a VM or volume off `fromNode`. Its destination is left empty for the
+ * scheduler to choose, and its number in the plan is assigned by the caller.
+ */
 export function moveWithoutTarget(subject: string, fromNode: string, copiedBytes: number): Move {
   return {
     number: 0,
@@ -275,29 +299,31 @@ function dataBytesOn(state: StateView, subject: string, node: string): number {
 }
 
 /**
- * Carries a move out on the trial state. Returns the move with its destination, or the reason why
- * it is refused. Unless the destination is fixed, a refused move is retried with any destination.
+ * Simulates a move from start to finish on the scratch state `trial`. Returns the move with its
+ * destination, or a string with the reason why it is refused. Unless `isDestinationFixed` is set, a
+ * refused move is retried with a destination of the scheduler's choice.
  */
 function tryMove(
   trial: ClusterState,
   stamp: Stamp,
   source: DrainTarget,
   move: Move,
-  isDestinationFixed = false,
+  { isDestinationFixed = false } = {},
 ): DrainPlan['moves'][number] | string {
   const volume = move.kind === 'Replica' ? trial.volumes.get(moveSubjectName(move)) : undefined
   if (volume && isUsedOn(volume, move.fromNode)) {
     return `it is in use on ${move.fromNode}; detach it first`
   }
 
-  // Pending snapshots of schedules and backups only delay the move, so the plan ignores them.
+  // A pending snapshot of a schedule or backup only delays the real move. Remove such snapshots
+  // from the scratch state, so that they do not block the simulated move.
   for (const id of volume ? pendingExpendableSnapshots(trial, volume.meta.name) : []) {
     trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
   }
 
   const draft = createDraft(trial, stamp)
 
-  // The drain only waits for a VM that is already leaving, as after another node's maintenance.
+  // A VM that is already migrating away keeps its destination, and the drain just waits for it.
   const vm = move.kind === 'Replica' ? undefined : trial.virtualMachines.get(moveSubjectName(move))
   if (vm?.status.targetNode && vm.status.node === move.fromNode) {
     trial.apply(completionWrites(draft, move), trial.revision)
@@ -309,26 +335,30 @@ function tryMove(
     isDrain: true,
     takesDisks: !source.vmsOnly,
   })
-  if (refusal === undefined) {
-    const toNode = destinationOf(draft, move)
-    const takesDisks = vm && draft.get('virtualMachine', vm.meta.name)?.diskMoves
-    const disks = takesDisks ? planDiskMoves(trial, stamp, vm, toNode) : []
-    const copiedBytes = disks.reduce(
-      (sum, { id }) => sum + dataBytesOn(trial, `volume/${id}`, move.fromNode),
-      move.copiedBytes,
-    )
-
-    trial.apply([...completionWrites(draft, move), ...disks], trial.revision)
-
-    const warning = disks.flatMap((disk) => disk.warning ?? []).join('; ')
-    return { ...move, toNode, copiedBytes, ...(warning && { warning }) }
+  if (refusal !== undefined) {
+    if (isDestinationFixed || move.toNode === '') return refusal
+    return tryMove(trial, stamp, source, { ...move, toNode: '', toPool: '' })
   }
 
-  if (isDestinationFixed || move.toNode === '') return refusal
-  return tryMove(trial, stamp, source, { ...move, toNode: '', toPool: '' })
+  // If a VM takes its unreplicated disks along, their bytes count toward the VM's move.
+  const toNode = destinationOf(draft, move)
+  const takesDisks = vm && draft.get('virtualMachine', vm.meta.name)?.diskMoves
+  const diskWrites = takesDisks ? planDiskMoves(trial, stamp, vm, toNode) : []
+  const copiedBytes = diskWrites.reduce(
+    (sum, { id }) => sum + dataBytesOn(trial, `volume/${id}`, move.fromNode),
+    move.copiedBytes,
+  )
+
+  trial.apply([...completionWrites(draft, move), ...diskWrites], trial.revision)
+
+  const warning = diskWrites.flatMap((disk) => disk.warning ?? []).join('; ')
+  return { ...move, toNode, copiedBytes, ...(warning && { warning }) }
 }
 
-/** The writes that turn a move that has begun in the draft into a completed move. */
+/**
+ * Fast-forwards a move for drain planning. Given a draft in which the move has just begun, returns
+ * the writes that put the VM, or the volume and its snapshots, in their state after the move.
+ */
 function completionWrites(draft: Draft, move: Move): readonly Write[] {
   const name = moveSubjectName(move)
   if (move.kind !== 'Replica') {
@@ -339,6 +369,8 @@ function completionWrites(draft: Draft, move: Move): readonly Write[] {
   const volume = draft.get('volume', name)
   if (!volume) return []
 
+  // Drop the source replica, and mark the new replica as Ready. The space expected for it includes
+  // the snapshots that are transferred with it.
   const { move: volumeMove, ...status } = volume.status
   const transferredSnapshots = snapshotsOn(draft.state, volume, move.fromNode).filter(({ meta }) =>
     volumeMove?.transfer?.snapshotUids.includes(meta.uid),
@@ -363,6 +395,7 @@ function completionWrites(draft: Draft, move: Move): readonly Write[] {
     value: { ...volume, status: { ...status, replicas } },
   }
 
+  // Each snapshot copy on the source node is either transferred to the destination or dropped.
   const { transfer, transferPool: pool = '' } = volumeMove ?? {}
   const snapshotWrites = snapshotsOn(draft.state, volume, move.fromNode).map((snapshot): Write => {
     const { meta, status } = snapshot
@@ -380,6 +413,7 @@ function completionWrites(draft: Draft, move: Move): readonly Write[] {
     }
   })
 
+  // Starting the move may have reassigned a stopped VM along with its disk. Keep that change.
   const vmWrites = draft.decision({}).writes.filter(({ kind }) => kind === 'virtualMachine')
   return [volumeWrite, ...snapshotWrites, ...vmWrites]
 }

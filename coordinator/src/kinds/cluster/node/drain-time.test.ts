@@ -26,7 +26,7 @@ function begin(names: readonly string[]) {
 
 const numbered = (moves: readonly Move[]) => moves.map((one, at) => ({ ...one, number: at + 1 }))
 
-it('estimates a drain from recent VM migration times and the concurrency limit', () => {
+it('estimates the duration of a drain from recent VM migration times and the concurrency limit', () => {
   const names = ['a', 'b', 'c', 'off']
   const { advance, follow, run, state } = begin(names)
   const moves = numbered(names.map((name) => moveWithoutTarget(`vm/${name}`, 'n0', 0)))
@@ -43,7 +43,7 @@ it('estimates a drain from recent VM migration times and the concurrency limit',
   )
 })
 
-it('adds the wait for earlier moves and for the bandwidth limit to a drain estimate', () => {
+it('the estimated duration of a drain includes the time that moves wait for earlier moves and for the bandwidth limit', () => {
   const { state } = begin([])
   const copy = moveWithoutTarget('volume/a', 'n0', 1_000 * MIB)
   const timeOf = (moves: Move[], pace = {}) =>

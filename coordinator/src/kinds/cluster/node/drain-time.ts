@@ -28,7 +28,10 @@ const MAX_SAMPLES = 20
 
 type MoveKind = keyof typeof OVERHEAD_BYTES
 
-/** Simulates the moves in order, within the concurrency limit. */
+/**
+ * Estimates the duration of a drain by scheduling its moves in order, at the speed of recent moves.
+ * `isAssumed` in the result means that a default speed was used for lack of recent moves.
+ */
 export function estimateDrainTime(
   state: StateView,
   moves: readonly Move[],
@@ -39,6 +42,8 @@ export function estimateDrainTime(
     VolumeMove: recentRateOf(state, 'VolumeMove'),
   }
 
+  // There is one slot per concurrent move. Each entry is the time, counted from the start of the
+  // drain, at which that slot becomes free.
   const slotCount = Math.min(moves.length, limits.concurrency || DEFAULT_CONCURRENCY)
   const slotFreeAtMs: number[] = Array(slotCount).fill(0)
 
@@ -52,18 +57,20 @@ export function estimateDrainTime(
     // Moving a VM that is not running only updates its record.
     if (vm && !runsOnAssignedNode(vm)) continue
 
+    // A move starts when a slot is free, its dependencies have ended, and the bandwidth limit has
+    // allowed for all earlier volume copies. VM migrations copy memory, and are not throttled.
     const bytes = vm?.spec.compute.memoryBytes ?? move.copiedBytes
-    const slot = slotFreeAtMs.indexOf(Math.min(...slotFreeAtMs))
+    const earliestSlot = slotFreeAtMs.indexOf(Math.min(...slotFreeAtMs))
     const throttledUntilMs = vm
       ? 0
       : (1_000 * copiedBytes) / (limits.bandwidthBytesPerSecond || Infinity)
 
     const dependencyEnds = move.after.map((number) => endMsByMove.get(number) ?? 0)
-    const startMs = Math.max(slotFreeAtMs[slot]!, throttledUntilMs, ...dependencyEnds)
+    const startMs = Math.max(slotFreeAtMs[earliestSlot]!, throttledUntilMs, ...dependencyEnds)
     const bytesPerMs = rates[moveKind] ?? ASSUMED_BYTES_PER_MS[moveKind]
 
-    slotFreeAtMs[slot] = startMs + (bytes + OVERHEAD_BYTES[moveKind]) / bytesPerMs
-    endMsByMove.set(move.number, slotFreeAtMs[slot])
+    slotFreeAtMs[earliestSlot] = startMs + (bytes + OVERHEAD_BYTES[moveKind]) / bytesPerMs
+    endMsByMove.set(move.number, slotFreeAtMs[earliestSlot])
     isAssumed ||= rates[moveKind] === undefined
     if (!vm) copiedBytes += bytes
   }
@@ -73,6 +80,7 @@ export function estimateDrainTime(
 
 /** The median speed of recent moves of a kind, in bytes per millisecond; undefined without any. */
 function recentRateOf(state: StateView, moveKind: MoveKind): number | undefined {
+  /** The speed and end time of a successful move; an empty list, which flatMap drops, otherwise. */
   const sampleOf = ({ finishedAt, kind, meta, phase, subject }: Operation) => {
     if (kind !== moveKind || phase !== 'Succeeded' || finishedAt === undefined) return []
 

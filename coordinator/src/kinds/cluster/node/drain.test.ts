@@ -6,7 +6,7 @@ it.each([
   [true, 'Skipped'],
   [false, 'Running'],
 ])(
-  'if the planned destination is cordoned and approved is %s, the move is %s',
+  'a drain replaces a cordoned destination only if the user did not approve the plan (approved: %s, move: %s)',
   (isApproved, phase) => {
     const world = createPopulatedWorld()
     const spec = { sizeBytes: 2 ** 30, storageClass: '', pool: '', replicas: 2, sourceSnapshot: '' }

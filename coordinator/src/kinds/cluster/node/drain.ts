@@ -39,7 +39,10 @@ import { enterMaintenance, withDisplacedVms, withoutMaintenance } from './mainte
 /** A drain limits concurrent moves per node only, not per failure domain. */
 const NO_LIMIT = 1_000_000
 
-/** Cordons a node and starts draining it. A repeated request joins the running drain. */
+/**
+ * Cordons a node and starts draining it. With `maintenanceSeconds`, the node enters maintenance
+ * mode instead, in which only its VMs move. A repeated request joins the running drain.
+ */
 export function decideDrainNode(state: StateView, command: CommandOf<'DrainNode'>): Decision {
   const { maintenanceSeconds, node: name, stamp } = command
   const node = findNode(state, name)
@@ -90,7 +93,12 @@ type DrainOptions = Pick<
   'approved' | 'bandwidthBytesPerSecond' | 'busy' | 'concurrency'
 >
 
-/** Plans a drain and starts its operation, unless a drain is running or there is nothing to do. */
+/**
+ * Starts the operation that drains a node or pool, and returns its name and plan. The plan is
+ * `approved`, which a user has accepted after a dry run, or else is computed now. If a drain is
+ * already running, its operation is returned. If there is nothing to move or evict, no operation
+ * starts.
+ */
 function startDrain(
   draft: Draft,
   source: DrainTarget,
@@ -102,11 +110,13 @@ function startDrain(
   const running = state.runningOperation(kind, subject)
   const hasPods = source.pool === undefined && evictsPodsOnDrain(findNode(state, source.node))
 
-  // A client that approved a plan and got no response is retrying.
+  // The running drain has this very plan, so the client is retrying after a lost response.
   if (running && approved && state.rebalances.get(running.meta.name)?.approved === approved.id) {
     return { operation: running.meta.name, drain: approved }
   }
 
+  // A request cannot join a running drain if it brings another approved plan, or if only one of the
+  // two is for maintenance mode.
   if (approved) requireNoConflict(state, subject, 'plan', 'cannot start this plan')
 
   if (running && state.rebalances.get(running.meta.name)?.plan.id !== drainPlanId(source)) {
@@ -129,6 +139,9 @@ function startDrain(
   const name = drainTargetName(source)
   const summary = `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
   const operation = startOperation(draft, kind, subject, summary)
+
+  // A drain runs as a rebalance. On a node with pods it begins with their eviction, and the moves
+  // are planned afterwards, unless a user has approved them already.
   draft.put('rebalance', operation, {
     operation,
     ...toRebalanceMoves(hasPods && !approved ? EMPTY_PLAN : drain, source),
@@ -176,6 +189,8 @@ export function decideReportEviction(
     return draft.decision({ name, operation: record.operation })
   }
 
+  // The last pod has left. Storing the record without `eviction` lets the moves begin. They are
+  // planned now, unless the drain has a plan that a user approved.
   const source = drainTargetOf(record)!
   const planned = record.approved ? {} : toRebalanceMoves(planDrain(state, stamp, source), source)
   putRebalance(draft, { ...record, ...planned })
@@ -224,7 +239,10 @@ function toRebalanceMoves(
   }
 }
 
-/** Uncordons a node and cancels its drain. Moves that have started continue. */
+/**
+ * Uncordons a node, cancels its drain and ends its maintenance mode. Moves that have started
+ * continue. The VMs that left for the maintenance migrate back, unless `leaveVms` is set.
+ */
 export function decideRestoreNode(
   state: StateView,
   { leaveVms, node: name, stamp }: CommandOf<'RestoreNode'>,
@@ -240,6 +258,7 @@ export function decideRestoreNode(
     })
     draft.event('Normal', 'NodeUncordoned', `node/${name}`, 'marked schedulable')
   } else if (leaveVms && node.status.displacedVmUids) {
+    // The node is already back in service: stop the return of the VMs that are still elsewhere.
     draft.put('node', name, withDisplacedVms(node, []))
   }
 

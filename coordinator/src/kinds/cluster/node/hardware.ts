@@ -20,6 +20,8 @@ export function decideRecordInventory(
   findNode(state, node)
 
   const draft = createDraft(state, stamp)
+
+  // A change happened between these two times. They differ if the node has just reconnected.
   const changeWindow = { lastSeenAt: unseenSince ?? stamp.now, firstSeenAt: stamp.now }
   for (const section of command.sections) {
     const id = `${node}/${section.meta.name}`
@@ -40,7 +42,10 @@ export function decideRecordInventory(
   return draft.decision({ name: node })
 }
 
-/** Compares the facts, status and gaps of two scans, and ignores their time and duration. */
+/**
+ * Whether two hardware scans have the same content hash, status and gaps (facts that could not be
+ * collected). The time and duration of the scans are ignored.
+ */
 function isSameScanResult({ meta: a }: HardwareSection, { meta: b }: HardwareSection): boolean {
   if (a.sha256 !== b.sha256 || a.status !== b.status) return false
   return sameData(a.gaps, b.gaps)

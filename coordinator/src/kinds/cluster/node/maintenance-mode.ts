@@ -29,6 +29,7 @@ export function enterMaintenance(draft: Draft, name: string, seconds: number): v
   const maintenanceUntil =
     seconds > 0 ? deadline : Math.max(deadline, node.status.maintenanceUntil ?? 0)
 
+  // Remember the VMs that are on the node now, so that they migrate back after the maintenance.
   const localVmUids = [...draft.state.nodeIndex.vmsOn(name)]
     .map((vm) => draft.state.virtualMachines.get(vm)!)
     .filter(({ status }) => status.node === name)
@@ -42,7 +43,11 @@ export function enterMaintenance(draft: Draft, name: string, seconds: number): v
   draft.event('Normal', 'NodeInMaintenance', `node/${name}`, message)
 }
 
-/** The node without maintenance mode. Its VMs migrate back only if `returnsVms` is set. */
+/**
+ * Returns the node with its maintenance mode ended. If `returnsVms` is set, the node keeps its list
+ * of the VMs that left for the maintenance, so that they migrate back. Otherwise the list is
+ * cleared.
+ */
 export function withoutMaintenance(node: Node, returnsVms = false): Node {
   const { maintenanceUntil, ...status } = node.status
   if (maintenanceUntil === undefined) return node

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createPopulatedWorld, helloOf } from '../../../testing/index.ts'
 import { planMaintenance } from './maintenance.ts'
 
-it("estimates a node's downtime from its last reboot, excluding the uptime since", () => {
+it("a maintenance plan estimates a node's downtime from its last reboot, and ignores an outage without a reboot", () => {
   const world = createPopulatedWorld()
   const isBack = (bootId: string) =>
     world.run('RecordHello', 'n1', { hello: helloOf('n1', { bootId }), address: '' })

@@ -59,7 +59,10 @@ export function* planMaintenance(
     : planReboots(trial, stamp, { ...request, nodes }, history)
 }
 
-/** The reasons against a reboot that would remain after the node has entered maintenance mode. */
+/**
+ * The reasons against rebooting the node that would remain after maintenance mode has moved its VMs
+ * away. The moves are simulated. If some VMs cannot move, those are returned as the reasons.
+ */
 export function whyNotRebootInMaintenance(
   state: StateView,
   stamp: Stamp,
@@ -81,13 +84,18 @@ interface History {
   readonly awayMs: (node: string) => number | undefined
 }
 
-/** Plans one drain per node. All are cordoned first, so that none receives another's workloads. */
+/**
+ * Simulates draining the nodes one after another on the scratch state `trial`, and yields one step
+ * per node. Yields undefined where the caller may let other work run. Durations are estimated from
+ * the past moves in `liveState`.
+ */
 function* planDrains(
   trial: ClusterState,
   stamp: Stamp,
   nodes: readonly string[],
   liveState: StateView,
 ): Generator<MaintenanceStep | undefined, void> {
+  // Cordon all nodes first, so that no workload moves to a node that is drained later.
   const cordons = nodes.map((node) => cordonWrite(trial, { node }))
   trial.apply(cordons, trial.revision)
   yield* prepareView(trial)
@@ -111,7 +119,11 @@ function* planDrains(
 
 const EMPTY_STEP = { reasons: [], exposedVolumes: [], copiedBytes: 0 } as const
 
-/** Groups the nodes into batches of up to `maximumAway` that can safely be down together. */
+/**
+ * Groups the nodes into batches of up to `maximumAway` that can safely be down together, and yields
+ * one step per batch. A node that cannot reboot even alone gets a step of its own, with the
+ * reasons.
+ */
 function* planReboots(
   trial: ClusterState,
   stamp: Stamp,
@@ -121,7 +133,7 @@ function* planReboots(
   const remaining = new Set(nodes)
   while (remaining.size > 0) {
     const batch: string[] = []
-    let blockedStep: MaintenanceStep | undefined
+    let firstBlockedStep: MaintenanceStep | undefined
     for (const node of remaining) {
       if (batch.length === maximumAway) break
 
@@ -130,15 +142,19 @@ function* planReboots(
         ...(controlPlane ? controlPlaneBlockers(trial, controlPlane, node) : []),
       ]
       if (reasons.length > 0) {
-        blockedStep ??= { ...EMPTY_STEP, nodes: [node], reasons }
+        firstBlockedStep ??= { ...EMPTY_STEP, nodes: [node], reasons }
         continue
       }
 
+      // Take the node offline in the scratch state, so that the next node is checked without it.
       batch.push(node)
       setPhase(trial, node, 'Offline')
     }
 
-    const step = batch.length === 0 && blockedStep ? blockedStep : rebootStep(trial, batch, history)
+    // If no node could join the batch, report the first blocked node, so that the loop advances.
+    const step =
+      batch.length === 0 && firstBlockedStep ? firstBlockedStep : rebootStep(trial, batch, history)
+
     for (const node of batch) setPhase(trial, node, 'Online')
     for (const node of step.nodes) remaining.delete(node)
     yield step
@@ -151,10 +167,15 @@ function setPhase(trial: ClusterState, name: string, phase: 'Online' | 'Offline'
   trial.apply([{ kind: 'node', id: name, value }], trial.revision)
 }
 
+/**
+ * Describes the reboot of a batch of nodes, which must already be Offline in `trial`. The step
+ * lists the replicated volumes that are down to one available replica (`exposedVolumes`). Its
+ * duration is the longest expected downtime, and is omitted if that of any node is unknown.
+ */
 function rebootStep(
   trial: ClusterState,
   nodes: readonly string[],
-  { awayMs }: History,
+  { awayMs: downtimeMsOf }: History,
 ): MaintenanceStep {
   const isAvailable = ({ node, phase }: Replica) =>
     phase === 'Ready' && trial.nodes.get(node)?.status.phase === 'Online'
@@ -165,7 +186,7 @@ function rebootStep(
     return diskful.length > 1 && diskful.filter(isAvailable).length === 1
   })
 
-  const downtimes = nodes.map(awayMs)
+  const downtimes = nodes.map(downtimeMsOf)
   const estimate = downtimes.includes(undefined)
     ? {}
     : { durationMs: Math.max(...(downtimes as number[])) }
@@ -173,7 +194,10 @@ function rebootStep(
   return { ...EMPTY_STEP, nodes, exposedVolumes, ...estimate }
 }
 
-/** Estimates a node's downtime from its last reboot, or else from the median of other nodes. */
+/**
+ * Reads past reboots from the event log, and returns a function that estimates a node's downtime in
+ * milliseconds: that of its last reboot, or else the median of the other nodes.
+ */
 function rebootDowntimes(state: StateView): History['awayMs'] {
   const offlineSince = new Map<string, number>()
   const downtimeMs = new Map<string, number>()

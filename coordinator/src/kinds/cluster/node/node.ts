@@ -39,8 +39,8 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   const isRetry = isEnrolled && hasSameKey
   const token = requireUsableToken(state, command, isRetry)
 
-  // A node that was ever revoked needs a token issued for its name: a token that is valid for any
-  // node may have leaked together with the node key.
+  // `certificateGeneration` is set once a node has been revoked. From then on, the node needs a
+  // token issued for its name, because a token for any node may have leaked with the node key.
   if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name) {
     throw certificateRevoked(name)
   }
@@ -77,6 +77,11 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   return draft.decision({ name })
 }
 
+/**
+ * Returns the join token of an enrollment, or throws if it is unknown, expired, used up or for
+ * another node. A node that repeats its enrollment (`isRetry`) may present a used-up token, because
+ * its first attempt may have taken the last use.
+ */
 function requireUsableToken(
   state: StateView,
   command: CommandOf<'EnrollNode'>,
@@ -154,6 +159,8 @@ export function decideRecordHello(state: StateView, command: CommandOf<'RecordHe
 
   skipPastNodeGeneration(draft, hello)
 
+  // The node's DRBD configuration depends on its replication details, such as its address. If they
+  // have changed, the node needs a new desired state.
   if (
     hasReplicationChanged(node, hello, address) &&
     state.nodeIndex.volumesOn(hello.node).size > 0
@@ -185,8 +192,9 @@ export function decideReportClone(
 }
 
 /**
- * After a restore from backup, a node may hold a newer desired state than the coordinator knows.
- * Its generation is skipped, never reused, or the node would reject all further updates.
+ * Raises the node's desired-state generation above the generation that its agent has stored
+ * (`ledgerGeneration`), if the agent is ahead. That happens after the coordinator is restored from
+ * a backup, and the agent would otherwise reject new desired states as outdated.
  */
 function skipPastNodeGeneration(draft: Draft, { node, ledgerGeneration }: Hello): void {
   const storedGeneration = draft.state.generations.get(node)?.generation ?? 0
@@ -203,23 +211,27 @@ function skipPastNodeGeneration(draft: Draft, { node, ledgerGeneration }: Hello)
 }
 
 /**
- * An agent that starts before its network or DNS does not know its address. The node then keeps its
- * previous one, or gets the one from which it has connected.
+ * Returns the agent's hello with a replication address that peers can reach. An agent that starts
+ * before its network or DNS reports a local-only address, such as loopback. That is replaced by the
+ * node's previous address, or else by the address from which the agent has connected.
  */
-function withReachableAddress(hello: Hello, node: Node | undefined, source: string): Hello {
+function withReachableAddress(hello: Hello, node: Node | undefined, connectedFrom: string): Hello {
   const { replication } = hello
   if (!replication || hello.simulated || !isLocalOnlyAddress(replication.address)) return hello
 
-  const address = [node?.status.replication?.address, source].find(
+  const address = [node?.status.replication?.address, connectedFrom].find(
     (candidate) => candidate && !isLocalOnlyAddress(candidate),
   )
 
   return address ? { ...hello, replication: { ...replication, address } } : hello
 }
 
+/** Returns the node with the versions, capacity and addresses from its agent's hello message. */
 function withHello(node: Node, hello: Hello, address: string): Node {
   const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
   const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
+
+  // Strip the optional fields, so that a value that the agent no longer reports does not linger.
   const {
     replication: _,
     transferAddress: __,
@@ -227,7 +239,8 @@ function withHello(node: Node, hello: Hello, address: string): Node {
     ...status
   } = node.status
 
-  // A restarted agent connects before it has probed libvirt.
+  // A restarted agent connects before it has probed libvirt, so its hello may lack the hypervisor.
+  // Keep the previous details if the agent's version and the node's boot are the same.
   const isRestart = agentVersion === status.agentVersion && bootId === status.bootId
   const hypervisor = hello.hypervisor ?? (isRestart ? previousHypervisor : undefined)
   const allCapabilities = [...new Set([...capabilities, ...(hello.itemKinds ?? [])])]
@@ -251,11 +264,15 @@ function withHello(node: Node, hello: Hello, address: string): Node {
 }
 
 /**
- * Whether a node reports different replication details than before. That changes its peers' desired
- * states too, which may exceed one transaction and so follow by RefreshDocuments.
+ * Whether the hello has other replication details, such as the DRBD address, than the node's
+ * record. If so, the node's peers need new desired states too. Separate RefreshDocuments commands
+ * update them, because they may not fit in one transaction.
  */
-export function hasReplicationChanged(node: Node, hello: Hello, source: string): boolean {
-  return !sameData(node.status.replication, withReachableAddress(hello, node, source).replication)
+export function hasReplicationChanged(node: Node, hello: Hello, connectedFrom: string): boolean {
+  return !sameData(
+    node.status.replication,
+    withReachableAddress(hello, node, connectedFrom).replication,
+  )
 }
 
 /** Increments the generation of nodes whose desired state changed because of a peer. */
@@ -282,9 +299,15 @@ export function decideSetNodePhase(state: StateView, command: CommandOf<'SetNode
   return draft.decision({ name: command.node })
 }
 
+/**
+ * Stores the node with the given phase and a matching Ready condition. Emits an event if the phase
+ * has changed, and writes nothing if the record is unchanged.
+ */
 function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], message: string): void {
   const { name } = node.meta
   const isOnline = phase === 'Online'
+
+  // The Replaced condition tracks the rebuild of a lost node's replicas, and ends on its return.
   const retainedConditions = isOnline
     ? node.status.conditions.filter(({ type }) => type !== REPLACED)
     : node.status.conditions
@@ -304,6 +327,8 @@ function putPhase(draft: Draft, node: Node, phase: Node['status']['phase'], mess
     draft.event(phase === 'Offline' ? 'Warning' : 'Normal', `Node${phase}`, `node/${name}`, message)
   }
 
+  // A confirmation that the node is off covers only one offline period, so it is dropped here.
+  // `offlineSince` is kept only while the node is Offline.
   const { confirmedOff: _, offlineSince = draft.stamp.now, ...status } = node.status
   const next = {
     ...node,
@@ -373,13 +398,18 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
   return draft.decision({ name })
 }
 
-/** The hardware profile to assign to the node; NOT_FOUND if none has that name. */
+/**
+ * The name of the node's hardware profile after the update. An undefined `profile` keeps the
+ * current profile, and an empty name unassigns it. Built-in profiles that the command brings
+ * (`adopted`) are stored first. Throws NOT_FOUND for an unknown profile.
+ */
 function requestedProfile(
   draft: Draft,
   { spec }: Node,
   { adopted = [], profile }: CommandOf<'UpdateNode'>,
 ): string {
-  if (profile === undefined || profile === '') return profile ?? spec.profile
+  if (profile === undefined) return spec.profile
+  if (profile === '') return ''
 
   adoptProfiles(draft, adopted)
   requireFound(draft.get('hardwareProfile', profile), 'hardware profile', profile)
@@ -396,7 +426,10 @@ function changedTaints(
   return canonicalTaints([...remaining, ...setTaints])
 }
 
-/** The last taint of each key and effect, sorted by both. Raises INVALID_ARGUMENT. */
+/**
+ * Sorts taints by key and effect and removes duplicates, of which the last wins. Throws
+ * INVALID_ARGUMENT for an invalid taint.
+ */
 export function canonicalTaints(taints: readonly Taint[]): readonly Taint[] {
   const byKeyAndEffect = new Map(taints.map((taint) => [`${taint.key}:${taint.effect}`, taint]))
   return checkTaints([...byKeyAndEffect.keys()].sort().map((key) => byKeyAndEffect.get(key)!))

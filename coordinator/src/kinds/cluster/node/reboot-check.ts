@@ -80,6 +80,10 @@ function harmToVolumes(state: StateView, node: string): string[] {
   return [...harms.values()].flatMap(({ harm, volumes }) => formatReason(harm, 'volume', volumes))
 }
 
+/**
+ * Builds a sentence such as "n1 uses volumes a, b; stop its workload and detach it". Returns it as
+ * a one-element list, or an empty list if there are no names.
+ */
 function formatReason([problem, help]: Harm, kind: string, names: readonly string[]): string[] {
   if (names.length === 0) return []
 
@@ -101,6 +105,10 @@ function harmTo(state: StateView, volume: Volume, node: string): Harm | undefine
   )
 }
 
+/**
+ * Objects to rebooting the node of the `local` replica if no other online node has the volume's
+ * newest data. Returns the problem, to which the caller appends the volume's name, and the remedy.
+ */
 function harmToData(state: StateView, volume: Volume, local: Replica): Harm | undefined {
   if (!isDiskful(local)) return undefined
 
@@ -129,7 +137,10 @@ function isOffline(state: StateView, { node }: Replica): boolean {
   return state.nodes.get(node)?.status.phase !== 'Online'
 }
 
-/** "n2 is offline, n3 is Pending". */
+/**
+ * Says why each of the given unusable replicas is unusable: "n2 is offline, n3 is Pending". A
+ * replica that is online and Ready can only be in the list because it is outdated.
+ */
 function describeReplicas(state: StateView, replicas: readonly Replica[]): string {
   const descriptions = replicas.map((replica) => {
     const { node, phase } = replica
@@ -140,41 +151,57 @@ function describeReplicas(state: StateView, replicas: readonly Replica[]): strin
   return descriptions.join(', ')
 }
 
+/**
+ * Advice for unusable replicas: bring their offline nodes back, or else wait until they are Ready.
+ */
 function remedy(state: StateView, replicas: readonly Replica[]): string {
   const offline = replicas.filter((replica) => isOffline(state, replica))
   const names = (offline.length > 0 ? offline : replicas).map(({ node }) => node).join(', ')
   return offline.length > 0 ? `bring ${names} back first` : `wait until it is Ready on ${names}`
 }
 
+/**
+ * Objects to rebooting the replica's node if the volume is attached or Primary there. Returns the
+ * problem, to which the caller appends the volume's name, and the remedy.
+ */
 function harmToWorkload({ status }: Volume, { node, replication }: Replica): Harm | undefined {
   const isAttached = status.attachments?.some((attachment) => attachment.node === node)
   if (!isAttached && replication?.role !== 'Primary') return undefined
   return [`${node} uses`, 'stop its workload and detach it']
 }
 
+/**
+ * Objects to rebooting the node of the `local` replica if the volume would lose DRBD quorum.
+ * Returns the problem, to which the caller appends the volume's name, and the remedy.
+ */
 function harmToQuorum(state: StateView, volume: Volume, local: Replica): Harm | undefined {
   const voters = votersOf(state, volume)
   if (!voters.includes(local) || !needsQuorum(state, volume)) return undefined
 
   const others = voters.filter((other) => other !== local)
 
-  // A connected replica has a vote even while it is not up to date.
-  const missing = others.filter(
+  // Find the votes that are missing already. A replica that is not Ready still votes, as long as
+  // its node is online and DRBD is connected to it.
+  const missingVoters = others.filter(
     (other) => !isUp(state, other) && (isOffline(state, other) || !isConnected(local, other.node)),
   )
 
-  const remaining = countVotes(
+  const votesAfterReboot = countVotes(
     state,
     volume,
-    (voter) => voter !== local && !missing.includes(voter),
+    (voter) => voter !== local && !missingVoters.includes(voter),
   )
-  if (remaining.hasMajority) return undefined
+  if (votesAfterReboot.hasMajority) return undefined
 
-  const votes = `only ${remaining.present} of ${remaining.total} votes would be left, losing quorum for`
-  if (missing.length === 0) return [votes, 'add a replica or a tie-breaker']
-  return [`${describeReplicas(state, missing)}: ${votes}`, remedy(state, missing)]
+  const problem = `only ${votesAfterReboot.present} of ${votesAfterReboot.total} votes would be left, losing quorum for`
+  if (missingVoters.length === 0) return [problem, 'add a replica or a tie-breaker']
+  return [`${describeReplicas(state, missingVoters)}: ${problem}`, remedy(state, missingVoters)]
 }
 
+/**
+ * Objects to rebooting the replica's node while peers resync from it. Returns the problem, to which
+ * the caller appends the volume's name, and the remedy.
+ */
 function harmToResyncs({ node, replication }: Replica): Harm | undefined {
   const syncTargets = replication?.peers.filter(isResyncingFromHere) ?? []
   if (syncTargets.length === 0) return undefined

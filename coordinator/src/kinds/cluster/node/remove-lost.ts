@@ -53,8 +53,9 @@ import { deleteInventory } from './hardware.ts'
 import { refuseStillReplicating } from './still-running.ts'
 
 /**
- * The volumes and snapshots that are lost or degraded if the node never returns. With `isFenced`,
- * the node's unreported writes do not count as a loss, because fencing has already given them up.
+ * The impact if the node never returns: `lost` lists the volumes and snapshots that lose data, and
+ * `degraded` the volumes that only lose a replica. Writes that the node may have made while it was
+ * unreachable count as lost data, except with `isFenced`, because fencing gives those writes up.
  */
 export function nodeLossImpact(
   state: StateView,
@@ -69,6 +70,9 @@ export function nodeLossImpact(
 
     const volume = state.volumes.get(name)!
     const local = volume.status.replicas.find((replica) => replica.node === node)!
+
+    // A diskless replica has no data to lose. Nor does a replica that is being deleted, unless a
+    // rollback or restore can recreate the volume only on this node.
     if (
       !isDiskful(local) ||
       (local.phase === 'Deleting' && !isLastRestoreSource(state, volume, node))
@@ -85,14 +89,22 @@ export function nodeLossImpact(
   return { lost: [...lost, ...snapshotsLostWith(state, lost, node)], degraded }
 }
 
-/** Whether no other replica has the newest data. */
+/** Whether losing this replica would lose data, because no other replica has the newest data. */
 export function isLastCopy(state: StateView, volume: Volume, replica: Replica): boolean {
   if (isLastRestoreSource(state, volume, replica.node)) return true
+
+  // While an unreplicated volume is copied to another node, only the source replica is complete.
+  // The destination is the "joining" replica.
   if (isMovingOffline(volume)) return !isJoining(volume, replica)
+
+  // A replica of size 0 has not been created yet, and so has no data.
   return replica.sizeBytes > 0 && !hasPeerWithAllWrites(state, volume, replica)
 }
 
-/** Whether a rollback or restore has no other replica to create the volume from. */
+/**
+ * Whether the volume is being rolled back or restored from a snapshot, and no replica outside
+ * `node` could supply the data.
+ */
 function isLastRestoreSource(state: StateView, volume: Volume, node: string): boolean {
   const isRestoring = !!volume.status.rollback || awaitsFirstSync(state, volume)
   return isRestoring && !hasCopyLeft(state, volume, withoutNode(volume, node))
@@ -115,6 +127,8 @@ export function snapshotsLostWith(
     const copies = snapshotCopies(snapshot)
     const local = copies.find((copy) => copy.node === node && (pool ?? copy.pool) === copy.pool)
     const hasOther = copies.some((copy) => copy !== local && copy.phase === 'Ready')
+
+    // A copy gets its `method` when the node has taken the snapshot. Before that, it has no data.
     return local?.method !== undefined && !hasOther ? `snapshot/${name}` : []
   })
 }
@@ -173,7 +187,10 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   return draft.decision({ name, losses })
 }
 
-/** A VM cannot run without its disks, so an administrator must decide what happens to it. */
+/**
+ * Throws FAILED_PRECONDITION if a VM uses a volume whose only data replica is on the lost node. The
+ * VM cannot run without that disk, so an administrator must first detach the disk or delete the VM.
+ */
 function refuseVmsLosingDisks(state: StateView, node: string): void {
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
     const isOnlyOnNode = !hasReplicaElsewhere(state, name, node)
@@ -209,7 +226,8 @@ export function decideForgetNode(
   const node = state.nodes.get(name)
   if (node?.meta.deletionRequestedAt === undefined) return draft.decision({ name })
 
-  if (removeNextBatch(draft, name)) {
+  const isNodeEmpty = removeNextBatch(draft, name)
+  if (isNodeEmpty) {
     for (const id of state.nodeIndex.poolsOn(name)) draft.remove('pool', id)
     deleteInventory(draft, name)
     draft.remove('node', name)
@@ -221,8 +239,8 @@ export function decideForgetNode(
       'removed from the cluster state with its contents',
     )
   } else if (draft.decision({ name }).writes.length > 0) {
-    // The lost node no longer reads its desired state, but a generation must still identify exactly
-    // one desired state.
+    // The batch has changed the node's desired state, so its generation is incremented. The lost
+    // node will never read it, but two different desired states must not share a generation.
     draft.touchNode(name)
   }
 
@@ -230,44 +248,56 @@ export function decideForgetNode(
 }
 
 /** Removes a batch of the node's VMs, snapshots or replicas. Returns true if the node had none. */
-function removeNextBatch(draft: Draft, name: string): boolean {
+function removeNextBatch(draft: Draft, node: string): boolean {
   const { state } = draft
   const { vmsOn, snapshotsOn, volumesOn } = state.nodeIndex
   const nextBatch = (names: ReadonlySet<string>) => [...names].sort().slice(0, RESOURCES_PER_STEP)
 
   // One VM at a time: each placement must see the capacity that the previous one took.
-  const [vm] = nextBatch(vmsOn(name))
+  const [vm] = nextBatch(vmsOn(node))
   if (vm !== undefined) {
-    displaceVm(draft, state.virtualMachines.get(vm)!, name)
+    displaceVm(draft, state.virtualMachines.get(vm)!, node)
     return false
   }
 
-  const snapshots = nextBatch(snapshotsOn(name))
-  for (const id of snapshots) removeLostSnapshotCopy(draft, state.snapshots.get(id)!, name)
+  const snapshots = nextBatch(snapshotsOn(node))
+  for (const id of snapshots) removeLostSnapshotCopy(draft, state.snapshots.get(id)!, node)
   if (snapshots.length > 0) return false
 
+  // The last data replica of a volume is not removed while a VM still refers to the volume.
   const canRemoveReplica = (volume: string) =>
-    hasReplicaElsewhere(state, volume, name) || state.nodeIndex.vmsOf(volume).size === 0
+    hasReplicaElsewhere(state, volume, node) || state.nodeIndex.vmsOf(volume).size === 0
 
-  const volumes = nextBatch(new Set([...volumesOn(name)].filter(canRemoveReplica)))
-  for (const id of volumes) removeLostReplica(draft, state.volumes.get(id)!, name)
-  return volumesOn(name).size === 0
+  const volumes = nextBatch(new Set([...volumesOn(node)].filter(canRemoveReplica)))
+  for (const id of volumes) removeLostReplica(draft, state.volumes.get(id)!, node)
+  return volumesOn(node).size === 0
 }
 
+/**
+ * Whether the named volume has a data replica on a node other than `node`. The incomplete copy on
+ * the destination of an offline move does not count.
+ */
 function hasReplicaElsewhere(state: StateView, name: string, node: string): boolean {
   const volume = state.volumes.get(name)!
   const copies = isMovingOffline(volume) ? countedReplicas(volume) : dataReplicas(volume)
   return copies.some((copy) => copy.node !== node)
 }
 
-/** Places the VM elsewhere, or leaves it unplaced if there is no capacity. Any migration ends. */
+/**
+ * Removes a VM's ties to a permanently lost node. A VM that was on that node is placed elsewhere,
+ * or is left without a node if it is halted, is being deleted or fits nowhere.
+ */
 function displaceVm(draft: Draft, before: VirtualMachine, lostNode: string): void {
   const { state, stamp } = draft
   const { name } = before.meta
   const { node, standbyNode } = before.status
+
+  // Let the VM's operations react first. This ends a migration from or to the lost node.
   notifyNodeDeleted(draft, `vm/${name}`, lostNode)
 
   const vm = draft.get('virtualMachine', name)!
+
+  // The VM is on another node, so the lost node was only its migration target or failover node.
   if (node !== lostNode) {
     const failoverNode = standbyNode === lostNode ? '' : standbyNode
     const status = { ...vm.status, standbyNode: failoverNode }
@@ -278,12 +308,9 @@ function displaceVm(draft: Draft, before: VirtualMachine, lostNode: string): voi
     return draft.put('virtualMachine', name, withoutPlacement(state, vm, stamp.now))
   }
 
-  const placement = placeExistingVm(
-    state,
-    vm,
-    { excludedNodes: [lostNode], isFailover: true },
-    false,
-  )
+  const limits = { excludedNodes: [lostNode], isFailover: true }
+  const explain = false
+  const placement = placeExistingVm(state, vm, limits, explain)
 
   const newPlacement = placement.node === '' ? NO_PLACEMENT : placement
   draft.put('virtualMachine', name, withPlacement(state, vm, newPlacement, stamp.now))
@@ -296,15 +323,20 @@ function displaceVm(draft: Draft, before: VirtualMachine, lostNode: string): voi
   draft.event('Normal', 'VirtualMachineMoved', `vm/${name}`, message)
 }
 
-/** Copies on other nodes remain usable. A consistency group in progress is aborted. */
+/**
+ * Removes a snapshot's copy on a lost node from the snapshot's record. Copies on other nodes remain
+ * usable. If none is left, the snapshot is deleted and its operations fail.
+ */
 export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: string): void {
   const { name } = before.meta
-  notifyNodeDeleted(
-    draft,
-    `snapshot/${isConsistencyGroupOpen(before) ? before.status.moment?.snapshots[0] : name}`,
-    node,
-  )
 
+  // Abort the operation that is still taking the snapshot, if any. For a consistency group, that
+  // operation belongs to the group's first snapshot.
+  const operationOwner = isConsistencyGroupOpen(before) ? before.status.moment?.snapshots[0] : name
+  notifyNodeDeleted(draft, `snapshot/${operationOwner}`, node)
+
+  // Copies that a move has finished transferring become regular copies, so that they can replace
+  // the lost copy. This is skipped while a volume is being restored from the snapshot.
   const current = draft.get('snapshot', name)!
   const isRestoring = restoreInProgress(draft.state, current) !== undefined
   const { meta, spec, status } = isRestoring
@@ -314,14 +346,17 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
   const replicas = status.replicas.filter((replica) => replica.node !== node)
   const next = { meta, spec, status: { ...status, replicas } }
 
-  // A restore can skip its first sync only while all of its replicas have the snapshot.
+  // Send a new desired state to the nodes that receive a transfer, and to all nodes of a restore:
+  // the restore can skip its initial DRBD sync only while every replica has the snapshot.
   for (const copy of current.status.replicas) {
     if (isRestoring || copy.transferOperation) draft.touchNode(copy.node)
   }
 
+  // Only usable copies keep a snapshot alive. If it is being deleted, every copy keeps the record.
   const remaining = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
   if (remaining.length > 0) return putSnapshot(draft, next)
 
+  // The snapshot is lost. Its record stays until other nodes have deleted their unusable copies.
   failOperations(draft, `snapshot/${name}`, `${node} is lost`)
   if (replicas.length > 0) markSnapshotDeleting(draft, next)
   else draft.remove('snapshot', name)
@@ -335,20 +370,26 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
  */
 function removeLostReplica(draft: Draft, before: Volume, node: string): void {
   const volume = notifyVolumeOperations(draft, before, node)
-  // The partial copy of the rolled-back move must not count, so the next transaction checks again.
+
+  // If the volume was being moved offline, the call above has rolled that move back. The partial
+  // copy on the destination must not count as a survivor, so the next transaction checks again.
   if (isMovingOffline(before)) return
 
-  const next = withoutNode(volume, node)
-  if (!hasCopyLeft(draft.state, volume, next)) {
-    if (!dropAllSnapshots(draft, volume)) loseVolume(draft, next, node)
+  const afterLoss = withoutNode(volume, node)
+  if (!hasCopyLeft(draft.state, volume, afterLoss)) {
+    const hasSnapshotsLeft = dropAllSnapshots(draft, volume)
+    if (!hasSnapshotsLeft) loseVolume(draft, afterLoss, node)
     return
   }
 
-  for (const other of next.status.replicas) draft.touchNode(other.node)
+  for (const other of afterLoss.status.replicas) draft.touchNode(other.node)
   draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with ${node}`)
-  if (isClearingForRollback(volume)) return putVolume(draft, recreateIfEmptied(draft, next))
 
-  putReportedVolume(draft, next, next.status.replicas)
+  // A snapshot rollback recreates the replicas once all nodes have deleted the old ones. It may
+  // have been waiting only for the lost node.
+  if (isClearingForRollback(volume)) return putVolume(draft, recreateIfEmptied(draft, afterLoss))
+
+  putReportedVolume(draft, afterLoss, afterLoss.status.replicas)
 }
 
 /** The volume after its operations have reacted to the permanent loss of its replica on a node. */
@@ -358,19 +399,22 @@ export function notifyVolumeOperations(draft: Draft, volume: Volume, node: strin
 }
 
 /**
- * Whether `next`, the volume without the lost replica, still has a data replica. During a rollback
- * or deletion all replicas are being removed, and they still count.
+ * Whether the volume's data survives the loss of a replica. `volume` is the record before the loss,
+ * and `afterLoss` is the same record without the lost replica.
  */
-export function hasCopyLeft(state: StateView, volume: Volume, next: Volume): boolean {
+export function hasCopyLeft(state: StateView, volume: Volume, afterLoss: Volume): boolean {
+  // Replicas that are being deleted normally do not count. But a rollback or volume deletion
+  // deletes every replica, so then all count, except those that missed an earlier rollback.
   const isRemovingAllReplicas =
     isClearingForRollback(volume) || volume.meta.deletionRequestedAt !== undefined
 
   const remaining = isRemovingAllReplicas
-    ? next.status.replicas.filter((replica) => isDiskful(replica) && !replica.staleContentUid)
-    : dataReplicas(next)
+    ? afterLoss.status.replicas.filter((replica) => isDiskful(replica) && !replica.staleContentUid)
+    : dataReplicas(afterLoss)
   if (!awaitsFirstSync(state, volume)) return remaining.length > 0
 
-  // Replicas without the snapshot start empty, and must not become the source of the volume's data.
+  // The volume is still being created from a snapshot. A replica without a local copy of that
+  // snapshot starts empty, so the data survives only if a remaining replica has such a copy.
   const snapshot = state.snapshots.get(sourceOf(volume))
   return remaining.some((replica) => snapshot !== undefined && hasSnapshotCopy(snapshot, replica))
 }
@@ -399,7 +443,9 @@ export function dropAllSnapshots(draft: Draft, volume: Volume): boolean {
 /** The volume without the node's replica and attachment. */
 export function withoutNode(volume: Volume, node: string): Volume {
   const { discardingNode, replicas } = volume.status
-  // In a split brain, a node's changes can be discarded only in favor of another replica.
+
+  // `discardingNode` is the split-brain victim, which is to discard its changes. That choice is
+  // cancelled if the victim itself is removed, or if no other replica is left to resync it from.
   const hasSurvivor = dataReplicas(volume).some(
     (replica) => replica.node !== node && replica.node !== discardingNode,
   )
@@ -410,9 +456,11 @@ export function withoutNode(volume: Volume, node: string): Volume {
   })
 }
 
+/** Deletes a volume whose last data replica was on the lost node. */
 function loseVolume(draft: Draft, volume: Volume, node: string): void {
   const subject = `volume/${volume.meta.name}`
-  // Diskless nodes still have to release the volume.
+
+  // If diskless replicas remain, use the regular deletion, so that their nodes remove them.
   if (volume.status.replicas.length > 0) return markDeleting(draft, volume)
 
   failOperations(draft, subject, `${node} is lost, and the volume with it`)

@@ -9,6 +9,7 @@ import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { migrateVm } from '../../vms/vm/migration.ts'
 import { withDisplacedVms } from './maintenance-mode.ts'
 
+/** Whether the node is back in service after maintenance, and has VMs that are to migrate back. */
 function awaitsVms({ spec, status }: Node): boolean {
   return status.displacedVmUids !== undefined && spec.schedulable && status.phase === 'Online'
 }
@@ -20,7 +21,10 @@ export function nodesAwaitingVms(state: StateView): readonly string[] {
   return selectAwaitingNodes(state.nodes).map(({ meta }) => meta.name)
 }
 
-/** Migrates the next displaced VM back. Each VM gets one attempt, without a restart. */
+/**
+ * Live-migrates one of the VMs that left the node for maintenance back to it, unless a migration to
+ * the node is already running. Each VM gets a single attempt, and is never restarted to move it.
+ */
 export function decideReturnVms(
   state: StateView,
   { node: name, stamp }: CommandOf<'ReturnVms'>,
@@ -43,6 +47,8 @@ export function decideReturnVms(
   const next = displacedVms.find((vm) => canReturnNow(state, vm, name))
   if (next) returnVm(draft, next, name)
 
+  // Keep only the VMs that still await their turn. This drops the VM that was just tried, and those
+  // that are already back, stopped or deleted.
   const remainingUids = displacedVms.filter((vm) => vm !== next).map(({ meta }) => meta.uid)
   if (remainingUids.length < displacedUids.size) {
     draft.put('node', name, withDisplacedVms(node, remainingUids))
@@ -51,7 +57,10 @@ export function decideReturnVms(
   return draft.decision({ name })
 }
 
-/** A VM returns only after its replicas on the node have resynced, and not from a draining node. */
+/**
+ * Whether a VM can migrate back to `node` now: the VM is running, its current node is not being
+ * drained, and its replicas on `node` have finished resyncing.
+ */
 function canReturnNow(state: StateView, { status }: VirtualMachine, node: string): boolean {
   if (status.phase !== 'Running' || state.runningOperation('NodeDrain', `node/${status.node}`)) {
     return false
@@ -62,6 +71,9 @@ function canReturnNow(state: StateView, { status }: VirtualMachine, node: string
     .every((replica) => replica.node !== node || replica.phase === 'Ready')
 }
 
+/**
+ * Starts migrating the VM back after maintenance. A refusal becomes a warning event, not an error.
+ */
 function returnVm(draft: Draft, vm: VirtualMachine, toNode: string): void {
   const { name } = vm.meta
   try {
@@ -74,7 +86,10 @@ function returnVm(draft: Draft, vm: VirtualMachine, toNode: string): void {
   }
 }
 
-/** A VM that left its disks behind would depend on both nodes. */
+/**
+ * Throws FAILED_PRECONDITION if a disk has a replica on the VM's current node but none on `toNode`.
+ * After the migration, the VM would access that disk over the network and depend on both nodes.
+ */
 function requireDisksStayLocal(
   state: StateView,
   { meta, status }: VirtualMachine,

@@ -23,7 +23,8 @@ export function decideRevokeNodeCertificate(
   const key = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
 
-  // A plain counter would repeat itself after a restore from a backup.
+  // A new generation invalidates all earlier certificates. It is based on the clock, because a
+  // restore from a backup would rewind a plain counter, which would then reuse a generation.
   const certificateGeneration = Math.max(Math.ceil(stamp.now), (key.certificateGeneration ?? 0) + 1)
   draft.put('machine', node, { ...key, certificateGeneration, revokedAt: stamp.now })
   revokeTunnelKey(draft, node)
@@ -45,11 +46,12 @@ export function readmitNode(
   const { revokedAt: _, ...key } = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
 
-  // An earlier release may have revoked the node without recording its key.
+  // Revoke the old WireGuard key again, because an earlier release may have revoked the node
+  // without recording that key as revoked.
   revokeTunnelKey(draft, node)
 
-  // A reinstalled agent does not remember its pools, and its disks may have other names. It must
-  // not wipe disks for those pools again.
+  // A reinstalled agent does not remember its pools, and would wipe their disks again, whose names
+  // may now refer to other disks. Mark those pools as already wiped to prevent that.
   const wipedPoolUids = [...state.nodeIndex.poolsOn(node)]
     .sort()
     .map((id) => state.pools.get(id)!)

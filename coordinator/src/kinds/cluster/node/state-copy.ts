@@ -25,9 +25,14 @@ const OMITTED_KINDS: ReadonlySet<RecordKind> = new Set<RecordKind>([
 /** Records copied between two yields, which takes a few milliseconds. */
 const BATCH_SIZE = 2_000
 
-/** Copies the state as of the generator's first step. The copy shares the record objects. */
+/**
+ * Returns a copy of the state for planning, and yields after each batch so that the caller can let
+ * other work run. The record objects are shared with the original, not cloned.
+ */
 export function* copyState(state: StateView): Generator<undefined, ClusterState> {
   const { revision } = state
+
+  // List all records before the first yield, so that later changes do not affect the copy.
   const tables = RECORD_KINDS.filter((kind) => !OMITTED_KINDS.has(kind)).map(
     (kind) => [kind, [...state.table(kind).entries()]] as const,
   )

@@ -6,7 +6,10 @@ import { connectedPeerOf } from '../../storage/replica/unreachable-node.ts'
 /** A hint for refusals: a node's session and DRBD connections take this long to time out. */
 export const RETRY_AFTER_POWER_OFF_HINT = 'if it was switched off just now, try again in 15 s'
 
-/** FAILED_PRECONDITION if a peer replicates with the node, whose guests may then still write. */
+/**
+ * Throws FAILED_PRECONDITION if another node still has a DRBD connection to `node`. That proves
+ * that only its agent is down, and that its guests may still be writing.
+ */
 export function refuseStillReplicating(state: StateView, node: string): void {
   for (const volume of [...state.nodeIndex.volumesOn(node)].sort()) {
     const peer = connectedPeerOf(state, state.volumes.get(volume)!, node)

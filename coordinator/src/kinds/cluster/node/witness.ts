@@ -5,7 +5,11 @@ import { refusePrecondition } from '../../common/refuse.ts'
 
 const MAX_LISTED = 5
 
-/** Returns the changed node. FAILED_PRECONDITION if a new witness has VMs, pools or gateways. */
+/**
+ * Sets or clears a node's witness role, in which it only holds DRBD tiebreakers, and returns the
+ * updated node. An undefined `witness` changes nothing. Throws FAILED_PRECONDITION if a node that
+ * is to become a witness still has VMs, pools or gateways.
+ */
 export function setWitness(draft: Draft, node: Node, witness: boolean | undefined): Node {
   const { witness: wasWitness = false, ...spec } = node.spec
   if (witness === undefined || witness === wasWitness) return node
@@ -30,6 +34,7 @@ export function setWitness(draft: Draft, node: Node, witness: boolean | undefine
   return changed
 }
 
+/** Names the VMs, pools and router gateways on the node, for use in an error message. */
 function resourcesOn(state: StateView, node: string): readonly string[] {
   const vms = [...state.virtualMachines.values()].filter(({ status }) =>
     [status.node, status.targetNode].includes(node),

@@ -16,7 +16,10 @@ export function isEmailTarget({ url }: NotificationTargetSpec): boolean {
   return url.startsWith('smtp')
 }
 
-/** The spec with its defaults. Raises INVALID_ARGUMENT. */
+/**
+ * Validates the spec of a webhook or e-mail target, and returns it with the defaults filled in.
+ * Throws INVALID_ARGUMENT.
+ */
 export function admitNotificationSpec(spec: NotificationTargetSpec): NotificationTargetSpec {
   const { groupSeconds, heartbeatSeconds } = spec
   const url = /^(http|smtp)s?:\/\/[!-~]{1,2048}$/.test(spec.url) ? URL.parse(spec.url) : null

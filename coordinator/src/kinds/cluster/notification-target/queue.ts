@@ -9,13 +9,19 @@ const MAX_QUEUE_BYTES = 256 * 1_024
 /** A wrong Retry-After must not silence a target for days. */
 const MAX_RETRY_DELAY_MS = 3_600_000
 
-/** Moves the cursor and queues the message in one transaction, so that no change is missed. */
+/**
+ * Queues a message about cluster changes for a target, and advances the target's cursor, which
+ * marks the problems and events already reported. Both happen in one transaction, so that no change
+ * is missed. Without `changes`, only the cursor advances.
+ */
 export function decideQueueNotification(
   state: StateView,
   { changes, cursor, name, stamp, targetUid }: CommandOf<'QueueNotification'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   const target = draft.get('notificationTarget', name)
+
+  // The target may have been deleted or recreated since the message was prepared.
   if (target?.meta.uid !== targetUid) return draft.decision({ name })
 
   const queued = [...draft.get('notificationQueue', name)!.messages]
@@ -38,7 +44,11 @@ function withinLimits(messages: readonly Notification[]): readonly Notification[
   return withinLimits([afterDropping(oldest!, next), ...rest])
 }
 
-/** Carries the resolved problems forward, or their alerts would stay open in a paging service. */
+/**
+ * Returns the `next` message, updated for the removal of the message before it from a full queue.
+ * It takes over the dropped message's resolved problems, unless it mentions them itself. Otherwise
+ * a paging service would never learn of their resolution, and would keep their alerts open.
+ */
 function afterDropping(dropped: Notification, next: Notification): Notification {
   const changes = next.changes!
   const mentioned = [...changes.opened, ...changes.ongoing, ...changes.resolved]
@@ -59,7 +69,10 @@ export function withoutRetryDelay(target: NotificationTarget): NotificationTarge
   return { ...target, status }
 }
 
-/** Records a delivery attempt. A repeated error writes nothing. */
+/**
+ * Records the result of a delivery attempt in the target's status, and removes the message from the
+ * queue if it was delivered. Writes nothing if the attempt only repeats the previous error.
+ */
 export function decideReportDelivery(
   state: StateView,
   { messageId, name, result, stamp, targetUid }: CommandOf<'ReportNotificationDelivery'>,

@@ -11,12 +11,15 @@ import type { NotificationQueue } from './records.ts'
 const NOUN = 'notification-target'
 const MAX_TARGETS = 16
 
-/** Raises NOT_FOUND. */
+/** Returns the named notification target, or throws NOT_FOUND. */
 export function findNotificationTarget(state: StateView, name: string): NotificationTarget {
   return requireFound(state.table('notificationTarget').get(name), NOUN, name)
 }
 
-/** The first message reports the problems that are already open, but no past events. */
+/**
+ * An empty message queue whose cursor starts at the latest event and has no known problems. The
+ * first message therefore reports the problems that are already open, but no past events.
+ */
 function emptyQueue(state: StateView): NotificationQueue {
   return { cursor: { findings: [], eventSequence: state.lastEventSequence }, messages: [] }
 }
@@ -45,8 +48,8 @@ export function decideCreateTarget(
 }
 
 /**
- * Replaces a target's spec. Queued messages go to the new receiver, unless the target is or becomes
- * a heartbeat target.
+ * Replaces a target's spec. Queued messages are kept, and go to the new URL. The exception is a
+ * target that has a heartbeat interval before or after the update: its queue is emptied.
  */
 export function decideUpdateTarget(
   state: StateView,

@@ -31,12 +31,15 @@ it.each([
   ['tenant-shop-admin', 'shopping', undefined],
   ['tenant-gone-admin tenant--admin tenant-admin -admin shop-admin admin', '', undefined],
   ['/team/ops OPS /team/tenant-shop-admin', '', undefined],
-])('the groups %s, asking for tenant "%s", get %s', (groups, tenant, expected) => {
-  const grants = grantsOf(groups.split(' '), CONFIGURED, {
-    exists: (name) => TENANTS.includes(name),
-    wasDeleted: (name) => ['blog', 'shop-dev-super'].includes(name),
-  })
+])(
+  'a user in the OIDC groups "%s" who signs in to tenant "%s" gets the role and scope %s',
+  (groups, tenant, expected) => {
+    const grants = grantsOf(groups.split(' '), CONFIGURED, {
+      exists: (name) => TENANTS.includes(name),
+      wasDeleted: (name) => ['blog', 'shop-dev-super'].includes(name),
+    })
 
-  const grant = chooseGrant(grants, tenant)
-  expect(grant && `${grant.role}@${grant.tenant}`).toBe(expected)
-})
+    const grant = chooseGrant(grants, tenant)
+    expect(grant && `${grant.role}@${grant.tenant}`).toBe(expected)
+  },
+)

@@ -29,27 +29,40 @@ export interface TenantNames {
   wasDeleted(name: string): boolean
 }
 
+/**
+ * The role that a group grants by its name alone: "tenant-shop-view" makes its members viewers of
+ * tenant "shop". Returns a list with that one grant, or an empty list.
+ */
 function tenantGrants(name: string, { exists, wasDeleted }: TenantNames): OidcGroup[] {
   const grants = GROUP_SUFFIXES.flatMap(([suffix, role]) => {
     const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
     return tenant !== '' && (exists(tenant) || wasDeleted(tenant)) ? [{ name, role, tenant }] : []
   })
 
-  // Only the first match counts: the admins of a tenant "shop-super" must not become super-admins
-  // of "shop". A name that was ever deleted grants nothing, as its groups may have the old users.
-  return grants.slice(0, 1).filter(({ tenant }) => !wasDeleted(tenant))
+  // "tenant-shop-super-admin" can mean admin of "shop-super" or super-admin of "shop". Only the
+  // first match counts, so that the admins of the child tenant get no access to its parent.
+  const firstMatch = grants.slice(0, 1)
+
+  // If a tenant of this name was ever deleted, the group may still contain that tenant's users.
+  return firstMatch.filter(({ tenant }) => !wasDeleted(tenant))
 }
 
+/** Sorts grants by role, the strongest first. */
 function byRole(a: OidcGroup, b: OidcGroup): number {
   return PERSONAL_ROLES.indexOf(a.role) - PERSONAL_ROLES.indexOf(b.role)
 }
 
+/** Sorts grants by depth in the tenant tree, cluster-wide first, then by role and tenant name. */
 function byWidestScope(a: OidcGroup, b: OidcGroup): number {
   const depth = tenantAncestry(a.tenant).length - tenantAncestry(b.tenant).length
   return depth || byRole(a, b) || (a.tenant < b.tenant ? -1 : 1)
 }
 
-/** The roles that a user's groups grant, widest scope first. */
+/**
+ * The roles that a user's groups grant, widest scope first. A group grants a role through the
+ * `configured` mappings, or through a name such as "tenant-shop-admin". An empty tenant in a grant
+ * means the whole cluster.
+ */
 export function grantsOf(
   groups: readonly string[],
   configured: readonly OidcGroup[],
@@ -64,7 +77,11 @@ export function grantsOf(
     .sort(byWidestScope)
 }
 
-/** The strongest grant that covers `tenant`, narrowed to it. Without a tenant, the first grant. */
+/**
+ * Chooses the role for a user who signs in to `tenant`: the strongest of the grants for that
+ * tenant, its ancestors or the cluster, restricted to `tenant`. If no tenant is requested, returns
+ * the first grant, which has the widest scope.
+ */
 export function chooseGrant(grants: readonly OidcGroup[], tenant: string): OidcGroup | undefined {
   if (tenant === '') return grants[0]
 

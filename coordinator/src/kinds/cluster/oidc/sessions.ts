@@ -31,7 +31,11 @@ function sessionsToEvict(
   return [oldest, ...userSessions.filter((token) => token.parentId === oldest.id)]
 }
 
-/** Enforces the session limit of a top-level tenant. Users without a tenant share another limit. */
+/**
+ * Throws RESOURCE_EXHAUSTED if the tenant may not have another single sign-on session. A top-level
+ * tenant shares one limit with its descendants. Cluster-wide users, whose tenant is empty, share a
+ * separate limit.
+ */
 function requireFreeSession(sessions: readonly UserToken[], tenant = ''): void {
   const counts = new Map<string, number>()
   for (const { tenant: owner = '' } of sessions) counts.set(owner, (counts.get(owner) ?? 0) + 1)
@@ -50,12 +54,18 @@ function requireFreeSession(sessions: readonly UserToken[], tenant = ''): void {
   )
 }
 
-/** Stores a session, within the limits. */
+/**
+ * Stores a single sign-on session as a user token. A user who is at the session limit loses the
+ * oldest session. If the tenant is at its limit, the new session is refused.
+ */
 export function decideCreateOidcSession(
   state: StateView,
   { session, stamp }: CommandOf<'CreateOidcSession'>,
 ): Decision {
   const { id, oidcEpoch, oidcSubject, role, tenant, user } = session
+
+  // The epoch changes when new settings may revoke access. A sign-in that began under the old
+  // settings must not complete.
   if (oidcEpoch !== oidcProviderOf(state)?.epoch) {
     throw new KeelsonError(
       'UNAUTHENTICATED',

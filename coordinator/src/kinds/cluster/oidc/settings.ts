@@ -24,7 +24,10 @@ function keepsAccess(before: OidcSettings, after: OidcSettings): boolean {
   )
 }
 
-/** Stores the settings. If they may revoke access, a new epoch starts, which ends all sessions. */
+/**
+ * Stores the single sign-on settings. Without a client secret in the command, the stored secret is
+ * kept. If the new settings may take access away from any user, all sessions end.
+ */
 export function decideSetOidcSettings(
   state: StateView,
   command: CommandOf<'SetOidcSettings'>,
@@ -46,6 +49,8 @@ export function decideSetOidcSettings(
     if (tenant !== '') requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
   }
 
+  // Sessions are valid only in the epoch that issued them, and `flowKey` encrypts the sign-ins in
+  // progress. Replacing the two makes every user sign in again.
   const { epoch, flowKey } =
     before && keepsAccess(before.settings, settings)
       ? before

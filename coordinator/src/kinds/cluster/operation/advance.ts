@@ -44,18 +44,25 @@ export function runningOperationNames(state: StateView): string[] {
     .sort()
 }
 
-/** The operations whose next step may be due after a node's report. */
+/**
+ * The names of the operations that may be able to advance after a node's report, because they work
+ * on a snapshot or replica that the report mentions.
+ */
 export function operationsDueAfterReport(
   state: StateView,
   observed: ObservedState,
 ): readonly string[] {
   const names = new Set<string | undefined>()
+
+  // Group snapshots wait for nodes to suspend I/O (`holds`) and to take the snapshots.
   for (const { uid } of [...(observed.holds ?? []), ...observed.snapshots]) {
     names.add(consistencyGroupOperation(state, uid))
   }
 
   for (const { volumeUid } of observed.replicas) {
     const subject = `volume/${state.nodeIndex.volumeByUid(volumeUid)}`
+
+    // A storage migration copies into a temporary volume, but is recorded on the original volume.
     const temporaryFor = state.volumes.get(subjectName({ subject }))?.status.temporaryFor
     if (temporaryFor) names.add(state.volumes.get(temporaryFor)?.status.migration?.operation)
 

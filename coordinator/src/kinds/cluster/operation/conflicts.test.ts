@@ -89,7 +89,7 @@ async function relationOf(first: OperationKind, second: OperationKind): Promise<
 
 // The number of pairs grows quadratically, so each kind has a test and a time limit of its own.
 it.each(OPERATION_KINDS)(
-  'a second operation during %s is refused, or both finish',
+  'while a %s operation runs, a second operation of any kind is either refused, or both operations finish',
   async (first) => {
     const results = new Map<OperationKind, string>()
     for (const second of OPERATION_KINDS) {
@@ -119,7 +119,7 @@ describe('a volume verification', () => {
     expect(state.volumes.get('v')!.status.verification).toBeUndefined()
   })
 
-  it('names the lost replica that it did not compare', async () => {
+  it('fails when a node is deleted as lost, and reports that the replica on that node was not compared', async () => {
     const { script, settle, state } = await prepareCluster({})
     await script('volume verify v', 'node offline b', 'node lose b')
     settle()

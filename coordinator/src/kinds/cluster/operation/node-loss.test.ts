@@ -148,27 +148,31 @@ async function runFault(
   expect(replicas.filter(({ phase }) => phase !== 'Ready')).toEqual([])
 }
 
-describe.each(OPERATION_KINDS)('%s', (kind) => {
+describe.each(OPERATION_KINDS)('a %s operation', (kind) => {
   const named = SCENARIOS[kind].map(
     (one) => [one.variant ?? one.layout ?? 'two replicas', one] as const,
   )
 
-  it.each(named)('survives the loss of any node: %s', { timeout }, async (_, scenario) => {
-    const failures: string[] = []
-    for (const point of await checkpointsOf(kind, scenario)) {
-      for (const fault of faultsAt(point)) {
-        await runFault(point, fault).catch((error: Error) => {
-          failures.push(
-            `step ${point.step} (${point.stage}), ${JSON.stringify(fault)}: ${error.message}`,
-          )
-        })
+  it.each(named)(
+    'ends, or waits with a stated remedy, when any node is lost at any step (scenario: %s)',
+    { timeout },
+    async (_, scenario) => {
+      const failures: string[] = []
+      for (const point of await checkpointsOf(kind, scenario)) {
+        for (const fault of faultsAt(point)) {
+          await runFault(point, fault).catch((error: Error) => {
+            failures.push(
+              `step ${point.step} (${point.stage}), ${JSON.stringify(fault)}: ${error.message}`,
+            )
+          })
+        }
       }
-    }
 
-    expect(failures).toEqual([])
-  })
+      expect(failures).toEqual([])
+    },
+  )
 
-  it('has a scenario for every stage', async () => {
+  it('has node-loss test scenarios that together reach every active stage of its state machine', async () => {
     const { stages } = OPERATION_TYPES[kind]
     const reached: string[] = []
 

@@ -43,7 +43,7 @@ async function withScheduledSnapshot(scenario: Omit<Scenario, 'start'>): Promise
 }
 
 it.each(CASES)(
-  '$title deletes exactly the data that its dry run lists, and no VM loses its node',
+  'the operation $title deletes exactly the data that its dry run lists, and never stops or unschedules a VM',
   async ({ scenario }) => {
     const prepared = await withScheduledSnapshot(scenario)
     const running = [...prepared.state.virtualMachines.values()].map(({ meta }) => meta.name)
@@ -81,7 +81,7 @@ it.each(CASES)(
   },
 )
 
-it('names a snapshot whose other copy an earlier drain is about to delete', async () => {
+it('when both nodes with a copy of a scheduled snapshot are drained, only the second drain announces its deletion', async () => {
   const { run } = await withScheduledSnapshot({})
 
   expect(run('DrainNode', 'a', { node: 'a', concurrency: 0 }).deletions).toBeUndefined()

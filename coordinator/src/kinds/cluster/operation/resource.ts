@@ -26,8 +26,10 @@ export const operations = defineResource({
   newestFirst: true,
 })
 
+/** Whether the operation's subject, such as "volume/data", matches the filter of a list request. */
 function isAbout({ meta, subject }: Operation, filter: string): boolean {
-  // In the subject of a pool or disk, the middle segment is a node instead of a tenant.
+  // A subject with three segments is normally "KIND/TENANT/NAME". For a pool or disk, which has no
+  // tenant, it is "KIND/NODE/NAME", and must match exactly.
   const hasNode = meta.tenant === undefined && subject.split('/').length > 2
   return hasNode ? subject === filter : matchesSubject(filter, subject, meta.tenant)
 }

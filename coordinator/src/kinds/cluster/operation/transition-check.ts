@@ -9,8 +9,9 @@ import type { Command } from '../../common/command.ts'
 import { OPERATION_TYPES } from './types.ts'
 
 /**
- * Call before a command. Afterwards, the returned function names the operations that made an
- * undeclared transition. An operation whose subject is lost may end at any stage.
+ * Notes the stage of every running operation before a command is applied. The returned function,
+ * called after the command, describes each stage change that the operation's transition table does
+ * not allow.
  */
 export function createTransitionCheck(
   state: StateView,
@@ -22,13 +23,25 @@ export function createTransitionCheck(
   )
 
   return () =>
-    stagesBefore.flatMap(([{ kind, meta, subject }, stage]) => {
+    stagesBefore.flatMap(([{ kind, meta, subject }, stageBefore]) => {
       const current = state.operations.get(meta.name)!
       const stageNow = stageOfOperation(state, current)
-      const next = current.phase === 'Running' ? stageNow : current.phase
-      const isLost = stageNow === undefined || /^(Forget|Lose)/.test(type)
-      if (stage === undefined || next === stage || isLost) return []
-      if (next !== undefined && OPERATION_TYPES[kind].stages[stage]?.[next]) return []
-      return [`${kind} of ${subject}: ${stage} → ${next}`]
+      const stageOrFinalPhase = current.phase === 'Running' ? stageNow : current.phase
+
+      // An operation may end at any stage if its resource is being deleted, or if the command
+      // removes lost hardware, as LoseNode and ForgetNode do.
+      const mayEndAnywhere = stageNow === undefined || /^(Forget|Lose)/.test(type)
+      if (stageBefore === undefined || stageOrFinalPhase === stageBefore || mayEndAnywhere) {
+        return []
+      }
+
+      if (
+        stageOrFinalPhase !== undefined &&
+        OPERATION_TYPES[kind].stages[stageBefore]?.[stageOrFinalPhase]
+      ) {
+        return []
+      }
+
+      return [`${kind} of ${subject}: ${stageBefore} → ${stageOrFinalPhase}`]
     })
 }

@@ -13,7 +13,7 @@ const recorded = readFileSync(new URL('testdata/schema-18.json.gz', import.meta.
 const stores: Record<string, StoredCluster> = JSON.parse(gunzipSync(recorded).toString())
 
 it.each(Object.entries(stores))(
-  'finishes an operation that an earlier version started: %s',
+  'an upgraded coordinator finishes an operation that an earlier version started: %s',
   (name, stored) => {
     const { settle, state } = loadCluster(stored, keepsData)
     const running = state.runningOperations()

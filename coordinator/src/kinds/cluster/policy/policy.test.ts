@@ -18,7 +18,7 @@ const set = (world: World, expectedVersion: number, changes: Partial<PlacementPo
 const kept = ({ state }: World) =>
   state.policies.get('cluster')?.versions.map(({ version }) => version) ?? []
 
-describe('setting a policy', () => {
+describe('setting a placement policy', () => {
   it('increments the version and records the time of each change', () => {
     const world = createWorld()
     set(world, 0, { minFreeDataPercent: 1 })
@@ -64,7 +64,7 @@ describe('setting a policy', () => {
   it.each<[Partial<PlacementPolicy>, string]>([
     [{ weights: { space: Number.NaN } }, 'INVALID_ARGUMENT'],
     [{ scope: 'StorageClass', name: 'none' }, 'NOT_FOUND'],
-  ])('refuses %j', (changes, code) => {
+  ])('refuses a policy with the invalid fields %j', (changes, code) => {
     const world = createWorld()
     try {
       set(world, 0, changes)

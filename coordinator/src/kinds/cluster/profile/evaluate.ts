@@ -28,7 +28,10 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 /** Maximum deviations in one message; `profile explain` lists all. */
 const MAX_LISTED = 5
 
-/** Updates the nodes' conformance, with an event for each change. */
+/**
+ * Checks the given nodes against their hardware profiles, and checks their memory health. Stores
+ * the resulting node conditions, and emits an event for each condition that has changed.
+ */
 export function decideJudgeHardware(
   state: StateView,
   { nodes, stamp }: CommandOf<'JudgeHardware'>,
@@ -63,15 +66,19 @@ function emitConditionEvent(
   if (current.status === 'True') draft.event('Normal', reasonIfTrue, subject, current.message)
 }
 
-/** Whether the node's condition differs from a fresh check. */
+/** Whether checking the node's hardware again would change its record. */
 export function isConformanceStale(state: StateView, name: string): boolean {
   const node = state.nodes.get(name)
+
+  // The time is only used to stamp changed conditions, and the result is discarded, so 0 will do.
   return node !== undefined && evaluateNode(state, node, 0) !== node
 }
 
 /** The nodes whose conformance a change may affect. A change to any profile affects all nodes. */
 export function nodesToRecheck(state: StateView, { id, kind }: Change): readonly string[] {
   if (kind === 'hardwareProfile') return state.nodes.sortedIds()
+
+  // The ID of an inventory record is "NODE/SECTION".
   if (kind === 'inventory') return [id.slice(0, id.indexOf('/'))]
   return kind === 'node' ? [id] : []
 }
@@ -85,7 +92,10 @@ function evaluateNode(state: StateView, node: Node, now: number): Node {
   return withConformance(state, withMemoryHealth(state, node, now), now)
 }
 
-/** Adds the health of the memory modules; a node that never had a fault lacks this condition. */
+/**
+ * Returns the node with its Sound condition set from the reported health of its memory modules, or
+ * the same object if nothing changes. The condition is first added when a module fails.
+ */
 function withMemoryHealth(state: StateView, node: Node, now: number): Node {
   const { conditions } = node.status
   const health = state.inventory.get(`${node.meta.name}/health`)?.facts as HealthFacts | undefined
@@ -103,12 +113,16 @@ function withMemoryHealth(state: StateView, node: Node, now: number): Node {
   return next === conditions ? node : { ...node, status: { ...node.status, conditions: next } }
 }
 
-/** Sets the node's conformance condition and allocatable resources from its hardware profile. */
+/**
+ * Returns the node with its Conformant condition and allocatable resources derived from its
+ * hardware profile. Both are removed if the node has no profile. Returns the same object if nothing
+ * changes.
+ */
 function withConformance(state: StateView, node: Node, now: number): Node {
-  const { allocatable: before, conditions, ...status } = node.status
-  const { profile: name } = node.spec
-  if (name === '') {
-    if (!conditionOf(node, CONFORMANT) && !before) return node
+  const { allocatable: previousAllocatable, conditions, ...status } = node.status
+  const { profile: profileName } = node.spec
+  if (profileName === '') {
+    if (!conditionOf(node, CONFORMANT) && !previousAllocatable) return node
 
     const others = conditions.filter(({ type }) => type !== CONFORMANT)
     return { ...node, status: { ...status, conditions: others } }
@@ -118,7 +132,7 @@ function withConformance(state: StateView, node: Node, now: number): Node {
     .idsWithPrefix(`${node.meta.name}/`)
     .map((id) => state.inventory.get(id)!)
 
-  const profile = tryResolveProfile(state, name)
+  const profile = tryResolveProfile(state, profileName)
   const verdict =
     profile instanceof KeelsonError
       ? unknownVerdict(errorChain(profile))
@@ -126,12 +140,12 @@ function withConformance(state: StateView, node: Node, now: number): Node {
 
   const reserve = profile instanceof KeelsonError ? undefined : profile.spec.reserve
   const allocatable = reserve && allocatableResources(node, reserve, sections)
-  const next = setCondition(conditions, { type: CONFORMANT, ...verdict }, now)
-  if (next === conditions && sameData(allocatable, before)) return node
+  const nextConditions = setCondition(conditions, { type: CONFORMANT, ...verdict }, now)
+  if (nextConditions === conditions && sameData(allocatable, previousAllocatable)) return node
 
   return {
     ...node,
-    status: { ...status, conditions: next, ...(allocatable && { allocatable }) },
+    status: { ...status, conditions: nextConditions, ...(allocatable && { allocatable }) },
   }
 }
 
@@ -150,6 +164,10 @@ function unknownVerdict(message: string): Verdict {
   return { status: 'Unknown', reason: 'NotJudged', message }
 }
 
+/**
+ * Compares a node's hardware inventory with a profile, and returns the content of its Conformant
+ * condition. Deviations of severity "info" are ignored.
+ */
 function checkConformance(profile: ResolvedProfile, sections: readonly HardwareSection[]): Verdict {
   const { name } = profile
   if (sections.length === 0) return unknownVerdict('the node has not reported its hardware yet')
@@ -176,7 +194,10 @@ function checkConformance(profile: ResolvedProfile, sections: readonly HardwareS
   }
 }
 
-/** The capacity left for VMs; reserved huge pages are counted separately. */
+/**
+ * The CPU and memory available to VMs: the node's capacity minus the profile's reserve for the
+ * host. Memory in huge pages is subtracted too, because it is accounted for separately.
+ */
 function allocatableResources(
   { status: { capacity } }: Node,
   { cpus, memory }: NodeReserve,

@@ -76,7 +76,7 @@ describe('a node with a hardware profile', () => {
     ])
   })
 
-  it("withholds the profile's reserve from VMs until the profile is unassigned", () => {
+  it('excludes the CPU and memory that the profile reserves from its allocatable resources, until the profile is unassigned', () => {
     const world = createPopulatedWorld()
     create(world, 'strict', STRICT)
 
@@ -186,7 +186,7 @@ describe('a hardware profile', () => {
   })
 })
 
-it("a node's Sound condition follows the health of its memory, even without a profile", () => {
+it("a node's Sound condition turns False when a memory module fails and True when it recovers, even without a hardware profile", () => {
   const world = createPopulatedWorld()
 
   const health = (verdict: 'OK' | 'FAILING') => {

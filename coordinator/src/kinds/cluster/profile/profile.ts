@@ -25,6 +25,8 @@ export function decideCreateHardwareProfile(
 
   adoptProfiles(draft, adopted)
   draft.put('hardwareProfile', name, { meta: newMeta(name, labels, stamp), spec })
+
+  // Resolving validates the profile together with those that it extends, and throws if invalid.
   resolveProfile(name, (other) => draft.get('hardwareProfile', other)?.spec)
   draft.event('Normal', 'HardwareProfileCreated', `profile/${name}`, 'created')
   return draft.decision({ name })
@@ -72,6 +74,7 @@ export function decideUpdateHardwareProfile(
   const generation = meta.generation + 1
   draft.put('hardwareProfile', name, { meta: { ...meta, generation }, spec })
 
+  // Resolve every profile against the new spec. This throws if any of them has become invalid.
   for (const other of state.hardwareProfiles.sortedIds()) {
     resolveProfile(other, (id) => draft.get('hardwareProfile', id)?.spec)
   }

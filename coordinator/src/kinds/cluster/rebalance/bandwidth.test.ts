@@ -19,7 +19,7 @@ const LIMITS: RebalanceLimits = {
 
 const FREE: RebalanceLimits = { ...LIMITS, bandwidthBytesPerSecond: 0, windows: [] }
 
-describe('the bandwidth at a time of day', () => {
+describe('the bandwidth limit of a rebalance', () => {
   const cases: [time: number, mib: number][] = [
     [day(5, 59), 100],
     [day(6), 10],
@@ -30,33 +30,54 @@ describe('the bandwidth at a time of day', () => {
     [day(24), 100],
   ]
 
-  it.each(cases)('%i: %i MiB/s', (time, mib) => {
-    expect(bandwidthAt(LIMITS, time)).toBe(mib * MIB)
-  })
+  it.each(cases)(
+    'comes from the matching time window, or else from the general limit: at timestamp %i it is %i MiB/s',
+    (time, mib) => {
+      expect(bandwidthAt(LIMITS, time)).toBe(mib * MIB)
+    },
+  )
 
   it('is unlimited if no limit is set', () => {
     expect(bandwidthAt(FREE, day(9))).toBe(Number.POSITIVE_INFINITY)
   })
 
-  it('uses a window all day if its start equals its end', () => {
+  it("comes from a time window all day long if the window's start time equals its end time", () => {
     const windows = [{ startMinute: 60, endMinute: 60, bandwidthBytesPerSecond: MIB }]
     for (const hour of [0, 1, 2, 23]) expect(bandwidthAt({ ...FREE, windows }, day(hour))).toBe(MIB)
   })
 })
 
-describe('bandwidth debt', () => {
+describe('bandwidth debt (bytes of started moves that still count against the limit)', () => {
   const cases: [name: string, from: number, to: number, mib: number, left: number][] = [
-    ['shrinks at the default rate', day(9), day(9, 1), 1000, 400],
+    [
+      'shrinks at the rate of the general limit outside all time windows',
+      day(9),
+      day(9, 1),
+      1000,
+      400,
+    ],
     ['never falls below zero', day(9), day(9, 10), 1000, 0],
     [
-      "shrinks at a window's rate once it opens",
+      'shrinks at the rate of a time window once that window begins',
       day(21, 59),
       day(22, 1),
       10_000,
       10_000 - 600 - 6000,
     ],
-    ['does not shrink in a window without bandwidth', day(11, 59), day(12, 30), 1000, 400],
-    ['shrinks again after a window without bandwidth', day(12, 30), day(13, 1), 1000, 400],
+    [
+      'does not shrink during a time window whose bandwidth is 0',
+      day(11, 59),
+      day(12, 30),
+      1000,
+      400,
+    ],
+    [
+      'shrinks again after the end of a time window whose bandwidth is 0',
+      day(12, 30),
+      day(13, 1),
+      1000,
+      400,
+    ],
   ]
 
   it.each(cases)('%s', (_name, from, to, mib, left) => {

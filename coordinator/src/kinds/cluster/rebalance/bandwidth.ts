@@ -21,16 +21,23 @@ export function bandwidthAt(
   time: number,
 ): number {
   const minute = Math.floor(time / MINUTE_MS) % MINUTES_OF_DAY
+
+  // A window that does not end after its start wraps around midnight.
   const window = windows.find(({ endMinute, startMinute }) =>
     startMinute < endMinute
       ? startMinute <= minute && minute < endMinute
       : startMinute <= minute || minute < endMinute,
   )
   if (window) return window.bandwidthBytesPerSecond
+
+  // In a window, 0 forbids copying. As the general limit, 0 means that no limit is set.
   return bandwidthBytesPerSecond === 0 ? Number.POSITIVE_INFINITY : bandwidthBytesPerSecond
 }
 
-/** The debt at `now`, reduced minute by minute, because the rate depends on the time of day. */
+/**
+ * The bandwidth debt at `now`: the bytes of started moves that the bandwidth limit has not yet paid
+ * off. The debt is reduced minute by minute, because the limit depends on the time of day.
+ */
 export function remainingDebt(
   debt: BandwidthDebt,
   limits: RebalanceLimits,

@@ -37,7 +37,7 @@ export function drainTargetOf({ plan }: Pick<RebalanceRecord, 'plan'>): DrainTar
   return { node, pool }
 }
 
-/** "n1", or "n1/fast". */
+/** The name of the drained node, such as "n1", or of the drained pool, such as "n1/fast". */
 export function drainTargetName({ node, pool }: DrainTarget): string {
   return pool === undefined ? node : poolId(node, pool)
 }
@@ -69,6 +69,8 @@ export function workloadsOn(
 
   const withSnapshot = [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
+
+    // Internal (hidden) snapshots are not moved, nor are expendable ones, which a move deletes.
     const copy = isHidden(name) || isExpendable(snapshot) ? undefined : copyOn(snapshot, node)
     return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
   })
@@ -81,9 +83,9 @@ export function workloadsOn(
 }
 
 /**
- * Finds a VM that has left the node, but whose volumes the node has yet to close and demote. A node
- * in maintenance mode is not safe to reboot before that. A full drain waits only for VMs that have
- * a diskless client on the node.
+ * The name of a VM that has migrated off the drained node, but whose volumes that node has not
+ * released yet. The drain must not finish before then. Returns undefined if there is no such VM, or
+ * the node is not online.
  */
 export function unreleasedVm(state: StateView, record: RebalanceRecord): string | undefined {
   const { node = '', vmsOnly } = drainTargetOf(record) ?? {}
@@ -96,6 +98,8 @@ export function unreleasedVm(state: StateView, record: RebalanceRecord): string 
       const status = state.virtualMachines.get(name)?.status
       if (!status || [status.node, status.targetNode].includes(node)) return false
 
+      // `isAssigned` stays true until the node confirms that it has removed the VM. A full drain
+      // waits for that only if the VM still has a diskless DRBD client on the node.
       if (!vmsOnly) {
         return (
           isAssigned(state, name, node) &&
@@ -103,6 +107,8 @@ export function unreleasedVm(state: StateView, record: RebalanceRecord): string 
         )
       }
 
+      // In maintenance mode the replicas stay on the node, which is safe to reboot only after it
+      // has removed the VM and demoted the VM's volumes.
       if (isAssigned(state, name, node)) return true
       return status.disks.some(({ volume }) => awaitsDemotion(state, volume, node))
     })
@@ -113,6 +119,7 @@ function hasDisklessClientOn(state: StateView, volume: string, node: string): bo
   return replicas.some((replica) => replica.node === node && replica.role === 'Diskless')
 }
 
+/** Whether the volume is detached from the node, but its replica there is still DRBD Primary. */
 function awaitsDemotion(state: StateView, volume: string, node: string): boolean {
   const { attachments = [], replicas = [] } = state.volumes.get(volume)?.status ?? {}
   return (
@@ -121,7 +128,10 @@ function awaitsDemotion(state: StateView, volume: string, node: string): boolean
   )
 }
 
-/** "n1 is empty", or the first few remaining workloads and why they have not moved. */
+/**
+ * Whether the drained node or pool is empty, with the drain's final message: "n1 is empty", or the
+ * first few remaining workloads and why they have not moved.
+ */
 export function describeRemaining(
   state: StateView,
   { moves, plan }: RebalanceRecord,

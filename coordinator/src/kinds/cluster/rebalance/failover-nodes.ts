@@ -36,7 +36,9 @@ export function moveFailoverNodes(draft: Draft, { fromNode, ...move }: Move): vo
     const vm = draft.get('virtualMachine', name)
     if (vm?.status.standbyNode !== fromNode) continue
 
-    const placement = placeExistingVm(state, vm, { nodes: [vm.status.node] }, false)
+    // Placing the VM on its current node again makes the scheduler choose a new failover node.
+    const explain = false
+    const placement = placeExistingVm(state, vm, { nodes: [vm.status.node] }, explain)
     if (placement.node === '' || placement.standbyNode === fromNode) continue
 
     draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
@@ -47,8 +49,9 @@ export function moveFailoverNodes(draft: Draft, { fromNode, ...move }: Move): vo
 const MAX_LISTED = 10
 
 /**
- * Assigns the planned failover nodes that still satisfy every rule, and removes useless ones. Each
- * VM without failover capacity is reported once.
+ * Stores the planned failover node (`standbyNode`) of each VM, after checking the plan against the
+ * current state. A VM that a failover guarantee covers but that gets no failover node is marked
+ * with a condition. One warning event lists the VMs that were not marked before.
  */
 export function decideAssignFailoverNodes(
   state: StateView,
@@ -106,8 +109,9 @@ function withBrokenGuarantee(vm: VirtualMachine, now: number): VirtualMachine {
 }
 
 /**
- * The pending failover node changes, without shortages that were already reported and cannot be
- * fixed. The plan may be based on an earlier state.
+ * The entries of a failover node plan that still have to be applied. The plan may be based on an
+ * earlier state. An entry is dropped if its VM is gone, or if it changes nothing for a VM that has
+ * already been reported as having no failover node.
  */
 export function pendingFailoverNodes(
   state: StateView,

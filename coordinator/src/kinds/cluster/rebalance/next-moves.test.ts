@@ -120,7 +120,7 @@ describe('the order of moves', () => {
   })
 })
 
-describe('limits', () => {
+describe('the concurrency and bandwidth limits of a rebalance', () => {
   const both = [move(1, 'a'), move(2, 'b'), move(3, 'c', { fromNode: 'n3', toNode: 'n2' })]
   const cases: [name: string, limits: Partial<RebalanceLimits>, expected: string[]][] = [
     ['all moves start if no limit is reached', {}, ['1 starts', '2 starts', '3 starts']],
@@ -162,14 +162,14 @@ describe('limits', () => {
     expect(outcomes(world(TWO), record)).toEqual(expected)
   })
 
-  it('a throttled move starts once the bandwidth debt has reached zero', () => {
+  it('a throttled move starts once enough time has passed for the bytes of earlier moves to fit the bandwidth limit', () => {
     const limits = { ...FREE, bandwidthBytesPerSecond: GIB }
     const record = rebalance([move(1, 'a')], { limits, owed: { bytes: 10 * GIB, at: NOW } })
     expect(outcomes(world(TWO), record, NOW + 9_999)[0]).toContain('1 waits: ')
     expect(outcomes(world(TWO), record, NOW + 10_000)).toEqual(['1 starts'])
   })
 
-  it('moves from outside the plan count against the limits', () => {
+  it('a replica move that was started outside the rebalance counts against the limit per node', () => {
     const made = world(TWO)
     const fields = { volume: 'b', fromNode: 'n0', toNode: 'n2', toPool: '' }
     made.run('MoveReplica', 'b', fields)
@@ -181,7 +181,7 @@ describe('limits', () => {
     ])
   })
 
-  it('one replica of a volume moves at a time', () => {
+  it('a replica move waits while another replica of the same volume is moving', () => {
     const made = world(TWO)
     made.run('MoveReplica', 'b', { volume: 'b', fromNode: 'n0', toNode: 'n2', toPool: '' })
     const record = rebalance([move(1, 'b', { fromNode: 'n1', toNode: 'n3' })])
@@ -223,13 +223,13 @@ describe('a planned move', () => {
     expect(outcomes(world(TWO), rebalance([one]))).toEqual([`1 is skipped: ${why}`])
   })
 
-  it('may go to a fuller node if it only frees capacity for other moves', () => {
+  it('starts even though its destination is fuller than its source, if it was planned only to free capacity for other moves', () => {
     const one = move(1, 'c', { fromNode: 'n3', toNode: 'n0', gain: 0 })
     expect(outcomes(world(TWO), rebalance([one]))).toEqual(['1 starts'])
   })
 })
 
-it('names the move of another volume that uses up the limit', () => {
+it('a rebalance that is blocked by the limit of moves per node reports which running move it is waiting for', () => {
   const { run, state } = world(TWO)
   run('MoveReplica', 'a', { volume: 'a', fromNode: 'n0', toNode: 'n3', toPool: '' })
   const record = rebalance([move(1, 'b')], { limits: { ...FREE, movesPerNode: 1 } })

@@ -52,7 +52,8 @@ export function nextMoves(state: StateView, rebalance: RebalanceRecord, now: num
 
     const dependencyWait = whyAwaitingDependencies(move, statuses)
 
-    // An unfinished earlier move may yet bring the subject to this move's source node.
+    // Check whether the move is obsolete only after its dependencies have ended. Until then, an
+    // earlier move may still bring the VM or replica to this move's source node.
     const skipReason =
       dependencyWait === undefined ? whyObsolete(state, rebalance, move) : undefined
     if (skipReason !== undefined) {
@@ -74,6 +75,7 @@ export function nextMoves(state: StateView, rebalance: RebalanceRecord, now: num
 
 const ENDED_PHASES: ReadonlySet<MoveStatus['phase']> = new Set(['Done', 'Skipped', 'Failed'])
 
+/** Names the unfinished moves that this move must wait for; undefined if all have ended. */
 function whyAwaitingDependencies(
   { after }: Move,
   statuses: ReadonlyMap<number, MoveStatus>,
@@ -85,7 +87,10 @@ function whyAwaitingDependencies(
   return `waits for move${unfinished.length > 1 ? 's' : ''} ${unfinished.slice(0, 5).join(', ')}`
 }
 
-/** A VM or volume has only one move at a time, regardless of how it was started. */
+/**
+ * Why the move has to wait for other work on its VM or volume, such as a snapshot or another move,
+ * whether or not that work belongs to the plan. Returns undefined if nothing is in the way.
+ */
 function whySubjectBusy(state: StateView, move: Move): string | undefined {
   if (move.kind !== 'Replica') {
     const conflict = findConflict(state, move.subject, 'migrate')
@@ -100,6 +105,8 @@ function whySubjectBusy(state: StateView, move: Move): string | undefined {
   }
 
   const volume = state.volumes.get(moveSubjectName(move))
+
+  // A replica move that follows a VM's migration waits until the old node stops using the volume.
   if (volume && move.after.length > 0 && isBeingReleased(state, volume, move.fromNode)) {
     return `waiting for ${move.fromNode} to release it`
   }
@@ -112,8 +119,11 @@ function whySubjectBusy(state: StateView, move: Move): string | undefined {
 }
 
 /**
- * After a change of writer or membership, a replica cannot be shown to be current until its node
- * has reported again. A move that started earlier would be refused, and so skipped permanently.
+ * The node report that a replica move has to wait for; undefined if there is none.
+ *
+ * After a volume's writer or set of replicas changes, a replica is not known to be up to date until
+ * its node reports again. A move that started before that report would be refused, and a rebalance
+ * never retries a refused move.
  */
 export function awaitedReport(state: StateView, move: Move): Wait | undefined {
   if (move.kind !== 'Replica') return undefined
@@ -121,7 +131,8 @@ export function awaitedReport(state: StateView, move: Move): Wait | undefined {
   const name = moveSubjectName(move)
   const replicas = state.volumes.get(name)?.status.replicas ?? []
 
-  // A failed replica may never acknowledge, and the move may be what replaces it.
+  // Wait only for Ready replicas. A failed replica may never report on the change, and this move
+  // may be the one that replaces it.
   const unacknowledged = replicas.find(
     (replica) =>
       replica.phase === 'Ready' && isReporting(state, replica) && !hasAcknowledged(replica),
@@ -148,32 +159,19 @@ function isBeingReleased(state: StateView, volume: Volume, node: string): boolea
 
 /** Why a planned move is no longer possible or useful; undefined if it still is. */
 function whyObsolete(state: StateView, { plan }: RebalanceRecord, move: Move): string | undefined {
-  const { fromNode, kind, subject, toNode } = move
-  const name = moveSubjectName(move)
-  if (kind === 'AddReplica') return 'a rebalance adds no replicas'
+  if (move.kind === 'AddReplica') return 'a rebalance adds no replicas'
 
+  const { fromNode, kind, subject } = move
+  const name = moveSubjectName(move)
   if (kind === 'Replica') {
     const volume = state.volumes.get(name)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return `${subject} is gone`
+
+    // If only snapshots are left to move, the checks on replicas do not apply.
     if (hasOnlySnapshotsOn(state, volume, fromNode)) return undefined
 
-    const hasReplicaOn = (node: string) =>
-      volume.status.replicas.some((replica) => replica.node === node)
-    if (!hasReplicaOn(fromNode)) return `${subject} has no replica on ${fromNode} any more`
-
-    // The new replica can take the place of a tiebreaker or diskless client.
-    const targetReplica = volume.status.replicas.find((replica) => replica.node === toNode)
-    if (targetReplica?.role === 'Diskful') return `${subject} already has a replica on ${toNode}`
-
-    // A move changes the votes, which a failover needs as proof that the node has lost quorum.
-    const offlineAttachment = volume.status.attachments?.find(
-      ({ node }) => !isOnline(state, node) && !isConfirmedOff(state, volume, node),
-    )
-    if (offlineAttachment) {
-      return `${subject} is attached on ${offlineAttachment.node}, which is offline`
-    }
-
-    if (volume.spec.rules?.pinned) return `${subject} is now pinned`
+    const obstacle = whyReplicaCannotMove(state, volume, move)
+    if (obstacle !== undefined) return obstacle
   } else {
     const vm = state.virtualMachines.get(name)
     if (!vm) return `${subject} is gone`
@@ -181,27 +179,60 @@ function whyObsolete(state: StateView, { plan }: RebalanceRecord, move: Move): s
     if (vm.spec.rules.pinned) return `${subject} is now pinned`
   }
 
-  return plan.objective === 'Spread' && move.gain > 0 ? whyNoGain(state, move) : undefined
+  const isMeantToImproveBalance = plan.objective === 'Spread' && move.gain > 0
+  return isMeantToImproveBalance ? whyNoGain(state, move) : undefined
+}
+
+/** Why the volume's current state rules out a planned replica move; undefined if it does not. */
+function whyReplicaCannotMove(
+  state: StateView,
+  volume: Volume,
+  { fromNode, subject, toNode }: Move,
+): string | undefined {
+  const hasSourceReplica = volume.status.replicas.some((replica) => replica.node === fromNode)
+  if (!hasSourceReplica) return `${subject} has no replica on ${fromNode} any more`
+
+  // A tiebreaker or diskless client on the destination is no obstacle: the new replica replaces it.
+  const targetReplica = volume.status.replicas.find((replica) => replica.node === toNode)
+  if (targetReplica?.role === 'Diskful') return `${subject} already has a replica on ${toNode}`
+
+  // To fail over from an offline node that is not fenced, the other replicas' votes must prove that
+  // the node has lost DRBD quorum. A move would change the set of voters, and spoil that proof.
+  const offlineAttachment = volume.status.attachments?.find(
+    ({ node }) => !isOnline(state, node) && !isConfirmedOff(state, volume, node),
+  )
+  if (offlineAttachment) {
+    return `${subject} is attached on ${offlineAttachment.node}, which is offline`
+  }
+
+  return volume.spec.rules?.pinned ? `${subject} is now pinned` : undefined
 }
 
 /**
- * A move to a node that is now fuller than the source worsens the balance. Where failover capacity
- * is reserved it may still help, so there the plan is trusted.
+ * Returns a reason to skip a move whose destination has become fuller than its source: in storage
+ * for a replica, or in both memory and CPU for a VM. Returns undefined if the move may still
+ * improve the balance.
  */
 function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string | undefined {
+  // The scheduler's model is a table with a row per node (-1 if unknown) and a column per resource.
+  // The first two columns are memory and CPU.
   const { fleet } = fleetView(state)
-  const from = fleet.nodeRow(fromNode)
-  const to = fleet.nodeRow(toNode)
-  if (from < 0 || to < 0 || fleet.columns.some(({ reserve }) => reserve)) return undefined
+  const fromRow = fleet.nodeRow(fromNode)
+  const toRow = fleet.nodeRow(toNode)
+  if (fromRow < 0 || toRow < 0) return undefined
 
+  // If failover capacity is reserved, even a move to a fuller node may help, so trust the plan.
+  if (fleet.columns.some(({ reserve }) => reserve)) return undefined
+
+  // `storage`, `memory` and `cpu` each map a node's row to the allocated fraction of its capacity.
   const utilizationOf =
     ({ capacity, used }: (typeof fleet.columns)[number]) =>
-    (node: number) =>
-      used[node]! / capacity[node]!
+    (row: number) =>
+      used[row]! / capacity[row]!
 
-  const storage = (node: number) => {
+  const storage = (row: number) => {
     const sum = (bytesByPool: Float64Array) =>
-      fleet.poolsOf(node).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
+      fleet.poolsOf(row).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
 
     return sum(fleet.poolProvisioned) / sum(fleet.poolCapacity)
   }
@@ -209,13 +240,13 @@ function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string |
   const memory = utilizationOf(fleet.columns[0]!)
   const cpu = utilizationOf(fleet.columns[1]!)
   const shares = kind === 'Replica' ? { storage } : { memory, cpu }
-  const fullerOnTarget = Object.entries(shares).filter(([, share]) => share(to) > share(from))
+  const fullerOnTarget = Object.entries(shares).filter(([, share]) => share(toRow) > share(fromRow))
   if (fullerOnTarget.length < Object.keys(shares).length) return undefined
 
   const percent = (fraction: number) => `${(fraction * 100).toFixed(1)} %`
   const comparisons = fullerOnTarget.map(
     ([resource, share]) =>
-      `${percent(share(to))} of its ${resource} allocated, ${fromNode} ${percent(share(from))}`,
+      `${percent(share(toRow))} of its ${resource} allocated, ${fromNode} ${percent(share(fromRow))}`,
   )
 
   return `${toNode} now has ${comparisons.join(' and ')}`
@@ -236,12 +267,19 @@ export function movesAhead(
   return holders.get(fullSlot(move)?.key ?? '') ?? []
 }
 
-/** Counts running moves per node and failure domain, including moves from outside the plan. */
+/**
+ * Tracks the limits on concurrent moves. A slot is the counter of one node or one failure domain,
+ * with its limit (`most`). A move counts in the slots of both its source and its destination.
+ *
+ * Returns the number of moves (`counts`) and their operations (`holders`) by slot key, `take` to
+ * count another move, and `fullSlot` to find a slot that has no capacity left for a move.
+ */
 function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
   const { movesPerDomain, movesPerNode } = limits
   const label = limits.failureDomain || RACK_LABEL
   const counts = new Map<string, number>()
 
+  /** The node's own slot, and the slot of its failure domain if the node has the domain label. */
   const slotsOfNode = (node: string) => {
     const domain = state.nodes.get(node)?.meta.labels[label]
     const nodeSlot = { key: `node ${node}`, name: node, most: movesPerNode }
@@ -266,6 +304,7 @@ function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
     }
   }
 
+  // Count the moves that are already running, including those from outside the plan.
   for (const operation of state.operations.values()) {
     const { kind, phase, subject } = operation
     if (phase !== 'Running') continue
@@ -284,9 +323,15 @@ function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
   return { counts, fullSlot, holders, take }
 }
 
-/** The limits on concurrent moves and on bandwidth. */
+/**
+ * Creates a tracker for a rebalance's limits on concurrent moves and on bandwidth. The caller asks
+ * `refuse` whether a move has to wait, and calls `take` for each move that it starts.
+ */
 function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: number) {
   const { counts, fullSlot, take } = createSlots(state, limits)
+
+  // The bytes of earlier moves that the bandwidth limit has not yet paid off. The next volume copy
+  // may start only when this is zero.
   let debtBytes = remainingDebt(owed, limits, now).bytes
 
   return {

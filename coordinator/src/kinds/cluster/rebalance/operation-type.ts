@@ -101,11 +101,15 @@ export const nodeDrain: typeof rebalanceOperation = { ...rebalanceOperation, kin
 
 export const poolDrain: typeof rebalanceOperation = { ...rebalanceOperation, kind: 'PoolDrain' }
 
+/**
+ * Lists the things that a rebalance or drain is waiting for, to be shown in its operation's status.
+ */
 function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] {
   const { eviction, moves, operation, phase, plan } = record
   const node = drainTargetOf(record)?.node
   if (eviction && node) return [{ reason: `the pods to leave ${node}`, node }]
 
+  // A pause or a limit may last indefinitely, so these waits never count as stalled.
   const expectedMs = Number.POSITIVE_INFINITY
   if (phase === 'Paused') {
     return [
@@ -120,14 +124,17 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
   const subjectsIn = (wanted: MoveStatus['phase']): string[] =>
     plan.moves.filter((_, index) => moves[index]?.phase === wanted).map(({ subject }) => subject)
 
-  const subjects = [...subjectsIn('Running'), ...subjectsIn('Waiting').slice(0, 1)]
-  const vm = subjects.length === 0 && unreleasedVm(state, record)
+  // With no move running or waiting, a drain can only be waiting for its node to release volumes.
+  const runningAndNextSubjects = [...subjectsIn('Running'), ...subjectsIn('Waiting').slice(0, 1)]
+  const vm = runningAndNextSubjects.length === 0 && unreleasedVm(state, record)
   if (vm && node) return [{ reason: `${node} to release the volumes of VM "${vm}"`, node }]
 
-  const childWaits = subjects.flatMap((subject) =>
+  // Otherwise the plan waits for the operations that work on the VMs and volumes of those moves.
+  const childWaits = runningAndNextSubjects.flatMap((subject) =>
     waitsOfChild(claimsOn(state, subject)[0]?.operation),
   )
 
+  // If there are none, moves from outside the plan may be using up the concurrency limit.
   const nextMove = plan.moves.find((_, index) => moves[index]?.phase === 'Waiting')
   const blockingMoves =
     nextMove && childWaits.length === 0 ? movesAhead(state, record, nextMove) : []
@@ -142,8 +149,9 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
 }
 
 /**
- * Each move handles the loss of a node itself. The plan fails only if the node that it drains is
- * deleted, or is lost during pod eviction.
+ * Decides how a rebalance or drain reacts to the loss of a node. It normally keeps waiting, because
+ * each move handles the loss itself. A drain fails, along with its running moves, if the drained
+ * node is deleted or is lost while its pods are being evicted.
  */
 function onNodeLost(
   draft: Draft,
@@ -162,13 +170,17 @@ function onNodeLost(
   return { action: 'fail', record: { ...ended, moves }, message }
 }
 
+/**
+ * The step from Pausing to Paused. Returns undefined, meaning not yet, while any move is running.
+ */
 function pauseWhenIdle(_: Draft, record: RebalanceRecord): StepResult<RebalanceRecord> {
   return countRunningMoves(record) === 0 ? [{ ...record, phase: 'Paused' }] : undefined
 }
 
 /**
- * Builds the step that ends a plan with the given result once no move is left. A drain succeeds if
- * its node or pool is empty, and a rebalance if no move has failed.
+ * Builds the state machine's transition to Succeeded (if `isSuccess`) or to Failed. The transition
+ * returns the final record and message once all moves have ended with that outcome, and undefined
+ * otherwise. A drain succeeds if its node or pool is empty, and a rebalance if no move has failed.
  */
 function finishStep(isSuccess: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {
@@ -176,7 +188,11 @@ function finishStep(isSuccess: boolean): Step<RebalanceRecord> {
     if (moves.some(({ phase }) => phase === 'Running' || phase === 'Waiting')) return undefined
 
     const drainTarget = drainTargetOf(record)
-    if ((isSuccess || !drainTarget?.vmsOnly) && unreleasedVm(state, record)) return undefined
+
+    // A drain does not end until its node has released the volumes of the VMs that have left.
+    // Only a failure to enter maintenance mode (`vmsOnly`) is reported without that wait.
+    const waitsForRelease = isSuccess || !drainTarget?.vmsOnly
+    if (waitsForRelease && unreleasedVm(state, record)) return undefined
 
     if (drainTarget) {
       const { isEmpty, message } = describeRemaining(state, record, drainTarget)

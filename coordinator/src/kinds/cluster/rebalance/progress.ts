@@ -31,7 +31,7 @@ export function recordRebalanceProgress(draft: Draft, record: RebalanceRecord): 
     ? evictionText(record.eviction)
     : `${record.phase}: ${summarizeRebalance(record)}`
 
-  // The remaining bytes are updated once per percent, not on every report.
+  // To limit writes, skip the update if only the remaining bytes at the end of the message differ.
   if (operation.progressPercent === progressPercent && operation.message.startsWith(summary)) return
 
   // A user waiting for a drain wants to know how long it will take.
@@ -45,7 +45,11 @@ function evictionText({ message, podsLeft }: NonNullable<RebalanceRecord['evicti
   return `Evicting: waiting for ${count} to leave${message && `; ${message}`}`
 }
 
-/** Measures progress in bytes, including partial copies, or in moves if the plan copies nothing. */
+/**
+ * The completed fraction of a plan, from 0 to 1, and the bytes left to copy. Moves are weighted by
+ * their bytes, or equally if the plan copies nothing. A running move counts in part, and a skipped
+ * or failed move counts as completed.
+ */
 function progressOf(
   draft: Draft,
   { moves, plan }: RebalanceRecord,
@@ -71,7 +75,7 @@ function copiedShare(draft: Draft, move: Move): number {
   return (draft.get('operation', operation)?.progressPercent ?? 0) / 100
 }
 
-/** "3 of 8 moves done (20 GiB copied), 1 in progress, 1 skipped". */
+/** Summarizes the moves, as in "3 of 8 moves done (20 GiB copied), 1 in progress, 1 skipped". */
 export function summarizeRebalance({ moves }: RebalanceRecord): string {
   const count = (phase: MoveStatus['phase']) =>
     moves.filter((status) => status.phase === phase).length

@@ -328,7 +328,7 @@ describe('a rebalance under random events', () => {
     )
   })
 
-  it('finishes once all nodes converge, with a reason for each skipped or failed move', () => {
+  it('finishes once all nodes have applied their desired state, and gives a reason for each skipped or failed move', () => {
     fc.assert(
       fc.property(walks, (actions) => {
         const cluster = populated()

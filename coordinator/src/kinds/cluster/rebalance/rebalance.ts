@@ -55,6 +55,9 @@ function waitingStatus(number: number): MoveStatus {
   return { number, phase: 'Waiting', copiedBytes: 0, message: '' }
 }
 
+/**
+ * Fills in each limit that the request leaves at 0 or empty, from the policy or else the default.
+ */
 function withDefaultLimits(state: StateView, requested: RebalanceLimits): RebalanceLimits {
   const policy = effectivePolicy(state).rebalanceLimits
   return {
@@ -82,6 +85,8 @@ function withRefusedMovesSkipped(
 
   const moves = record.plan.moves.map((move): MoveStatus => {
     const { after, number } = move
+
+    // Starting the move in a throwaway draft returns the reason if it would be refused.
     const why =
       skipReasons.get(number) ??
       (after.length > 0 ? undefined : beginMove(createDraft(state, stamp), move))

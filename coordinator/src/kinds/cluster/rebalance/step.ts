@@ -50,8 +50,9 @@ export function decideAdvanceRebalance(
   const withNextMove = mayBegin ? beginNextMove(draft, withResults) : withResults
   const operationRecord = state.operations.get(operation)
 
-  // A VM that is not running moves within this draft. The check that ends a drain reads the stored
-  // state and would still see the VM on the node, so that check waits for the next step.
+  // A stopped VM moves instantly, within this draft. The check that ends a drain reads the stored
+  // state, so it would still see that VM on the node and fail the drain. In that case, the state
+  // machine is not advanced until the next call.
   const hasMovedVm = draft.decision({}).writes.some(({ kind }) => kind === 'virtualMachine')
   const defersEnd =
     hasMovedVm && withNextMove !== withResults && drainTargetOf(withNextMove) !== undefined
@@ -99,18 +100,24 @@ function replicaMoveResult(state: StateView, move: Move): MoveResult | undefined
   const { move: runningMove, replicas } = volume.status
   if (runningMove?.fromNode === fromNode && runningMove.toNode === toNode) return undefined
 
+  // The move has ended. A move without a destination only had to clear snapshots off the node.
   const hasMoved =
     toNode === '' ? snapshotsOn(state, volume, fromNode).length === 0 : hasArrived(replicas, move)
   if (hasMoved) return { phase: 'Done', copiedBytes, message: '' }
 
   const message = lastOperationMessage(state, 'VolumeMove', subject)
 
-  // Only its node knows that an unreplicated volume is mounted, so a plan cannot avoid it.
+  // The source node refuses to move an unreplicated volume that is mounted there. The planner could
+  // not have known of the mount, so that refusal counts as a skip and not as a failure.
   const phase = message.includes(sourceInUseMessage(fromNode)) ? 'Skipped' : 'Failed'
   return { phase, copiedBytes: 0, message }
 }
 
-/** Whether the replica has moved. The source node may already have the volume's new tiebreaker. */
+/**
+ * Whether a replica move has succeeded: the destination has a replica, and the source has none.
+ * After the move of a diskful replica, a diskless replica on the source is accepted too, because
+ * the source may have become the volume's tiebreaker.
+ */
 function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): boolean {
   const replicaOn = (node: string) =>
     replicas.find((replica) => replica.node === node && replica.phase !== 'Deleting')
@@ -143,33 +150,39 @@ function lastOperationMessage(state: StateView, kind: OperationKind, subject: st
   return last?.message ?? 'the move was rolled back'
 }
 
-/** Starts the first move that still satisfies every rule, and skips the refused moves before it. */
+/**
+ * Starts at most one waiting move of the plan, and returns the updated record. Moves that are
+ * obsolete, or that are refused when tried, are marked as Skipped. Returns the same object if
+ * nothing has changed.
+ */
 function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   const { state, stamp } = draft
   const { skip, start } = nextMoves(state, record, stamp.now)
   const changes = new Map<number, Partial<MoveStatus>>(
-    skip.map(({ number, why }) => [number, { phase: 'Skipped', message: why }]),
+    skip.map(({ number, why: refusal }) => [number, { phase: 'Skipped', message: refusal }]),
   )
 
-  let { owed, plan } = record
+  let { owed: bandwidthDebt, plan } = record
   for (const move of start.slice(0, ATTEMPTS_PER_STEP)) {
-    const why = beginPlannedMove(draft, record, move)
-    if (why !== undefined) {
-      changes.set(move.number, { phase: 'Skipped', message: why })
+    const refusal = beginPlannedMove(draft, record, move)
+    if (refusal !== undefined) {
+      changes.set(move.number, { phase: 'Skipped', message: refusal })
       continue
     }
 
+    // A drain may have chosen another destination than planned. Keep the plan in line with it.
     const toNode = pendingDestination(draft, move)
     if (toNode !== undefined && toNode !== move.toNode) plan = withDestination(plan, move, toNode)
 
-    // A VM that no engine runs has moved as soon as its record is updated.
+    // No pending destination means that the move is already complete, as for a stopped VM.
     const phase = toNode === undefined ? 'Done' : 'Running'
     const copiedBytes = phase === 'Done' ? move.copiedBytes : 0
     changes.set(move.number, { phase, copiedBytes })
 
+    // Charge the copy to the bandwidth limit. The next copy waits until this debt is paid off.
     if (move.kind === 'Replica') {
-      owed = remainingDebt(owed, record.limits, stamp.now)
-      owed = { ...owed, bytes: owed.bytes + move.copiedBytes }
+      bandwidthDebt = remainingDebt(bandwidthDebt, record.limits, stamp.now)
+      bandwidthDebt = { ...bandwidthDebt, bytes: bandwidthDebt.bytes + move.copiedBytes }
     }
 
     break
@@ -178,7 +191,7 @@ function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   if (changes.size === 0) return record
 
   const moves = record.moves.map((status) => ({ ...status, ...changes.get(status.number) }))
-  return { ...record, plan, moves, owed }
+  return { ...record, plan, moves, owed: bandwidthDebt }
 }
 
 /** The destination of a move that has just started; undefined if the move completed at once. */
@@ -189,8 +202,10 @@ function pendingDestination(draft: Draft, move: Move): string | undefined {
 }
 
 /**
- * A drain falls back to any target, because leaving matters more than the destination, unless a
- * user approved the planned targets.
+ * Starts a move of a plan. Returns undefined on success, or the reason why the move is refused.
+ *
+ * If the planned destination is refused, a drain retries with any destination, because its goal is
+ * to empty the node. It does not retry if a user has approved the planned destinations.
  */
 function beginPlannedMove(draft: Draft, record: RebalanceRecord, move: Move): string | undefined {
   const isDrain = drainTargetOf(record) !== undefined
@@ -228,7 +243,11 @@ export interface MoveOptions {
   readonly diskBandwidthBytesPerSecond?: number
 }
 
-/** Starts a move in the draft. Returns the reason if the move is refused. */
+/**
+ * Starts a replica move or VM migration in the draft. Returns undefined on success, or the reason
+ * why the move is refused. With `explain`, the reason includes the scheduler's hints on the closest
+ * fit and on how to free capacity.
+ */
 export function beginMove(
   draft: Draft,
   move: Move,

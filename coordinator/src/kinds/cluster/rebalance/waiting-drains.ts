@@ -18,6 +18,10 @@ export function drainAwaiting(state: StateView, volumes: readonly string[]): str
   return drain && drainTargetName(drainTargetOf(drain)!)
 }
 
+/**
+ * Whether the drain still has to move the volume or a VM that uses it. While the drain is evicting
+ * pods, this is true for every volume that is attached on the drained node.
+ */
 function awaitsVolume(state: StateView, drain: RebalanceRecord, volume: string): boolean {
   const attachments = state.volumes.get(volume)?.status.attachments ?? []
   if (drain.eviction) return attachments.some(({ node }) => node === drainTargetOf(drain)!.node)

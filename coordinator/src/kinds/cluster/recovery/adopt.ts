@@ -16,8 +16,10 @@ import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
 
 /**
- * Returns the VM's record placed on the node where the VM was found, and attaches its replicated
- * volumes there. Returns undefined and writes nothing if any volume is not usable on that node.
+ * Handles a VM that, after a cluster restore, is found on another node than the backup says.
+ * Attaches the VM's replicated volumes on that node, and returns the VM's record placed there, for
+ * the caller to store. Returns undefined and writes nothing if any volume is not usable on the
+ * node.
  */
 export function relocateVmRecord(
   draft: Draft,
@@ -33,7 +35,9 @@ export function relocateVmRecord(
   if (!volumes.every((volume) => volume !== undefined)) return undefined
 
   for (const volume of volumes.filter(isReplicated)) {
-    // A diskless client has no data of its own, and is now recorded as a replica.
+    // The node may be flagged as having writes that the backup does not know of. If it is a
+    // diskless client, it has no data of its own and is now a recorded replica, so the flag is
+    // cleared.
     const isClient = found.clients.some(({ volumeUid }) => volumeUid === contentUidOf(volume))
     const recorded = isClient ? withoutUnrecordedWriter(volume, node) : volume
 
@@ -41,12 +45,13 @@ export function relocateVmRecord(
     for (const replica of volume.status.replicas) draft.touchNode(replica.node)
   }
 
+  // End any migration that was running at the time of the backup.
   const migrationResult = before.status.targetNode === node ? 'Succeeded' : 'Failed'
   const ended = endMigration(draft, before, migrationResult, `found on ${node}`)
   const { spec, status } = ended
 
-  // A VM that the backup has as halted was started since. The exception is a reinstall or rescue,
-  // which halts the VM to switch its disks and then starts it again itself.
+  // If the backup has the VM as Halted, a user must have started it since, so the run policy is
+  // updated. The exception is a reinstall or rescue, which halts and restarts the VM by itself.
   const wasStarted = spec.runPolicy === 'Halted' && !before.bootChange?.halted
   const phase = found.claim === 'Running' ? 'Running' : 'Starting'
   const vm: VmRecord = {
@@ -65,6 +70,7 @@ export function relocateVmRecord(
     `on ${node}; the backup had it ${stateInBackup}`,
   )
 
+  // The VM is on the node already, so it is recorded there even if the scheduler would refuse.
   const placement = tryPlaceVmOnNode(state, vm, node) ?? {
     node,
     reserved: reservationFromSpec(state, vm),
@@ -75,8 +81,10 @@ export function relocateVmRecord(
 }
 
 /**
- * Returns the volume if it has a usable replica on the node. A diskless client that the node got
- * after the backup is added, unless its DRBD node ID, minor or port is taken.
+ * Returns the volume's record if a VM that was found on `node` after a cluster restore can use the
+ * volume there, and undefined otherwise. If the node became a diskless DRBD client after the
+ * backup, the returned record includes that client, provided its node ID, minor and port are still
+ * free.
  */
 function usableOn(
   state: StateView,
@@ -107,9 +115,13 @@ function usableOn(
   return withStatus(volume, { replicas: [...replicas, client] })
 }
 
-/** The VM with the addresses that its interfaces have now, where the network can assign them. */
+/**
+ * Returns a restored VM record with the IP addresses that the VM's node reports for its interfaces.
+ * An interface is updated only if it has gained addresses since the backup, and all of those are
+ * free in its network.
+ */
 export function withFoundAddresses(state: StateView, vm: VmRecord, { ports }: FoundVm): VmRecord {
-  const changed = new Map<string, readonly string[]>()
+  const addressesByInterface = new Map<string, readonly string[]>()
   for (const { ipAddresses, name, network } of vm.status.interfaces) {
     const port = ports.find(
       (candidate) => candidate.id === `${vm.meta.uid}-${name}` && candidate.network === network,
@@ -121,12 +133,14 @@ export function withFoundAddresses(state: StateView, vm: VmRecord, { ports }: Fo
       added.length > 0 &&
       added.every((address) => isAddressFree(state, network, address))
     ) {
-      changed.set(name, port.addresses)
+      addressesByInterface.set(name, port.addresses)
     }
   }
 
   const update = <T extends { readonly name: string }>(nic: T): T =>
-    changed.has(nic.name) ? { ...nic, ipAddresses: changed.get(nic.name) } : nic
+    addressesByInterface.has(nic.name)
+      ? { ...nic, ipAddresses: addressesByInterface.get(nic.name) }
+      : nic
 
   return {
     ...vm,

@@ -6,7 +6,11 @@ import { plural } from '@keelson/shared/model'
 import { awaitedNodes, createTrialState, type StateView, type Write } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 
-/** FAILED_PRECONDITION for writes that assign an IP address or a segment during a recovery. */
+/**
+ * Throws FAILED_PRECONDITION if the writes assign an IP address or a network segment ID before all
+ * nodes have reported after a cluster restore. A VM or network that was created after the backup
+ * may be using the same value on one of those nodes.
+ */
 export function refuseAllocations(state: StateView, writes: readonly Write[]): void {
   const awaited = awaitedNodes(state.nodes).length
   if (awaited === 0 || !allocates(state, writes)) return
@@ -17,11 +21,15 @@ export function refuseAllocations(state: StateView, writes: readonly Write[]): v
   )
 }
 
+/**
+ * Whether the writes assign a segment ID, as every new network or router does, or an IP address.
+ */
 function allocates(state: StateView, writes: readonly Write[]): boolean {
   const takesSegment = ({ id, kind }: Write) =>
     (kind === 'network' || kind === 'router') && !state.table(kind).has(id)
   if (writes.some(takesSegment)) return true
 
+  // Apply the writes to a scratch state, and look for an address that was not in use before.
   const trial = createTrialState(state)
   trial.apply(writes, state.revision + 1)
   return state

@@ -12,7 +12,11 @@ const DELETIONS: ReadonlySet<Command['type']> = new Set([
   'DeletePool',
 ] as const)
 
-/** Extends a user's deletion so that it also lifts the post-restore protection of that data. */
+/**
+ * After a cluster restore, the data found on nodes is protected until its deletion is confirmed. A
+ * user's explicit delete command is such a confirmation, so this extends the command's decision to
+ * lift the protection of the data that it deletes. Other decisions are returned unchanged.
+ */
 export function withDeletionConsent(
   state: StateView,
   command: Command,
@@ -33,6 +37,7 @@ export function withDeletionConsent(
     const record = draft.get('node', node)!
     const { awaitsReport, deletedData = [], protectedData = [] } = record
     if (awaitsReport) {
+      // The node's data becomes protected when the node first reports. Exempt this ID in advance.
       draft.put('node', node, { ...record, deletedData: [...deletedData, id] })
     } else {
       const stillProtected = protectedData.filter((other) => other !== id)
@@ -43,6 +48,10 @@ export function withDeletionConsent(
   return draft.decision(outcome)
 }
 
+/**
+ * If the write marks a volume, snapshot or pool for deletion, returns the ID of its data once for
+ * each node that stores it. Returns an empty list for any other write.
+ */
 function dataDeletedBy({
   kind,
   value,

@@ -7,14 +7,18 @@ import type { ItemPart, ItemStatus } from '@keelson/shared/node-items'
 import type { Draft, StateView, VmRecord } from '../../../state/index.ts'
 import { desiredVmSpec } from '../../vms/vm/desired-item.ts'
 
-/** Whether the disks or interfaces in the node's copy of the spec may differ from the record. */
+/**
+ * Whether a guest that is found after a cluster restore may have other disks or interfaces than its
+ * restored record `vm`. The last parameter is the VM's spec as the node has stored it.
+ */
 export function hasOtherDevices(
   state: StateView,
   vm: VmRecord,
   node: string,
   { keepsDevices, macAddresses, volumes }: ItemPart<'machine', 'summary'>,
 ): boolean {
-  // After an earlier restore, the stored spec does not describe the guest either.
+  // Assume a difference if the node's spec cannot be compared: it lists no volumes, or an earlier
+  // restore told the guest to keep devices that are not in that spec (`keepsDevices`).
   if (keepsDevices || !volumes) return true
 
   const { disks, interfaces } = desiredVmSpec(state, vm, node)
@@ -25,7 +29,11 @@ export function hasOtherDevices(
   )
 }
 
-/** Records the start time in `foundGuest`, which is cleared when the guest stops or restarts. */
+/**
+ * Updates a VM's `foundGuest` marker from its node's report. The marker prevents hotplug on a guest
+ * that a cluster restore found running with other devices than its spec. It lasts only until that
+ * guest stops or restarts.
+ */
 export function trackFoundGuest(
   draft: Draft,
   name: string,
@@ -36,11 +44,13 @@ export function trackFoundGuest(
   if (!record?.foundGuest || record.status.node !== node) return
 
   const { foundGuest, ...vm } = record
-  const isAnotherRun = startedAt !== undefined && startedAt !== foundGuest.startedAt
+  const hasNewStartTime = startedAt !== undefined && startedAt !== foundGuest.startedAt
 
-  if (isAnotherRun && foundGuest.startedAt === undefined) {
+  if (hasNewStartTime && foundGuest.startedAt === undefined) {
+    // This is the first report with a start time. Store the time, to recognize a restart later.
     draft.put('virtualMachine', name, { ...vm, foundGuest: { startedAt } })
-  } else if (isAnotherRun || state === 'Stopped') {
+  } else if (hasNewStartTime || state === 'Stopped') {
+    // The guest has restarted or stopped, so store the VM without the marker.
     draft.put('virtualMachine', name, vm)
   }
 }

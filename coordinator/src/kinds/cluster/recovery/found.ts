@@ -49,8 +49,14 @@ const CLAIMS: Readonly<Partial<Record<VmState, FoundVm['claim']>>> = {
   Stopping: 'InTransit',
 }
 
-/** Compares a full report with the records. */
+/**
+ * Compares a node's first full report after a cluster restore with the restored records. Returns
+ * the VMs on the node, the VMs that should be there but are `missing`, the node's known networks
+ * and routers, and the segment IDs of its networks that have no record.
+ */
 export function findOnNode(state: StateView, node: string, observed: ObservedState): FoundOnNode {
+  // `stored` has the specs of the last desired state that the node saved, and `reported` has the
+  // current status of its items. An item in either list counts as present.
   const stored = observed.stored?.items ?? []
   const reported = (observed.items ?? []).filter(({ phase }) => phase !== 'Absent')
   const uidsOf = (kind: string) =>
@@ -98,6 +104,10 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
   }
 }
 
+/**
+ * If the item is a VM port in a known network, returns it as a one-element list, and otherwise an
+ * empty list. `networks` maps the UIDs of the known networks to their names.
+ */
 function portOf(
   { kind, spec, uid }: DesiredItem,
   networks: ReadonlyMap<string, string>,

@@ -18,15 +18,21 @@ import { failRestoredMigrations } from '../../storage/migration/on-nodes.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 import { withProtectedData } from './protected-data.ts'
 
-/** Marks a record as restored from a backup. Returns the same object if it needs no recovery. */
+/**
+ * Marks a record as restored from a cluster backup, so that it is not acted on as if it were
+ * current. Returns the same object if the record needs no recovery.
+ */
 export function markRestored(kind: CommandOf<'BeginRecovery'>['kind'], record: object): object {
+  // The restore may have undone pins, so the schedule's retention must spare everything that was
+  // created before its next run.
   if (kind === 'schedule') return { ...record, heldBefore: 'NextRun' }
   if (kind === 'operation') return markOperation(record as OperationRecord)
   return kind === 'node' ? markNode(record as NodeRecord) : markVm(record as VmRecord)
 }
 
+/** Marks a restored node as having to report its VMs and data before it gets a desired state. */
 function markNode(node: NodeRecord): NodeRecord {
-  // A node that was confirmed off may have come back since.
+  // Drop the confirmation that the node is off, because it may have come back since the backup.
   const { confirmedOff: _, ...status } = node.status
   // A node that has never connected has nothing to report.
   return status.phase === 'Pending' ? node : { ...node, status, awaitsReport: true }
@@ -36,17 +42,25 @@ function markOperation(operation: OperationRecord): OperationRecord {
   return operation.phase === 'Running' ? { ...operation, isRestored: true } : operation
 }
 
+/**
+ * Marks a restored VM as Unconfirmed, which keeps nodes from starting it until its real location is
+ * known. KubeVirt VMs do not get this mark. A disk import in progress is marked as interrupted.
+ */
 function markVm(stored: VmRecord): VmRecord {
   const { diskImport } = stored
   const vm: VmRecord = diskImport
     ? { ...stored, diskImport: { ...diskImport, isInterrupted: true } }
     : stored
 
+  // If no engine has reported on the VM yet, it counts as KubeVirt's if Kubernetes manages it.
   const isKubeVirt = vm.status.engine ? vm.status.engine.name !== LIBVIRT : vm.meta.kubernetes
   return isKubeVirt || vm.recovery ? vm : { ...vm, recovery: 'Unconfirmed' }
 }
 
-/** Marks one record of a store that was rolled back without `keelson-coordinator restore`. */
+/**
+ * Marks one record as restored from a backup. This is needed when the store was rolled back by
+ * other means than `keelson-coordinator restore`, which marks the records itself.
+ */
 export function decideBeginRecovery(
   state: StateView,
   { kind, name, stamp }: CommandOf<'BeginRecovery'>,
@@ -58,13 +72,17 @@ export function decideBeginRecovery(
   return draft.decision({ name })
 }
 
-/** Records that a node has an item. The assignment controller then updates or removes it. */
+/**
+ * Creates the assignment record for a VM, network or router that was found on a node. The
+ * assignment controller then updates the item on the node, or removes it if `isLeaving` is set.
+ */
 export function recordOnNode(
   draft: Draft,
   item: Pick<AssignmentRecord, 'kind' | 'name' | 'node' | 'uid' | 'isLeaving'>,
 ): void {
   draft.put('hostItem', assignmentRecordId(item.node, item), {
     ...item,
+    // The checksum of the last spec sent to the node, which is not known here.
     told: '',
     phase: 'Pending',
     message: '',
@@ -85,7 +103,12 @@ export function decideRecoverNetworkItem(
   return draft.decision({ name })
 }
 
-/** Ends a node's recovery after its report has been recorded, and protects the data found on it. */
+/**
+ * Ends a node's recovery after a cluster restore, once its first report has been recorded. The IDs
+ * in `data`, which was found on the node, become protected from deletion, except those that users
+ * have deleted since the restore. `segments` are the segment IDs of the node's networks that the
+ * backup does not have, and are stored on the node's record.
+ */
 export function decideEndNodeRecovery(
   state: StateView,
   { data, node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,

@@ -13,15 +13,17 @@ const HOLD: MigrationOrder = { role: 'Waits', peer: { node: 'another node' } }
 
 const onNodes: TrackedOnNodes<'machine'> = {
   ...vms,
+  /** The VM's desired state on the node, with an order not to start it while it is in recovery. */
   desired(state, name, node) {
     const desired = vms.desired(state, name, node)
     if (!desired || !state.table('virtualMachine').get(name)?.recovery) return desired
 
-    // A real migration order is kept, because it never starts a guest either.
+    // If the spec already has a migration order, keep it: like HOLD, it never starts a guest.
     const { move = HOLD, ...rest } = desired.spec
     const spec: ItemSpec<'machine'> = { move, ...rest }
     return { uid: desired.uid, spec }
   },
+  /** Handles a node's report on a VM. A VM in recovery that is reported as running is recovered. */
   observed(draft, assignment, report) {
     const { name, node, uid } = assignment
     if (report.status.state === 'Running' && draft.get('virtualMachine', name)?.recovery) {
@@ -37,7 +39,10 @@ const onNodes: TrackedOnNodes<'machine'> = {
   },
 }
 
-/** Extends the VM kind, which cannot import this module because recovery builds on it. */
+/**
+ * Returns the VM kind with node handlers that take a cluster restore into account. They are added
+ * from outside, because importing this module from the VM kind would create an import cycle.
+ */
 export function withRecovery<T extends Command['type']>(virtualMachine: Kind<T>): Kind<T> {
   return { ...virtualMachine, onNodes }
 }

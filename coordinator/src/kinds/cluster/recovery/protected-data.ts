@@ -14,7 +14,11 @@ export function poolWipeId(poolUid: string): string {
   return `wipe/${poolUid}`
 }
 
-/** The IDs of all data that may exist on the node, given its first full report. */
+/**
+ * The IDs to protect on a node after a cluster restore, given the node's first full report. They
+ * cover the replicas, snapshots and pools that may exist there, and the disk wipes and other disk
+ * tasks that the restored records could run again.
+ */
 export function findData(
   state: StateView,
   node: string,
@@ -30,16 +34,21 @@ export function findData(
     ...snapshotsAndPools.map(({ uid }) => uid),
   ])
 
-  /** Only the complete listing of a working pool proves that data is gone. */
+  /**
+   * Whether a recorded replica or snapshot may still be on the node. It is known to be gone only if
+   * its pool is Ready and lists it neither as known data nor as an orphan.
+   */
   function mayExist({ pool, uid }: RecordedData): boolean {
     const poolUid = state.pools.get(poolId(node, pool))?.meta.uid
     const listing = observed.pools.find((candidate) => candidate.uid === poolUid)
     if (reported.has(uid) || listing?.phase !== 'Ready') return true
+
+    // A list of orphans that ends in "and N more" is truncated, and so proves nothing.
     return listing.orphans.some((orphan) => orphan.includes(uid) || /^and \d+ more$/.test(orphan))
   }
 
-  // Unrecorded replicas need protection too: an operation can add a replica that the node has
-  // already, and then remove it again.
+  // Protect reported replicas even if they have no record. A restored operation could add a replica
+  // that the node already has, and delete its data when rolling back.
   const diskful = replicas.filter(({ replication }) => replication?.disk !== 'Diskless')
   const poolUids = [...state.nodeIndex.poolsOn(node)].map((id) => state.pools.get(id)!.meta.uid)
   const finishedTasks = new Set(
@@ -51,7 +60,8 @@ export function findData(
     ...recordedData(state, node)
       .filter(mayExist)
       .map(({ uid }) => uid),
-    // The disks of a pool that was deleted after the backup may have a new use.
+    // A pool that the node does not report may have been deleted after the backup, and its disks
+    // reused. Creating the pool again must not wipe them.
     ...poolUids.map((uid) => (reported.has(uid) ? uid : poolWipeId(uid))),
     ...tasksOf(state, node).flatMap(({ id }) => (finishedTasks.has(id) ? [] : id)),
   ]
@@ -92,7 +102,11 @@ export function withProtectedData(record: NodeRecord, ids: readonly string[]): N
   return ids.length > 0 ? { ...node, protectedData: ids } : node
 }
 
-/** Ends the protection of some data, so that deletions of it reach the node. */
+/**
+ * Lifts the protection that a cluster restore put on the given data of a node, so that orders to
+ * delete that data are sent to the node. `confirmed` names the resource whose deletion an
+ * administrator has confirmed, for the event.
+ */
 export function decideUnprotectData(
   state: StateView,
   { confirmed, ids, node: name, stamp }: CommandOf<'UnprotectData'>,

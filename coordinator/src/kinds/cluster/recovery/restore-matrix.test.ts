@@ -148,43 +148,46 @@ function confirmAll(cluster: ModelCluster): void {
   })
 }
 
-describe.each(OPERATION_KINDS)('a restore during %s', (kind) => {
-  const scenarios = SCENARIOS[kind].map(
-    (one) => [one.variant ?? one.layout ?? 'default', one] as const,
-  )
+describe.each(OPERATION_KINDS)(
+  'restoring the cluster state from a backup taken during a %s operation',
+  (kind) => {
+    const scenarios = SCENARIOS[kind].map(
+      (one) => [one.variant ?? one.layout ?? 'default', one] as const,
+    )
 
-  it.each(scenarios)(
-    'deletes no data and unplugs no disk without confirmation: %s',
-    { timeout: 600_000 },
-    async (_, scenario) => {
-      const original = await prepareCluster(scenario)
-      await runSteps(original, scenario.start)
+    it.each(scenarios)(
+      'deletes no data and unplugs no disk without confirmation: %s',
+      { timeout: 600_000 },
+      async (_, scenario) => {
+        const original = await prepareCluster(scenario)
+        await runSteps(original, scenario.start)
 
-      const { name } = original.state.runningOperations().find((one) => one.kind === kind)!.meta
-      const isRunning = ({ state }: ModelCluster): boolean =>
-        state.operations.get(name)!.phase === 'Running'
+        const { name } = original.state.runningOperations().find((one) => one.kind === kind)!.meta
+        const isRunning = ({ state }: ModelCluster): boolean =>
+          state.operations.get(name)!.phase === 'Running'
 
-      const backups = [original.save()]
-      for (const _step of original.steps()) backups.push(original.save())
+        const backups = [original.save()]
+        for (const _step of original.steps()) backups.push(original.save())
 
-      // Also stands for an operation that was reversed later, such as a move back.
-      const undone = loadCluster(backups[0]!)
-      undone.attempt('CancelOperation', { name })
-      undone.settle()
+        // Also stands for an operation that was reversed later, such as a move back.
+        const undone = loadCluster(backups[0]!)
+        undone.attempt('CancelOperation', { name })
+        undone.settle()
 
-      for (const backup of backups) {
-        const restores = [
-          restore(backup, name, original.state, DAY_MS, false),
-          // Whatever makes the restored operation fail, it cleans up as after a cancellation.
-          restore(backup, name, original.state, 1_000, true),
-          restore(backup, name, undone.state, 1_000, false),
-        ]
+        for (const backup of backups) {
+          const restores = [
+            restore(backup, name, original.state, DAY_MS, false),
+            // Whatever makes the restored operation fail, it cleans up as after a cancellation.
+            restore(backup, name, original.state, 1_000, true),
+            restore(backup, name, undone.state, 1_000, false),
+          ]
 
-        for (const cluster of restores) {
-          confirmAll(cluster)
-          if (!isRunning(original)) expect(isRunning(cluster), 'still running').toBe(false)
+          for (const cluster of restores) {
+            confirmAll(cluster)
+            if (!isRunning(original)) expect(isRunning(cluster), 'still running').toBe(false)
+          }
         }
-      }
-    },
-  )
-})
+      },
+    )
+  },
+)

@@ -14,7 +14,10 @@ import { requireFound } from '../../common/lookup.ts'
 import type { FoundVm } from './found.ts'
 import { recordOnNode } from './nodes.ts'
 
-/** Records a guest as unmanaged on a node. It keeps running, and its addresses are reserved. */
+/**
+ * Records a guest that was found on a node after a cluster restore, but does not match the restored
+ * records. Such an unmanaged guest keeps running, and its IP addresses are reserved.
+ */
 export function addUnmanaged(draft: Draft, nodeName: string, vm: FoundVm, why: string): void {
   const node = draft.get('node', nodeName)!
   const ports = vm.ports.map(({ addresses, network }) => ({ addresses, network }))
@@ -25,7 +28,7 @@ export function addUnmanaged(draft: Draft, nodeName: string, vm: FoundVm, why: s
   draft.event('Warning', 'VirtualMachineUnmanaged', `node/${nodeName}`, message)
 }
 
-/** Frees the addresses of a guest that its node has removed. */
+/** Forgets an unmanaged guest once its node has removed it, which frees its reserved addresses. */
 export function removeUnmanaged(draft: Draft, nodeName: string, uid: string): void {
   const node = draft.get('node', nodeName)
   if (node?.unmanagedVms?.some((vm) => vm.uid === uid)) {

@@ -26,13 +26,19 @@ export function decideRecoverVm(
   return draft.decision({ name: found.name })
 }
 
-/** Reconciles a VM found on a node with its restored record, or records the VM as unmanaged. */
+/**
+ * Reconciles a VM that a node reports after a cluster restore with the VM's restored record. If the
+ * two cannot be matched, the guest is left running and recorded as unmanaged. `found.claim` says
+ * whether the VM is running on the node, only assigned to it, or migrating or stopping (InTransit).
+ */
 export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
   const { claim, name, uid } = found
   const vm = draft.get('virtualMachine', name)
   if (vm?.meta.uid !== uid) return addUnmanaged(draft, node, found, 'it is not in the backup')
   if (vm.status.node === node) return putFoundVm(draft, vm, found)
 
+  // The record does not have the VM on this node. Move the record here if no node has confirmed
+  // running the VM yet (`recovery`), or if the VM runs here and the record has no node at all.
   const mayRelocate = vm.recovery !== undefined || (vm.status.node === '' && claim === 'Running')
   if (mayRelocate && claim !== 'InTransit') {
     const moved = relocateVmRecord(draft, vm, node, found)
@@ -42,17 +48,23 @@ export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
     return addUnmanaged(draft, node, found, 'the backup has its volumes on other nodes')
   }
 
+  // The destination of a recorded migration is expected to have the VM too.
   if (vm.status.targetNode === node) return
 
   if (claim === 'Running') {
     return addUnmanaged(draft, node, found, `it is also on ${vm.status.node}`)
   }
 
-  // Removes the VM from the node, as after a cancelled migration. If a guest arrives anyway, the
-  // node reports it, and it is recovered then.
+  // The node only has a leftover of the VM, as after a cancelled migration, so order its removal.
+  // If a migrating guest still arrives, the node reports it, and it is recovered then.
   recordOnNode(draft, { kind: 'machine', name, node, uid, isLeaving: true })
 }
 
+/**
+ * Stores a restored VM record, updated with the addresses, start count and power state that its
+ * node reports. If the guest has other devices than the record, `foundGuest` is set to prevent
+ * hotplug.
+ */
 function putFoundVm(draft: Draft, before: VmRecord, found: FoundVm): void {
   const { claim, starts } = found
   const { recovery, ...vm } = withFoundAddresses(draft.state, before, found)
@@ -63,6 +75,8 @@ function putFoundVm(draft: Draft, before: VmRecord, found: FoundVm): void {
     ...(isRunning && vm.spec.runPolicy === 'Manual' && { poweredOn: true }),
   }
 
+  // The `recovery` mark keeps nodes from starting the VM, and is cleared only if the guest runs. A
+  // guest that is migrating or stopping (InTransit) may be leaving, so it counts as Missing.
   const recoveryState = claim === 'InTransit' ? 'Missing' : 'Unconfirmed'
   draft.put('virtualMachine', vm.meta.name, {
     ...vm,
@@ -87,38 +101,51 @@ export function decideMarkVmMissing(
 }
 
 /**
- * Lets a VM start again once all nodes have reported. A VM that no node has is halted instead: it
- * was stopped or deleted after the backup, or runs on a node that the backup does not know.
+ * Ends a VM's recovery once all nodes have reported after a cluster restore, so that the VM may
+ * start again. A VM that no node has is halted instead: it was stopped or deleted after the backup,
+ * or runs on a node that the backup does not know.
  */
 export function decideReleaseVm(
   state: StateView,
   { name, stamp }: CommandOf<'ReleaseVm'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  const held = draft.get('virtualMachine', name)
-  if (!held?.recovery || awaitedNodes(state.nodes).length > 0) return draft.decision({ name })
+  const vmInRecovery = draft.get('virtualMachine', name)
+  if (!vmInRecovery?.recovery || awaitedNodes(state.nodes).length > 0) {
+    return draft.decision({ name })
+  }
 
-  const { recovery, ...released } = held
-  const unmanagedOn = nodeOfUnmanaged(state.nodes, held.meta.uid)?.meta.name
+  // Unconfirmed, unlike Missing, means that the VM's node has not reported it gone. A VM whose
+  // guest runs unmanaged on some node keeps its recovery mark, so that it cannot run twice.
+  const { recovery, ...vmWithoutMark } = vmInRecovery
+  const unmanagedOn = nodeOfUnmanaged(state.nodes, vmInRecovery.meta.uid)?.meta.name
   const mayStart = recovery === 'Unconfirmed' && !unmanagedOn
-  if (!mayStart && needsPlacement(held.spec)) {
-    haltMissingVm(draft, unmanagedOn ? held : released, unmanagedOn)
+  if (!mayStart && needsPlacement(vmInRecovery.spec)) {
+    haltMissingVm(draft, unmanagedOn ? vmInRecovery : vmWithoutMark, unmanagedOn)
   } else if (!unmanagedOn) {
-    draft.put('virtualMachine', name, released)
+    draft.put('virtualMachine', name, vmWithoutMark)
   }
 
   return draft.decision({ name })
 }
 
+/**
+ * Sets the run policy to Halted for a VM that was not found on its node after a cluster restore,
+ * and emits a warning. `unmanagedOn` is the node, if any, on which the guest runs outside the
+ * coordinator's control.
+ */
 function haltMissingVm(draft: Draft, vm: VmRecord, unmanagedOn: string | undefined): void {
   const { stamp, state } = draft
   const { engine, targetNode } = vm.status
-  // The VM's node has yet to confirm that the guest is not running there.
+
+  // While the record still shows a running or migrating guest, wait for the node to correct it.
   if (engine?.phase === 'Running' || engine?.phase === 'Migrating' || targetNode !== '') return
 
   const spec = { ...vm.spec, runPolicy: 'Halted' as const }
   const meta = { ...vm.meta, generation: vm.meta.generation + 1 }
   const halted = { ...vm, meta, spec, status: statusForRunPolicy(vm, spec) }
+
+  // The VM keeps its placement while it is still active on its node, and loses it otherwise.
   const updateStatus = isActiveOnNode(vm) ? withDerivedStatus : withoutPlacement
   draft.put('virtualMachine', meta.name, updateStatus(state, halted, stamp.now))
 

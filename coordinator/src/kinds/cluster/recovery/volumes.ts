@@ -10,7 +10,12 @@ import {
   type ReplicationState,
   type Volume,
 } from '@keelson/shared/model'
-import { createDraft, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  isLimitedToTwoNodes,
+  type StateView,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { withCurrent } from '../../storage/replica/current-replicas.ts'
 import { withNewEpoch } from '../../storage/replica/epochs.ts'
@@ -41,6 +46,8 @@ export function decideRecoverReplica(
   if (!stored) return draft.decision({ name })
 
   let volume = withoutBypassedReplicas(withReportedRole(stored, node, report), node, report)
+
+  // Flag the nodes that may have writes that the restored record does not know of.
   const writers =
     report.replication && !isKnownRetired(stored, node, report)
       ? unrecordedWriters(stored, node, report.replication)
@@ -50,24 +57,45 @@ export function decideRecoverReplica(
     volume = withUnrecordedWriter(volume, writer, stamp.now)
   }
 
+  // A peer that this node has dropped since the backup may have missed writes, so it is outdated.
   for (const peer of findFormerPeers(state, stored, node, report)) {
     volume = withFormerPeer(volume, node, peer, stamp.now)
     volume = withCurrent(volume, (replica) => isCurrent(replica) && replica.node !== peer)
 
-    // The peer's next report shows whether it still has the old data.
+    // The peer's next report shows whether it still has the old data. A new epoch requests that
+    // report, which is unnecessary if the peer's first report is still to come.
     if (state.table('node').get(peer)?.awaitsReport) continue
 
     volume = withNewEpoch(state, volume, (replica) => replica.node === peer)
   }
 
-  // A restored attachment would promote its node again, without the checks of an attach.
+  volume = detachObsoleteAttachments(draft, stored, volume, { node, report })
+  if (volume !== stored) putVolume(draft, volume)
+  return draft.decision({ name })
+}
+
+/**
+ * Returns the volume without the restored attachments that may have ended since the backup. Such an
+ * attachment would promote its node to DRBD Primary again, without the safety checks of an attach.
+ * `stored` is the record before the node's report, and `reconciled` has the report's findings.
+ */
+function detachObsoleteAttachments(
+  draft: Draft,
+  stored: Volume,
+  reconciled: Volume,
+  { node, report }: Pick<CommandOf<'RecoverReplica'>, 'node' | 'report'>,
+): Volume {
+  let volume = reconciled
   for (const { node: attachedNode } of stored.status.attachments ?? []) {
-    const lastKnown = attachedNode === node ? report : findReplica(stored, attachedNode)
+    // An attachment is obsolete if its node may have stale data, or if the node reports a newer
+    // epoch than the backup has: every detach increments the epoch.
     const mayBeStale = hasUnrecordedWriter(volume) || wasRemovedAfterBackup(volume, attachedNode)
     const isObsolete = mayBeStale || (attachedNode === node && hasNewerEpoch(stored, node, report))
-    const { quorum, role } = lastKnown?.replication ?? {}
 
-    // A primary without quorum writes nothing now, but would resume once it regains quorum.
+    // A Primary is using the volume, and stays attached. The exception is a possibly stale Primary
+    // without quorum: it writes nothing now, but would resume on stale data if it regained quorum.
+    const lastKnown = attachedNode === node ? report : findReplica(stored, attachedNode)
+    const { quorum, role } = lastKnown?.replication ?? {}
     const isInUse = role === 'Primary' && !(quorum === false && mayBeStale)
     if (!isObsolete || isInUse) continue
 
@@ -76,24 +104,26 @@ export function decideRecoverReplica(
     draft.event(
       'Warning',
       'VolumeDetached',
-      `volume/${name}`,
+      `volume/${stored.meta.name}`,
       `from ${attachedNode}, after the backup`,
     )
   }
 
-  if (volume !== stored) putVolume(draft, volume)
-  return draft.decision({ name })
+  return volume
 }
 
 /**
- * Records a replica's reported DRBD role in two cases. A primary must be recorded before its node's
- * recovery ends. A demoted replica whose deletion is held never reports again, and would otherwise
- * count as a primary forever.
+ * Returns the restored volume with the DRBD state that `node` reports, if the node's role has
+ * changed in a way that cannot wait for a regular report. Otherwise returns the volume unchanged.
  */
 function withReportedRole(volume: Volume, node: string, { replication }: ObservedReplica): Volume {
   const local = findReplica(volume, node)
   const isPrimary = replication?.role === 'Primary'
   if (!local || isPrimary === (local.replication?.role === 'Primary')) return volume
+
+  // A promotion must be recorded before the node's recovery ends. A demotion matters only for a
+  // replica that is being deleted: while that deletion awaits confirmation, the replica is not
+  // reported again, and would count as Primary forever.
   if (!isPrimary && local.phase !== 'Deleting') return volume
 
   const { replication: _, ...rest } = local
@@ -104,9 +134,9 @@ function withReportedRole(volume: Volume, node: string, { replication }: Observe
 }
 
 /**
- * Marks replicas as outdated if the reporting node is up to date and no longer has them as peers.
- * They may have missed writes since the backup. DRBD keeps no bitmap for a removed peer, so no
- * report would show that.
+ * Returns the restored volume with those replicas marked as outdated that `node`, which is
+ * UpToDate, no longer has as DRBD peers. Writes since the backup may have bypassed them. DRBD keeps
+ * no bitmap for a removed peer, so no report would show them as out of sync.
  */
 function withoutBypassedReplicas(
   volume: Volume,
@@ -124,7 +154,10 @@ function withoutBypassedReplicas(
   return withCurrent(volume, (replica) => isCurrent(replica) && !isBypassed(replica))
 }
 
-/** The nodes whose data replicas this node has stopped replicating to since the backup. */
+/**
+ * The nodes that have a data replica in the restored record, but that `node` has removed from its
+ * DRBD configuration since the backup. `knownPeers` is that configuration, as `node` reports it.
+ */
 function findFormerPeers(
   state: StateView,
   volume: Volume,
@@ -136,10 +169,12 @@ function findFormerPeers(
   // A node that the backup does not list gets no desired state for the volume.
   if (!findReplica(volume, node)) return []
 
-  // On DRBD 8.4, the agent begins a data generation itself when the peer changes.
+  // DRBD 8.4 needs no such tracking: when the peer changes, the agent starts a new DRBD data
+  // generation by itself.
   if (isLimitedToTwoNodes(state, volume)) return []
 
-  // A node with an older configuration may simply not know of a replica yet.
+  // A missing peer proves a removal only if the node's configuration is newer than the backup. With
+  // an older configuration, the node may simply not have learned of that replica yet.
   if (!hasNewerEpoch(volume, node, knownPeers)) return []
 
   const members = [node, ...knownPeers.nodes]
@@ -149,8 +184,9 @@ function findFormerPeers(
 }
 
 /**
- * Whether the node reports a newer epoch than the restored record has. Every detach begins an
- * epoch, so without a newer epoch an attached node has merely not been promoted yet.
+ * Whether the node reports a higher epoch for its replica than the restored record has. The epoch
+ * is a counter that the coordinator raises on changes such as a detach, so a higher value means
+ * that the node has seen a change made after the backup.
  */
 function hasNewerEpoch(
   volume: Volume,
@@ -161,29 +197,36 @@ function hasNewerEpoch(
 }
 
 /**
- * Whether the report is about a replica that was already being deleted in the backup, and cannot
- * write. A replica that was added to the same node later would have a newer epoch.
+ * Whether the report is about a replica that was already being deleted at the time of the backup,
+ * and that cannot write.
  */
 function isKnownRetired(volume: Volume, node: string, report: ObservedReplica): boolean {
   const { epoch, replication } = report
   const mayWrite = replication?.role === 'Primary' && replication.quorum !== false
   if (mayWrite || epoch === undefined) return false
 
+  // A newer epoch (the replica's change counter) could mean that the old replica is gone, and that
+  // the node was given a new replica after the backup.
   return findReplica(volume, node)?.phase === 'Deleting' && !hasNewerEpoch(volume, node, report)
 }
 
-/** The nodes that, by this node's report, may have writes unknown to the restored record. */
+/**
+ * The nodes that may have writes unknown to the restored volume record, judging by the DRBD state
+ * that `node` reports. The result can include `node` itself.
+ */
 function unrecordedWriters(
   volume: Volume,
   node: string,
   replication: ReplicationState,
 ): readonly string[] {
   const { disk, peers, quorum, role } = replication
-  const dataNodes = dataReplicas(volume).map((replica) => replica.node)
+  const recordedDataNodes = dataReplicas(volume).map((replica) => replica.node)
 
-  if (!dataNodes.includes(node)) {
+  // If the record has no data replica on the reporting node, that node is itself suspect: it may be
+  // an unknown Primary, or have writes that a disconnected, recorded replica lacks.
+  if (!recordedDataNodes.includes(node)) {
     const hasUnsentWrites = peers.some(
-      (peer) => dataNodes.includes(peer.node) && !isLinked(peer) && peer.outOfSyncBytes > 0,
+      (peer) => recordedDataNodes.includes(peer.node) && !isLinked(peer) && peer.outOfSyncBytes > 0,
     )
 
     const isUnknownPrimary = role === 'Primary' && !findReplica(volume, node)
@@ -191,8 +234,9 @@ function unrecordedWriters(
     return [...(mayBeAhead ? [node] : []), ...unrecordedCopiesInUse(volume, node, replication)]
   }
 
-  // An unreachable peer may be writing, unless this node has quorum or, where DRBD reports no
-  // quorum state, is the primary.
+  // Otherwise, check the node's peers that the record does not list. A connected peer is a writer
+  // if it is Primary. A disconnected peer may be writing, unless this node rules that out by having
+  // quorum or, where DRBD reports no quorum state, by being Primary itself.
   const excludesOtherWriters = quorum ?? role === 'Primary'
   return peers
     .filter((peer) => !findReplica(volume, peer.node))
@@ -201,19 +245,25 @@ function unrecordedWriters(
 }
 
 /**
- * The nodes with unrecorded replicas that take writes from a primary that has no recorded data
- * replica. They are in sync now, but the primary keeps writing, and may later reach only them.
+ * Finds the UpToDate replicas that the restored record does not list, among `node` and its
+ * connected peers, and returns their nodes. The record has no data replica on `node`.
+ *
+ * These replicas matter only while the Primary is also on a node without a recorded data replica.
+ * They are in sync now, but that Primary keeps writing, and its writes may later reach only them.
  */
 function unrecordedCopiesInUse(
   volume: Volume,
   node: string,
   { disk, peers, role }: ReplicationState,
 ): readonly string[] {
-  const dataNodes = dataReplicas(volume).map((replica) => replica.node)
-  const unlistedPeers = peers.filter((peer) => isLinked(peer) && !dataNodes.includes(peer.node))
+  const recordedDataNodes = dataReplicas(volume).map((replica) => replica.node)
+  const unlistedPeers = peers.filter(
+    (peer) => isLinked(peer) && !recordedDataNodes.includes(peer.node),
+  )
   if (role !== 'Primary' && unlistedPeers.every((peer) => peer.role !== 'Primary')) return []
 
-  // If a peer's replica was being deleted, only that peer's report shows whether it has a new one.
+  // Skip a peer whose recorded replica was being deleted. Only that peer's own report can show
+  // whether it still has the old replica or has been given a new one.
   const unrecorded = unlistedPeers.filter(
     (peer) => findReplica(volume, peer.node)?.phase !== 'Deleting',
   )

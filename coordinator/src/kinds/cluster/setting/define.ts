@@ -21,7 +21,11 @@ export interface SettingStorage<T extends SettingValue> {
 export type SettingDefinition<T extends SettingValue = SettingValue> = Declaration<T> &
   SettingStorage<T>
 
-/** By default, a value is stored in the cluster record while it differs from the default. */
+/**
+ * Completes a setting's declaration with default `read` and `write` functions, which the
+ * declaration may override. They keep the value in the cluster record, and store nothing for the
+ * default value.
+ */
 export function defineSetting<T extends SettingValue>(
   declaration: Declaration<T> & Partial<SettingStorage<NoInfer<T>>>,
 ): SettingDefinition<T> {

@@ -8,7 +8,10 @@ import { parseSetting } from './values.ts'
 
 type Change = { readonly [K in keyof ReplicationSettings]?: ReplicationSettings[K] | undefined }
 
-/** Undefined fields stay unchanged. INVALID_ARGUMENT for a value outside its limits. */
+/**
+ * Validates a change of the replication settings, and builds its command. Undefined fields are left
+ * out, and so stay unchanged. Throws INVALID_ARGUMENT for a value outside its limits.
+ */
 export function updateReplicationSettingsCommand(
   admission: Admission,
   actor: string,
@@ -16,6 +19,8 @@ export function updateReplicationSettingsCommand(
 ): CommandOf<'UpdateReplicationSettings'> {
   const entries = Object.entries(change).flatMap(([field, value]) => {
     const setting: SettingDefinition = SETTINGS[field as keyof ReplicationSettings]
+
+    // A setting's limits are checked by its parser, so format the value and parse it back.
     return value === undefined ? [] : [[field, parseSetting(setting, setting.type.format(value))]]
   })
 

@@ -61,7 +61,10 @@ export function oneOf<const T extends string>(...choices: readonly T[]): ValueTy
   }
 }
 
-/** A short name, for a setting that checks it against the cluster. */
+/**
+ * The type of a setting whose value is a short name, such as a CPU model. Only the syntax is
+ * checked here. `accepts` describes the valid values in help and error messages.
+ */
 export function identifier(accepts: string): ValueType<string> {
   return {
     accepts,
@@ -106,7 +109,12 @@ export const BASE_URL: ValueType<string> = {
   parse(text) {
     const url = text.length <= 500 ? URL.parse(text) : null
     if (!url || !/^https?:$/.test(url.protocol)) return undefined
-    return url.href === url.origin + url.pathname ? url.href.replace(/(?<!\/)\/+$/, '') : undefined
+
+    // Credentials, a query or a fragment would make the URL longer than its origin and path.
+    if (url.href !== url.origin + url.pathname) return undefined
+
+    const trailingSlashes = /(?<!\/)\/+$/
+    return url.href.replace(trailingSlashes, '')
   },
   format: String,
 }
@@ -122,11 +130,15 @@ export const DAILY_WINDOW: ValueType<string> = {
   format: String,
 }
 
-/** Whether a time is in a `DAILY_WINDOW`. An empty window means always. */
+/**
+ * Whether a timestamp is within a daily UTC window such as "22:00-06:00", which may wrap around
+ * midnight. An empty window means always.
+ */
 export function isInDailyWindow(window: string, at: number): boolean {
   const [from, until] = window.split('-')
   if (!from || !until) return true
 
+  // Times in the form "HH:MM" can be compared as strings.
   const time = new Date(at).toISOString().slice(11, 16)
   return from < until ? from <= time && time < until : from <= time || time < until
 }

@@ -15,7 +15,10 @@ const BY_NAME: ReadonlyMap<string, SettingDefinition> = new Map(
   Object.values(SETTINGS).map((setting) => [setting.name, setting]),
 )
 
-/** INVALID_ARGUMENT for an unknown name or an invalid value. An empty text means the default. */
+/**
+ * Parses texts, keyed by setting name, into setting values. An empty text means the default. Throws
+ * INVALID_ARGUMENT for an unknown name or an invalid value.
+ */
 export function parseSettings(texts: Readonly<Record<string, string>>): SettingValues {
   const entries = Object.entries(texts).map(([name, text]) => {
     const setting = findSetting(name)
@@ -25,7 +28,7 @@ export function parseSettings(texts: Readonly<Record<string, string>>): SettingV
   return Object.fromEntries(entries)
 }
 
-/** INVALID_ARGUMENT for an invalid value. */
+/** Parses a text into a value of the setting's type, or throws INVALID_ARGUMENT. */
 export function parseSetting({ name, type }: SettingDefinition, text: string): SettingValue {
   return type.parse(text.trim()) ?? refuseInvalid(`setting ${name} must be ${type.accepts}`)
 }

@@ -46,6 +46,11 @@ export function decideShutDownCluster(
   return draft.decision({ name: '' })
 }
 
+/**
+ * Describes the workloads that a cluster shutdown cannot stop: running VMs that no agent controls,
+ * and attached volumes that belong to no VM. If the shutdown also stops pods (`stopsPods`),
+ * persistent volumes on the nodes of Keelson's own Kubernetes cluster are not listed.
+ */
 function unstoppableWorkloads(state: StateView, stopsPods: boolean): string[] {
   const isReleasedByPodStop = (volume: Volume, node: string): boolean =>
     stopsPods &&
@@ -95,7 +100,10 @@ export function decideStartCluster(
   return draft.decision({ name: '' })
 }
 
-/** The VMs that a shutdown stops, and a start brings back. */
+/**
+ * The VMs that a cluster shutdown stops and a cluster start brings back: those that have a node,
+ * should be running and are run by an agent, unless their tenant's suspension keeps them stopped.
+ */
 export function vmsMeantToRun(state: StateView): VirtualMachine[] {
   return [...state.virtualMachines.values()].filter(
     (vm) =>
@@ -111,10 +119,12 @@ export function shutdownStatus(state: StateView): ClusterShutdown | undefined {
   const requestedAt = state.cluster.get('info')?.shutDownAt
   if (requestedAt === undefined) return undefined
 
+  // A VM's assignment record (`hostItem`) exists until its node confirms that the VM is removed.
   const vms = [...state.table('hostItem').values()]
     .filter(({ kind, node }) => kind === 'machine' && isOnline(state, node))
     .map(({ name, node }) => `vm/${name} is stopping on ${node}`)
 
+  // Wait for the DRBD Primaries that are due to be demoted, not for those that stay attached.
   const volumes = [...state.volumes.values()].flatMap((volume) =>
     volume.status.replicas
       .filter(({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node))

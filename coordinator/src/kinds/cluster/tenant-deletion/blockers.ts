@@ -15,7 +15,11 @@ interface Owned {
   readonly meta: ObjectMeta
 }
 
-/** The first blocker of each item that is not being deleted yet. */
+/**
+ * The reasons why a tenant's resources (`items`) cannot be deleted now, at most one per resource.
+ * Resources that are already being deleted are skipped. With `force`, being managed by Kubernetes
+ * is not an obstacle.
+ */
 export function blockersOf(
   state: StateView,
   tenant: string,
@@ -55,6 +59,9 @@ function kubernetesBlocker({ meta: { kubernetes }, subject }: Item): Blocker | u
   }
 }
 
+/**
+ * Blocks the deletion of an item that is used by a resource outside the tenant and its descendants.
+ */
 function foreignUserBlocker(state: StateView, tenant: string, item: Item): Blocker | undefined {
   for (const [noun, users] of Object.entries(usersOf(state, item))) {
     const user = users.find(({ meta }) => !isWithin(meta.tenant ?? '', tenant))
@@ -69,7 +76,10 @@ function foreignUserBlocker(state: StateView, tenant: string, item: Item): Block
   return undefined
 }
 
-/** The resources that depend on an item, by noun. */
+/**
+ * The resources that use a volume, security group or network, grouped by the CLI name of their
+ * kind, such as "vm" or "router". Empty for items of other kinds.
+ */
 function usersOf(
   state: StateView,
   { kind, meta: { name } }: Item,
@@ -101,7 +111,10 @@ function usersOf(
   }
 }
 
-/** A volume that is attached without a VM may be mounted on the node. */
+/**
+ * Blocks the deletion of a volume that belongs to no VM but is attached on an online node, because
+ * it may be mounted there.
+ */
 function attachmentBlocker(
   state: StateView,
   { kind, meta: { name }, subject }: Item,
@@ -113,7 +126,10 @@ function attachmentBlocker(
   return { problem: `${subject} is attached`, remedy: `keelson volume detach ${name}` }
 }
 
-/** Deleting the source would fail what may be the tenant's final backup. */
+/**
+ * Blocks a tenant's deletion while this item is a backup that is still being created. Deleting the
+ * backup's source would make it fail, and it may be the tenant's final backup.
+ */
 function runningBackupBlocker(state: StateView, { kind, subject }: Item): Blocker | undefined {
   const operation = kind === 'dataBackup' && state.runningOperation('BackupCreate', subject)
   if (!operation) return undefined

@@ -15,7 +15,11 @@ export interface DeletionOptions {
   readonly force: boolean
 }
 
-/** Decides the next step in deleting a resource. Throws if its kind refuses the deletion. */
+/**
+ * Decides the deletion of one resource as part of deleting its tenant, using the regular delete
+ * command of the resource's kind. Backups with data are handed to the administrator instead, unless
+ * `deleteBackups` is set. Throws if the delete command refuses.
+ */
 export function decideDeleteItem(
   state: StateView,
   stamp: Stamp,
@@ -24,7 +28,9 @@ export function decideDeleteItem(
 ): Decision {
   const target: Target = { name: item.meta.name, stamp }
   if (item.kind === 'tenant') {
-    return decideRemoveTenant(state, { type: 'DeleteTenant', ...target, force }, [])
+    // Tenants are deleted last, when they no longer own anything.
+    const ownedResources: readonly string[] = []
+    return decideRemoveTenant(state, { type: 'DeleteTenant', ...target, force }, ownedResources)
   }
 
   // The VM's volumes are kept here: they may have another owner, and the tenant's own volumes are

@@ -27,10 +27,15 @@ export interface Item {
 
 const MAX_LISTED = 1_000
 
-/** The resources left to delete. Child tenants precede their parents, so `tenant` is last. */
+/**
+ * All resources of a tenant and its descendants in order of deletion, followed by the tenants
+ * themselves. Child tenants precede their parents, so `tenant` is the last item.
+ */
 export function inventoryOf(state: StateView, tenant: string): readonly Item[] {
   const owned = deletableKinds().flatMap((kind) => itemsOf(state, tenant, kind))
   const table = state.table('tenant')
+
+  // A child's name starts with its parent's name, so reverse name order puts children first.
   const tenants = table
     .sortedIds()
     .filter((name) => isWithin(name, tenant))
@@ -40,6 +45,11 @@ export function inventoryOf(state: StateView, tenant: string): readonly Item[] {
   return [...owned, ...tenants].sort((a, b) => a.wave - b.wave)
 }
 
+/**
+ * The resources of one kind that belong to the tenant or its descendants, without internal
+ * resources. If a record names no tenant, the kind's `ownerOf` derives the owner from related
+ * records.
+ */
 function itemsOf(state: StateView, tenant: string, { kind, noun, tenancy }: DeletableKind): Item[] {
   const read: ReadRecord = (other, id) => state.table(other).get(id)
   return state
@@ -54,11 +64,15 @@ function itemsOf(state: StateView, tenant: string, { kind, noun, tenancy }: Dele
     })
 }
 
+/** Builds the entry for a resource to delete. Entries with a lower `wave` are deleted first. */
 function itemOf(kind: NamedKind, noun: string, meta: ObjectMeta): Item {
   return { kind, meta, subject: `${noun}/${meta.name}`, wave: WAVES[kind] ?? DEFAULT_WAVE }
 }
 
-/** Whether the item is a backup that has data, and whose deletion was not requested. */
+/**
+ * Whether the item is a backup that outlives its tenant: it has data, is not already being deleted,
+ * and the tenant's deletion does not include backups.
+ */
 export function isKeptBackup(
   state: StateView,
   { kind, meta }: Item,

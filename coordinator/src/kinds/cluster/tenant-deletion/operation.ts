@@ -38,7 +38,11 @@ const MAX_WRITES = 60
 /** The stamp of a trial deletion, which is decided only to learn why it is refused. */
 const PROBE_STAMP: Stamp = { now: 0, actor: 'controller/operations', uid: '' }
 
-/** Deletes nothing unless everything may be deleted. A repeated request joins the operation. */
+/**
+ * Starts the operation that deletes a tenant with its descendants and all their resources. If any
+ * resource is blocked from deletion, the request is refused and nothing is deleted. A repeated
+ * request with the same options returns the running operation.
+ */
 export function decideDeleteTenantTree(
   state: StateView,
   { deleteBackups, force, name, stamp }: CommandOf<'DeleteTenantTree'>,
@@ -60,6 +64,7 @@ export function decideDeleteTenantTree(
     return draft.decision({ name, operation: running })
   }
 
+  // Refuse while an ancestor or a descendant is being deleted.
   for (const [other, { deletion }] of state.table('tenant').entries()) {
     if (deletion && (isWithin(name, other) || isWithin(other, name))) {
       refuseStillDeleting('tenant', other)
@@ -107,11 +112,14 @@ export const tenantDelete: OperationType<TenantRecord, 'Deleting'> = {
   claims: () => [],
   waitingFor,
   onNodeLost: { Deleting: keepWaiting },
+  /**
+   * Starts deleting the next group of resources unless any is blocked, and records the progress.
+   */
   advance(draft, tenant, operation) {
     const { force, total } = tenant.deletion!
     const items = inventoryOf(draft.state, tenant.meta.name)
     if (blockersOf(draft.state, tenant.meta.name, items, force).length === 0) {
-      deleteItems(draft, tenant, currentWave(items).filter(isUntouched))
+      deleteItems(draft, tenant, currentWave(items).filter(isNotYetDeleting))
     }
 
     recordProgress(draft, operation.meta.name, {
@@ -121,18 +129,28 @@ export const tenantDelete: OperationType<TenantRecord, 'Deleting'> = {
   },
 }
 
-const isUntouched = ({ meta }: Item): boolean => meta.deletionRequestedAt === undefined
+const isNotYetDeleting = ({ meta }: Item): boolean => meta.deletionRequestedAt === undefined
 
+/**
+ * The items to delete next. Items are deleted in groups (waves), each after the previous group is
+ * gone. `items` is sorted by wave, so the first item belongs to the current wave.
+ */
 function currentWave(items: readonly Item[]): readonly Item[] {
   return items.filter(({ wave }) => wave === items[0]!.wave)
 }
 
+/**
+ * The final step of a tenant's deletion: removes the tenant's own record once nothing else is left.
+ * Returns undefined, meaning not finished, while that record still exists.
+ */
 function finish(draft: Draft, tenant: TenantRecord): StepResult<TenantRecord> {
   const items = inventoryOf(draft.state, tenant.meta.name)
-  if (items.length === 1) deleteItems(draft, tenant, items)
+  const isOnlyTenantLeft = items.length === 1
+  if (isOnlyTenantLeft) deleteItems(draft, tenant, items)
   return draft.get('tenant', tenant.meta.name) ? undefined : [tenant, 'deleted']
 }
 
+/** Cancels a tenant's deletion by clearing its deletion markers. Deleted resources stay deleted. */
 function cancel(
   _: Draft,
   { deletion: _deletion, ...tenant }: TenantRecord,
@@ -147,13 +165,16 @@ function deleteItems(draft: Draft, tenant: TenantRecord, items: readonly Item[])
   for (const item of items) {
     if (!draft.get(item.kind, item.meta.name)) continue
 
+    // Try the deletion on the stored state first, to learn whether it is allowed and how many
+    // writes it takes. The first deletion is exempt from the limit, so that every step advances.
     const trial = tryDelete(draft.state, draft.stamp, tenant, item)
     if (trial instanceof KeelsonError) continue
     if (writeCount > 0 && writeCount + trial.writes.length > MAX_WRITES) return
 
     writeCount += trial.writes.length
 
-    // Decided again, because the deletions before it may have changed the same records.
+    // Decide the deletion again on top of the draft, because earlier deletions in this loop may
+    // have changed the same records. If it is refused now, it adds no writes.
     includeDecision(draft, (state) => {
       const result = tryDelete(state, draft.stamp, tenant, item)
       return result instanceof KeelsonError ? { ...trial, writes: [] } : result
@@ -175,6 +196,10 @@ function tryDelete(
   }
 }
 
+/**
+ * Lists the things that a tenant's deletion is waiting for: an administrator who must remove a
+ * blocker, or else the deletions in progress, or else a resource whose deletion is refused.
+ */
 function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
   const { name } = tenant.meta
   const items = inventoryOf(state, name)
@@ -184,11 +209,14 @@ function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
   }
 
   const wave = currentWave(items)
-  const deleting = wave.filter((item) => item.kind !== 'tenant' && !isUntouched(item))
+  const deleting = wave.filter(
+    (item) => item.kind !== 'tenant' && item.meta.deletionRequestedAt !== undefined,
+  )
   if (deleting.length > 0) {
     return deleting.slice(0, MAX_AWAITED).flatMap((item) => waitsForNodes(state, item))
   }
 
+  // No deletion is in progress. Try the next one without applying it, to learn why it is refused.
   const refusal = tryDelete(state, PROBE_STAMP, tenant, wave[0]!)
   if (!(refusal instanceof KeelsonError)) return []
 
@@ -196,6 +224,9 @@ function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
   return [{ reason: `the deletion of ${wave[0]!.subject}`, remedy }]
 }
 
+/**
+ * One wait for each node that must confirm the item's deletion, or a single wait without a node.
+ */
 function waitsForNodes(state: StateView, item: Item): readonly Wait[] {
   const reason = `the deletion of ${item.subject}`
   const nodes = nodesOf(state, item)

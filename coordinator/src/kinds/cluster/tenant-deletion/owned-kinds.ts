@@ -23,7 +23,11 @@ type Decide = (state: StateView, command: object) => Decision
 
 let registered: readonly DeletableKind[] | undefined
 
-/** Registers the tenant-owned kinds, given the list of all kinds. */
+/**
+ * Picks the resource kinds that tenants can own from the list of all kinds, and stores each with
+ * the handler of its Delete command, for use in tenant deletion. The order is reversed, so that
+ * each kind is deleted before the kinds that it refers to.
+ */
 export function registerOwnedKinds(kinds: readonly Kind<never>[]): void {
   registered = kinds
     .toReversed()

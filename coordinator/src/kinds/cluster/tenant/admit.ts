@@ -41,10 +41,11 @@ export function admitTenantSpec(name: string, spec: TenantSpec): TenantSpec {
     refuseField('spec.allowed_storage_classes', 'the root tenant cannot be restricted')
   }
 
-  const { interfaceLimitBitsPerSecond: limit, ...unlimited } = spec
+  // A bandwidth limit of 0 means unlimited, and is stored as an absent field.
+  const { interfaceLimitBitsPerSecond: limit, ...specWithoutLimit } = spec
   checkBandwidthLimit('spec.interface_limit_bits_per_second', limit)
   return {
-    ...(limit ? spec : unlimited),
+    ...(limit ? spec : specWithoutLimit),
     parent,
     allowedStorageClasses: [...new Set(spec.allowedStorageClasses)].sort(),
   }

@@ -24,7 +24,11 @@ export interface RecordedOwner {
   readonly namesakeDeletedAt?: number
 }
 
-/** Identifies the tenant that currently has this name, for storing in a backup. */
+/**
+ * Identifies the tenant that currently has this name, for storing in a backup. Names can be reused,
+ * so the result also has the tenant's UID and, if an earlier tenant had the same name, the time of
+ * its deletion (`namesakeDeletedAt`).
+ */
 export function recordOwner(state: StateView, tenant: string): RecordedOwner {
   const tenantUid = state.table('tenant').get(tenant)?.meta.uid
   const namesakeDeletedAt = state.table('deletedTenant').get(tenant)?.deletedAt
@@ -36,8 +40,9 @@ export function recordOwner(state: StateView, tenant: string): RecordedOwner {
 }
 
 /**
- * Whether data from `createdAt` may belong to a deleted tenant, and not to a later tenant with the
- * same name. `deletedElsewhereAt` is the time of a deletion that only backups record.
+ * Whether a backup made at `createdAt` may belong to a deleted tenant, and so must not be given to
+ * a later tenant with the same name. The second parameter is the owner that the backup records.
+ * `deletedElsewhereAt` is the time of a deletion that is known only from other backups.
  */
 export function isOfDeletedTenant(
   state: StateView,
@@ -48,8 +53,10 @@ export function isOfDeletedTenant(
   const { deletedAt = 0, uid: deletedUid } = state.table('deletedTenant').get(tenant) ?? {}
   if (tenantUid === state.table('tenant').get(tenant)?.meta.uid) return false
 
+  if (tenantUid === deletedUid) return true
+
+  // The UID is missing or unknown, so compare times. If the backup records the last deletion as
+  // that of an earlier tenant of this name (`namesakeDeletedAt`), its owner came after it.
   const lastDeletedAt = Math.max(deletedAt, deletedElsewhereAt)
-  return (
-    tenantUid === deletedUid || (createdAt <= lastDeletedAt && namesakeDeletedAt < lastDeletedAt)
-  )
+  return createdAt <= lastDeletedAt && namesakeDeletedAt < lastDeletedAt
 }

@@ -42,7 +42,11 @@ interface NamespaceGrant {
   readonly granted: Amounts
 }
 
-/** Computes the limits of a tenant's namespace, and deducts them from the tenant's quota. */
+/**
+ * Computes and returns the ResourceQuota limits for a tenant's Kubernetes namespace, and stores the
+ * grant: the part of the tenant's quota that is set aside for that namespace. The command reports
+ * the limits that Kubernetes has `enforced` so far, and the amounts `used` in the namespace.
+ */
 export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuota'>): Decision {
   const { enforced, stamp, used } = command
   const tenant = findTenant(state, command.tenant)
@@ -68,6 +72,11 @@ export function decideGrantQuota(state: StateView, command: CommandOf<'GrantQuot
   return draft.decision({ name: command.tenant, limits: amountsToResources(limits) })
 }
 
+/**
+ * Computes, for each resource with a quota, the new ResourceQuota of a tenant's namespace
+ * (`limits`) and the amount to charge to the tenant's quota for it (`granted`). `enforced` is the
+ * current ResourceQuota, and `used` is the usage that Kubernetes reports.
+ */
 function computeGrant(
   state: StateView,
   { meta: { name } }: Tenant,
@@ -81,22 +90,26 @@ function computeGrant(
   for (const key of limitedQuotaKeys(state, name)) {
     if (COORDINATOR_ENFORCED_KEYS.has(key)) continue
 
+    // Work out how much quota would be free if the namespace kept only its current usage. `drawn`
+    // is that usage according to the coordinator's own records.
     const quota = nearestQuota(state, name, key)!
     const drawn = account.drawn.get(key) ?? 0
-    const needed = Math.max(used.get(key) ?? 0, drawn)
+    const currentUsage = Math.max(used.get(key) ?? 0, drawn)
     const previousGrant = Math.max(account.granted.get(key) ?? 0, drawn)
-    const left = quota.left + previousGrant - needed
+    const freeQuota = quota.left + previousGrant - currentUsage
 
-    const share = shareOf(state, { key, left, now, owner: quota.tenant, tenant: name })
+    // The namespace gets its usage plus a fair share of the free quota. Storage is also capped at
+    // the quota: Kubernetes may admit too many volume claims, which must not raise the grant.
+    const share = shareOf(state, { key, left: freeQuota, now, owner: quota.tenant, tenant: name })
     const ceiling = VOLUME_CLAIM_KEYS.has(splitKey(key)[0])
       ? previousGrant + Math.max(0, quota.left)
       : Infinity
 
-    const limit = Math.min(ceiling, needed + Math.max(0, Math.min(left, share)))
+    const limit = Math.min(ceiling, currentUsage + Math.max(0, Math.min(freeQuota, share)))
     limits.set(key, limit)
 
-    // A higher limit stays charged while Kubernetes still enforces it. If no limit is enforced yet,
-    // the namespace is unrestricted, and only the new limit is charged.
+    // Until Kubernetes applies a lowered limit, the namespace can still use the old limit, so the
+    // higher of the two is charged.
     granted.set(key, Math.min(ceiling, Math.max(limit, enforced.get(key) ?? 0)))
   }
 
@@ -115,8 +128,10 @@ interface SharedQuota {
 }
 
 /**
- * A namespace's allowance beyond its usage. Namespaces that share a quota get equal parts of the
- * unused amount, minus the amount held back for waiting requests.
+ * The amount of a resource that a tenant's Kubernetes namespace may be granted on top of its usage.
+ * The unused part of `owner`'s quota is divided equally among the namespaces that share it. That
+ * part is the free quota (`left`) plus the unused grants of the other namespaces, minus the amount
+ * set aside for waiting API requests.
  */
 function shareOf(state: StateView, { key, left, now, owner, tenant }: SharedQuota): number {
   const unusedByOthers =
@@ -130,12 +145,20 @@ function shareOf(state: StateView, { key, left, now, owner, tenant }: SharedQuot
   return Math.floor(distributable / sharers.length)
 }
 
+/**
+ * The amount of `owner`'s quota for a resource that is withheld from Kubernetes namespaces, because
+ * API requests are waiting for it. Returns 0 once that reservation has expired.
+ */
 function heldBack(state: StateView, owner: string, key: string, now: number): number {
   const held = state.table('tenant').get(owner)?.status.heldBack
   return held && held.until > now ? (amountsOf(held.amounts).get(key) ?? 0) : 0
 }
 
-/** Makes namespaces return quota that a request is waiting for. */
+/**
+ * Sets part of a tenant's quota aside for `forMs`, for an API request that is waiting for it. The
+ * next grants to Kubernetes namespaces shrink by that amount, which frees the quota. The amount is
+ * added to any earlier reservation that has not expired.
+ */
 export function decideHoldBack(state: StateView, command: CommandOf<'HoldBackQuota'>): Decision {
   const { amount, forMs, key, stamp } = command
   const tenant = findTenant(state, command.tenant)

@@ -25,29 +25,38 @@ interface Violation {
 /** A VM without disks gets a firmware volume without a class, which is no larger than this. */
 const MAX_FIRMWARE_BYTES = 2 ** 22
 
-/** Raises the first violation that the writes would add. */
+/**
+ * Throws if a write would add a violation of tenant isolation. Violations that the stored record
+ * already has are tolerated, so that such a record can still be changed.
+ */
 export function enforceIsolation(state: StateView, writes: readonly Write[]): void {
   for (const write of writes) {
     const violations = isolationViolations(state, write)
     if (violations.length === 0) continue
 
-    const value = state.table(write.kind).get(write.id)
-    const existing = isolationViolations(state, { ...write, value } as Write)
+    const storedRecord = state.table(write.kind).get(write.id)
+    const existing = isolationViolations(state, { ...write, value: storedRecord } as Write)
     const added = violations.find(({ message }) => !existing.some((old) => old.message === message))
     if (added) throw new KeelsonError(added.code, added.message, { details: [added.help] })
   }
 }
 
-/** Raises the first violation of a stored record. */
+/** Throws if a stored router, VM or volume breaks a rule of tenant isolation. */
 export function checkIsolation(state: StateView, record: Omit<Write, 'id'>): void {
   const [first] = isolationViolations(state, record as Write)
   if (first) throw new KeelsonError(first.code, `${first.message}; ${first.help}`)
 }
 
-/** Raises for a tenant's VM that is attached to a node's link instead of a network. */
+/**
+ * Throws FAILED_PRECONDITION if a tenant's VM is attached directly to a node's link, such as a
+ * bridge, where no port security applies.
+ */
 export function checkTenantInterfaces({ meta, status }: VirtualMachine): void {
+  // Only interfaces in a Keelson network have a port key.
   const directInterface = status.interfaces.find(({ portKey }) => portKey === undefined)
-  // KubeVirt resolves such a name in the tenant's own namespace.
+
+  // KubeVirt VMs are exempt: KubeVirt looks the network name up in the tenant's own namespace, so
+  // it does not refer to a node's link.
   if (!directInterface || meta.tenant === undefined || status.engine?.name === 'KubeVirt') return
 
   throw new KeelsonError(
@@ -64,8 +73,9 @@ function isolationViolations(state: StateView, { kind, value }: Write): readonly
 }
 
 /**
- * A router's networks and VMs must belong to its tenant or a descendant. Shared access is not
- * enough, because the router is the gateway of those networks and exposes those VMs.
+ * Returns a violation for each of a router's networks and floating IP targets (VMs) that does not
+ * belong to the router's tenant or a descendant. Being shared with the tenant is not enough,
+ * because the router is the gateway of those networks and exposes those VMs.
  */
 function foreignMembers(state: StateView, { meta, spec }: Router): readonly Violation[] {
   const { name, tenant = '' } = meta
@@ -87,7 +97,10 @@ function foreignMembers(state: StateView, { meta, spec }: Router): readonly Viol
   }))
 }
 
-/** Nodes name a VM's links after their MAC addresses, so a duplicate would unplug the other VM. */
+/**
+ * Returns a violation for each MAC address of the VM that another VM also has. Nodes name a VM's
+ * network devices after their MAC addresses, so a duplicate would disconnect the other VM.
+ */
 function duplicateMacs(state: StateView, { meta, status }: VirtualMachine): readonly Violation[] {
   return status.interfaces
     .filter(({ macAddress }) => state.plugged.vmsWithMac(macAddress).some((vm) => vm !== meta.name))
@@ -98,12 +111,17 @@ function duplicateMacs(state: StateView, { meta, status }: VirtualMachine): read
     }))
 }
 
+/**
+ * Returns a violation if the volume's tenant may not use its storage class. During a storage
+ * migration, the destination class is checked.
+ */
 function forbiddenClass(state: StateView, { meta, spec, status }: Volume): readonly Violation[] {
   const { name, tenant = '' } = meta
   const { sizeBytes, storageClass } = status.migration?.spec ?? spec
   const allowed = allowedClasses(state, tenant)
   if (!allowed || allowed.has(storageClass)) return []
 
+  // A VM without disks gets a small firmware volume that has no class, which is always allowed.
   if (storageClass === '' && name.endsWith('-firmware') && sizeBytes <= MAX_FIRMWARE_BYTES) {
     return []
   }

@@ -77,13 +77,15 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
 }
 
 /**
- * The tenant's own or inherited suspension. Only the ancestors are read from the state, because in
- * a dry run the tenant differs from its stored record.
+ * The tenant's own suspension, or else the suspension that it inherits from an ancestor. If an
+ * ancestor's suspension stops VMs, the result does too.
  */
 function effectiveSuspension(
   { spec, status }: Tenant,
   state: StateView,
 ): TenantSuspension | undefined {
+  // Only the ancestors are read from the state: in a dry run, the tenant's own record is not
+  // stored.
   const inherited = suspensionOf(state, spec.parent)
   const nearest = status.suspension ?? inherited
   return nearest && inherited?.stopVms ? { ...nearest, stopVms: true } : nearest
@@ -101,7 +103,9 @@ function availableTo(state: StateView, name: string): Amounts {
   const available = new Map<string, number>()
   for (const key of limitedQuotaKeys(state, name)) {
     const { left = 0 } = nearestQuota(state, name, key) ?? {}
-    // The unused grant of the tenant's own namespace is still available to the tenant.
+
+    // Quota that is set aside for the tenant's own Kubernetes namespace is not part of `left`, but
+    // the tenant can still use the part of it that is unused.
     available.set(key, Math.max(0, left + unusedNamespaceGrant(state.tenancy.standing(name), key)))
   }
 
@@ -118,6 +122,10 @@ export function effectiveIsolation(state: StateView, name: string): IsolationLev
   return 'Network'
 }
 
+/**
+ * A tenant's status conditions: Ready, which is always true, and WithinQuota, which lists the
+ * resources whose usage exceeds the tenant's quota.
+ */
 function conditionsOf({ meta, spec }: Tenant, state: StateView): readonly Condition[] {
   const excesses = [...amountsOf(spec.quota)].flatMap(([key, quota]) => {
     const surplus = state.tenancy.load(meta.name, key) - quota

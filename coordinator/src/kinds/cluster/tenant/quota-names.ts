@@ -18,7 +18,11 @@ const MAX_SHOWN_LENGTH = 65_536
 
 const nameIn = (key: string): string | undefined => splitKey(key)[1]
 
-/** Raises INVALID_ARGUMENT if a quota adds a name that the tenant's tree has no space for. */
+/**
+ * Limits how many different storage classes, devices and Kubernetes resources the quotas of a
+ * top-level tenant and its descendants may name. Throws INVALID_ARGUMENT if changing the tenant's
+ * quota from `before` to `after` adds a name beyond the limit on their number or total length.
+ */
 export function checkQuotaNames(
   state: StateView,
   tenant: string,
@@ -28,7 +32,10 @@ export function checkQuotaNames(
   const addsName = [...after.keys()].some((key) => !before.has(key) && nameIn(key) !== undefined)
   if (!addsName || tenant === ROOT_TENANT) return
 
+  // The ancestry ends with the root tenant, so the top-level tenant is second to last.
   const topLevelTenant = tenantAncestry(tenant).at(-2)!
+
+  // Collect the quota keys of all other tenants in that tree. `tree` grows as the loop walks it.
   const keysOfOtherTenants = new Set<string>()
   const tree = [topLevelTenant]
   for (const name of tree) {
@@ -38,6 +45,7 @@ export function checkQuotaNames(
     for (const key of state.tenancy.standing(name).quota.keys()) keysOfOtherTenants.add(key)
   }
 
+  // A change that adds no key to the tree is allowed even if the tree is already over the limit.
   if ([...after.keys()].every((key) => before.has(key) || keysOfOtherTenants.has(key))) return
 
   const keys = new Set([...keysOfOtherTenants, ...after.keys()])
@@ -50,8 +58,12 @@ export function checkQuotaNames(
   )
 }
 
-/** The amounts that fit in a response. The longest names are left out first. */
+/**
+ * Trims a map of quota amounts for an API response, if its keys together exceed `MAX_SHOWN_LENGTH`
+ * characters. Entries with the longest keys are dropped first.
+ */
 export function shownAmounts(amounts: Amounts): Amounts {
+  // Built-in keys such as "cpuMillis" name no class or device. They count as 0, and always stay.
   const lengthOf = (key: string): number => (nameIn(key) === undefined ? 0 : key.length)
   if ([...amounts.keys()].reduce((sum, key) => sum + key.length, 0) <= MAX_SHOWN_LENGTH) {
     return amounts

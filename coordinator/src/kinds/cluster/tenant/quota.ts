@@ -32,20 +32,20 @@ export function reclaimableShortage(error: unknown): QuotaShortage | undefined {
 }
 
 /**
- * RESOURCE_EXHAUSTED if writes make a tenant use more than its quotas and its ancestors' allow.
- * `temporary` is a volume that the request's operation deletes again. It may exceed a quota, unless
- * the tenant or an ancestor is over its own already: a whole tree has one such excess at most.
+ * A change in a tenant's usage, by quota key. `drawn` is usage that Kubernetes counts too, and that
+ * comes out of the quota granted to the tenant's namespace. `direct` is all other usage.
  */
-export function enforceQuotas(
+interface UsageGrowth {
+  readonly direct: Map<string, number>
+  readonly drawn: Map<string, number>
+}
+
+/** The net change in quota usage that the writes would cause, by tenant. */
+function usageGrowthByTenant(
   state: StateView,
   writes: readonly Write[],
-  temporary?: Volume,
-): void {
-  const temporaryUsage = quotaUsedByRecord({ kind: 'volume', value: temporary })
-  const growthByTenant = new Map<
-    string,
-    { direct: Map<string, number>; drawn: Map<string, number> }
-  >()
+): ReadonlyMap<string, UsageGrowth> {
+  const growthByTenant = new Map<string, UsageGrowth>()
 
   const addUsage = (usage: RecordUsage | undefined, sign: 1 | -1) => {
     if (!usage) return
@@ -56,26 +56,48 @@ export function enforceQuotas(
     addAmounts(sums.drawn, usage.drawn, sign)
   }
 
+  // Add the usage of each new record, and subtract the usage of the record that it replaces.
   for (const write of writes) {
     const { id, kind } = write
     addUsage(quotaUsedByRecord(write), 1)
     addUsage(quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write), -1)
   }
 
-  // One request can make several tenants grow under the same quota.
+  return growthByTenant
+}
+
+/**
+ * Throws RESOURCE_EXHAUSTED if the writes raise a tenant's usage above its own or an inherited
+ * quota. `temporary` is a volume that the request's operation creates and later deletes again.
+ */
+export function enforceQuotas(
+  state: StateView,
+  writes: readonly Write[],
+  temporary?: Volume,
+): void {
+  const temporaryUsage = quotaUsedByRecord({ kind: 'volume', value: temporary })
+  const growthByTenant = usageGrowthByTenant(state, writes)
+
+  // Several tenants may share an ancestor's quota, so their increases are summed per quota.
   const increaseByQuota = new Map<string, number>()
   for (const [tenant, { direct, drawn }] of growthByTenant) {
     const account = state.tenancy.standing(tenant)
     for (const key of new Set([...direct.keys(), ...drawn.keys()])) {
+      // The tenant's account after the writes. `drawn` usage comes out of the quota `granted` to
+      // its Kubernetes namespace, and `direct` usage is charged on top of that.
       const after = {
         granted: account.granted,
         direct: sumForKey(account.direct, direct, key),
         drawn: sumForKey(account.drawn, drawn, key),
       }
 
-      const hasCredit = temporaryUsage?.tenant === tenant && !isOverQuota(state, tenant, key)
-      const credit = hasCredit ? (temporaryUsage.direct.get(key) ?? 0) : 0
-      const increase = ownResourceUsage(after, key) - ownResourceUsage(account, key) - credit
+      // The temporary volume is exempt, unless the tenant or an ancestor is over quota already. So
+      // at most one temporary volume at a time can exceed a quota.
+      const isTemporaryExempt =
+        temporaryUsage?.tenant === tenant && !isOverQuota(state, tenant, key)
+
+      const exemptAmount = isTemporaryExempt ? (temporaryUsage.direct.get(key) ?? 0) : 0
+      const increase = ownResourceUsage(after, key) - ownResourceUsage(account, key) - exemptAmount
       if (increase <= 0) continue
 
       refuseDeviceAlias(state, tenant, key)
@@ -87,6 +109,7 @@ export function enforceQuotas(
   }
 }
 
+/** Whether the tenant or any ancestor already uses more of a resource than its quota allows. */
 function isOverQuota({ tenancy }: StateView, tenant: string, key: string): boolean {
   return tenantAncestry(tenant).some(
     (name) => tenancy.load(name, key) > (tenancy.standing(name).quota.get(key) ?? Infinity),
@@ -103,7 +126,11 @@ export function exceedsQuota(state: StateView, volume: Volume): boolean {
   )
 }
 
-/** Placement takes "vendor.com.gpu" for "vendor.com/gpu", which would escape its quota. */
+/**
+ * Throws INVALID_ARGUMENT if a device is requested under another spelling of a name that has a
+ * quota. The scheduler treats "vendor.com.gpu" and "vendor.com/gpu" as the same device, so the
+ * other spelling would bypass the quota.
+ */
 function refuseDeviceAlias(state: StateView, tenant: string, key: string): void {
   if (splitKey(key)[0] !== 'devices' || nearestQuota(state, tenant, key)) return
 
@@ -118,6 +145,7 @@ function refuseDeviceAlias(state: StateView, tenant: string, key: string): void 
   }
 }
 
+/** A map with the single entry `key`, whose value is the sum of that key in the two given maps. */
 function sumForKey(sum: Amounts, growth: Amounts, key: string): Amounts {
   return new Map([[key, (sum.get(key) ?? 0) + (growth.get(key) ?? 0)]])
 }
@@ -142,6 +170,8 @@ export function refuseOverQuota(
     { reason: 'over-quota', details: describeQuotaUsage(state, owner.tenant, key) },
   )
 
+  // If the request would fit once Kubernetes namespaces return their unused quota, attach the
+  // missing amount to the error, so that the caller can reclaim it and retry.
   const unusedGrant = unusedGrantsUnder(state, owner.tenant, key)
   if (left + unusedGrant >= increase) {
     SHORTAGES.set(error, { tenant: owner.tenant, key, amount: increase - left })
@@ -210,6 +240,7 @@ function describeQuotaUsage(state: StateView, tenant: string, key: string): read
       ])
     }
 
+    // A child with a quota of its own takes up that whole quota, or its usage if that is higher.
     for (const child of state.tenancy.childrenOf(name)) {
       const quota = state.tenancy.standing(child).quota.get(key)
       if (quota === undefined) continue

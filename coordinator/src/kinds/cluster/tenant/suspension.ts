@@ -71,6 +71,8 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
   for (const { id, kind, value } of writes) {
     if (value === undefined) continue
     if (kind === 'virtualMachine') refuseStartWhileSuspended(state, value)
+
+    // The deletion check applies only to new records, and not to operations.
     if (kind === 'operation' || state.table(kind).has(id)) continue
 
     const { meta } = value as { readonly meta?: ObjectMeta }
@@ -79,13 +81,20 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
   }
 }
 
+/**
+ * Throws FAILED_PRECONDITION if storing this VM record would start the VM while its tenant is
+ * suspended with `stopVms`. VMs that Kubernetes manages are exempt.
+ */
 function refuseStartWhileSuspended(state: StateView, { meta, status }: VirtualMachine): void {
   const suspension = suspensionOf(state, meta.tenant)
   if (!suspension?.stopVms || meta.kubernetes) return
 
-  const { node = '', starts = 0 } = state.virtualMachines.get(meta.name)?.status ?? {}
-  const isNewlyPlaced = node === '' && status.node !== ''
-  const isStartRequested = (status.starts ?? 0) > starts
+  // Compare with the stored record: a start either gives the VM a node or raises its start count.
+  const { node: previousNode = '', starts: previousStarts = 0 } =
+    state.virtualMachines.get(meta.name)?.status ?? {}
+
+  const isNewlyPlaced = previousNode === '' && status.node !== ''
+  const isStartRequested = (status.starts ?? 0) > previousStarts
   if (isNewlyPlaced || isStartRequested) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',

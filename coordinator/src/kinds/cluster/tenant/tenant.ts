@@ -33,7 +33,7 @@ import { NO_AMOUNTS, withoutUsageTotals } from './present.ts'
 import { formatQuotaAmount, quotaKeyLabel, refuseOverQuota } from './quota.ts'
 import { checkQuotaNames } from './quota-names.ts'
 
-/** Raises NOT_FOUND for an unknown name. The root tenant exists from the start. */
+/** Returns the named tenant, or throws NOT_FOUND. */
 export function findTenant(state: StateView, name: string): RecordTypes['tenant'] {
   return requireFound(state.table('tenant').get(name), 'tenant', name)
 }
@@ -47,6 +47,8 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
     const deleting = deletingTenantOf(state, name)
     if (deleting !== undefined) refuseStillDeleting('tenant', deleting)
 
+    // Only the keys of the second object are compared. List the optional fields explicitly, so that
+    // omitting a field that the existing tenant has counts as a difference.
     const differences = describeDifferences<object>(existing.spec, {
       isolationLevel: undefined,
       maxPriority: undefined,
@@ -63,7 +65,9 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
   }
 
   findTenant(state, spec.parent)
-  checkQuota(state, name, new Map(), amountsOf(spec.quota))
+
+  const noPreviousQuota: Amounts = new Map()
+  checkQuota(state, name, noPreviousQuota, amountsOf(spec.quota))
   checkClasses(state, spec)
 
   const meta = { ...newMeta(name, labels, stamp), ...(kubernetes && { kubernetes }) }
@@ -76,7 +80,10 @@ function putTenant(draft: Draft, tenant: Tenant): void {
   draft.put('tenant', tenant.meta.name, tenant)
 }
 
-/** Rejects a quota that does not fit in the ancestors' quotas. */
+/**
+ * Throws if changing a tenant's quota from `before` to `after` needs more than its ancestors'
+ * quotas have left. The root tenant has no parent, and is not checked.
+ */
 function checkQuota(state: StateView, name: string, before: Amounts, after: Amounts): void {
   const parent = parentTenant(name)
   if (parent === '') return
@@ -84,8 +91,9 @@ function checkQuota(state: StateView, name: string, before: Amounts, after: Amou
   checkQuotaNames(state, name, before, after)
 
   for (const [key, quota] of after) {
-    const load = state.tenancy.load(name, key)
-    const increase = Math.max(quota, load) - Math.max(before.get(key) ?? 0, load)
+    // The parent is charged the child's quota or the child's usage, whichever is higher.
+    const usage = state.tenancy.load(name, key)
+    const increase = Math.max(quota, usage) - Math.max(before.get(key) ?? 0, usage)
     if (increase > 0) refuseOverQuota(state, parent, key, increase)
   }
 }
@@ -106,7 +114,9 @@ function checkClasses(state: StateView, { allowedStorageClasses, parent }: Tenan
 export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateTenant'>): Decision {
   const { kubernetes, name, removeLabels, setLabels, stamp } = command
   const before = findTenant(state, name)
-  // A caller that names the Kubernetes object takes over the tenant, as the Kubernetes layer does.
+
+  // If Kubernetes manages the tenant, its spec cannot be edited directly. A command that names a
+  // Kubernetes object is exempt, and makes that object the tenant's manager.
   if (command.spec && !kubernetes) refuseKubernetesOwned('tenant', before.meta, stamp, 'edit')
 
   checkVersion('tenant', name, before.meta, command.expectedResourceVersion)
@@ -182,7 +192,10 @@ function listNames(names: readonly string[]): string {
   return `${names.slice(0, MAX_LISTED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }
 
-/** Tenants without a record: the root, resource owners and their ancestors, ancestors first. */
+/**
+ * The tenants that should have a record but do not: the root tenant, the tenants that resources
+ * name as their owner, and their ancestors. Parents come before their children.
+ */
 export function missingTenants(state: StateView): readonly string[] {
   const missing = new Set<string>()
   const table = state.table('tenant')

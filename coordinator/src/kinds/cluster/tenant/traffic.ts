@@ -53,6 +53,11 @@ const BUSY_BYTES = 64 * 2 ** 20
  */
 const NEW_SOURCE_MS = 3_600_000
 
+/**
+ * Yields each VM and router that belongs to a tenant, with a map from its port IDs to the usage
+ * totals that the port's traffic adds to. Every VM port adds to the total traffic. VM ports on an
+ * external network and router gateways add to the external traffic.
+ */
 function* sourcesOf(state: StateView): Generator<Source> {
   for (const { meta, status } of state.virtualMachines.values()) {
     if (meta.tenant === undefined) continue
@@ -70,7 +75,11 @@ function* sourcesOf(state: StateView): Generator<Source> {
   }
 }
 
-/** The samples that are worth a write now. */
+/**
+ * Collects the port counters that nodes report, and returns a sample for each VM or router whose
+ * new traffic is due to be recorded. Also returns an empty sample for each deleted VM or router,
+ * which causes its stored counters to be removed.
+ */
 export function dueTrafficSamples(
   state: StateView,
   portsOn: (node: string) => readonly PortReading[],
@@ -78,25 +87,32 @@ export function dueTrafficSamples(
 ): TrafficSample[] {
   const reported = state.nodes.sortedIds().flatMap((node) =>
     portsOn(node)
-      // Open vSwitch shows no statistics while it attaches a port, which is not a reset.
+      // Open vSwitch reports zeros while it attaches a port. Skip them, or they would look like a
+      // counter reset.
       .filter(({ receivedBytes, sentBytes }) => receivedBytes + sentBytes > 0)
       .map(({ id, receivedBytes, sentBytes }): Counter => ({ id, node, receivedBytes, sentBytes })),
   )
 
   const byPort = Map.groupBy(reported, ({ id }) => id)
   const table = state.table('trafficCounters')
-  const deleted = new Set(table.sortedIds())
+
+  // Start with all UIDs that have stored counters, and strike out those that still exist.
+  const deletedUids = new Set(table.sortedIds())
   const samples: TrafficSample[] = []
   for (const source of sourcesOf(state)) {
     const { uid } = source.meta
-    deleted.delete(uid)
+    deletedUids.delete(uid)
     const counters = Object.keys(source.ports).flatMap((id) => byPort.get(id) ?? [])
     if (isDue(table.get(uid), counters, now)) samples.push({ uid, source, counters })
   }
 
-  return [...samples, ...[...deleted].map((uid) => ({ uid, counters: [] }))]
+  return [...samples, ...[...deletedUids].map((uid) => ({ uid, counters: [] }))]
 }
 
+/**
+ * Whether the traffic since the stored counters should be recorded now. At least `BUSY_BYTES` are
+ * recorded at once. Smaller amounts wait for `IDLE_PERIOD_MS`, so that idle VMs cause few writes.
+ */
 function isDue(
   stored: TrafficCounters | undefined,
   counters: readonly Counter[],
@@ -112,7 +128,10 @@ function isDue(
 
 const isSameCounter = (a: Counter, b: Counter): boolean => a.id === b.id && a.node === b.node
 
-/** The traffic since the stored counter. A lower value means a reset, as by a restart of the VM. */
+/**
+ * The bytes that a port has sent and received since its counter was last stored. If the counter has
+ * decreased, it was reset, for example by a restart of the VM, and its whole value is new traffic.
+ */
 function growthOf(stored: TrafficCounters | undefined, counter: Counter): Bytes {
   const before = stored?.counters.find((previous) => isSameCounter(previous, counter)) ?? ZERO
   const sentBytes = counter.sentBytes - before.sentBytes
@@ -120,7 +139,10 @@ function growthOf(stored: TrafficCounters | undefined, counter: Counter): Bytes 
   return sentBytes < 0 || receivedBytes < 0 ? counter : { sentBytes, receivedBytes }
 }
 
-/** Adds the samples' traffic to the tenants' usage. Repeating a sample adds nothing. */
+/**
+ * Adds the growth of each sample's port counters to its tenant's usage, and stores the counters as
+ * the new baseline. Repeating a sample therefore adds nothing.
+ */
 export function decideRecordTraffic(
   state: StateView,
   { samples, stamp }: CommandOf<'RecordTraffic'>,
@@ -129,12 +151,17 @@ export function decideRecordTraffic(
   const byTenant = new Map<string, Map<string, number>>()
   for (const { counters, source, uid } of samples) {
     const stored = state.table('trafficCounters').get(uid)
+
+    // A sample without a source means that its VM or router has been deleted.
     if (!source) {
       if (stored) draft.remove('trafficCounters', uid)
       continue
     }
 
     const { createdAt, tenant = '' } = source.meta
+
+    // Keep the baseline of ports that still exist but are missing from this sample. Otherwise their
+    // traffic would be billed again when they are next reported.
     const unreported = (stored?.counters ?? []).filter(
       (previous) =>
         previous.id in source.ports &&
@@ -146,6 +173,8 @@ export function decideRecordTraffic(
       counters: [...unreported, ...counters],
     })
 
+    // The first counters of an older VM or router only set the baseline, because they may include
+    // traffic from before the upgrade that introduced metering.
     if (!stored && stamp.now - createdAt > NEW_SOURCE_MS) continue
 
     const sums = byTenant.get(tenant) ?? new Map<string, number>()
@@ -160,11 +189,14 @@ export function decideRecordTraffic(
   return draft.decision({ name: '' })
 }
 
+/** Adds a port's new traffic to `sums`, once under each pair of usage keys in `keys`. */
 function addGrowth(sums: Map<string, number>, keys: readonly UsageKeys[], growth: Bytes): void {
-  const amounts = keys.flatMap(({ receivedBytes, sentBytes }): [string, number][] => [
-    [sentBytes, growth.sentBytes],
-    [receivedBytes, growth.receivedBytes],
-  ])
+  const amounts = keys.flatMap(
+    ({ receivedBytes: receivedKey, sentBytes: sentKey }): [string, number][] => [
+      [sentKey, growth.sentBytes],
+      [receivedKey, growth.receivedBytes],
+    ],
+  )
 
   addAmounts(sums, new Map(amounts), 1)
 }

@@ -39,7 +39,7 @@ const HOUR_MS = 3_600_000
 const RESOLUTION_MS = 1_000
 const GIB = 2 ** 30
 
-/** "2026-12-24". */
+/** Formats a timestamp as its day in UTC, such as "2026-12-24". */
 export function formatIsoDay(time: number): string {
   return new Date(time).toISOString().slice(0, 10)
 }
@@ -55,13 +55,18 @@ export function decideRecordUsage(
   { stamp, tenants }: CommandOf<'RecordTenantUsage'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  for (const tenant of tenants) countUntilNow(draft, tenant, false)
+  for (const tenant of tenants) countUntilNow(draft, tenant, { isChanging: false })
   return draft.decision({ name: '' })
 }
 
-/** Extends a decision with writes that meter, up to now, each tenant whose usage it changes. */
+/**
+ * Extends a decision with billing records for each tenant whose resource usage it changes. Usage is
+ * billed as amount multiplied by time, so the time up to now must be recorded at the old amount
+ * before the change takes effect.
+ */
 export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decision): Decision {
-  // Without the root tenant, a coordinator that cannot read usage records may still lead.
+  // Until the root tenant exists, an older coordinator that cannot read usage records may still
+  // become the leader, so none are written.
   if (!state.table('tenant').has(ROOT_TENANT)) return decision
 
   const tenants = new Set(decision.writes.flatMap((write) => billedTenant(state, write) ?? []))
@@ -73,23 +78,28 @@ export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decis
   // transaction are left to the periodic count.
   const maxTenants = Math.max(0, Math.floor((MAXIMUM_WRITES - decision.writes.length) / 2))
   for (const tenant of [...tenants].slice(0, maxTenants)) {
+    // Skip a tenant that was metered a moment ago, so that a burst of requests causes few writes.
     const newest = newestMonth(state, tenant)
     if (!newest?.isUsing || stamp.now - newest.countedUntil >= RESOLUTION_MS) {
-      countUntilNow(draft, tenant, true)
+      countUntilNow(draft, tenant, { isChanging: true })
     }
   }
 
   return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
 }
 
-/** The tenant whose billed usage a write changes. */
+/** The tenant whose billed usage the write may change; undefined if it affects no bill. */
 function billedTenant(state: StateView, write: Write): string | undefined {
   const { id, kind, value } = write
+
+  // A tenant's record holds the usage that its Kubernetes namespace reports.
   if (kind === 'tenant') {
     const used = state.table(kind).get(id)?.status.kubernetesGrant?.used
     return sameData(used, value?.status.kubernetesGrant?.used) ? undefined : id
   }
 
+  // A VM that waits for its backup to be restored (`pendingStart`) takes up quota but is not
+  // billed. Its billing can thus begin without a change in quota usage, so every write counts.
   if (kind === 'virtualMachine' && value && state.table(kind).get(id)?.pendingStart) {
     return value.meta.tenant
   }
@@ -105,16 +115,21 @@ function billedTenant(state: StateView, write: Write): string | undefined {
 const changingClass = createSelection((volume: Volume) => incomingClassOf(volume) !== undefined)
 const awaitingStart = createSelection(({ pendingStart }: VmRecord) => pendingStart !== undefined)
 
-/** The quota that a storage migration or restore reserves is not billed until it is used. */
+/**
+ * The amounts for which the tenant is billed now, by resource. This is its quota usage, minus the
+ * quota that is only reserved for later use.
+ */
 function billedUsage(state: StateView, tenant: string): Map<string, number> {
   const used = totalOwnUsage(state.tenancy.standing(tenant))
 
+  // Subtract the space that a storage migration reserves in its destination class.
   for (const volume of changingClass(state.volumes)) {
     if (volume.meta.tenant !== tenant) continue
 
     addAmounts(used, new Map([[classKey(incomingClassOf(volume)!), volume.spec.sizeBytes]]), -1)
   }
 
+  // Subtract the resources reserved for VMs that start once their backup is restored.
   for (const value of awaitingStart(state.table('virtualMachine'))) {
     if (value.meta.tenant !== tenant) continue
 
@@ -124,13 +139,25 @@ function billedUsage(state: StateView, tenant: string): Map<string, number> {
   return new Map([...used].filter(([key]) => isBilled(key)))
 }
 
-function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void {
+/**
+ * Meters a tenant: adds its current usage, multiplied by the time since it was last metered, to its
+ * daily totals. `isChanging` means that the usage is about to change, so the time from now on must
+ * be metered even if the tenant uses nothing yet.
+ */
+function countUntilNow(
+  draft: Draft,
+  tenant: string,
+  { isChanging }: { readonly isChanging: boolean },
+): void {
   const { stamp, state } = draft
   const newest = newestMonth(state, tenant)
   const used = billedUsage(state, tenant)
   const isUsing = used.size > 0
+
+  // Continue from the last count. If the tenant has used nothing since, there is no time to bill.
   let from = isUsing && newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
 
+  // Split the period at each midnight (UTC). The loop runs at least once, to store `countedUntil`.
   do {
     const until = Math.min(stamp.now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
     const day = formatIsoDay(from)
@@ -148,8 +175,10 @@ function countUntilNow(draft: Draft, tenant: string, isChanging: boolean): void 
 /** Adds amounts that do not depend on time, such as traffic, to the current day. */
 export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void {
   const { now } = draft.stamp
-  // The record of a new month marks everything before it as counted.
-  countUntilNow(draft, tenant, false)
+
+  // Meter the time-based usage first. The code below may create the record of a new month with
+  // `countedUntil` set to now, which would leave the time since the last count unbilled.
+  countUntilNow(draft, tenant, { isChanging: false })
 
   const day = formatIsoDay(now)
   const id = usageId(tenant, day)
@@ -159,6 +188,7 @@ export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void
     days: {},
   }
 
+  // These amounts are not multiplied by a duration, hence the factor of 1.
   const days = { ...month.days, [day]: withUsageAdded(month.days[day], amounts, 1) }
   draft.put('tenantUsage', id, { ...month, days })
 }
@@ -181,6 +211,7 @@ export function meteredTenants(state: StateView): readonly string[] {
     )
 }
 
+/** Returns a day's totals with each amount in `used`, multiplied by the duration `forMs`, added. */
 function withUsageAdded(
   day: Readonly<Record<string, number>> = {},
   used: Amounts,
@@ -206,7 +237,11 @@ function isBilled(key: string): boolean {
   return BILLED_RESOURCES.has(splitKey(key)[0])
 }
 
-/** Yields a row for each selected tenant and each day from `fromDay` to `toDay`, inclusive. */
+/**
+ * Yields a usage report row for each selected tenant and each recorded day from `fromDay` to
+ * `toDay`, inclusive. `since` is the tenant's creation time. Earlier usage belongs to a deleted
+ * tenant with the same name, and is left out.
+ */
 export function* usageRows(
   state: StateView,
   { fromDay, includesTenant, since = 0, toDay }: UsageQuery,
@@ -220,6 +255,7 @@ export function* usageRows(
     for (const [day, daySums] of Object.entries(months.get(id)!.days).sort()) {
       if (day < fromDay || day > toDay || day < formatIsoDay(since)) continue
 
+      // If the name was deleted and reused on the same day, that day's sums cover both tenants.
       const includesDeletedTenant =
         deleted && deleted.deletedAt <= since && formatIsoDay(deleted.deletedAt) === day
 
@@ -229,7 +265,10 @@ export function* usageRows(
   }
 }
 
-/** The part of a day's usage that followed a deletion; undefined if there is none. */
+/**
+ * Subtracts a deleted tenant's usage from the sums of the day of its deletion. The rest belongs to
+ * a new tenant with the same name. Returns undefined if nothing is left.
+ */
 function usageAfter(
   { lastDayUsage }: DeletedTenant,
   sums: Readonly<Record<string, number>>,
@@ -250,6 +289,11 @@ export interface UsageQuery {
   includesTenant(tenant: string): boolean
 }
 
+/**
+ * Converts a day's sums, stored as amount times milliseconds, into a report row in units such as
+ * CPU-hours and GiB-hours. Traffic stays in bytes. Storage without a class is listed under the
+ * empty class name.
+ */
 function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number>>): TenantUsage {
   const storageGibHours: Record<string, number> = {}
   const deviceHours: Record<string, number> = {}
