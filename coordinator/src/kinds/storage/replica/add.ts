@@ -73,7 +73,11 @@ export function decideAddReplica(state: StateView, command: CommandOf<'AddReplic
   return draft.decision({ name: command.volume, ...addReplica(draft, command) })
 }
 
-/** Starts to add a replica as part of a larger decision. Any error precedes the first write. */
+/**
+ * Places one more data replica of a volume, and starts the operation that waits for its sync.
+ * Returns the operation's name and the placement report. Any error is raised before the draft is
+ * changed, so a caller can catch it and continue with the same draft.
+ */
 export function addReplica(
   draft: Draft,
   command: Omit<CommandOf<'AddReplica'>, 'type'>,
@@ -81,6 +85,45 @@ export function addReplica(
 ): { readonly operation: string; readonly report: PlacementReport } {
   const { state } = draft
   const volume = findVolume(state, command.volume)
+  const { name } = volume.meta
+  const diskful = dataReplicas(volume)
+
+  requireAddAllowed(state, volume, intent)
+
+  const { place, report } = placeAddedReplica(state, volume, command)
+  const { replicas } = volume.status
+  const { copy: added, replicas: nextReplicas } = withNewDataReplica(state, replicas, place)
+
+  const message = `adding a replica on ${describeReplicaLocations([added])}`
+  const operation = startOperation(draft, 'ReplicaAdd', `volume/${name}`, message)
+
+  // The new replica replaces a missing one. The label tells `undoAdd` not to lower `spec.replicas`.
+  if (diskful.length < volume.spec.replicas) {
+    const started = draft.get('operation', operation)!
+    const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
+    draft.put('operation', operation, { ...started, meta })
+  }
+
+  const withReplica = withStatus(volume, { replicas: nextReplicas })
+
+  // An even replica count gets its tiebreaker now. A tiebreaker that becomes unnecessary stays
+  // until the new replica has synced.
+  const becomesEven = diskful.length % 2 === 1
+  const next = becomesEven ? reconcileTiebreaker(draft, withReplica) : withReplica
+  putWithReplicaCount(draft, next, Math.max(volume.spec.replicas, diskful.length + 1))
+  preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
+
+  const nodes = dataReplicas(next).map(({ node }) => node)
+  const annotatedReport = warnOfLostEncryption(draft, volume, place, report)
+  const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
+  return {
+    operation,
+    report: recordPlacementWarnings(draft, `volume/${name}`, annotatedReport, warnings),
+  }
+}
+
+/** Raises FAILED_PRECONDITION unless the volume can get one more data replica now. */
+function requireAddAllowed(state: StateView, volume: Volume, intent: 'add-replica' | 'heal'): void {
   const { name } = volume.meta
   const diskful = dataReplicas(volume)
 
@@ -112,35 +155,6 @@ export function addReplica(
   }
 
   requireCurrentReplica(state, volume)
-
-  const { place, report } = placeAddedReplica(state, volume, command)
-  const { replicas } = volume.status
-  const { copy: added, replicas: nextReplicas } = withNewDataReplica(state, replicas, place)
-
-  const message = `adding a replica on ${describeReplicaLocations([added])}`
-  const operation = startOperation(draft, 'ReplicaAdd', `volume/${name}`, message)
-  if (diskful.length < volume.spec.replicas) {
-    const started = draft.get('operation', operation)!
-    const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
-    draft.put('operation', operation, { ...started, meta })
-  }
-
-  const withReplica = withStatus(volume, { replicas: nextReplicas })
-
-  // An even replica count gets its tiebreaker now. A tiebreaker that becomes unnecessary stays
-  // until the new replica has synced.
-  const becomesEven = diskful.length % 2 === 1
-  const next = becomesEven ? reconcileTiebreaker(draft, withReplica) : withReplica
-  putWithReplicaCount(draft, next, Math.max(volume.spec.replicas, diskful.length + 1))
-  preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
-
-  const nodes = dataReplicas(next).map(({ node }) => node)
-  const annotatedReport = warnOfLostEncryption(draft, volume, place, report)
-  const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
-  return {
-    operation,
-    report: recordPlacementWarnings(draft, `volume/${name}`, annotatedReport, warnings),
-  }
 }
 
 /** Stores a volume with this desired replica count, and notifies all its nodes. */
@@ -164,12 +178,21 @@ export const replicaAdd: OperationType<Volume, 'Copying'> = {
   percentOf: (volume) => copiedPercent(addedReplica(volume)),
 }
 
-/** The newest data replica. In a store from before 0.4.0, a move or rollback may run as well. */
+/**
+ * The replica that the running operation is adding: the last data replica in the list.
+ *
+ * Versions before 0.4.0 could start a move or a rollback at the same time. A move's target is
+ * therefore skipped, and the result is undefined while a rollback deletes the replicas.
+ */
 function addedReplica(volume: Volume): Replica | undefined {
   if (isClearingForRollback(volume)) return undefined
   return dataReplicas(volume).findLast(({ node }) => node !== volume.status.move?.toNode)
 }
 
+/**
+ * Undoes the add if the node failed to create the new replica, and removing it is safe. Returns the
+ * volume and the failure message, or undefined if the operation continues.
+ */
 function failIfNotCreated(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
   if (added?.phase !== 'Failed' || wasProvisioned(added)) return undefined
@@ -177,13 +200,23 @@ function failIfNotCreated(draft: Draft, volume: Volume, operation: Operation): S
   return [undoAdd(draft, volume, added, operation), `${added.node}: ${added.message}`]
 }
 
+/**
+ * Finishes the add once the new replica has synced and all replicas are Ready and connected.
+ * Returns the volume and the success message, or undefined until then.
+ */
 function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added || !isComplete(volume, added)) return undefined
-  if (volumePhase(false, volume.status.replicas) !== 'Ready') return undefined
+
+  const isVolumeDeleting = false
+  if (volumePhase(isVolumeDeleting, volume.status.replicas) !== 'Ready') return undefined
   return [adjustTiebreaker(draft, volume), `added on ${describeReplicaLocations([added])}`]
 }
 
+/**
+ * Cancels the add by removing the new replica. Raises FAILED_PRECONDITION if that replica is
+ * already in use, or if the volume needs its vote for quorum.
+ */
 function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
   if (!added) return [volume]
@@ -193,6 +226,10 @@ function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResu
   return [undoAdd(draft, volume, added, operation)]
 }
 
+/**
+ * Decides whether a replica add fails, waits or goes on when one of the volume's nodes has been
+ * deleted or has stayed offline.
+ */
 function onNodeLost(
   draft: Draft,
   volume: Volume,
@@ -205,12 +242,15 @@ function onNodeLost(
   const syncSources = dataReplicas(volume).filter(
     (replica) => replica.node !== node && hasSynced(replica),
   )
+
+  // The node will not return. The add needs its new replica, and a replica to sync from.
   if (cause === 'deleted') {
     return added.node === node || syncSources.length === 0
       ? { action: 'fail', record: volume, message }
       : { action: 'continue', record: volume }
   }
 
+  // The new replica's node is offline. Give that replica up as soon as this is safe.
   if (added.node === node) {
     const wait = waitToRetire(state, volume, added, { isNew: true })
     if (wait) return { action: 'wait', wait }
@@ -224,6 +264,7 @@ function onNodeLost(
     }
   }
 
+  // Another node is offline. The add can finish if the new replica and a sync source are online.
   if (
     !isOnline(state, added.node) ||
     !syncSources.some((replica) => isOnline(state, replica.node))
@@ -239,14 +280,19 @@ function onNodeLost(
   }
 }
 
+/**
+ * Marks the added replica for deletion, and lowers `spec.replicas` again. An add that only replaced
+ * a missing replica did not raise that count, so it stays.
+ */
 function undoAdd(draft: Draft, volume: Volume, added: Replica, { meta }: Operation): Volume {
   const next = adjustTiebreaker(draft, retireReplica(draft, volume, added, { isNew: true }))
   if (REPLACEMENT_LABEL in meta.labels) return next
   return { ...next, spec: { ...next.spec, replicas: next.spec.replicas - 1 } }
 }
 
+/** Adds or removes the tiebreaker to suit the replica count, and notifies the nodes of a change. */
 function adjustTiebreaker(draft: Draft, volume: Volume): Volume {
-  // The target of an overlapping move would count as a replica.
+  // Skip this during a move, whose source and target would be counted as two replicas.
   const next = volume.status.move ? volume : reconcileTiebreaker(draft, volume)
   if (next !== volume) touchNodes(draft, next)
   return next
@@ -294,6 +340,8 @@ export function decideRemoveReplica(
     `the removal of the replica on ${node}`,
   )
 
+  // The node's snapshots leave with the replica. An empty `toNode` allows any remaining replica's
+  // node as their target.
   if (isDiskful(leaving) && isOnline(state, node) && snapshotsOn(state, volume, node).length > 0) {
     moveSnapshots(draft, draft.get('volume', name)!, { fromNode: node, toNode: '' })
   }
@@ -301,6 +349,10 @@ export function decideRemoveReplica(
   return draft.decision({ name })
 }
 
+/**
+ * Raises FAILED_PRECONDITION if the replica is only a diskless client, or if an operation, an
+ * attachment or a VM depends on it. `retireReplica` checks separately that no data is lost.
+ */
 function requireRemovalAllowed(state: StateView, volume: Volume, leaving: Replica): void {
   const { node } = leaving
   if (leaving.role === 'Diskless') {

@@ -18,6 +18,9 @@ export function admitVolumeSpec(spec: VolumeSpec, path = 'spec'): VolumeSpec {
 
   const { deletionProtection, encrypted, replicaRules, rules, tieBreakerMode, ...others } = spec
   const admittedRules = rules && admitPlacementRules(rules, `${path}.rules`)
+
+  // Optional fields with their default value are left out. A replica count of 0 stands for the
+  // default of the storage class.
   return {
     ...others,
     sizeBytes: checkSize(spec.sizeBytes),

@@ -128,8 +128,9 @@ export function withNewDataReplica(
 }
 
 /**
- * Renumbers replicas that do not exist yet, so that those with a copy of the snapshot have the
- * lowest node ids. The replica with the lowest id is the source of the first sync.
+ * For a volume that is about to be created from a snapshot, redistributes the DRBD node IDs so that
+ * the replicas whose pool has the snapshot get the lowest IDs. The replica with the lowest ID is
+ * the source of the initial sync, so it must have the data.
  */
 export function withSnapshotHoldersFirst(
   replicas: readonly Replica[],
@@ -143,6 +144,8 @@ export function withSnapshotHoldersFirst(
 
   const lacksCopy = (replica: Replica) => Number(!hasSnapshotCopy(snapshot, replica))
   const holdersFirst = byId.toSorted((a, b) => lacksCopy(a) - lacksCopy(b))
+
+  // The nth replica in the new order gets the nth lowest ID. Diskless replicas keep their IDs.
   return replicas.map((replica) => {
     const drbdNodeId = byId[holdersFirst.indexOf(replica)]?.drbdNodeId
     return drbdNodeId === undefined ? replica : { ...replica, drbdNodeId }
@@ -186,6 +189,10 @@ export function requireCapacityToGrow(
   requireProvisionable(state, place, growthBytes, 'cannot grow the replica', needs)
 }
 
+/**
+ * Raises RESOURCE_EXHAUSTED unless the pool can provision `bytes` more. `problem` and `needs` are
+ * parts of the error message.
+ */
 function requireProvisionable(
   state: StateView,
   { node, pool }: PoolLocation,

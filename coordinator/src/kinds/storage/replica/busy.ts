@@ -8,7 +8,10 @@ import { isOnline, requireFound } from '../../common/lookup.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { restoreInProgress } from './snapshot-copies.ts'
 
-/** The volume's snapshots that a schedule or backup is taking. A drain waits for them. */
+/**
+ * The names of the volume's snapshots that a schedule or backup is still taking. A drain waits for
+ * them.
+ */
 export function pendingExpendableSnapshots(state: StateView, name: string): readonly string[] {
   return [...state.nodeIndex.snapshotsOf(name)].filter((id) => {
     const snapshot = state.snapshots.get(id)!
@@ -24,7 +27,9 @@ export function blockingSnapshots(state: StateView, name: string): ReadonlySet<s
   const ids = [...state.nodeIndex.snapshotsOf(name)].filter((id) => {
     const snapshot = state.snapshots.get(id)!
     if (!isExpendable(snapshot)) return true
-    return (restoreInProgress(state, snapshot) ?? name) !== name
+
+    const restoreTarget = restoreInProgress(state, snapshot) ?? name
+    return restoreTarget !== name
   })
 
   return new Set(ids)
@@ -128,7 +133,10 @@ export function describeAttachedUse(
   }
 }
 
-/** The next command that gets a VM off its node. A plain `vm migrate` is refused for many VMs. */
+/**
+ * The CLI command to suggest as the next step for getting a VM off its node. It depends on whether
+ * the VM is in rescue mode, may leave the node, and can be live-migrated.
+ */
 export function commandToVacate({ meta: { name }, spec, status }: VirtualMachine): string {
   if (status.rescue) return `keelson vm rescue disable ${name}`
   if (spec.rules.pinned || spec.evictionPolicy === 'Block') return `keelson vm stop ${name}`

@@ -49,7 +49,10 @@ export function disconnectedReplicaPair({ status }: Volume): readonly [string, s
   return undefined
 }
 
-/** Returns `[attached node, node]` if either of the two reports no connection to the other. */
+/**
+ * Finds another node that has the volume attached and is disconnected from `node`, according to the
+ * report of either side. Returns `[attached node, node]`, or undefined if there is none.
+ */
 export function disconnectedFromWriter(
   { status }: Volume,
   node: string,
@@ -73,7 +76,11 @@ export function isQuorate(state: StateView, { node, replication }: Replica): boo
   return isOnline(state, node) && replication?.quorum === true && replication.disk === 'UpToDate'
 }
 
-/** The replica's DRBD state, or the one before a boot or disk failure that hides its data. */
+/**
+ * The replica's most recent meaningful DRBD state. After a boot or a disk failure, a node cannot
+ * report the state of its data, so the state saved before that (`lastWords`) is used. A primary may
+ * still be writing, so its latest report always counts.
+ */
 export function lastKnownState({ lastWords, replication }: Replica): ReplicationState | undefined {
   return replication?.role === 'Primary' ? replication : (lastWords?.replication ?? replication)
 }
@@ -84,21 +91,31 @@ export function seesUpToDate(replica: Replica, node: string): boolean {
   return peer?.disk === 'UpToDate' && /^(Established|Verify[ST])$/.test(peer.replication)
 }
 
-/** Whether DRBD has compared the replica with a peer's disk, and found nothing newer there. */
+/**
+ * Whether DRBD has compared the replica with the disk on `node`, and found nothing newer there: the
+ * replica is the source of a resync to that peer, or is in sync with it.
+ */
 export function hasComparedWith(replica: Replica, node: string): boolean {
   const isSource = /^(SyncSource|PausedSyncS)$/.test(linkTo(replica, node)?.replication ?? '')
   return isSource || seesUpToDate(replica, node)
 }
 
-/** The bytes that an UpToDate replica has marked in its DRBD bitmap for a disconnected peer. */
+/**
+ * The bytes that an UpToDate replica has marked in its DRBD bitmap as not yet sent to `node`. Zero
+ * if the two are connected, or if the replica is not UpToDate.
+ */
 export function unsentBytes(replica: Replica, node: string): number {
+  // `lastWords` holds the previous report while a boot or disk failure hides the data's state.
   const lastKnown = { ...replica, ...replica.lastWords }
   if (lastKnown.replication?.disk !== 'UpToDate' || isConnected(lastKnown, node)) return 0
 
   return outOfSyncBytes(lastKnown, node)
 }
 
-/** Whether a data replica has lost its disk. DRBD counts its vote, but can compare nothing. */
+/**
+ * Whether any data replica has lost its disk, according to its own report or a peer's. DRBD still
+ * counts such a replica for quorum, although it has no data that could expose a stale peer.
+ */
 export function hasVoterWithoutDisk(volume: Volume): boolean {
   const replicas = dataReplicas(volume)
 
@@ -109,6 +126,7 @@ export function hasVoterWithoutDisk(volume: Volume): boolean {
   )
 }
 
+/** The replica's view of its peer on `node`; undefined without a working replication link. */
 function linkTo({ replication }: Replica, node: string): PeerState | undefined {
   return replication?.peers.find((peer) => peer.node === node && isLinked(peer))
 }

@@ -24,52 +24,67 @@ import { dataReplicas, hasSynced, isCurrent } from './preconditions.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 
 /**
- * Updates which replicas are current. `reconnected` names a node whose agent has just begun a
- * session, so that its reports have a gap.
+ * Updates which replicas are marked as current, that is, known to have every acknowledged write.
+ * `reconnected` names a node whose agent has just reconnected, so that reports may be missing.
  */
 export function updateCurrentReplicas(
   state: StateView,
   volume: Volume,
   reconnected?: string,
 ): Volume {
-  let judged = withCurrent(
+  // First, take the mark from each replica that may have missed a write.
+  let updated = withCurrent(
     volume,
     (replica) =>
       isCurrent(replica) && staysCurrent(state, volume, replica, replica.node === reconnected),
   )
 
-  // Each proof can lead to another, for the peers of the proven replica.
+  // Then mark the replicas that are proven current, one at a time until none is left. A newly
+  // marked replica can be the proof for the peers that are in sync with it.
   for (;;) {
-    const proven = dataReplicas(judged).find(
-      (replica) => !isCurrent(replica) && isProvenCurrent(state, judged, replica),
+    const proven = dataReplicas(updated).find(
+      (replica) => !isCurrent(replica) && isProvenCurrent(state, updated, replica),
     )
-    if (!proven) return judged
+    if (!proven) return updated
 
-    judged = withCurrent(judged, (replica) => replica === proven || isCurrent(replica))
+    updated = withCurrent(updated, (replica) => replica === proven || isCurrent(replica))
   }
 }
 
-/** Marks the selected data replicas as current, and all other data replicas as not current. */
+/**
+ * Marks the selected data replicas as current (known to have every acknowledged write), and all
+ * other data replicas as not current. A replica is marked current by removing its `quorumHistory`.
+ */
 export function withCurrent(volume: Volume, isSelected: (replica: Replica) => boolean): Volume {
   const diskful = dataReplicas(volume)
   const replicas = volume.status.replicas.map((replica): Replica => {
     if (!diskful.includes(replica)) return replica
 
-    const { quorumHistory, ...current } = replica
-    if (isSelected(replica)) return quorumHistory ? current : replica
+    const { quorumHistory, ...withoutHistory } = replica
+    if (isSelected(replica)) return quorumHistory ? withoutHistory : replica
     if (!isCurrent(replica)) return replica
-    return { ...current, quorumHistory: wasProvisioned(replica) ? 'Absent' : 'Unsynced' }
+
+    // Record why it is no longer current: it may have missed writes, or it never had the data.
+    return { ...withoutHistory, quorumHistory: wasProvisioned(replica) ? 'Absent' : 'Unsynced' }
   })
 
   return { ...volume, status: { ...volume.status, replicas } }
 }
 
-/** Whether the replica was judged on a report that is newer than a released writer's writes. */
+/**
+ * Whether the replica's state is known from after the last write of a detached writer. Either the
+ * writer reported the replica as in sync, or the replica has sent the report that was last
+ * requested from it.
+ */
 export function isJudgedAfter(volume: Volume, replica: Replica, writer: PossibleWriter): boolean {
   return isVouchedFor(volume, replica, writer) || hasAcknowledged(replica)
 }
 
-/** Whether a released writer's current replica is this replica, or reports it as UpToDate. */
+/**
+ * Whether a former writer guarantees that `replica` has all of its writes. The writer must have
+ * acknowledged its detach (stage Released), and its own replica must have every acknowledged write.
+ * The guarantee covers that replica, and each peer that it reports as UpToDate.
+ */
 export function isVouchedFor(volume: Volume, replica: Replica, writer: PossibleWriter): boolean {
   const writerReplica = dataReplicas(volume).find(({ node }) => node === writer.node)
   if (writer.stage !== 'Released' || !writerReplica || !isCurrent(writerReplica)) return false
@@ -87,16 +102,22 @@ export function otherDataReplicas(volume: Volume, replica: Replica): readonly Re
 export function reportsWritesFor(state: StateView, other: Replica, replica: Replica): boolean {
   if (unsentBytes(other, replica.node) === 0) return false
 
-  // The two reports contradict each other. Ignore the bitmap only if `other` has stopped reporting
-  // while `replica` still reports.
+  // `other` reports the two as disconnected, but `replica` reports them as connected, so one report
+  // is out of date. Believe `other`, unless only `replica` still sends reports.
   if (isConnected(replica, other.node)) {
     return isReporting(state, other) || !isReporting(state, replica)
   }
 
-  // A primary that loses quorum marks its pending writes, which it has never acknowledged.
+  // If `replica` has quorum, `other` is on the side without it. Its bitmap then shows only writes
+  // that were pending when it lost quorum, and those were never acknowledged.
   return !isQuorate(state, replica)
 }
 
+/**
+ * Whether a replica that had every acknowledged write still has them all: its data is usable, and
+ * no other node can have written without it. `hasReportGap` means that the replica's agent has just
+ * reconnected, so a DRBD disconnect may have gone unreported.
+ */
 function staysCurrent(
   state: StateView,
   volume: Volume,
@@ -105,7 +126,8 @@ function staysCurrent(
 ): boolean {
   if (!hasUsableData(volume, replica)) return false
 
-  // The cluster state may not know of every past writer, for example after a restore.
+  // `status.writers` can lack a past writer, for example after a cluster restore. So also check the
+  // DRBD bitmaps of the peers that are not listed there.
   const wroteUnrecorded = (other: Replica): boolean =>
     isCurrent(other) &&
     !volume.status.writers?.some(({ node }) => node === other.node) &&
@@ -117,15 +139,20 @@ function staysCurrent(
   )
 }
 
+/** Whether the replica has a full copy of the data that is neither outdated nor being discarded. */
 function hasUsableData(volume: Volume, replica: Replica): boolean {
   if (replica.node === volume.status.discardingNode || !hasSynced(replica)) return false
 
-  // A primary that has lost its disk goes on writing to its peers.
+  // A primary that has lost its disk goes on writing to its peers, so its own copy falls behind.
   const { disk, role } = replica.replication ?? {}
   return role === 'Primary' ? disk === 'UpToDate' : disk !== 'Outdated'
 }
 
-/** The other nodes whose writes the replica could miss. */
+/**
+ * The writers on other nodes whose writes the replica could miss. A writer is left out if its
+ * changes are being discarded, if it is fenced, or if its peers hold quorum without it
+ * (`wasOutvoted`). A writer that has detached (Released) still counts, because of its last writes.
+ */
 function otherWriters(
   state: StateView,
   volume: Volume,
@@ -139,7 +166,10 @@ function otherWriters(
   })
 }
 
-/** Whether the writer cannot have acknowledged a write without the replica. */
+/**
+ * Whether the reports show that the replica has received every write that `writer` acknowledged.
+ * `hasReportGap` means that the replica's agent has just reconnected, so reports may be missing.
+ */
 function keepsUpWith(
   state: StateView,
   volume: Volume,
@@ -147,37 +177,50 @@ function keepsUpWith(
   writer: PossibleWriter,
   hasReportGap: boolean,
 ): boolean {
+  // The writer has detached, and reported the replica as in sync after its last write.
   if (isVouchedFor(volume, replica, writer)) return true
+
+  // A writer that needs no quorum can write alone, so only its own report shows who has the data.
   if (!writesNeedQuorum(state, volume, writer)) return wasLastSeenBy(volume, replica, writer)
 
-  // Without an unbroken series of reports, the replica may have been away and come back.
+  // From here on, the replica's own reports are the evidence. If any are missing, the replica may
+  // have disconnected, missed writes and reconnected unnoticed.
   if (hasReportGap || !isReporting(state, replica) || replica.replication?.disk !== 'UpToDate') {
     return false
   }
 
-  // Either the replica receives the writes, or its majority leaves the writer without quorum.
+  // A connected replica receives every write.
   if (isConnected(replica, writer.node)) return true
+
+  // A disconnected replica misses nothing if it is in the majority, so that the writer is blocked.
   return holdsMajority(replica, writer.memberships) && !keptQuorumAlone(volume, writer)
 }
 
 /**
- * Without quorum only the writer knows who has its writes, so its last report decides. A takeover
- * then needs fencing, which gives up whatever the node wrote alone after that report.
+ * Whether the writer's last report shows a connection to the replica. Also true if the writer has
+ * reported no DRBD state.
+ *
+ * This is the only evidence if writes need no quorum. The writer may have written alone after that
+ * report, but a takeover requires fencing it, which accepts the loss of such writes.
  */
 function wasLastSeenBy(volume: Volume, replica: Replica, writer: PossibleWriter): boolean {
   const writerReplica = volume.status.replicas.find(({ node }) => node === writer.node)
   const lastState = writerReplica && lastKnownState(writerReplica)
   if (!writerReplica || !lastState) return true
 
-  // A writer that has released the volume is judged by its latest report, not by the state saved
-  // before it lost its disk. The disk may be missing only briefly, and the node will report again.
-  const isReleased = writer.stage === 'Released'
-  return isConnected(
-    isReleased ? writerReplica : { ...writerReplica, replication: lastState },
-    replica.node,
-  )
+  // For a writer without its disk, `lastState` can be the state from before the disk went missing.
+  // If the writer has detached, use its latest report instead: the disk may be missing only
+  // briefly, and the node will report again.
+  const hasDetached = writer.stage === 'Released'
+  const writerView = hasDetached ? writerReplica : { ...writerReplica, replication: lastState }
+  return isConnected(writerView, replica.node)
 }
 
+/**
+ * Whether the latest reports prove that a replica is current, that is, has every acknowledged
+ * write. DRBD's UpToDate is not enough, because a disconnected replica can keep that state while
+ * another node writes.
+ */
 function isProvenCurrent(state: StateView, volume: Volume, replica: Replica): boolean {
   if (!isFresh(state, replica) || replica.replication?.disk !== 'UpToDate') return false
   if (!hasUsableData(volume, replica)) return false
@@ -190,8 +233,11 @@ function isProvenCurrent(state: StateView, volume: Volume, replica: Replica): bo
   if (others.length === 0 || isSoleActivePrimary(volume, replica)) return true
 
   // The remaining proofs hold only if the replica cannot miss the next write.
-  if (!staysCurrent(state, volume, replica, false)) return false
+  const hasReportGap = false
+  if (!staysCurrent(state, volume, replica, hasReportGap)) return false
 
+  // Any one proof is enough: the replica is in sync with a current peer, DRBD has found nothing
+  // newer on any other replica, or the replica has a quorum that stale data could not have.
   return (
     volume.status.replicas.some((peer) => isInSyncWithCurrent(state, volume, replica, peer)) ||
     others.every(({ node }) => hasComparedWith(replica, node)) ||
@@ -207,7 +253,11 @@ function isSoleActivePrimary({ status }: Volume, { node, replication }: Replica)
   return isOnlyAttachedNode && replication?.role === 'Primary' && replication.quorum !== false
 }
 
-/** DRBD compares data generations when two nodes connect, and resyncs or outdates the older one. */
+/**
+ * Whether the replica is in sync with `peer`, and that peer has every acknowledged write. This
+ * proves that the replica has them too: when two nodes connect, DRBD compares their data
+ * generations, and resyncs or outdates the older side.
+ */
 function isInSyncWithCurrent(
   state: StateView,
   volume: Volume,
@@ -216,23 +266,33 @@ function isInSyncWithCurrent(
 ): boolean {
   if (!isConnected(replica, peer.node)) return false
 
-  // This also holds for a diskless primary, which remembers the data generation that it wrote.
+  // Case 1: the peer is the only primary, and reports the replica as UpToDate. Even a diskless
+  // primary can tell, because it remembers the data generation that it wrote.
   const peerAgrees = isFresh(state, peer) && seesUpToDate(peer, replica.node)
   if (isSoleActivePrimary(volume, peer) && peerAgrees && isQuorate(state, replica)) return true
 
+  // Case 2: the peer is a data replica marked as current, and the replica reports it as in sync.
   if (!otherDataReplicas(volume, replica).includes(peer) || !isCurrent(peer)) return false
   if (!seesUpToDate(replica, peer.node)) return false
 
-  // The peer's last report may be older than another node's writes.
+  // Trust that mark only if no other node may write. Otherwise, the peer may have missed writes
+  // since its last report.
   return otherWriters(state, volume, peer).length === 0
 }
 
-/** Any two quorums of the same voters overlap, so a stale replica cannot have a trusted quorum. */
+/**
+ * Whether the replica's quorum proves that it has every acknowledged write.
+ *
+ * If every write reached a majority of the voters, then any later majority includes a node that saw
+ * the write, so a stale replica cannot be UpToDate in it. That argument fails if a node may write
+ * without quorum, or if `isQuorumUntrusted` is set, for example after a change of voters.
+ */
 function hasTrustedQuorum(state: StateView, volume: Volume, replica: Replica): boolean {
   const { isQuorumUntrusted, writers = [] } = volume.status
   const membership = membershipOf(state, volume)
   if (isQuorumUntrusted || !membership.hasQuorum) return false
 
+  // An outvoted writer is cut off from the majority, and does not write at all.
   const allWritesNeedQuorum = writers.every(
     (writer) => writer.wasOutvoted || writesNeedQuorum(state, volume, writer),
   )

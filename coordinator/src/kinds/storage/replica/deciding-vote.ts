@@ -8,25 +8,34 @@ import { refuseVolume } from '../../common/refuse.ts'
 import { isConnected, isQuorate } from './connections.ts'
 import { dataReplicas } from './preconditions.ts'
 
-/** The unreachable nodes for which an attached volume needs the vote of its new replica. */
+/**
+ * Checks whether an attached volume depends on the quorum vote of the replica that is being added
+ * on `newNode`. If so, returns the disconnected nodes that this vote makes up for. An empty list
+ * means that the vote is not needed.
+ */
 export function absencesCoveredBy(state: StateView, volume: Volume, newNode: string): string[] {
   const { attachments = [] } = volume.status
   if (attachments.length === 0) return []
 
-  const staying = dataReplicas(volume).filter(({ node }) => node !== newNode)
+  const oldReplicas = dataReplicas(volume).filter(({ node }) => node !== newNode)
   const isWriter = ({ node }: Replica): boolean =>
     attachments.some((attachment) => attachment.node === node)
 
-  const quorate = staying.filter(
+  // Look at the volume from each old replica whose present quorum includes the new replica.
+  const quorate = oldReplicas.filter(
     (replica) => isQuorate(state, replica) && isConnected(replica, newNode),
   )
 
   for (const replica of quorate) {
-    const missing = staying.filter((peer) => peer !== replica && !isConnected(replica, peer.node))
+    const missing = oldReplicas.filter(
+      (peer) => peer !== replica && !isConnected(replica, peer.node),
+    )
 
-    // A partitioned writer still counts the new replica as a voter, so outvoting the writer takes
-    // that vote too.
-    if (missing.some(isWriter) || !isMajority(staying.length - missing.length, staying.length)) {
+    // A disconnected writer keeps the new replica in its DRBD configuration. Proving that this
+    // writer has no majority therefore takes the new replica's vote too.
+    const isWriterMissing = missing.some(isWriter)
+    const reachableCount = oldReplicas.length - missing.length
+    if (isWriterMissing || !isMajority(reachableCount, oldReplicas.length)) {
       return missing.map(({ node }) => node)
     }
   }

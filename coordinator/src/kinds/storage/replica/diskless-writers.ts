@@ -17,49 +17,62 @@ export function lacksOwnData(volume: Volume, node: string): boolean {
   return !localReplica || localReplica.quorumHistory === 'Unsynced'
 }
 
-/** Marks a new attachment as unconfirmed if its node has no data and any replica may be stale. */
+/**
+ * Marks a newly attached node as unconfirmed if it has no local data and any replica may be stale.
+ * The mark delays the node's promotion, so that it does not start to write on a stale peer's data.
+ */
 export function afterAttach(volume: Volume, node: string): Volume {
   const areAllCurrent = dataReplicas(volume).filter(hasSynced).every(isCurrent)
-  return lacksOwnData(volume, node) && !areAllCurrent ? withUnconfirmed(volume, node, true) : volume
+  const mayReachStaleData = lacksOwnData(volume, node) && !areAllCurrent
+  return mayReachStaleData ? withUnconfirmed(volume, node, { isUnconfirmed: true }) : volume
 }
 
 /**
- * Marks a rebooted writer as unconfirmed if it has no data of its own. For any other node, returns
- * the same volume object.
+ * Handles the reboot of a node that writes to the volume without local data. Its DRBD has forgotten
+ * which data generation it wrote, and would accept a stale peer. The node is therefore marked as
+ * unconfirmed, which delays its promotion. For any other node, returns the same volume object.
  */
 export function afterReboot(state: StateView, volume: Volume, node: string): Volume {
   const writer = volume.status.writers?.find((entry) => entry.node === node)
   if (!writer || writer.stage === 'Released' || !lacksOwnData(volume, node)) return volume
 
-  // Without quorum, only the writer knew who has its last writes.
+  // If its writes needed no quorum, only the node itself knew which replicas received the last
+  // ones. No replica can then count as current (known to have every write).
   const areWritesUntraceable =
     writer.stage === 'Attached' && !writesNeedQuorum(state, volume, writer)
 
-  const judged = areWritesUntraceable ? withCurrent(volume, () => false) : volume
+  const noReplica = () => false
+  const reassessed = areWritesUntraceable ? withCurrent(volume, noReplica) : volume
+  const unconfirmed = withUnconfirmed(reassessed, node, { isUnconfirmed: true })
 
   // The node's last writes may be newer than every report, so all replicas must report again.
-  return withNewEpoch(state, withUnconfirmed(judged, node, true), () => true)
+  const everyReplica = () => true
+  return withNewEpoch(state, unconfirmed, everyReplica)
 }
 
-/** Confirms the attachment of each writer that has reached a current replica. */
+/**
+ * Allows diskless writers to promote. Clears the `isUnconfirmed` mark of each writer that is now
+ * connected to a replica with every acknowledged write.
+ */
 export function confirmWriters(state: StateView, original: Volume): Volume {
   let volume = original
 
   for (const { isUnconfirmed, node } of original.status.writers ?? []) {
     if (!isUnconfirmed || !reachesCurrentData(state, original, node)) continue
 
-    // The new epoch sends the decision to the node.
-    volume = withNewEpoch(
-      state,
-      withUnconfirmed(volume, node, false),
-      (replica) => replica.node === node,
-    )
+    const confirmed = withUnconfirmed(volume, node, { isUnconfirmed: false })
+
+    // Changing the replica's epoch makes the coordinator send the node its new desired state.
+    volume = withNewEpoch(state, confirmed, (replica) => replica.node === node)
   }
 
   return volume
 }
 
-/** Whether the node's attachment is unconfirmed, and no online replica could confirm it. */
+/**
+ * Whether a diskless writer is stuck: its promotion waits for a connection to a replica with every
+ * acknowledged write (`isUnconfirmed`), and no such replica is online and reporting.
+ */
 export function awaitsCurrentReplica(state: StateView, volume: Volume, node: string): boolean {
   if (!volume.status.writers?.some((writer) => writer.node === node && writer.isUnconfirmed)) {
     return false
@@ -68,11 +81,16 @@ export function awaitsCurrentReplica(state: StateView, volume: Volume, node: str
   return !dataReplicas(volume).some((replica) => isCurrent(replica) && isReporting(state, replica))
 }
 
+/**
+ * Whether fresh reports show that the node has access to every acknowledged write, through its own
+ * replica or a connected peer.
+ */
 function reachesCurrentData(state: StateView, volume: Volume, node: string): boolean {
   const localReplica = volume.status.replicas.find((replica) => replica.node === node)
   if (!localReplica || !isFresh(state, localReplica)) return false
 
-  // An agent that reaches every data replica promotes without waiting for the coordinator.
+  // An agent promotes without the coordinator's confirmation only if it reaches every data replica.
+  // So a node that is already primary has reached the newest data.
   if (localReplica.replication?.role === 'Primary') return true
 
   return dataReplicas(volume).some(
@@ -83,7 +101,15 @@ function reachesCurrentData(state: StateView, volume: Volume, node: string): boo
   )
 }
 
-function withUnconfirmed(volume: Volume, node: string, isUnconfirmed: boolean): Volume {
+/**
+ * Sets or clears the mark that delays a diskless writer's promotion until it is known to reach
+ * up-to-date data.
+ */
+function withUnconfirmed(
+  volume: Volume,
+  node: string,
+  { isUnconfirmed }: { readonly isUnconfirmed: boolean },
+): Volume {
   const writers = (volume.status.writers ?? []).map((writer): PossibleWriter => {
     if (writer.node !== node) return writer
 

@@ -11,17 +11,27 @@ export function isReporting(state: StateView, { node, phase }: Replica): boolean
   return phase !== 'Unknown' && phase !== 'Deleting' && isOnline(state, node)
 }
 
-/** Whether the replica's last report was made in its latest epoch. */
+/**
+ * Whether the replica's last report echoes its latest epoch. The coordinator raises the epoch
+ * whenever it needs a new report, such as after a detach, so a match proves that the report was
+ * made after that change.
+ */
 export function hasAcknowledged(replica: Replica): boolean {
   return lacksEpochs(replica) || replica.reportedEpoch === (replica.epoch ?? 0)
 }
 
-/** Whether the last report counts as evidence: it is from an online node, in the latest epoch. */
+/**
+ * Whether the replica's last report counts as evidence in safety checks: its node is online, and
+ * made the report after the coordinator last asked for one by raising the replica's epoch.
+ */
 export function isFresh(state: StateView, replica: Replica): boolean {
   return isReporting(state, replica) && hasAcknowledged(replica)
 }
 
-/** Begins a new epoch for the selected replicas, which makes their nodes report again. */
+/**
+ * Requests a new report from each selected replica, by raising its epoch. The epoch is a number
+ * that the agent echoes in its reports, so all earlier reports stop counting as fresh.
+ */
 export function withNewEpoch(
   state: StateView,
   volume: Volume,
@@ -30,7 +40,8 @@ export function withNewEpoch(
   const replicas = volume.status.replicas.map((replica): Replica => {
     if (!isSelected(replica) || replica.phase === 'Deleting' || lacksEpochs(replica)) return replica
 
-    // The node's next generation has never been used, not even by an earlier replica there.
+    // Use the next generation of the node's desired state as the epoch. No old report can carry
+    // that number, not even a report on an earlier replica on the same node.
     const generation = state.generations.get(replica.node)?.generation ?? 0
     return { ...replica, epoch: generation + 1 }
   })
@@ -38,7 +49,10 @@ export function withNewEpoch(
   return { ...volume, status: { ...volume.status, replicas } }
 }
 
-/** Agents before 0.5.0 repeat no epoch, so their last report has to count as fresh. */
+/**
+ * Whether the replica's agent reports without an epoch, the number that dates a report. Agents
+ * before 0.5.0 do so, and their last report always has to count as fresh.
+ */
 export function lacksEpochs({ reportedAt, reportedEpoch }: Replica): boolean {
   return reportedAt !== undefined && reportedEpoch === undefined
 }

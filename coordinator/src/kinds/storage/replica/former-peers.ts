@@ -9,7 +9,10 @@ import type { Draft } from '../../../state/index.ts'
 /** Prefix of a condition type, followed by "NODE/PEER". */
 const FORMER_PEER = 'FormerPeer.'
 
-/** Records that `node` no longer had the replica on `peer` in its DRBD configuration. */
+/**
+ * Adds the condition that keeps `node` from connecting to the replica on `peer`. It is for a
+ * replica that a restored cluster state still lists, although it was removed after the backup.
+ */
 export function withFormerPeer(volume: Volume, node: string, peer: string, now: number): Volume {
   const removeCommand = `keelson volume replica remove ${volume.meta.name} --node ${peer}`
   const conditions = setCondition(
@@ -26,17 +29,27 @@ export function withFormerPeer(volume: Volume, node: string, peer: string, now: 
   return { ...volume, status: { ...volume.status, conditions } }
 }
 
-/** Whether `node` must not connect to the replica on `peer`. */
+/**
+ * Whether `node` must not connect to the replica on `peer`, because that replica was removed after
+ * the backup from which the cluster state was restored.
+ */
 export function isFormerPeer({ status }: Volume, node: string, peer: string): boolean {
   return status.conditions.some(({ type }) => type === conditionType(node, peer))
 }
 
-/** Whether any node must not connect to the replica on `peer`. */
+/**
+ * Whether the replica on `peer` is on record only because of a cluster restore: another node had
+ * already dropped it from its DRBD configuration.
+ */
 export function wasRemovedAfterBackup(volume: Volume, peer: string): boolean {
   return volume.status.replicas.some(({ node }) => isFormerPeer(volume, node, peer))
 }
 
-/** Lets a former peer reconnect once its disk is Inconsistent, and so cannot be a sync source. */
+/**
+ * Lets the other nodes connect to a former peer again, once it reports an Inconsistent disk. A
+ * former peer is a removed replica that a cluster restore brought back. It is kept disconnected so
+ * that DRBD cannot resync from its stale data, but an Inconsistent disk is never a sync source.
+ */
 export function readmitEmptyReplica(draft: Draft, volume: Volume, reported: Replica): Volume {
   if (reported.replication?.disk !== 'Inconsistent') return volume
 
@@ -59,6 +72,10 @@ function conditionType(node: string, peer: string): string {
   return `${FORMER_PEER}${node}/${peer}`
 }
 
+/**
+ * Removes each "FormerPeer.NODE/PEER" condition that `isKept` rejects. Returns the same volume
+ * object if none is removed.
+ */
 function filterFormerPeers(
   volume: Volume,
   isKept: (node: string, peer: string) => boolean,

@@ -15,53 +15,66 @@ import { dataReplicas, isCurrent } from './preconditions.ts'
  * not demote an open device.
  */
 export function settleHandover(draft: Draft, volume: Volume): Volume {
-  const { attachments = [], ...status } = volume.status
+  const { attachments = [], ...statusWithoutAttachments } = volume.status
   const [remaining] = attachments
   if (!remaining || attachments.length > 1) return volume
 
+  // Only two cases need a decision: the migration target remains, whose attachment is temporary
+  // (`expiresAt`), or the source remains after the guest may have written on the target.
   if (remaining.expiresAt === undefined && !isHandedBack(draft.state, volume, remaining)) {
     return volume
   }
 
   const { attachedAt, node } = remaining
   const { name } = volume.meta
-  for (const replica of status.replicas) draft.touchNode(replica.node)
+  for (const replica of statusWithoutAttachments.replicas) draft.touchNode(replica.node)
 
   // Check the stored record, which still has both attachments. In the new record the remaining
   // node would count as current merely because it is the only attached primary.
   if (mayTakeOver(draft.state, draft.state.volumes.get(name) ?? volume, node)) {
-    return { ...volume, status: { ...status, attachments: [{ node, attachedAt }] } }
+    return {
+      ...volume,
+      status: { ...statusWithoutAttachments, attachments: [{ node, attachedAt }] },
+    }
   }
 
   const message = `from ${node}, which may lack writes from the dual-primary period`
   draft.event('Warning', 'VolumeDetached', `volume/${name}`, message)
-  return { ...volume, status }
+  return { ...volume, status: statusWithoutAttachments }
 }
 
 /**
- * Whether the target of a live migration detaches after the guest may have written there alone.
- * The source must then pass the takeover checks that normally apply to the target.
+ * Whether a live migration ends with the volume back on its source node (`remaining`), although the
+ * guest may already have written on the target alone. The caller must then check that the source
+ * lacks no writes.
  */
 function isHandedBack(state: StateView, { meta, status }: Volume, remaining: Attachment): boolean {
+  // The stored record is from before the detach, and lists the source's attachment first.
   const stored = state.volumes.get(meta.name)
-  const [source, leaving] = stored?.status.attachments ?? []
-  if (!stored || !leaving || source?.node !== remaining.node) return false
+  const [source, target] = stored?.status.attachments ?? []
+  if (!stored || !target || source?.node !== remaining.node) return false
 
   // An administrator has chosen the source's data.
-  if (remaining.overridesQuorum || status.discardingNode === leaving.node) return false
+  if (remaining.overridesQuorum || status.discardingNode === target.node) return false
 
-  // If the source is offline, the VM follows the target's report of a running guest.
+  // No check is needed if the source is diskless or is known to have every write. Nor is it needed
+  // for an offline source: the VM then moves to the target if that reports a running guest.
   const sourceReplica = dataReplicas(stored).find(({ node }) => node === remaining.node)
   if (!sourceReplica || isCurrent(sourceReplica) || !isOnline(state, sourceReplica.node)) {
     return false
   }
 
-  // A guest that still runs on the source has never run on the target.
+  // A guest that still runs on the source has never run on the target. So the target can have
+  // written only if a VM of this volume is not Running.
   return [...state.nodeIndex.vmsOf(meta.name)].some(
     (name) => state.virtualMachines.get(name)?.status.phase !== 'Running',
   )
 }
 
+/**
+ * Whether `node` can be the only writer after dual-primary mode without losing writes of the other
+ * attached node, which is called the source here.
+ */
 function mayTakeOver(state: StateView, volume: Volume, node: string): boolean {
   const { attachments = [], replicas } = volume.status
   const sourceAttachment = attachments.find((attachment) => attachment.node !== node)
@@ -79,12 +92,18 @@ function mayTakeOver(state: StateView, volume: Volume, node: string): boolean {
   )
 }
 
+/**
+ * Whether the `target` replica can serve the volume after dual-primary mode, without losing writes
+ * that the detaching `source` has made.
+ */
 function canContinueFrom(
   state: StateView,
   volume: Volume,
   target: Replica,
   source: Replica | undefined,
 ): boolean {
+  // Each obstacle is a peer that may have newer data. "Reported" means that DRBD shows a
+  // difference.
   const obstacles = obstaclesToUse(state, volume, target)
   if (!source) return obstacles.length === 0
   if (obstacles.some(({ evidence }) => evidence === 'Reported')) return false
@@ -96,7 +115,7 @@ function canContinueFrom(
     // The source has stopped writing, so it knows best who has its writes.
     if (seesUpToDate(source, target.node) && isConnected(target, source.node)) return true
 
-    // Either report may be older than the source's last write.
+    // If either side reports a broken link, the source may have written alone since the reports.
     if (!isConnected(source, target.node) || !isConnected(target, source.node)) return false
   }
 

@@ -21,7 +21,11 @@ export interface MembershipObstacle {
   readonly remedy: string
 }
 
-/** Why the voters cannot change; undefined if a usable replica is current, or none exists. */
+/**
+ * Why no quorum voter (data replica or tiebreaker) may be added or removed now; undefined if that
+ * is safe. The danger is that the change gives quorum to a stale replica, which could then be
+ * written although it lacks acknowledged writes.
+ */
 export function whyMembershipFrozen(
   state: StateView,
   volume: Volume,
@@ -29,50 +33,61 @@ export function whyMembershipFrozen(
   const unreported = whyUnreported(state, volume)
   if (unreported) return unreported
 
+  // If any replicas are Ready and online, at least one of them must have every write.
   const obstacles = usableReplicas(state, volume).map((replica) => whyStale(state, volume, replica))
   if (obstacles[0] && obstacles.every(Boolean)) return obstacles[0]
 
-  // A stale replica that is attached but not yet writing is held back only by its lack of quorum.
+  return whyPendingWriterUnsafe(state, volume)
+}
+
+/**
+ * Why a change of voters could let a waiting node write to stale data; undefined if it could not.
+ * A node that is attached but not yet writing may be held back only by its lack of quorum. So each
+ * replica that it could start to write to must be known to have every acknowledged write.
+ */
+function whyPendingWriterUnsafe(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const awaitsPromotion = ({ node, replication }: Replica): boolean =>
     (replication?.role !== 'Primary' || replication.quorum === false) &&
     mayStillWrite(state, volume, node)
 
   // A diskless node writes through whichever replica gains quorum first.
-  const client = volume.status.replicas.find(
+  const waitingClient = volume.status.replicas.find(
     (replica) => !isDiskful(replica) && awaitsPromotion(replica),
   )
 
-  // The last replica that the client wrote to may have failed before it could report that the
-  // other replicas were missing.
+  // If the client has lost a replica that still counts as online, that replica may have just
+  // failed. It may have received writes alone, without having had the time to report this.
   const vanished =
-    client && usableReplicas(state, volume).find((replica) => isLostBy(state, replica, client))
+    waitingClient &&
+    usableReplicas(state, volume).find((replica) => isLostBy(state, replica, waitingClient))
   if (vanished) {
     return { problem: `${vanished.node} may have just failed`, remedy: 'try again shortly' }
   }
 
-  const isAboutToWrite = (replica: Replica): boolean =>
+  const mayBeWrittenNext = (replica: Replica): boolean =>
     replica.replication?.disk === 'UpToDate' &&
-    (awaitsPromotion(replica) || (client !== undefined && isOnline(state, replica.node)))
+    (awaitsPromotion(replica) || (waitingClient !== undefined && isOnline(state, replica.node)))
 
   return dataReplicas(volume)
-    .filter(isAboutToWrite)
+    .filter(mayBeWrittenNext)
     .map((replica) => whyStale(state, volume, replica) ?? whyReportAwaited(state, volume, replica))
     .find(Boolean)
 }
 
 /**
- * Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless a voter may be added.
- * `leaving` is the replica that the new voter replaces.
+ * Raises FAILED_PRECONDITION with the reason `breaks-redundancy` if adding a replica or tiebreaker
+ * could give quorum to stale data. In a move, `leaving` is the replica that is being replaced.
  */
 export function requireCurrentReplica(state: StateView, volume: Volume, leaving?: Replica): void {
-  // The new replica could sync from a stale, partitioned replica and form a quorum with it.
-  const isPartitioned = (replica: Replica): boolean =>
+  // A stale replica is dangerous if it is disconnected from all peers with newer data: the new
+  // replica could sync from it, and the two could then form a quorum.
+  const isCutOffFromNewerData = (replica: Replica): boolean =>
     replicasNewerThan(state, volume, replica).every(({ node }) => !isConnected(replica, node))
 
   const obstacle =
     whyMembershipFrozen(state, volume) ??
     usableReplicas(state, volume)
-      .filter((replica) => replica.node !== leaving?.node && isPartitioned(replica))
+      .filter((replica) => replica.node !== leaving?.node && isCutOffFromNewerData(replica))
       .map((replica) => whyStale(state, volume, replica))
       .find(Boolean)
   if (!obstacle) return
@@ -84,7 +99,13 @@ export function requireCurrentReplica(state: StateView, volume: Volume, leaving?
   )
 }
 
-/** An offline writer goes on counting a removed voter, so the rest might never outvote it. */
+/**
+ * Why no quorum voter may be removed now: an offline node may still be writing. Undefined if there
+ * is no such node.
+ *
+ * The offline node would not learn of the removal. A failover has to show that the other nodes hold
+ * a majority of the old voters, which might be impossible with one of those voters gone.
+ */
 export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const node = volume.status.writers
     ?.filter((writer) => writesNeedQuorum(state, volume, writer))
@@ -97,7 +118,11 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
   }
 }
 
-/** After a restore, a voter that has yet to report may have written since the backup. */
+/**
+ * Why the quorum voters cannot change after a cluster restore: one of them has neither reported
+ * since then nor been fenced, and may have writes that are newer than the backup. Undefined if
+ * there is no such voter.
+ */
 function whyUnreported(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const isAwaited = ({ node }: Replica): boolean =>
     state.table('node').get(node)?.awaitsReport === true
@@ -119,6 +144,10 @@ function usableReplicas(state: StateView, volume: Volume): readonly Replica[] {
   )
 }
 
+/**
+ * Names a peer that may have writes which the replica lacks, with a remedy for the administrator.
+ * Undefined if there is no such peer, or if the replica's next report will settle the question.
+ */
 function whyStale(
   state: StateView,
   volume: Volume,
@@ -131,7 +160,8 @@ function whyStale(
 
   const problem = `${newer.node} may have writes that ${replica.node} lacks`
 
-  // DRBD is not allowed to compare these two, so only an administrator can decide.
+  // A removed replica that a cluster restore brought back is kept disconnected. DRBD therefore
+  // cannot compare the two replicas, and an administrator has to decide.
   const formerPeer = [replica.node, newer.node].find((node) => wasRemovedAfterBackup(volume, node))
   if (formerPeer) {
     const discardCommand = `keelson volume resolve ${volume.meta.name} --discard ${formerPeer}`
@@ -157,6 +187,10 @@ function whyStale(
   return { problem, remedy: `bring ${newer.node} back, or discard those writes: ${forceCommand}` }
 }
 
+/**
+ * An obstacle if the replica has yet to send the report that shows whether it has every write. Call
+ * it only after `whyStale` has ruled out the other reasons why a peer may be newer.
+ */
 function whyReportAwaited(
   state: StateView,
   volume: Volume,

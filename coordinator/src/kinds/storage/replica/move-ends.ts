@@ -44,7 +44,8 @@ export function retireSource(draft: Draft, volume: Volume): Volume {
 export function keepSourceAndTarget(draft: Draft, volume: Volume): Volume {
   const { fromNode, toNode } = volume.status.move!
 
-  // The target was placed on the assumption that the source would leave.
+  // Placement assumed that the source would leave, so the two may share a failure domain. If they
+  // do, record them in `crowdedNodes`, so that healing moves one away later.
   const isCrowded = crowdsDomain(draft.state, volume, toNode, dataReplicas(volume))
   const next = isCrowded ? withStatus(volume, { crowdedNodes: [fromNode, toNode] }) : volume
   return withoutMove(draft, withTargetInSpecNodes(next))
@@ -57,7 +58,13 @@ export function undoMove(draft: Draft, volume: Volume): Volume {
   return withSourceOutdated(draft.state, volume, withoutMove(draft, next))
 }
 
-/** DRBD 8.4 disconnects the source during a move, so a source that stays has to resync. */
+/**
+ * Makes the source replica of an interrupted DRBD 8.4 move discard its changes and resync. DRBD 8.4
+ * connects only two nodes, so the source was disconnected ("parked") and may have missed writes.
+ *
+ * `moving` is the volume during the move, and `ended` is the record to update. It is returned
+ * unchanged if no source was parked, or if discarding could lose data.
+ */
 export function withSourceOutdated(state: StateView, moving: Volume, ended: Volume): Volume {
   const discardingNode = parkedNode(state, moving)
 
@@ -70,7 +77,10 @@ export function withSourceOutdated(state: StateView, moving: Volume, ended: Volu
   return withStatus(ended, { discardingNode })
 }
 
-/** A target outside `spec.nodes` replaces the listed node that has lost its replica. */
+/**
+ * Updates `spec.nodes`, the nodes that the volume is restricted to, at the end of a move. If the
+ * target node is not listed, it replaces a listed node that has no replica any more.
+ */
 function withTargetInSpecNodes(volume: Volume): Volume {
   const { meta, spec } = volume
   const { target } = findSourceAndTarget(volume)

@@ -23,7 +23,10 @@ import { areCopiesSettled } from './snapshot-copies.ts'
 import { findReplica } from './volume-record.ts'
 import { syncWait } from './waits.ts'
 
-/** Handles the loss of a node in the stage Copying, in which the source replica still counts. */
+/**
+ * Decides whether a move continues, waits or ends when a node is deleted or stays offline while the
+ * data is being copied. That node can be the source, the target or another peer.
+ */
 export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
   const { cause, message, node } = loss
   const { fromNode, toNode, transfer } = volume.status.move!
@@ -32,6 +35,7 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
     return { action: 'continue', record: volume }
   }
 
+  // A copy without DRBD (snapshots, or an unreplicated volume) needs both of its nodes.
   if (!movesByReplication(volume)) {
     return { action: 'fail', record: undoMove(draft, volume), message }
   }
@@ -41,15 +45,17 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
       return { action: 'fail', record: withoutMove(draft, volume), message }
     }
 
-    // On DRBD 8.4 the source rejoins now, and lacks the writes that a synced target has.
+    // Another peer was deleted. DRBD 8.4 connects only two nodes, so the source was disconnected
+    // for the move and rejoins now. If the target has synced, the source must resync from it.
     const isSourceBehind = hasSynced(findSourceAndTarget(volume).target)
     const record = isSourceBehind ? withSourceOutdated(draft.state, volume, volume) : volume
     return { action: 'continue', record }
   }
 
-  // `replaceOfflineSource` finishes the move as soon as that is safe.
+  // The source is offline. `replaceOfflineSource` finishes the move as soon as that is safe.
   if (node === fromNode) return { action: 'wait' }
 
+  // The target or another peer is offline. Wait until its replica can be given up safely.
   const { source, target } = findSourceAndTarget(volume)
   const lost = findReplica(volume, node)
   const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
@@ -59,6 +65,7 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
     return replaceLostPeer(draft, volume, lost, loss)
   }
 
+  // If the target is online at this point, it is a tiebreaker, which needs no data from the peer.
   if (isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source)) {
     return finishTiebreakerMove(draft, volume)
   }
@@ -68,7 +75,10 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
   return { action: 'fail', record: undoMove(draft, volume), message }
 }
 
-/** A tiebreaker has no data, so its move does not need the lost replica. */
+/**
+ * Finishes the move of a tiebreaker although another of the volume's nodes is offline. A tiebreaker
+ * has no data to sync, so this waits only until the new one is Ready.
+ */
 function finishTiebreakerMove(draft: Draft, volume: Volume): Reaction<Volume> {
   const { target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target)) return { action: 'wait', wait: syncWait(volume, target) }
@@ -77,7 +87,11 @@ function finishTiebreakerMove(draft: Draft, volume: Volume): Reaction<Volume> {
   return { action: 'succeed', record, message: successMessage(volume.status.move!) }
 }
 
-/** Redundancy comes first: the target takes the place of the lost replica, and the source stays. */
+/**
+ * Gives up an offline replica that is neither the source nor the target of a move, once the target
+ * has synced. If it was a data replica, the move fails in order to restore redundancy: the target
+ * takes the place of the lost replica, and the source stays.
+ */
 function replaceLostPeer(
   draft: Draft,
   volume: Volume,
@@ -92,7 +106,7 @@ function replaceLostPeer(
   }
 
   const next = retireReplica(draft, volume, lost)
-  // Healing adds another tiebreaker after the move.
+  // Only a tiebreaker was lost, so the move goes on. Healing adds another one afterwards.
   if (!isDiskful(lost)) return { action: 'continue', record: next }
   return {
     action: 'fail',
@@ -102,8 +116,9 @@ function replaceLostPeer(
 }
 
 /**
- * Handles the loss of a node after the data has moved. Ending the move now lets healing start, and
- * the source deletes its replica when it can.
+ * Handles the loss of a node in a move's last stage, in which the data is on the target and the
+ * source deletes its replica. If the node is only offline, the move succeeds without waiting for
+ * that deletion, so that healing can start.
  */
 export function onLossWhileDropping(
   draft: Draft,

@@ -12,10 +12,16 @@ import { requireRemovable } from './removal.ts'
 import { findWriter } from './safety-rule.ts'
 import { isUsedOn } from './unreachable-node.ts'
 
-/** The replica on a node. Raises NOT_FOUND, or FAILED_PRECONDITION if it cannot move. */
+/**
+ * Returns the volume's replica on `fromNode`, after checking that it can be moved. Raises NOT_FOUND
+ * if there is none, and FAILED_PRECONDITION if it cannot move now.
+ */
 export function findMovableReplica(state: StateView, volume: Volume, fromNode: string): Replica {
   const { name } = volume.meta
   const { actualSizeBytes, replicas } = volume.status
+
+  // Earlier deletions must finish first, except those that may never finish: on an offline node, or
+  // in a failed pool of a node that no longer writes to the volume.
   const stillDeleting = replicas.find(
     (replica) =>
       replica.phase === 'Deleting' &&
@@ -50,8 +56,11 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
   }
 
   if (isBeforeFirstSync(volume)) refuseVolume(volume, 'has not finished its initial sync')
-  if (leaving.drbdNodeId !== undefined) requireSyncSource(state, volume, leaving)
+
+  // The remaining checks apply only to DRBD volumes.
   if (leaving.drbdNodeId === undefined) return leaving
+
+  requireSyncSource(state, volume, leaving)
 
   const vm = vmRequiringLocalReplica(state, volume, fromNode)
   if (vm !== undefined) {
@@ -62,14 +71,16 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
 }
 
 /**
- * The new replica needs a sync source. DRBD 8.4 connects only two nodes, so the old replica is
- * disconnected during the move: it must be unused, and the other one must be up to date.
+ * Raises FAILED_PRECONDITION unless the target of a move will have a Ready replica to sync from.
+ * That can be the `leaving` replica only if the volume has no other.
  */
 function requireSyncSource(state: StateView, volume: Volume, leaving: Replica): void {
   const { node } = leaving
   const others = dataReplicas(volume).filter((replica) => replica !== leaving)
   if (others.length === 0 && leaving.phase === 'Ready') return
 
+  // DRBD 8.4 connects only two nodes, so the leaving replica is disconnected during the move. It
+  // must therefore be unused, and the other replica must have all of its writes.
   if (others.length > 0 && isLimitedToTwoNodes(state, volume)) {
     if (isUsedOn(volume, node)) {
       refuseVolumeInUse(

@@ -73,7 +73,10 @@ export function decideMoveReplica(state: StateView, command: CommandOf<'MoveRepl
   return draft.decision({ name: command.volume, ...started })
 }
 
-/** Starts to move a replica as part of a larger decision. Any error precedes the first write. */
+/**
+ * Starts to move a replica, and ends the operations that have to yield to a move. Any error is
+ * raised before the draft is changed, so a caller can catch it and continue with the same draft.
+ */
 export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
   const { fromNode } = request
   const volume = findVolume(draft.state, request.volume)
@@ -90,12 +93,18 @@ export function moveReplica(draft: Draft, request: MoveRequest): StartedMove {
   return started
 }
 
+/**
+ * Checks what the volume has on the source node, and starts the matching move: of the replica with
+ * its snapshots, of the replica alone, or of snapshots alone.
+ */
 function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedMove {
   const { state } = draft
   const { fromNode, isTargetNamed = false } = request
   if (hasOnlySnapshotsOn(state, volume, fromNode)) return moveSnapshots(draft, volume, request)
 
   const leaving = findMovableReplica(state, volume, fromNode)
+
+  // A replica without DRBD can be copied only while the volume is not in use.
   if (leaving.drbdNodeId === undefined) requireOfflineMove(state, volume, leaving, isTargetNamed)
 
   // The replica of an offline node is replaced from its peers. Its snapshots wait for its return.
@@ -121,8 +130,9 @@ export function hasOnlySnapshotsOn(state: StateView, volume: Volume, node: strin
 }
 
 /**
- * Places the target and starts the move of a replica and the given snapshots. The caller must have
- * checked that the replica can move. Any error precedes the first write.
+ * Chooses the target for the `leaving` replica or tiebreaker, and starts the operation that moves
+ * it and the given snapshots. The caller must have checked that the replica can move. Any error is
+ * raised before the draft is changed.
  */
 export function beginMove(
   draft: Draft,
@@ -135,15 +145,22 @@ export function beginMove(
   const { fromNode } = request
   const subject = `volume/${volume.meta.name}`
   const hasData = isDiskful(leaving)
+
+  // A volume without DRBD moves offline: the agents copy it while it is not in use.
   const offline = leaving.drbdNodeId === undefined
   if (!offline) requireCurrentReplica(state, volume, leaving)
 
   const needs = targetNeeds(state, volume, leaving, snapshots)
   const volumeToPlace = hasData ? withTargetAllowed(volume, request) : volume
   const { place, report } = placeMovedReplica(state, volumeToPlace, leaving, { ...request, needs })
-  const transferTarget =
-    hasData || !snapshots[0] ? place : snapshotTarget(state, volume, snapshots, '')
 
+  // Snapshots follow a data replica. A tiebreaker has no pool, so snapshots on its node go to the
+  // pool of any data replica.
+  const anyNode = ''
+  const transferTarget =
+    hasData || !snapshots[0] ? place : snapshotTarget(state, volume, snapshots, anyNode)
+
+  // Record the move, with the target appended to the replicas.
   const replicas = withTargetReplica(state, volume, leaving, place)
   const message = hasData
     ? `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
@@ -163,6 +180,7 @@ export function beginMove(
   putMove(draft, moving, withTransfer(state, volume, move, snapshots, transferTarget))
   if (offline) moveHeldVms(draft, volume, place.node)
 
+  // Warn about weaknesses of the placement that the volume will have after the move.
   const nodes = replicas
     .filter((replica) => isDiskful(replica) && replica !== leaving)
     .map(({ node }) => node)
@@ -173,7 +191,10 @@ export function beginMove(
   return { operation, report: recordPlacementWarnings(draft, subject, annotatedReport, warnings) }
 }
 
-/** Starts to remove a volume's snapshots from a node that keeps no replica of it. */
+/**
+ * Starts to remove a volume's snapshots from a node that keeps no replica of it. Snapshots without
+ * another copy are first transferred to `toNode` or, if that is empty, to any replica's node.
+ */
 export function moveSnapshots(
   draft: Draft,
   volume: Volume,
@@ -193,6 +214,7 @@ export function moveSnapshots(
   return { operation, report: summaryReport(state, subject, message) }
 }
 
+/** Stores a new move, notifies the nodes, and reserves space for the snapshots to transfer. */
 function putMove(draft: Draft, volume: Volume, move: ReplicaMove): void {
   const moving = withStatus(volume, { move })
   putVolume(draft, moving)
@@ -213,8 +235,9 @@ function withTargetReplica(
 }
 
 /**
- * If every node in `spec.nodes` already has a replica, adds the target that the user named to that
- * list. Raises RESOURCE_EXHAUSTED in that case if the user named no target.
+ * The volume as placement should see it for a move. `spec.nodes` restricts a volume to certain
+ * nodes. If each of them already has a replica, no target is left, so the node that the user named
+ * is added to the list. Raises RESOURCE_EXHAUSTED in that case if the user named none.
  */
 function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
   const { meta, spec } = volume
@@ -237,6 +260,11 @@ function withTargetAllowed(volume: Volume, request: MoveRequest): Volume {
   return { ...volume, spec: { ...spec, nodes: [...spec.nodes, request.toNode] } }
 }
 
+/**
+ * What a move's target must offer besides space for the replica: it must take the snapshots and,
+ * for a volume without DRBD, the volume's VMs with their other local disks. Undefined if neither
+ * applies.
+ */
 function targetNeeds(
   state: StateView,
   volume: Volume,
@@ -252,7 +280,11 @@ function targetNeeds(
   }
 }
 
-/** Chooses a pool for snapshots that move alone. It must hold a replica, for later rollbacks. */
+/**
+ * Chooses the target pool for snapshots that move without a replica. The pool must hold a replica
+ * of the volume, so that a rollback can use them. An empty `toNode` allows any node, and uncordoned
+ * nodes are preferred. Raises FAILED_PRECONDITION if no pool is suitable.
+ */
 function snapshotTarget(
   state: StateView,
   volume: Volume,
@@ -265,6 +297,7 @@ function snapshotTarget(
     .filter(({ node }) => toNode === '' || node === toNode)
     .sort((a, b) => Number(isCordoned(a)) - Number(isCordoned(b)))
 
+  // For each replica, why its pool is unsuitable; undefined if it is suitable.
   const problems = replicas.map(({ node, pool }) => {
     const candidate = state.nodeIndex.candidate(poolId(node, pool))
     if (!candidate || provisionableBytes(candidate) < bytes) {
@@ -277,8 +310,9 @@ function snapshotTarget(
   })
 
   const reason = problems.join('; ') || `it has no replica on ${toNode}`
+  const firstSuitable = replicas[problems.indexOf(undefined)]
   return (
-    replicas[problems.indexOf(undefined)] ??
+    firstSuitable ??
     refuseVolume(
       volume,
       `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${reason}`,

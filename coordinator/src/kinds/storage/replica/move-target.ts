@@ -79,6 +79,10 @@ export function placeAddedReplica(
 
 const nodeOf = ({ node }: Replica): string => node
 
+/**
+ * Chooses the new node for a tiebreaker, or validates `toNode` if that is not empty. Raises
+ * RESOURCE_EXHAUSTED if no node is suitable.
+ */
 function placeMovedTiebreaker(
   state: StateView,
   volume: Volume,
@@ -111,7 +115,7 @@ function placeMovedTiebreaker(
   return { place: { node, pool: '' }, report }
 }
 
-/** The report of a decision that chose no pool. */
+/** A placement report with only a summary line, for a decision that did not rank any pools. */
 export function summaryReport(state: StateView, subject: string, summary: string): PlacementReport {
   return {
     subject,
@@ -133,6 +137,10 @@ function placementError(message: string): KeelsonError {
 /** The fields of a request that constrain the new replica's node and pool. */
 type TargetRequest = Omit<MoveRequest, 'fromNode' | 'volume'>
 
+/**
+ * Chooses the pool for a new data replica. `leaving` is the replica that it replaces in a move, and
+ * undefined in an add. Raises RESOURCE_EXHAUSTED if no pool is suitable.
+ */
 function placeDataReplica(
   state: StateView,
   volume: Volume,
@@ -145,10 +153,13 @@ function placeDataReplica(
     const { places, report } = findPlace(state, { ...volume, spec }, leaving, target)
     if (places[0]) return { place: places[0], report }
 
-    // Drains and rebalances plan without this preference. A drain then asks for any target.
-    const isPlanned = leaving !== undefined && target.toNode !== '' && !target.isTargetNamed
+    // A drain or rebalance picks its target without regard to encryption. Reject that target if an
+    // encrypted pool is available elsewhere. A drain then retries without naming a target.
+    const isTargetFromPlanner =
+      leaving !== undefined && target.toNode !== '' && !target.isTargetNamed
+
     const anywhere = { ...target, toNode: '', toPool: '' }
-    if (isPlanned && findPlace(state, { ...volume, spec }, leaving, anywhere).places[0]) {
+    if (isTargetFromPlanner && findPlace(state, { ...volume, spec }, leaving, anywhere).places[0]) {
       throw placementError(
         `volume "${volume.meta.name}" would lose its encryption on ${target.toNode}`,
       )
@@ -161,6 +172,11 @@ function placeDataReplica(
   return { place, report }
 }
 
+/**
+ * Searches for a pool for a new data replica, which replaces `leaving` if that is given. If nodes
+ * are eligible but none of their pools fits, the result has no `places`, and its report says why.
+ * Raises RESOURCE_EXHAUSTED if no node is eligible at all.
+ */
 function findPlace(
   state: StateView,
   volume: Volume,
@@ -179,6 +195,7 @@ function findPlace(
     (isOfflineMove ? undefined : whyReplicationIncompatible(state, remaining, node)) ??
     whyUnfit(node)
 
+  // A volume without DRBD has a single replica, so no failure domain rule applies.
   if (isOfflineMove) {
     const nodes = state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
     const placement = placeAmong(state, volume, request, nodes)
@@ -189,8 +206,8 @@ function findPlace(
   const rules = domainRules(state, volume)
   const hardRules = rules.filter(({ mode }) => mode !== 'PreferDifferent')
 
-  // With two replicas, the tiebreaker is the third vote; with more, losing it and one replica keeps
-  // quorum.
+  // The guarantees of the placement policy always apply. With two data replicas they cover the
+  // tiebreaker too, because losing it together with one replica would lose quorum.
   const voters = diskful.length === 1 ? remaining : diskful
   const guaranteed = new Set(nodesSatisfyingRules(state, voters, guaranteesOf(state, volume)))
   const eligibleNodes = (others: readonly Replica[], appliedRules: readonly ReplicaRule[]) =>
@@ -198,6 +215,8 @@ function findPlace(
       (node) => guaranteed.has(node) && !whyUnfit(node),
     )
 
+  // Try up to three sets of nodes, strictest first: those that meet all rules, those that meet them
+  // if diskless replicas are ignored, and those that meet only the mandatory rules.
   const preferred =
     toNode === '' ? [eligibleNodes(remaining, rules), eligibleNodes(diskful, rules)] : []
 
@@ -224,8 +243,11 @@ function findPlace(
 }
 
 /**
- * A cluster restore can leave a replica without a record. A new replica would either overwrite its
- * data, or inherit its DRBD metadata and pass for up to date although no peer has tracked it.
+ * Why the node may already hold an unrecorded copy of the volume, and so must not get a new
+ * replica; undefined if it holds none.
+ *
+ * A cluster restore can leave such a copy. A new replica would either overwrite its data, or
+ * inherit its DRBD metadata and pass for up to date although no peer has tracked it.
  */
 function whyOccupied(state: StateView, volume: Volume, node: string): string | undefined {
   // A pool lists such a copy only after its node has received the restored desired state.
@@ -245,7 +267,10 @@ function whyOccupied(state: StateView, volume: Volume, node: string): string | u
   return pool && `pool ${pool} has a foreign copy of it; save or delete that copy first`
 }
 
-/** Explains why no node, or not the requested node, can hold another replica of the volume. */
+/**
+ * Builds the error message for why `toNode`, or every node if that is empty, cannot hold another
+ * replica. `remaining` are the replicas that stay, and `problemOn` says why a node is unsuitable.
+ */
 function whyNotPlaceable(
   state: StateView,
   volume: Volume,
@@ -254,18 +279,20 @@ function whyNotPlaceable(
   problemOn: TargetNeeds['problemOn'],
 ): string {
   const { meta, status } = volume
-  const { nodes } = demandOfVolume(volume).rules
-  const allowedNodes = nodes.length > 0 ? nodes : state.nodes.sortedIds()
+  const { nodes: restrictedTo } = demandOfVolume(volume).rules
+  const allowedNodes = restrictedTo.length > 0 ? restrictedTo : state.nodes.sortedIds()
   const candidates = toNode === '' ? allowedNodes : [toNode]
-  const holders = candidates.filter(
+  const nodesWithReplica = candidates.filter(
     (node) =>
       !whyOccupied(state, volume, node) &&
       status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
 
+  // One entry for each other candidate. It is undefined if nothing is wrong with the node itself,
+  // which means that a placement rule must have excluded it.
   const problems = candidates.flatMap((node) => {
-    if (!allowedNodes.includes(node)) return `only ${nodes.join(', ')} may be used`
-    if (holders.includes(node)) return []
+    if (!allowedNodes.includes(node)) return `only ${restrictedTo.join(', ')} may be used`
+    if (nodesWithReplica.includes(node)) return []
 
     const isLeaving = status.replicas.some(
       (replica) => replica.node === node && replica.phase === 'Deleting',
@@ -277,12 +304,12 @@ function whyNotPlaceable(
   const dataNodes = remaining.filter(isDiskful).map(({ node }) => node)
   const ruleViolation = `it would violate a placement rule together with ${dataNodes.join(', ')}`
   const restriction =
-    toNode === '' && nodes.length > 0 ? `only ${nodes.join(', ')} may be used: ` : ''
+    toNode === '' && restrictedTo.length > 0 ? `only ${restrictedTo.join(', ')} may be used: ` : ''
 
-  const alreadyHave = holders.length > 1 ? 'have one each already' : 'has one already'
+  const alreadyHave = nodesWithReplica.length > 1 ? 'have one each already' : 'has one already'
   const reasons = [
-    ...(holders.length > 0 ? [`${holders.join(', ')} ${alreadyHave}`] : []),
-    // Many nodes have the same reason.
+    ...(nodesWithReplica.length > 0 ? [`${nodesWithReplica.join(', ')} ${alreadyHave}`] : []),
+    // Keep the message short: show at most two distinct problems.
     ...[...new Set(problems)].slice(0, 2),
   ]
 
@@ -295,7 +322,9 @@ function whyNotPlaceable(
 }
 
 /**
- * The best placement on one of these nodes; undefined if the volume's own rules exclude them all.
+ * Runs placement for one new replica, limited to the `candidates` nodes. Undefined if no candidate
+ * is left after applying the requested node and pool and the volume's own restrictions, and
+ * skipping the nodes that already have a replica.
  */
 function placeAmong(
   state: StateView,
@@ -316,6 +345,9 @@ function placeAmong(
       volume.status.replicas.every((replica) => replica.node !== node),
   )
   if (nodes.length === 0) return undefined
+
+  // Place it like a volume with a single replica. The caller has already applied the rules between
+  // replicas when it chose the candidates.
   return placeVolume(
     state,
     { ...volume.meta, uid: stamp.uid },
@@ -411,10 +443,12 @@ export function whyReplicationIncompatible(
     ({ node }) => replicationProfileOf(state.nodes.get(node)) ?? [],
   )
 
+  // Support for quorum tells DRBD 9 from DRBD 8.4, and must be the same on all nodes.
   const incompatible = profiles.find(
     ({ quorum }) => quorum !== replicationProfileOf(state.nodes.get(name))?.quorum,
   )
 
+  // Count the new replica too. Quorum support is needed if any remaining replica is diskless.
   const diskfulCount = remaining.filter(isDiskful).length + 1
   const needs = { hosts: diskfulCount, quorum: remaining.length >= diskfulCount }
   const problem = replicationProblem(state.nodes.get(name), needs)

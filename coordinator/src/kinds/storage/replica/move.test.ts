@@ -118,7 +118,7 @@ describe('a move whose target replica cannot be created', () => {
     world.run('RecordObserved', 'n2', { node: 'n2', observed: { ...rest, replicas: failed } })
   }
 
-  it('keeps the target while the volume is attached there, and deletes it after the detach', () => {
+  it('keeps the failed target replica while the volume is attached on its node, and deletes it after the detach', () => {
     const world = createWorld('n0')
     const operation = move(world, 'n1')
     failing(world, [{ node: 'n2', attachedAt: 1 }])

@@ -106,6 +106,10 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
     `the replica of volume "${meta.name}" on ${status.move?.fromNode} is already being removed`,
 }
 
+/**
+ * The objects that a move locks against conflicting requests: its volume, and each snapshot that it
+ * transfers.
+ */
 function claims(volume: Volume, state: StateView): readonly Claim[] {
   const { fromNode, offline, toNode, transfer } = volume.status.move!
   const description =
@@ -128,15 +132,19 @@ function claims(volume: Volume, state: StateView): readonly Claim[] {
   ]
 }
 
+/** Lists what a move is waiting for, with the most informative reason first. */
 function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   const { fromNode, transfer } = volume.status.move!
   const waits = replicaWaits(state, volume)
   const source = findReplica(volume, fromNode)
+
+  // The data has been copied, and the source node is cleaning up.
   if (volumeMove.stageOf(volume) === 'Dropping') {
     if (source?.phase === 'Deleting') return [deletionWait(source), ...waits]
     return [...waits, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
   }
 
+  // A transfer copies snapshots or an unreplicated volume without DRBD, and needs both its nodes.
   const transferPeers =
     transfer && !isTransferred(state, volume) ? [transfer.target, transfer.source] : []
 
@@ -153,13 +161,18 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   return [...transferWaits, ...peerWaits, ...sourceWaits(state, volume)]
 }
 
-/** The source matters only once the target is complete, or if it has the only data to sync from. */
+/**
+ * What a move has to wait for before it can delete its source replica: the return of an offline
+ * source node, the other replicas catching up, or a detach from the source node.
+ */
 function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   const { source, target } = findSourceAndTarget(volume)
   const { node } = source
   if (!isOnline(state, node)) {
     const wait = waitToRetire(state, volume, source)
     if (wait) return [wait]
+
+    // While the target syncs from other replicas, the offline source does not delay the move.
     return isComplete(volume, target) ? [{ reason: `node ${node}`, node }] : []
   }
 
@@ -178,12 +191,16 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
 }
 
-/** Updates the next batch of snapshot copies, and records the move's progress message. */
+/**
+ * Does a move's work between its stage changes: updates the next batch of snapshot copies, and
+ * records the progress message.
+ */
 function advance(draft: Draft, volume: Volume, operation: Operation): void {
   const { state } = draft
   const { move } = volume.status
   if (!move) return
 
+  // Once the data has moved, make the target's snapshot copies permanent and delete the source's.
   if (volumeMove.stageOf(volume) === 'Dropping') {
     adoptCopies(draft, volume, move)
     return dropRedundantCopies(draft, volume, move.fromNode)
@@ -191,7 +208,8 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
 
   if (transferFailure(draft, volume) === undefined) reserveCopies(draft, volume)
 
-  // The source may never return, so keep the verified snapshot copies even if the move fails.
+  // A transfer that times out deletes its copies, but the offline source may never return. So
+  // halfway to the timeout, make the copies that are already verified permanent.
   if (offlineMs(draft, move.fromNode) >= TRANSFER_TIMEOUT_MS / 2) adoptCopies(draft, volume, move)
 
   const user = move.awaitsDetach ? blockingUser(state, volume) : undefined
@@ -214,6 +232,10 @@ function vmRequiringSource(state: StateView, volume: Volume): string | undefined
   return isDiskful(source) ? vmRequiringLocalReplica(state, volume, source.node) : undefined
 }
 
+/**
+ * Ends a move that can no longer succeed. Returns the updated volume and the failure message, or
+ * undefined if the move continues.
+ */
 function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   const { fromNode, toNode } = volume.status.move!
@@ -234,12 +256,17 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
     transferFailure(draft, volume) ??
     (movesByReplication(volume) ? whyMoveMustBeUndone(state, volume) : undefined)
   if (failure === undefined) return undefined
+
+  // Undoing the move deletes its target, so wait until that is safe.
   if (target && whyNotRemovable(state, volume, target, { isNew: true })) return undefined
 
   return [undoMove(draft, volume), failure]
 }
 
-/** Whether the volume would have too few replicas without its healthy source. */
+/**
+ * Whether a move must keep its healthy source although the target has synced. That happens if
+ * another replica was lost meanwhile, so that deleting the source would leave too few.
+ */
 function isSourceNeeded(state: StateView, volume: Volume): boolean {
   const { source, target } = findSourceAndTarget(volume)
   const isHealthy = isDiskful(source) && source.phase === 'Ready' && isOnline(state, source.node)
@@ -263,6 +290,8 @@ function whyMoveMustBeUndone(state: StateView, volume: Volume): string | undefin
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
   if (absencesCoveredBy(state, volume, target.node).length > 0) return undefined
 
+  // The volume was attached on the source node after the move began. A move that began with such an
+  // attachment (`awaitsDetach`) waits instead.
   const user = !volume.status.move?.awaitsDetach && blockingUser(state, volume)
   if (user) return `the volume ${user.problem} now; ${user.remedy}`
 
@@ -270,6 +299,10 @@ function whyMoveMustBeUndone(state: StateView, volume: Volume): string | undefin
   return vm ? `VM "${vm}" now runs on ${source.node} and requires the local replica` : undefined
 }
 
+/**
+ * Ends the copy stage of a move by marking the source replica for deletion. Returns undefined while
+ * data is still being copied, or the source is still needed.
+ */
 function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   if (!isTransferOver(draft, volume)) return undefined
@@ -282,15 +315,19 @@ function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   touchNodes(draft, volume)
 
   const { transfer: _, ...move } = volume.status.move!
-  return [withStatus(move.toNode === '' ? volume : retireSource(draft, volume), { move })]
+  const movesOnlySnapshots = move.toNode === ''
+  return [withStatus(movesOnlySnapshots ? volume : retireSource(draft, volume), { move })]
 }
 
 /**
- * A failed transfer undoes the move, unless the target has to stay. In that case the replica moves
- * alone, and the remaining snapshots stay on the source node.
+ * Whether a move no longer has to wait for its transfer, which copies snapshots and unreplicated
+ * volumes without DRBD.
  */
 function isTransferOver(draft: Draft, volume: Volume): boolean {
   if (isTransferred(draft.state, volume)) return true
+
+  // A failed transfer normally undoes the move before this is called. If the new DRBD replica has
+  // to stay, though, the move goes on, and the remaining snapshots stay on the source node.
   return movesByReplication(volume) && transferFailure(draft, volume) !== undefined
 }
 
@@ -300,14 +337,18 @@ function isSourceRedundant(state: StateView, volume: Volume): boolean {
   if (isNodeLost(state, volume, source.node) || isUsedOn(volume, source.node)) return false
 
   const others = volume.status.replicas.filter((replica) => replica !== source)
+  const isVolumeDeleting = false
   return (
     isComplete(volume, target) &&
-    volumePhase(false, others) === 'Ready' &&
+    volumePhase(isVolumeDeleting, others) === 'Ready' &&
     !whyNotRemovable(state, volume, source)
   )
 }
 
-/** Finishes a move whose source node is lost, once the replicas of all live nodes are Ready. */
+/**
+ * Finishes a move whose source node is lost, once the replicas of all live nodes are Ready. Returns
+ * the volume and the success message, or undefined if the move cannot finish yet.
+ */
 function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { stamp, state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
@@ -316,11 +357,12 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
   const { discardingNode, replicas } = volume.status
   if (!isNodeLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
 
-  // A writer without quorum is suspended, and resumes if its node returns soon. A replica that has
-  // been lost for longer than the source is the one to replace, which `onLossWhileCopying` does.
   const isLostLonger = ({ node }: Replica): boolean =>
     isNodeLost(state, volume, node) && offlineMs(draft, node) > offlineMs(draft, source.node)
 
+  // In two cases the source gets the full healing delay to return, unless its data is discarded:
+  // - The volume is in use there. Its I/O is suspended without quorum, and can still resume.
+  // - Another replica has been lost for longer. `onLossWhileCopying` replaces that one instead.
   const awaitsReturn =
     (isUsedOn(volume, source.node) || dataReplicas(volume).some(isLostLonger)) &&
     discardingNode !== source.node &&
@@ -338,11 +380,16 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
   ]
 }
 
+/**
+ * Finishes a move once the source node has deleted its replica and its snapshot copies. Returns the
+ * volume and the success message, or undefined until then.
+ */
 function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const move = volume.status.move!
   const { source, target } = findSourceAndTarget(volume)
   if (move.toNode !== '' && source) {
-    // A failed pool may never confirm the deletion, so its replica stays as a tombstone.
+    // The source replica still exists. Wait for its deletion, unless its pool has failed and may
+    // never confirm it. The move then ends, and the replica stays on record as Deleting.
     const hasTransfer = move.offline || move.transferPool !== undefined
     if (hasTransfer || !isInFailedPool(draft.state, source)) return undefined
 
@@ -360,6 +407,10 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   return [withStatus(volume, { move: undefined }), successMessage(move)]
 }
 
+/**
+ * Cancels a move by removing its target replica. Raises FAILED_PRECONDITION if an attachment, a VM
+ * or the volume's quorum already depends on the target.
+ */
 function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
   const { toNode } = volume.status.move!
   if (isUsedOn(volume, toNode)) refuseVolumeInUse(volume, `is used on ${toNode} already`)

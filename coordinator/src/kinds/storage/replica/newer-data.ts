@@ -20,7 +20,10 @@ export interface NewerReplica {
   readonly evidence: 'Reported' | 'Missing' | 'Awaited'
 }
 
-/** The replicas that may have writes which this one lacks; none if it is provably current. */
+/**
+ * The peers that may have writes which `replica` lacks, each with the evidence for that. Empty if
+ * the replica provably has every acknowledged write.
+ */
 export function replicasNewerThan(
   state: StateView,
   original: Volume,
@@ -29,6 +32,7 @@ export function replicasNewerThan(
   const volume = assessVolume(state, original)
   const assessed = volume.status.replicas.find(({ node }) => node === replica.node) ?? replica
 
+  // The peers for which DRBD itself reports a difference.
   const reported = connectedReplicas(state, volume)
     .filter((other) => otherDataReplicas(volume, assessed).includes(other))
     .flatMap((other): NewerReplica | [] => {
@@ -38,6 +42,8 @@ export function replicasNewerThan(
         : { node: other.node, description, evidence: 'Reported' }
     })
 
+  // The peers for which a difference cannot be ruled out. Even a replica that is marked as current
+  // may still owe a report after a recent detach.
   const possible = isCurrent(assessed)
     ? awaitedProof(volume, assessed)
     : missingProof(state, volume, assessed)
@@ -49,8 +55,9 @@ export function replicasNewerThan(
 }
 
 /**
- * The possibly newer peers that block an attach of this replica. An awaited report does not block
- * it if a trusted quorum keeps DRBD from promoting stale data anyway.
+ * The peers that block an attach of this replica, because they may have newer data. A doubt that
+ * the replica's next report will settle ("Awaited") is ignored if quorum is enabled and reliable,
+ * because DRBD then refuses to promote stale data anyway.
  */
 export function obstaclesToUse(
   state: StateView,
@@ -75,6 +82,10 @@ export function hasPeerWithAllWrites(state: StateView, volume: Volume, leaving: 
   })
 }
 
+/**
+ * Describes, for a message, the writes that DRBD reports `other` to have and `replica` to lack.
+ * Undefined if it reports none.
+ */
 function describeReportedWrites(
   state: StateView,
   volume: Volume,
@@ -83,23 +94,32 @@ function describeReportedWrites(
 ): string | undefined {
   const bytes = unsentBytes(other, replica.node)
   if (bytes === 0) {
+    // Nothing is marked for a disconnected peer, but on DRBD 8.4 connected replicas can differ too.
+    // `lastWords` holds the previous report of a node that cannot read its disk now.
     return describeUnsentWrites(state, volume, { ...other, ...other.lastWords }, replica)
   }
 
+  // The marked blocks may come from an old report, or from writes that were never acknowledged.
   if (isCurrent(replica) && !reportsWritesFor(state, other, replica)) return undefined
 
   const lastSeenAt = new Date((other.lastWords ?? other).reportedAt ?? 0).toISOString()
   return `${other.node} continued without it and was last seen at ${lastSeenAt}: ${formatSize(bytes)} differ`
 }
 
+/**
+ * For a replica that is not known to have every acknowledged write, lists the peers that may hold
+ * the writes that it lacks.
+ */
 function missingProof(state: StateView, volume: Volume, replica: Replica): readonly NewerReplica[] {
   const others = otherDataReplicas(volume, replica)
   const uncompared = others.filter(
     ({ node }) => !isFresh(state, replica) || !hasComparedWith(replica, node),
   )
 
-  // A current replica has every write. If there is none, the newest data can be on any replica.
-  const holders = [others.filter(isCurrent), uncompared].find(({ length }) => length > 0) ?? others
+  // Take the first group that is not empty: the peers known to have every write, the peers that
+  // DRBD has not compared with this replica, or all peers.
+  const current = others.filter(isCurrent)
+  const holders = [current, uncompared].find((group) => group.length > 0) ?? others
 
   return holders.map(({ node }) => ({
     node,
@@ -108,6 +128,10 @@ function missingProof(state: StateView, volume: Volume, replica: Replica): reado
   }))
 }
 
+/**
+ * Lists all other data replicas as possibly newer if a writer has detached, and no report shows yet
+ * whether `replica` received its last writes. Empty otherwise.
+ */
 function awaitedProof(volume: Volume, replica: Replica): readonly NewerReplica[] {
   const writer = volume.status.writers?.find(
     (entry) => entry.stage === 'Released' && !isJudgedAfter(volume, replica, entry),

@@ -28,6 +28,7 @@ export function requireOfflineMove(
     refuseVolume(volume, `cannot move: its only replica is ${phase}${message && `, ${message}`}`)
   }
 
+  // A VM is no obstacle if it is on no node, or is stopped and can move along with its disks.
   for (const vm of vmsOf(state, volume)) {
     const { meta, spec, status } = vm
     if (status.node === '' || followsItsDisks(state, vm)) continue
@@ -62,7 +63,10 @@ export interface VmNeeds {
   readonly followingBytes: number
 }
 
-/** A VM runs where its unreplicated disks are, so all of them must go to one node. */
+/**
+ * Collects what the VMs that use an unreplicated volume require of the node that it moves to. A VM
+ * runs where its unreplicated disks are, so that node must suit the VM and all of those disks.
+ */
 export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNeeds {
   const view = fleetView(state)
   const checks: VmNeeds['problemOn'][] = []
@@ -72,6 +76,7 @@ export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNe
     // The operation of a clone has chosen one node for all its disks.
     if (vm.relocation) continue
 
+    // The VM's placement rules must allow the node. `open` has one flag for each node of the fleet.
     const { name } = vm.meta
     const demand = { ...demandOfVm(vm), volumes: [] }
     const { open } = compileVm(view, vm.meta, demand, []).mask
@@ -79,11 +84,14 @@ export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNe
       open[view.fleet.nodeRow(node)] ? undefined : `the rules of VM "${name}" exclude ${node}`,
     )
 
+    // A stopped VM that moves along with the volume also needs capacity there.
     if (followsItsDisks(state, vm)) {
       const problem = `VM "${name}" does not fit on`
       checks.push((node) => (placeHeldVm(state, vm, node) ? undefined : `${problem} ${node}`))
     }
 
+    // Another unreplicated disk of the VM dictates the target if it is already on another node. If
+    // it is in the source pool, it will follow, and needs space for itself and its snapshots.
     for (const disk of vm.status.disks) {
       const otherVolume = state.volumes.get(disk.volume)
       const replica = otherVolume?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
@@ -103,7 +111,10 @@ export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNe
   return { followingBytes, problemOn: (node) => checks.map((check) => check(node)).find(Boolean) }
 }
 
-/** Whether the VM is at rest on a node, and changes nodes when an unreplicated disk moves. */
+/**
+ * Whether the VM is reassigned to another node when one of its unreplicated disks moves there. It
+ * must be assigned to a node, be allowed to leave it, have no running guest, and have such a disk.
+ */
 export function followsItsDisks(state: StateView, vm: VmRecord): boolean {
   const { spec, status } = vm
   if (status.node === '' || spec.rules.pinned || spec.evictionPolicy === 'Block') return false
@@ -111,7 +122,10 @@ export function followsItsDisks(state: StateView, vm: VmRecord): boolean {
   return isAtRest(state, vm) && replicatedDisks(state, vm).length < status.disks.length
 }
 
-/** Reserves capacity on the target for the VMs that follow the volume, so they can start there. */
+/**
+ * Reassigns the stopped VMs of an unreplicated volume to the `node` that the volume moves to, and
+ * reserves their capacity so that they can start there.
+ */
 export function moveHeldVms(draft: Draft, volume: Volume, node: string): void {
   for (const vm of vmsOf(draft.state, volume)) {
     const { meta, status } = vm
@@ -129,6 +143,10 @@ export function moveHeldVms(draft: Draft, volume: Volume, node: string): void {
   }
 }
 
+/**
+ * The placement of a stopped VM on `node`; undefined if it does not fit there. Its unreplicated
+ * disks are ignored, because they are about to move to that node.
+ */
 function placeHeldVm(state: StateView, vm: VmRecord, node: string): VmPlacement | undefined {
   const demand = { ...demandOfVm(vm), volumes: replicatedDisks(state, vm) }
   const placement = rescheduleVmOn(state, vm.meta, demand, node, { explain: false })

@@ -13,7 +13,11 @@ import {
 import { type Draft, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 
-/** Describes the writes that `source` has and `target` lacks; undefined if there are none. */
+/**
+ * Describes the writes that `source` has and `target` lacks, although DRBD 8.4 shows the two as
+ * connected and UpToDate. Undefined if there are none, or if the out-of-sync blocks may have
+ * another cause.
+ */
 export function describeUnsentWrites(
   state: StateView,
   volume: Volume,
@@ -24,12 +28,14 @@ export function describeUnsentWrites(
   if (!peer?.outOfSyncBytes || peer.replication !== 'Established') return undefined
 
   const disks = [peer.disk, source.replication?.disk, target.replication?.disk]
-  // DRBD 9 also marks blocks that both replicas got from a third node.
+  // Only on DRBD 8.4 do such blocks prove a difference. DRBD 9 also marks blocks that both replicas
+  // got from a third node.
   if (disks.some((disk) => disk !== 'UpToDate') || !isLimitedToTwoNodes(state, volume)) {
     return undefined
   }
 
-  // A verify and a resize mark blocks on both nodes, which report one after the other.
+  // Unsent writes are marked on one node only, whereas a verify or resize marks blocks on both. The
+  // nodes report one after the other, so also ignore the marks while either of those runs.
   const { actualSizeBytes, verification } = volume.status
   if (verification && verification.finishedAt === undefined) return undefined
   if (actualSizeBytes !== volume.spec.sizeBytes) return undefined
@@ -67,6 +73,10 @@ export function refuseWhileOutOfSync(state: StateView, volume: Volume): void {
   if (problem !== undefined) refuseVolume(volume, 'has replicas that are out of sync', problem)
 }
 
+/**
+ * Describes the first pair of connected replicas of which one has writes that the other lacks, with
+ * the remedy. Undefined if there is no such pair.
+ */
 function findProblem(state: StateView, volume: Volume): string | undefined {
   const replicas = volume.status.replicas.filter(({ phase }) => phase !== 'Deleting')
   for (const source of replicas) {

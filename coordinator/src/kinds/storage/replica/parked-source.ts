@@ -8,7 +8,11 @@ import { hasComparedWith } from './connections.ts'
 import { isFresh } from './epochs.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
 
-/** Whether the source is parked, and no other replica is known to have all of its writes. */
+/**
+ * Whether the source of a DRBD 8.4 move may hold the only copy of some writes, because no other
+ * replica is known to have them all. DRBD 8.4 connects only two nodes, so the source is "parked"
+ * during the move: disconnected, with its data kept.
+ */
 export function mayNeedParkedSource(state: StateView, volume: Volume): boolean {
   const parked = parkedNode(state, volume)
   if (parked === undefined) return false
@@ -16,11 +20,16 @@ export function mayNeedParkedSource(state: StateView, volume: Volume): boolean {
   return !dataReplicas(volume).some((replica) => replica.node !== parked && isCurrent(replica))
 }
 
-/** Whether the parked source must replace the move's target, and no write is lost by that. */
+/**
+ * Whether to undo a DRBD 8.4 move, so that its disconnected ("parked") source can reconnect. That
+ * is the case if the source may have writes that the others lack, and deleting the move's target
+ * loses no writes.
+ */
 export function shouldReconnectSource(state: StateView, volume: Volume): boolean {
   if (!mayNeedParkedSource(state, volume)) return false
 
-  // A writer that loses its disk writes to the target alone, perhaps since its last report.
+  // Wait until every writer has detached. A writer may have lost its disk since its last report,
+  // and its newest writes would then be on the target alone.
   const { move, writers = [] } = volume.status
   if (writers.some(({ stage }) => stage !== 'Released')) return false
 

@@ -22,7 +22,11 @@ import { hasAcknowledged, isFresh, lacksEpochs } from './epochs.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
 import { isConfirmedOff, isNodeLost } from './unreachable-node.ts'
 
-/** The possible writers after the latest change of the volume's attachments, voters or reports. */
+/**
+ * Recomputes `status.writers`: the nodes that may be writing to the volume, or whose last writes
+ * are not accounted for yet. Attached and primary nodes are added, and nodes that can never write
+ * again are dropped.
+ */
 export function nextWriters(state: StateView, volume: Volume): readonly PossibleWriter[] {
   const { attachments = [], writers = [] } = volume.status
   const members = connectedReplicas(state, volume)
@@ -48,8 +52,11 @@ export function writesNeedQuorum(
 }
 
 /**
- * Whether the replica has DRBD quorum, and reaches a majority of each membership. DRBD's flag alone
- * is not enough, because nodes with different memberships can both have it.
+ * Whether the replica is UpToDate, has DRBD quorum, and reaches a majority of each given set of
+ * voters. DRBD's quorum flag alone is not enough: while the voters change, two disconnected nodes
+ * with different configurations can both have it.
+ *
+ * `isCounted` limits whose votes count. By default, all do.
  */
 export function holdsMajority(
   replica: Replica,
@@ -65,13 +72,21 @@ export function holdsMajority(
   return memberships.every((membership) => isMajorityOf(membership, isPresent))
 }
 
-/** Whether a lost writer cannot write, because a current replica holds a majority without it. */
+/**
+ * Whether an unreachable writer is "outvoted": it cannot have quorum, and so cannot write. The
+ * proof is a replica that has every acknowledged write, and reaches a majority of voters that are
+ * all disconnected from the writer.
+ */
 export function isOutvoted(state: StateView, volume: Volume, writer: PossibleWriter): boolean {
   if (!isNodeLost(state, volume, writer.node)) return false
   if (writer.wasOutvoted) return true
+
+  // A majority elsewhere does not stop a writer that needs no quorum, or that kept it in isolation.
   if (!writesNeedQuorum(state, volume, writer) || keptQuorumAlone(volume, writer)) return false
 
-  // An older report may be from before the writer connected, and a handshake may be about to end.
+  // A voter counts only with a fresh report, because an older one may be from before the writer
+  // connected. A connection that is still in its handshake may give the writer the vote at any
+  // time.
   const votesAgainst = (voter: Replica): boolean =>
     isFresh(state, voter) &&
     !voter.replication?.peers.some(
@@ -87,7 +102,10 @@ export function isOutvoted(state: StateView, volume: Volume, writer: PossibleWri
     )
 }
 
-/** Marks the writer as outvoted. The mark holds until its node reports, or a peer sees it. */
+/**
+ * Marks the writer as outvoted: unable to write, because its peers hold quorum without it. Also
+ * saves the time of its last report, because a later report cancels the mark.
+ */
 export function asOutvoted({ status }: Volume, writer: PossibleWriter): PossibleWriter {
   const lastReportedAt = status.replicas.find(({ node }) => node === writer.node)?.reportedAt ?? 0
   return { ...writer, wasOutvoted: true, lastReportedAt }
@@ -105,13 +123,20 @@ export function hasAppliedMembership(state: StateView, volume: Volume, replica: 
   )
 }
 
-/** A lone node keeps quorum if the others left one by one, or before quorum was turned on. */
+/**
+ * Whether the writer last reported DRBD quorum without being connected to any peer, so that it can
+ * write alone. DRBD allows that if the peers left one by one, or before quorum was turned on.
+ */
 export function keptQuorumAlone(volume: Volume, writer: PossibleWriter): boolean {
   const replica = dataReplicas(volume).find(({ node }) => node === writer.node)
   const lastState = replica && lastKnownState(replica)
   return lastState?.quorum === true && !lastState.peers.some(isLinked)
 }
 
+/**
+ * Computes a node's updated entry in `status.writers`: how far its detach has got, which sets of
+ * voters it may be using, and which marks carry over from its previous entry.
+ */
 function nextWriter(state: StateView, volume: Volume, node: string): PossibleWriter {
   const previous = volume.status.writers?.find((writer) => writer.node === node)
   const replica = volume.status.replicas.find((member) => member.node === node)
@@ -127,8 +152,9 @@ function nextWriter(state: StateView, volume: Volume, node: string): PossibleWri
     ...(previous?.isUnconfirmed && stage !== 'Released' && { isUnconfirmed: true }),
   }
 
-  // DRBD regains quorum only by connecting to a peer. During an upgrade, the node may have come and
-  // gone under a coordinator of 0.4.0, which records its reports but leaves the verdict in place.
+  // An outvoted writer has lost quorum, and can regain it only by connecting to a peer. So the mark
+  // stays while the node remains unreachable. The report time reveals a brief return during an
+  // upgrade: a 0.4.0 coordinator records the node's reports, but does not clear the mark.
   const hasReportedSince = (replica?.reportedAt ?? 0) > (previous?.lastReportedAt ?? 0)
   const staysOutvoted =
     previous?.wasOutvoted && !hasReportedSince && isNodeLost(state, volume, node)
@@ -136,6 +162,11 @@ function nextWriter(state: StateView, volume: Volume, node: string): PossibleWri
   return staysOutvoted ? asOutvoted(volume, next) : next
 }
 
+/**
+ * The stage of a node that may write to the volume: Attached while it has an attachment, then
+ * Detaching, and Released once a report made after the detach shows that it is not primary.
+ * `previous` is the node's entry before this change, and `replica` is its replica.
+ */
 function nextStage(
   volume: Volume,
   previous: PossibleWriter | undefined,
@@ -147,16 +178,26 @@ function nextStage(
 
   if (isPrimary(replica)) return 'Detaching'
 
-  // The detach begins its epoch in this transaction, so no report can have acknowledged it.
+  // The attachment is being removed by this very change, so every report is older than the detach.
+  // Old agents do not date their reports with epochs, so their last report has to do.
   if (previous?.stage === 'Attached' && !lacksEpochs(replica)) return 'Detaching'
   return previous?.stage === 'Released' || hasReleased(replica) ? 'Released' : 'Detaching'
 }
 
-/** A report of Secondary from an earlier epoch may have been followed by a promotion. */
+/**
+ * Whether a replica that reports the Secondary role has really stopped writing. The report must
+ * have been made after the detach, because a promotion may have followed an older one. The state of
+ * a replica that is being deleted is no longer updated, and so proves nothing.
+ */
 function hasReleased(replica: Replica): boolean {
   return replica.phase !== 'Deleting' && hasAcknowledged(replica)
 }
 
+/**
+ * Every set of quorum voters ("membership") that a writer may have in its DRBD configuration. A
+ * node applies a change of voters with a delay, so the old sets stay listed beside the latest.
+ * `previous` is the writer's entry before this change, and `replica` is its replica.
+ */
 function nextMemberships(
   state: StateView,
   volume: Volume,
@@ -165,7 +206,8 @@ function nextMemberships(
 ): readonly Membership[] {
   const latest = membershipOf(state, volume)
 
-  // A replica that has yet to report on the change still has to be judged by the old membership.
+  // Forget the old sets once the writer has applied the latest, and every up-to-date replica has
+  // reported since the change. Earlier reports still have to be checked against the old sets.
   const isApplied = (member: Replica): boolean => hasAppliedMembership(state, volume, member)
   const current = dataReplicas(volume).filter(isCurrent)
   if (replica && isApplied(replica) && current.every(hasAcknowledged)) return [latest]
@@ -176,8 +218,10 @@ function nextMemberships(
 }
 
 /**
- * The outdated membership of a node that is found primary and lacks a voter in its configuration.
- * A new attachment has none, because an agent configures DRBD before it promotes.
+ * For a node that is not yet recorded as a writer, returns the outdated set of quorum voters that
+ * it is using, as a list of at most one. A node has such a set if it is already primary, and its
+ * DRBD configuration lacks one of the `latest` voters. A newly attached node has none, because its
+ * agent configures DRBD before it promotes.
  */
 function unannouncedMemberships(
   latest: Membership,
@@ -190,22 +234,31 @@ function unannouncedMemberships(
   return [{ voters, hasQuorum: replica.replication?.quorum !== undefined }]
 }
 
-/** Whether the writer has stopped and its peers no longer accept it, so that it cannot resume. */
+/**
+ * Whether a node can be dropped from `status.writers`, because it has stopped writing and is no
+ * longer in its peers' DRBD configuration, so that it cannot resume.
+ */
 function isExpelled(state: StateView, volume: Volume, writer: PossibleWriter): boolean {
   const replica = volume.status.replicas.find(({ node }) => node === writer.node)
 
-  // A VM may fail over after the replica was replaced, and then still needs the outvoted mark.
+  // `wasOutvoted` records that the node has lost quorum. A later VM failover needs that proof, so
+  // keep the entry until the node's replica is gone.
   if (writer.wasOutvoted) return !replica
 
-  // The other replicas have yet to be judged against its last writes.
+  // Keep a detached writer. `forgetReleasedWriters` drops it once its last writes are accounted
+  // for.
   if (writer.stage === 'Released') return false
+
+  // Keep a writer that its peers still accept.
   if (!replica || connectedReplicas(state, volume).includes(replica)) return false
 
-  // The removal guard lets a data replica go only when it cannot write.
+  // A data replica is removed only after a check that it cannot write. That includes a replica that
+  // missed a rollback (`staleContentUid`). A diskless node must be fenced or have lost quorum.
   if (isDiskful(replica) || replica.staleContentUid) return true
   return isConfirmedOff(state, volume, writer.node) || isOutvoted(state, volume, writer)
 }
 
+/** The sorted nodes in the replica's last known DRBD configuration, including its own node. */
 function configuredNodes(replica: Replica): readonly string[] {
   return [replica, ...(lastKnownState(replica)?.peers ?? [])].map(({ node }) => node).sort()
 }

@@ -2,7 +2,10 @@
 import { isDiskful, type Replica, type Volume, wasProvisioned } from '@keelson/shared/model'
 import { refuseVolume } from '../../common/refuse.ts'
 
-/** Raises FAILED_PRECONDITION until the replicas have their size and agree on their data. */
+/**
+ * Raises FAILED_PRECONDITION until the replicas have their size and agree on their data. `problem`
+ * names the refused action in the message, such as "cannot be verified".
+ */
 export function requireInitialized(volume: Volume, problem: string): void {
   const { spec, status } = volume
   if (status.actualSizeBytes !== spec.sizeBytes) {
@@ -33,13 +36,17 @@ export function dataReplicas({ status }: Volume): readonly Replica[] {
 
 /** Whether the replica had all of the volume's data when its node last reported on it. */
 export function hasSynced(replica: Replica): boolean {
+  // `lastWords` holds the previous report while a boot or disk failure hides the data's state.
   const { phase, replication } = { ...replica, ...replica.lastWords }
   if (!wasProvisioned(replica)) return false
   if (!replication) return phase === 'Ready' || phase === 'Unknown'
   return replication.disk === 'UpToDate' || replication.disk === 'Outdated'
 }
 
-/** Whether a data replica has every acknowledged write, as `current-replicas.ts` last judged. */
+/**
+ * Whether a data replica is marked as current: known to have every acknowledged write. It is not if
+ * it may have missed writes (Absent), or has not received the data yet (Unsynced).
+ */
 export function isCurrent({ quorumHistory }: Replica): boolean {
   return quorumHistory !== 'Absent' && quorumHistory !== 'Unsynced'
 }
@@ -56,7 +63,8 @@ export function describeReplicaPhases(replicas: readonly Replica[]): string {
  * DRBD grows a volume only after the offline replica that is being replaced has been removed.
  */
 export function isComplete({ spec, status }: Volume, replica: Replica): boolean {
-  // The volume has no size while a replica, such as the offline one, has never reported any.
+  // `actualSizeBytes` is 0 while any replica has never reported a size. Compare with the largest
+  // replica then, or with the requested size if none has reported.
   const largest = Math.max(...status.replicas.map((member) => member.sizeBytes))
   const sizeBytes = status.actualSizeBytes || largest || spec.sizeBytes
   return replica.phase === 'Ready' && (!isDiskful(replica) || replica.sizeBytes >= sizeBytes)

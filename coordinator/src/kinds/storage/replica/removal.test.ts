@@ -28,7 +28,7 @@ it('refuses to cancel a move whose target is the last reachable replica', async 
   )
 })
 
-it('keeps the source of a move when the other replica is deleted as lost', async () => {
+it("a move fails and keeps its source replica if the node of the volume's other replica is deleted as lost", async () => {
   const cluster = await prepareCluster({
     prepare: [...COPIED, 'node offline b', 'volume detach v', 'node lose b'],
   })
@@ -39,7 +39,7 @@ it('keeps the source of a move when the other replica is deleted as lost', async
   ])
 })
 
-it('removes an offline replica before a healthy one', async () => {
+it("refuses to remove a healthy replica until the volume's offline replica has been removed", async () => {
   const cluster = await prepareCluster({ layout: 'three replicas', prepare: ['node offline b'] })
   await expect(cluster.script('replica remove v --node a')).rejects.toThrow(
     'the replica on b is offline',
@@ -48,7 +48,7 @@ it('removes an offline replica before a healthy one', async () => {
   expect(dataNodes(cluster)).toEqual(['c'])
 })
 
-it('restores the full replica count after two of three are deleted as lost', async () => {
+it('rebuilds a volume to three replicas after two of its three nodes are deleted as lost', async () => {
   const cluster = await prepareCluster({
     layout: 'three replicas',
     prepare: ['node offline b', 'node offline c'],
@@ -76,7 +76,7 @@ it('tells a node that missed two rollbacks to delete its outdated replica', asyn
   expect(deriveDesiredState(state, 'b').replicas).toEqual([])
 })
 
-it('requires consent to delete the last node that a running rollback can use', async () => {
+it('refuses to delete a lost node without consent to data loss if a running rollback has no other source for its data', async () => {
   const { script, wait } = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
   await script(
     'snapshot rollback s',
@@ -93,14 +93,17 @@ it('requires consent to delete the last node that a running rollback can use', a
 it.each([
   ['a user', ['replica add v --node d', 'node offline b', 'node lose b', 'heal']],
   ['healing', ['node offline b', 'node lose b', 'heal']],
-])('keeps the replica count when an add by %s is cancelled after a loss', async (_, lines) => {
-  const cluster = await prepareCluster({})
-  await cluster.script(...lines, 'operation cancel volume/v')
-  cluster.settle()
-  expect(dataNodes(cluster)).toHaveLength(2)
-})
+])(
+  'a volume that lost a node still returns to two replicas after a replica add started by %s is cancelled',
+  async (_, lines) => {
+    const cluster = await prepareCluster({})
+    await cluster.script(...lines, 'operation cancel volume/v')
+    cluster.settle()
+    expect(dataNodes(cluster)).toHaveLength(2)
+  },
+)
 
-it('finishes the move of a lost tiebreaker while a data replica is lost too', async () => {
+it("finishes moving a tiebreaker off an offline node although a data replica's node is offline too", async () => {
   const { script, settle, state } = await prepareCluster({
     prepare: ['node offline b', 'node offline c'],
   })
@@ -123,7 +126,7 @@ it('lets a volume fail over to a node without a replica during a move', async ()
   })
 })
 
-it('rolls a volume back after its dead primary was replaced', async () => {
+it('a snapshot rollback succeeds after healing has replaced the replica of an offline primary', async () => {
   const { script, settle, state, wait } = await prepareCluster({
     prepare: ['snapshot create s --volume v', 'volume attach v --node a', 'node offline a'],
   })
@@ -137,7 +140,7 @@ it('rolls a volume back after its dead primary was replaced', async () => {
   })
 })
 
-it('separates the source and target of an interrupted move if they share a rack', async () => {
+it('moves one replica to another rack if an interrupted move has left its source and target in the same rack', async () => {
   const racks = Object.entries({ a: 'x', d: 'x', e: 'x', b: 'y', f: 'y', c: 'z' }).map(
     ([node, rack]) => `node label ${node} ${RACK_LABEL}=${rack}`,
   )
@@ -148,7 +151,7 @@ it('separates the source and target of an interrupted move if they share a rack'
   expect(cluster.state.volumes.get('v')!.status.crowdedNodes).toBeUndefined()
 })
 
-it('announces the loss of a restore whose snapshot is only on the lost node', async () => {
+it('the refusal to delete a lost node also names a volume that is being restored from a snapshot held only by that node', async () => {
   const { script } = await prepareCluster({
     layout: 'unreplicated',
     prepare: ['snapshot create s --volume v'],
@@ -159,22 +162,29 @@ it('announces the loss of a restore whose snapshot is only on the lost node', as
 })
 
 it.each([
-  ['a discard ends', 'DRBD 8.4', ['volume move v --from a --to d', 'operation cancel volume/v']],
   [
-    'a restore loses a snapshot copy',
+    'a replica has finished discarding its changes',
+    'DRBD 8.4',
+    ['volume move v --from a --to d', 'operation cancel volume/v'],
+  ],
+  [
+    'a node is lost during a snapshot restore',
     'two replicas',
     ['snapshot restore s --volume copy', 'node offline a', 'node lose a'],
   ],
-] as const)('notifies the other replicas when %s', async (_, layout, commands) => {
-  const { save } = await prepareCluster({ layout, prepare: ['snapshot create s --volume v'] })
-  const { script, settle, state } = loadCluster(save(), keepsDataAndNotifiesNodes)
-  await script(...commands)
-  settle()
-  expect(state.runningOperations()).toEqual([])
-  expect(state.volumes.get('v')!.status.discardingNode).toBeUndefined()
-})
+] as const)(
+  'sends the new desired state to the nodes of the other replicas when %s',
+  async (_, layout, commands) => {
+    const { save } = await prepareCluster({ layout, prepare: ['snapshot create s --volume v'] })
+    const { script, settle, state } = loadCluster(save(), keepsDataAndNotifiesNodes)
+    await script(...commands)
+    settle()
+    expect(state.runningOperations()).toEqual([])
+    expect(state.volumes.get('v')!.status.discardingNode).toBeUndefined()
+  },
+)
 
-it('adds no diskless client on the source of a move that still removes snapshots', async () => {
+it('refuses to attach a volume on the source node of a move until the move has deleted the snapshots there', async () => {
   const cluster = await prepareCluster({ prepare: ['snapshot create s --volume v'] })
   await cluster.script('volume move v --from a --to d')
 

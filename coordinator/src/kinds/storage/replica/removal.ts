@@ -41,7 +41,10 @@ export interface RemovalObstacle {
   readonly remedy?: string
 }
 
-/** Why removing the replica would be unsafe; undefined if it is safe. */
+/**
+ * Why removing the replica would be unsafe; undefined if it is safe. `isNew` means that a running
+ * add or move has created the replica, and is now being undone.
+ */
 export function whyNotRemovable(
   state: StateView,
   volume: Volume,
@@ -50,7 +53,7 @@ export function whyNotRemovable(
 ): RemovalObstacle | undefined {
   const { node } = replica
 
-  // The present content is being discarded, so only the snapshot counts.
+  // A rollback is discarding the volume's data, so only the snapshot to roll back to must survive.
   if (isClearingForRollback(volume)) {
     return holdsLastSnapshot(state, volume, replica)
       ? { problem: `no online replica has snapshot "${sourceOf(volume)}"` }
@@ -61,7 +64,8 @@ export function whyNotRemovable(
     return { problem: 'it is in use there', remedy: 'detach it first' }
   }
 
-  // Fewer than three voters turn quorum off.
+  // A diskless replica has no data to lose. But removing an established tiebreaker can turn quorum
+  // off, which would let a stale replica be promoted.
   if (!isDiskful(replica)) {
     return isNew || replica.role === 'Diskless' ? undefined : whyMembershipFrozen(state, volume)
   }
@@ -76,13 +80,18 @@ export function whyNotRemovable(
   const others = dataReplicas(volume).filter((other) => other.node !== node)
   if (others.length === 0) return { problem: 'it is the only one' }
 
+  // While an unreplicated volume is copied, the target can always go, and the source once it is
+  // done.
   if (isMovingOffline(volume)) {
     return isNew || isTransferred(state, volume)
       ? undefined
       : { problem: 'its transfer is incomplete' }
   }
 
+  // A new replica that has not synced has no data of its own, so only its quorum vote matters.
   if (isNew && !hasSynced(replica)) return whyVoteNeeded(state, volume)
+
+  // On DRBD 8.4, the target of a move may have to make way for the disconnected source.
   if (isNew && shouldReconnectSource(state, volume)) return undefined
   if (canStartFromSnapshot(state, volume, others)) return undefined
 
@@ -131,7 +140,10 @@ export function retireReplica(
   )
 }
 
-/** What to wait for if the replica of an offline node cannot be retired yet. */
+/**
+ * The reason why an operation must wait before it removes the replica of an offline node: the node
+ * still replicates, or the removal is unsafe. Undefined if the replica can be removed now.
+ */
 export function waitToRetire(
   state: StateView,
   volume: Volume,
@@ -142,10 +154,14 @@ export function waitToRetire(
   const obstacle = whyNotRemovable(state, volume, replica, options)
   const wait = obstacle && offlineWait(node, `has a replica that must stay: ${obstacle.problem}`)
   const remedy = obstacle?.remedy
-  return waitForAgent(state, volume, node) ?? (wait && remedy ? { ...wait, remedy } : wait)
+  const waitWithRemedy = wait && remedy ? { ...wait, remedy } : wait
+  return waitForAgent(state, volume, node) ?? waitWithRemedy
 }
 
-/** The wait for an offline node that still replicates, because only its agent is down. */
+/**
+ * The reason to wait for an offline node that still replicates with a peer, which shows that only
+ * its agent is down. Undefined if no peer is connected to the node.
+ */
 export function waitForAgent(state: StateView, volume: Volume, node: string): Wait | undefined {
   const connectedPeer = connectedPeerOf(state, volume, node)
   if (connectedPeer === undefined) return undefined
@@ -154,7 +170,10 @@ export function waitForAgent(state: StateView, volume: Volume, node: string): Wa
   return { reason, node, remedy: `start the agent on ${node}, or power the node off` }
 }
 
-/** Whether a rollback would be left without an online replica whose pool has the snapshot. */
+/**
+ * Whether removing this data replica would leave a rollback without any online replica whose pool
+ * has the snapshot.
+ */
 export function holdsLastSnapshot(state: StateView, volume: Volume, replica: Replica): boolean {
   const others = otherSnapshotHolders(state, volume, replica.node)
   return isDiskful(replica) && !others.some(({ node }) => isOnline(state, node))
@@ -167,6 +186,9 @@ export function otherSnapshotHolders(
   node: string,
 ): readonly Replica[] {
   const snapshot = state.snapshots.get(sourceOf(volume))
+
+  // A rollback first deletes all replicas and then recreates them, so Deleting ones count during
+  // that stage. A replica with `staleContentUid` has missed a rollback, and is not recreated.
   const members = isClearingForRollback(volume) ? volume.status.replicas : dataReplicas(volume)
   return members.filter(
     (replica) =>
@@ -177,7 +199,10 @@ export function otherSnapshotHolders(
   )
 }
 
-/** Before the first sync, the snapshot that a volume starts from has all of its data. */
+/**
+ * Whether no replica of the volume has data yet, and one of the `others` can still create it from
+ * the source snapshot or image. Removing a replica then loses nothing.
+ */
 function canStartFromSnapshot(
   state: StateView,
   volume: Volume,
@@ -196,8 +221,11 @@ function canStartFromSnapshot(
 }
 
 /**
- * An outvoted primary is demoted only by the deletion of its replica. While deletions are held
- * after a restore, its guest could neither write nor exit.
+ * Why removing a replica that may still be primary would hang its guest; undefined if it would not.
+ *
+ * A primary that was replaced after it lost quorum is demoted only by the deletion of its replica.
+ * After a cluster restore, deletions wait for an administrator's confirmation. Until then, the
+ * guest could neither write nor exit.
  */
 function whyPrimaryWouldHang(
   state: StateView,
@@ -217,6 +245,10 @@ function isHealthy(state: StateView, { status }: Volume, { node, phase }: Replic
   return phase === 'Ready' && isOnline(state, node) && node !== status.discardingNode
 }
 
+/**
+ * Why deleting `leaving` could lose writes; undefined if a healthy replica among the `others` has
+ * them all, or if an administrator has chosen to discard them.
+ */
 function whyLastCurrent(
   state: StateView,
   volume: Volume,
@@ -238,8 +270,9 @@ function whyLastCurrent(
     replicasNewerThan(state, volume, replica).some((newer) => newer.node === node)
   if (healthy.every(isBehind)) return { problem }
 
-  // Quorum says that these blocks were never acknowledged. A deletion is final, though, and DRBD
-  // can still compare the data of a node that is alive.
+  // Even if no peer is behind, the DRBD bitmap of `leaving` may show blocks that no peer received.
+  // By the rules of quorum, those writes were never acknowledged. But a deletion is final, so while
+  // the node is alive, require it to reconnect and let DRBD compare the data.
   const hasUnsentBlocks =
     isHealthy(state, volume, leaving) &&
     healthy.every((replica) => unsentBytes(leaving, replica.node) > 0)
@@ -250,6 +283,10 @@ function whyLastCurrent(
   return undefined
 }
 
+/**
+ * Why a healthy replica must stay: one of the `others` is offline, so redundancy is already
+ * reduced. Undefined if all are online, or if the replica is not healthy itself.
+ */
 function whyNeededForRedundancy(
   state: StateView,
   volume: Volume,

@@ -18,6 +18,9 @@ import { touchNodes, withStatus } from './volume-record.ts'
 /** Updates a replica's record from its node's report. */
 export function replicaWithReport(replica: Replica, report: ObservedReplica, now: number): Replica {
   const { lastWords: _, replication: __, reportedEpoch: ___, ...unchanged } = replica
+
+  // After a boot or disk failure, the report says nothing about the data. Keep the last report that
+  // did in `lastWords`, for the safety checks.
   const lastWords = isDataStateKnown(report) ? undefined : lastKnownDataState(replica)
   const reported = {
     ...phaseOf(replica, report),
@@ -53,14 +56,19 @@ function isDataStateKnown({ replication }: Pick<Replica, 'replication'>): boolea
   return /^(UpToDate|Outdated|Inconsistent)$/.test(replication?.disk ?? '')
 }
 
+/**
+ * The replica's most recent report that showed the state of its data: the latest report if that
+ * did, or else the one saved earlier in `lastWords`.
+ */
 function lastKnownDataState(replica: Replica): Replica['lastWords'] {
   const { lastWords, replication, reportedAt = 0 } = replica
   return replication && isDataStateKnown(replica) ? { replication, reportedAt } : lastWords
 }
 
 /**
- * An existing replicated device is usable only once its data is up to date or, if diskless, once it
- * reaches a peer's data.
+ * Derives a replica's phase and message from its node's report. A DRBD device that the agent
+ * reports as Ready counts as Ready only once its data is up to date or, if it is diskless, once it
+ * is connected to a peer.
  */
 function phaseOf(replica: Replica, report: ObservedReplica): Pick<Replica, 'phase' | 'message'> {
   const { message, replication } = report
@@ -90,6 +98,7 @@ function replicaPhase(phase: ItemPhase): ReplicaPhase {
 
 type PhaseAndMessage = Pick<Replica, 'phase' | 'message'>
 
+/** Translates the DRBD state of a data replica into a phase and a message for users. */
 function diskfulStatus({ disk, peers }: ReplicationState, sizeBytes: number): PhaseAndMessage {
   const disconnected = peers.filter(({ connection }) => connection !== 'Connected')
   if (disk === 'UpToDate') {
@@ -112,6 +121,7 @@ function diskfulStatus({ disk, peers }: ReplicationState, sizeBytes: number): Ph
   return { phase: 'Pending', message: `${activity}, ${progress}` }
 }
 
+/** The phase and message of a diskless replica, which is Ready once it reaches any peer. */
 function disklessStatus({ peers }: ReplicationState): PhaseAndMessage {
   const isConnected = peers.some(isLinked)
   const message = peers.map(describeMissingLink).join(', ')
@@ -124,9 +134,9 @@ function describeMissingLink({ connection, node }: PeerState): string {
 }
 
 /**
- * Records that the volume is initialized or has a file system, so that neither step is repeated,
- * and notifies the node that was assigned those steps. Also ends a pending discard of changes once
- * the discarding node has reconnected to its peers.
+ * Updates the volume's status with up to three milestones from a replica's report: the volume has
+ * its first UpToDate data, it has a file system, or the node that had to discard its changes has
+ * reconnected. Notifies the nodes whose desired state changes as a result.
  */
 export function applyReportToVolume(
   draft: Draft,
@@ -143,6 +153,7 @@ export function applyReportToVolume(
     discardingNode === reportedReplica.node && hasReconnected(volume, reportedReplica)
   if (!isNewlyInitialized && !newFilesystem && !isDiscardFinished) return volume
 
+  // The first replica's node initializes and formats the volume, and must not repeat either step.
   if (isNewlyInitialized || newFilesystem) {
     draft.touchNode(firstReplica(volume)?.node ?? reportedReplica.node)
   }
@@ -154,7 +165,7 @@ export function applyReportToVolume(
     }
   }
 
-  // The peers lose their permission to promote outdated data.
+  // During the discard, the peers were allowed to promote outdated data. Withdraw that permission.
   if (isDiscardFinished) touchNodes(draft, volume)
 
   return withStatus(volume, {
@@ -164,6 +175,7 @@ export function applyReportToVolume(
   })
 }
 
+/** Whether the replica is connected to at least one data replica, and StandAlone toward none. */
 function hasReconnected({ status }: Volume, { replication }: Replica): boolean {
   const dataNodes = status.replicas.filter(isDiskful).map(({ node }) => node)
   const peers = replication?.peers.filter(({ node }) => dataNodes.includes(node)) ?? []

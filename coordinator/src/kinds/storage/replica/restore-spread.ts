@@ -7,7 +7,11 @@ import { crowdsDomain, placeMovedReplica } from './move-target.ts'
 import { dataReplicas } from './preconditions.ts'
 import { findReplica, putVolume, withStatus } from './volume-record.ts'
 
-/** Starts to move one of `status.crowdedNodes`, if it is unused and another domain has space. */
+/**
+ * Separates two replicas that an interrupted move has left in one failure domain
+ * (`status.crowdedNodes`). Starts to move one of them, if it is unused and another domain has
+ * space.
+ */
 export function restoreSpread(draft: Draft, volume: Volume): void {
   const { stamp, state } = draft
   const { name } = volume.meta
@@ -18,6 +22,9 @@ export function restoreSpread(draft: Draft, volume: Volume): void {
       crowdsDomain(state, volume, node, replicas),
   )
 
+  /**
+   * Tries to move the node's replica to a free failure domain. Returns whether the move started.
+   */
   function tryMove(fromNode: string): boolean {
     const request = { stamp, volume: name, fromNode, toNode: '', toPool: '', requireDetached: true }
     const leaving = findReplica(volume, fromNode)!
@@ -34,7 +41,8 @@ export function restoreSpread(draft: Draft, volume: Volume): void {
     }
   }
 
-  // Only one move is started, so that cancelling it is final.
+  // Clear the list if the problem is gone, or as soon as one move has started. If an administrator
+  // cancels that move, it is then not started again.
   if (crowded.length === 0 || crowded.some(tryMove)) {
     putVolume(draft, withStatus(draft.get('volume', name)!, { crowdedNodes: undefined }))
   }

@@ -32,10 +32,13 @@ interface ReportedResync extends Omit<QueuedResync, 'hasTurn' | 'state' | 'volum
  */
 const VOLUMES_PER_COMMAND = 12
 
-/** All running, waiting and paused resyncs, in queue order. */
+/**
+ * All running, waiting and paused resyncs, in queue order. A resync may proceed (`hasTurn`) if it
+ * is not paused, and the resyncs ahead of it leave a free slot on both of its nodes.
+ */
 export function resyncQueue(state: StateView): readonly QueuedResync[] {
   const { resyncPaused, resyncsPerNode } = replicationSettings(state)
-  const resyncsByNode = new Map<string, number>()
+  const usedSlotsByNode = new Map<string, number>()
   const resyncs = volumesWithUnreadyReplica(state.volumes).flatMap((volume) =>
     reportedResyncs(state, volume),
   )
@@ -45,9 +48,9 @@ export function resyncQueue(state: StateView): readonly QueuedResync[] {
     const nodes = [resync.fromNode, resync.toNode]
     const isPaused = resyncPaused || volume.status.resyncPaused === true
     const hasTurn =
-      !isPaused && nodes.every((node) => (resyncsByNode.get(node) ?? 0) < resyncsPerNode)
+      !isPaused && nodes.every((node) => (usedSlotsByNode.get(node) ?? 0) < resyncsPerNode)
     if (hasTurn) {
-      for (const node of nodes) resyncsByNode.set(node, (resyncsByNode.get(node) ?? 0) + 1)
+      for (const node of nodes) usedSlotsByNode.set(node, (usedSlotsByNode.get(node) ?? 0) + 1)
     }
 
     const activeState = hasTurn && isRunning && !isWaiting ? 'Running' : 'Waiting'
@@ -88,6 +91,7 @@ function reportedResyncs(state: StateView, volume: Volume): readonly ReportedRes
         remainingBytes,
         reportedAt,
         priority,
+        // Filled in below, so that the replicas are counted only for volumes with a resync.
         readyReplicas: 0,
         isRunning: replication === 'SyncTarget',
         isWaiting: resyncWaitingNodes.includes(toNode),
@@ -109,6 +113,10 @@ function syncSourceOf({ replication }: Replica) {
   )
 }
 
+/**
+ * Orders resyncs by highest priority, then fewest Ready replicas, then running before waiting, then
+ * least remaining data, and finally by name.
+ */
 function compareQueueOrder(a: ReportedResync, b: ReportedResync): number {
   return (
     b.priority - a.priority ||
@@ -119,7 +127,10 @@ function compareQueueOrder(a: ReportedResync, b: ReportedResync): number {
   )
 }
 
-/** The correct `resyncWaitingNodes` of each volume whose stored list differs from the queue. */
+/**
+ * Finds the volumes whose stored `resyncWaitingNodes` no longer matches the resync queue. Maps each
+ * volume's name to the nodes whose resync should be waiting now.
+ */
 export function staleResyncWaits(state: StateView): ReadonlyMap<string, readonly string[]> {
   const waiting = new Map<string, string[]>()
   for (const { hasTurn, toNode, volume } of resyncQueue(state)) {
@@ -127,10 +138,12 @@ export function staleResyncWaits(state: StateView): ReadonlyMap<string, readonly
     waiting.set(volume, hasTurn ? nodes : [...nodes, toNode].sort())
   }
 
+  // A volume that has left the queue should have no waiting nodes.
   for (const { meta } of volumesWithWaitingNodes(state.volumes)) {
     waiting.set(meta.name, waiting.get(meta.name) ?? [])
   }
 
+  // Leave out the volumes whose stored list is already correct.
   for (const [name, expected] of waiting) {
     const { resyncWaitingNodes = [] } = state.volumes.get(name)!.status
     if (sameData(expected, resyncWaitingNodes)) waiting.delete(name)

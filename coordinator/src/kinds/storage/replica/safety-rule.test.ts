@@ -63,74 +63,80 @@ function heal({ advance, run, state }: ModelCluster): string | undefined {
   return state.volumes.get('v')!.status.move?.toNode
 }
 
-describe.each(['two replicas', 'three nodes'] as const)('%s', (layout) => {
-  async function withStaleSurvivor(): Promise<ModelCluster> {
-    const cluster = await attachedOnA(layout)
-    report(cluster, 'bc', { without: 'a', quorum: false })
-    await loseA(cluster)
-    await cluster.script('node confirm-off a')
-    return cluster
-  }
+describe.each(['two replicas', 'three nodes'] as const)(
+  'after a volume loses a node (cluster layout: %s)',
+  (layout) => {
+    async function withStaleSurvivor(): Promise<ModelCluster> {
+      const cluster = await attachedOnA(layout)
+      report(cluster, 'bc', { without: 'a', quorum: false })
+      await loseA(cluster)
+      await cluster.script('node confirm-off a')
+      return cluster
+    }
 
-  it('does not heal from a replica that lost quorum, until it is forced', async () => {
-    const cluster = await withStaleSurvivor()
-    expect(heal(cluster)).toBeUndefined()
+    it('does not rebuild from a surviving replica that lost quorum and may be stale, until a forced attach accepts its data', async () => {
+      const cluster = await withStaleSurvivor()
+      expect(heal(cluster)).toBeUndefined()
 
-    const { conditions } = cluster.state.volumes.get('v')!.status
-    expect(conditions.find(({ type }) => type === 'Healed')?.message).toMatch(
-      /a may have writes that b lacks; bring a back, or .* attach v --node b --force/,
+      const { conditions } = cluster.state.volumes.get('v')!.status
+      expect(conditions.find(({ type }) => type === 'Healed')?.message).toMatch(
+        /a may have writes that b lacks; bring a back, or .* attach v --node b --force/,
+      )
+
+      const finding = storageFindings(cluster.state).find(({ reason }) => reason === 'VolumeStale')
+      expect(finding?.cases).toMatchObject([{ subject: 'volume/v' }])
+      await cluster.script('volume attach v --node b --force')
+      expect(heal(cluster)).toBeDefined()
+    })
+
+    it.each([
+      ['replica add v', 'a may have writes that b lacks'],
+      ['volume move v --from a', 'a may have writes that b lacks'],
+      ['replica remove v --node c', 'a may have writes that b lacks'],
+      ['node lose a', 'only node "a" has the newest data'],
+    ])(
+      'refuses the command "%s" while the surviving replica may lack writes of the lost primary',
+      async (command, refusal) => {
+        await expect((await withStaleSurvivor()).script(command)).rejects.toThrow(refusal)
+      },
     )
 
-    const finding = storageFindings(cluster.state).find(({ reason }) => reason === 'VolumeStale')
-    expect(finding?.cases).toMatchObject([{ subject: 'volume/v' }])
-    await cluster.script('volume attach v --node b --force')
-    expect(heal(cluster)).toBeDefined()
-  })
+    it('counts a possibly stale replica as up to date again once the primary returns and reconnects', async () => {
+      const cluster = await withStaleSurvivor()
+      await cluster.script('drbd a 9')
+      report(cluster, 'abc')
+      const { replicas } = cluster.state.volumes.get('v')!.status
+      expect(replicas.filter(({ quorumHistory }) => quorumHistory)).toEqual([])
+    })
 
-  it.each([
-    ['replica add v', 'a may have writes that b lacks'],
-    ['volume move v --from a', 'a may have writes that b lacks'],
-    ['replica remove v --node c', 'a may have writes that b lacks'],
-    ['node lose a', 'only node "a" has the newest data'],
-  ])('refuses %s', async (command, refusal) => {
-    await expect((await withStaleSurvivor()).script(command)).rejects.toThrow(refusal)
-  })
+    it('rebuilds from a surviving replica that kept quorum, even if its agent reconnects, as after a leader change', async () => {
+      const cluster = await attachedOnA(layout)
+      report(cluster, 'bc', { without: 'a', isFirst: true })
+      await loseA(cluster)
 
-  it('trusts the replica again when the primary returns', async () => {
-    const cluster = await withStaleSurvivor()
-    await cluster.script('drbd a 9')
-    report(cluster, 'abc')
-    const { replicas } = cluster.state.volumes.get('v')!.status
-    expect(replicas.filter(({ quorumHistory }) => quorumHistory)).toEqual([])
-  })
+      const target = heal(cluster)!
+      report(cluster, 'b', { without: 'a', isFirst: true })
+      report(cluster, target, { without: 'a' })
+      await cluster.script('volume attach v --node b')
+    })
 
-  it('heals from a replica that kept quorum, across leader changes', async () => {
-    const cluster = await attachedOnA(layout)
-    report(cluster, 'bc', { without: 'a', isFirst: true })
-    await loseA(cluster)
-
-    const target = heal(cluster)!
-    report(cluster, 'b', { without: 'a', isFirst: true })
-    report(cluster, target, { without: 'a' })
-    await cluster.script('volume attach v --node b')
-  })
-
-  it('heals a volume that was not in use, without quorum', async () => {
-    const cluster = await prepareCluster({ layout })
-    report(cluster, 'abc')
-    report(cluster, 'bc', { without: 'a', quorum: false, isFirst: true })
-    await loseA(cluster)
-    expect(heal(cluster)).toBeDefined()
-  })
-})
+    it('rebuilds from a surviving replica without quorum if the volume was not attached anywhere', async () => {
+      const cluster = await prepareCluster({ layout })
+      report(cluster, 'abc')
+      report(cluster, 'bc', { without: 'a', quorum: false, isFirst: true })
+      await loseA(cluster)
+      expect(heal(cluster)).toBeDefined()
+    })
+  },
+)
 
 it.each<[string, Report, boolean]>([
   ['stayed in contact', { without: 'a' }, true],
   ['rebooted unnoticed', { without: 'a', isFirst: true }, false],
   ['lost quorum', { without: 'ad', quorum: false }, false],
-  ['had only the empty replica', { without: 'ac' }, false],
+  ['reached only the new, empty replica', { without: 'ac' }, false],
 ])(
-  'decides if a replica is current that %s while another was being added',
+  'if the primary is lost during a move, allows an attach only if the surviving replica cannot have missed writes: it %s',
   async (_, first, isCurrent) => {
     const cluster = await attachedOnA()
     await cluster.script('volume move v --from a --to d')
@@ -151,23 +157,26 @@ it.each<[string, Report, boolean]>([
 )
 
 it.each<[string, Report, Report, string | undefined]>([
-  ['is cut off from both', {}, { without: 'a' }, undefined],
+  ['is cut off from both peers', {}, { without: 'a' }, undefined],
   ['still reaches the target', {}, {}, 'in-use'],
   ['last reported quorum on its own', { without: 'bc' }, { without: 'a' }, 'in-use'],
-])('judges a writer that %s during a move to the tiebreaker', async (_, last, target, refusal) => {
-  const cluster = await attachedOnA('three nodes')
-  await cluster.script('volume move v --from a --to c')
-  report(cluster, 'cb')
-  report(cluster, 'a', last)
-  report(cluster, 'b', { without: 'a' })
-  report(cluster, 'c', target)
-  await loseA(cluster)
+])(
+  "during a move to the tiebreaker's node, allows failover only if the offline primary cannot have quorum: it %s",
+  async (_, last, target, refusal) => {
+    const cluster = await attachedOnA('three nodes')
+    await cluster.script('volume move v --from a --to c')
+    report(cluster, 'cb')
+    report(cluster, 'a', last)
+    report(cluster, 'b', { without: 'a' })
+    report(cluster, 'c', target)
+    await loseA(cluster)
 
-  const attach = { volume: 'v', node: 'b', sharedMs: 0, force: false }
-  expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(refusal)
-})
+    const attach = { volume: 'v', node: 'b', sharedMs: 0, force: false }
+    expect(cluster.attempt('AttachVolume', attach)?.reason).toBe(refusal)
+  },
+)
 
-it('heals from the survivor of two attached nodes', async () => {
+it('rebuilds the lost replica from the remaining primary when a node fails in dual-primary mode', async () => {
   const cluster = await attachedOnA()
   cluster.run('AttachVolume', 'v', { volume: 'v', node: 'b', sharedMs: 600_000, force: false })
   report(cluster, 'bc', { without: 'a' })
@@ -178,7 +187,7 @@ it('heals from the survivor of two attached nodes', async () => {
   expect(cluster.state.runningOperations()).toEqual([])
 })
 
-it('keeps a lost source whose target finished syncing from a stale replica', async () => {
+it('a move keeps its offline source replica, until an attach is forced, if the target finished syncing from a stale replica', async () => {
   const cluster = await prepareCluster({ layout: 'three nodes' })
   await cluster.script('volume move v --from a --to c')
   report(cluster, 'c', { without: 'b', disk: 'Inconsistent' })
@@ -192,7 +201,7 @@ it('keeps a lost source whose target finished syncing from a stale replica', asy
   expect(cluster.state.runningOperations()).toEqual([])
 })
 
-it('distrusts a stale replica that has quorum only because quorum was off for a while', async () => {
+it('refuses to attach a stale replica that regained quorum only because quorum was temporarily turned off', async () => {
   const cluster = await attachedOnA('three nodes')
   await cluster.script('volume move v --from a --to c')
   report(cluster, 'b', { without: 'ac', quorum: false })
@@ -205,7 +214,7 @@ it('distrusts a stale replica that has quorum only because quorum was off for a 
   await expect(cluster.script('volume attach v --node b')).rejects.toThrow('may be outdated')
 })
 
-it('trusts two of three replicas after a power cut, although one resyncs', async () => {
+it("rebuilds the lost primary's replica when the other two replicas return from a power cut, even if one needed a resync", async () => {
   const cluster = await attachedOnA('three replicas')
   report(cluster, 'b', { without: 'ac', quorum: false, isFirst: true })
   report(cluster, 'c', { without: 'a', disk: 'Inconsistent', isFirst: true })
@@ -214,7 +223,7 @@ it('trusts two of three replicas after a power cut, although one resyncs', async
   expect(heal(cluster)).toBeDefined()
 })
 
-it('trusts no quorum that depends on a replica whose disk has failed', async () => {
+it("requires fencing before a failover if the survivor's quorum depends on a replica whose disk has failed", async () => {
   const cluster = await attachedOnA('three replicas')
   report(cluster, 'b', { without: 'ac', quorum: false })
   report(cluster, 'c', { without: 'b', disk: 'Diskless' })
@@ -225,7 +234,7 @@ it('trusts no quorum that depends on a replica whose disk has failed', async () 
   await expect(cluster.script('volume attach v --node b')).rejects.toThrow('confirm-off a')
 })
 
-it('suggests a remedy if a move on DRBD 8.4 has disconnected the only surviving replica', async () => {
+it('suggests a forced attach if the only surviving replica may be stale because a DRBD 8.4 move had disconnected it', async () => {
   const cluster = await prepareCluster({ layout: 'DRBD 8.4' })
   await cluster.script('volume move v --from b --to d', 'operation cancel volume/v')
   await loseA(cluster)
@@ -236,7 +245,7 @@ it('suggests a remedy if a move on DRBD 8.4 has disconnected the only surviving 
   expect(heal(cluster)).toBeDefined()
 })
 
-it('resyncs the disconnected source of a move on DRBD 8.4 when the writer is deleted', async () => {
+it("makes the disconnected source of a DRBD 8.4 move resync from the target when the primary's node is deleted", async () => {
   const cluster = await prepareCluster({
     layout: 'DRBD 8.4',
     prepare: ['volume attach v --node a'],
@@ -250,7 +259,7 @@ it('resyncs the disconnected source of a move on DRBD 8.4 when the writer is del
   expect(cluster.state.volumes.get('v')!.status.discardingNode).toBe('b')
 })
 
-it('does not heal from a rebooted replica that reaches only a diskless primary', async () => {
+it('does not rebuild a lost replica from a survivor that has rebooted and is connected only to a diskless primary', async () => {
   const cluster = await prepareCluster({ prepare: ['volume attach v --node c'] })
   report(cluster, 'a', { without: 'b', primary: 'c' })
   report(cluster, 'b', { without: 'a', primary: 'c', quorum: false, isFirst: true })
@@ -258,7 +267,7 @@ it('does not heal from a rebooted replica that reaches only a diskless primary',
   expect(heal(cluster)).toBeUndefined()
 })
 
-it("takes no proof from a peer whose report may be older than the writer's last write", async () => {
+it("refuses to attach a replica that is in sync only with a peer whose report may predate the lost primary's last write", async () => {
   const cluster = await attachedOnA()
   await cluster.script('volume move v --from a --to d')
   report(cluster, 'bcd')
@@ -273,7 +282,7 @@ it("takes no proof from a peer whose report may be older than the writer's last 
   await expect(cluster.script('volume attach v --node d')).rejects.toThrow('may be outdated')
 })
 
-it('keeps the source of a move while it is online and reports unsent blocks', async () => {
+it('a move does not delete its source replica while that replica is online and reports blocks that its peers lack', async () => {
   const cluster = await attachedOnA()
   await cluster.script('volume move v --from a --to d')
   report(cluster, 'bcd')
@@ -294,7 +303,7 @@ it('keeps the source of a move while it is online and reports unsent blocks', as
   expect(cluster.state.operations.get(meta.name)?.phase).toBe('Succeeded')
 })
 
-it('fails over although a replica that is stuck in deletion last saw the writer', async () => {
+it('allows a failover although the outdated report of a replica being deleted still shows a connection to the lost primary', async () => {
   const cluster = await attachedOnA('three replicas')
   await cluster.script('volume move v --from c --to d')
   report(cluster, 'abcd')
@@ -309,7 +318,7 @@ it('fails over although a replica that is stuck in deletion last saw the writer'
   await cluster.script('volume attach v --node b')
 })
 
-describe('the end of dual-primary mode without a VM', () => {
+describe('detaching the source node of a dual-primary volume that no VM uses', () => {
   const unsent = (peer: string): Report => ({ apart: new Map([[peer, 4096]]) })
 
   it.each<[string, Report, Report, string[]]>([
@@ -318,25 +327,30 @@ describe('the end of dual-primary mode without a VM', () => {
     ['the source has written alone', unsent('b'), { without: 'a' }, []],
     ['both have written alone', unsent('b'), unsent('a'), []],
     ["the target's report of a broken link is late", { without: 'b' }, {}, []],
-  ])('when %s', async (_, source, target, attached) => {
-    const cluster = await prepareCluster({
-      layout: 'DRBD 8.4',
-      prepare: ['volume attach v --node a'],
-    })
+  ])(
+    "leaves the target attached only if it is known to have all of the source's writes: %s",
+    async (_, source, target, attached) => {
+      const cluster = await prepareCluster({
+        layout: 'DRBD 8.4',
+        prepare: ['volume attach v --node a'],
+      })
 
-    cluster.run('AttachVolume', 'v', { volume: 'v', node: 'b', sharedMs: 600_000, force: false })
-    cluster.settle()
-    report(cluster, 'a', { ...source, hasQuorum: false })
-    report(cluster, 'b', { ...target, hasQuorum: false })
+      cluster.run('AttachVolume', 'v', { volume: 'v', node: 'b', sharedMs: 600_000, force: false })
+      cluster.settle()
+      report(cluster, 'a', { ...source, hasQuorum: false })
+      report(cluster, 'b', { ...target, hasQuorum: false })
 
-    cluster.run('DetachVolume', 'v', { volume: 'v', node: 'a' })
+      cluster.run('DetachVolume', 'v', { volume: 'v', node: 'a' })
 
-    const { attachments = [] } = cluster.state.volumes.get('v')!.status
-    expect(attachments).toEqual(attached.map((node) => ({ node, attachedAt: expect.any(Number) })))
-  })
+      const { attachments = [] } = cluster.state.volumes.get('v')!.status
+      expect(attachments).toEqual(
+        attached.map((node) => ({ node, attachedAt: expect.any(Number) })),
+      )
+    },
+  )
 })
 
-it('clears the outvoted mark of a writer that briefly returned under a 0.4.0 coordinator', async () => {
+it('assumes that a primary which had lost quorum may write again if a 0.4.0 coordinator has since recorded a report from it', async () => {
   const cluster = await attachedOnA()
   const { state } = cluster
   report(cluster, 'bc', { without: 'a' })

@@ -30,8 +30,11 @@ import { dataReplicas, isCurrent } from './preconditions.ts'
 import { isConfirmedOff, isNodeLost } from './unreachable-node.ts'
 
 /**
- * The volume with its epochs, possible writers and current replicas brought up to date; the same
- * object if nothing changes. `reconnected` names a node whose agent has just begun a session.
+ * Updates the safety records of a DRBD volume: which nodes may be writing, which replicas are
+ * current (have every acknowledged write), and whether having quorum proves a replica current.
+ * Returns the same object if nothing changes.
+ *
+ * `reconnected` names a node whose agent has just reconnected, so that reports may be missing.
  */
 export function applySafetyRule(state: StateView, original: Volume, reconnected?: string): Volume {
   if (original.status.replicas.every(({ drbdNodeId }) => drbdNodeId === undefined)) return original
@@ -40,9 +43,14 @@ export function applySafetyRule(state: StateView, original: Volume, reconnected?
   volume = updateWriters(state, volume)
 
   if (volume.status.initialized) {
-    volume = withQuorumTrust(volume, isQuorumTrusted(volume) && !mayWriteToMinority(volume))
+    // Withdraw the trust in quorum first, so that an unreliable quorum proves no replica current.
+    const staysTrusted = isQuorumTrusted(volume) && !mayWriteToMinority(volume)
+    volume = withQuorumTrust(volume, { isTrusted: staysTrusted })
     volume = updateCurrentReplicas(state, volume, reconnected)
-    volume = withQuorumTrust(volume, isQuorumTrusted(volume) || areAllInSync(state, volume))
+
+    // The trust returns once all replicas are in sync.
+    const isTrusted = isQuorumTrusted(volume) || areAllInSync(state, volume)
+    volume = withQuorumTrust(volume, { isTrusted })
   }
 
   volume = forgetReleasedWriters(confirmWriters(state, volume))
@@ -51,8 +59,9 @@ export function applySafetyRule(state: StateView, original: Volume, reconnected?
 }
 
 /**
- * Applies the safety rule and marks outvoted writers, for use in safety checks. The marks are
- * stored only when the coordinator acts on them, because a late report can still overturn them.
+ * The volume as safety checks should see it: its safety records are up to date, and each
+ * unreachable writer whose peers hold quorum without it is marked as outvoted. The marks are stored
+ * only when the coordinator acts on them, because a late report can still overturn them.
  */
 export function assessVolume(state: StateView, original: Volume): Volume {
   const volume = applySafetyRule(state, original)
@@ -63,17 +72,25 @@ export function assessVolume(state: StateView, original: Volume): Volume {
       : writer,
   )
 
+  // Ruling out a writer can prove more replicas up to date, so apply the rule again after a change.
   return sameData(assessed, writers)
     ? volume
     : applySafetyRule(state, withWriters(volume, assessed))
 }
 
-/** The node's entry among the volume's possible writers, unless it has released the volume. */
+/**
+ * The node's entry among the nodes that may be writing to the volume. Undefined if it has none, or
+ * has acknowledged its detach.
+ */
 export function findWriter({ status }: Volume, node: string): PossibleWriter | undefined {
   return status.writers?.find((writer) => writer.node === node && writer.stage !== 'Released')
 }
 
-/** Whether the node is a possible writer that is neither fenced nor outvoted. */
+/**
+ * Whether the node may be writing to the volume. That holds from its attach until it acknowledges
+ * the detach, unless its changes are being discarded, it is fenced, or its peers hold quorum
+ * without it (it is "outvoted").
+ */
 export function mayStillWrite(state: StateView, original: Volume, node: string): boolean {
   const volume = applySafetyRule(state, original)
   const writer = findWriter(volume, node)
@@ -82,7 +99,10 @@ export function mayStillWrite(state: StateView, original: Volume, node: string):
   return !isConfirmedOff(state, volume, node) && !isOutvoted(state, volume, writer)
 }
 
-/** Without quorum, a lost writer may have gone on writing after its last report. */
+/**
+ * Whether an unreachable, unfenced node may have writes that no peer has. That is possible if its
+ * writes need no quorum, because it can then go on writing after it loses its peers.
+ */
 export function mayHaveWrittenAlone(state: StateView, volume: Volume, node: string): boolean {
   const writer = findWriter(volume, node)
   if (!writer || writesNeedQuorum(state, volume, writer)) return false
@@ -90,21 +110,29 @@ export function mayHaveWrittenAlone(state: StateView, volume: Volume, node: stri
   return isNodeLost(state, volume, node) && mayStillWrite(state, volume, node)
 }
 
-/** Declares a replica and its in-sync peers current, if an administrator gives up newer writes. */
+/**
+ * Declares that this replica and its in-sync peers have the valid data, when an administrator gives
+ * up newer writes elsewhere. Until all replicas are in sync again, having quorum no longer proves
+ * that a replica is up to date.
+ */
 export function acceptAsCurrent(volume: Volume, replica: Replica): Volume {
   const accepted = withCurrent(
     volume,
     ({ node }) => node === replica.node || seesUpToDate(replica, node),
   )
 
-  return withQuorumTrust(accepted, false)
+  return withQuorumTrust(accepted, { isTrusted: false })
 }
 
-/** Begins a new epoch if this transaction adds an attachment, or changes the voters or quorum. */
+/**
+ * Compares the volume with its stored record. If it gains an attachment, or its voters or quorum
+ * setting change, requests a new report from every replica by raising its epoch. After a change
+ * that affects quorum, having quorum also stops counting as proof of up-to-date data.
+ */
 function recordReconfiguration(state: StateView, volume: Volume): Volume {
   const stored = state.volumes.get(volume.meta.name)
   if (stored === volume) return volume
-  if (!stored) return withQuorumTrust(volume, false)
+  if (!stored) return withQuorumTrust(volume, { isTrusted: false })
 
   const newAttachments = (volume.status.attachments ?? []).filter(
     ({ attachedAt, node }) =>
@@ -118,23 +146,32 @@ function recordReconfiguration(state: StateView, volume: Volume): Volume {
     newAttachments.some(({ overridesQuorum }) => overridesQuorum)
   if (!changesQuorum && newAttachments.length === 0) return volume
 
-  // After the change no report is fresh, and quorum may be suspended, so record now which writers
-  // were outvoted: the change was allowed on that basis.
+  // The change may have been allowed because an unreachable writer had provably lost quorum (was
+  // "outvoted"). Save that verdict now. It cannot be derived again afterwards, when all reports
+  // count as old and quorum may be turned off.
   const before = applySafetyRule(state, stored)
   const writers = (volume.status.writers ?? before.status.writers ?? []).map((writer) => {
     const previous = findWriter(before, writer.node)
     return previous && isOutvoted(state, before, previous) ? asOutvoted(before, writer) : writer
   })
 
-  const changed = withNewEpoch(state, withWriters(volume, writers), () => true)
-  return changesQuorum ? withQuorumTrust(changed, false) : changed
+  const everyReplica = () => true
+  const changed = withNewEpoch(state, withWriters(volume, writers), everyReplica)
+  return changesQuorum ? withQuorumTrust(changed, { isTrusted: false }) : changed
 }
 
+/**
+ * The volume's voters and whether quorum is enabled, in a form that can be compared for changes.
+ */
 function quorumSettings(state: StateView, volume: Volume): object {
   const voters = votersOf(state, volume).map(({ node, role }) => `${node} ${role}`)
   return { voters: voters.sort(), hasQuorum: needsQuorum(state, volume) }
 }
 
+/**
+ * Updates the list of nodes that may be writing to the volume, and reacts to each node that has
+ * just attached, begun to detach, or finished detaching (Released).
+ */
 function updateWriters(state: StateView, before: Volume): Volume {
   const writers = nextWriters(state, before)
   let volume = withWriters(before, writers)
@@ -146,7 +183,8 @@ function updateWriters(state: StateView, before: Volume): Volume {
       volume = afterAttach(volume, writer.node)
     }
 
-    // The writer has to acknowledge its detach.
+    // Request a new report from the writer by raising its epoch. That report acknowledges the
+    // detach.
     if (previous?.stage === 'Attached' && writer.stage === 'Detaching') {
       volume = withNewEpoch(state, volume, ({ node }) => node === writer.node)
     }
@@ -165,7 +203,10 @@ function updateWriters(state: StateView, before: Volume): Volume {
   return volume
 }
 
-/** A released writer matters until every current replica has been judged after its last write. */
+/**
+ * Drops the writers that have finished detaching (Released) from `status.writers`. Each stays
+ * listed until reports from after its last write cover every replica that is marked as up to date.
+ */
 function forgetReleasedWriters(volume: Volume): Volume {
   const current = dataReplicas(volume).filter(isCurrent)
   const isStillNeeded = (writer: PossibleWriter): boolean =>
@@ -176,18 +217,24 @@ function forgetReleasedWriters(volume: Volume): Volume {
 }
 
 /**
- * Whether a write may have been acknowledged with the vote of a replica that cannot serve it. That
- * voter can later give quorum to a stale replica, and become UpToDate by connecting to it.
+ * Whether a write may have had quorum, although only a minority of the voters can serve its data.
+ *
+ * DRBD also counts the votes of empty, outdated and failed replicas. Such a voter can later form a
+ * quorum with a stale replica, so having quorum then no longer proves that data is up to date.
  */
 function mayWriteToMinority(volume: Volume): boolean {
   const { replicas, writers = [] } = volume.status
   const members = replicas.filter(({ phase }) => phase !== 'Deleting')
+
+  // A new replica votes before it has received the data.
   if (members.some(({ quorumHistory }) => quorumHistory === 'Unsynced')) return true
 
-  // A diskless node borrows the quorum of any one peer, whose voters it need not reach.
+  // A diskless writer has quorum if any one peer has, even if it reaches no other replica. Outvoted
+  // writers are ignored, because they have lost quorum and do not write.
   const activeWriters = writers.filter(({ wasOutvoted }) => !wasOutvoted)
   if (activeWriters.some(({ node }) => lacksOwnData(volume, node))) return true
 
+  // A node may write while a voter's disk is missing, Inconsistent or Outdated.
   if (activeWriters.length > 0 && hasVoterWithoutDisk(volume)) return true
   return activeWriters.some((writer) =>
     members.some((replica) => reportsLaggingVoter(replica, writer)),
@@ -195,8 +242,9 @@ function mayWriteToMinority(volume: Volume): boolean {
 }
 
 /**
- * Whether the replica reports an Inconsistent or Outdated disk at the far end of one of the
- * writer's connections. Either end of a connection may be the only one to report it.
+ * Whether this replica's report shows that the writer may get a quorum vote from a lagging
+ * (Inconsistent or Outdated) replica. The report can be the writer's, about its peers, or a peer's,
+ * about its own disk. Both are checked, because only one of them may arrive.
  */
 function reportsLaggingVoter(replica: Replica, writer: PossibleWriter): boolean {
   const { disk, peers = [] } = replica.replication ?? {}
@@ -204,7 +252,8 @@ function reportsLaggingVoter(replica: Replica, writer: PossibleWriter): boolean 
   if (replica.node === writer.node) return linked.some((peer) => isLagging(peer.disk))
   if (isConnected(replica, writer.node)) return isLagging(disk)
 
-  // The source of an interrupted resync may have been the writer.
+  // An Inconsistent disk without an UpToDate peer points to an interrupted resync. Its source may
+  // have been the writer, which had this replica's vote until then.
   return disk === 'Inconsistent' && !linked.some((peer) => peer.disk === 'UpToDate')
 }
 
@@ -212,7 +261,10 @@ function isLagging(disk: string | undefined): boolean {
   return disk === 'Inconsistent' || disk === 'Outdated'
 }
 
-/** Whether all data replicas are current and connected, so that none has a quorum of its own. */
+/**
+ * Whether every data replica has all acknowledged writes, is configured with the latest voters, and
+ * reports all the others as connected and UpToDate.
+ */
 function areAllInSync(state: StateView, volume: Volume): boolean {
   const replicas = dataReplicas(volume)
   const isInSync = (replica: Replica): boolean =>
@@ -223,11 +275,13 @@ function areAllInSync(state: StateView, volume: Volume): boolean {
   return replicas.every(isInSync)
 }
 
+/** Whether having DRBD quorum counts as proof that a replica has every acknowledged write. */
 function isQuorumTrusted({ status }: Volume): boolean {
   return !status.isQuorumUntrusted
 }
 
-function withQuorumTrust(volume: Volume, isTrusted: boolean): Volume {
+/** Records whether having DRBD quorum proves that a replica has every acknowledged write. */
+function withQuorumTrust(volume: Volume, { isTrusted }: { readonly isTrusted: boolean }): Volume {
   const { isQuorumUntrusted: _, ...status } = volume.status
   return { ...volume, status: isTrusted ? status : { ...status, isQuorumUntrusted: true } }
 }

@@ -23,7 +23,10 @@ import { isOnline } from '../../common/lookup.ts'
 /** Snapshots that one transaction updates; a volume may have hundreds. */
 const SNAPSHOTS_PER_TRANSACTION = 16
 
-/** The user's snapshots of a volume, oldest first. Hidden and expendable ones do not move. */
+/**
+ * The snapshots that move along with a volume's replica, ordered by size and then oldest first.
+ * Internal (hidden) snapshots, and those of schedules and backups (expendable), do not move.
+ */
 export function movableSnapshots(state: StateView, { meta }: Volume): readonly Snapshot[] {
   return [...state.nodeIndex.snapshotsOf(meta.name)]
     .filter((name) => !isHidden(name))
@@ -51,7 +54,10 @@ function otherHolders({ status }: Volume, snapshot: Snapshot, from: string): rea
     .filter((node) => node !== from && copyOn(snapshot, node)?.phase === 'Ready')
 }
 
-/** The snapshots that must be transferred before a node can be emptied. */
+/**
+ * The volume's snapshots on `node` of which no other online replica has a Ready copy. They must be
+ * transferred before the node can be emptied.
+ */
 export function lastCopiesOn(state: StateView, volume: Volume, node: string): readonly Snapshot[] {
   return snapshotsOn(state, volume, node).filter(
     (snapshot) => !otherHolders(volume, snapshot, node).some((other) => isOnline(state, other)),
@@ -73,7 +79,10 @@ export function isUnwantedCopy(volume: Volume | undefined, copy: SnapshotReplica
   return transferOperation !== undefined && transferOperation !== volume?.status.move?.operation
 }
 
-/** The snapshot with its verified incoming copies turned into regular ones. */
+/**
+ * Makes the snapshot copies that a move has transferred and verified permanent. This removes their
+ * `transferOperation`, which would have them deleted when the move ends.
+ */
 export function withAdoptedCopies(snapshot: Snapshot, volume: Volume | undefined): Snapshot {
   const adopt = (copy: SnapshotReplica) => {
     const { transferOperation: _, ...adopted } = copy
@@ -95,7 +104,10 @@ export function offlineMs({ stamp, state }: Draft, node: string): number {
   return status.phase === 'Online' ? 0 : stamp.now - (status.offlineSince ?? stamp.now)
 }
 
-/** Adds the next copies that a transfer is to make, which reserves their space. */
+/**
+ * Records a Pending copy on the target node for the next batch of snapshots that the volume's move
+ * has to transfer. These records reserve the space in the target pool.
+ */
 export function reserveCopies(draft: Draft, volume: Volume): void {
   const { transfer, transferPool: pool = '' } = volume.status.move ?? {}
   if (!transfer) return
@@ -164,22 +176,33 @@ export function dropRedundantCopies(draft: Draft, volume: Volume, node: string):
   }
 }
 
-/** Whether a move has no more copies to adopt or delete. A last copy stays where it is. */
+/**
+ * Whether a move has finished its work on snapshots: every transferred copy has been made
+ * permanent, and the source node has no copy left to delete. Nodes that have been offline for the
+ * transfer timeout are not waited for.
+ */
 export function areCopiesSettled(draft: Draft, volume: Volume, move: ReplicaMove): boolean {
   const { fromNode } = move
   const isAwaited = (node: string) => offlineMs(draft, node) < TRANSFER_TIMEOUT_MS
   return movableSnapshots(draft.state, volume).every((snapshot) => {
+    // The copy has arrived, but is not permanent yet.
     if (incomingCopy(snapshot, move)?.phase === 'Ready') return false
 
     const sourceCopy = snapshot.status.replicas.find(({ node }) => node === fromNode)
     if (!sourceCopy || !isAwaited(fromNode)) return true
+
+    // The source still has a copy. That is final only if no other node has one, so that it must
+    // stay.
     return (
       sourceCopy.phase !== 'Deleting' && !otherHolders(volume, snapshot, fromNode).some(isAwaited)
     )
   })
 }
 
-/** The name of a volume that is being created from the snapshot, or is about to be. */
+/**
+ * The name of a volume that is being created from the snapshot, or is about to be. Such an
+ * operation is found through its claim (lock) on the snapshot, which conflicts with moves.
+ */
 export function restoreInProgress(state: StateView, snapshot: Snapshot): string | undefined {
   const claim = findConflict(state, `snapshot/${snapshot.meta.name}`, 'move-replica')
   return claim && subjectName(claim.operation)

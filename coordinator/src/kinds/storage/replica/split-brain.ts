@@ -29,7 +29,11 @@ import {
 
 const CONDITION = 'SplitBrain'
 
-/** Discards one node's writes since the split. */
+/**
+ * Resolves a split brain by making `discardNode` (the victim) discard its writes since the split.
+ * Raises FAILED_PRECONDITION if there is no split brain, or if the victim is in use or has the data
+ * that must survive.
+ */
 export function decideResolveSplitBrain(
   state: StateView,
   { discardNode, stamp, volume: name }: CommandOf<'ResolveSplitBrain'>,
@@ -50,7 +54,9 @@ export function decideResolveSplitBrain(
     )
   }
 
-  // Nodes retry periodically, and are briefly not StandAlone while they do.
+  // The survivors are the replicas that refuse to connect to the victim. Nodes briefly leave
+  // StandAlone whenever they retry, so once a split brain is recorded, any disconnected peer
+  // counts.
   const isRecorded = hasSplitBrain(volume)
   const refusesVictim = (replica: Replica): boolean =>
     haveStoppedConnecting(replica, victim) ||
@@ -117,14 +123,17 @@ function haveStoppedConnecting(replica: Replica, other: Replica): boolean {
 }
 
 /**
- * A dropped connection alone is no split brain. DRBD 9 also drops it when it meets a stale primary,
- * and every connection is StandAlone for a moment after a boot.
+ * Whether two replicas are in a split brain. A StandAlone connection does not prove that: DRBD 9
+ * also drops the connection when it meets a stale primary, and every connection is StandAlone for a
+ * moment after a boot.
  */
 function haveDiverged(replica: Replica, other: Replica): boolean {
   if (!haveStoppedConnecting(replica, other)) return false
 
   const sides = [replica, other]
   if (sides.some(({ replication }) => replication?.disk === 'Inconsistent')) return false
+
+  // If neither side reports a quorum state, the dropped connection is the only evidence.
   if (sides.every(({ replication }) => replication?.quorum === undefined)) return true
 
   // DRBD itself resyncs a side without quorum from the side that has it.
@@ -180,6 +189,7 @@ export function updateSplitBrainCondition(draft: Draft, volume: Volume, reported
   return withCondition(volume, 'WentApart', message, draft.stamp.now)
 }
 
+/** Sets the SplitBrain condition: False for the reason "Connected", and True for any other. */
 function withCondition(volume: Volume, reason: string, message: string, now: number): Volume {
   const status = reason === 'Connected' ? 'False' : 'True'
   const condition = { type: CONDITION, status, reason, message } as const

@@ -23,8 +23,10 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   )
 
   const isNeeded = dataCount > 0 && dataCount % 2 === 0
-  // If the voters cannot change now, healing makes the change later.
-  if (isNeeded === (tiebreaker !== undefined) || whyMembershipFrozen(draft.state, volume)) {
+  const hasTiebreaker = tiebreaker !== undefined
+
+  // If the voters cannot change safely now, healing makes the change later.
+  if (isNeeded === hasTiebreaker || whyMembershipFrozen(draft.state, volume)) {
     return volume
   }
 
@@ -43,6 +45,10 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
   return withTiebreaker(draft, volume, dataNodes)
 }
 
+/**
+ * Adds a tiebreaker to a volume whose data replicas are on `dataNodes`. Returns the volume
+ * unchanged if no node is suitable.
+ */
 function withTiebreaker(
   { stamp, state }: Draft,
   volume: Volume,
@@ -51,6 +57,7 @@ function withTiebreaker(
   const { replicas } = volume.status
   const demand = demandOfVolume(volume)
 
+  /** The best node for the tiebreaker, apart from those of `excluded`; empty if there is none. */
   function placeWithout(excluded: readonly Replica[]): string {
     const excludedNodes = [...demand.rules.excludedNodes, ...excluded.map(({ node }) => node)]
     const rules = { ...demand.rules, excludedNodes }
@@ -62,10 +69,14 @@ function withTiebreaker(
     )
   }
 
-  // If no other node is left, a diskless client gets the vote. Without it, quorum would stay off.
+  // Apart from its data replicas, the volume can have diskless clients and replicas being deleted.
   const others = replicas.filter(({ node }) => !dataNodes.includes(node))
-  const leaving = others.filter(({ phase }) => phase === 'Deleting')
-  const node = placeWithout(others) || (leaving.length < others.length ? placeWithout(leaving) : '')
+  const deleting = others.filter(({ phase }) => phase === 'Deleting')
+  const hasClients = deleting.length < others.length
+
+  // Prefer a node that is new to the volume. Failing that, turn a client into the tiebreaker,
+  // because quorum would otherwise stay off.
+  const node = placeWithout(others) || (hasClients ? placeWithout(deleting) : '')
   if (node === '') return volume
 
   const client = others.find((replica) => replica.node === node)

@@ -54,7 +54,7 @@ beforeEach(async () => {
   }
 })
 
-describe('an offline move', () => {
+describe('an offline move of an unreplicated volume', () => {
   const MOVE = 'volume move data --from n1 --to n2'
   beforeEach(() =>
     complete(
@@ -84,7 +84,7 @@ describe('an offline move', () => {
     ])
   })
 
-  it('shows its progress', async () => {
+  it("shows the percentage and the snapshot being transferred in its operation's progress", async () => {
     await run(MOVE, 'observed n2 snapshot/s1=Pending,copied=512MiB', 'advance')
     expect(await run('state operations')).toContain('25 %: transferring snapshot s1 to n2 (1 of 2)')
   })
@@ -94,17 +94,20 @@ describe('an offline move', () => {
     ['fails', ['observed n2 volume/data=Failed,message=full']],
     ['waits too long for its target', ['node offline n2', 'clock 3', 'advance', 'hello n2']],
     ['loses its target', ['node offline n2', 'node lose n2', 'heal', 'heal', 'heal', 'heal']],
-  ])('leaves only the source when it %s', async (_, lines) => {
-    await run(MOVE, 'observed n2 snapshot/s1=Ready,method=Copy', ...lines)
-    await settle()
-    expect([replicas(), copies(), volume().status.move]).toEqual([
-      ['n1 Ready'],
-      ['n1 Ready'],
-      undefined,
-    ])
-  })
+  ])(
+    'keeps the volume and its snapshot on the source node, and nothing on the target, when the move %s',
+    async (_, lines) => {
+      await run(MOVE, 'observed n2 snapshot/s1=Ready,method=Copy', ...lines)
+      await settle()
+      expect([replicas(), copies(), volume().status.move]).toEqual([
+        ['n1 Ready'],
+        ['n1 Ready'],
+        undefined,
+      ])
+    },
+  )
 
-  it('never promotes a partial copy when the source is lost', async () => {
+  it('deletes the volume instead of using the partial copy if the source node is deleted as lost', async () => {
     await run(MOVE, 'node offline n1', 'node offline n2', 'volume refresh data')
     expect(await attempt('node lose n1')).toContain('--accept-data-loss')
     await run('node lose n1 --accept-data-loss', 'hello n2')
@@ -112,7 +115,7 @@ describe('an offline move', () => {
     expect([world.state.volumes.size, world.state.snapshots.size]).toEqual([0, 0])
   })
 
-  it('keeps verified snapshots when the source stays offline', async () => {
+  it('keeps the snapshots that the target has already verified, so that they can be restored if the source stays offline', async () => {
     await run(MOVE, 'observed n2 snapshot/s1=Ready,method=Copy', 'node offline n1')
     await complete('clock 1', 'clock 1', 'snapshot restore s1 --volume rescued')
     expect(replicas('rescued')).toEqual(['n2 Ready'])
@@ -123,12 +126,12 @@ describe('an offline move', () => {
     'snapshot delete s1',
     'snapshot rollback s1',
     'vm create web --cpu 1 --memory 1GiB --volumes data',
-  ])('refuses "%s" and names the operation', async (line) => {
+  ])('blocks the command "%s" with an error that names the move\'s operation', async (line) => {
     await run(MOVE)
     expect(await attempt(line)).toContain(`${volume().status.move!.operation}, or cancel it`)
   })
 
-  it('moves more snapshots than one transaction updates', async () => {
+  it('moves all 40 snapshots of a volume, although that takes several transactions', async () => {
     for (let index = 2; index <= 40; index++) {
       await run(`snapshot create s${index} --volume data`, 'report n1')
     }
@@ -138,13 +141,13 @@ describe('an offline move', () => {
     expect([snapshotsOn('n1').size, snapshotsOn('n2').size]).toEqual([0, 40])
   })
 
-  it('needs a target with a new agent and space for the snapshots', async () => {
+  it("is refused if the target's agent is too old, or its pool has no space for the snapshots", async () => {
     await run('node old', pool('old'), 'pool n3 p FILE 1536MiB')
     expect(await attempt('volume move data --from n1 --to old')).toContain('upgrade it')
     expect(await attempt('volume move data --from n1 --to n3')).toContain('RESOURCE_EXHAUSTED')
   })
 
-  it('moves restricted volumes and PersistentVolumes only to a named node', async () => {
+  it('requires the user to name the target if the volume is restricted to certain nodes or backs a PersistentVolume', async () => {
     const claim = `pvc-${volume().meta.uid}`
     await complete(
       ...['bound', claim].map((name) => `volume create ${name} --size 1GiB --nodes n1`),
@@ -157,7 +160,7 @@ describe('an offline move', () => {
     expect(volume('bound').spec.nodes).toEqual(['n2'])
   })
 
-  it('is planned by a rebalance, also with snapshots', async () => {
+  it('is proposed by the rebalance planner even if the volume has snapshots', async () => {
     await run('node cordon n2')
 
     for (const name of ['a', 'b']) {
@@ -198,7 +201,7 @@ describe('a replicated volume with a snapshot', () => {
     ),
   )
 
-  it('keeps the snapshot on the remaining replica, and transfers its last copy', async () => {
+  it('transfers the snapshot along with a moving replica only if no other replica has a copy of it', async () => {
     expect(copies()).toEqual(['n2 Ready'])
     await run('volume move data --from n2 --to n4', 'observed n4 volume/data=Ready', 'advance')
     expect(replicas()).toContain('n2 Ready')
@@ -206,7 +209,7 @@ describe('a replicated volume with a snapshot', () => {
     expect([replicas(), copies()]).toEqual([['n3 Ready', 'n4 Ready'], ['n4 Ready']])
   })
 
-  it('transfers the last copy when its replica is removed', async () => {
+  it('transfers the snapshot to the remaining replica when the replica with its last copy is removed', async () => {
     await complete('replica remove data --node n2')
     expect([replicas(), copies()]).toEqual([['n3 Ready'], ['n3 Ready']])
   })
@@ -233,14 +236,14 @@ describe('a replicated volume with a snapshot', () => {
     }
   })
 
-  it('does not start empty if the only node with the snapshot is lost during a rollback', async () => {
+  it('is deleted, instead of being recreated empty, if the only node with the snapshot is lost during a rollback', async () => {
     await run('snapshot rollback s1', 'report n2', 'report n3', 'node offline n2')
     await run('node lose n2 --accept-data-loss', 'heal', 'heal', 'heal')
     await settle()
     expect(volume()).toBeUndefined()
   })
 
-  it('heals without dropping the last copy, which a later drain transfers', async () => {
+  it("keeps the snapshot's last copy on an offline node whose replica is rebuilt, and transfers it when that node is drained", async () => {
     await run('node offline n2', 'volume refresh data', 'observed n3 volume/data=Ready,apart=n2:0')
     await run('clock 61', 'heal', 'heal')
     await run(`observed ${volume().status.move!.toNode} volume/data=Ready,apart=n2:0`, 'advance')
@@ -256,14 +259,14 @@ describe('a replicated volume with a snapshot', () => {
     expect(await run('state operations')).toContain('n2 is empty')
   })
 
-  it('refuses to leave a node where it is attached', async () => {
+  it('refuses a replica move with --require-detached while the volume is attached on the source node', async () => {
     await complete('volume attach data --node n3')
     expect(await attempt('volume move data --from n3 --require-detached')).toContain(
       'keelson volume detach data --node n3',
     )
   })
 
-  it('ends a move whose source a VM has attached meanwhile', async () => {
+  it('undoes a replica move if a VM starts to use the volume on the source node meanwhile', async () => {
     await run('node drain n3', 'rebalance', 'node restore n3')
     await run(
       'vm create web --cpu 1 --memory 1GiB --volumes data --nodes n3',

@@ -67,7 +67,11 @@ export function snapshotsToTransfer(
   return snapshots
 }
 
-/** The move with a transfer of these snapshots, and of the volume if the move is offline. */
+/**
+ * Adds a transfer to the move: the order for the agents to copy data without DRBD. It covers the
+ * snapshots in `lastCopies` that the target lacks and, in an offline move, the volume itself.
+ * Returns the move unchanged if there is nothing to copy.
+ */
 export function withTransfer(
   state: StateView,
   volume: Volume,
@@ -93,7 +97,8 @@ export function withTransfer(
     ...(move.offline && { volumeUid: contentUidOf(volume) }),
   }
 
-  // Two agents with loopback addresses can share a host.
+  // The target cannot connect to a loopback address of the source. If both have such addresses,
+  // though, the two agents may be running on the same computer.
   if (isLocalOnlyAddress(transfer.source.address) && !isLocalOnlyAddress(transfer.target.address)) {
     refuseVolume(
       volume,
@@ -120,8 +125,10 @@ export function transfersOn(state: StateView, node: string): readonly DesiredTra
 }
 
 /**
- * Applies a report from the target of an offline move. Its replica has no size until the agent
- * names the transfer as verified, and is not Ready until the move has switched over.
+ * Preprocesses a replica report from the target of an offline move. Returns the volume with the
+ * copy's progress, and the report adjusted so that a partial copy never looks usable: the size is 0
+ * until the agent has verified the transfer, and the phase is never Ready. Reports from other nodes
+ * pass through unchanged.
  */
 export function withTransferReport(
   volume: Volume,
@@ -151,6 +158,10 @@ interface TransferItem {
   readonly message: string
 }
 
+/**
+ * The progress of each item that the volume's move copies without DRBD: the snapshots and, in an
+ * offline move, the volume itself.
+ */
 function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly TransferItem[] {
   const { copiedBytes = 0, offline, transfer } = status.move ?? {}
   if (!transfer) return []
@@ -176,6 +187,7 @@ function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly Tra
       subject: `volume ${meta.name}`,
       sizeBytes: spec.sizeBytes,
       copiedBytes,
+      // The target stays Pending until the switchover, and gets a size only once it is verified.
       isVerified: replica.phase === 'Pending' && wasProvisioned(replica),
       hasFailed: replica.phase === 'Failed',
       message: replica.message,

@@ -42,8 +42,8 @@ export function connectedPeerOf(
 }
 
 /**
- * Whether its peers have lost a replica that has not reported this itself. Its node may be dead,
- * although it counts as online until its heartbeat is overdue.
+ * Whether the replica's node may have just died: its last report still shows a connection, but its
+ * peers have lost it since. A dead node counts as online until its heartbeat is overdue.
  */
 export function hasVanished(state: StateView, volume: Volume, replica: Replica): boolean {
   return (
@@ -52,7 +52,10 @@ export function hasVanished(state: StateView, volume: Volume, replica: Replica):
   )
 }
 
-/** Whether a peer's later report denies the connection that the replica last reported. */
+/**
+ * Whether `replica` last reported a connection to `peer`, but a later report from `peer` shows the
+ * two as disconnected.
+ */
 export function isLostBy(state: StateView, replica: Replica, peer: Replica): boolean {
   const isLater = isReporting(state, peer) && (peer.reportedAt ?? 0) > (replica.reportedAt ?? 0)
   if (!isLater || !peer.replication) return false

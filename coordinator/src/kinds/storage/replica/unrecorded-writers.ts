@@ -44,7 +44,10 @@ export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
   return withStatus(volume, { conditions })
 }
 
-/** Raises FAILED_PRECONDITION if a node may be writing without the record showing it. */
+/**
+ * Refuses an attach on `node` with FAILED_PRECONDITION if, after a cluster restore, some node may
+ * be writing to the volume without the restored state showing it.
+ */
 export function requireKnownWriters(state: StateView, volume: Volume, node: string): void {
   const condition = volume.status.conditions.find(({ type }) => type.startsWith(UNRECORDED_WRITER))
   if (condition) {
@@ -55,10 +58,12 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
     )
   }
 
-  // With quorum, DRBD itself keeps an unreachable node from writing at the same time. That does not
-  // hold if a disk is missing: its replica may have moved to the node on record as the tiebreaker.
+  // With quorum, DRBD itself keeps an unreachable node from writing at the same time. But if a
+  // recorded data replica has no disk, the data may have moved to the recorded tiebreaker's node
+  // since the backup, so quorum cannot be relied on.
   if (needsQuorum(state, volume) && !hasVoterWithoutDisk(volume)) return
 
+  // Otherwise, each node that may have data must have reported since the restore, or be fenced.
   for (const { node: other } of volume.status.replicas.filter(mayHaveDisk)) {
     if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other)) {
       continue
@@ -72,12 +77,18 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
   }
 }
 
-/** Whether the replica has data, or is a tiebreaker that may have got some since the backup. */
+/**
+ * Whether the replica may hold data after a cluster restore. A recorded tiebreaker counts, because
+ * it may have become a data replica since the backup.
+ */
 export function mayHaveDisk({ phase, role }: Replica): boolean {
   return role !== 'Diskless' && phase !== 'Deleting'
 }
 
-/** Whether an order to delete the node's replica would wait for an administrator's confirmation. */
+/**
+ * Whether an order to delete the node's replica would wait for an administrator's confirmation.
+ * After a cluster restore, this protects data that may be newer than the backup.
+ */
 export function wouldHoldDeletion(state: StateView, volume: Volume, node: string): boolean {
   const { awaitsReport, protectedData = [] } = state.table('node').get(node) ?? {}
   return awaitsReport === true || protectedData.includes(contentUidOf(volume))

@@ -113,7 +113,10 @@ function stopVerify(draft: Draft, volume: Volume): Volume {
   return withStatus(volume, { verification: undefined })
 }
 
-/** Coordinators before 0.4.0 changed the replicas without preempting the verify. */
+/**
+ * Fails a verify if fewer than two data replicas are left, or another operation is changing them.
+ * Such a change normally ends the verify at once, but not if a coordinator before 0.4.0 made it.
+ */
 function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume> {
   const hasChanged =
     dataReplicas(volume).length < 2 || findConflict(draft.state, volumeSubject(volume), 'heal')
@@ -140,6 +143,10 @@ export function withVerifyResult(volume: Volume, node: string, report: ObservedR
   return withStatus(volume, { verification: next })
 }
 
+/**
+ * Finishes a verify once every data replica has reported its result. Returns the volume and a
+ * summary, or undefined until then.
+ */
 function finishWhenCompared(draft: Draft, volume: Volume): StepResult<Volume> {
   const { verification } = volume.status
   const replicas = dataReplicas(volume)

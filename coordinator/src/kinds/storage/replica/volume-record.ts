@@ -43,18 +43,26 @@ export function volumeSubject({ meta }: Volume): string {
   return `volume/${meta.name}`
 }
 
-/** An operation's claim on a volume. */
+/**
+ * Builds an operation's claim on a volume: a lock against requests that conflict with `activity`.
+ */
 export function volumeClaim(volume: Volume, activity: Activity, description: string): Claim {
   return { subject: volumeSubject(volume), activity, description }
 }
 
-/** The claim of a clone, restore or rollback on the snapshot that it creates replicas from. */
+/**
+ * Builds the claim (lock) that a clone, restore or rollback holds on the snapshot from which it
+ * creates the volume's replicas.
+ */
 export function sourceSnapshotClaim(volume: Volume): Claim {
   const description = `it is being restored to volume "${volume.meta.name}"`
   return { subject: `snapshot/${sourceOf(volume)}`, activity: 'seeding', description }
 }
 
-/** Raises FAILED_PRECONDITION if the volume is being deleted, or a claim refuses the intent. */
+/**
+ * Raises FAILED_PRECONDITION if the volume is being deleted, or a running operation conflicts with
+ * the intended action. `problem` names that action in the message, such as "cannot be verified".
+ */
 export function requireAvailable(
   state: StateView,
   volume: Volume,
@@ -71,7 +79,10 @@ export function findReplica({ status }: Volume, node: string): Replica | undefin
   return status.replicas.find((replica) => replica.node === node)
 }
 
-/** The volume after the next step of its operation of that kind, if one runs and is due. */
+/**
+ * Lets the volume's running operation of this type take its next step, and returns the updated
+ * volume. The volume is unchanged if there is no such operation, or no step is due.
+ */
 export function advanceVolumeOperation(
   draft: Draft,
   type: OperationType<Volume>,
@@ -117,7 +128,10 @@ export function withReplicasDeleting(
   return withStatus(volume, { replicas })
 }
 
-/** Sets `actualSizeBytes` to the size of the smallest data replica that counts. */
+/**
+ * Sets `actualSizeBytes` to the size of the smallest data replica. Replicas that are being deleted,
+ * and the target of an unfinished move, are ignored.
+ */
 export function withActualSize(volume: Volume): Volume {
   const sizes = countedReplicas(volume)
     .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
@@ -140,7 +154,11 @@ export function touchNodes(draft: Draft, { status }: Volume): void {
 /** The type of the condition that explains why a missing replica cannot be replaced. */
 export const HEALED = 'Healed'
 
-/** Stores a volume after applying the safety rule, deriving its phase and pruning conditions. */
+/**
+ * Stores a volume after updating everything that is derived from its record: the attachment that
+ * remains after a live migration, the safety records (which nodes may write, and which replicas
+ * have every write), its phase, and which conditions still apply.
+ */
 export function putVolume(draft: Draft, updated: Volume): void {
   const settled = pruneFormerPeers(settleHandover(draft, updated))
   const { name } = settled.meta
@@ -182,7 +200,10 @@ export function recordReboot(draft: Draft, node: string): void {
   }
 }
 
-/** Notifies each node whose replica has a new epoch. A new replica's node is notified anyway. */
+/**
+ * Sends a new desired state to each node whose replica has a new epoch, which asks the node for a
+ * new report. New replicas and changed roles are skipped, because those nodes are notified anyway.
+ */
 function announceEpochs(draft: Draft, volume: Volume): void {
   const stored = draft.state.volumes.get(volume.meta.name)
 

@@ -9,12 +9,17 @@ import { parkedNode, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { disconnectedReplicaPair } from './connections.ts'
 
-/** A wait for each replica and tiebreaker that is offline, not Ready, too small or disconnected. */
+/**
+ * Lists the reasons why an operation has to wait for the volume's replicas: one for each replica or
+ * tiebreaker that is offline, not Ready, too small or disconnected.
+ */
 export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] {
   const members = volume.status.replicas.filter(
     ({ phase, role }) => phase !== 'Deleting' && role !== 'Diskless',
   )
 
+  // On DRBD 8.4, the source of a move is disconnected on purpose ("parked"), which is no cause to
+  // wait.
   const parked = parkedNode(state, volume)
 
   // New replicas are last in the list, and the likeliest cause of a wait.
@@ -37,7 +42,10 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
     : waits
 }
 
-/** The wait for a replica that is not Ready. */
+/**
+ * Describes why an operation waits for a replica that is not Ready. `expectedMs` in the result is
+ * how long the wait may normally last without visible progress.
+ */
 export function syncWait({ meta, spec, status }: Volume, replica: Replica): Wait {
   const { message, node, phase } = replica
   if (phase === 'Failed') return { reason: `the failed replica on ${node}: ${message}`, node }
