@@ -57,6 +57,7 @@ export function admitReplication(policy: ReplicationPolicy): ReplicationPolicy |
   return Object.keys(admitted).length > 0 ? admitted : undefined
 }
 
+/** Raises INVALID_ARGUMENT if a custom DRBD option is malformed, or is one that Keelson sets. */
 function checkOption(name: string, value: string): void {
   const refuse = (problem: string): never => {
     throw new KeelsonError('INVALID_ARGUMENT', `replication option ${name} ${problem}`)
@@ -99,6 +100,10 @@ export function admitClassSpec({
 const MIN_LIMITS: DiskLimits = { iops: 10, bytesPerSecond: 2 ** 20 }
 const MAX_BYTES_PER_SECOND = 2 ** 40
 
+/**
+ * Validates the I/O limits of a class, in which 0 means unlimited. Returns the field to merge into
+ * the spec, or an empty object if nothing is limited.
+ */
 function admitDiskLimits(limits: DiskLimits): Pick<StorageClassSpec, 'vmDiskLimits'> {
   const { bytesPerSecond: bytes, iops } = limits
   if (iops > 0 && iops < MIN_LIMITS.iops) {

@@ -62,6 +62,7 @@ function requireDiskLimitSupport(state: StateView, storageClass: string, volume:
       )
     }
 
+    // The "machine" capability means that the agent runs VMs. Disk limits also need VM_TUNING.
     const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
     if (capabilities.includes('machine') && !capabilities.includes(VM_TUNING)) {
       refusePrecondition(

@@ -79,6 +79,7 @@ export function diskBacksPool(
   const { disks, kind, path } = spec
   if (disks) return disks.some((name) => diskMatchesName(disk, name))
 
+  // A directory is on the disk whose mount point is the closest one above it.
   if (isFile(kind)) {
     const mount = enclosingMount(disk, path)
     return mount !== '' && mount === deepestEnclosingMount(nodeDisks, path)

@@ -13,7 +13,10 @@ import { poolId, type StateView } from '../../../state/index.ts'
 import type { DiskPlan } from '../../common/command.ts'
 import { describeDisk, diskHealthOf, diskMatchesName, disksOf } from './lookup.ts'
 
-/** Plans the action on each disk in the spec of the pool `name`, in the spec's order. */
+/**
+ * Previews the creation of the pool `name`. For each disk in its spec, in order, returns either
+ * what would be done to the disk (`action`), or why it cannot be used (`problem`).
+ */
 export function planDisks(state: StateView, name: string, spec: StoragePoolSpec): DiskPlan[] {
   const { disks = [], node } = spec
   const inventory = disksOf(state, node)

@@ -26,7 +26,10 @@ import { advanceWipe, diskSubject } from './wipe.ts'
 /** How long a task's record is kept after its deadline. */
 const RETENTION_MS = 10 * 60_000
 
-/** Starts a disk task on the node; throws FAILED_PRECONDITION if it is unsafe. */
+/**
+ * Tells a node to wipe a disk or to light its locate LED. The task expires after `periodMs`, and a
+ * period of 0 only ends the active task. Raises FAILED_PRECONDITION for a wipe of a disk in use.
+ */
 export function decideStartDiskTask(
   state: StateView,
   { disk: diskName, node, periodMs, stamp, task: type }: CommandOf<'StartDiskTask'>,
@@ -38,12 +41,14 @@ export function decideStartDiskTask(
   const activeTask = tasksOf(state, node).find(
     (task) => task.diskUid === disk.uid && task.type === type && task.until > stamp.now,
   )
-  // A new period replaces the previous one; repeated requests wipe a disk only once.
+  // A repeated request must not wipe the disk a second time.
   if (activeTask && type === 'Wipe' && activeTask.phase === 'Pending') {
     return draft.decision({ name: node, diskTask: activeTask.id })
   }
 
   if (!activeTask && periodMs === 0) return draft.decision({ name: node })
+
+  // The new request replaces the active task, which therefore expires now.
   if (activeTask) draft.put('diskTask', diskTaskId(activeTask), { ...activeTask, until: stamp.now })
 
   draft.touchNode(node)
@@ -178,7 +183,8 @@ export function decideAdoptDisk(
 
   requireNoConflict(state, diskSubject({ node, diskUid: disk.uid }), 'update', 'cannot join a pool')
 
-  const problem = whyDiskUnusable(disk, false)
+  const mayWipe = false
+  const problem = whyDiskUnusable(disk, mayWipe)
   if (problem !== '') {
     refuse(
       `disk ${disk.kernelName} of ${node} ${problem}`,

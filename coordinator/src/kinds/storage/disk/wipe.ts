@@ -10,7 +10,7 @@ import {
 } from '../../../operations/index.ts'
 import { type DiskTask, type Draft, diskTaskId } from '../../../state/index.ts'
 
-/** The subject of a disk in operations and claims. */
+/** The ID by which operations refer to a disk and lock it. */
 export function diskSubject({ diskUid, node }: Pick<DiskTask, 'diskUid' | 'node'>): string {
   return `disk/${node}/${diskUid}`
 }

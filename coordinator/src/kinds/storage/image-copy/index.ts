@@ -59,8 +59,9 @@ export function requireImage(state: StateView, name: string, sizeBytes: number):
 }
 
 /**
- * Returns the spec of a new volume and starts caching its image, if it has one. RESOURCE_EXHAUSTED
- * if both do not fit in the pool.
+ * If a new volume is to be created from an image, starts the operation that clones it from the
+ * image's cache volume in `firstPool`. Returns the spec with the snapshot to clone from, or the
+ * unchanged spec if there is no image. Raises RESOURCE_EXHAUSTED if the pool is too small.
  */
 export function prepareVolumeFromImage(
   draft: Draft,
@@ -90,6 +91,10 @@ export function prepareVolumeFromImage(
   return { ...spec, sourceSnapshot: cloneSnapshotName(image.meta.uid, meta.uid) }
 }
 
+/**
+ * Raises FAILED_PRECONDITION if the image belongs to an unrelated tenant, or if the agent on `node`
+ * is too old to convert it.
+ */
 function requireImageUsable(
   state: StateView,
   { meta, status }: Image,
@@ -104,6 +109,8 @@ function requireImageUsable(
     )
   }
 
+  // Agents without the conversion sandbox handle only the administrator's images (no owner), and
+  // only uncompressed ones in the basic formats.
   const worksWithoutSandbox =
     owner === '' && !status.compression && !['vhdx', 'vmdk'].includes(status.format)
   if (
@@ -129,7 +136,10 @@ export function imageCacheVolumeIn(
   return `image-${meta.uid.slice(0, 8)}-${poolUid.slice(0, 8)}`
 }
 
-/** Removes a deleted cache volume from its image, and a Deleting image after its last cache. */
+/**
+ * After an image's cache volume has been deleted, removes it from the image's list of copies. An
+ * image that is being deleted is removed together with its last copy.
+ */
 export function removeImageCacheEntry(draft: Draft, name: string): void {
   if (!isImageCopy(name)) return
 
@@ -163,7 +173,10 @@ export function pendingImageWrites(
   })
 }
 
-/** Whether a volume is an image cache on a node or pool that is to be drained. */
+/**
+ * Whether a volume is a cached image that should be deleted now: its node or pool is cordoned, no
+ * clone is reading a snapshot of it, and no new volume on the node is waiting for an image.
+ */
 export function isEvictableImageCache(state: StateView, { meta, status }: Volume): boolean {
   const [replica] = status.replicas
   if (!isImageCopy(meta.name) || !replica || meta.deletionRequestedAt !== undefined) return false

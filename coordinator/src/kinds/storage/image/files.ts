@@ -13,12 +13,18 @@ export interface ImageFile {
   readonly sha256: string
 }
 
-/** The owner of a tenant's uploads. Raises NOT_FOUND for an unknown tenant. */
+/**
+ * The owner ID under which a tenant's uploads are stored: the tenant's UID, or empty for the
+ * administrator. Raises NOT_FOUND for an unknown tenant.
+ */
 export function fileOwnerOf(state: StateView, tenant = ''): string {
   return tenant && requireFound(state.table('tenant').get(tenant), 'tenant', tenant).meta.uid
 }
 
-/** The file that an image needs on the coordinator, if any. */
+/**
+ * The image's file in the coordinator's upload store. Undefined if its checksum is not known yet,
+ * if nodes download it from a URL, or if the image is being deleted.
+ */
 export function imageFileOf(state: StateView, image: Image): ImageFile | undefined {
   const { meta, spec, status } = image
   const sha256 = status.sha256 ?? spec.sha256

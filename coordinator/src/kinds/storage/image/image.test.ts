@@ -78,7 +78,7 @@ const create = (world: World, name: string, sizeBytes = 2 * GIB) => {
   return world.run('CreateVolume', name, { name, labels: {}, spec })
 }
 
-it('refuses volumes from an image until a node has verified it and reported its size', () => {
+it('refuses to create a volume from an image until a node has verified the image and reported its size', () => {
   const world = createWorldWithImage()
   const { node } = imageOf(world)!.status
   expect(() => create(world, 'data')).toThrow('image "debian" is Pending')
@@ -156,7 +156,7 @@ it('deletes the image cache on a cordoned node once no volume is being created f
   expect(world.state.volumes.get('one')?.status.phase).toBe('Ready')
 })
 
-it('finishes deleting an image when a node with a cached copy is deleted as lost', () => {
+it('finishes deleting an image once an unreachable node that holds a cached copy is removed from the cluster', () => {
   const world = createWorldWithImage()
   report(world)
   create(world, 'one')
@@ -192,7 +192,7 @@ it('creates the replicated disks of a VM from an image', () => {
   expect(phases).toEqual(['Ready', 'Ready'])
 })
 
-it("hides an image's URL and verifying node from tenants", () => {
+it("does not show tenants an image's URL, or which node verifies the image", () => {
   const world = createWorldWithImage()
   const image = imageOf(world)!
   const shown = (state: StateView) =>

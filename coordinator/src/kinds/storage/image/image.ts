@@ -40,7 +40,10 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     return draft.decision({ name })
   }
 
-  const node = chooseVerifyingNode(state, tenant !== '' || spec.maxSizeBytes !== undefined)
+  const needsSandbox = tenant !== '' || spec.maxSizeBytes !== undefined
+  const node = chooseVerifyingNode(state, needsSandbox)
+
+  // The leader downloads a catalog image first, and then repeats this command with the checksum.
   if (spec.catalog !== undefined && command.downloadedSha256 === undefined) {
     queueDownload(draft, previous ?? { meta: newMeta(name, labels, stamp, { tenant }), spec })
     return draft.decision({ name })
@@ -56,6 +59,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     copies: [],
     ...(fileBytes !== undefined && { fileBytes }),
     ...(command.downloadedSha256 && { sha256: command.downloadedSha256 }),
+    // On a retry, the image's own file already counts toward the quota, so add its size back.
     ...(quota && { quotaBytes: Math.max(0, quota.left + (previous?.status.fileBytes ?? 0)) }),
   }
 
@@ -74,7 +78,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
   return draft.decision({ name })
 }
 
-/** Leaves a catalog image for the leader to download. */
+/** Stores a catalog image as Pending, which makes the leading coordinator download its file. */
 function queueDownload(draft: Draft, image: Pick<Image, 'meta' | 'spec'>): void {
   const { name } = image.meta
   if (awaitsDownload(draft.get('image', name))) return
@@ -119,6 +123,7 @@ export function decideReportImageDownload(
   return draft.decision({ name })
 }
 
+/** Creates a Pending image, and starts to export the volume named `source` into it. */
 function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, source: string): void {
   const { labels, name, spec, stamp, tenant = '' } = command
   const volume = findVolume(draft.state, source)
@@ -147,7 +152,10 @@ function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, sourc
   draft.event('Normal', 'ImageCreated', `image/${name}`, `copying volume/${source}`)
 }
 
-/** Chooses the node to verify an image: the eligible node with the fewest assigned images. */
+/**
+ * Chooses the node to verify an image: the eligible node with the fewest assigned images. Agents
+ * that convert images in a sandbox are preferred, and are required if `needsSandbox` is set.
+ */
 function chooseVerifyingNode(state: StateView, needsSandbox: boolean): string {
   const assignedNodes = [...state.table('image').values()].map(({ status }) => status.node)
   const eligible = state.nodes.sortedIds().filter((id) => {
@@ -190,6 +198,8 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
   requireNoConflict(state, `image/${name}`, 'delete', 'cannot be deleted')
 
   const cacheVolumes = image.status.copies.flatMap(({ volume }) => state.volumes.get(volume) ?? [])
+
+  // Only a user's snapshots block the deletion. Hidden snapshots are the temporary ones of clones.
   for (const { meta } of cacheVolumes) {
     if (![...state.nodeIndex.snapshotsOf(meta.name)].every(isHidden)) {
       refuseWithSnapshots(state, meta.name)

@@ -65,6 +65,10 @@ export const onNodes: DirectOnNodes<'image'> = {
   },
 }
 
+/**
+ * Records a node's report on an image. A node can have two jobs: writing the image to its cache
+ * volumes, and verifying a new image, which determines its size and makes it Ready.
+ */
 function recordImage(
   draft: Draft,
   node: string,
@@ -73,6 +77,8 @@ function recordImage(
 ): void {
   const { compression, format = '', sizeBytes = 0, written = [] } = reported
   const { name } = image.meta
+
+  // Update the cache volumes that this node had yet to write. The report lists them by content UID.
   const pendingUids = new Map(
     pendingImageWrites(draft.state, image, node).map((volume) => [
       volume.meta.name,
@@ -88,6 +94,7 @@ function recordImage(
     return { ...copy, written: isWritten, message: isWritten ? '' : message }
   })
 
+  // The verification has succeeded once the assigned node reports the image's virtual size.
   const isVerifyingNode = image.status.node === node
   const isReady = isVerifyingNode && sizeBytes > 0
   const excess = isReady ? quotaExcess(draft, image, sizeBytes) : undefined
@@ -104,6 +111,7 @@ function recordImage(
 
   draft.put('image', name, { ...image, status })
 
+  // Take finished jobs out of the node's desired state.
   const hasNewlyWrittenCopy = copies.some(
     (copy, index) => copy.written !== image.status.copies[index]!.written,
   )
@@ -141,9 +149,11 @@ function quotaExcess(draft: Draft, { meta, status }: Image, sizeBytes: number): 
   const quota = quotaOf(meta.tenant)
   if (!quota) return undefined
 
+  // The virtual size replaces the file size, which already counts toward the quota.
   let leftBytes = quota.left + (status.fileBytes ?? 0)
 
-  // One report can complete several images.
+  // One report can complete several images. Subtract the growth of those that this transaction has
+  // already updated, because `quota.left` does not include it yet.
   for (const [id, stored] of state.table('image').entries()) {
     const drafted = draft.get('image', id) ?? stored
     if (drafted !== stored && quotaOf(stored.meta.tenant)?.tenant === quota.tenant) {

@@ -44,6 +44,10 @@ export function admitImageSpec(spec: ImageSpec): ImageSpec {
   }
 }
 
+/**
+ * Validates the source of an image, which is a catalog entry, a volume or a file. Returns only the
+ * fields that describe the source.
+ */
 function admitOrigin(spec: ImageSpec): ImageSpec {
   const { catalog, sha256, sha512, url, volume } = spec
   if (!catalog) return volume ? admitVolumeSource(spec, volume) : admitFileSource(spec)
@@ -71,6 +75,10 @@ function admitVolumeSource({ sha256, sha512, url }: ImageSpec, volume: string): 
   return { url, sha256, sha512, volume }
 }
 
+/**
+ * Validates the source of an image that is a file: an earlier upload, identified by its SHA-256
+ * alone, or a URL with exactly one checksum.
+ */
 function admitFileSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
   if (url === '' && sha256 !== '' && sha512 === '') {
     return { url, sha256: admitChecksum('spec.sha256', sha256, 64), sha512 }
@@ -100,6 +108,10 @@ function admitFileSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
   }
 }
 
+/**
+ * Returns a checksum in lowercase. Raises INVALID_ARGUMENT for the field at `path` unless the text
+ * is empty, or has that many hexadecimal digits.
+ */
 function admitChecksum(path: string, text: string, digits: number): string {
   const checksum = text.trim().toLowerCase()
   if (text === '' || (/^[0-9a-f]+$/.test(checksum) && checksum.length === digits)) return checksum

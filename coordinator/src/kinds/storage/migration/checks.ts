@@ -26,7 +26,11 @@ export function activeVmsOf(state: StateView, { meta }: Volume): readonly string
     .filter((name) => !isAtRest(state, state.virtualMachines.get(name)!))
 }
 
-/** Finds the node to copy on. Raises FAILED_PRECONDITION if any writes could not be mirrored. */
+/**
+ * Chooses the node that copies a volume in a storage migration: the node of the running VM that
+ * uses it, whose QEMU mirrors new writes, or else the first replica's node. Raises
+ * FAILED_PRECONDITION if anything else may write to the volume, because the copy would miss that.
+ */
 export function findCopier(state: StateView, volume: Volume): Copier {
   const [vm, secondVm] = activeVmsOf(state, volume)
   if (secondVm !== undefined) {
@@ -60,6 +64,10 @@ export function findCopier(state: StateView, volume: Volume): Copier {
   return vm === undefined ? { node } : { node, vm }
 }
 
+/**
+ * The node on which the VM runs. Raises FAILED_PRECONDITION unless it is running under libvirt,
+ * which a live copy of its disk requires.
+ */
 function nodeOfGuest(state: StateView, volume: Volume, vm: string): string {
   const { spec, status } = state.virtualMachines.get(vm)!
   const { engine, node, phase } = status
@@ -89,7 +97,10 @@ export function requireReachable(state: StateView, migrated: Volume): void {
   }
 }
 
-/** Both devices must have the same size, but LVM and ZFS round it up unless DRBD is on top. */
+/**
+ * Raises FAILED_PRECONDITION if the old and new block devices of a migration could differ in size.
+ * LVM and ZFS round a device's size up, whereas files and DRBD devices have the exact size.
+ */
 export function requireEqualSizes(
   state: StateView,
   volume: Volume,

@@ -36,7 +36,7 @@ function resultOf({ settle, state }: ModelCluster, operation = ''): string {
 }
 
 describe('a storage migration', () => {
-  it('keeps the UID and device path, and starts a new backup chain each time', async () => {
+  it("keeps the volume's UID and device path, but gives its data a new content UID, which starts a new backup chain", async () => {
     const cluster = await unreplicated(VM)
     const { run, state } = cluster
     for (const pool of ['q', 'p']) {
@@ -71,7 +71,7 @@ describe('a storage migration', () => {
     expect(placesOf(cluster)).toBe('a/q')
   })
 
-  it("never creates the new class's file system", async () => {
+  it('does not format the volume when its new storage class specifies a file system', async () => {
     const cluster = await unreplicated('class create ext4 --replicas 1 --filesystem ext4')
     cluster.run('MigrateVolume', 'v', { volume: 'v', storageClass: 'ext4' })
 
@@ -84,7 +84,7 @@ describe('a storage migration', () => {
     expect(cluster.state.volumes.get('v')!.spec.storageClass).toBe('ext4')
   })
 
-  it('copies nothing if the replicas can stay, and adds replicas with DRBD', async () => {
+  it('changes the class without a copy if the existing replicas suit it, and raises the replica count by adding DRBD replicas', async () => {
     const cluster = await prepareCluster({ prepare: [VM, 'class create gold --replicas 2'] })
     const { run, state } = cluster
     expect(
@@ -103,12 +103,15 @@ describe('a storage migration', () => {
     [{ replicas: 9 }, 'at most 8'],
     [{ nodes: ['a', 'b'] }, 'one node for each replica'],
     [{ encrypted: true }, 'encrypt'],
-  ])('refuses %o', async (request, message) => {
-    const refusal = (await unreplicated()).attempt('MigrateVolume', { volume: 'v', ...request })
-    expect(`${refusal?.message} ${refusal?.details}`).toContain(message)
-  })
+  ])(
+    'is refused with an explanation if the request cannot be satisfied: %o',
+    async (request, message) => {
+      const refusal = (await unreplicated()).attempt('MigrateVolume', { volume: 'v', ...request })
+      expect(`${refusal?.message} ${refusal?.details}`).toContain(message)
+    },
+  )
 
-  it('refuses a volume that something other than a VM uses', async () => {
+  it('is refused if the volume is attached on a node without a VM using it', async () => {
     const { attempt } = await prepareCluster({ prepare: ['volume attach v --node a'] })
     expect(attempt('MigrateVolume', { volume: 'v', nodes: ['a', 'd'] })?.reason).toBe('in-use')
   })
@@ -122,7 +125,7 @@ describe('a storage migration', () => {
     expect([placesOf(cluster), placesOf(cluster, 'old')]).toEqual(['a/q', 'a/p'])
   })
 
-  it('restores a snapshot that stayed behind without the class that rules out its pool', async () => {
+  it('can leave a snapshot in a pool outside the new storage class; a volume restored from that snapshot gets no class', async () => {
     const cluster = await unreplicated(SNAPSHOT, 'class create gold --pool q')
     const vmDiskLimits = { iops: 100, bytesPerSecond: 0 }
     const spec = { ...cluster.state.classes.get('gold')!.spec, vmDiskLimits }
@@ -160,16 +163,19 @@ describe('a storage migration', () => {
     }
   })
 
-  it.each(['vm update web --policy Halted', 'vm delete web'])('is undone by "%s"', async (line) => {
-    const cluster = await unreplicated(VM)
-    const { operation } = cluster.run('MigrateVolume', 'v', TO_Q)
-    runUntil(cluster, 'Copying')
-    await cluster.script(line)
-    expect(resultOf(cluster, operation)).toMatch(/^Failed: VM "web" .*; the volume stays on a\/p/)
-    expect(cluster.state.volumes.sortedIds()).toEqual(['v'])
-  })
+  it.each(['vm update web --policy Halted', 'vm delete web'])(
+    'fails and leaves the volume in its old pool if its VM is stopped or deleted during the copy ("%s")',
+    async (line) => {
+      const cluster = await unreplicated(VM)
+      const { operation } = cluster.run('MigrateVolume', 'v', TO_Q)
+      runUntil(cluster, 'Copying')
+      await cluster.script(line)
+      expect(resultOf(cluster, operation)).toMatch(/^Failed: VM "web" .*; the volume stays on a\/p/)
+      expect(cluster.state.volumes.sortedIds()).toEqual(['v'])
+    },
+  )
 
-  it('keeps both copies when the store is restored to a time before the switch', async () => {
+  it('fails and keeps both the old and the new copy if the cluster state is restored from a backup made during the copy', async () => {
     const cluster = await unreplicated(VM)
     const { operation } = cluster.run('MigrateVolume', 'v', TO_Q)
     runUntil(cluster, 'Copying')
@@ -185,7 +191,7 @@ describe('a storage migration', () => {
 
 describe('a VM with unreplicated disks', () => {
   it.each([[[]], [[SNAPSHOT]]])(
-    'leaves a drained node without stopping, after %j',
+    'moves with its disks and keeps running when its node is drained (extra setup: %j)',
     async (prepare) => {
       const cluster = await unreplicated(
         'volume create w --nodes a,b,c --pool q',
@@ -214,7 +220,7 @@ describe('a VM with unreplicated disks', () => {
     },
   )
 
-  it('loses scheduled snapshots only with consent, also in a drain', async () => {
+  it('is not moved by a migration or a drain if that would delete scheduled snapshots, unless --leave-snapshots is given', async () => {
     const cluster = await unreplicated(VM)
     const { attempt, run, settle } = cluster
     const labels = { [EXPENDABLE_LABEL]: 'true' }
@@ -235,14 +241,14 @@ describe('a VM with unreplicated disks', () => {
     expect(resultOf(cluster, operation)).toMatch(/^Succeeded/)
   })
 
-  it('does not suggest a restart when no node can take the disks', async () => {
+  it('is refused live migration, without a hint to restart it instead, if no other node can store its disks', async () => {
     const { attempt } = await unreplicated('volume create w --pool q', 'vm create web --volumes w')
     const refusal = attempt('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
     expect(refusal?.message).toMatch(/cannot be migrated live to \w+: /)
     expect(refusal?.details).toEqual([])
   })
 
-  it('keeps a disk that is being copied when the migration is cancelled', async () => {
+  it('keeps its disk in the original pool if its live migration is cancelled while the disk is being copied', async () => {
     const cluster = await unreplicated(VM)
     const move = { name: 'web', toNode: 'b' }
     expect(cluster.attempt('MoveVirtualMachine', move)?.details[0]).toContain('--with-local-disks')

@@ -13,12 +13,16 @@ import { advanceVolumeOperation, putVolume } from '../replica/volume-record.ts'
 import { volumeMigration } from './operation.ts'
 import { withMigration } from './switch.ts'
 
+/** Whether the node is copying the volume for a storage migration, or is completing that copy. */
 function isCopiedOn({ status: { migration } }: Volume, node: string): boolean {
   return (
     migration?.node === node && (migration.stage === 'Copying' || migration.stage === 'Switching')
   )
 }
 
+/**
+ * The volumes whose storage migration uses this node for the copy, and has not switched over yet.
+ */
 function volumesMigratedBy(state: StateView, node: string): readonly Volume[] {
   return state
     .runningOperations()

@@ -79,6 +79,10 @@ export const volumeMigration: OperationType<Volume, VolumeMigration['stage']> = 
     `volume "${meta.name}" is already switching to its new replicas; migrate it back afterwards`,
 }
 
+/**
+ * What a storage migration locks against conflicting requests: the volume and, until the switch to
+ * the new replicas, also the temporary volume that holds them.
+ */
 function claims(volume: Volume): readonly Claim[] {
   const { name } = volume.meta
   const { stage, temporaryVolume, vm } = volume.status.migration!
@@ -90,6 +94,7 @@ function claims(volume: Volume): readonly Claim[] {
     description: `it is the new copy of volume "${name}"`,
   }
 
+  // An offline copy blocks all use of the volume. A live copy restricts changes to its VM instead.
   const accessClaim: Claim =
     vm === undefined
       ? volumeClaim(volume, 'moving-offline', description)
@@ -107,6 +112,10 @@ function claims(volume: Volume): readonly Claim[] {
   ]
 }
 
+/**
+ * Lists what a storage migration is waiting for. Its temporary volume holds the new replicas until
+ * the switch, and the old ones in the stage Cleaning.
+ */
 function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   const { node, stage, temporaryVolume } = volume.status.migration!
   const temporary = state.volumes.get(temporaryVolume)
@@ -126,6 +135,10 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   ]
 }
 
+/**
+ * Discards the new copy if the migration can no longer succeed. Returns the volume and the failure
+ * message, or undefined if the migration continues.
+ */
 function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
   const cause =
     volume.status.migration!.error ?? whyTargetFailed(draft, volume) ?? whyVmChanged(draft, volume)
@@ -135,6 +148,7 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
     : [discardTarget(draft, volume), failureMessage(volume, cause)]
 }
 
+/** Why the migration's new replicas cannot take the data; undefined if they can. */
 function whyTargetFailed(draft: Draft, volume: Volume): string | undefined {
   const target = findTarget(draft, volume)
   if (!target || dataReplicas(target).length < target.spec.replicas) return 'a new replica was lost'
@@ -144,6 +158,10 @@ function whyTargetFailed(draft: Draft, volume: Volume): string | undefined {
   return whyPoolTooFull(draft.state, volume, target)
 }
 
+/**
+ * Describes a change among the volume's VMs that makes its storage migration fail: another VM was
+ * started, or the VM whose QEMU makes the copy can no longer do so. Undefined if there is none.
+ */
 function whyVmChanged(draft: Draft, volume: Volume): string | undefined {
   const { node, stage, vm: name, vmTargetNode } = volume.status.migration!
   const otherVm = activeVmsOf(draft.state, volume).find((activeVm) => activeVm !== name)
@@ -156,7 +174,8 @@ function whyVmChanged(draft: Draft, volume: Volume): string | undefined {
   const { disks, engine, targetNode } = vm.status
   if (vm.status.node !== node || !engine) return `VM "${name}" has left ${node}`
 
-  // A failure now could cost the guest a restart, so the node's report decides.
+  // The guest is paused for the switch to the new copy. Failing now could force it to restart, so
+  // skip the remaining checks and wait for the node to report the result.
   if (stage === 'Switching') return undefined
 
   if (vm.spec.runPolicy === 'Halted' || engine.phase !== 'Running') {
@@ -177,6 +196,11 @@ function healthyTarget(draft: Draft, volume: Volume): Volume | undefined {
     : target
 }
 
+/**
+ * Starts the copy once the new replicas are ready, by attaching both the volume and its target on
+ * the copying node. Returns undefined until then. If an attach is refused, records the error, which
+ * fails the migration at its next step.
+ */
 function startCopy(draft: Draft, volume: Volume): StepResult<Volume> {
   const { node } = volume.status.migration!
   const target = healthyTarget(draft, volume)
@@ -192,15 +216,23 @@ function startCopy(draft: Draft, volume: Volume): StepResult<Volume> {
   }
 }
 
-/** Attaches a volume for the copy. The migration's claims keep other nodes from attaching it. */
+/**
+ * Attaches a DRBD volume on the copying node, unless it is already attached. The running migration
+ * keeps other nodes from attaching it.
+ */
 function attachForCopy(draft: Draft, volume: Volume, node: string): Volume {
   touchNodes(draft, volume)
   if (!isReplicated(volume) || volume.status.attachments) return volume
 
-  const usable = withUsableReplica(draft, volume, { force: false, node }, [])
+  const fencedWriters: readonly string[] = []
+  const usable = withUsableReplica(draft, volume, { force: false, node }, fencedWriters)
   return withStatus(usable, { attachments: [{ node, attachedAt: draft.stamp.now }] })
 }
 
+/**
+ * Tells the node to pause the guest and complete a live copy, once QEMU's mirror has caught up and
+ * the new replicas are healthy. Returns undefined until then.
+ */
 function requestSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   const { copyState, node } = volume.status.migration!
   if (copyState !== 'Mirrored' || !isOnline(draft.state, node) || !healthyTarget(draft, volume)) {
@@ -211,13 +243,19 @@ function requestSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   return [withMigration(volume, { stage: 'Switching' })]
 }
 
+/** Switches the volume to its new replicas once the copy is complete; undefined until then. */
 function commitSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   const { copyState, stage } = volume.status.migration!
-  // A paused guest does not wait for a replica that was in sync a moment ago.
+  // An offline copy waits until the new replicas are healthy. A live copy (stage Switching) does
+  // not: they were healthy a moment ago, and the guest stays paused until the switch.
   const target = stage === 'Switching' ? findTarget(draft, volume) : healthyTarget(draft, volume)
   return copyState === 'Complete' && target ? [switchToTarget(draft, volume, target)] : undefined
 }
 
+/**
+ * Finishes a migration once the temporary volume with the old replicas is gone, and starts to
+ * transfer the snapshots. Returns undefined until then.
+ */
 function finishWhenDeleted(draft: Draft, volume: Volume): StepResult<Volume> {
   if (draft.get('volume', volume.status.migration!.temporaryVolume)) return undefined
 
@@ -237,7 +275,10 @@ function failOnNodeLoss(draft: Draft, volume: Volume, { message }: NodeLoss): Re
   }
 }
 
-/** The temporary volume stays until its nodes have deleted the old data. */
+/**
+ * Ends a migration successfully if a node is lost while the old replicas are being deleted. The
+ * temporary volume that holds them stays on record until its nodes have deleted them.
+ */
 function finishWithoutNode(_: Draft, volume: Volume, { message }: NodeLoss): Reaction<Volume> {
   const record = withStatus(volume, { migration: undefined })
   return { action: 'succeed', record, message: `${successMessage(volume)}; ${message}` }

@@ -24,7 +24,11 @@ function strandedSnapshots(state: StateView, migrated: Volume): readonly Snapsho
     )
 }
 
-/** A node has one copy of a snapshot at most, so snapshots can only follow to other nodes. */
+/**
+ * Selects the snapshots to transfer to a migrated volume's new pools, and the single node to take
+ * them from. Scheduled and backup snapshots (expendable) are left out. So are snapshots in another
+ * pool of a new replica's node, because a node can hold only one copy of a snapshot.
+ */
 function followingSnapshots(
   state: StateView,
   migrated: Volume,
@@ -61,7 +65,10 @@ export function describeLeftSnapshots(state: StateView, migrated: Volume): reado
   )
 }
 
-/** Starts the transfer of the snapshots that follow. If it is refused, they stay where they are. */
+/**
+ * After a storage migration, starts to transfer the volume's snapshots to its new pools, and
+ * returns the updated volume. If that is refused, records a warning and leaves them where they are.
+ */
 export function withSnapshotsFollowing(draft: Draft, migrated: Volume): Volume {
   const { name } = migrated.meta
   const { fromNode } = followingSnapshots(draft.state, migrated)

@@ -80,7 +80,7 @@ describe.each([
   ['an offline migration', [], 'MigrateVolume', { nodes: ['b'] }],
   ['a replica move', [], 'MoveReplica', { fromNode: 'a', toNode: 'b', toPool: '' }],
 ] as const)('%s', (_, vms, type, request) => {
-  it('is refused if the data would use the reserve of the pool', async () => {
+  it('is refused if the copied data would leave the target pool with less than its minimum free space', async () => {
     const { attempt } = await prepare('b/p', 14, [...vms])
 
     expect(JSON.stringify(attempt(type, { ...request, volume: 'x' }))).toContain(
@@ -88,7 +88,7 @@ describe.each([
     )
   })
 
-  it('reserves the space for its data until it ends', async () => {
+  it('reserves space in the target pool while it runs, so that a second copy that would not fit is refused', async () => {
     const { attempt, run, settle, state } = await prepare('b/p', 20, [...vms])
     run(type, 'x', { ...request, volume: 'x' })
 
@@ -100,15 +100,18 @@ describe.each([
   })
 })
 
-it.each([[VMS], [[]]])('a drain plans only the copies that fit together, with %j', async (vms) => {
-  const { run } = await prepare('b/p', 20, vms)
-  const { drain } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
+it.each([[VMS], [[]]])(
+  'a drain moves one volume and reports the other as blocked if the target pool has space for only one (VMs: %j)',
+  async (vms) => {
+    const { run } = await prepare('b/p', 20, vms)
+    const { drain } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
 
-  expect(drain?.moves).toMatchObject([{ toNode: 'b' }])
-  expect(drain?.blockers.map(({ subject }) => subject)).toContain('volume/y')
-})
+    expect(drain?.moves).toMatchObject([{ toNode: 'b' }])
+    expect(drain?.blockers.map(({ subject }) => subject)).toContain('volume/y')
+  },
+)
 
-it('orders a sparse copy that is limited to the spare space', async () => {
+it('a live storage migration tells the agent to make a sparse copy, limited to the space that the target pool can spare', async () => {
   const cluster = await prepare('a/q', 20)
   expect(cluster.run('MigrateVolume', 'x', X_TO_Q).notes).toEqual(['live copy from a/p to a/q'])
   runUntilCopying(cluster)
@@ -129,7 +132,7 @@ it('fails a storage migration if other volumes fill its target pool meanwhile', 
   expect(cluster.state.nodeIndex.candidate('a/q')?.replicaCount).toBe(0)
 })
 
-it('makes no sparse copy into a thin pool that does not zero new blocks', async () => {
+it('a target pool that does not zero new blocks makes a live migration copy the full size, and is refused for an offline one', async () => {
   const cluster = await prepare('a/q', 90, [VMS[0]!])
   setPool(cluster, 'a/q', { unzeroed: true })
 
@@ -138,8 +141,8 @@ it('makes no sparse copy into a thin pool that does not zero new blocks', async 
   expect(cluster.state.volumes.get('x')!.status.migration?.isSparse).toBeUndefined()
 })
 
-describe('an agent without sparse copies', () => {
-  it('needs and reserves the full size, as the dry run says', async () => {
+describe('a live storage migration on an agent that is too old for sparse copies', () => {
+  it("reserves the volume's full size in the target pool, and warns of that in a dry run", async () => {
     const cluster = await prepare('a/q', 60)
     downgradeAgent(cluster)
 
@@ -153,7 +156,7 @@ describe('an agent without sparse copies', () => {
     expect(refusal?.details[0]).toMatch(NOT_THIN)
   })
 
-  it('is named in the dry runs of a VM migration and a drain', async () => {
+  it('causes a warning that the copy is not thin in the dry runs of a VM migration and of a drain', async () => {
     const cluster = await prepare('b/p', 60)
     downgradeAgent(cluster)
 
@@ -165,16 +168,16 @@ describe('an agent without sparse copies', () => {
   })
 })
 
-describe('a migration with two local disks', () => {
+describe('the migration of a VM with two local disks', () => {
   const VM = ['vm create both --volumes x,y']
   const MOVE = { name: 'both', toNode: 'b', withLocalDisks: true }
 
-  it('is refused if only one of them fits', async () => {
+  it('is refused if the target pool has space for only one of the disks', async () => {
     const cluster = await prepare('b/p', 20, VM)
     expect(() => cluster.run('MoveVirtualMachine', 'both', MOVE)).toThrow('cannot be placed')
   })
 
-  it('reserves the space of both at every step, and never twice', async () => {
+  it('reserves space for each disk exactly once in the target pool, at every step', async () => {
     const cluster = await prepare('b/p', 25, VM)
     const { nodeIndex, virtualMachines } = cluster.state
 
@@ -189,8 +192,8 @@ describe('a migration with two local disks', () => {
   })
 })
 
-describe('a new volume with data', () => {
-  it('needs no space for a copy-on-write clone, and twice its data for a full one', async () => {
+describe('a volume that is created from existing data', () => {
+  it("needs no free space as a copy-on-write clone, but twice the size of the source's data as a full clone", async () => {
     const cluster = await prepare('a/p', 24, [])
     await cluster.script('volume clone x --to shared')
 
@@ -207,7 +210,7 @@ describe('a new volume with data', () => {
     expect(cluster.state.nodeIndex.candidate('a/p')?.incomingBytes).toBe(0)
   })
 
-  it('gets its second replica in the only pool with space, and reserves that', async () => {
+  it('gets its second replica in the only pool with enough free space, and reserves the space there', async () => {
     const cluster = await prepare('e/p', 20, [])
     await cluster.script('volume clone x --to first --replicas 2')
 
@@ -218,7 +221,7 @@ describe('a new volume with data', () => {
   })
 
   it.each(['BackupRestore', 'VirtualMachineImport'] as const)(
-    'reserves space during a %s',
+    'reserves pool space while its %s operation runs, and releases the reservation afterwards',
     async (kind) => {
       const [scenario] = SCENARIOS[kind]
       const cluster = await prepareCluster(scenario)
@@ -234,7 +237,7 @@ describe('a new volume with data', () => {
   )
 })
 
-it('a move needs space for the snapshots that it transfers, and reserves it', async () => {
+it("a replica move reserves space for the volume's snapshots in the target pool, and is refused if they do not fit", async () => {
   const cluster = await prepare('b/p', 0, [])
   await cluster.script('snapshot create s --volume x')
   cluster.settle()

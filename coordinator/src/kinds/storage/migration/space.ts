@@ -26,7 +26,11 @@ export interface CopySpace {
   readonly warning?: string
 }
 
-/** `migrated` is the volume with its new replicas. Raises RESOURCE_EXHAUSTED if it does not fit. */
+/**
+ * Estimates the physical space that a migration's copy takes in each thin target pool, and decides
+ * whether it is sparse (skips zeros). `migrated` is the volume with its new replicas. Raises
+ * RESOURCE_EXHAUSTED if the copy does not fit.
+ */
 export function planCopySpace(
   state: StateView,
   volume: Volume,
@@ -38,6 +42,8 @@ export function planCopySpace(
   if (pools.length === 0) return { neededBytes: spec.sizeBytes }
   if (copier.vm === undefined) requireZeroing(volume, pools)
 
+  // An offline copy always skips zeros. A live copy stays thin either through QEMU itself or
+  // through the agent's sparse mode. If neither is possible, it allocates the volume's full size.
   const needsSparseCopy =
     copier.vm !== undefined && !isThinWithQemu(state, volume, migrated, copier.vm)
 
@@ -72,20 +78,26 @@ export function withExpectedBytes(
   return replicas.map((replica) => (isDiskful(replica) ? { ...replica, expectedBytes } : replica))
 }
 
-/** Why a running copy must stop: other volumes can use up the space that was planned for it. */
+/**
+ * Why a running migration must stop for lack of space in a target pool, which other volumes may
+ * have filled since it was planned. Undefined if it can continue.
+ */
 export function whyPoolTooFull(
   state: StateView,
   volume: Volume,
   target: Volume,
 ): string | undefined {
   const { copyState = 'Copying', spec, stage } = volume.status.migration!
-  // The data is there already, and a failure during the switch could cost the guest a restart.
+  // Never stop once all data has been copied. A failure during the switch could restart the guest.
   if (stage === 'Switching' || copyState === 'Complete') return undefined
 
   return whyReserveIsUsed(state, { ...target, meta: volume.meta, spec })
 }
 
-/** Describes a thin pool of the volume whose free space is below the reserve for copies. */
+/**
+ * Describes a thin pool of the volume that has less free space than a copy must leave for the
+ * pool's other volumes. Undefined if there is no such pool.
+ */
 export function whyReserveIsUsed(state: StateView, target: Volume): string | undefined {
   const policy = policyOf(state, target)
   const full = thinPoolsOf(state, target).find(
@@ -101,9 +113,12 @@ export function whyReserveIsUsed(state: StateView, target: Volume): string | und
 }
 
 /**
- * Whether QEMU's own mirror keeps the copy thin by punching holes in the file, which allows a
- * shorter pause at the switch. QEMU detects zeros only on writable disks, and obeys no size limit,
- * so the source's allocation must predict the copy's size well.
+ * Whether QEMU's ordinary mirror keeps a live copy thin, by punching holes where the source has
+ * zeros. That pauses the guest for less time than the agent's sparse mode.
+ *
+ * The disk must be writable, because only then does QEMU detect zeros. The target must be a plain
+ * thin file without DRBD. The source must be a thin file too: QEMU obeys no size limit, so the
+ * source's allocation has to predict the size of the copy.
  */
 function isThinWithQemu(state: StateView, volume: Volume, migrated: Volume, vm: string): boolean {
   const pools = [...poolsOf(state, volume), ...poolsOf(state, migrated)]
@@ -118,6 +133,7 @@ function isThinWithQemu(state: StateView, volume: Volume, migrated: Volume, vm: 
   )
 }
 
+/** Why a live copy on `node` cannot skip blocks of zeros; undefined if it can. */
 function whyNotSparse(state: StateView, migrated: Volume, node: string): string | undefined {
   if (!state.nodes.get(node)?.status.capabilities.includes(SPARSE_COPY_CAPABILITY)) {
     return `the agent on ${node} is too old; upgrade it, or stop the VM first`
@@ -130,7 +146,10 @@ function whyNotSparse(state: StateView, migrated: Volume, node: string): string 
   return undefined
 }
 
-/** An offline copy skips zeros, so a pool that does not zero new blocks would expose old data. */
+/**
+ * Raises FAILED_PRECONDITION if a target pool does not zero new blocks. An offline copy skips
+ * zeros, so such a pool would expose old data in their place.
+ */
 function requireZeroing(volume: Volume, pools: readonly PoolCandidate[]): void {
   const unzeroed = pools.find(({ pool }) => pool.status.unzeroed)
   if (!unzeroed) return
@@ -143,7 +162,10 @@ function requireZeroing(volume: Volume, pools: readonly PoolCandidate[]): void {
   )
 }
 
-/** The most that the copy may write. Data can exceed its estimate, as when it is decompressed. */
+/**
+ * The number of bytes that a copy may write: the smallest spare space among its target pools, or
+ * undefined for no limit. A copy can exceed its estimate, for example if its source is compressed.
+ */
 function copyLimitBytes(
   pools: readonly PoolCandidate[],
   policy: EffectivePolicy,

@@ -94,6 +94,10 @@ export function decideMigrateVolume(
   return draft.decision({ name, operation, notes })
 }
 
+/**
+ * Whether the volume's existing replicas suit the new spec and cover the requested `nodes`, so that
+ * it can be changed in place without a copy.
+ */
 function canKeepReplicas(
   state: StateView,
   volume: Volume,
@@ -141,6 +145,8 @@ function changeInPlace(
   }
 
   if (spec.replicas > count) {
+    // Let `addReplica` work on a scratch state with the new spec. If one replica is missing, keep
+    // the old count there: `addReplica` raises it, and a cancellation then lowers it again.
     const replicas = spec.replicas === count + 1 ? count : spec.replicas
     const trial = createTrialState(state)
     trial.apply(
@@ -163,7 +169,10 @@ function changeInPlace(
   return draft.decision({ name, notes: [message] })
 }
 
-/** Raises FAILED_PRECONDITION or RESOURCE_EXHAUSTED unless the volume can be copied now. */
+/**
+ * Plans a storage migration to `spec`: the copying node, the new replicas and the space that they
+ * need. Raises FAILED_PRECONDITION or RESOURCE_EXHAUSTED unless the volume can be copied now.
+ */
 export function planMigration(
   state: StateView,
   volume: Volume,
@@ -194,7 +203,10 @@ export function planMigration(
   return { ...copier, migrated: withStatus(migrated, { replicas: reserved }), space }
 }
 
-/** Creates the temporary volume, which tenants do not see, and returns the operation's name. */
+/**
+ * Starts a planned storage migration, and returns the operation's name. The new replicas are
+ * created as a temporary volume, which tenants do not see.
+ */
 export function beginMigration(
   draft: Draft,
   volume: Volume,

@@ -24,16 +24,21 @@ export function withMigration(volume: Volume, changes: Partial<VolumeMigration>)
   return withStatus(volume, { migration: { ...volume.status.migration!, ...changes } })
 }
 
-/** The temporary volume, unless it is gone or being deleted. */
+/** The temporary volume with a migration's new replicas, unless it is gone or being deleted. */
 export function findTarget(draft: Draft, { status }: Volume): Volume | undefined {
   const target = draft.get('volume', status.migration!.temporaryVolume)
   return target?.meta.deletionRequestedAt === undefined ? target : undefined
 }
 
-/** Swaps the replicas of the two records, and deletes the temporary one with the old data. */
+/**
+ * Completes a migration's copy by swapping the replicas of `volume` and of the temporary volume
+ * `target`. Returns the volume with its new replicas and spec.
+ */
 export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Volume {
   const { meta, spec, status } = volume
   const { encrypted, nodes, pool, replicas, storageClass } = status.migration!.spec
+
+  // The temporary volume takes over the old replicas with their on-disk names, and is deleted.
   const retired = withStatus(
     { ...target, status },
     {
@@ -50,6 +55,8 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
   const locations = describeReplicaLocations(dataReplicas(target))
   draft.event('Normal', 'VolumeSwitched', volumeSubject(volume), `its data is now on ${locations}`)
 
+  // The volume takes over the target's status, but keeps what describes its content: the file
+  // system, and the condition that marks an incomplete restore.
   const partialRestore = findPartialRestore(volume)
   const switched = withStatus(
     {
@@ -71,7 +78,10 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
   return withoutCopyAttachment(switched)
 }
 
-/** Deletes the temporary volume. The volume keeps its replicas, which have every write. */
+/**
+ * Abandons a storage migration, and deletes the temporary volume with the new replicas, except
+ * after a cluster restore. Returns the volume with its old replicas.
+ */
 export function discardTarget(draft: Draft, volume: Volume): Volume {
   const target = findTarget(draft, volume)
   const isRestored = draft.state.table('node').get(volume.status.migration!.node)?.awaitsReport
@@ -82,14 +92,20 @@ export function discardTarget(draft: Draft, volume: Volume): Volume {
   return withStatus(withoutCopyAttachment(volume), { migration: undefined })
 }
 
-/** Keeps the target, which has the only data if the switch happened after the restored backup. */
+/**
+ * Turns a migration's temporary volume into a regular one after a cluster restore. If the migration
+ * finished after the restored backup was made, that volume has the only copy of the data.
+ */
 function keepAfterRestore(draft: Draft, volume: Volume, target: Volume): void {
   putVolume(draft, withStatus(target, { temporaryFor: undefined }))
   const message = `the cluster was restored to a time during its migration; volume "${target.meta.name}" is kept, because it may have the current data`
   draft.event('Warning', 'MigrationCopyKept', volumeSubject(volume), message)
 }
 
-/** An offline migration attaches the volume only to copy it. */
+/**
+ * Removes the attachment and diskless client that an offline migration needed for its copy. After a
+ * live migration they stay, because the VM uses them.
+ */
 function withoutCopyAttachment(volume: Volume): Volume {
   const { node, vm } = volume.status.migration!
   if (vm !== undefined) return volume

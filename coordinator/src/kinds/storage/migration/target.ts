@@ -37,6 +37,7 @@ export function targetSpec(
     refuseInvalid(`a volume can have at most ${MAXIMUM_REPLICAS} replicas, not ${replicas}`)
   }
 
+  // With a new class, an empty pool and a count of 0 are filled in from that class.
   const isNewClass = !!storageClass && storageClass !== spec.storageClass
   const next = completeVolumeSpec(state, {
     ...spec,
@@ -55,8 +56,9 @@ export function targetSpec(
 }
 
 /**
- * Places the new replicas on the requested nodes, or else where the old ones are. The data is
- * written on `copyNode`. Raises RESOURCE_EXHAUSTED and FAILED_PRECONDITION.
+ * Builds the new replicas of a storage migration, with a tiebreaker if they need one. They go on
+ * the requested nodes, or else preferably on the nodes of the old replicas. `copyNode` is the node
+ * that copies the data. Raises RESOURCE_EXHAUSTED and FAILED_PRECONDITION.
  */
 export function placeTarget(
   state: StateView,
@@ -67,11 +69,13 @@ export function placeTarget(
 ): readonly Replica[] {
   const { meta } = volume
   const { dryRun = false, nodes: requestedNodes = [], pool, stamp, storageClass } = request
+
+  // The intended node for each replica, with the copying node first.
   const nodes = (
     requestedNodes.length > 0 ? requestedNodes : dataReplicas(volume).map(({ node }) => node)
   ).toSorted((a, b) => Number(b === copyNode) - Number(a === copyNode))
 
-  // Only the choice of a pool or class can take data out of encrypted pools.
+  // An encrypted volume stays encrypted, unless the user has named a pool or class.
   const staysEncrypted = !pool && !storageClass && isEncryptedAtRest(state, volume)
   const placementSpec = staysEncrypted ? { ...spec, encrypted: true } : spec
   const demand = demandOfVolume({ meta, spec: placementSpec })
@@ -80,13 +84,15 @@ export function placeTarget(
     refuseVolume(volume, `is restricted to ${demand.rules.nodes.join(', ')}`)
   }
 
-  // A DRBD volume keeps using DRBD, because its snapshots contain DRBD's metadata.
+  // DRBD is also needed to write to a replica on another node. And a DRBD volume keeps using DRBD,
+  // because its snapshots contain DRBD's metadata.
   const replicated =
     spec.replicas > 1 ||
     firstNode !== copyNode ||
     isReplicated(volume) ||
     alwaysUsesDrbd(state, spec)
 
+  // Place the first replica alone, then add the others one by one.
   const copyBytes = dataBytesOf(volume)
   const { places, report } = placeVolume(
     state,
@@ -96,11 +102,16 @@ export function placeTarget(
   )
   if (places.length === 0) throw notPlaceable(report)
 
+  const noTiebreaker = ''
   let replicas: readonly Replica[] = withExpectedBytes(
-    newReplicas(state, places, '', replicated),
+    newReplicas(state, places, noTiebreaker, replicated),
     copyBytes,
   )
 
+  /**
+   * Places one more replica on `node`, or anywhere if that is empty. If it does not fit there and
+   * the user named no nodes, tries again on any node.
+   */
   function placeNext(node = ''): PoolLocation {
     const partial: Volume = { meta, spec: placementSpec, status: { ...volume.status, replicas } }
     try {

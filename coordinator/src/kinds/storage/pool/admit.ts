@@ -30,6 +30,7 @@ export function admitPoolSpec(name: string, spec: StoragePoolSpec): StoragePoolS
   }
 }
 
+/** Validates and returns the disks of a pool's spec. Raises INVALID_ARGUMENT. */
 function checkDisks({ disks = [], kind, wipe }: StoragePoolSpec): readonly string[] {
   if (isFile(kind) && disks.length > 0) {
     throw invalid(`a ${kind} pool is a directory; specify a path instead of disks`)
@@ -40,6 +41,7 @@ function checkDisks({ disks = [], kind, wipe }: StoragePoolSpec): readonly strin
   const duplicate = disks.find((disk, index) => disks.indexOf(disk) !== index)
   if (duplicate !== undefined) throw invalid(`disk "${duplicate}" is named twice`)
 
+  // Allow only printable ASCII without spaces, and nothing that looks like a command-line option.
   const malformed = disks.find((disk) => !/^[!-~]+$/.test(disk) || disk.startsWith('-'))
   if (malformed !== undefined) {
     throw invalid(`${JSON.stringify(malformed)} is not a disk path or serial number`)
@@ -78,16 +80,20 @@ const RESERVED_BY_ZFS = /^(mirror|raidz|draid|spare|log|c[0-9])/
 const RESERVED_BY_LVM =
   /^(snapshot|pvmove)|_([ctv]data|[ct]meta|[cv]orig|mlog|mimage|pmspare|rimage|rmeta)/
 
+/** Validates and returns the path of an LVM or ZFS pool, such as "fast/thin". */
 function admitLvmOrZfsPath(kind: StoragePoolKind, path: string): string {
-  const { parts, words } =
+  const { parts, words: expectedFormat } =
     kind === 'LVM' || kind === 'LVM_THIN' ? PATH_FORMATS[kind] : PATH_FORMATS.ZFS
 
   const names = path.split('/')
-  if (path === '') throw invalid(`path is missing: specify ${words}, or disks for a new pool`)
+  if (path === '') {
+    throw invalid(`path is missing: specify ${expectedFormat}, or disks for a new pool`)
+  }
 
-  const hasValidDepth = names.length >= parts[0] && names.length <= parts[1]
+  const [minDepth, maxDepth] = parts
+  const hasValidDepth = names.length >= minDepth && names.length <= maxDepth
   if (!hasValidDepth || !names.every((name) => PATH_COMPONENT.test(name))) {
-    throw invalid(`path "${path}" is not ${words}`)
+    throw invalid(`path "${path}" is not ${expectedFormat}`)
   }
 
   const [first = '', second = ''] = names
@@ -102,6 +108,7 @@ function admitLvmOrZfsPath(kind: StoragePoolKind, path: string): string {
   return path
 }
 
+/** Validates a pool's overcommit percentage. 0 selects the default, and a thick pool has 100. */
 function admitOvercommit({ kind, overcommitPercent }: StoragePoolSpec): number {
   if (!isThin(kind)) {
     if (overcommitPercent === 0 || overcommitPercent === 100) return 100

@@ -17,7 +17,7 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { diskBacksPool, diskHealthOf, diskMatchesName, disksOf } from '../disk/lookup.ts'
 
-/** Updates the pools' conditions, with an event for each change. */
+/** Updates the disk health condition of the given pools, with an event for each change. */
 export function decideJudgePools(
   state: StateView,
   { pools, stamp }: CommandOf<'JudgePools'>,
@@ -41,14 +41,22 @@ export function decideJudgePools(
 /** Whether the pool's condition differs from its disks' current health. */
 export function isPoolHealthStale(state: StateView, id: string): boolean {
   const pool = state.pools.get(id)
-  return pool !== undefined && withDiskHealth(state, pool, 0) !== pool
+  const anyTime = 0
+  return pool !== undefined && withDiskHealth(state, pool, anyTime) !== pool
 }
 
-/** The pool's Sound condition, which is absent until one of its disks first has a problem. */
+/**
+ * The condition ("Sound") that says whether the pool's disks are healthy. It is absent until one of
+ * them first has a problem.
+ */
 export function poolDiskHealth({ status }: StoragePool): Condition | undefined {
   return status.conditions.find(({ type }) => type === SOUND_CONDITION)
 }
 
+/**
+ * The pool with its disk health condition updated; the same object if nothing changes. A pool whose
+ * disks have always been healthy gets no condition.
+ */
 function withDiskHealth(state: StateView, pool: StoragePool, now: number): StoragePool {
   const before = poolDiskHealth(pool)
   const condition = diskHealthCondition(state, pool)
@@ -63,7 +71,10 @@ function withDiskHealth(state: StateView, pool: StoragePool, now: number): Stora
   return { ...pool, status: { ...pool.status, conditions } }
 }
 
-/** Undefined while the node does not report its disks, so that the last condition stays. */
+/**
+ * Computes a pool's disk health condition, which is False if a disk is missing or failing.
+ * Undefined if the node has not reported its disks, so that the previous condition stays.
+ */
 function diskHealthCondition(
   state: StateView,
   pool: StoragePool,

@@ -31,7 +31,7 @@ it.each<[string, Partial<StoragePoolSpec>]>([
   expect(() => admitPoolSpec('vault', { ...SPEC, ...changes })).toThrow(message)
 })
 
-it('keeps older agents and coordinators from creating an encrypted pool unencrypted', async () => {
+it("withholds an encrypted pool's disks and record from older agents and coordinators, which would create it unencrypted", async () => {
   const world = createWorld()
   const lines = [
     'node n1 --capabilities luks',
@@ -50,7 +50,7 @@ it('keeps older agents and coordinators from creating an encrypted pool unencryp
 })
 
 it.each([{ allowUnencrypted: true }, { spec: { ...SPEC, encryption: TPM } }])(
-  'replaces a drained encrypted pool only with %j',
+  'recreating a drained and deleted encrypted pool requires either encryption or explicit consent to drop it: %j',
   async (consent) => {
     const world = createWorld()
     const lines = [
@@ -76,35 +76,38 @@ it.each([
   ['3GiB', 'pool drain n1 vault', 'n2/vault', false],
   ['3GiB', 'node drain n1', 'n2/vault', false],
   ['512MiB', 'volume move data --from n1', 'n2/plain', true],
-])('with %s of encrypted space, "%s" moves to %s', async (size, command, target, warns) => {
-  const world = createWorld()
-  const nodes = ['n1', 'n2', 'n3'].flatMap((node) => [
-    `node ${node} --capabilities drbd,luks`,
-    `drbd ${node} 9`,
-    `disks ${node} sdb=FREE`,
-  ])
+])(
+  'a replica stays encrypted if space allows: with an encrypted target pool of %s, "%s" moves it to %s',
+  async (size, command, target, warns) => {
+    const world = createWorld()
+    const nodes = ['n1', 'n2', 'n3'].flatMap((node) => [
+      `node ${node} --capabilities drbd,luks`,
+      `drbd ${node} 9`,
+      `disks ${node} sdb=FREE`,
+    ])
 
-  const encrypted = '--path vault --disks /dev/sdb --unlock tpm'
-  const lines = [
-    ...nodes,
-    `pool n1 vault LVM 100GiB ${encrypted}`,
-    `pool n3 vault LVM 100GiB ${encrypted}`,
-    'volume create data --replicas 2 --no-tie-breaker',
-    'report n1',
-    'report n3',
-    `pool n2 vault LVM ${size} ${encrypted}`,
-    'pool n2 plain LVM 100GiB',
-    command,
-  ]
+    const encrypted = '--path vault --disks /dev/sdb --unlock tpm'
+    const lines = [
+      ...nodes,
+      `pool n1 vault LVM 100GiB ${encrypted}`,
+      `pool n3 vault LVM 100GiB ${encrypted}`,
+      'volume create data --replicas 2 --no-tie-breaker',
+      'report n1',
+      'report n3',
+      `pool n2 vault LVM ${size} ${encrypted}`,
+      'pool n2 plain LVM 100GiB',
+      command,
+    ]
 
-  const output = await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
-  for (const operation of world.state.rebalances.sortedIds()) {
-    world.run('AdvanceRebalance', operation, { operation })
-  }
+    const output = await replayScript(`${lines.join('\n')}\n----\n`, createDecideScript(world))
+    for (const operation of world.state.rebalances.sortedIds()) {
+      world.run('AdvanceRebalance', operation, { operation })
+    }
 
-  const { node, pool } = world.state.volumes.get('data')!.status.replicas.at(-1)!
-  expect([`${node}/${pool}`, output.includes('ReplicaNotEncrypted')], output).toEqual([
-    target,
-    warns,
-  ])
-})
+    const { node, pool } = world.state.volumes.get('data')!.status.replicas.at(-1)!
+    expect([`${node}/${pool}`, output.includes('ReplicaNotEncrypted')], output).toEqual([
+      target,
+      warns,
+    ])
+  },
+)

@@ -90,6 +90,10 @@ export function requireRevealable(state: StateView, pool: StoragePool): void {
   if (phase !== 'Ready') refusePrecondition(`pool "${id}" is ${phase}; ask again when it is Ready`)
 }
 
+/**
+ * Returns the pool's ID. Raises FAILED_PRECONDITION unless the pool is encrypted, and its agent
+ * supports encryption.
+ */
 function requireEncrypted(state: StateView, { meta, spec }: StoragePool): string {
   const id = poolId(spec.node, meta.name)
   if (!spec.encryption) refusePrecondition(`pool "${id}" is not encrypted`)
@@ -98,7 +102,10 @@ function requireEncrypted(state: StateView, { meta, spec }: StoragePool): string
   return id
 }
 
-/** Records that the key is being shown. Only one of several concurrent callers succeeds. */
+/**
+ * Records that a pool's recovery key is being shown. That is allowed only once, so only one of
+ * several concurrent callers succeeds.
+ */
 export function decideRevealPoolKey(
   state: StateView,
   { name, node, stamp, uid }: CommandOf<'RevealPoolKey'>,

@@ -79,6 +79,7 @@ export function requirePoolLost(
     if (vm !== undefined && isOnlyReplica) refuseVolumeInUse(volume, `is used by VM "${vm}"`)
   }
 
+  // Collect the volumes and snapshots whose data would be lost. Cached images can be fetched again.
   const lost = volumes
     .filter(
       ([volume, replica]) => !isImageCopy(volume.meta.name) && isLastCopy(state, volume, replica),
@@ -125,7 +126,10 @@ export function lostPools(state: StateView): string[] {
   })
 }
 
-/** Removes the next batch of a lost pool's snapshots, or else replicas. Ignores other pools. */
+/**
+ * Removes the next batch of a lost pool's contents from the records: its snapshots first, and its
+ * replicas once no snapshot is left. Does nothing unless the pool is being deleted.
+ */
 export function decideForgetPool(
   state: StateView,
   { pool: id, stamp }: CommandOf<'ForgetPool'>,
@@ -151,12 +155,14 @@ export function decideForgetPool(
 }
 
 /**
- * Leaves the replica on its node without data or a pool. If it was the last copy, the volume is
- * deleted after its snapshots.
+ * Records that a replica's data was lost with its pool. The replica becomes diskless and Deleting,
+ * so that its node only releases the device. If no other copy is left, the volume is deleted.
  */
 function dropReplicaData(draft: Draft, before: Volume, replica: Replica): void {
   const { node, pool } = replica
   const volume = notifyVolumeOperations(draft, before, node)
+
+  // The notification has just undone the offline move. A later batch handles what remains.
   if (isMovingOffline(before)) return
 
   const diskless: Replica = {
@@ -171,6 +177,7 @@ function dropReplicaData(draft: Draft, before: Volume, replica: Replica): void {
   const others = withoutNode(volume, node)
   const next = withStatus(others, { replicas: [...others.status.replicas, diskless] })
   if (!hasCopyLeft(draft.state, volume, next)) {
+    // The snapshots go first. If there were any, a later batch deletes the volume.
     if (dropAllSnapshots(draft, volume)) return
 
     markDeleting(draft, next)

@@ -93,7 +93,10 @@ function requireUsableDisks(id: string, plans: readonly DiskPlan[]): void {
   )
 }
 
-/** Two pools with the same path, or with nested paths, would count the same space twice. */
+/**
+ * Raises INVALID_ARGUMENT if the path equals, contains or is inside that of another pool on the
+ * node. The two pools would count the same space twice.
+ */
 function refuseOverlappingPath(state: StateView, { kind, node, path }: StoragePoolSpec): void {
   for (const id of state.nodeIndex.poolsOn(node)) {
     const other = state.pools.get(id)
@@ -111,7 +114,7 @@ function refuseOverlappingPath(state: StateView, { kind, node, path }: StoragePo
   }
 }
 
-/** The thin and thick kinds of one backend share a namespace for their paths. */
+/** The backend of a pool kind (FILE, LVM or ZFS), whether it is thin or thick. */
 function backendOf(kind: StoragePoolKind): string {
   return kind.replace('_THIN', '')
 }

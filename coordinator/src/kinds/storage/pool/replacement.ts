@@ -8,7 +8,11 @@ import type { CommandOf } from '../../common/command.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { poolDiskHealth } from './disk-health.ts'
 
-/** Remembers an encrypted pool that is deleted after a drain or a failure. */
+/**
+ * Remembers the encryption settings of a pool that is deleted after a drain or a failure, as in a
+ * disk replacement. A new pool with the same name then cannot be unencrypted by accident. The
+ * settings are kept in the node's `machine` record.
+ */
 export function recordReplacedPool(draft: Draft, pool: StoragePool, isLost: boolean): void {
   const { cordoned, encryption, node } = pool.spec
   const isReplaced = isLost || cordoned || poolDiskHealth(pool)?.status === 'False'
@@ -20,7 +24,11 @@ export function recordReplacedPool(draft: Draft, pool: StoragePool, isLost: bool
   draft.put('machine', node, { ...record, replacedPools: [...others, { name, encryption }] })
 }
 
-/** Forgets the replaced pool. Raises FAILED_PRECONDITION if encryption would end unrequested. */
+/**
+ * Handles a new pool that has the name of a deleted, encrypted pool. Raises FAILED_PRECONDITION
+ * unless it is encrypted too, or the request sets `allowUnencrypted`. Then removes the old pool's
+ * entry from the node's `machine` record.
+ */
 export function finishPoolReplacement(
   draft: Draft,
   { allowUnencrypted, name, spec }: CommandOf<'CreatePool'>,

@@ -54,6 +54,7 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
   }
 }
 
+/** The pool with the phase, Ready condition and capacity that its node has reported. */
 function withReport(pool: StoragePool, item: ObservedPool, now: number): StoragePool {
   const phase = pool.status.phase === 'Deleting' ? 'Deleting' : poolPhase(item.phase)
   const isReady = item.phase === 'Ready'
@@ -69,6 +70,7 @@ function withReport(pool: StoragePool, item: ObservedPool, now: number): Storage
     now,
   )
 
+  // `unzeroed` marks a thin pool that does not zero new blocks. Only a Ready report can change it.
   const { unzeroed: wasUnzeroed, ...status } = pool.status
   const unzeroed = isReady ? item.unzeroed : wasUnzeroed
   return {
@@ -88,6 +90,7 @@ function withReport(pool: StoragePool, item: ObservedPool, now: number): Storage
   }
 }
 
+/** The status fields for a thin pool's metadata space; empty if the node reports none. */
 function metadataOf({ metadataFreeBytes, metadataTotalBytes }: ObservedPool) {
   return metadataTotalBytes ? { metadataTotalBytes, metadataFreeBytes: metadataFreeBytes ?? 0 } : {}
 }

@@ -60,7 +60,10 @@ export const pools = defineResource({
   },
 })
 
-/** Only the condition shows the outage: released clients have no pool phase for it. */
+/**
+ * The conditions to show for a pool whose node is offline: Ready becomes Unknown. The pool's phase
+ * stays as it is, because released clients know no phase for an offline node.
+ */
 function conditionsWhileOffline(pool: StoragePool, { meta, status }: Node): readonly Condition[] {
   const { conditions, phase } = pool.status
   if (phase !== 'Ready') return conditions

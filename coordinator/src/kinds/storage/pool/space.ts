@@ -36,6 +36,8 @@ export function withSpaceCondition(draft: Draft, reported: StoragePool): Storage
   const pool = withSample(reported, draft.stamp.now)
   const before = pool.status.conditions.find(({ type }) => type === HAS_SPACE)
   const condition = evaluateSpace(draft, pool, before?.status === 'False')
+
+  // A pool that has never been short of space gets no condition.
   if (!condition || (!before && condition.status === 'True')) return pool
 
   const { conditions } = pool.status
@@ -53,6 +55,10 @@ export function withSpaceCondition(draft: Draft, reported: StoragePool): Storage
 
 type SpaceCondition = Pick<Condition, 'status' | 'reason' | 'message'>
 
+/**
+ * Records a thin pool's free space, at most once per sample interval. The last two samples are
+ * kept, to estimate how fast the pool fills.
+ */
 function withSample(pool: StoragePool, now: number): StoragePool {
   const { earlierSpace = [], freeBytes, phase } = pool.status
   const last = earlierSpace.at(-1)
@@ -80,7 +86,11 @@ function formatEstimate(durationMs: number): string {
   return `about ${Math.max(10, Math.round(durationMs / 600_000) * 10)} minutes`
 }
 
-/** Undefined for a thick pool, and for a pool that is not Ready or has reported no size. */
+/**
+ * Computes a thin pool's free space condition, which is False if the pool is nearly full or will
+ * fill up soon. An active warning clears only at higher thresholds, so that it does not flap.
+ * Undefined for a thick pool, and for a pool that is not Ready or has reported no size.
+ */
 function evaluateSpace(
   { stamp, state }: Draft,
   pool: StoragePool,

@@ -11,7 +11,7 @@ export interface PoolWear {
   readonly wearPercent: number
 }
 
-/** Undefined if none of the pool's disks reports its wear. */
+/** The wear of the pool's most worn disk, in percent; undefined if no disk reports its wear. */
 export function wearPercentOf(
   state: StateView,
   pool: StoragePool,
@@ -25,7 +25,7 @@ export function wearPercentOf(
   return values.length === 0 ? undefined : Math.max(...values)
 }
 
-/** Skips pools that were deleted or recreated in the meantime. */
+/** Stores each pool's disk wear, unless the pool was deleted or recreated since the measurement. */
 export function decideRecordPoolWear(
   state: StateView,
   { pools, stamp }: CommandOf<'RecordPoolWear'>,

@@ -52,6 +52,8 @@ export function restoreSnapshotCommand(
 ): CommandOf<'RestoreSnapshot'> {
   refuseImageCacheName(checkScopedName('volume', request.volume))
   checkLabels(request.labels)
+
+  // The request's raw `kubernetes` field is overwritten, even if validation returns none.
   const owner = { kubernetes: undefined, ...admitOwner(request) }
   const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
   return admission.plain('RestoreSnapshot', actor, { ...request, ...owner, sizeBytes })

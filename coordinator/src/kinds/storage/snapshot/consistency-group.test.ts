@@ -131,7 +131,7 @@ describe('a snapshot of an attached, replicated volume', () => {
     [true, 'Succeeded', false],
     [false, 'Failed', undefined],
   ])(
-    'after a DRBD disconnect on resume with confirmed=%s, ends as %s',
+    'survives a DRBD disconnect at resume only if the primary confirms that the replicas were in sync (confirmed=%s: %s)',
     (confirmed, result, isEqual) => {
       reportHold(user, 'Ready')
       for (const node of [user, other]) report(node)

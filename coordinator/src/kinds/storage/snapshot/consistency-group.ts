@@ -59,7 +59,10 @@ export function writerNodes({ status }: Volume): readonly string[] {
   return (status.attachments ?? []).map(({ node }) => node)
 }
 
-/** Nodes that suspend writes to the volume for a snapshot: through DRBD, or by pausing its VM. */
+/**
+ * The nodes that suspend writes to the volume during a snapshot. A DRBD volume is suspended on the
+ * nodes where it is attached. For a volume without DRBD, `pausedNode` pauses the VM instead.
+ */
 export function suspendingNodes(
   volume: Volume,
   { pausedNode }: Pick<SnapshotMoment, 'pausedNode'>,
@@ -76,7 +79,11 @@ interface OpenGroup {
   readonly writers: readonly string[]
 }
 
-/** The snapshot's consistency group, unless it has none or the group has finished. */
+/**
+ * The group of snapshots that are being taken at the same point in time as this one, with their
+ * shared progress (`moment`) and the nodes that must suspend writes. Undefined if the snapshot is
+ * in no group, or the group has finished.
+ */
 function findOpenGroup(draft: Draft, snapshot: Snapshot | undefined): OpenGroup | undefined {
   const moment = snapshot?.status.moment
   if (!snapshot || !moment || !isConsistencyGroupOpen(snapshot)) return undefined
@@ -95,7 +102,10 @@ function findOpenGroup(draft: Draft, snapshot: Snapshot | undefined): OpenGroup 
   return { moment, snapshots, writers: [...new Set(writers)] }
 }
 
-/** Records a node's report on its suspended I/O. */
+/**
+ * Records that a node has suspended writes for a group of snapshots (phase Ready), or has resumed
+ * them (phase Absent). The group fails if the node reports an error, or resumes too early.
+ */
 export function recordIoSuspension(draft: Draft, node: string, report: ObservedHold): void {
   const first = draft.state.nodeIndex.snapshotByUid(report.uid)
   const group = findOpenGroup(draft, first === undefined ? undefined : draft.get('snapshot', first))
@@ -110,12 +120,14 @@ export function recordIoSuspension(draft: Draft, node: string, report: ObservedH
     return updateGroup(draft, group, { heldMs: { ...heldMs, [node]: 0 } })
   }
 
+  // The rest handles a node that had suspended its writes, and has now resumed them.
   if (report.phase !== 'Absent' || heldMs[node] !== 0) return
 
   if (stage !== 'Releasing') {
     return failGroup(draft, group, `${node} resumed writes before the snapshot was complete`)
   }
 
+  // `confirmed` means that the replicas were in sync when the node suspended writes.
   const confirmed = report.confirmed && { confirmedNodes: [...confirmedNodes, node] }
   updateGroup(draft, group, {
     heldMs: { ...heldMs, [node]: Math.max(1, report.heldMs) },
@@ -167,11 +179,13 @@ export const snapshotCreate: OperationType<Snapshot, SnapshotStage> = {
   },
 }
 
+/** All snapshots that are taken together with this one, including itself. */
 function membersOf(state: StateView, snapshot: Snapshot): readonly Snapshot[] {
   const names = snapshot.status.moment?.snapshots
   return names?.flatMap((name) => state.snapshots.get(name) ?? []) ?? [snapshot]
 }
 
+/** The claims (locks against conflicting requests) on a volume while this snapshot is taken. */
 function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
   const volume = state.volumes.get(snapshot.spec.volume)
   if (!volume || snapshot.status.phase === 'Deleting') return []
@@ -182,13 +196,18 @@ function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
     `snapshot "${snapshot.meta.name}" of the volume is being taken`,
   )
 
-  // A guest needs no attachment for an unreplicated disk, and could write between two snapshots.
+  // Blocking attachments does not protect a volume without DRBD, which a VM opens directly. So also
+  // keep VMs from starting, or a guest could write between two snapshots of the group.
   const mustExcludeGuests =
     isConsistencyGroupOpen(snapshot) && volume.status.replicas[0]?.drbdNodeId === undefined
 
   return mustExcludeGuests ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
 }
 
+/**
+ * Lists the nodes that a snapshot operation is waiting for. Depending on the stage, they have yet
+ * to suspend writes (Holding), take their snapshot (Taking) or resume writes (Releasing).
+ */
 function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
   const { moment, sizeBytes } = snapshot.status
   const members = membersOf(state, snapshot)
@@ -202,6 +221,7 @@ function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
       }))
   }
 
+  // A node's `heldMs` is absent until it suspends writes, then 0, and positive once it has resumed.
   const verb = moment.stage === 'Holding' ? 'suspend' : 'resume'
   const isPending = (node: string): boolean =>
     moment.stage === 'Holding' ? moment.heldMs[node] === undefined : !moment.heldMs[node]
@@ -222,6 +242,11 @@ function failOnNodeLoss(
   return { action: 'fail', record: snapshot, message: cause === 'offline' ? offline : message }
 }
 
+/**
+ * Deletes a group of snapshots that can no longer succeed. Returns the snapshot and the failure
+ * message, or undefined if the operation continues. A group that suspends writes fails at the first
+ * problem, whereas a group of unused volumes gets time to retry.
+ */
 function failIfImpossible(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
   const findFailure = group?.writers.length ? whyInconsistent : whyRetriesTimedOut
@@ -232,6 +257,10 @@ function failIfImpossible(draft: Draft, snapshot: Snapshot): StepResult<Snapshot
   return [snapshot, cause]
 }
 
+/**
+ * Tells the nodes to take their snapshots, once every writing node has suspended its writes and so
+ * has an entry in `heldMs`. Returns undefined until then.
+ */
 function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
   if (!group?.writers.every((node) => group.moment.heldMs[node] !== undefined)) return undefined
@@ -241,6 +270,10 @@ function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapsho
   return [snapshot]
 }
 
+/**
+ * Tells the writing nodes to resume writes, once all snapshots of the group exist. Returns
+ * undefined until then, or if no writes were suspended.
+ */
 function releaseWhenTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
   if (!group?.writers.length || !areReady(group.snapshots)) return undefined
@@ -250,10 +283,15 @@ function releaseWhenTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot
   return [snapshot]
 }
 
-/** Succeeds once all snapshots are taken, and every node has resumed writes when told to. */
+/**
+ * Finishes the operation once all snapshots are taken, and every writing node has resumed writes.
+ * Returns the snapshot and the success message, or undefined until then.
+ */
 function finishWhenResumed(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
   const { writers, moment, snapshots } = group ?? { writers: [], snapshots: [snapshot] }
+
+  // A node reports how long its writes were suspended only when it has resumed them.
   const suspendedMs = (node: string) => moment?.heldMs[node] ?? 0
   if (!areReady(snapshots) || !writers.every((node) => suspendedMs(node) > 0)) return undefined
 
@@ -271,6 +309,7 @@ function finishWhenResumed(draft: Draft, snapshot: Snapshot): StepResult<Snapsho
   return [snapshot, `taken (${[...methods].join(', ')})${suspensions.join('')}`]
 }
 
+/** Whether each snapshot of the group is known to be the same on all of its nodes. */
 function areReplicasIdentical(draft: Draft, { moment, snapshots }: OpenGroup): boolean {
   return snapshots.every(({ spec }) => {
     const volume = draft.get('volume', spec.volume)
@@ -292,20 +331,26 @@ function areReady(snapshots: readonly Snapshot[]): boolean {
 }
 
 /**
- * Whether a lost connection is harmless because all snapshots exist: DRBD 8.4 may disconnect to
- * resume I/O. Each node that has resumed must have confirmed that the replicas were in sync when it
- * suspended I/O, which older agents do not.
+ * Whether a lost DRBD connection no longer endangers the group's snapshots. DRBD 8.4 may disconnect
+ * in order to resume I/O. That is harmless if all snapshots exist (stage Releasing), and each node
+ * that has resumed confirms that the replicas were in sync when it suspended I/O. Older agents send
+ * no such confirmation.
  */
 function mayDisconnect({ writers, moment }: OpenGroup): boolean {
   const { confirmedNodes = [], heldMs, stage } = moment
+  const hasResumed = (node: string): boolean => Boolean(heldMs[node])
+
   return (
-    stage === 'Releasing' && writers.every((node) => !heldMs[node] || confirmedNodes.includes(node))
+    stage === 'Releasing' &&
+    writers.every((node) => !hasResumed(node) || confirmedNodes.includes(node))
   )
 }
 
 /** Why the group's snapshots can no longer be point-in-time consistent; undefined if they can. */
 function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
   const { writers, moment, snapshots } = group
+
+  // A writing node must stay online until it has resumed writes, which makes its `heldMs` positive.
   const offlineWriter = writers.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
   if (offlineWriter !== undefined) {
     return `cannot suspend writes on ${offlineWriter}: the node is offline`
@@ -313,12 +358,15 @@ function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
 
   for (const { spec, status } of snapshots) {
     const volume = draft.get('volume', spec.volume)
-    // Replicas without a copy of the snapshot do not matter, unless they are written.
-    const [first, second] = status.replicas
+    // A snapshot on several nodes needs all replicas connected. A snapshot on a single node needs
+    // only the connection between that node and the writer.
+    const [firstCopy, secondCopy] = status.replicas
     const disconnected =
       volume &&
       disconnectedReplicaPair(volume) &&
-      (second ? disconnectedReplicaPair(volume) : disconnectedFromWriter(volume, first!.node))
+      (secondCopy
+        ? disconnectedReplicaPair(volume)
+        : disconnectedFromWriter(volume, firstCopy!.node))
     if (disconnected && !mayDisconnect(group)) {
       return `${disconnected[0]} lost its connection to ${disconnected[1]}: the replicas of ${spec.volume} may differ`
     }
@@ -331,6 +379,7 @@ function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
   const lost = unfinished.find(({ node }) => !isOnline(draft.state, node))
   if (lost) return `cannot take the snapshot on ${lost.node}: the node is offline`
 
+  // Guests are blocked while writes are suspended, so the whole group has a time limit.
   const startedAt = snapshots[0]!.meta.createdAt
   if (draft.stamp.now - startedAt <= SUSPENDED_TIMEOUT_MS) return undefined
 
@@ -338,7 +387,11 @@ function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
   return `${slowNode ?? writers.join(', ')} has not answered within ${SUSPENDED_TIMEOUT_MS / 1000} s`
 }
 
-/** Without writers a node may retry a failed snapshot, but the volumes are blocked meanwhile. */
+/**
+ * For a snapshot group of unused volumes, the error of a node that is still failing after the time
+ * allowed for retries; otherwise undefined. The time is limited because the volumes cannot be
+ * attached meanwhile.
+ */
 function whyRetriesTimedOut({ stamp }: Draft, { snapshots }: OpenGroup): string | undefined {
   if (stamp.now - snapshots[0]!.meta.createdAt <= NO_WRITER_TIMEOUT_MS) return undefined
 
@@ -346,6 +399,7 @@ function whyRetriesTimedOut({ stamp }: Draft, { snapshots }: OpenGroup): string 
   return failed && `${failed.node}: ${failed.message}`
 }
 
+/** Changes the group's shared progress (`moment`), of which each of its snapshots stores a copy. */
 function updateGroup(
   draft: Draft,
   { moment, snapshots }: OpenGroup,
@@ -357,6 +411,7 @@ function updateGroup(
   }
 }
 
+/** Fails the group's operation, deletes its snapshots, and lets writes resume. */
 function failGroup(draft: Draft, group: OpenGroup, cause: string): void {
   const subject = `snapshot/${group.moment.snapshots[0]}`
   const operation = draft.state.runningOperation('SnapshotCreate', subject)

@@ -8,6 +8,8 @@ export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
   const phase = snapshotPhase(snapshot)
   const before = draft.get('snapshot', name)
   const after = { ...snapshot, status: { ...snapshot.status, phase } }
+
+  // A hidden snapshot can be the source of a clone, whose nodes wait for it to be complete.
   const hasChanged = before?.status.phase !== phase || wasCompleted(before) !== wasCompleted(after)
   if (isHidden(name) && hasChanged) touchCloneNodes(draft, name)
 

@@ -25,24 +25,9 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
   const replica = snapshot?.status.replicas.find((candidate) => candidate.node === node)
   if (name === undefined || !snapshot || !replica) return
 
-  const others = snapshot.status.replicas.filter((other) => other !== replica)
   const volume = draft.get('volume', snapshot.spec.volume)
   if (isUnwantedCopy(volume, replica)) {
-    if (report.phase !== 'Absent') return
-
-    draft.touchNode(node)
-
-    if (others.length > 0) {
-      return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas: others } })
-    }
-
-    // After a restore, a clone can be found complete while its snapshot is still being taken.
-    const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${name}`)
-    if (operation) endOperation(draft, operation, 'Failed', 'the snapshot was deleted')
-
-    draft.remove('snapshot', name)
-    touchSuspendingNodes(draft, snapshot)
-    draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')
+    if (report.phase === 'Absent') removeDeletedCopy(draft, name, snapshot, replica)
     return
   }
 
@@ -51,7 +36,8 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
 
   const replicas = snapshot.status.replicas.map((other) => (other === replica ? next : other))
 
-  // LVM and ZFS round devices up, and a transfer to another kind of pool keeps that tail.
+  // A copy that was transferred from another node can be larger than the recorded size, because LVM
+  // and ZFS round devices up and the transfer includes those extra bytes.
   const receivedBytes = replica.transferOperation === undefined ? 0 : report.sizeBytes
   const sizeBytes = Math.max(snapshot.status.sizeBytes, receivedBytes)
   putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas, sizeBytes } })
@@ -62,6 +48,30 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
   if (next.phase === 'Failed' && replica.phase !== 'Failed' && !replica.transferOperation) {
     draft.event('Warning', 'SnapshotFailed', `snapshot/${name}`, `on ${node}: ${report.message}`)
   }
+}
+
+/** Removes a copy that its node has deleted, and the snapshot's record with its last copy. */
+function removeDeletedCopy(
+  draft: Draft,
+  name: string,
+  snapshot: Snapshot,
+  deleted: SnapshotReplica,
+): void {
+  draft.touchNode(deleted.node)
+
+  const others = snapshot.status.replicas.filter((other) => other !== deleted)
+  if (others.length > 0) {
+    return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas: others } })
+  }
+
+  // The operation that takes the snapshot may still be running. After a cluster restore, a clone
+  // can turn out to be complete already, and then deletes its snapshot early.
+  const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${name}`)
+  if (operation) endOperation(draft, operation, 'Failed', 'the snapshot was deleted')
+
+  draft.remove('snapshot', name)
+  touchSuspendingNodes(draft, snapshot)
+  draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')
 }
 
 function snapshotWithReport(replica: SnapshotReplica, report: ObservedSnapshot): SnapshotReplica {
@@ -77,14 +87,18 @@ function snapshotWithReport(replica: SnapshotReplica, report: ObservedSnapshot):
   }
 }
 
-/** Advances the snapshot's operation at the pace of the slowest node. */
+/**
+ * Finishes a snapshot's operation if all copies are Ready, or else records the progress of the
+ * slowest node.
+ */
 function advanceSnapshotOperation(draft: Draft, snapshot: Snapshot): void {
   const { moment, replicas, sizeBytes } = snapshot.status
   const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${snapshot.meta.name}`)
   if (!operation) return
 
   if (replicas.every(({ phase }) => phase === 'Ready')) {
-    // A single report cannot establish point-in-time consistency.
+    // A snapshot in a consistency group (`moment`) is finished separately, because that also
+    // depends on the other snapshots, and on writes having stayed suspended.
     if (!moment) takeStep(draft, snapshotCreate, operation, snapshot)
     return
   }

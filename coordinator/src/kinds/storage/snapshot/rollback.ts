@@ -131,7 +131,10 @@ export const volumeRollback: OperationType<Volume, 'Emptying' | 'Making'> = {
     `${subject} is ${message}; this can no longer be cancelled`,
 }
 
-/** Continues without an offline node, unless no online replica would have the snapshot. */
+/**
+ * Handles the loss of a node while a rollback deletes the old replicas. The rollback continues
+ * without the node, but waits for an offline one if no online replica has the snapshot.
+ */
 function onLossWhileEmptying(
   draft: Draft,
   volume: Volume,
@@ -166,11 +169,14 @@ function onLossWhileRecreating(
   const { state } = draft
   const lost = findReplica(volume, node)!
   const others = dataReplicas(volume).filter((replica) => replica !== lost)
+
+  // The rollback can do without a replica that has no data, or whose data a peer already has.
   const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
 
   if (cause === 'deleted') {
     if (isDispensable || !volume.status.initialized) return { action: 'continue', record: volume }
 
+    // The deleted node had the only complete replica. Start over if another has the snapshot.
     if (otherSnapshotHolders(state, volume, node).length === 0) {
       touchNodes(draft, volume)
       return { action: 'fail', record: withStatus(volume, { rollback: undefined }), message }
@@ -179,6 +185,7 @@ function onLossWhileRecreating(
     return { action: 'continue', record: startEmptying(draft, volume) }
   }
 
+  // The node is offline, and may return.
   if (isDispensable && !waitToRetire(state, volume, lost)) {
     return { action: 'continue', record: retireReplica(draft, volume, lost) }
   }
@@ -208,20 +215,27 @@ function snapshotWait(state: StateView, volume: Volume, node: string): Wait {
   }
 }
 
-/** Tells all nodes to delete the current content. Replicas already Deleting are not recreated. */
+/** Begins the first stage of a rollback, in which every node deletes its replica. */
 function startEmptying(draft: Draft, volume: Volume): Volume {
   touchNodes(draft, volume)
 
+  // Replicas that were already being deleted are neither waited for nor recreated. The exception is
+  // an online diskless client, which the rollback does wait for.
   const next = leaveBehind(
     volume,
     ({ node, phase, role }) =>
       phase === 'Deleting' && (role !== 'Diskless' || !isOnline(draft.state, node)),
   )
 
-  return withReplicasDeleting(next, () => true)
+  const everyReplica = () => true
+  return withReplicasDeleting(next, everyReplica)
 }
 
-/** Takes replicas out of the rollback. Their nodes delete the old content when they return. */
+/**
+ * Excludes the selected replicas from the rollback, which then neither waits for them nor recreates
+ * them. Their `staleContentUid` names the old data that their node still has to delete. A replica
+ * that has also missed an earlier rollback keeps its earlier UID.
+ */
 function leaveBehind(volume: Volume, shouldLeave: (replica: Replica) => boolean): Volume {
   const leavingUid = contentUidOf(volume)
   const replicas = volume.status.replicas.map((replica) =>
@@ -231,6 +245,10 @@ function leaveBehind(volume: Volume, shouldLeave: (replica: Replica) => boolean)
   return withStatus(volume, { replicas, rollback: { ...volume.status.rollback!, leavingUid } })
 }
 
+/**
+ * Whether the rollback is waiting for this replica's deletion. A replica with `staleContentUid` has
+ * been excluded from the rollback.
+ */
 function isEmptying({ phase, staleContentUid }: Replica): boolean {
   return phase === 'Deleting' && staleContentUid === undefined
 }
@@ -292,6 +310,7 @@ export function refuseRollback(
 /** A node where the volume is attached, or where its replica is still DRBD Primary. */
 export function nodeUsingVolume(state: StateView, { status }: Volume): string | undefined {
   const primary = status.replicas.find(
+    // Ignore the last report of an offline replica that has already been given up.
     ({ node, phase, replication }) =>
       replication?.role === 'Primary' && (phase !== 'Deleting' || isOnline(state, node)),
   )
@@ -321,12 +340,14 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
 
   const { operation: operationName = '', snapshot = '' } = rollback ?? {}
 
-  // A rollback that starts over needs another UID each time.
+  // The new data gets a new UID, so that an old replica cannot pass for a new one. Deriving it from
+  // the previous UID makes it differ even if the same rollback starts over.
   const contentUid = derivedUid(
     startUidOf(requireFound(draft.get('operation', operationName), 'operation', operationName)),
     contentUidOf(volume),
   )
 
+  // Replicas that are still Deleting were excluded from the rollback, and are not recreated.
   const emptied = oldReplicas.filter(({ phase }) => phase !== 'Deleting')
   const leftBehind = oldReplicas.filter(({ phase }) => phase === 'Deleting')
   const replicas = [
@@ -344,6 +365,7 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
     replicas,
   })
 
+  // The volume counts as partially restored only if the snapshot's data does.
   return withMarkAfterRollback(recreated, draft.get('snapshot', snapshot))
 }
 
@@ -365,6 +387,10 @@ function blankReplica({ drbdMinor, drbdNodeId, drbdPort, node, pool, role }: Rep
   }
 }
 
+/**
+ * Finishes a rollback once all recreated data replicas are Ready. Returns the volume and the
+ * success message, or undefined until then.
+ */
 function finishWhenRecreated(draft: Draft, volume: Volume): StepResult<Volume> {
   const replicas = dataReplicas(volume)
   if (replicas.length === 0 || !replicas.every(({ phase }) => phase === 'Ready')) return undefined

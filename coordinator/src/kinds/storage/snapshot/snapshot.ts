@@ -49,7 +49,10 @@ export function decideCreateSnapshot(
 
   const sources = snapshotSourceReplicas(state, volume)
   const requested = { name, uid: stamp.uid, volume, sources }
-  const operation = takeSnapshots(draft, [requested], labels, sources.length > 1)
+
+  // The snapshots of several replicas must be taken at the same point in time, as a group.
+  const isGroup = sources.length > 1
+  const operation = takeSnapshots(draft, [requested], labels, isGroup)
   return draft.decision({ name, operation })
 }
 
@@ -66,6 +69,7 @@ export function decideCreateSnapshotGroup(
     isRepeatedCreate('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
   )
 
+  // If all snapshots exist, the request is a retry. If only some do, their names are taken.
   const snapshots = requested.map((member) => member.name)
   if (existing.length === requested.length) return draft.decision({ name, snapshots })
 
@@ -85,7 +89,12 @@ export function decideCreateSnapshotGroup(
     return { ...member, uid: uids[index]!, volume, sources: snapshotSourceReplicas(state, volume) }
   })
 
-  return draft.decision({ name, snapshots, operation: takeSnapshots(draft, items, labels, true) })
+  const isGroup = true
+  return draft.decision({
+    name,
+    snapshots,
+    operation: takeSnapshots(draft, items, labels, isGroup),
+  })
 }
 
 /** The ID of a volume's snapshot in a group. It is in the volume's tenant. */
@@ -146,13 +155,20 @@ export interface SnapshotToTake {
   readonly sources: readonly Replica[]
 }
 
-/** Whether writes must be suspended. One snapshot on the only writing node is atomic by itself. */
+/**
+ * Whether the snapshots must be taken as a consistency group, with writes suspended. That applies
+ * to several copies, and to a single copy of a replicated volume unless it is taken on the only
+ * writing node, where it is atomic by itself.
+ */
 export function needsCoordination(items: readonly SnapshotToTake[]): boolean {
   if (items.flatMap(({ sources }) => sources).length > 1) return true
-  return items.some(
-    ({ sources, volume }) =>
-      dataReplicas(volume).length > 1 && writerNodes(volume).join() !== sources[0]?.node,
-  )
+
+  return items.some(({ sources, volume }) => {
+    if (dataReplicas(volume).length <= 1) return false
+
+    const isOnOnlyWriter = writerNodes(volume).join() === sources[0]?.node
+    return !isOnOnlyWriter
+  })
 }
 
 /** A snapshot belongs to the tenant of its volume. */
@@ -190,6 +206,7 @@ export function takeSnapshots(
 
   if (writers.length > 0) requireSuspendable(state, items)
 
+  // `moment` is the group's shared progress. It begins by suspending writes (Holding), if any.
   const first = items[0]!
   const moment: SnapshotMoment = {
     uid: first.uid,
@@ -224,8 +241,9 @@ export function takeSnapshots(
 }
 
 /**
- * Writes can be suspended for one snapshot at a time, only on online nodes, and not for a full
- * copy.
+ * Raises FAILED_PRECONDITION unless writes to the volumes can be suspended for a snapshot. No other
+ * snapshot may be suspending them, the writing nodes must be online, and every pool must take
+ * instant snapshots (`reflink`) instead of full copies.
  */
 function requireSuspendable(state: StateView, items: readonly SnapshotToTake[]): void {
   for (const { sources, volume } of items) {

@@ -66,14 +66,20 @@ export const volumeExportOperation: OperationType<VolumeExport, 'Snapshotting' |
   onPreempted: markFailed,
 }
 
-/** An export that started before all coordinators had 0.4.0 runs without a stored operation. */
+/**
+ * The export's running operation or, if there is none, a placeholder that is not stored. An export
+ * has no stored operation if it started before all coordinators ran 0.4.0.
+ */
 function operationOf(draft: Draft, { uid, volume }: VolumeExport): Operation {
   const unstored = newOperation('VolumeExport', `volume/${volume}`, OPERATION_PREFIX + uid, 0)
   const running = runningOperation(draft, 'VolumeExport', unstored.subject)
   return running?.meta.uid === unstored.meta.uid ? running : unstored
 }
 
-/** Starts an export by taking its snapshot. Both get the command's UID. */
+/**
+ * Starts to export a volume, into `image` or else for a download, by taking a hidden snapshot.
+ * Returns the export's record. The export and its snapshot both get the command's UID.
+ */
 export function startExport(draft: Draft, volume: Volume, image?: string): VolumeExport {
   const { state } = draft
   const { uid } = draft.stamp
@@ -82,7 +88,7 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   // Only one export of a volume runs at a time, because its snapshot counts toward no quota.
   requireAvailable(state, volume, 'export', 'cannot be exported')
 
-  // An export without a stored operation has no claim.
+  // The check above misses an export from before the upgrade to 0.4.0, which has no operation.
   for (const other of state.table('volumeExport').values()) {
     if (other.volume === name && other.phase !== 'Failed') {
       refuseVolumeInUse(
@@ -106,7 +112,9 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   }
 
   const snapshot = cloneSnapshotName(volume.meta.uid, uid)
-  takeSnapshots(draft, [{ name: snapshot, uid, volume, sources }], {}, sources.length > 1)
+  const labels = {}
+  const isGroup = sources.length > 1
+  takeSnapshots(draft, [{ name: snapshot, uid, volume, sources }], labels, isGroup)
 
   const record: VolumeExport = {
     uid,
@@ -134,7 +142,7 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
   return record
 }
 
-/** Starts a download. */
+/** Starts to export a volume for a download. The decision's name is the export's UID. */
 export function decideExportVolume(
   state: StateView,
   { name, stamp }: CommandOf<'ExportVolume'>,
@@ -156,6 +164,7 @@ export function decideAdvanceExport(
   if (record.phase === 'Failed') endExport(draft, uid)
   else advanceOperation(draft, operationOf(draft, record), NODE_LOSS_POLICY)
 
+  // The export is still idle only if the step above left its record unchanged.
   if (idleMs >= MAX_IDLE_HOURS * 3_600_000 && draft.get('volumeExport', uid) === record) {
     failExport(draft, record, `no progress for ${MAX_IDLE_HOURS} hours (${record.message})`)
   }
@@ -163,6 +172,10 @@ export function decideAdvanceExport(
   return draft.decision({ name: uid })
 }
 
+/**
+ * Fails an export if its snapshot has failed on any node, or is gone from the sending node. Returns
+ * the failed record and the cause, or undefined if the export continues.
+ */
 function failIfSnapshotFailed(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
   const copies = draft.get('snapshot', record.snapshot)?.status.replicas ?? []
   const failed = copies.find(({ phase }) => phase === 'Failed')
@@ -177,9 +190,11 @@ function failIfSnapshotFailed(draft: Draft, record: VolumeExport): StepResult<Vo
   return [markFailed(draft, record, cause), cause]
 }
 
+/** Tells the node to send the data once the snapshot is Ready. Returns undefined until then. */
 function startSending(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
   if (draft.get('snapshot', record.snapshot)?.status.phase !== 'Ready') return undefined
 
+  // This call stores the new phase. Returning the original record then causes no second write.
   reportProgress(draft, { ...record, phase: 'Sending' }, 'waiting for the node')
   draft.touchNode(record.node)
   return [record]
@@ -282,6 +297,7 @@ export function endExport(draft: Draft, uid: string): void {
   }
 }
 
+/** Updates the status of the image that an export creates. Does nothing for a download. */
 function updateImage(draft: Draft, record: VolumeExport, change: Partial<Image['status']>): void {
   const image = record.image && draft.get('image', record.image)
   if (image) {

@@ -47,6 +47,7 @@ export function cloneVolumeCommand(
   refuseImageCacheName(checkScopedName('volume', request.name))
   checkLabels(request.labels)
 
+  // The request's raw `kubernetes` field is overwritten, even if validation returns none.
   const owner = { kubernetes: undefined, ...admitOwner(request) }
   const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
   const snapshotUid = admission.uuid()

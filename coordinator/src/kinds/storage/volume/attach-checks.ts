@@ -15,7 +15,7 @@ import { isOnline } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
 import { isConnected, isOutdatedAndDisconnected } from '../replica/connections.ts'
-import { obstaclesToUse } from '../replica/newer-data.ts'
+import { type NewerReplica, obstaclesToUse } from '../replica/newer-data.ts'
 import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
 import { acceptAsCurrent } from '../replica/safety-rule.ts'
 import { withStatus } from '../replica/volume-record.ts'
@@ -24,8 +24,10 @@ import { withStatus } from '../replica/volume-record.ts'
 const MAXIMUM_NODES = 12
 
 /**
- * Checks that the node has an up-to-date replica or can reach one, and adds a diskless client if
- * needed. A node whose newer writes are given up is recorded, so that it discards them on return.
+ * Prepares a volume for an attach on `node`, and adds a diskless client if the node has no replica.
+ * Raises FAILED_PRECONDITION unless the node has up-to-date data or can reach it; `force` accepts
+ * an outdated local replica. `fencedWriters` are offline nodes whose unreplicated writes are given
+ * up.
  */
 export function withUsableReplica(
   draft: Draft,
@@ -53,6 +55,7 @@ export function withUsableReplica(
 
   if (!localReplica) return addDisklessClient(draft.state, volume, node)
 
+  // On DRBD 8.4, the source of a move is disconnected ("parked") until the move ends.
   if (parkedNode(draft.state, volume) === node) {
     refuseVolume(
       volume,
@@ -71,6 +74,8 @@ export function withUsableReplica(
 
   if (!isDiskful(localReplica)) return volume
 
+  // A replica that is not Ready is still usable if it is already open, or if it is merely Outdated
+  // and the attach is forced.
   if (
     localReplica.phase !== 'Ready' &&
     !isOutdatedAndDisconnected(localReplica) &&
@@ -95,6 +100,23 @@ export function withUsableReplica(
     )
   }
 
+  return withNewerWritesDiscarded(volume, localReplica, newer, fencedWriters)
+}
+
+/**
+ * Makes `localReplica` the valid copy for an attach, and records which node, if any, must discard
+ * its own changes when it reconnects (the victim). `newer` are the peers that may have newer data,
+ * and `fencedWriters` are offline nodes that may have written alone. Only one victim can be
+ * recorded, so this raises FAILED_PRECONDITION if there are several.
+ */
+function withNewerWritesDiscarded(
+  volume: Volume,
+  localReplica: Replica,
+  newer: readonly NewerReplica[],
+  fencedWriters: readonly string[],
+): Volume {
+  const { node } = localReplica
+  const { discardingNode, replicas } = volume.status
   const nodesToDiscard = new Set([
     ...fencedWriters,
     ...newer.flatMap((peer) => (peer.evidence === 'Reported' ? peer.node : [])),
@@ -105,9 +127,12 @@ export function withUsableReplica(
     refuseVolume(volume, `has newer data on ${victims.length} nodes; attach it on one of them`)
   }
 
+  // Without a definite victim, choose a disconnected peer that only might have newer data.
   const victim = victims[0] ?? newer.find((peer) => !isConnected(localReplica, peer.node))
   const accepted = newer.length > 0 ? acceptAsCurrent(volume, localReplica) : volume
   if (!victim && discardingNode !== node) return accepted
+
+  // This also cancels an earlier order for the attaching node to discard its own changes.
   return withStatus(accepted, { discardingNode: victim?.node })
 }
 
@@ -123,7 +148,8 @@ export function refuseStaleDataSource(state: StateView, volume: Volume, node: st
     (replica) => replica.phase === 'Ready' && isOnline(state, replica.node),
   )
 
-  // Any replica can be the first to connect. Only quorum keeps a returning one from serving alone.
+  // With quorum, a replica that returns later cannot serve the node alone, so it is enough to check
+  // those that are Ready. Otherwise, any replica with data could be the first to connect.
   const isGuardedByQuorum = ready.length > 0 && needsQuorum(state, volume)
   for (const source of isGuardedByQuorum ? ready : replicas.filter(hasSynced)) {
     const [newer] = obstaclesToUse(state, volume, source).filter(isNotDiscarded)
@@ -145,7 +171,10 @@ export function refuseStaleDataSource(state: StateView, volume: Volume, node: st
   }
 }
 
-/** `--force` discards the newer data, so it is suggested only when that data is out of reach. */
+/**
+ * The error detail that suggests `attach --force` on `node`. Forcing discards the data on the
+ * `newer` nodes, so the list is empty while any of them is online with a working replica.
+ */
 function forceHint(
   state: StateView,
   { meta, status }: Volume,
@@ -178,6 +207,7 @@ function refuseUnready(volume: Volume, { message, node, phase }: Replica): never
 export function requireDisklessSupport(state: StateView, volume: Volume, node: string): void {
   const dataNodes = volume.status.replicas.filter(isDiskful).map((replica) => replica.node)
   for (const name of [node, ...dataNodes]) {
+    // Every node involved needs DRBD 9, which is recognized by its support for quorum.
     const profile = replicationProfileOf(state.nodes.get(name))
     if (profile?.quorum && (name !== node || !needsLocalReplica(state.nodes.get(node)))) continue
 
@@ -210,7 +240,11 @@ function addDisklessClient(state: StateView, volume: Volume, node: string): Volu
   return withStatus(volume, { replicas: [...replicas, { ...client, role: 'Diskless' }] })
 }
 
-/** Raises FAILED_PRECONDITION unless replication is synchronous and both nodes are connected. */
+/**
+ * Raises FAILED_PRECONDITION unless `node` can become a second primary for a live migration.
+ * `others` are the existing attachments. There may be only one, its node must be online and
+ * connected to `node`, and replication must be synchronous.
+ */
 export function requireDualPrimarySafe(
   state: StateView,
   volume: Volume,

@@ -33,8 +33,9 @@ export function awaitsQuorumOverride(state: StateView, volume: Volume, node: str
 }
 
 /**
- * Raises FAILED_PRECONDITION unless a node without quorum may be promoted. Every replica that it
- * does not reach must be offline. Without `force`, they must be fenced and the node current.
+ * Raises FAILED_PRECONDITION unless a node without quorum may be promoted anyway. Every data
+ * replica that it does not reach must be offline. Without `force`, those replicas must also be
+ * fenced, and the node must be known to have every acknowledged write.
  */
 export function requireQuorumOverride(
   state: StateView,
@@ -65,6 +66,7 @@ export function requireQuorumOverride(
     refuseVolume(volume, problem, repairHint)
   }
 
+  // Quorum is overridden only at a promotion, so a node that is already primary must detach first.
   const isPrimary = localReplica.replication?.role === 'Primary'
   if (force && !isPrimary) return
 
@@ -87,6 +89,10 @@ export function requireQuorumOverride(
   )
 }
 
+/**
+ * Whether `localReplica` can safely be promoted without quorum once the nodes of the `missing`
+ * (disconnected) replicas are fenced.
+ */
 function needsOnlyFencing(
   state: StateView,
   volume: Volume,

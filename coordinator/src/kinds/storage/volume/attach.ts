@@ -32,7 +32,11 @@ import {
 } from './exclusive-access.ts'
 import { writerElsewhere } from './writers.ts'
 
-/** Attaches a volume to a node. */
+/**
+ * Attaches a volume to a node, which makes that node DRBD primary. The attachment is exclusive,
+ * unless `sharedMs` allows a second primary for that long, for a live migration. `force` accepts
+ * the loss of newer writes on other nodes.
+ */
 export function decideAttachVolume(state: StateView, command: CommandOf<'AttachVolume'>): Decision {
   const { node, sharedMs, stamp } = command
   const volume = findVolume(state, command.volume)
@@ -52,11 +56,15 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const { attachments = [] } = volume.status
   const existing = attachments.find((attachment) => attachment.node === node)
   const overridesQuorum = lacksQuorumOn(state, volume, node)
+
+  // A repeated request keeps the existing attachment, unless it extends a dual-primary period, has
+  // to override quorum, or forces the use of a stale replica.
   const isRepeated = existing && (existing.expiresAt === undefined || sharedMs === 0)
   const forcesStaleReplica =
     command.force &&
     volume.status.replicas.some((replica) => replica.node === node && !isCurrent(replica))
   if (isRepeated && !overridesQuorum && !forcesStaleReplica) {
+    // If a diskless node is still waiting for up-to-date data, report that instead of success.
     if (awaitsCurrentReplica(state, volume, node)) refuseStaleDataSource(state, volume, node)
 
     cancelDetach(draft, name, node)
@@ -78,6 +86,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     )
   }
 
+  // No other node may be writing, except for the source of a live migration.
   const others = attachments.filter((attachment) => attachment.node !== node)
   const isDualPrimary = sharedMs > 0 && others.length > 0 && !overridesQuorum
   if (isDualPrimary) requireDualPrimarySafe(state, volume, others, node)
@@ -86,6 +95,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const fencedWriters = isDualPrimary ? [] : requireUnused(state, volume, command)
   if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
 
+  // `force` also dismisses the possible writers that were discovered after a cluster restore.
   const accepted = command.force ? withoutUnrecordedWriter(volume) : volume
   const usable = withUsableReplica(draft, accepted, command, fencedWriters)
 
@@ -97,19 +107,30 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   putAttachments(draft, usable, isDualPrimary ? [...others, granted] : [granted])
   cancelDetach(draft, name, node)
 
-  const { discardingNode } = usable.status
+  recordAttachEvent(draft, volume, usable, { force: command.force, node, overridesQuorum })
+  return draft.decision({ name })
+}
+
+/** Records the event for an attach. It is a warning if quorum is overridden or writes are lost. */
+function recordAttachEvent(
+  draft: Draft,
+  before: Volume,
+  after: Volume,
+  { force, node, overridesQuorum }: { force: boolean; node: string; overridesQuorum: boolean },
+): void {
+  const { name } = before.meta
+  const { discardingNode } = after.status
   const discardsWrites =
-    discardingNode !== undefined && discardingNode !== volume.status.discardingNode
+    discardingNode !== undefined && discardingNode !== before.status.discardingNode
 
   const discardNote = discardsWrites ? `; newer writes on ${discardingNode} are discarded` : ''
-  const overrideReason = command.force
+  const overrideReason = force
     ? ', forced without quorum'
     : ', without quorum: the missing replicas are fenced'
 
   const quorumNote = overridesQuorum ? overrideReason : ''
   const type = discardsWrites || overridesQuorum ? 'Warning' : 'Normal'
   draft.event(type, 'VolumeAttached', `volume/${name}`, `on ${node}${quorumNote}${discardNote}`)
-  return draft.decision({ name })
 }
 
 /** Whether the volume uses DRBD, which is possible even with a single replica. */
@@ -117,6 +138,7 @@ export function isReplicated({ status }: Volume): boolean {
   return status.replicas.some(({ drbdNodeId }) => drbdNodeId !== undefined)
 }
 
+/** Raises FAILED_PRECONDITION unless an unreplicated volume is stored on this node. */
 function requireLocal(volume: Volume, node: string): void {
   const replicaNodes = volume.status.replicas.map((replica) => replica.node)
   if (replicaNodes.includes(node)) return
@@ -129,8 +151,9 @@ function requireLocal(volume: Volume, node: string): void {
 }
 
 /**
- * Stores a volume with these attachments. An attachment concerns only its own node; all nodes are
- * notified of dual-primary mode, membership changes and discarded changes.
+ * Stores a volume with these attachments, and notifies the previously and newly attached nodes. All
+ * of its nodes are notified if dual-primary mode is involved, the replicas change, or another node
+ * has to discard its changes.
  */
 function putAttachments(draft: Draft, volume: Volume, attachments: readonly Attachment[]): void {
   const before = draft.state.volumes.get(volume.meta.name)!.status
@@ -171,6 +194,7 @@ export function decideDetachVolume(
 
   requireNoConflict(state, volumeSubject(volume), 'detach', 'cannot be detached')
 
+  // An offline node cannot confirm the detach, so it must be fenced or have provably lost quorum.
   const unfenced = volume.status.attachments?.find(
     (attachment) =>
       isSelected(attachment) &&
@@ -251,5 +275,7 @@ export function decideExpireAttachments(
 
 /** The volume's dual-primary attachment, if its time limit has passed. */
 export function expiredAttachment(volume: Volume | undefined, now: number): Attachment | undefined {
-  return volume?.status.attachments?.find(({ expiresAt = now + 1 }) => expiresAt <= now)
+  return volume?.status.attachments?.find(
+    ({ expiresAt }) => expiresAt !== undefined && expiresAt <= now,
+  )
 }

@@ -22,7 +22,7 @@ it('finishes a clone whose snapshot failed on a node just before the node was lo
   expect(state.volumes.get('clone')!.status.phase).toBe('Ready')
 })
 
-it('names the offline node that the snapshot of its source waits for', async () => {
+it("a clone's operation reports which offline node is holding up the snapshot of the source volume", async () => {
   // With a free node, healing would interrupt the snapshot.
   const prepare = ['replica add v --node c']
   const { run, script, state, wait } = await prepareCluster({ layout: 'three nodes', prepare })

@@ -73,7 +73,10 @@ export interface CopyOptions {
   readonly isPlacedLater?: boolean
 }
 
-/** Creates a volume from a snapshot, on the nodes that have the snapshot. */
+/**
+ * Creates a volume from a snapshot, on the nodes that have the snapshot. `isPlacedLater` means that
+ * the caller will move the volume to satisfy its placement rules.
+ */
 export function decideRestoreSnapshot(
   state: StateView,
   command: CommandOf<'RestoreSnapshot'>,
@@ -90,6 +93,8 @@ export function decideRestoreSnapshot(
     'a volume',
   )
 
+  // After a storage migration, the snapshot may be in a pool that its volume's class does not
+  // allow. The new volume has to start in that pool, so it gets no class.
   const losesClass =
     !command.storageClass && !isPlacedLater && isLeftOutsideClass(state, snapshot, source)
 
@@ -122,7 +127,11 @@ export function decideRestoreSnapshot(
   return draft.decision({ name, operation, notes })
 }
 
-/** The copies to restore from. Those on offline or cordoned nodes are used only if necessary. */
+/**
+ * Splits a snapshot's copies into those to restore from (`preferred`) and a fallback (`spare`).
+ * Copies on online, uncordoned nodes are preferred, or else one copy on a cordoned node. Raises
+ * FAILED_PRECONDITION if all copies are offline.
+ */
 function restoreSources(state: StateView, snapshot: Snapshot) {
   const copies = snapshotCopies(snapshot)
   const online = copies.filter(({ node }) => isOnline(state, node))
@@ -138,7 +147,10 @@ function restoreSources(state: StateView, snapshot: Snapshot) {
   return { preferred, spare: copies.filter((copy) => !preferred.includes(copy)) }
 }
 
-/** Creates a volume as a point-in-time copy of another volume. */
+/**
+ * Creates a volume as a point-in-time copy of another, through a temporary hidden snapshot.
+ * `isPlacedLater` means that the caller will move the copy to satisfy its placement rules.
+ */
 export function decideCloneVolume(
   state: StateView,
   command: CommandOf<'CloneVolume'>,
@@ -169,8 +181,11 @@ export function decideCloneVolume(
 
   const sources = snapshotSourceReplicas(state, volume)
   const requested = { name: snapshot, uid: snapshotUid, volume, sources }
-  takeSnapshots(draft, [requested], {}, sources.length > 1)
+  const snapshotLabels = {}
+  const isGroup = sources.length > 1
+  takeSnapshots(draft, [requested], snapshotLabels, isGroup)
 
+  // Each pool needs space for both the snapshot and the new volume.
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
   createInSourcePools(draft, sources, { meta, spec }, sourceBytes + sizeBytes)
   requireTenantRules(draft, name, volume)
@@ -183,7 +198,10 @@ export function decideCloneVolume(
   return draft.decision({ name, operation, notes })
 }
 
-/** Clones from a hidden snapshot that the caller has started, and deletes it afterwards. */
+/**
+ * Creates a volume from an internal (hidden) snapshot that the caller has started to take. The
+ * clone operation deletes that snapshot when it has finished.
+ */
 export function decideCloneFromHidden(
   state: StateView,
   command: CommandOf<'RestoreSnapshot'>,
@@ -240,6 +258,10 @@ export const volumeClone: OperationType<Volume, 'Copying'> = {
   onNodeLost: { Copying: continueWithoutNode },
 }
 
+/**
+ * Finishes a clone once all its data replicas are Ready, and deletes its temporary snapshot.
+ * Returns the volume and the success message, or undefined until then.
+ */
 function finishWhenCopied(draft: Draft, volume: Volume): StepResult<Volume> {
   if (!isCloneComplete(volume)) return undefined
 
@@ -248,7 +270,10 @@ function finishWhenCopied(draft: Draft, volume: Volume): StepResult<Volume> {
   return [volume, `copied ${formatSize(volume.spec.sizeBytes)}`]
 }
 
-/** Fails a clone whose snapshot is gone. For an image, works on creating the snapshot instead. */
+/**
+ * Fails a clone whose source snapshot is gone, and deletes the new volume. Returns the volume and
+ * the failure message, or undefined if the operation continues.
+ */
 function failIfSourceMissing(
   draft: Draft,
   volume: Volume,
@@ -258,6 +283,7 @@ function failIfSourceMissing(
   const snapshot = draft.state.snapshots.get(sourceSnapshot)
   if (snapshot && snapshot.status.phase !== 'Deleting') return undefined
 
+  // A volume from an image starts without a snapshot, so take the next step toward creating it.
   if (image !== undefined) {
     if (!snapshot) {
       recordProgress(draft, operation.meta.name, {
@@ -268,7 +294,7 @@ function failIfSourceMissing(
     return undefined
   }
 
-  // A VM cannot lose a disk. If the VM is a clone, its own operation deletes both.
+  // Never delete the disk of a VM. If the VM is being cloned, that operation deletes both.
   if (draft.state.nodeIndex.vmsOf(volume.meta.name).size > 0) return undefined
 
   markDeleting(draft, volume)
@@ -293,7 +319,11 @@ export const snapshotRestore: OperationType<Volume, 'Copying'> = {
   onNodeLost: { Copying: continueWithoutNode },
 }
 
-/** The other replicas finish the copy if they have its data. Healing then adds the missing one. */
+/**
+ * Handles the loss of a node during a clone or restore. The other replicas finish the copy if they
+ * can get the data, and healing adds the missing replica later. Otherwise, the operation waits for
+ * an offline node, or fails for a deleted one.
+ */
 function continueWithoutNode(
   draft: Draft,
   volume: Volume,
@@ -310,7 +340,8 @@ function continueWithoutNode(
   }
 
   const lost = findReplica(volume, node)
-  // Only the source's snapshot needs the node, and that operation has its own timeout.
+  // The new volume has no replica there. Only the source's snapshot needs the node, and the
+  // snapshot's operation has its own timeout.
   if (!lost || lost.phase === 'Deleting') return { action: 'wait' }
 
   const wait = waitToRetire(draft.state, volume, lost)
@@ -347,8 +378,9 @@ interface Fallbacks {
 }
 
 /**
- * Places a new volume in its snapshot's pools, if each has enough free space. Additional replicas
- * are placed by the rules and sync from the first.
+ * Creates a cloned or restored volume, with replicas in the pools that have its snapshot
+ * (`sources`). Each of those pools must have `neededBytes` available. Any further replicas are
+ * placed normally, and get their data by a DRBD sync.
  */
 function createInSourcePools(
   draft: Draft,
@@ -378,7 +410,8 @@ function createInSourcePools(
   }
 
   const status = { phase: 'Pending' as const, conditions: [], actualSizeBytes: 0 }
-  let replicas: readonly Replica[] = newReplicas(state, sourcePools, '', isReplicated)
+  const noTiebreaker = ''
+  let replicas: readonly Replica[] = newReplicas(state, sourcePools, noTiebreaker, isReplicated)
   while (replicas.length < spec.replicas) {
     const volume = { meta, spec, status: { ...status, replicas } }
     try {
@@ -388,6 +421,8 @@ function createInSourcePools(
     } catch (error) {
       if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
 
+      // Placement found no node, so fall back to a `spare` pool that has the snapshot. Without one,
+      // start with fewer replicas, unless the user asked for this count.
       const place = spare
         .filter(isAllowed)
         .find(({ node }) => replicas.every((replica) => replica.node !== node))
@@ -411,9 +446,13 @@ function createInSourcePools(
   for (const { node } of replicas) draft.touchNode(node)
 }
 
-/** An unreplicated snapshot may be on a node that does not support replication. */
+/**
+ * Raises FAILED_PRECONDITION if the node with the source data of the new volume `name` cannot run
+ * DRBD. That is possible if the source volume is unreplicated.
+ */
 function requireReplication(state: StateView, node: string, name: string): void {
-  const problem = whyReplicationIncompatible(state, [], node)
+  const noPeers: readonly Replica[] = []
+  const problem = whyReplicationIncompatible(state, noPeers, node)
   if (problem === undefined) return
 
   refusePrecondition(

@@ -74,16 +74,21 @@ export function volumeCauses(volume: Volume): readonly string[] {
   ])
 }
 
+/** The problem to report if the volume is unavailable; an empty list if it is available. */
 function outage(volume: Volume): readonly Divergence[] {
   const message = whyVolumeUnavailable(volume)
   if (message === undefined) return []
   if (volume.status.phase === 'Failed') return [{ problem: UNAVAILABLE, message }]
 
-  // Replicas that have just started have no quorum yet, and a failover may still help.
+  // Report it only after a delay: replicas that have just started have no quorum yet, and a
+  // failover may still help.
   return [{ problem: UNAVAILABLE, message, delayMs: OUTAGE_DELAY_MS }]
 }
 
-/** A split brain lists no node as its cause, because it persists when every node is back. */
+/**
+ * The problem to report if the volume has a split brain; otherwise an empty list. It names no node
+ * as its cause, because a split brain persists when every node is back.
+ */
 function splitBrain({ status }: Volume): readonly Divergence[] {
   return status.conditions
     .filter((condition) => condition.type === 'SplitBrain' && condition.status === 'True')
@@ -95,6 +100,7 @@ function splitBrain({ status }: Volume): readonly Divergence[] {
     }))
 }
 
+/** The problem to report for a volume that is still not Ready after the time allowed for a copy. */
 function pending(volume: Volume): Divergence {
   return { problem: NOT_READY, message: describeReplicas(volume), delayMs: TRANSFER_DELAY_MS }
 }
@@ -103,6 +109,9 @@ function unreadyReplicas(volume: Volume): readonly Replica[] {
   return countedReplicas(volume).filter(({ phase }) => phase !== 'Ready')
 }
 
+/**
+ * Says how many replicas are healthy, and adds one replica's message, preferring an unready one.
+ */
 function describeReplicas(volume: Volume): string {
   const replicas = countedReplicas(volume)
   const ready = replicas.filter((replica) => isDiskful(replica) && replica.phase === 'Ready')

@@ -17,7 +17,8 @@ import { dataReplicas } from '../replica/preconditions.ts'
 /** Raises FAILED_PRECONDITION if a copy's tenant may not use the pools of the copy's source. */
 export function requireTenantRules(draft: Draft, name: string, source: Volume): void {
   const volume = draft.get('volume', name)!
-  // The owner's data is in these pools already, and must stay restorable.
+  // Within one tenant there is no check: its data is already in these pools, and must stay
+  // restorable.
   if (volume.meta.tenant === source.meta.tenant) return
 
   const problem = brokenTenantRule(draft.state, volume)
@@ -55,6 +56,7 @@ export function leaveCrowdedGroups(draft: Draft, name: string): readonly string[
   )
 }
 
+/** Whether `group` is a required anti-affinity rule that the volume's location violates. */
 function isCrowded({ state }: Draft, volume: Volume, group: GroupRule): boolean {
   if (group.relation !== 'Apart' || group.strength !== 'Required') return false
 
@@ -69,6 +71,7 @@ export function isLeftOutsideClass(state: StateView, snapshot: Snapshot, source:
   if (!template || storageClass === '') return false
   if (current.some((replica) => hasSnapshotCopy(snapshot, replica))) return false
 
+  // Check the class against an imaginary volume with a replica wherever the snapshot has a copy.
   const replicas = snapshotCopies(snapshot).map((copy) => ({
     ...template,
     node: copy.node,
@@ -88,7 +91,8 @@ function violatesConstraints(
   volume: Volume,
   constraints: Partial<Volume['spec']>,
 ): boolean {
-  // Only a replica's first violation is reported, so another constraint could hide these.
+  // Only a replica's first violation is reported, so another constraint could hide these. Remove
+  // the volume's own constraints, and see whether adding the given ones changes the violations.
   const unconstrained = { ...volume.spec, nodes: [], pool: '', rules: NO_RULES, storageClass: '' }
   const violations = (spec: Volume['spec']): string =>
     JSON.stringify(brokenVolumeRules(state, { ...volume, spec }))

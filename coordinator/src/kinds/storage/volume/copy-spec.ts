@@ -13,7 +13,11 @@ import {
 } from '../../copies/index.ts'
 import { completeVolumeSpec } from '../replica/volume-record.ts'
 
-/** The spec of a clone or restored volume, and notes on protection that it does not inherit. */
+/**
+ * Derives the spec of a clone or restored volume from its source, with the requested class and
+ * replica count if those are set. The notes tell the user which protections of the source, such as
+ * encryption or I/O limits, the copy does not inherit.
+ */
 export function copiedSpec(
   state: StateView,
   source: Volume,
@@ -27,7 +31,7 @@ export function copiedSpec(
         ? { ...source.spec, replicas: replicas || source.spec.replicas }
         : completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' }),
     protection,
-    // The CSI driver always names a class.
+    // Naming the source's own class is no deliberate choice: the CSI driver always names a class.
     isClassChosen: storageClass !== '' && storageClass !== source.spec.storageClass,
   }
 
@@ -36,7 +40,10 @@ export function copiedSpec(
   return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
 }
 
-/** Like `copiedSpec`, for a copy in a pool that its source's class rules out. */
+/**
+ * Derives the spec of a restored volume from its source, but without a storage class, because the
+ * snapshot is in a pool that the class does not allow. The notes explain this to the user.
+ */
 export function specWithoutClass(
   state: StateView,
   source: Volume,
@@ -56,7 +63,11 @@ export function specWithoutClass(
   return { spec, notes: [...notes, note] }
 }
 
-/** The event reaches the users of clients that show no warnings, such as the CSI driver. */
+/**
+ * Runs after the copy `name` has been placed. Drops an encryption requirement that served only for
+ * its placement, and records `notes`, the protections that it has lost, as a warning event. The
+ * event is for the users of clients that show no warnings, such as the CSI driver.
+ */
 export function recordProtection(
   draft: Draft,
   name: string,
@@ -70,7 +81,10 @@ export function recordProtection(
   }
 }
 
-/** Compares only what a request decides, because the source can change before a retry. */
+/**
+ * Whether a clone or restore request is a retry of the one that created `existing`. Encryption,
+ * nodes and rules are not compared: they come from the source, which can change before the retry.
+ */
 export function isRepeatedCopy(
   existing: Volume | undefined,
   { encrypted: _encrypted, nodes: _nodes, rules: _rules, ...requested }: Volume['spec'],
@@ -88,7 +102,10 @@ export function originOf(
   return { ...(owner !== undefined && { tenant: owner }), ...(kubernetes && { kubernetes }) }
 }
 
-/** The requested size, or the source's size for 0. Raises INVALID_ARGUMENT if it is too small. */
+/**
+ * The requested size, or the source's size for 0. Raises INVALID_ARGUMENT if it is too small.
+ * `source` and `copy` describe the two objects in that error.
+ */
 export function resolveCopySize(
   sourceBytes: number,
   requestedBytes: number,

@@ -32,6 +32,9 @@ export function releaseVolume(
   if (conditions !== volume.status.conditions) putVolume(draft, withStatus(volume, { conditions }))
 }
 
+/**
+ * Why a volume that a VM has released cannot be detached from the node yet; undefined if it can.
+ */
 function whyDetachDeferred(
   state: StateView,
   name: string,
@@ -40,12 +43,14 @@ function whyDetachDeferred(
 ): string | undefined {
   if (state.volumes.get(name)?.status.migration) return 'waiting for a storage migration'
   if (findConflict(state, `volume/${name}`, 'detach')) return 'waiting for a snapshot'
+
+  // If the VM has left, the device is closed. A removed disk may still be open in the guest.
   if (reason === 'VmLeft') return undefined
   if (!isOnline(state, node)) return 'waiting for the node, which is offline'
 
   const isDualPrimary = state.volumes.get(name)?.status.attachments?.length === 2
 
-  // No record says which VM had the disk.
+  // No record says which VM had the disk, so any migrating VM on the node may still be using it.
   const isMigrating = [...state.nodeIndex.vmsOn(node)].some(
     (vm) => state.virtualMachines.get(vm)?.status.targetNode,
   )

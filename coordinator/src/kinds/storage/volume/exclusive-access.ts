@@ -23,7 +23,8 @@ export function requireUnused(
   const { attachments = [], discardingNode, replicas } = volume.status
   const attachedNodes = attachments.map((attachment) => attachment.node)
 
-  // The last report of a retired replica stays in the record until its node returns.
+  // A replica that was removed while its node was offline can still show the role Primary from its
+  // last report. Ignore that, unless the node is still listed as a writer.
   const isRetired = (replica: Replica): boolean =>
     replica.phase === 'Deleting' &&
     !isOnline(state, replica.node) &&
@@ -42,6 +43,8 @@ export function requireUnused(
       refuseUsed(volume, writer, attachedNodes.includes(writer))
     }
 
+    // The writer is offline. It is harmless if its changes are already being discarded, or if it
+    // has lost quorum and a peer has all of its writes.
     if (writer === discardingNode || (!force && areWritesReplicated(state, volume, writer))) {
       continue
     }
@@ -56,6 +59,7 @@ export function requireUnused(
   return fencedWriters
 }
 
+/** Raises FAILED_PRECONDITION because the node `writer` is attached, or is still detaching. */
 function refuseUsed(volume: Volume, writer: string, isAttached: boolean): never {
   if (isAttached) {
     refuseVolumeInUse(
@@ -72,16 +76,23 @@ function refuseUsed(volume: Volume, writer: string, isAttached: boolean): never 
   )
 }
 
-/** Whether an unreachable node has certainly stopped writing. */
+/**
+ * Whether an unreachable node has certainly stopped writing: it is confirmed to be powered off, or
+ * its peers hold quorum without it.
+ */
 export function isWriterFencedOrOutvoted(state: StateView, volume: Volume, node: string): boolean {
   return isConfirmedOff(state, volume, node) || areWritesReplicated(state, volume, node)
 }
 
-/** Whether a lost node is outvoted: it cannot write, and a current replica has all its writes. */
+/**
+ * Whether an unreachable node can be replaced without fencing. Its peers must hold quorum without
+ * it, so that it cannot write, and one of them must have all of its acknowledged writes.
+ */
 export function areWritesReplicated(state: StateView, original: Volume, node: string): boolean {
   const volume = applySafetyRule(state, original)
 
-  // A VM can be assigned to a node before its volumes are attached there.
+  // A VM can be assigned to a node before its volumes are attached there. Such a node is not listed
+  // as a writer, so check a stand-in entry with the present set of voters.
   const memberships = [membershipOf(state, volume)]
   const writer = findWriter(volume, node) ?? { node, stage: 'Released', memberships }
   return isOutvoted(state, volume, writer)

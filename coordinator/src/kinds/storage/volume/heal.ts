@@ -59,7 +59,10 @@ export function whyNotHealing(state: StateView): string | undefined {
   return `${offlineCount} of ${nodeCount} nodes are offline, more than ${maxPercent} %`
 }
 
-/** How long a node may be offline before it is replaced. Infinite while healing is off or held. */
+/**
+ * How long a node may be offline before its replicas are rebuilt elsewhere: the configured delay,
+ * or until its maintenance window ends if that is later. Infinite while healing is off or paused.
+ */
 export function healingDelayMs(state: StateView, node: string): number {
   const { maintenanceUntil = 0, offlineSince = maintenanceUntil } =
     state.nodes.get(node)?.status ?? {}
@@ -76,7 +79,10 @@ export const NODE_LOSS_POLICY: NodeLossPolicy = {
   isConfirmedOff: (state, node) => currentOffConfirmation(state.nodes.get(node)) !== undefined,
 }
 
-/** Whether the node's `REPLACED` condition is missing or out of date. */
+/**
+ * Whether a lost node's condition is missing, or no longer says correctly whether its replicas are
+ * being rebuilt ("HostGone") or healing is paused ("ManyOffline").
+ */
 export function isHealingConditionStale(state: StateView, node: Node): boolean {
   const reason = node.status.conditions.find(({ type }) => type === REPLACED)?.reason
   return reason !== (whyNotHealing(state) === undefined ? 'HostGone' : 'ManyOffline')
@@ -112,7 +118,10 @@ export function decideJudgeLostNode(
   return draft.decision({ name })
 }
 
-/** For example "to be rebuilt elsewhere: 12 replicas; without another replica: a, b, c". */
+/**
+ * Summarizes what a lost node held, such as "to be rebuilt elsewhere: 12 replicas; without another
+ * replica: a, b, c".
+ */
 function summarizeLostReplicas(state: StateView, node: string): string {
   const replaceableCount = replaceableVolumes(state, node).length
   const unrecoverable = [...state.nodeIndex.volumesOn(node)].sort().filter((name) => {
@@ -127,7 +136,10 @@ function summarizeLostReplicas(state: StateView, node: string): string {
   ].join('; ')
 }
 
-/** The volumes to heal for a lost node, except those whose running operation must react first. */
+/**
+ * The volumes whose replica on a lost node can be rebuilt now. A volume is left out while one of
+ * its running operations conflicts with healing.
+ */
 export function volumesToHeal(state: StateView, node: string): readonly string[] {
   return replaceableVolumes(state, node).filter((name) => canHeal(state, name))
 }
@@ -177,6 +189,10 @@ export function underReplicatedVolumes(state: StateView): readonly string[] {
 const volumesNeedingRepair = createSelection(needsRepair)
 const offlineNodes = createSelection(({ status }: Node) => status.phase === 'Offline')
 
+/**
+ * Whether the volume has too few replicas, a missing or needless tiebreaker, or two replicas that a
+ * move has left in one failure domain.
+ */
 function needsRepair(volume: Volume): boolean {
   return (
     volume.status.phase !== 'Deleting' &&
@@ -184,10 +200,12 @@ function needsRepair(volume: Volume): boolean {
   )
 }
 
+/** Whether a Ready volume has two replicas that an interrupted move left in one failure domain. */
 function isCrowded({ status }: Volume): boolean {
   return status.crowdedNodes !== undefined && status.phase === 'Ready'
 }
 
+/** Whether a DRBD volume has fewer data replicas than its spec asks for. */
 function lacksReplica(volume: Volume): boolean {
   const diskful = dataReplicas(volume)
   return diskful.length < volume.spec.replicas && diskful[0]?.drbdNodeId !== undefined
@@ -209,7 +227,11 @@ function hasWrongParity(volume: Volume): boolean {
   )
 }
 
-/** Starts to rebuild a lost or missing replica, or records on the volume why that is blocked. */
+/**
+ * Starts to rebuild the volume's replica on the lost `node` elsewhere. If `node` is empty, adds a
+ * missing replica instead, or else corrects the tiebreaker or the spread over failure domains. If a
+ * rebuild is refused, records the reason in the volume's Healed condition.
+ */
 export function decideHealVolume(
   state: StateView,
   { node, stamp, volume: name }: CommandOf<'HealVolume'>,
@@ -230,6 +252,7 @@ export function decideHealVolume(
         ? addReplica(draft, { stamp, volume: name, node: '', pool: '' }, 'heal').operation
         : replaceReplica(draft, volume, node)
 
+    // Healing has started, so remove the condition that said why it was blocked.
     const healing = requireFound(draft.get('volume', name), 'volume', name)
     const conditions = healing.status.conditions.filter(({ type }) => type !== HEALED)
     putVolume(draft, withStatus(healing, { conditions }))
@@ -240,7 +263,10 @@ export function decideHealVolume(
   }
 }
 
-/** Adds or removes the tiebreaker. False if that is not possible now. */
+/**
+ * Adds or removes the tiebreaker so that the number of voters is odd. Returns false if that is not
+ * possible now.
+ */
 function restoreParity(draft: Draft, volume: Volume): boolean {
   const { name } = volume.meta
   const next = findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')
@@ -260,7 +286,10 @@ function restoreParity(draft: Draft, volume: Volume): boolean {
   return true
 }
 
-/** Checks again that healing is due, because the state may have changed since it was requested. */
+/**
+ * Checks again that healing is due, because the state may have changed since it was requested.
+ * `node` has the replica to replace, and is empty for a repair that concerns no particular node.
+ */
 function isHealingDue(state: StateView, volume: string, node: string, now: number): boolean {
   if (!canHeal(state, volume)) return false
   if (node === '') return needsRepair(state.volumes.get(volume)!)
@@ -280,14 +309,19 @@ function requireLost(state: StateView, volume: Volume, node: string): void {
   )
 }
 
+/**
+ * Returns the replica that healing is to replace, on a node that is offline or whose pool has
+ * failed. Raises FAILED_PRECONDITION if replacing it is not safe now.
+ */
 function findReplaceable(state: StateView, volume: Volume, node: string): Replica {
   const replica = findReplica(volume, node)!
 
   if (!isOnline(state, node)) {
     requireLost(state, volume, node)
   } else if (isUsedOn(volume, node)) {
-    // A new voter would take the majority from the replicas that are current only because of it.
-    // A node without its pool does not connect to new peers either.
+    // The pool has failed, but the node still uses the volume, and would not connect to a new peer.
+    // A new voter would also raise the majority, and the other replicas may need their present
+    // majority as proof that they have every write.
     const release =
       state.nodeIndex.vmsOf(volume.meta.name).size > 0
         ? 'stop and start its VM'
@@ -296,6 +330,7 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
     const remedy = `restore the pool, ${release}, or run: keelson pool delete ${node}/${replica.pool} --lost`
     refuseVolume(volume, `is attached on ${node}, whose pool has failed; ${remedy}`)
   } else {
+    // Called only for its checks, which raise an error if the replica cannot move.
     findMovableReplica(state, volume, node)
   }
 
@@ -303,13 +338,14 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
   return replica
 }
 
+/** Starts a move that rebuilds the node's replica elsewhere, and returns the operation's name. */
 function replaceReplica(draft: Draft, volume: Volume, node: string): string {
   const { state, stamp } = draft
   const replica = findReplaceable(state, volume, node)
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
 
-  // Detach the volume from a fenced node. It needs no attachment, and DRBD 8.4 disconnects the
-  // replica during its replacement, which rules out an attachment.
+  // A fenced node no longer needs its attachment. On DRBD 8.4 it could not keep it anyway, because
+  // its replica is disconnected during the move.
   const detached = isConfirmedOff(state, volume, node)
     ? withoutFencedWriter(state, volume, node)
     : volume
@@ -334,6 +370,7 @@ function withoutFencedWriter(state: StateView, volume: Volume, node: string): Vo
   return withStatus(detached, { discardingNode: volume.status.discardingNode ?? node })
 }
 
+/** Records why a volume cannot be healed, with a warning event whenever the reason changes. */
 function recordHealingBlocked(
   state: StateView,
   stamp: Draft['stamp'],

@@ -30,7 +30,9 @@ export function prepareImageSource(draft: Draft, volume: Volume, imageName: stri
     const { sourceSnapshot } = volume.spec
     const sources = snapshotSourceReplicas(state, cacheVolume)
     const requested = { name: sourceSnapshot, uid: draft.stamp.uid, volume: cacheVolume, sources }
-    takeSnapshots(draft, [requested], {}, false)
+    const labels = {}
+    const isGroup = false
+    takeSnapshots(draft, [requested], labels, isGroup)
     return `copying image ${imageName}`
   } catch (error) {
     // Errors such as missing capacity or an offline node are transient.
@@ -38,12 +40,18 @@ export function prepareImageSource(draft: Draft, volume: Volume, imageName: stri
   }
 }
 
+/**
+ * Creates the unreplicated volume that caches an image in a pool, and tells the node to write the
+ * image to it. Returns a progress message.
+ */
 function createCacheVolume(draft: Draft, image: Image, name: string, place: PoolLocation): string {
   const { state } = draft
   const { node, pool } = place
   const sizeBytes = alignUp(image.status.sizeBytes, VOLUME_ALIGNMENT_BYTES)
   requirePoolCapacity(state, place, sizeBytes)
 
+  const noTiebreaker = ''
+  const alwaysUseDrbd = false
   putVolume(draft, {
     meta: newMeta(name, {}, draft.stamp),
     spec: {
@@ -58,7 +66,7 @@ function createCacheVolume(draft: Draft, image: Image, name: string, place: Pool
       phase: 'Pending',
       conditions: [],
       actualSizeBytes: 0,
-      replicas: newReplicas(state, [place], '', false),
+      replicas: newReplicas(state, [place], noTiebreaker, alwaysUseDrbd),
     },
   })
 

@@ -55,6 +55,7 @@ function withOfflineReplicasUnknown(state: StateView, volume: Volume): Volume {
   return withStatus(volume, { replicas })
 }
 
+/** Whether the replica's node is not online, but the replica has yet to be marked Unknown. */
 function isNewlyOffline(state: StateView, replica: Replica): boolean {
   if (replica.phase === 'Unknown' || replica.phase === 'Deleting') return false
   return state.nodes.get(replica.node)?.status.phase !== 'Online'

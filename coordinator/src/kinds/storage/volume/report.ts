@@ -44,12 +44,17 @@ export function recordReplica(
   const volume = name === undefined ? undefined : draft.get('volume', name)
   const replica = volume?.status.replicas.find((candidate) => candidate.node === node)
   if (!volume || !replica) return
+
+  // Ignore a report on other data than the node should have, such as data from before a rollback.
   if (report.volumeUid !== (replica.staleContentUid ?? contentUidOf(volume))) return
 
-  const [progressed, item] = withTransferReport(volume, node, report)
+  const [withCopyProgress, adjustedReport] = withTransferReport(volume, node, report)
   if (replica.phase === 'Deleting') {
-    if (item.phase !== 'Absent') return recordDeletionDelay(draft, volume, replica, item)
+    if (adjustedReport.phase !== 'Absent') {
+      return recordDeletionDelay(draft, volume, replica, adjustedReport)
+    }
 
+    // The node has deleted the replica. A rollback recreates it, unless it was excluded from that.
     const recordDeleted =
       isClearingForRollback(volume) && !replica.staleContentUid ? recordReplicaCleared : dropReplica
 
@@ -58,35 +63,42 @@ export function recordReplica(
 
   if (isClearingForRollback(volume)) return
 
-  if (item.takenPort !== undefined && item.takenPort === replica.drbdPort) {
+  // Another program on the node uses the replica's DRBD port.
+  if (adjustedReport.takenPort !== undefined && adjustedReport.takenPort === replica.drbdPort) {
     return changePort(draft, volume, replica)
   }
 
-  const next = replicaWithReport(replica, item, draft.stamp.now)
-  let updated = applyReportToVolume(draft, progressed, next, item)
-  updated = readmitEmptyReplica(draft, updated, next)
-  updated = updateSplitBrainCondition(draft, updated, next)
-  updated = advanceVolumeOperation(draft, volumeVerify, withVerifyResult(updated, node, item))
+  // Apply the report to the replica, then to the parts of the volume's status that depend on it.
+  const nextReplica = replicaWithReport(replica, adjustedReport, draft.stamp.now)
+  let updated = applyReportToVolume(draft, withCopyProgress, nextReplica, adjustedReport)
+  updated = readmitEmptyReplica(draft, updated, nextReplica)
+  updated = updateSplitBrainCondition(draft, updated, nextReplica)
+  updated = advanceVolumeOperation(
+    draft,
+    volumeVerify,
+    withVerifyResult(updated, node, adjustedReport),
+  )
 
-  // Even an unchanged report passes through the safety rule, because it can end a gap in reports.
-  const isUnchanged = updated === volume && sameReport(next, replica)
-  const replicas = volume.status.replicas.map((other) => (other === replica ? next : other))
+  // Reassess which replicas have every write, even if the report is unchanged: the first report of
+  // a session shows that earlier ones may be missing.
+  const isUnchanged = updated === volume && sameReport(nextReplica, replica)
+  const replicas = volume.status.replicas.map((other) => (other === replica ? nextReplica : other))
   const reported = isUnchanged ? volume : withStatus(updated, { replicas })
-  const judged = applySafetyRule(draft.state, reported, isFirst ? node : undefined)
-  if (judged === volume) return
+  const reassessed = applySafetyRule(draft.state, reported, isFirst ? node : undefined)
+  if (reassessed === volume) return
 
-  putReportedVolume(draft, judged, judged.status.replicas)
-  if (wasProvisioned(next) && !wasProvisioned(replica)) draft.touchNode(node)
+  putReportedVolume(draft, reassessed, reassessed.status.replicas)
+  if (wasProvisioned(nextReplica) && !wasProvisioned(replica)) draft.touchNode(node)
 
   const subject = `volume/${volume.meta.name}`
-  if (next.phase === replica.phase) return
+  if (nextReplica.phase === replica.phase) return
 
-  if (next.phase === 'Failed') {
-    draft.event('Warning', 'ReplicaFailed', subject, `on ${node}: ${item.message}`)
+  if (nextReplica.phase === 'Failed') {
+    draft.event('Warning', 'ReplicaFailed', subject, `on ${node}: ${adjustedReport.message}`)
   }
 
-  if (next.phase === 'Ready') {
-    draft.event('Normal', 'ReplicaReady', subject, describeReadyReplica(next))
+  if (nextReplica.phase === 'Ready') {
+    draft.event('Normal', 'ReplicaReady', subject, describeReadyReplica(nextReplica))
   }
 }
 
@@ -117,6 +129,7 @@ function describeReadyReplica(replica: Replica): string {
   return `on ${node}${devicePath === '' ? '' : ` at ${devicePath}`}`
 }
 
+/** Whether two replica records are equal, apart from the time of their reports. */
 function sameReport(a: Replica, b: Replica): boolean {
   return sameData({ ...a, reportedAt: 0 }, { ...b, reportedAt: 0 })
 }
@@ -144,7 +157,10 @@ export function putReportedVolume(
   if (sizeBytes > volume.spec.sizeBytes) touchNodes(draft, reported)
 }
 
-/** Removes a replica that its node has deleted, and normally the volume with its last replica. */
+/**
+ * Removes the record of a replica that its node has deleted. After the last replica, also removes
+ * the volume, unless it still has snapshots.
+ */
 function dropReplica(draft: Draft, volume: Volume, node: string): void {
   const { name } = volume.meta
   const replicas = volume.status.replicas.filter((replica) => replica.node !== node)

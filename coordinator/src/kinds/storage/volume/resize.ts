@@ -73,7 +73,10 @@ export const volumeResize: OperationType<Volume, 'Growing'> = {
   onNodeLost: { Growing: waitForHealing },
 }
 
-/** Healing runs during a resize, and creates the replacement in the new size. */
+/**
+ * Makes a resize wait when a replica's node is lost. Healing can run during the resize, and creates
+ * the replacement replica with the new size.
+ */
 function waitForHealing({ state }: Draft, volume: Volume, { node }: NodeLoss): Reaction<Volume> {
   const reason = `the replica on ${node}, which is offline, to be replaced`
   const remedy = `if no node is free, bring ${node} back or run: keelson volume replica remove ${volume.meta.name} --node ${node}`
@@ -83,6 +86,7 @@ function waitForHealing({ state }: Draft, volume: Volume, { node }: NodeLoss): R
   }
 }
 
+/** Finishes a resize once every data replica has the requested size; undefined until then. */
 function finishWhenGrown(_: Draft, before: Volume): StepResult<Volume> {
   const volume = withActualSize(before)
   const { actualSizeBytes } = volume.status

@@ -111,17 +111,19 @@ export function markDeleting(draft: Draft, volume: Volume): void {
     if (operation) endOperation(draft, operation, 'Failed', 'the volume is being deleted')
   }
 
+  // A running storage migration keeps its other set of replicas in a temporary volume.
   const temporary = draft.get('volume', volume.status.migration?.temporaryVolume ?? '')
   if (temporary) markDeleting(draft, temporary)
 
-  // A clone is the only user of its source snapshot.
+  // A hidden source snapshot was taken only to create this clone, so delete it too.
   const { sourceSnapshot } = volume.spec
   const source = isHidden(sourceSnapshot) && draft.get('snapshot', sourceSnapshot)
   if (source && source.meta.deletionRequestedAt === undefined) {
     abortSnapshot(draft, source, 'the clone was cancelled')
   }
 
-  const deleting = withReplicasDeleting(volume, () => true)
+  const everyReplica = () => true
+  const deleting = withReplicasDeleting(volume, everyReplica)
   const next = withStatus(deleting, {
     attachments: undefined,
     migration: undefined,
