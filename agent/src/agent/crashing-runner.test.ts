@@ -2,7 +2,7 @@ import type { CommandRunner } from '@keelson/shared/exec'
 import { expect, it } from 'vitest'
 import { createCrashingRunner } from './crashing-runner.ts'
 
-it('crashes just before it starts the nth command', async () => {
+it('the crashing runner triggers its crash just before it starts the nth command', async () => {
   const log: string[] = []
   const runner: CommandRunner = {
     async run({ file }) {

@@ -116,7 +116,7 @@ describe('an agent', () => {
     expect(await agent.ended).toBeUndefined()
   })
 
-  it('reconciles known item kinds from the ledger alone, and keeps unknown kinds', async () => {
+  it('reconciles the items stored in its ledger without a coordinator, and keeps items of unknown kinds', async () => {
     const spec = { name: 'br-lan', ports: ['eno2'], datapath: 'System' }
     const items = [
       { kind: 'bridge', uid: 'b1', intent: 'Present' as const, spec },

@@ -106,7 +106,7 @@ describe('the agent of a real node', () => {
     })
   })
 
-  it('keeps running if its identity is unreadable, and says why it has no session', async () => {
+  it('keeps running if its credentials are unreadable, and reports why it has no coordinator session', async () => {
     await mkdir(join(root, 'agent'))
     await writeFile(join(root, 'agent', 'identity.json'), 'rubbish')
     const agent = await start(optionsOf(['--node', 'n1']))

@@ -8,7 +8,7 @@ const base = mkdtempSync(join(tmpdir(), 'keelson-runtime-'))
 afterAll(() => rmSync(base, { recursive: true }))
 const modeOf = (path: string): number => statSync(join(base, path)).mode & 0o777
 
-it('repairs the path to device links and keeps sockets private', async () => {
+it('prepareRuntimeDirectory makes the path to the volume links world-readable, and keeps the socket directory private', async () => {
   for (const path of ['run/machines', 'run/volumes']) {
     mkdirSync(join(base, path), { recursive: true, mode: 0o700 })
   }
@@ -17,7 +17,7 @@ it('repairs the path to device links and keeps sockets private', async () => {
   expect(['run', 'run/volumes', 'run/machines'].map(modeOf)).toEqual([0o755, 0o755, 0o700])
 })
 
-it("creates the directory without changing the operator's directories", async () => {
+it('prepareRuntimeDirectory creates the runtime directory without changing the permissions of custom directories', async () => {
   mkdirSync(join(base, 'custom'), { mode: 0o700 })
   await prepareRuntimeDirectory(join(base, 'new'), join(base, 'custom'))
   expect(['new', 'custom', '.'].map(modeOf)).toEqual([0o755, 0o700, 0o700])

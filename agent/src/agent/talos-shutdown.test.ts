@@ -19,18 +19,21 @@ it.each([
     ['upgrade sequence: 13 phase(s)', 'phase drain (1/13): 1 tasks(s)'],
     ['down stuck', 'down idle'],
   ],
-])('after the log lines %j, runs %j', async (lines, expected) => {
-  const calls: string[] = []
-  const runner: CommandRunner = {
-    async run({ args, file }) {
-      if (file === 'drbdsetup') calls.push(args.join(' '))
-      if (args.includes('stuck')) throw new Error('held open')
+])(
+  'DRBD is taken down only during a Talos shutdown: the kernel log %j leads to the drbdsetup calls %j',
+  async (lines, expected) => {
+    const calls: string[] = []
+    const runner: CommandRunner = {
+      async run({ args, file }) {
+        if (file === 'drbdsetup') calls.push(args.join(' '))
+        if (args.includes('stuck')) throw new Error('held open')
 
-      const stdout = lines.map((line) => `[  12.345678] [talos] ${line}\n`).join('')
-      return { exitCode: 0, stdout, stderr: '', durationMs: 0 }
-    },
-  }
+        const stdout = lines.map((line) => `[  12.345678] [talos] ${line}\n`).join('')
+        return { exitCode: 0, stdout, stderr: '', durationMs: 0 }
+      },
+    }
 
-  await releaseDrbdAtShutdown(runner, RESOURCES, { warn: () => undefined })
-  expect(calls).toEqual(expected)
-})
+    await releaseDrbdAtShutdown(runner, RESOURCES, { warn: () => undefined })
+    expect(calls).toEqual(expected)
+  },
+)

@@ -23,7 +23,7 @@ async function run(...args: string[]) {
 const SERVER = ['--sysroot', fixture('r660-2s')]
 
 describe('keelson-agent inventory', () => {
-  it('prints proto3 JSON', async () => {
+  it('prints the hardware inventory as proto3 JSON', async () => {
     const { code, stdout } = await run(...SERVER, '-o', 'json')
     expect(code).toBe(0)
     const { sections } = JSON.parse(stdout) as { sections: { meta: { name: string } }[] }
@@ -31,14 +31,14 @@ describe('keelson-agent inventory', () => {
     expect(sections[0]).toMatchObject({ system: { serial: '7XK2M04', bootMode: 'BOOT_MODE_UEFI' } })
   })
 
-  it('prints the same as YAML', async () => {
+  it('prints the hardware inventory as YAML', async () => {
     const json = await run(...SERVER, '-o', 'json', '--section', 'memory')
     const yaml = await run(...SERVER, '-o', 'yaml', '--section', 'memory')
     const facts = (report: { sections: { memory: unknown }[] }) => report.sections[0]?.memory
     expect(facts(parse(yaml.stdout))).toEqual(facts(JSON.parse(json.stdout)))
   })
 
-  it('prints a summary with the gaps', async () => {
+  it('prints a summary of the selected sections, including the values that could not be read', async () => {
     const { code, stdout } = await run(...SERVER, '--section', 'disks', '--section', 'os')
     expect(code).toBe(0)
     expect(stdout).toMatch(/^DISKS {2}partial, read in \d+ ms$/m)
@@ -53,7 +53,7 @@ describe('keelson-agent inventory', () => {
     [['--section', 'gpu'], /^error: unknown section "gpu", choose system, cpu, /],
     [['--bogus'], /^error: .*--bogus/],
     [['extra'], /^error: .*extra/],
-  ])('refuses %j with exit code 2', async (args, message) => {
+  ])('refuses the arguments %j with exit code 2', async (args, message) => {
     const { code, stdout, stderr } = await run(...args)
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' })
     if (typeof message === 'string') expect(stderr).toBe(message)

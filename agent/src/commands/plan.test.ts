@@ -35,7 +35,7 @@ const volume = (name: string, provisioned: boolean) => ({
 })
 
 describe('keelson-agent plan', () => {
-  it('prints what would be done and why, and does none of it', async () => {
+  it('prints the planned steps with their reasons, and executes none of them', async () => {
     const path = join(root, 'pool')
     const desired: DesiredState = {
       clusterId: 'c1',
@@ -97,7 +97,7 @@ not in the desired state, and left alone:
     expect(await planText()).toContain('nothing would be touched')
   })
 
-  it('says that a damaged ledger is not acted upon, and leaves it where it is', async () => {
+  it('reports that the agent will not act on a damaged ledger file, and leaves the file in place', async () => {
     await mkdir(root, { recursive: true })
     await writeFile(join(root, 'ledger.json'), 'rubbish')
     expect(await planText()).toBe(

@@ -33,7 +33,7 @@ describe('keelson-agent record-fixture', () => {
     [['a', 'b'], 2, 'unexpected "b"'],
     [['--bogus'], 2, '--bogus'],
     [[fixture('no-dmi-vm')], 1, 'is not empty'],
-  ])('refuses %j', async (args, code, message) => {
+  ])('refuses the arguments %j', async (args, code, message) => {
     const result = await run(...args)
     expect(result).toMatchObject({ code, stdout: '' })
     expect(result.stderr).toContain(message)

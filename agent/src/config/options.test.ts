@@ -8,7 +8,7 @@ function run(line: string, env: Record<string, string> = {}): RunOptions {
 }
 
 describe('the command line of the agent', () => {
-  it('has a default for everything', () => {
+  it('has a default for every option', () => {
     expect(run('')).toEqual({
       dataDirectory: '/var/lib/keelson-agent',
       deviceDirectory: '/run/keelson/volumes',
@@ -85,7 +85,7 @@ describe('the command line of the agent', () => {
     ['run --label rack=a/b', 'value "a/b" of label rack is not valid'],
     ['run --log-level loud', '--log-level "loud" is not one of'],
     ['run --data', '--data'],
-  ])('refuses "%s"', (line, problem) => {
+  ])('refuses the invalid arguments "%s"', (line, problem) => {
     const parse = () => parseInvocation(line.split(' '))
     expect(parse).toThrow(problem)
     expect(parse).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { matchGpus, readGpuDetails } from './graphics.ts'
 import { tempTree } from './test-trees.ts'
 
-describe('GPU tools', () => {
+describe('the tools that query GPUs', () => {
   it('run in a worker thread, even if there is no GPU', async () => {
     expect(await readGpuDetails(['0000:17:00.0'])).toEqual(new Map())
   })

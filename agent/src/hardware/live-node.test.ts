@@ -21,19 +21,19 @@ describe('the hardware report of the computer that runs the tests', () => {
     expect(Number(online)).toBeGreaterThanOrEqual(availableParallelism())
   })
 
-  it('has the memory of /proc/meminfo', () => {
+  it('has the memory size that /proc/meminfo shows', () => {
     const kib = /^MemTotal:\s+(\d+) kB$/m.exec(readFileSync('/proc/meminfo', 'utf8'))?.[1]
     expect(sectionFacts(inventory, 'memory')?.totalBytes).toBe(Number(kib) * 1024)
   })
 
-  it('has the running kernel', () => {
+  it('has the version of the running kernel', () => {
     expect(sectionFacts(inventory, 'os')).toMatchObject({
       kernelRelease: release(),
       hostname: hostname(),
     })
   })
 
-  it('has every disk lsblk has, with its size', () => {
+  it('lists every disk that lsblk lists, with its size', () => {
     const output = execFileSync('lsblk', ['-J', '-b', '-d', '-o', 'NAME,TYPE,SIZE,MOUNTPOINT'], {
       encoding: 'utf8',
     })
@@ -53,7 +53,7 @@ describe('the hardware report of the computer that runs the tests', () => {
     expect(found).toEqual(expect.arrayContaining(disks))
   })
 
-  it('has every link that is not a guest’s', () => {
+  it('lists every network interface that does not belong to a guest', () => {
     const links = readdirSync('/sys/class/net').filter(
       (name) => name !== 'bonding_masters' && !/^(veth|tap|vnet)/.test(name),
     )

@@ -7,8 +7,8 @@ import { fixture, readSection, tempTree } from './test-trees.ts'
 const SERVER = fixture('r660-2s')
 const GiB = 2 ** 30
 
-describe('section system', () => {
-  it('describes a server', async () => {
+describe('the "system" section of the hardware report', () => {
+  it('contains the identifying details of the sample server', async () => {
     const { facts, section } = await readSection(SERVER, 'system')
     expect(facts).toEqual({
       vendor: 'Dell Inc.',
@@ -39,14 +39,14 @@ describe('section system', () => {
     expect(section.meta.status).toBe('OK')
   })
 
-  it('has gaps with a reason instead of empty strings if DMI is missing', async () => {
+  it('reports values as missing, with a reason, instead of as empty strings if there is no DMI data', async () => {
     const { facts, gaps, section } = await readSection(fixture('no-dmi-vm'), 'system')
     expect(facts).toEqual({ hypervisor: 'kvm' })
     expect(gaps).toContainEqual({ path: 'serial', reason: '/sys/class/dmi/id does not exist' })
     expect(section.meta.status).toBe('PARTIAL')
   })
 
-  it('placeholders and odd dates are gaps that quote them', async () => {
+  it('reports vendor placeholders and malformed dates as missing values, and quotes them in the reason', async () => {
     using tree = tempTree('r660-2s')
     tree.write('/sys/class/dmi/id/product_serial', 'To be filled by O.E.M.\n')
     tree.write('/sys/class/dmi/id/bios_date', '2024.09.11\n')
@@ -61,7 +61,7 @@ describe('section system', () => {
   })
 })
 
-describe('section cpu', () => {
+describe('the "cpu" section of the hardware report', () => {
   it('counts sockets, cores and threads', async () => {
     const { facts } = await readSection(SERVER, 'cpu')
     expect(facts).toMatchObject({
@@ -100,7 +100,7 @@ describe('section cpu', () => {
     })
   })
 
-  it('names every cache once', async () => {
+  it('lists each cache once, even if several CPUs share it', async () => {
     const { facts } = await readSection(SERVER, 'cpu')
     expect(facts.caches).toHaveLength(4 + 4 + 4 + 2)
     expect(facts.caches.filter((cache) => cache.level === 3)).toEqual([
@@ -109,7 +109,7 @@ describe('section cpu', () => {
     ])
   })
 
-  it('keeps only flags that all CPUs have, and shows microcode that differs', async () => {
+  it('lists only the flags that all CPUs have, and shows differing microcode versions', async () => {
     using tree = tempTree()
     const block = (id: number, flags: string, microcode: string) =>
       `processor\t: ${id}\nvendor_id\t: GenuineIntel\nmicrocode\t: ${microcode}\nflags\t\t: ${flags}\n`
@@ -126,7 +126,7 @@ describe('section cpu', () => {
     expect(facts.packages[0]?.microcode).toBe('0x1,0x2')
   })
 
-  it('an offline CPU is listed and not counted', async () => {
+  it('lists an offline CPU, but leaves it out of the counts', async () => {
     using tree = tempTree('r660-2s')
     tree.write('/sys/devices/system/cpu/online', '0-6\n')
     const { facts } = await readSection(tree.root, 'cpu')
@@ -135,8 +135,8 @@ describe('section cpu', () => {
   })
 })
 
-describe('section numa', () => {
-  it('has distances and huge pages per node', async () => {
+describe('the "numa" section of the hardware report', () => {
+  it('lists the distances and huge pages of each NUMA node', async () => {
     const { facts } = await readSection(SERVER, 'numa')
     expect(facts.nodes[1]).toEqual({
       id: 1,
@@ -151,8 +151,8 @@ describe('section numa', () => {
   })
 })
 
-describe('section memory', () => {
-  it('sums the modules', async () => {
+describe('the "memory" section of the hardware report', () => {
+  it('reports the installed memory as the sum of the DIMM sizes', async () => {
     const { facts, section } = await readSection(SERVER, 'memory')
     expect(facts).toMatchObject({
       totalBytes: 527_600_000 * 1024,
@@ -164,7 +164,7 @@ describe('section memory', () => {
     expect(section.meta.status).toBe('OK')
   })
 
-  it('has a gap instead of modules and their total if the DMI table is missing', async () => {
+  it('reports the DIMMs and their total size as unknown if the DMI table is missing', async () => {
     const { facts, gaps } = await readSection(fixture('no-dmi-vm'), 'memory')
     expect(facts).not.toHaveProperty('installedBytes')
     expect(facts).not.toHaveProperty('slots')
@@ -172,8 +172,8 @@ describe('section memory', () => {
   })
 })
 
-describe('section pci', () => {
-  it('has the driver, IOMMU group, slot, and a link width below the maximum', async () => {
+describe('the "pci" section of the hardware report', () => {
+  it("shows a device's driver, IOMMU group and slot, and a link width that is below the maximum", async () => {
     const { facts } = await readSection(SERVER, 'pci')
     expect(facts.iommu).toBe(true)
     expect(facts.devices.find((each) => each.address === '0000:98:00.0')).toEqual({
@@ -206,8 +206,8 @@ describe('section pci', () => {
   })
 })
 
-describe('section os', () => {
-  it('describes a server', async () => {
+describe('the "os" section of the hardware report', () => {
+  it('describes the operating system of the sample server', async () => {
     const { facts, section } = await readSection(SERVER, 'os')
     expect(facts).toMatchObject({
       hostname: 'r660-2s',
@@ -224,7 +224,7 @@ describe('section os', () => {
     expect(section.meta.status).toBe('OK')
   })
 
-  it('tells loaded, built-in, installed and missing modules apart', async () => {
+  it('distinguishes loaded, built-in, installed and missing kernel modules', async () => {
     const { facts } = await readSection(SERVER, 'os')
     expect(Object.fromEntries(facts.modules.map((each) => [each.name, each]))).toMatchObject({
       drbd: { state: 'LOADED', version: '9.2.11' },
@@ -243,7 +243,7 @@ describe('section os', () => {
     expect(facts.clock).toEqual({ source: 'tsc', service: 'chrony' })
   })
 
-  it('hides secrets of the command line', async () => {
+  it('hides secrets on the kernel command line', async () => {
     const { facts } = await readSection(SERVER, 'os')
     expect(facts.commandLine).toMatch(/iommu=pt iscsi_password=\(hidden\) quiet/)
     expect(hideSecrets('root=/dev/sda2 api_key=x SECRET=y')).toBe(
@@ -252,8 +252,8 @@ describe('section os', () => {
   })
 })
 
-describe('metrics', () => {
-  it('are collected from a server', () => {
+describe('hardware metrics', () => {
+  it('are read from the system files of the sample server', () => {
     const metrics = createCollector({ sysroot: SERVER, clock: systemClock }).readings('n1')
     expect(metrics).toMatchObject({
       node: 'n1',
@@ -275,7 +275,7 @@ describe('metrics', () => {
     expect(metrics.gaps.map((gap) => gap.path)).toEqual(['clock.offsetUs'])
   })
 
-  it('are gaps if sysfs is empty', () => {
+  it('are reported as missing if sysfs is empty', () => {
     using tree = tempTree()
     const metrics = createCollector({ sysroot: tree.root, clock: systemClock }).readings('n1')
     expect(metrics).not.toHaveProperty('load')

@@ -92,7 +92,7 @@ async function watching(sysroot = '/nowhere') {
   return { clock, script, changes, statuses, watch }
 }
 
-it('reports everything first, then nothing while nothing changes', async () => {
+it('the hardware watcher reports all sections at first, and then nothing until the hardware changes', async () => {
   const { clock, changes, watch } = await watching()
   expect(changes).toEqual([[...SECTION_NAMES]])
   expect(watch.current()?.sections).toHaveLength(SECTION_NAMES.length)
@@ -102,7 +102,7 @@ it('reports everything first, then nothing while nothing changes', async () => {
   await watch.stop()
 })
 
-it('reads volatile sections often, and the other sections and tools rarely', async () => {
+it('the hardware watcher reads fast-changing sections often, but reads other sections and runs tools rarely', async () => {
   const { clock, script, watch } = await watching()
   script.asked.length = 0
   await clock.advance(590_000)
@@ -118,7 +118,7 @@ it('reads volatile sections often, and the other sections and tools rarely', asy
   await watch.stop()
 })
 
-it('reports only sections whose facts or gaps have changed', async () => {
+it('the hardware watcher reports a section again only if its values or its list of missing values changed', async () => {
   const { clock, script, changes, watch } = await watching()
   script.change('disks')
   await clock.advance(15_000)
@@ -128,7 +128,7 @@ it('reports only sections whose facts or gaps have changed', async () => {
   await watch.stop()
 })
 
-it('reads everything at once when asked to', async () => {
+it('the hardware watcher reads all sections immediately on request', async () => {
   const { clock, script, changes, watch } = await watching()
   script.change('cpu')
   watch.trigger()
@@ -137,7 +137,7 @@ it('reads everything at once when asked to', async () => {
   await watch.stop()
 })
 
-it('rescans soon when a disk is added or removed, but not for a volume', async () => {
+it('the hardware watcher rescans soon after a physical disk is added or removed, but ignores volume devices', async () => {
   using tree = tempTree()
   tree.write('/dev/sda', '')
 
@@ -156,7 +156,7 @@ it('rescans soon when a disk is added or removed, but not for a volume', async (
   await watch.stop()
 })
 
-it('marks facts as stale while a scan hangs, and as fresh afterward', async () => {
+it('the hardware watcher marks its data as stale while a scan hangs, and as fresh afterward', async () => {
   const { clock, script, changes, statuses, watch } = await watching()
   const { promise, resolve } = Promise.withResolvers<void>()
   script.hangUntil(promise)
@@ -173,7 +173,7 @@ it('marks facts as stale while a scan hangs, and as fresh afterward', async () =
   await watch.stop()
 })
 
-it('can be stopped during a scan', async () => {
+it('the hardware watcher can be stopped during a scan', async () => {
   const { clock, script, changes, watch } = await watching()
   const { promise, resolve } = Promise.withResolvers<void>()
   script.hangUntil(promise)

@@ -34,7 +34,7 @@ describe.each([
   ['the file ledger', open],
   ['the memory ledger', async () => createMemoryLedger('n1')],
 ])('%s', (_, create) => {
-  it('stores an equal or newer generation, and refuses an older or foreign state', async () => {
+  it('stores a desired state of the same or a newer generation, but not an older state or one for another node or cluster', async () => {
     const ledger = await create()
     expect(ledger.current()).toBeUndefined()
     await ledger.store(documentOf(5))
@@ -101,15 +101,18 @@ describe.each([
     ['items desired in another pool', both(5, { poolUid: 'p2' }), made, [false, false]],
     ['items that are already marked', both(5, { provisioned: true }), made, [true, true]],
     ['items that are not in the desired state', documentOf(5), made, []],
-  ])('marks only desired items as provisioned: %s', async (_, document, items, expected) => {
-    const ledger = await create()
-    await ledger.recordMade(items)
-    expect(ledger.current()).toBeUndefined()
-    await ledger.store(document)
-    await ledger.recordMade(items)
-    expect(marks(ledger)).toEqual(expected)
-    expect(ledger.current()?.generation).toBe(5)
-  })
+  ])(
+    'marks a replica or snapshot as provisioned only if the desired state still requests it: %s',
+    async (_, document, items, expected) => {
+      const ledger = await create()
+      await ledger.recordMade(items)
+      expect(ledger.current()).toBeUndefined()
+      await ledger.store(document)
+      await ledger.recordMade(items)
+      expect(marks(ledger)).toEqual(expected)
+      expect(ledger.current()?.generation).toBe(5)
+    },
+  )
 
   it.each<[string, readonly DesiredState[], boolean]>([
     ['the same desired state', [both(5)], true],
@@ -121,7 +124,7 @@ describe.each([
     ['an omission and return', [documentOf(6), both(7)], false],
     ['a replacement by other items', [both(6, { volumeUid: 'v2', uid: 's2' })], false],
   ])(
-    'keeps the provisioned mark only while the item stays desired: %s',
+    'keeps an item marked as provisioned only while the item stays in the desired state: %s',
     async (_, documents, expected) => {
       const ledger = await create()
       await ledger.store(both(5))
@@ -131,7 +134,7 @@ describe.each([
     },
   )
 
-  it('keeps the newest of desired states that come at once', async () => {
+  it('keeps the newest desired state when several are stored concurrently', async () => {
     const ledger = await create()
     const results = await Promise.allSettled(
       [3, 1, 4].map((each) => ledger.store(documentOf(each))),
@@ -181,7 +184,7 @@ describe('the ledger file', () => {
     expect((await open()).current()?.generation).toBe(8)
   })
 
-  it('persists provisioned marks, and is rewritten only for new marks', async () => {
+  it('records which items are provisioned, and is not rewritten for an item that is already recorded', async () => {
     const snapshots = [
       { uid: 's1', name: 's', volumeUid: 'v1', poolUid: 'p1', intent: 'Present' as const },
     ].map((each) => ({ ...each, provisioned: false }))
@@ -249,21 +252,21 @@ describe('the ledger file', () => {
 
   const damaged: [string, (text: string) => string, string][] = [
     ['an empty file', () => '', 'not JSON'],
-    ['a cut file', (text) => text.slice(0, -20), 'not JSON'],
+    ['a truncated file', (text) => text.slice(0, -20), 'not JSON'],
     ['zeros', (text) => '\0'.repeat(text.length), 'not JSON'],
     [
-      'another generation',
+      'a corrupted generation',
       (text) => text.replace(/"generation":5,"pools"/, '"generation":6,"pools"'),
       'checksum',
     ],
-    ['another path', (text) => text.replace('/srv', '/src'), 'checksum'],
+    ['a corrupted path', (text) => text.replace('/srv', '/src'), 'checksum'],
     ['no checksum', (text) => text.replace('sha256', 'sha999'), 'checksum'],
-    ['something else', () => '[]', 'no version'],
+    ['unrelated JSON', () => '[]', 'no version'],
     ['null', () => 'null', 'no version'],
   ]
 
   it.each(damaged)(
-    'sets %s aside and continues without a desired state',
+    'is moved aside, leaving the agent without a desired state, in the case of %s',
     async (_, damage, problem) => {
       await (await open()).store(documentOf(5))
       const text = damage(await readFile(path, 'utf8'))
@@ -279,7 +282,7 @@ describe('the ledger file', () => {
     },
   )
 
-  it('keeps every damaged file', async () => {
+  it('is preserved each time it is found damaged, without overwriting earlier damaged copies', async () => {
     for (const content of ['one', 'two']) {
       await writeFile(path, content)
       await open()

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { simulateBridges } from '../networks/bridges/index.ts'
 import { planItems } from './preview.ts'
 
-it('lists planned steps and errors, and ignores kinds without a driver', async () => {
+it('the reconcile preview lists planned steps and errors, and ignores item kinds that have no driver', async () => {
   const spec = { name: 'br-lan', ports: [], datapath: 'System' }
   const item = { kind: 'bridge', uid: 'u1', intent: 'Present', spec } as const
   const driver = simulateBridges(['eno1'])

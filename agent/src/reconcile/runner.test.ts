@@ -77,8 +77,8 @@ function lamp(uid: string, colour: string, intent: DesiredItem['intent'] = 'Pres
   return { kind: 'image', uid, intent, spec: { url: `https://example.com/${colour}` } }
 }
 
-describe('items', () => {
-  it('are created, changed and removed, and unknown kinds are not reported', async () => {
+describe("the items of a node's desired state", () => {
+  it('are created, changed and removed, and items of unknown kinds get no status', async () => {
     const { clock, runner, steps } = setup()
     runner.offer([lamp('a', 'red'), { ...lamp('b', 'red'), kind: 'horn' }])
     expect(runner.observed()).toEqual([])
@@ -95,7 +95,7 @@ describe('items', () => {
     await runner.stop()
   })
 
-  it('are kept when the desired state omits them', async () => {
+  it('are not deleted from the node merely because a later desired state omits them', async () => {
     const { clock, lamps, runner } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(1)
@@ -140,7 +140,7 @@ describe('items', () => {
   })
 })
 
-describe('a failure', () => {
+describe('a failure while reconciling an item', () => {
   it('is reported, blocks no other item, and is retried with growing backoff', async () => {
     let isBroken = true
     const { clock, runner, steps } = setup((uid) => {
@@ -179,7 +179,7 @@ describe('a failure', () => {
     await runner.stop()
   })
 
-  it('to scan the node keeps the item and its last known status', async () => {
+  it('leaves the item and its last known status in place if the node could not be scanned', async () => {
     const { away, clock, runner } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(1)
@@ -210,7 +210,7 @@ describe('an item driver', () => {
     await runner.stop()
   })
 
-  it('never overlaps two steps of an item, even if it is dropped and offered again', async () => {
+  it('never runs two steps of an item at once, even if the item leaves the desired state and returns', async () => {
     const gate = Promise.withResolvers<void>()
     const { clock, lamps, runner, steps } = setup(() => gate.promise, { concurrency: 2 })
     for (const items of [[lamp('a', 'red')], [], [lamp('a', 'blue')]]) {
@@ -225,7 +225,7 @@ describe('an item driver', () => {
     await runner.stop()
   })
 
-  it('discards a plan if the item changed during the inspection', async () => {
+  it('discards its planned step if the desired item changed while the node was being inspected', async () => {
     const gate = Promise.withResolvers<void>()
     const { clock, runner, steps } = setup(undefined, {
       async plan({ intent, uid }) {
@@ -244,7 +244,7 @@ describe('an item driver', () => {
     await runner.stop()
   })
 
-  it('pauses while its scan fails, and keeps the phases', async () => {
+  it('changes nothing while its scan of the node fails, and each item keeps its last phase', async () => {
     let isDown = false
     const { clock, lamps, news, runner } = setup(undefined, {
       async scan() {
@@ -269,7 +269,7 @@ describe('an item driver', () => {
   })
 })
 
-describe('a batch driver', () => {
+describe('a batch driver, which applies all its items together', () => {
   function setupBatch(apply: () => void) {
     const clock = createFakeClock({ now: 0 })
     const accepted: (readonly DesiredItem[])[] = []
@@ -287,7 +287,7 @@ describe('a batch driver', () => {
     return { accepted, clock, runner }
   }
 
-  it('receives only changes of its own kinds, and unchanged items keep their identity', async () => {
+  it('is notified only when items of its own kinds change, and receives unchanged items as the same objects', async () => {
     const { accepted, runner } = setupBatch(() => undefined)
     runner.offer([lamp('a', 'red')])
     runner.offer([lamp('a', 'red'), { ...lamp('x', 'red'), kind: 'horn' }])
@@ -302,18 +302,21 @@ describe('a batch driver', () => {
     ['UNAVAILABLE', 'Ready'],
     ['ABORTED', 'Ready'],
     ['FAILED_PRECONDITION', 'Failed'],
-  ] as const)('reports %s on every item as %s, and retries', async (code, phase) => {
-    const errors: KeelsonError[] = []
-    const { clock, runner } = setupBatch(() => {
-      if (errors.length > 0) throw errors.pop()
-    })
+  ] as const)(
+    'reports the error %s on every item, with the phase %s, and then retries',
+    async (code, phase) => {
+      const errors: KeelsonError[] = []
+      const { clock, runner } = setupBatch(() => {
+        if (errors.length > 0) throw errors.pop()
+      })
 
-    errors.push(new KeelsonError(code, 'no power'))
-    runner.offer([lamp('a', 'red'), lamp('b', 'red')])
-    await clock.advance(1)
-    expect(runner.observed()).toMatchObject(Array(2).fill({ phase, message: 'no power' }))
-    await clock.advance(1_000)
-    expect(runner.observed()).toMatchObject(Array(2).fill({ phase: 'Ready', message: '' }))
-    await runner.stop()
-  })
+      errors.push(new KeelsonError(code, 'no power'))
+      runner.offer([lamp('a', 'red'), lamp('b', 'red')])
+      await clock.advance(1)
+      expect(runner.observed()).toMatchObject(Array(2).fill({ phase, message: 'no power' }))
+      await clock.advance(1_000)
+      expect(runner.observed()).toMatchObject(Array(2).fill({ phase: 'Ready', message: '' }))
+      await runner.stop()
+    },
+  )
 })

@@ -11,7 +11,7 @@ const vm = (isRunning: boolean): DesiredItem => ({
   spec: { name: 'web', isRunning },
 })
 
-it('the console of a simulated VM says that it is simulated, echoes input, and ends', async () => {
+it('the console of a simulated VM announces the simulation, echoes input, and ends when another console takes over', async () => {
   const clock = createFakeClock()
   let items = [vm(true)]
   const consoles = simulateConsoles(() => items, { clock, node: 'sim-a-01' })

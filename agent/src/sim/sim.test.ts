@@ -48,7 +48,7 @@ describe('the command line of the simulation', () => {
     )
   })
 
-  it('reads its flags', () => {
+  it('parses its flags into simulation options', () => {
     expect(run('--pool-size', '2TiB', '--name-prefix', 'x')).toMatchObject({
       count: 24,
       racks: 3,
@@ -78,7 +78,7 @@ describe('the command line of the simulation', () => {
     ['run --data d extra', 'unexpected "extra"'],
     ['stop --data d', 'stop takes the name of a node'],
     ['fly --data d', 'unknown command "fly"'],
-  ])('refuses "%s"', (line, problem) => {
+  ])('refuses the invalid arguments "%s"', (line, problem) => {
     expect(() => parseSimInvocation(line.split(' '))).toThrow(problem)
   })
 })
@@ -132,7 +132,7 @@ describe('hardware fault injection', () => {
     expect(inventoryWith(new Set(), 0)).toEqual(inventory)
   })
 
-  it('makes a disk underneath the pools fail', () => {
+  it('can make a disk that backs the storage pools fail', () => {
     const { disks, health } = factsWith('wear')
     const failing = health.disks.filter(({ verdict }) => verdict === 'FAILING')
     const below = disks.disks.find(({ mountPoint }) => mountPoint === '/pool')
@@ -154,13 +154,16 @@ describe('hardware fault injection', () => {
     ['unplug', 'link-lost-in-bond', { carrier: false }],
     ['slow', 'link-slow-in-bond', { carrier: true, speedMbps: 100 }],
     ['flap', 'link-flaps', { name: 'eno2' }],
-  ] as const)('degrades a link, which the health report names: %s', (fault, code, facts) => {
-    const { health, nics } = factsWith(fault)
-    const [bad, ...others] = health.links.filter(({ verdict }) => verdict !== 'OK')
-    expect(others).toEqual([])
-    expect(bad?.reasons.map((one) => one.code)).toEqual([code])
-    expect(nics.links.find(({ name }) => name === bad?.id)).toMatchObject(facts)
-  })
+  ] as const)(
+    'degrades one network link with the fault "%s", and the health report names that link',
+    (fault, code, facts) => {
+      const { health, nics } = factsWith(fault)
+      const [bad, ...others] = health.links.filter(({ verdict }) => verdict !== 'OK')
+      expect(others).toEqual([])
+      expect(bad?.reasons.map((one) => one.code)).toEqual([code])
+      expect(nics.links.find(({ name }) => name === bad?.id)).toMatchObject(facts)
+    },
+  )
 
   it('connects a node to one switch instead of two', () => {
     const switches = ({ nics }: FactsBySection) =>
@@ -199,7 +202,7 @@ describe('simulated disk usage', () => {
     expect(await read(40, true, thick)).toEqual({ usedBytes: 100 * GIB, volumeBytes: 100 * GIB })
   })
 
-  it('reaches 96 percent of a pool with the fill fault', async () => {
+  it('reaches 96 percent of a pool when the "fill" fault is injected', async () => {
     const { usedBytes } = await read(40, true)
     expect(usedBytes / 2 ** 40).toBeCloseTo(0.96)
   })
@@ -270,7 +273,7 @@ describe('simulated nodes', () => {
 
   const nodes = () => coordinator.sessions.map(({ node }) => node)
 
-  it('join once, and come back under the same names', async () => {
+  it('enroll only once, and keep their names when the simulation restarts', async () => {
     await start(coordinator.token)
     await expect.poll(nodes).toHaveLength(3)
     expect(nodes().sort()).toEqual(['sim-a-01', 'sim-b-01', 'sim-c-01'])

@@ -25,7 +25,7 @@ const vm = (uid: string, isRunning: boolean): DesiredItem => ({
   },
 })
 
-it('the counters of a running VM only grow, and its port counts the bytes that it sent', () => {
+it('the usage counters of a running simulated VM never decrease, and its network port counts the bytes that the VM sent', () => {
   const useOf = simulateVmUsage()
   const items = [vm(UID, true), vm('off', false)]
   let last = { cpuSeconds: -1, sentBytes: -1, diskReads: -1 }

@@ -83,13 +83,13 @@ describe('the credentials of a node', () => {
     expect(coordinator.enrolled).toHaveLength(1)
   })
 
-  it('come from whichever coordinator answers', async () => {
+  it('are obtained from any configured coordinator that answers', async () => {
     await start(['127.0.0.1:1', coordinator.address]).source(signal)
     expect(coordinator.enrolled).toHaveLength(1)
     await expect(start(['127.0.0.1:1']).source(signal)).resolves.toBeDefined()
   })
 
-  it('say what to do when there is neither certificate nor token', async () => {
+  it('fail to load, with instructions, when the node has neither a certificate nor a join token', async () => {
     token = undefined
     await expect(start().source(signal)).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
@@ -98,7 +98,7 @@ describe('the credentials of a node', () => {
     })
   })
 
-  it('never send the token to a coordinator whose CA the token does not pin', async () => {
+  it('are not requested from a coordinator whose CA the join token does not pin, so the token is never sent', async () => {
     const options = { clock: systemClock, rng: systemRng }
     const other = await loadAuthority(await createAuthority({ name: 'other', ...options }), options)
     token = createJoinToken(systemRng, other.fingerprint).text
@@ -155,7 +155,7 @@ describe('the credentials of a node', () => {
     await expect.poll(() => coordinator.renewed).toContain('n1')
   })
 
-  it('report their expiry, and are reissued for the same machine key with a token', async () => {
+  it('fail with the expiry time once expired, and a new join token gets them reissued for the same machine key', async () => {
     await start().source(signal)
     token = undefined
     await clock.advance(2 * HOUR_MS)
@@ -209,13 +209,16 @@ describe('the credentials of a node', () => {
     ['{}', 'is damaged'],
     ['not JSON', 'is damaged'],
     ['', 'is damaged'],
-  ])('containing %j are reported as damaged and left in place', async (text, problem) => {
-    const path = join(directory, 'identity.json')
-    await writeFile(path, text)
+  ])(
+    'are reported as damaged and left in place if their file contains %j',
+    async (text, problem) => {
+      const path = join(directory, 'identity.json')
+      await writeFile(path, text)
 
-    const source = start().source(signal)
-    await expect(source).rejects.toThrow(problem)
-    await expect(source).rejects.toMatchObject({ code: 'DATA_LOSS' })
-    expect(await readFile(path, 'utf8')).toBe(text)
-  })
+      const source = start().source(signal)
+      await expect(source).rejects.toThrow(problem)
+      await expect(source).rejects.toMatchObject({ code: 'DATA_LOSS' })
+      expect(await readFile(path, 'utf8')).toBe(text)
+    },
+  )
 })

@@ -80,7 +80,9 @@ describe('peer nodes', () => {
     expect(await text(way)).toBe('there and back')
   })
 
-  it('follow a CA rotation on a listener that stays open', async ({ onTestFinished }) => {
+  it('stay reachable during a CA rotation without reopening the listener, and reject the old CA afterward', async ({
+    onTestFinished,
+  }) => {
     onTestFinished(() => {
       doorProof = undefined
     })
@@ -100,7 +102,7 @@ describe('peer nodes', () => {
     await expect(askAs(issued('n1', authority, both))).rejects.toThrow('n2 does not answer')
   })
 
-  it('stream more than the read-ahead buffer, and never forward forbidden data', async () => {
+  it('can stream more data than the read-ahead buffer holds, and do not forward data that the receiver forbids', async () => {
     const call = { proof: await proofOf('n1'), clock, signal }
     const way = await openPeerStream(n2, '/machines/web/libvirt', call)
     const much = 'memory'.repeat(2 ** 20)
@@ -128,7 +130,7 @@ describe('peer nodes', () => {
       'UNAVAILABLE',
       async () => proofOf('n1', {}, await newAuthority()),
     ],
-  ])('reject %s', async (_, code, proof) => {
+  ])('reject an unauthorized caller: %s', async (_, code, proof) => {
     await expect(askAs(proof())).rejects.toMatchObject({ code })
   })
 

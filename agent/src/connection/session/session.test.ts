@@ -117,8 +117,8 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
 
 const kinds = (messages: readonly AgentMessage[]) => messages.map((message) => message.type)
 
-describe('a session', () => {
-  it('sends a hello, the missing inventory, a full report, and then only changes', async () => {
+describe("the agent's session with the coordinator", () => {
+  it('sends a hello, the inventory sections that the coordinator lacks, a full status report, and then only changes', async () => {
     const { clock, inside, session, take, welcome } = setup()
     inside.sections = [section('cpu', 'known'), section('disks', 'new')]
     inside.replicas = new Map([
@@ -163,7 +163,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('sends no report before the node has been scanned', async () => {
+  it('sends no status report before the node has been scanned', async () => {
     const { clock, inside, session, take, welcome } = setup()
     await clock.settle()
     welcome()
@@ -243,7 +243,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('survives a refused desired state, but reconnects when the disk fails', async () => {
+  it('stays open when an outdated desired state is refused, but reconnects when a disk error prevents storing a state', async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     await clock.settle()
     welcome()
@@ -271,7 +271,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('applies a delta to the previous desired state, even if that was refused', async () => {
+  it('applies a delta to the previously received desired state, even if the agent refused that state', async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     await clock.settle()
     expect(take()).toMatchObject([{ hello: { takesDeltas: true } }])
@@ -312,7 +312,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('sends a full report again after reconnecting', async () => {
+  it('sends a full status report again after reconnecting', async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     inside.replicas = new Map([['v1', replica('v1')]])
     inside.sections = [section('cpu', 'a')]
@@ -346,7 +346,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('ends with an error when another agent keeps taking its place', async () => {
+  it('ends with an error when another agent repeatedly connects as the same node', async () => {
     const { clock, session, peers, welcome } = setup()
     for (let contest = 0; contest < 3; contest++) {
       await clock.settle()
@@ -362,7 +362,7 @@ describe('a session', () => {
     expect(peers).toHaveLength(3)
   })
 
-  it('abandons a connection that never gets a welcome', async () => {
+  it('abandons a connection on which the coordinator never sends a welcome message', async () => {
     const { clock, session, peers } = setup()
     await clock.advance(119_999)
     expect(peers).toHaveLength(1)
@@ -374,7 +374,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('stops permanently, and closes its connection', async () => {
+  it('closes its connection and never reconnects after stop() is called', async () => {
     const { clock, session, peers, welcome } = setup()
     await clock.settle()
     welcome()
@@ -415,7 +415,7 @@ describe('a session', () => {
     session.stop()
   })
 
-  it('skips the backoff when it is told to hurry', async () => {
+  it('reconnects without waiting for the backoff when hurry() is called', async () => {
     let refuse = true
     const { clock, session, peers } = setup({
       accept() {

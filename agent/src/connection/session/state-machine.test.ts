@@ -102,7 +102,7 @@ describe('the connection state machine', () => {
 `)
   })
 
-  it('abandons an attempt that never gets a welcome', () => {
+  it('abandons a connection attempt if the coordinator never sends a welcome message', () => {
     expect(
       play(`
         0     start
@@ -115,7 +115,7 @@ describe('the connection state machine', () => {
 `)
   })
 
-  it('backs off for 30 s after a permanent error, unless it is told to hurry', () => {
+  it('backs off for 30 s after a permanent error, unless an immediate retry is requested', () => {
     expect(
       play(`
         0     start
@@ -156,7 +156,7 @@ describe('the connection state machine', () => {
 `)
   })
 
-  it('keeps reconnecting if it is displaced only after long sessions', () => {
+  it('keeps reconnecting if each session lasted a long time before another agent displaced it', () => {
     const machine = createConnectionStateMachine(longest)
     machine.start(0)
 

@@ -79,7 +79,7 @@ describe('the session over gRPC', () => {
       .toEqual([true, true])
   })
 
-  it('notifies the credentials when the coordinator does not know this node', async () => {
+  it('notifies the credentials source when the coordinator rejects the node as unknown', async () => {
     coordinator.refuse = new KeelsonError('PERMISSION_DENIED', 'node "n1" is not enrolled here')
 
     const refusal = async () => {
@@ -110,7 +110,7 @@ describe('the session over gRPC', () => {
   })
 })
 
-it('spreads nodes evenly over the orderings of three coordinators, however they are listed', () => {
+it('the order in which a node tries three coordinators varies evenly across nodes, regardless of the configured order', () => {
   const servers = ['a:7443', 'b:7443', 'c:7443']
   const orders = Array.from({ length: 3_000 }, (_, number) => {
     const node = `n${number}`

@@ -31,7 +31,7 @@ describe('the locate LED of a disk', () => {
     [SAS, '/sys/class/enclosure/6:0:12:0/Slot 03/locate'],
     [NVME, '/sys/class/leds/0000:16:00.0:enclosure:locate/brightness'],
     [NVME, '/sys/bus/pci/slots/21/attention'],
-  ])('of %s is %s', async (uid, file) => {
+  ])('is found and switched for disk %s through the file %s', async (uid, file) => {
     using tree = tempTree('r660-2s')
     tree.write(file, '0')
 
@@ -49,13 +49,16 @@ describe('the locate LED of a disk', () => {
     [NVME, 'bay 21 of this node has no LED'],
     [BOOT, 'the bay of sda of this node has no LED'],
     ['serial:gone', 'disk serial:gone is not in this node any more'],
-  ])('of %s is reported as missing, with a hint for finding the disk', async (uid, message) => {
-    using tree = tempTree('r660-2s')
-    await expect(disksOf(tree).findLed(uid)).rejects.toThrow(message)
-  })
+  ])(
+    'is reported as missing for disk %s, with a hint on how else to find the disk',
+    async (uid, message) => {
+      using tree = tempTree('r660-2s')
+      await expect(disksOf(tree).findLed(uid)).rejects.toThrow(message)
+    },
+  )
 })
 
-describe('the LED of a disk that only ledctl knows', () => {
+describe("a disk's locate LED that only ledctl can control", () => {
   it('is switched without changing other LEDs', async () => {
     const lines: string[] = []
     const runner: CommandRunner = {

@@ -31,14 +31,14 @@ describe('disk task records', () => {
     expect(await notes.list()).toEqual([])
   })
 
-  it('count as begun when they are damaged', async () => {
+  it('are read as a task in state Begun if their file is damaged', async () => {
     const notes = createDiskTaskStore(directory, createFakeClock())
     await notes.write(note)
     await writeFile(join(directory, 'w1.json'), '{"id":')
     expect(await notes.read('w1')).toMatchObject({ state: 'Begun' })
   })
 
-  it('expire after a year, unless an LED may still be lit', async () => {
+  it('expire after a year, unless the task may have left a locate LED on', async () => {
     const lit: DiskTaskRecord = { ...note, id: 't1', state: 'Begun', led: '/sys/led' }
     const clock = createFakeClock({ now: 400 * 86_400_000 })
     const notes = createDiskTaskStore(directory, clock)

@@ -30,7 +30,7 @@ function hangingDevice(tree: TempTree, name: string): () => Promise<void> {
   return async () => (await open(path, 'w')).close()
 }
 
-it('reads a device once per generation', async () => {
+it("the device probe caches a disk's content until it is asked with a new generation", async () => {
   using tree = tempTree()
   tree.device('sda', SIZE)
 
@@ -44,23 +44,28 @@ it('reads a device once per generation', async () => {
 })
 
 it.each<[string, (tree: TempTree) => void, string]>([
-  ['no node', () => {}, '/dev/sda does not exist'],
+  ['no device file', () => {}, '/dev/sda does not exist'],
   [
-    'a node shorter than the disk',
+    'a device file shorter than the disk',
     (tree) => tree.device('sda', 4096),
     'it ends at byte 4096, before its size',
   ],
-])('says why it cannot read and tries again: %s', async (_, prepare, reason) => {
-  using tree = tempTree()
-  prepare(tree)
+])(
+  'the device probe reports why a disk is unreadable, and reads it again on the next request: %s',
+  async (_, prepare, reason) => {
+    using tree = tempTree()
+    prepare(tree)
 
-  const probe = probeOf(tree)
-  expect(await probe.examine(request('sda'))).toEqual({ problem: expect.stringContaining(reason) })
-  tree.device('sda', SIZE)
-  expect(await probe.examine(request('sda'))).toHaveProperty('content')
-})
+    const probe = probeOf(tree)
+    expect(await probe.examine(request('sda'))).toEqual({
+      problem: expect.stringContaining(reason),
+    })
+    tree.device('sda', SIZE)
+    expect(await probe.examine(request('sda'))).toHaveProperty('content')
+  },
+)
 
-it('refuses a device file that is not the expected block device', async () => {
+it('the device probe refuses a device file that is not the expected block device', async () => {
   using tree = tempTree()
   tree.device('sda', SIZE)
   const probe = probeOf(tree, systemClock, true)
@@ -69,7 +74,7 @@ it('refuses a device file that is not the expected block device', async () => {
   })
 })
 
-it('times out on a hung disk without rereading it, and skips all disks once two hang', async () => {
+it('the device probe times out on a hung disk without reading it again, and skips all disks once two disks hang', async () => {
   using tree = tempTree()
   const clock = createFakeClock()
   const release = ['sda', 'sdb'].map((name) => hangingDevice(tree, name))
@@ -95,7 +100,7 @@ it('times out on a hung disk without rereading it, and skips all disks once two 
   await Promise.all(release.map((each) => each()))
 })
 
-it('uses the result of a read that returns after the timeout', async () => {
+it('the device probe still uses the result of a read that returns after the timeout', async () => {
   using tree = tempTree()
   const clock = createFakeClock()
   const release = hangingDevice(tree, 'sda')

@@ -31,7 +31,7 @@ describe('the disks of a two-socket server', () => {
     ])
   })
 
-  it('NVMe: identity, location, sectors, volume group', async () => {
+  it('include an NVMe disk with its identity, location, sector sizes and volume group', async () => {
     const { disk } = await disksOf(fixture('r660-2s'))
     expect(disk('nvme0n1')).toEqual({
       uid: 'serial:KIOXIA_KCD8XRUG3T84:7350A0QDT0A1:ns1',
@@ -70,7 +70,7 @@ describe('the disks of a two-socket server', () => {
     })
   })
 
-  it('SATA: full model and firmware from the disk itself, the system on its partitions', async () => {
+  it('include a SATA disk with its full model name and firmware, and the operating system on its partitions', async () => {
     const { disk } = await disksOf(fixture('r660-2s'))
     const sda = disk('sda')
     expect(sda).toMatchObject({
@@ -102,7 +102,7 @@ describe('the disks of a two-socket server', () => {
     ])
   })
 
-  it('SAS: rotation, bay, software RAID above it', async () => {
+  it('include a SAS disk with its rotation speed, its bay and the software RAID that uses it', async () => {
     const { disk } = await disksOf(fixture('r660-2s'))
     expect(disk('sdb')).toMatchObject({
       transport: 'SAS',
@@ -122,7 +122,7 @@ describe('the disks of a two-socket server', () => {
     expect(disk('sdc')).toMatchObject({ transport: 'RAID', raid: { driver: 'megaraid_sas' } })
   })
 
-  it('unreadable content is a gap, never FREE', async () => {
+  it('include an unreadable disk, whose usage is reported as unknown with a reason, never as FREE', async () => {
     const { disk, reasons, section } = await disksOf(fixture('r660-2s'))
     expect(disk('nvme1n1')).not.toHaveProperty('usage')
     expect(reasons).toMatchObject({ 'disks[nvme1n1].usage': '/dev/nvme1n1 does not exist' })
@@ -133,7 +133,7 @@ describe('the disks of a two-socket server', () => {
 const SIZE = 3_840_755_982_336
 const EXT4 = Buffer.from('53ef', 'hex')
 
-describe('the usage of a disk without holders', () => {
+describe('the usage of a disk that no other block device is stacked on', () => {
   it.each<[string, readonly (readonly [number, Buffer])[], Partial<PhysicalDisk>]>([
     ['zeros', [], { usage: 'FREE', signature: '' }],
     [
@@ -157,14 +157,14 @@ describe('the usage of a disk without holders', () => {
       [[4096, Buffer.concat([Buffer.from('EFI PART'), Buffer.alloc(84)])]],
       { usage: 'FOREIGN', signature: 'gpt table with 0 partitions' },
     ],
-  ])('%s', async (_, pieces, verdict) => {
+  ])("is derived from the disk's content: %s", async (_, pieces, verdict) => {
     using tree = tempTree('r660-2s')
     tree.device('nvme1n1', SIZE, pieces)
     const { disk } = await disksOf(tree.root)
     expect(disk('nvme1n1')).toMatchObject(verdict)
   })
 
-  it('counts what is on its partitions', async () => {
+  it('is LVM_PV if one of its partitions is an LVM physical volume', async () => {
     using tree = tempTree('doubtful-ids')
     tree.device('sdi', 6_001_175_126_016, [[1_048_576 + 512, Buffer.from('LABELONE')]])
     const { disk } = await disksOf(tree.root)
@@ -180,7 +180,7 @@ describe('mounts and swap', () => {
   const mountinfo = (tree: TempTree, ...lines: string[]) =>
     tree.write('/proc/1/mountinfo', lines.join('\n'))
 
-  it('a system on LVM makes the disk below an OS disk', async () => {
+  it('a disk is classified as OS if it backs the LVM volume that holds the operating system', async () => {
     using tree = tempTree('r660-2s')
     mountinfo(tree, '22 1 253:0 / / rw - xfs /dev/mapper/keel--nvme-root rw')
     const { disk } = await disksOf(tree.root)
@@ -188,7 +188,7 @@ describe('mounts and swap', () => {
     expect(disk('sda').usage).not.toBe('OS')
   })
 
-  it("finds Talos' system disk, although the root is a loop device", async () => {
+  it('the Talos system disk is recognized although the root file system is on a loop device', async () => {
     using tree = tempTree('r660-2s')
     mountinfo(
       tree,
@@ -207,7 +207,7 @@ describe('mounts and swap', () => {
     expect(disk('sda')).toMatchObject({ usage: 'OS', signature: '/ on sda2' })
   })
 
-  it('a data mount is foreign, not free and not the system', async () => {
+  it('a disk with a mounted data file system is classified as FOREIGN', async () => {
     using tree = tempTree('r660-2s')
     mountinfo(tree, '22 1 259:1 / /srv rw - xfs /dev/nvme1n1 rw')
     tree.device('nvme1n1', SIZE)
@@ -219,7 +219,7 @@ describe('mounts and swap', () => {
     })
   })
 
-  it('swap belongs to the system', async () => {
+  it('a disk that is used for swap is classified as OS', async () => {
     using tree = tempTree('r660-2s')
     mountinfo(tree)
     tree.write('/proc/swaps', 'Filename Type Size Used Priority\n/dev/nvme1n1 partition 8 0 -2\n')
@@ -228,7 +228,7 @@ describe('mounts and swap', () => {
   })
 })
 
-describe('identity', () => {
+describe('disk identification', () => {
   it('prefers the Keelson label, and skips invalid or duplicate IDs', async () => {
     const { disks, reasons } = await disksOf(fixture('doubtful-ids'))
     expect(disks.map((each) => [each.kernelName, each.uid])).toEqual([
@@ -251,13 +251,13 @@ describe('identity', () => {
     })
   })
 
-  it('omits rejected IDs from the facts', async () => {
+  it("leaves an untrustworthy WWID or serial number out of the disk's report", async () => {
     const { disk } = await disksOf(fixture('doubtful-ids'))
     expect(disk('sda')).not.toHaveProperty('wwid')
     expect(disk('sdg')).not.toHaveProperty('serial')
   })
 
-  it('two paths are one disk, and only its multipath device may be used', async () => {
+  it('treats two paths to a disk as one disk, which may be used only through its multipath device', async () => {
     const { disk, disks } = await disksOf(fixture('multipath'))
     expect(disks).toHaveLength(3)
     expect(disk('sdb')).toMatchObject({
@@ -285,7 +285,7 @@ describe('identity', () => {
     })
   })
 
-  it('a native NVMe multipath device is one disk with two paths', async () => {
+  it('treats a native NVMe multipath device as one disk with two paths', async () => {
     const { disk } = await disksOf(fixture('multipath'))
     expect(disk('nvme0n1')).toMatchObject({
       model: 'SAMSUNG MZWLR7T6HBLA-00A07',
@@ -330,7 +330,7 @@ async function countReads(root: string): Promise<{ reads: number; disks: number 
   return { reads: reads(), disks: facts?.disks.length ?? 0 }
 }
 
-it('600 DRBD minors and 1200 logical volumes neither hide disks nor cost reads', async () => {
+it('the disk scan finds every disk among 600 DRBD minors and 1200 logical volumes, without reading each of those', async () => {
   using tree = tempTree('r660-2s')
   const before = await countReads(tree.root)
   for (let minor = 0; minor < 600; minor++) {

@@ -49,7 +49,7 @@ function captured(name: string): DeviceSample {
   return sampleOf(capture.sizeBytes, pieces)
 }
 
-describe('signatures the real tools wrote', () => {
+describe('signature detection on samples captured from real formatting tools', () => {
   it.each([
     ['ext2', 'ext2'],
     ['ext3', 'ext3'],
@@ -66,12 +66,12 @@ describe('signatures the real tools wrote', () => {
     ['lvm', 'LVM2_member'],
     ['drbd8', 'drbd'],
     ['drbd9', 'drbd'],
-  ])('%s is %s', (name, signature) => {
+  ])('identifies the sample %s as %s', (name, signature) => {
     expect(findSignatures(captured(name))).toEqual([signature])
     expect(isBlank(captured(name))).toBe(false)
   })
 
-  it('reads a GPT with its names and types', () => {
+  it('reads a GPT with its partition names and types', () => {
     const table = readPartitionTable(captured('gpt'))
     expect(table?.kind).toBe('gpt')
     expect([...(table?.entries.values() ?? [])]).toMatchObject([
@@ -109,7 +109,7 @@ const MiB = 2 ** 20
 const hex = (digits: string) => Buffer.from(digits, 'hex')
 const md = hex('fc4e2ba901000000')
 
-describe('signatures by their published offsets', () => {
+describe('signature detection on samples built from published offsets', () => {
   it.each<[string, number, readonly Piece[], string]>([
     ['software RAID 1.1', 256 * MiB, [[0, md]], 'linux_raid_member'],
     ['software RAID 1.2', 256 * MiB, [[4096, md]], 'linux_raid_member'],
@@ -145,7 +145,7 @@ describe('signatures by their published offsets', () => {
       [[256 * MiB - 4096 + 60, hex('8374026d')]],
       'drbd',
     ],
-  ])('%s', (_, sizeBytes, pieces, signature) => {
+  ])('recognizes %s', (_, sizeBytes, pieces, signature) => {
     expect(findSignatures(sampleOf(sizeBytes, pieces))).toEqual([signature])
   })
 
@@ -164,7 +164,7 @@ describe('a device formatted by a locally installed tool', () => {
   it.each([
     ['ext4', 'mkfs.ext4', ['-q', '-F']],
     ['swap', 'mkswap', ['-q']],
-  ])('is recognised: %s', (signature, tool, args) => {
+  ])('is recognized by its %s signature', (signature, tool, args) => {
     using tree = tempTree()
     tree.device('image', 64 * MiB)
 

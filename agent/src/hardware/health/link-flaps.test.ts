@@ -46,7 +46,7 @@ function watching() {
   }
 }
 
-it('reports a lost carrier until it returns or the loss is over a week old', async () => {
+it("a link's lost carrier is reported until the carrier returns or has been lost for over a week", async () => {
   using node = watching()
   await node.pass()
   expect(node.said()).toEqual([])
@@ -63,7 +63,7 @@ it('reports a lost carrier until it returns or the loss is over a week old', asy
   expect(node.said()).toEqual([])
 })
 
-it('reports a flapping link once, with a count, until it is stable for an hour', async () => {
+it('a flapping link is reported once, with the number of flaps, until it has been stable for an hour', async () => {
   using node = watching()
   await node.pass()
 

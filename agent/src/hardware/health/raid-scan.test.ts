@@ -43,7 +43,7 @@ function addHost(
 const disk = { serial_number: 'S1', device_type: { scsi_value: 0, name: 'disk' } }
 const enclosure = { scsi_product: 'Expander', device_type: { scsi_value: 13, name: 'enclosure' } }
 
-describe('disks behind a controller', () => {
+describe('the scan for disks behind a RAID controller', () => {
   it.each<[string, (tree: TempTree) => void, object, readonly string[]]>([
     [
       'hpsa with one dead disk',
@@ -97,7 +97,7 @@ describe('disks behind a controller', () => {
       },
       ['/dev/bus/2 megaraid,8'],
     ],
-  ])('%s', async (_, build, answers, expected) => {
+  ])('lists the disks that smartctl can address: %s', async (_, build, answers, expected) => {
     using tree = tempTree()
     build(tree)
 
@@ -114,20 +114,23 @@ describe('disks behind a controller', () => {
     ['that does not answer', '3w-sas', smartctl({}), 'no 3ware,23'],
     ['that smartctl does not know', 'ips', smartctl({}), 'smartctl does not know controllers'],
     ['without smartctl', '3w-sas', { run: () => Promise.reject(missing) }, missing.message],
-  ])('%s are a gap with the reason', async (_, driver, runner, reason) => {
-    using tree = tempTree()
-    addHost(tree, 2, driver)
-    const { devices, problems } = await scanRaidControllers(createSysReader(tree.root), runner)
-    expect(devices).toEqual([])
-    expect(problems).toEqual([
-      expect.stringContaining(
-        `behind the ${driver} controller 0000:02:00.0 are not known: ${reason}`,
-      ),
-    ])
-  })
+  ])(
+    'reports why it cannot list the disks of a controller %s',
+    async (_, driver, runner, reason) => {
+      using tree = tempTree()
+      addHost(tree, 2, driver)
+      const { devices, problems } = await scanRaidControllers(createSysReader(tree.root), runner)
+      expect(devices).toEqual([])
+      expect(problems).toEqual([
+        expect.stringContaining(
+          `behind the ${driver} controller 0000:02:00.0 are not known: ${reason}`,
+        ),
+      ])
+    },
+  )
 })
 
-describe('one disk', () => {
+describe('a physical disk', () => {
   /** What the watch knows when the disk is behind a controller, and the kernel may show it too. */
   async function watched(answer: object, shown: DiskFacts['disks'] = []) {
     using tree = tempTree()
@@ -170,7 +173,7 @@ describe('one disk', () => {
   )
 
   it.each([undefined, 'fast'])(
-    'seen by kernel and controller is listed once; label %s',
+    'is listed once if both the kernel and the RAID controller report it (disk label: %s)',
     async (label) => {
       const model = 'Samsung SSD 870 EVO 4TB'
       const uid = direct('Samsung SSD 870', label)
@@ -193,7 +196,7 @@ describe('one disk', () => {
     },
   )
 
-  it('whose SMART data only its controller can read gets its health from that data', async () => {
+  it('gets its health status through the RAID controller if only the controller can read its SMART data', async () => {
     const uid = direct('ST2400MM0129', 'fast')
     const rest = { paths: [], links: [], partitions: [], holders: [], signature: '' }
     const disk = { uid, identity: 'LABEL', kernelName: 'sdb', transport: 'RAID', ...rest } as const

@@ -124,7 +124,7 @@ async function verdictOn(...answers: readonly object[]) {
   return [verdict, ...reasons.map(({ code }) => code)]
 }
 
-describe('the health verdict', () => {
+describe('the disk health verdict from SMART data', () => {
   const scsi = (asc: number, ascq: number) => ({
     smart_status: { passed: false, scsi: { asc, ascq, ie_string: 'as the release words it' } },
     temperature: { current: 41, drive_trip: 60 },
@@ -162,7 +162,7 @@ describe('the health verdict', () => {
       { smart_status: { passed: true }, temperature: { current: 60, drive_trip: 60 } },
       ['WARN', 'disk-hot'],
     ],
-  ])('of a SCSI disk %s', async (_, answer, expected) => {
+  ])('has the matching severity and reason for a SCSI disk: %s', async (_, answer, expected) => {
     expect(await verdictOn(answer)).toEqual(expected)
   })
 
@@ -170,7 +170,7 @@ describe('the health verdict', () => {
     ['too warm', 0b10, ['WARN', 'disk-hot']],
     ['with an unreliable persistent memory region', 0b10_0000, ['WARN', 'disk-warns']],
     ['that is read-only', 0b1000, ['FAILING', 'disk-predicts-failure']],
-  ])('of an NVMe disk %s', async (_, bits, expected) => {
+  ])('has the matching severity and reason for an NVMe disk: %s', async (_, bits, expected) => {
     expect(await verdictOn(nvme(bits))).toEqual(expected)
   })
 
@@ -182,12 +182,15 @@ describe('the health verdict', () => {
       ['Temperature_Celsius', 'Reallocated_Sector_Ct'],
       ['FAILING', 'disk-predicts-failure'],
     ],
-  ])('of an ATA disk that fails %s', async (_, names, expected) => {
-    const flags = { prefailure: true }
-    const failed = names.map((name) => ({ name, when_failed: 'now', flags }))
-    const answer = { ...ata(...failed), smart_status: { passed: false } }
-    expect(await verdictOn(answer)).toEqual(expected)
-  })
+  ])(
+    'has the matching severity and reason for an ATA disk that fails %s',
+    async (_, names, expected) => {
+      const flags = { prefailure: true }
+      const failed = names.map((name) => ({ name, when_failed: 'now', flags }))
+      const answer = { ...ata(...failed), smart_status: { passed: false } }
+      expect(await verdictOn(answer)).toEqual(expected)
+    },
+  )
 
   it('identifies error counters by name, because attribute IDs vary by vendor', async () => {
     const day = (used: number) =>
@@ -198,7 +201,7 @@ describe('the health verdict', () => {
     expect(await verdictOn(errors(1), errors(2))).toEqual(['WARN', 'disk-crc-errors-grow'])
   })
 
-  it('does not see new errors when a counter is read from another source', async () => {
+  it('stays OK when an error count differs only because smartctl reports it in another table', async () => {
     const flags = { valid: true }
     const statistic = { name: 'Number of Reported Uncorrectable Errors', value: 2, flags }
     const attributes = ata(row(187, 'Reported_Uncorrect', 95, 5))
@@ -228,7 +231,7 @@ describe('the metrics of a disk', () => {
 
   it.each<[string, object, object]>([
     [
-      'temperature and pending sectors of SCSI since 7.4',
+      'SCSI temperature and pending sectors since smartctl 7.4',
       {
         scsi_environmental_reports: {
           temperature_1: { parameter_code: 0, current: 47 },
@@ -240,7 +243,7 @@ describe('the metrics of a disk', () => {
       { temperatureCelsius: 52, pendingSectors: 3 },
     ],
     [
-      'the same of 7.3, which writes its keys otherwise',
+      'SCSI metrics under the different keys of smartctl 7.3',
       {
         scsi_environmental_reports: { temperature_1: { Current: 47, 'Lifetime maximum': 61 } },
         'scsi_Percentage used endurance indicator': 12,
@@ -289,7 +292,7 @@ describe('the metrics of a disk', () => {
       { wearUsedPercent: 86 },
     ],
     [
-      'an indicator that rises with use, which is no life that is left',
+      'an indicator that rises with use is not read as remaining life',
       {
         ata_smart_attributes: {
           table: [row(230, 'Media_Wearout_Indicator', 1), row(5, 'Reallocated_Sector_Ct', 100)],
@@ -297,7 +300,7 @@ describe('the metrics of a disk', () => {
       },
       { reallocatedSectors: 0 },
     ],
-  ])('%s', (_, answer, reading) => {
+  ])('are parsed from smartctl output: %s', (_, answer, reading) => {
     const result = parseSmart(JSON.stringify(answer))
     expect(result.kind === 'answer' && result.answer.reading).toEqual(reading)
   })

@@ -7,7 +7,7 @@ import { parseSensors } from './bmc-sensors.ts'
 import { omitErrorFreeControllers, readMemoryErrors } from './edac.ts'
 import { parseNeighbours } from './lldp.ts'
 
-describe('lldpcli', () => {
+describe('parsing lldpcli output', () => {
   const heard = (name: string, port: string) => ({
     name,
     via: 'LLDP',
@@ -40,13 +40,13 @@ describe('lldpcli', () => {
       },
     ])
   })
-  it('yields an empty map without neighbors, and an error for unreadable output', () => {
+  it('yields an empty map if there are no neighbors, and an error if the output is unreadable', () => {
     expect(parseNeighbours('{"lldp":[{}]}')).toEqual(new Map())
     expect(parseNeighbours('')).toBe('lldpcli gave no readable answer')
   })
 })
 
-describe('ipmitool', () => {
+describe('parsing ipmitool output', () => {
   it('yields the identity and address of the BMC', () => {
     const controller = `Firmware Revision         : 7.00
 IPMI Version              : 2.0
@@ -115,9 +115,12 @@ Fan2             | 31h | ns  |  7.1 | No Reading
     ['PS Redundancy | 77h | ok | 7.1', 'Fully Redundant', undefined],
     ['PS Redundancy | 77h | ok | 7.1', 'Redundancy Lost', 'PS Redundancy: Redundancy Lost'],
     ['ROMB Battery | 17h | ok | 11.1', 'Failed', 'ROMB Battery of add-in card 1: Failed'],
-  ])('flags a sensor that is out of range or failed: %s | %s', (sensor, reading, critical) => {
-    expect(parseSensors(`${sensor} | ${reading}`).critical).toEqual(critical ? [critical] : [])
-  })
+  ])(
+    'flags a sensor as critical only if it is out of range or has failed: %s | %s',
+    (sensor, reading, critical) => {
+      expect(parseSensors(`${sensor} | ${reading}`).critical).toEqual(critical ? [critical] : [])
+    },
+  )
 })
 
 describe('memory errors', () => {

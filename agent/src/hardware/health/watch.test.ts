@@ -113,7 +113,7 @@ describe('the disk health monitor', () => {
   })
 })
 
-describe('the counter history', () => {
+describe('the history of hardware error counters', () => {
   it('survives a restart, and starts empty if its file is damaged', async () => {
     using tree = tempTree()
     const path = `${tree.root}/growth.json`

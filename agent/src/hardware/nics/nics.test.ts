@@ -17,7 +17,7 @@ async function linksOf(root: string) {
   return { link, links: facts.links, gaps }
 }
 
-describe('the links of a two-socket server', () => {
+describe('the network interfaces of a two-socket server', () => {
   it('are all listed, with or without an address, except those of guests and pods', async () => {
     const { links } = await linksOf(fixture('r660-2s'))
     expect(links.map((each) => [each.name, each.kind])).toEqual([
@@ -35,7 +35,7 @@ describe('the links of a two-socket server', () => {
     ])
   })
 
-  it('members of a bond share a MAC address and keep their permanent ones', async () => {
+  it('include bond members, with both their shared and their permanent MAC addresses', async () => {
     const { link } = await linksOf(fixture('r660-2s'))
     expect(link('ens1f0np0')).toEqual({
       name: 'ens1f0np0',
@@ -64,7 +64,7 @@ describe('the links of a two-socket server', () => {
     })
   })
 
-  it('a bond: mode, partner, Open vSwitch bridge', async () => {
+  it('include a bond, with its mode, LACP partner and Open vSwitch bridge', async () => {
     const { link } = await linksOf(fixture('r660-2s'))
     expect(link('bond0')).toMatchObject({
       bond: {
@@ -80,7 +80,7 @@ describe('the links of a two-socket server', () => {
     })
   })
 
-  it('a port without a cable, set down: no carrier, no speed, no gap', async () => {
+  it('include a disabled, unplugged port, whose lack of carrier and speed is not reported as missing data', async () => {
     const { link } = await linksOf(fixture('r660-2s'))
     const port = link('eno8403')
     expect(port).toMatchObject({ adminUp: false, operstate: 'down', driver: 'tg3' })
@@ -92,7 +92,7 @@ describe('the links of a two-socket server', () => {
     expect(port.driverVersion).toBe('3.137')
   })
 
-  it('a bridge lists its permanent ports, a VLAN its parent, a VF its PF', async () => {
+  it('include a bridge with its permanent ports, a VLAN with its parent, and an SR-IOV VF with its PF', async () => {
     const { link } = await linksOf(fixture('r660-2s'))
     expect(link('br0').bridge).toEqual({
       ports: ['eno8303'],
@@ -104,13 +104,13 @@ describe('the links of a two-socket server', () => {
     expect(link('ens1f0v0')).not.toHaveProperty('speedMbps')
   })
 
-  it('lists a bridge on the userspace datapath, although it is a tap device', async () => {
+  it('include a bridge on the userspace datapath, although the kernel shows it as a tap device', async () => {
     using tree = tempTree('r660-2s')
     tree.write('/sys/class/net/br-data/tun_flags', '0x1802')
     expect((await linksOf(tree.root)).link('br-data').kind).toBe('OVS_INTERNAL')
   })
 
-  it('without OVSDB, an Open vSwitch port is still recognized, with a gap', async () => {
+  it('include an Open vSwitch port even if the OVSDB file is unreadable, with the reason for the missing details', async () => {
     using tree = tempTree('r660-2s')
     tree.write('/etc/openvswitch/conf.db', 'not a database')
     const { link, gaps } = await linksOf(tree.root)
@@ -131,11 +131,11 @@ describe('the links of a two-socket server', () => {
   })
 })
 
-describe('the database of Open vSwitch', () => {
+describe('reading the Open vSwitch database file', () => {
   // Written by ovs-vsctl 3.1.0: bridges, a bond, a tunnel, a port added and deleted, a tag changed.
   const log = readFileSync(new URL('../testdata/ovs-3.1.0-conf.db', import.meta.url), 'utf8')
 
-  it('is replayed from its diff records', () => {
+  it("rebuilds the current state from the file's diff records", () => {
     const links = parseOvsDatabase(log)
     expect(Object.fromEntries(links?.ports ?? [])).toEqual({
       'br-data': { bridge: 'br-data', port: 'br-data' },
@@ -148,7 +148,7 @@ describe('the database of Open vSwitch', () => {
     expect([...(links?.internal ?? [])].sort()).toEqual(['br-b', 'br-data'])
   })
 
-  it('follows a port from one bridge to another', () => {
+  it('assigns a port to its new bridge after the port has moved', () => {
     const records = [
       '{"name":"Open_vSwitch"}',
       '{"Bridge":{"a":{"name":"br-a","ports":["uuid","p"]},"b":{"name":"br-b","ports":["set",[]]}},' +
@@ -164,7 +164,7 @@ describe('the database of Open vSwitch', () => {
     expect(parseOvsDatabase(back)?.ports.get('e1')).toEqual({ bridge: 'br-a', port: 'e1' })
   })
 
-  it('ends at a record that a crash cut short, wherever that is', () => {
+  it('stops at a record that a crash truncated, wherever the record was cut', () => {
     for (let length = 'OVSDB JSON '.length; length < log.length; length += 997) {
       expect(parseOvsDatabase(log.slice(0, length))).toBeDefined()
     }
@@ -185,7 +185,7 @@ describe('ethtool', () => {
     })
   })
 
-  it('runs per link, omits a link that fails, and gives one reason if not installed', async () => {
+  it('is run for each link; a link that fails is omitted, and a missing ethtool is reported only once', async () => {
     const answer = { stdout: output, stderr: '', exitCode: 0, durationMs: 3 }
     const infos = await readAdapterInfos(
       {

@@ -20,7 +20,7 @@ describe('a pseudonym', () => {
     expect(veil.hex('b8cef6000010', 6)).toBe(ports[0]?.replaceAll(':', ''))
   })
   it.each(['10.0.12.255', '192.168.1.100', 'fe80::1:2ff'])(
-    'is a valid address for %s',
+    'for the IP address %s is itself a valid IP address',
     (address) => {
       const veiled = veil.ip(address)
       expect(veiled).toHaveLength(address.length)
@@ -53,17 +53,17 @@ describe('a redactor', () => {
   })
 })
 
-describe('a recorded file', () => {
+describe('a file in a hardware recording', () => {
   const trimmed = (path: string, text: string) => trimFile(path, Buffer.from(text)).toString()
   it('omits passwords on the kernel command line', () => {
     expect(trimmed('/proc/cmdline', 'ro admin_password=hush')).toBe('ro admin_password=(hidden)')
   })
-  it('keeps only the mounts of disks', () => {
+  it('keeps only the disk mounts of the mount table', () => {
     const disk = '25 1 8:2 / / rw - ext4 /dev/sda2 rw'
     const share = '30 1 0:50 / /mnt rw - nfs files.example:/export rw'
     expect(trimmed('/proc/1/mountinfo', `${disk}\n${share}\n`)).toBe(disk)
   })
-  it('omits tunnel keys', () => {
+  it('omits the tunnel keys and private keys of the Open vSwitch database', () => {
     const row = { name: 'gre0', type: 'gre', options: ['map', [['psk', 'hush']]] }
     const log = `OVSDB JSON 9 0\n{"name":"Open_vSwitch"}\nOVSDB JSON 9 0\n`
     const slim = trimmed(

@@ -38,9 +38,9 @@ function everythingIn(directory: string): string {
   return texts.join('\n').toLowerCase()
 }
 
-describe('a recorded node', () => {
+describe("a recording of a node's hardware", () => {
   it.each(['r660-2s', 'multipath', 'doubtful-ids', 'no-dmi-vm'])(
-    'gives the same report: %s',
+    'gives the same hardware report as the original: %s',
     async (name) => {
       using copy = tempTree()
       await record(fixture(name), copy.root, false)

@@ -21,7 +21,7 @@ describe('uint', () => {
     ['1.5', undefined],
     ['0x10', undefined],
     [undefined, undefined],
-  ])('%s → %s', (text, value) => expect(uint(text)).toBe(value))
+  ])('parses "%s" as %s', (text, value) => expect(uint(text)).toBe(value))
 })
 
 describe('numberList', () => {
@@ -30,9 +30,12 @@ describe('numberList', () => {
     ['', []],
     [undefined, []],
     ['x,2', [2]],
-  ])('%s', (text, numbers) => expect(numberList(text)).toEqual(numbers))
+  ])('expands "%s" to a list of numbers', (text, numbers) =>
+    expect(numberList(text)).toEqual(numbers),
+  )
 
-  it('is bounded', () => expect(numberList('0-999999999')).toHaveLength(65_536))
+  it('expands a huge range to at most 65,536 numbers', () =>
+    expect(numberList('0-999999999')).toHaveLength(65_536))
 })
 
 describe('sizeBytes', () => {
@@ -43,10 +46,10 @@ describe('sizeBytes', () => {
     ['12', 12],
     ['12 X', undefined],
     [undefined, undefined],
-  ])('%s → %s', (text, value) => expect(sizeBytes(text)).toBe(value))
+  ])('parses "%s" as %s bytes', (text, value) => expect(sizeBytes(text)).toBe(value))
 })
 
-it('assignments strips the quotes in os-release', () => {
+it('assignments() strips the quotes from the values in os-release', () => {
   const values = parseKeyValueLines('ID=debian\nPRETTY_NAME="Debian \\"12\\""\n# comment\nEMPTY=\n')
   expect(Object.fromEntries(values)).toEqual({
     ID: 'debian',
@@ -55,16 +58,16 @@ it('assignments strips the quotes in os-release', () => {
   })
 })
 
-it('printable drops padding and control characters', () => {
+it('printable() drops padding and control characters', () => {
   expect(printableAscii(Buffer.from('S64GNE0R \0\x01\n'))).toBe('S64GNE0R')
   expect(printableAscii(Buffer.from([0, 0]))).toBeUndefined()
 })
 
-it('compact drops undefined values only', () => {
+it('compact() drops undefined values and keeps all others', () => {
   expect(compact({ a: undefined, b: 0, c: '', d: false })).toStrictEqual({ b: 0, c: '', d: false })
 })
 
-it('pciAddressOf takes the last device on the path, also in a domain of five digits', () => {
+it('pciAddressOf() returns the last PCI address in a sysfs path, even with a five-digit PCI domain', () => {
   expect(pciAddressOf('/sys/devices/pci0000:80/0000:80:01.0/0000:82:00.0/net/eth0')).toBe(
     '0000:82:00.0',
   )
@@ -78,10 +81,12 @@ describe('parseVolumeGroupName', () => {
     ['keel--nvme-thin_tdata', 'keel-nvme'],
     ['ceph--1f--2e-osd--block--7', 'ceph-1f-2e'],
     ['plain', 'plain'],
-  ])('%s → %s', (name, group) => expect(parseVolumeGroupName(name)).toBe(group))
+  ])('maps the device-mapper name %s to the volume group %s', (name, group) =>
+    expect(parseVolumeGroupName(name)).toBe(group),
+  )
 })
 
-describe('vital product data', () => {
+describe('parsing SCSI vital product data (VPD)', () => {
   it('yields nothing if the page is wrong, too short or absent', () => {
     for (const page of [undefined, Buffer.alloc(3), Buffer.alloc(700)]) {
       expect(vpdSerial(page)).toBeUndefined()
@@ -94,7 +99,7 @@ describe('vital product data', () => {
     [7200, 7200],
     [0, undefined],
     [0xffff, undefined],
-  ])('rotation rate %d → %s', (rate, rpm) => {
+  ])('reads the rotation rate field %d as %s rpm', (rate, rpm) => {
     const page = Buffer.from([0, 0xb1, 0, 60, rate >> 8, rate & 0xff])
     expect(vpdRpm(page)).toBe(rpm)
   })

@@ -11,7 +11,7 @@ import { collectSection } from './section.ts'
 const reader = createSysReader(fixture('no-dmi-vm'))
 const options = { reader, clock: systemClock }
 
-describe('a section', () => {
+describe('a section of the hardware report', () => {
   it('has a hash that depends only on its facts', async () => {
     const facts = { nodes: [] }
     const plain = await collectSection('numa', async () => facts, options)
@@ -28,7 +28,7 @@ describe('a section', () => {
     expect(gapped.meta).toMatchObject({ status: 'PARTIAL', sha256: plain.meta.sha256 })
   })
 
-  it('whose collector fails is unavailable, with the reason', async () => {
+  it('is marked as unavailable, with the reason, if its collector fails', async () => {
     const section = await collectSection(
       'numa',
       async () => {
@@ -44,7 +44,7 @@ describe('a section', () => {
     })
   })
 
-  it('reports its duration correctly even if the clock is set meanwhile', async () => {
+  it('reports its collection time correctly even if the system clock is changed meanwhile', async () => {
     const clock = createFakeClock()
 
     const setBack = async () => {
@@ -58,7 +58,7 @@ describe('a section', () => {
     expect(meta.collectMs).toBeLessThan(60_000)
   })
 
-  it('limits the number of gaps that it lists', async () => {
+  it('lists only a limited number of missing values', async () => {
     const section = await collectSection(
       'numa',
       async ({ gap }) => {
@@ -72,7 +72,7 @@ describe('a section', () => {
     expect(section.meta.gaps.at(-1)?.reason).toBe('4800 further gaps are not listed')
   })
 
-  it('stops when its report is cancelled', async () => {
+  it('is no longer collected once the report is cancelled', async () => {
     const abort = new AbortController()
     abort.abort(new Error('stopped'))
     await expect(
@@ -81,7 +81,7 @@ describe('a section', () => {
   })
 })
 
-it('a report of an empty tree has every section and no invented value', async () => {
+it('the hardware report of an empty sysfs tree has every section, and no invented values', async () => {
   using tree = tempTree()
   const inventory = await collectInventory({ sysroot: tree.root, clock: systemClock, node: 'n' })
   expect(inventory.sections.map((section) => section.name)).toEqual(SECTION_NAMES)
@@ -93,7 +93,7 @@ it('a report of an empty tree has every section and no invented value', async ()
 })
 
 it.each(['r660-2s', 'no-dmi-vm', 'doubtful-ids', 'multipath'])(
-  'two reports of %s have the same hashes',
+  'reading the fixture %s twice gives the same section hashes',
   async (name) => {
     const read = () => collectInventory({ sysroot: fixture(name), clock: systemClock, node: 'n' })
     const hashes = async () => (await read()).sections.map((section) => section.meta.sha256)

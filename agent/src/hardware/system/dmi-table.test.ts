@@ -26,8 +26,8 @@ const END = structure(127, Buffer.alloc(0), [])
 const only = (each: Buffer) => parseMemoryTable(Buffer.concat([each, END]))?.dimms[0]
 const GiB = 2 ** 30
 
-describe('the memory table', () => {
-  it('reads the modules of a server, flash memory left out', () => {
+describe('the parser of the DMI memory table', () => {
+  it("lists a server's memory modules, and leaves out flash memory", () => {
     const table = parseMemoryTable(TABLE)
     expect(table?.dimms).toHaveLength(3)
     expect(table?.dimms[0]).toEqual({
@@ -55,8 +55,8 @@ describe('the memory table', () => {
     ['mebibytes', { 12: 1536 }, 1536 * 2 ** 20],
     ['kibibytes', { 12: 0x8000 | 512 }, 512 * 2 ** 10],
     ['more than 32 GiB', { 12: 0x7fff, 28: 0, 30: 2 }, 128 * GiB],
-    ['not told', { 12: 0xffff }, undefined],
-  ])('reads a size: %s', (_, words, sizeBytes) => {
+    ['unknown size', { 12: 0xffff }, undefined],
+  ])('decodes the size field of a memory module: %s', (_, words, sizeBytes) => {
     expect(only(device(words))?.sizeBytes).toBe(sizeBytes)
   })
 
@@ -65,7 +65,7 @@ describe('the memory table', () => {
     ['the whole of a persistent module', { 40: 7 }, GiB],
     ['nothing of a module in memory mode', { 40: 7, 62: 0x4000 }, undefined],
     ['nothing of ordinary DRAM', { 40: 3, 62: 0x4000 }, undefined],
-  ])('counts as persistent %s', (_, words, persistentBytes) => {
+  ])('counts %s as persistent memory', (_, words, persistentBytes) => {
     expect(only(device({ 12: 1024, ...words }))?.persistentBytes).toBe(persistentBytes)
   })
 
@@ -92,7 +92,7 @@ describe('the memory table', () => {
     expect(dimm).toEqual({ locator: 'A1', sizeBytes: 2 ** 20 })
   })
 
-  it('reads the short structure of an old firmware', () => {
+  it('reads the shorter module record that old firmware writes', () => {
     expect(only(device({ 12: 1024 }, ['J1'], 0x15))).toEqual({ locator: 'J1', sizeBytes: GiB })
   })
 

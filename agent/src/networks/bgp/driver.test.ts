@@ -45,7 +45,7 @@ function setUp() {
   return { apply, node }
 }
 
-it('stops a running BIRD only after a coordinator confirms that BGP is not desired', async () => {
+it('the BGP driver stops a running BIRD daemon only after a coordinator confirms that BGP should be off', async () => {
   const { apply, node } = setUp()
   await apply()
   expect(node.config).toBe('from the previous agent')
@@ -55,7 +55,7 @@ it('stops a running BIRD only after a coordinator confirms that BGP is not desir
   expect(node.config).toBe('')
 })
 
-it('makes its routes less preferred while it has no coordinator', async () => {
+it('the BGP driver announces its routes as less preferred while the node is disconnected from the coordinator', async () => {
   const { apply, node } = setUp()
   await apply(SPEC)
   expect(node.config).toContain('bgp_med = 100;')
@@ -65,7 +65,7 @@ it('makes its routes less preferred while it has no coordinator', async () => {
   expect(node.config).toContain('bgp_med = 0;')
 })
 
-it('is ready with one of two BGP sessions established, and names the other', async () => {
+it('the BGP driver is ready when one of two sessions is established, and names the session that is down', async () => {
   expect(await setUp().apply(SPEC)).toMatchObject({
     phase: 'Ready',
     message: 'no session with 192.0.2.2 (Socket: Connection refused)',
@@ -75,8 +75,11 @@ it('is ready with one of two BGP sessions established, and names the other', asy
 it.each<[Partial<BgpSpec>, RegExp]>([
   [{ password: 'a"; import all; #' }, /^the BGP password has unsupported characters$/],
   [{ routes: [{ destination: '10.0.0.0/8; }', nextHop: '10.0.0.1' }] }, /is not a valid CIDR/],
-])('refuses values that would inject text into the configuration: %j', async (changes, message) => {
-  const { apply, node } = setUp()
-  await expect(apply({ ...SPEC, ...changes })).rejects.toThrow(message)
-  expect(node.config).toBe('from the previous agent')
-})
+])(
+  "the BGP driver refuses values that would inject text into BIRD's configuration: %j",
+  async (changes, message) => {
+    const { apply, node } = setUp()
+    await expect(apply({ ...SPEC, ...changes })).rejects.toThrow(message)
+    expect(node.config).toBe('from the previous agent')
+  },
+)

@@ -120,8 +120,8 @@ describe('a bond', () => {
   })
 })
 
-describe('the VLAN of a port', () => {
-  it('is enforced and cleared only where the desired state has set it', async () => {
+describe('the VLAN tag of a bridge port', () => {
+  it('is restored or cleared only if Keelson set it, so a manual tag on another port stays', async () => {
     const runner = agent()
     runner.offer([withPorts({ name: 'eth1', vlanId: 100 }, 'eth2')])
     await seen(runner, { phase: 'Ready' })
@@ -134,7 +134,7 @@ describe('the VLAN of a port', () => {
   })
 })
 
-it('leaves the objects of OVN alone, even when a managed bridge is removed', async () => {
+it("the bridge driver leaves OVN's objects unchanged, even when it removes a managed bridge", async () => {
   const patch = (name: string, peer: string) => [
     'set',
     'Interface',

@@ -44,7 +44,7 @@ afterAll(() => node.stop())
 describe('a bridge', () => {
   const lan = bridge('u1', 'br-lan', ['eth1', 'eth2'])
 
-  it('waits for an OVSDB that is not initialized yet', async () => {
+  it('is not created until the Open vSwitch database is initialized', async () => {
     const runner = agent()
     runner.offer([lan])
 
@@ -54,7 +54,7 @@ describe('a bridge', () => {
     await seen(runner, { phase: 'Ready', message: '' })
   })
 
-  it('is created with ownership marks and its links up, and is removed completely', async () => {
+  it('is created with its links up and marked as owned by Keelson, and leaves nothing behind when removed', async () => {
     const links = () => node.ip('-brief', 'link').match(/^\S+/gm)
     node.vsctl('add-br', 'br-ext', '--', 'set', 'Bridge', 'br-ext', 'datapath_type=netdev')
 
@@ -134,7 +134,7 @@ describe('a bridge', () => {
   })
 })
 
-describe('configuration that Keelson does not own', () => {
+describe('conflicting network configuration that Keelson does not own', () => {
   it('is named in the error and left unchanged', async () => {
     node.vsctl(
       'add-br',
@@ -192,7 +192,7 @@ describe('configuration that Keelson does not own', () => {
     expect(readBridgeSettings(node, 'br-ext')).toBe(before)
   })
 
-  it('stops blocking a bridge as soon as it is removed', async () => {
+  it('no longer blocks the creation of a bridge once the conflict is removed', async () => {
     node.vsctl('add-br', 'br-lan')
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', [])])
@@ -202,7 +202,7 @@ describe('configuration that Keelson does not own', () => {
   })
 })
 
-describe('the management link', () => {
+describe("the management link (the node's interface toward the coordinator)", () => {
   it('is refused as a bridge port without --trial', async () => {
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', ['eth0'])])

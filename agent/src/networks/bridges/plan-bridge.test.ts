@@ -126,15 +126,18 @@ const CASES: readonly [
   ['the bridge is already deleted', 'Absent', undefined, undefined],
 ]
 
-describe('the next step', () => {
-  it.each(CASES)('when %s', (_what, wanted, bridge, step) => {
-    const desired: DesiredItem =
-      wanted === 'Absent'
-        ? { ...item, intent: 'Absent', spec: {} }
-        : { ...item, spec: { ...spec, ...wanted } }
+describe('planBridge', () => {
+  it.each(CASES)(
+    'chooses the next step, if any is needed, when %s',
+    (_what, wanted, bridge, step) => {
+      const desired: DesiredItem =
+        wanted === 'Absent'
+          ? { ...item, intent: 'Absent', spec: {} }
+          : { ...item, spec: { ...spec, ...wanted } }
 
-    expect(planBridge(desired, observeBridges(bridge ? [bridge] : []).get('u1'))).toEqual(step)
-  })
+      expect(planBridge(desired, observeBridges(bridge ? [bridge] : []).get('u1'))).toEqual(step)
+    },
+  )
 
   it.each([
     [
@@ -152,12 +155,12 @@ describe('the next step', () => {
     [{ ...spec, ports: [{ ...bond, mode: 'Fast' }] }, 'ports[0].mode "Fast" is invalid'],
     [{ ...spec, ports: [{ name: 'eth1', vlanId: '7' }] }, 'vlanId "7" is not an integer'],
     [{ ...spec, ports: [{ name: 'eth1', trunks: [7] }] }, 'ports[0].trunks needs a newer agent'],
-  ])('is refused for %j', (wrong, message) => {
+  ])('refuses the invalid bridge spec %j', (wrong, message) => {
     expect(() => planBridge({ ...item, spec: wrong }, undefined)).toThrow(message)
   })
 })
 
-describe('the next step for a bridge with the management link', () => {
+describe("planBridge for a bridge that contains the node's management link", () => {
   const trial = { uid: 'u1', link: 'eth1', state: 'Confirmed', isAstray: false } as const
   const wanted = { ...item, spec: { ...spec, trial: true } }
   const without = { ...item, spec: { ...spec, ports: ['eth2'] } }
@@ -181,7 +184,7 @@ describe('the next step for a bridge with the management link', () => {
     ['the link is no longer in the spec', without, [there(both)], {}, leave],
     ['the bridge is to be deleted', gone, [there(both)], {}, leave],
     ['the bridge is to be deleted, but is already gone', gone, [], {}, leave],
-  ])('when %s', (_what, desired, bridges, over, step) => {
+  ])('chooses the next step, if any is needed, when %s', (_what, desired, bridges, over, step) => {
     const seen = observeBridges(bridges, new Map(), { ...trial, ...over }).get('u1')
     const next = planBridge(desired, seen)
     if (step === undefined) expect(next).toBeUndefined()
@@ -201,7 +204,7 @@ describe('the status of a bridge', () => {
     )
   })
 
-  it('waits until ovs-vswitchd has processed the bridge', () => {
+  it('is not ready until ovs-vswitchd has processed the bridge', () => {
     const message = 'ovs-vswitchd has not applied the configuration yet'
     const waiting = { ...port('eth1'), links: [{ ...port('eth1').links[0]!, number: undefined }] }
     expect(fate(waiting)?.finding).toEqual({ phase: 'Pending', message })

@@ -50,20 +50,25 @@ const CASES: readonly [string, Partial<NodeLinks>, string, string | undefined][]
   ['a free link', {}, 'eth2', undefined],
   ['a link in a bond', {}, 'eth0', 'port eth0 is in bond0 of the kernel'],
   [
-    'the link below everything',
+    'the physical link under the route to the coordinator',
     none,
     'eth0',
     `port eth0 ${leads('192.0.2.1', 'br0 → bond0.5 → bond0 → eth0')}`,
   ],
-  ['the bond', {}, 'bond0', `port bond0 ${leads('192.0.2.1', 'br0 → bond0.5 → bond0')}`],
   [
-    'a more exact route',
+    'the bond under the route to the coordinator',
+    {},
+    'bond0',
+    `port bond0 ${leads('192.0.2.1', 'br0 → bond0.5 → bond0')}`,
+  ],
+  [
+    'a more specific route to the coordinator',
     { ...none, routes: [way('0.0.0.0', 0, 'br0'), way('192.0.2.0', 28, 'eth2')] },
     'eth2',
     `port eth2 ${leads('192.0.2.1', 'eth2')}`,
   ],
   [
-    'a spare way to the coordinator',
+    'a backup route to the coordinator',
     { ...none, routes: [way('0.0.0.0', 0, 'br0', 1), way('0.0.0.0', 0, 'eth2', 9)] },
     'eth2',
     undefined,
@@ -75,7 +80,7 @@ const CASES: readonly [string, Partial<NodeLinks>, string, string | undefined][]
     `port eth2 ${leads('2001:db8::1', 'eth2')}`,
   ],
   [
-    'the only way out, when no coordinator is known',
+    'the only uplink, when no coordinator is known',
     { ...none, coordinators: [] },
     'bond0',
     "port bond0 is this node's only uplink: the default route is br0 → bond0.5 → bond0",
@@ -87,17 +92,20 @@ const CASES: readonly [string, Partial<NodeLinks>, string, string | undefined][]
     'port eth3 is in use: 198.51.100.7 would become unreachable',
   ],
   [
-    'an address on a VLAN, which has its packets first',
+    'an address on a VLAN interface, which receives its packets before the bridge',
     { lower: new Map([['eth3.5', ['eth3']]]), addresses: new Map([['eth3.5', ['198.51.100.7']]]) },
     'eth3',
     undefined,
   ],
 ]
 
-describe('a port', () => {
-  it.each(CASES)('%s', (_what, links, port, message) => {
-    expect(refusal(links, port)).toBe(message)
-  })
+describe('the check of a new bridge port', () => {
+  it.each(CASES)(
+    'accepts a link only if the node does not depend on it: %s',
+    (_what, links, port, message) => {
+      expect(refusal(links, port)).toBe(message)
+    },
+  )
 })
 
 describe('a bridge that the node itself uses', () => {
@@ -107,7 +115,7 @@ describe('a bridge that the node itself uses', () => {
   const links = { ...node, ...none, routes: [way('0.0.0.0', 0, 'br-lan')] }
   const message = `bridge br-lan ${leads('192.0.2.1', 'br-lan')}`
 
-  it('is neither removed nor moved to another datapath, nor does it lose ports', () => {
+  it('cannot be removed, moved to another datapath or have ports removed', () => {
     const change = { type: 'Change', uid: 'u1', set: [], remove: [] } as const
     expect(() => checkStep({ type: 'Remove', uid: 'u1' }, links, [ours])).toThrow(message)
     expect(() => checkStep({ ...change, remove: ['eth2'] }, links, [ours])).toThrow(message)
@@ -120,7 +128,7 @@ describe('a bridge that the node itself uses', () => {
     ).not.toThrow()
   })
 
-  it('keeps the links underneath its ports out of other bridges', () => {
+  it('prevents the links underneath its ports from being added to other bridges', () => {
     const lower = new Map([['eth2', ['eth3']]])
     expect(refusal({ ...links, lower }, 'eth3', [ours])).toBe(
       `port eth3 ${leads('192.0.2.1', 'br-lan → eth2 → eth3')}`,
@@ -128,8 +136,8 @@ describe('a bridge that the node itself uses', () => {
   })
 })
 
-describe('on Talos', () => {
-  it('refuses a link that underlies an address, even without a coordinator route', () => {
+describe('the check of a new bridge port on Talos', () => {
+  it('refuses a link that carries the Talos API address, even if the coordinator is reached over another link', () => {
     const links = { coordinators: ['10.244.0.5'], routes: [way('10.244.0.0', 16, 'ovn0')] }
 
     expect(refusal(links, 'bond0')).toBeUndefined()
@@ -137,7 +145,7 @@ describe('on Talos', () => {
     expect(refusal({ ...links, isTalos: true }, 'eth2')).toBeUndefined()
   })
 
-  it('neither offers nor starts a trial', () => {
+  it('neither suggests nor starts a trial move of the management link into a bridge', () => {
     const spec = { name: 'br-new', ports: [{ name: 'br0', links: ['br0'] }], datapath } as const
     const step = { type: 'Make', uid: 'u1', spec } as const
 

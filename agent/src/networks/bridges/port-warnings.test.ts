@@ -83,8 +83,13 @@ it.each<[string, SwitchPort, Cabling, string[]]>([
     NO_NEIGHBORS,
     ['eth1 has MTU 1500, not 9000'],
   ],
-])('computes the warnings for %s', (_what, port, cabling, messages) => {
-  const remarks = findPortWarnings(port, cabling)
-  expect(remarks.map(({ message }) => message)).toEqual(messages)
-  expect(remarks.some(({ isDead }) => isDead)).toBe(messages.join().includes('carries no traffic'))
-})
+])(
+  'a bridge port gets the warnings, if any, that its cabling calls for: %s',
+  (_what, port, cabling, messages) => {
+    const remarks = findPortWarnings(port, cabling)
+    expect(remarks.map(({ message }) => message)).toEqual(messages)
+    expect(remarks.some(({ isDead }) => isDead)).toBe(
+      messages.join().includes('carries no traffic'),
+    )
+  },
+)

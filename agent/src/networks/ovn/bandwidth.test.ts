@@ -17,7 +17,7 @@ async function flood(from: Guest, to: Guest, address: string): Promise<number> {
   return Number(/^Udp: \d+ (\d+)/m.exec(await to.run('cat', '/proc/net/snmp'))![1])
 }
 
-it('limits a port in both directions, until the limit is removed', async () => {
+it("a bandwidth limit throttles a port's traffic in both directions until the limit is removed", async () => {
   const [h1, h2] = world.hosts
   const limit = (limitKbps?: number) =>
     world.want((node) => [red.network(node), red.port(11, h1!, { limitKbps }), red.port(12, h2!)])

@@ -9,7 +9,7 @@ const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 const read = (...items: DesiredItem[]) => readDesiredNetworking(items, 'h1')
 
-it('groups ports by network, and identifies the local ports', () => {
+it('parsing the desired state groups ports by network, and identifies the ports on this node', () => {
   const leaving: DesiredItem = { kind: 'network', uid: 'gone', intent: 'Absent', spec: {} }
   const other: DesiredItem = { kind: 'bridge', uid: 'b', intent: 'Present', spec: {} }
   const ports = [red.port(11, h1), red.port(12, h2), blue.port(11, h2)]
@@ -74,9 +74,12 @@ it.each<[why: string, wrong: DesiredItem]>([
   ['its network is not on this node', blue.port(12, h1)],
   ['tunnels to 10.77.0.1 lead to node "h1"', red.port(12, { ...h1, node: 'h3' })],
   ['tunnels to 10.77.0.2 lead to node "h2"', red.port(13, { ...h2, node: 'h3' })],
-])('refuses an invalid item with "%s", and keeps the other items', (why, wrong) => {
-  const good = [red.network(h1), red.port(11, h1), red.port(21, h2)]
-  const { networks, refusals } = read(...good, wrong)
-  expect([...refusals]).toEqual([[wrong.uid, expect.stringContaining(why)]])
-  expect(networks.map(({ ports, uid }) => [uid, ports.length])).toEqual([[red.uid, 2]])
-})
+])(
+  'an invalid network item is refused with the message "%s", and the valid items are kept',
+  (why, wrong) => {
+    const good = [red.network(h1), red.port(11, h1), red.port(21, h2)]
+    const { networks, refusals } = read(...good, wrong)
+    expect([...refusals]).toEqual([[wrong.uid, expect.stringContaining(why)]])
+    expect(networks.map(({ ports, uid }) => [uid, ports.length])).toEqual([[red.uid, 2]])
+  },
+)

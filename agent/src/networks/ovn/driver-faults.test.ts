@@ -13,7 +13,7 @@ import {
 const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 
-describe('networks of two nodes', () => {
+describe('OVN networks across two nodes', () => {
   let world: TestNodes
   let [h1, h2]: readonly TestNode[] = []
   let guests: readonly Guest[]
@@ -51,7 +51,7 @@ describe('networks of two nodes', () => {
     await expect.poll(reached).toEqual(NAMES)
   })
 
-  it('restart a daemon that has crashed', async () => {
+  it('recover from a crashed OVN daemon, which the agent restarts', async () => {
     const before = h1!.daemons()
     process.kill(Number(before.get('northd')), 'SIGKILL')
     await expect.poll(() => h1!.daemons().get('northd')).not.toBe(undefined)
@@ -100,7 +100,7 @@ describe('networks of two nodes', () => {
     await expect.poll(() => h2!.told().kinds).toHaveLength(5)
   })
 
-  it('follow a port to another node', async () => {
+  it('deliver traffic to a port after the port moves to another node', async () => {
     await guests[1]!.unplug()
     const moved = (node: TestNode) => [
       red.network(node),
@@ -123,7 +123,7 @@ describe('networks of two nodes', () => {
     await expect.poll(reached).toEqual(NAMES)
   })
 
-  it('follow a node to another address', async () => {
+  it("keep working after a node's address changes", async () => {
     const [before, after] = [h2!.tunnelAddress, '10.77.0.22']
 
     const move = (from: string, to: string) => {

@@ -5,7 +5,7 @@ import { createTenant, createTestNodes, type Guest, type TestNodes } from './tes
 const red = createTenant('red', 51)
 const blue = createTenant('blue', 52)
 
-describe('two tenants with the same addresses on three nodes', () => {
+describe('the networks of two tenants that use the same IP addresses on three nodes', () => {
   let world: TestNodes
   let reds: readonly Guest[]
   let blues: readonly Guest[]
@@ -31,7 +31,7 @@ describe('two tenants with the same addresses on three nodes', () => {
   })
   afterAll(() => world.stop())
 
-  it('reach their own guests', async () => {
+  it('connect the guests of the same tenant', async () => {
     for (const guests of [reds, blues]) {
       for (const from of guests) {
         for (const { name } of guests) {
@@ -43,7 +43,7 @@ describe('two tenants with the same addresses on three nodes', () => {
     }
   })
 
-  it("cannot reach the other tenant's guests", async () => {
+  it("do not let a guest reach the other tenant's guests", async () => {
     for (const address of ['10.1.0.21', 'fd00:1::21']) {
       for (const from of blues) await expect.poll(() => from.ask(address)).toBe(lonelyBlue.name)
       expect(await Promise.all(reds.map((from) => from.ask(address)))).toEqual(['', '', ''])
@@ -96,7 +96,7 @@ describe('two tenants with the same addresses on three nodes', () => {
     await alike.unplug()
   })
 
-  it('are not affected by invalid items', async () => {
+  it('keep working when the desired state also contains invalid items', async () => {
     const [node] = world.hosts
     const good = [red.network(node!), red.port(11, node!)]
     const bad = createTenant('bad', 53)
@@ -145,7 +145,7 @@ describe('two tenants with the same addresses on three nodes', () => {
     await expect.poll(() => guest.ask('10.1.0.7')).toBe('vlan-7')
     expect(await guest.ask('10.1.0.8')).toBe('')
   })
-  it('keep a network that the desired state omits, until its tunnel key is reused', async () => {
+  it('keep working when omitted from the desired state, until another network takes their tunnel key', async () => {
     const node = world.hosts[2]!
     const other = createTenant('other', 55)
     node.want([other.network(node)])

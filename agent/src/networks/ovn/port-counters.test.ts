@@ -25,12 +25,12 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true })
 })
 
-it('reports nothing on a node without Open vSwitch', async () => {
+it('no port counters are reported on a node without Open vSwitch', async () => {
   await counters.probe.ask()
   expect([counters.take(), counters.problem()]).toEqual([undefined, undefined])
 })
 
-it("counts traffic from the VM's point of view, and reports each sample once", async () => {
+it("port counters count traffic from the VM's point of view, and each sample is reported only once", async () => {
   mkdirSync(join(root, 'run/openvswitch'), { recursive: true })
   symlinkSync(node.socket, join(root, 'run/openvswitch/db.sock'))
 
@@ -70,7 +70,7 @@ it("counts traffic from the VM's point of view, and reports each sample once", a
   await Promise.all([one!.unplug(), other!.unplug()])
 })
 
-it('gives the reason when Open vSwitch does not answer', async () => {
+it('reading the port counters reports the reason when Open vSwitch does not answer', async () => {
   await node.kill('server')
   await counters.probe.ask()
   expect(counters.take()).toBeUndefined()

@@ -116,7 +116,7 @@ function content(): readonly string[] {
     .toSorted()
 }
 
-it('converges to the same rows regardless of the previous desired state', async () => {
+it('a desired state results in the same OVN database rows, whichever desired state was applied before', async () => {
   await expect.poll(() => database.tables()).toBeDefined()
   await fc.assert(
     fc.asyncProperty(document, document, async (before, after) => {

@@ -76,7 +76,7 @@ describe('the security groups of a port', () => {
       [rule('Ingress', { protocol: 'Udp' }), rule('Ingress', { protocol: 'Icmp' })],
     ],
     ['allow no ingress by a rule without peers', '------xx', [rule('Ingress', { peers: [] })]],
-  ])('%s', async (_, expected, ...groups) => {
+  ])('determine which traffic passes: %s', async (_, expected, ...groups) => {
     await want(...groups)
     await expect.poll(answers).toBe(expected)
   })

@@ -119,7 +119,7 @@ describe('network services on two nodes', () => {
     await expect.poll(() => answersTo(third!, '192.0.2.12')).toEqual(all)
   })
 
-  it('a backend that fails its health check is reported and gets no local traffic', async () => {
+  it('a load balancer backend that fails its health check is reported, and gets no traffic from its own node', async () => {
     // Its answers get lost.
     const lose = ['route', 'add', 'blackhole']
     await second!.run('ip', ...lose, '10.1.0.250')
@@ -134,7 +134,7 @@ describe('network services on two nodes', () => {
     await expect.poll(told).toEqual({})
   })
 
-  it('a removed backend gets no traffic', async () => {
+  it('a backend that is removed from a load balancer gets no more traffic', async () => {
     members = [12]
     await world.want(items)
     await expect.poll(() => answersTo(third!, '10.1.0.200')).toEqual([second!.name])

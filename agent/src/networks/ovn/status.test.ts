@@ -48,9 +48,17 @@ it.each<
     { phase: 'Failed', message: 'port refused: key 0 is below 1' },
   ],
   ['a port of another node', red.port(12, h2!), {}, undefined],
-])('derives the status of %s', (_, item, known, expected) => {
-  const document = readDesiredNetworking(item.kind === 'port' ? [network, item] : [item], 'h1')
-  const told = buildNetworkItemReport(item, document, { ...NO_OBSERVED_NETWORKING, ...known }, 'h1')
-  if (expected === undefined) expect(told).toBeUndefined()
-  else expect(told).toMatchObject(expected)
-})
+])(
+  "a network item's status is derived from the observed OVN state: %s",
+  (_, item, known, expected) => {
+    const document = readDesiredNetworking(item.kind === 'port' ? [network, item] : [item], 'h1')
+    const told = buildNetworkItemReport(
+      item,
+      document,
+      { ...NO_OBSERVED_NETWORKING, ...known },
+      'h1',
+    )
+    if (expected === undefined) expect(told).toBeUndefined()
+    else expect(told).toMatchObject(expected)
+  },
+)

@@ -4,7 +4,7 @@ import { createMessageSplitter } from './messages.ts'
 
 const message = fc.dictionary(fc.string(), fc.jsonValue(), { noNullPrototype: true })
 
-it('finds every message, wherever the stream is cut', () => {
+it('the OVSDB message splitter finds every JSON message, wherever the chunk boundaries fall', () => {
   const cuts = fc.array(fc.nat(200), { maxLength: 10 })
   fc.assert(
     fc.property(fc.array(message, { maxLength: 5 }), cuts, (sent, places) => {
@@ -18,7 +18,7 @@ it('finds every message, wherever the stream is cut', () => {
   )
 })
 
-it('is not misled by braces, quotes and escapes inside strings', () => {
+it('the OVSDB message splitter ignores braces, quotes and escapes inside JSON strings', () => {
   const split = createMessageSplitter()
   const odd = { 'a}"': '{\\', b: ['"}', { c: '\\"' }] }
   const text = JSON.stringify(odd)

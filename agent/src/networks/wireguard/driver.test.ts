@@ -76,13 +76,16 @@ it.each([
   ['192.0.2.2 ipproto 6 sport 7443 dport 40000', false],
   ['192.0.2.2 ipproto 17 sport 6094 dport 6094', false],
   ['192.0.2.9 ipproto 6 sport 40000 dport 7001', false],
-])('at agent start, %s is blocked: %s', async (flow, expected) => {
-  await open(createMemoryLedger('n1', desired()))
-  expect(isBlocked(flow)).toBe(expected)
-})
+])(
+  'at agent start, only traffic that must be encrypted is blocked outside the tunnel (to %s, blocked: %s)',
+  async (flow, expected) => {
+    await open(createMemoryLedger('n1', desired()))
+    expect(isBlocked(flow)).toBe(expected)
+  },
+)
 
 it.each([7443, 8000])(
-  'blocks a new peer on port %i, and still blocks the old one',
+  'storing a new peer blocks unencrypted traffic to its port %i, and the previous peer stays blocked',
   async (port) => {
     const { ledger } = await open(createMemoryLedger('n1', desired()))
     await ledger.store(desired('192.0.2.3', port))
@@ -91,7 +94,7 @@ it.each([7443, 8000])(
   },
 )
 
-it('neither starts nor stores a desired state if it cannot block', async () => {
+it('the WireGuard driver refuses to start, or to store a desired state, if it cannot block unencrypted traffic', async () => {
   const broken: CommandRunner = { run: () => Promise.reject(new Error('no ip')) }
   await expect(open(createMemoryLedger('n1', desired()), broken)).rejects.toThrow('cannot block')
   const { ledger } = await open(createMemoryLedger('n1'), broken)
@@ -99,7 +102,7 @@ it('neither starts nor stores a desired state if it cannot block', async () => {
   expect(ledger.current()).toBeUndefined()
 })
 
-it('restores deleted rules even if the tunnel fails, and removes only its own', async () => {
+it('the WireGuard driver restores its deleted routing rules even if the tunnel fails, and removes only its own rules', async () => {
   await runBatch(runner, ['rule add priority 6 table 9', 'route add unreachable 10.0.0.1 table 9'])
   const before = routing()
   const { driver, ledger } = await open(createMemoryLedger('n1', desired()))
@@ -111,7 +114,7 @@ it('restores deleted rules even if the tunnel fails, and removes only its own', 
   expect(routing()).toBe(before)
 })
 
-it('locks older agents out of the ledger until encryption is explicitly ended', async () => {
+it('the ledger file has a version that older agents refuse, until encryption is explicitly turned off', async () => {
   const path = join(dataDirectory, 'ledger.json')
   const ledger = await openFileLedger({ path, node: 'n1' })
   const version = async (): Promise<number> => JSON.parse(await readFile(path, 'utf8')).version
@@ -122,7 +125,7 @@ it('locks older agents out of the ledger until encryption is explicitly ended', 
   expect(await version()).toBe(1)
 })
 
-it('keeps its key, readable only by root', async () => {
+it('the WireGuard driver keeps its private key in a file that only root can read', async () => {
   expect(await ensureKeyPair(dataDirectory)).toEqual(await ensureKeyPair(dataDirectory))
   expect((await stat(join(dataDirectory, 'private.pem'))).mode & 0o777).toBe(0o600)
 })

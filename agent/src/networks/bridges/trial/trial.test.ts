@@ -38,7 +38,7 @@ beforeAll(async () => {
 })
 afterAll(() => node.stop())
 
-it('moves the management link into a bridge with its addresses and routes, and back', async () => {
+it('a bridge trial moves the management link, with its addresses and routes, into a bridge, and the move can be undone', async () => {
   expect(node.reaches()).toBe(true)
   node.startAgent()
   node.want([item('u1', ['eth0'], { trial: false })])
@@ -74,7 +74,7 @@ it('moves the management link into a bridge with its addresses and routes, and b
   await node.endAgent()
 })
 
-it('moves the management link into a bond only if the other members are unused', async () => {
+it('a bridge trial moves the management link into a bond only if the other bond members are unused', async () => {
   const { ip, vsctl } = node.vswitch
   ip('link', 'add', 'eth1', 'type', 'veth', 'peer', 'name', 'eth1-far')
   ip('address', 'add', '203.0.113.7/24', 'dev', 'eth1')
@@ -97,7 +97,7 @@ it('moves the management link into a bond only if the other members are unused',
   await node.endAgent()
 })
 
-it('rolls back when no coordinator answers, and does not retry automatically', async () => {
+it('moving the management link into a bridge is rolled back if no coordinator answers, and is not retried automatically', async () => {
   node.startAgent()
   node.want([item('u2', [])])
   await seen({ phase: 'Ready' })
@@ -164,7 +164,7 @@ describe('a rebooted node', () => {
     await isIn()
   })
 
-  it('moves the addresses of a renewed lease to the bridge without a coordinator', async () => {
+  it('moves the addresses of a renewed DHCP lease to the bridge without needing a coordinator', async () => {
     node.cut()
     node.configure()
     await expect.poll(() => node.carriedBy('eth0')).toEqual([])
@@ -174,7 +174,7 @@ describe('a rebooted node', () => {
     expect(node.reaches()).toBe(true)
   })
 
-  it('is reachable without an agent once the transient port is removed', async () => {
+  it('is reachable without an agent once the management link, a transient Open vSwitch port, is removed from the bridge', async () => {
     await boot()
     const transient = ['--bare', '--columns=name', 'find', 'Port', 'other_config:transient=true']
     expect(node.vswitch.vsctl(...transient)).toBe('eth0\n')
@@ -199,7 +199,7 @@ describe('a rebooted node', () => {
   })
 })
 
-it('rolls back when the agent is stopped during the trial', async () => {
+it('moving the management link into a bridge is rolled back if the agent is stopped during the trial', async () => {
   node.startAgent()
   node.want([item('u4', [])])
   await seen({ phase: 'Ready' })
@@ -213,7 +213,7 @@ it('rolls back when the agent is stopped during the trial', async () => {
   await seen({ phase: 'Absent' })
 })
 
-it('rolls back even if the agent crashes during both the trial and the rollback', async () => {
+it('moving the management link into a bridge is rolled back even if the agent crashes in both the trial and the rollback', async () => {
   const empty = item('u5', [])
   node.startAgent()
   node.want([empty])
