@@ -28,10 +28,10 @@ const dataOf = (object: object | undefined) =>
     ]),
   )
 
-describe.each(files)('%s', (file) => {
+describe.each(files)('the app definition %s', (file) => {
   const app = appOf(file)
 
-  it('recognizes all fields of its example, and renders objects from it', () => {
+  it('recognizes all fields of its example spec, and renders Kubernetes objects from that spec', () => {
     expect([
       unknownFields(app.example, app.schema),
       findIgnoredFields(app.example, app.schema),
@@ -50,23 +50,23 @@ describe.each(files)('%s', (file) => {
     expect(odd.filter((name) => others!.includes(name))).toEqual([])
   })
 
-  it('has the test status that the operator suites give it', () => {
+  it('declares the same test status as the README of the operator tests lists for it', () => {
     const page = readFileSync(`${APPS}/../../test/kubernetes/operators/README.md`, 'utf8')
     const row = new RegExp(`^\\| (?:\\w+, )*${app.kind}(?:, \\w+)* \\| (\\w+) `, 'm')
     expect(app.testStatus).toBe(row.exec(page.split('## Managed apps')[1]!)?.[1])
   })
 
-  it('renders an empty spec', () => {
+  it('renders Kubernetes objects even from an empty spec', () => {
     expect(app.render(instanceOf(app, { spec: {} })).objects.size).toBeGreaterThan(0)
   })
 })
 
-it('defines MySQL and MariaDB identically, apart from their headers', () => {
+it('the MySQL and MariaDB app definitions are identical apart from their headers', () => {
   const rest = (file: string) => readFileSync(`${APPS}/${file}`, 'utf8').split(/^prefix: .*$/m)[1]
   expect(rest('mysql.yaml')).toBe(rest('mariadb.yaml'))
 })
 
-it('reuses generated passwords, and does not expand templates in given passwords', () => {
+it('rendering an app reuses its generated passwords, and does not expand templates in user-supplied passwords', () => {
   const password = '"}\n$' + '{spec} {{ x }} : #'
   const users = { ann: {}, bob: { password } }
   const first = postgres.render(instanceOf(postgres, { spec: { users } }))
@@ -78,7 +78,7 @@ it('reuses generated passwords, and does not expand templates in given passwords
   expect(dataOf(again.objects.get('user-ann'))).toEqual({ username: 'ann', password: ann })
 })
 
-it("waits for the operator's objects, and is ready once all servers are", () => {
+it("a Postgres app waits for the operator's CA certificate, and is ready once all its servers are ready", () => {
   const spec = { replicas: 2 }
   const early = postgres.render(instanceOf(postgres, { spec }))
   expect([...early.waiting]).toEqual([['ca', 'live.operatorCa.data["ca.crt"]']])
@@ -97,13 +97,13 @@ it("waits for the operator's objects, and is ready once all servers are", () => 
   ])
 })
 
-it('treats omitted lists as empty', () => {
+it('a Postgres app renders a database whose spec omits some lists, treating them as empty', () => {
   const databases = { shop: { roles: { admin: ['ann'] } } }
   const { objects } = postgres.render(instanceOf(postgres, { spec: { databases } }))
   expect(objects.has('database-shop')).toBe(true)
 })
 
-it('refuses two user names that map to the same Secret', () => {
+it('an app refuses two user names that map to the same Secret', () => {
   const spec = { users: { Ann: {}, ann: {} } }
   expect(() => postgres.render(instanceOf(postgres, { spec }))).toThrow(
     'user-Ann and user-ann would both be the Secret "postgres-a-user-ann"',
@@ -148,7 +148,7 @@ it("bootstraps Postgres from another app's backups, and reports the last backup 
   })
 })
 
-it('adopts the volume claims that an operator has created', () => {
+it('a MariaDB app adopts the PVCs that its operator has created, and creates none itself', () => {
   const mariadb = appOf('mariadb.yaml')
   const live = { 'disk-0': { metadata: { name: 'storage-mariadb-a-0' } } }
   const { objects, waiting } = mariadb.render(instanceOf(mariadb, { spec: {}, live }))
@@ -156,7 +156,7 @@ it('adopts the volume claims that an operator has created', () => {
   expect([objects.has('disk-1'), waiting.size]).toEqual([false, 0])
 })
 
-it('counts ready ClickHouse servers even if the operator says Completed, and adopts their claims', () => {
+it('a ClickHouse app counts its ready servers even if the operator reports Completed, and adopts their PVCs', () => {
   const clickhouse = appOf('clickhouse.yaml')
   const spec = { shards: 2, replicas: 1, clickhouseKeeper: { replicas: 1 } }
   const [first, second] = ['chi-clickhouse-a-clickhouse-0-0', 'chi-clickhouse-a-clickhouse-1-0']
@@ -197,7 +197,7 @@ it("merges the user's NATS settings over the defaults", () => {
   })
 })
 
-it('reports unknown fields and fields that have no effect', () => {
+it("unknown fields in an app's spec are reported, and so are fields that have no effect", () => {
   const spec = { replicsa: 3, users: { ann: { pasword: 'x' } }, tls: { enabled: true } }
   expect(unknownFields(spec, postgres.schema)).toEqual([
     'spec.replicsa is not known; did you mean "replicas"?',

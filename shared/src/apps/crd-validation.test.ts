@@ -28,7 +28,7 @@ const judge = createCrdValidator([
 const judged = (fields: object, kind = 'Cluster') =>
   judge({ apiVersion: 'db.example.org/v1', kind, metadata: { name: 'a' }, spec: fields })
 
-it('finds what the API server would refuse, and what it would drop', () => {
+it('CRD validation finds the values that the Kubernetes API server would refuse, and the fields that it would drop', () => {
   const right = { instances: 2, port: '5432', labels: { a: 'b' }, anything: { at: ['all'] } }
   expect(judged(right)).toEqual([])
   expect(judged({ instances: 'two', storge: { size: '1Gi' } })).toEqual([

@@ -24,7 +24,7 @@ const ANONYMOUS = { external: true, allowAnonymous: true }
 const ANN = { external: true, users: { ann: {} } }
 const service = { spec: { type: 'LoadBalancer' } }
 
-describe('Kafka', () => {
+describe('a Kafka app', () => {
   const render = renderer('kafka')
   const open = { runningBeta: { spec: { kafka: { listeners: [{ name: 'external' }] } } } }
   const after = (rendered: Rendered): Fields => ({ runningBeta: applied(rendered).cluster })
@@ -36,11 +36,14 @@ describe('Kafka', () => {
     ['allowAnonymous removed', EXTERNAL, after(render(ANONYMOUS)), true],
     ['an open app that gets users', ANN, after(render(EXTERNAL, open)), false],
     ['an open app that is closed', { ...ANN, allowAnonymous: false }, open, true],
-  ])('decides on authentication for %s', (_, spec, live, needsLogin) => {
-    const rendered = render(spec, live)
-    expect(text(rendered, 'cluster').includes('scram-sha-512')).toBe(needsLogin)
-    if (!needsLogin) expect(rendered.warnings).toContainEqual(OPEN)
-  })
+  ])(
+    'either requires SCRAM authentication or warns about anonymous access: %s',
+    (_, spec, live, needsLogin) => {
+      const rendered = render(spec, live)
+      expect(text(rendered, 'cluster').includes('scram-sha-512')).toBe(needsLogin)
+      if (!needsLogin) expect(rendered.warnings).toContainEqual(OPEN)
+    },
+  )
 
   const claim = (metadata: Fields): Fields => ({ zooKeeperClaim: { metadata } })
 
@@ -51,15 +54,18 @@ describe('Kafka', () => {
     ['that app after a change', after(render(ANN, open)), true],
     ['an app that has only its volumes left', claim({}), true],
     ['a new app with the name of a deleted one', claim({ deletionTimestamp: 'now' }), false],
-  ])('decides on ZooKeeper for %s', (_, live, usesZooKeeper) => {
-    const rendered = render({}, live)
+  ])(
+    'uses ZooKeeper only if it was created with ZooKeeper, and KRaft otherwise: %s',
+    (_, live, usesZooKeeper) => {
+      const rendered = render({}, live)
 
-    expect(text(rendered, 'cluster').includes('"zookeeper"')).toBe(usesZooKeeper)
-    expect(rendered.objects.has('pool-controllers')).toBe(!usesZooKeeper)
-    expect(rendered.warnings.join().includes('a new Kafka app')).toBe(usesZooKeeper)
-  })
+      expect(text(rendered, 'cluster').includes('"zookeeper"')).toBe(usesZooKeeper)
+      expect(rendered.objects.has('pool-controllers')).toBe(!usesZooKeeper)
+      expect(rendered.warnings.join().includes('a new Kafka app')).toBe(usesZooKeeper)
+    },
+  )
 
-  it('keeps the number of KRaft controllers', () => {
+  it('ignores a change to the number of KRaft controllers, with a warning', () => {
     const controllersBeta = applied(render({}))['pool-controllers']
     const { objects, warnings } = render({ zookeeper: { replicas: 5 } }, { controllersBeta })
 
@@ -71,17 +77,20 @@ describe('Kafka', () => {
     [3, 3, true],
     [0, 3, false],
     [3, 2, false],
-  ])('counts %d brokers and %d ZooKeepers while Strimzi says Ready', (brokers, nodes, isReady) => {
-    const live = {
-      cluster: { status: { conditions: [{ type: 'Ready', status: 'True' }] } },
-      ...open,
-      'v1beta2/kafka-a-kafka': { status: { readyPods: brokers } },
-      'v1beta2/kafka-a-zookeeper': { status: { readyPods: nodes } },
-    }
+  ])(
+    'is ready only if all pods are, even if Strimzi reports Ready (%d of 3 brokers, %d of 3 ZooKeepers)',
+    (brokers, nodes, isReady) => {
+      const live = {
+        cluster: { status: { conditions: [{ type: 'Ready', status: 'True' }] } },
+        ...open,
+        'v1beta2/kafka-a-kafka': { status: { readyPods: brokers } },
+        'v1beta2/kafka-a-zookeeper': { status: { readyPods: nodes } },
+      }
 
-    const progress = `${brokers} of 3 brokers and ${nodes} of 3 metadata nodes are ready`
-    expect(render({}, live)).toMatchObject({ isReady, progress })
-  })
+      const progress = `${brokers} of 3 brokers and ${nodes} of 3 metadata nodes are ready`
+      expect(render({}, live)).toMatchObject({ isReady, progress })
+    },
+  )
 
   it('omits the config of a topic without settings', () => {
     const topic = (config: Fields) => text(render({ topics: [{ name: 'a', config }] }), 'topic-a')
@@ -89,13 +98,13 @@ describe('Kafka', () => {
     expect(topic({})).not.toContain('config')
   })
 
-  it('reports a change that Strimzi skips', () => {
+  it("shows Strimzi's warning when Strimzi skips a scale-down", () => {
     const conditions = [{ type: 'Warning', reason: 'ScaleDownPreventionCheck', message: 'in use' }]
     expect(render({}, { cluster: { status: { conditions } } }).warnings).toEqual(['in use'])
   })
 })
 
-describe('NATS', () => {
+describe('a NATS app', () => {
   const render = renderer('nats')
   const internal = applied(render({}))
   const secured = applied(render(ANN, internal))
@@ -115,18 +124,21 @@ describe('NATS', () => {
     ['its first user', ANN, internal, false],
     ['open pods left', ANN, rolling, false],
     ['no open pods left', ANN, secured, true],
-  ])('decides on exposure with %s', (_, spec, live, isExposed) => {
-    expect(text(render(spec, live), 'service').includes('LoadBalancer')).toBe(isExposed)
-  })
+  ])(
+    'gets a LoadBalancer Service only if clients must authenticate or anonymous access is allowed: %s',
+    (_, spec, live, isExposed) => {
+      expect(text(render(spec, live), 'service').includes('LoadBalancer')).toBe(isExposed)
+    },
+  )
 
-  it('keeps an open app exposed, with a warning', () => {
+  it('stays exposed, with a warning, if it is already exposed without authentication', () => {
     const later = render(EXTERNAL, applied(render(EXTERNAL, { ...internal, service })))
     expect(applied(later)).toMatchObject({ service })
     expect(later.warnings).toContainEqual(OPEN)
   })
 })
 
-it("MongoDB quotes its operator's error", () => {
+it('a MongoDB app shows the error that its operator reports', () => {
   const status = { state: 'error', message: 'Error: check safe defaults', ready: 3, size: 3 }
   expect(renderer('mongodb')({}, { cluster: { status } }).progress).toBe(
     '3 of 3 servers are ready; the operator reports: Error: check safe defaults',
@@ -137,15 +149,18 @@ it.each([
   ['2.11.1', 'v1', /set version to v2$/],
   ['1.3.20', 'v3', /set version to v1$/],
   ['2.11.1', 'v3', /are ready$/],
-])('OpenSearch reports whether its operator changes %s to %s', (running, version, progress) => {
-  const live = { cluster: { status: { version: running } } }
-  expect(renderer('opensearch')({ version }, live).progress).toMatch(progress)
-})
+])(
+  'an OpenSearch app asks to revert only a version change that its operator cannot make (%s to %s)',
+  (running, version, progress) => {
+    const live = { cluster: { status: { version: running } } }
+    expect(renderer('opensearch')({ version }, live).progress).toMatch(progress)
+  },
+)
 
-describe('MariaDB', () => {
+describe('a MariaDB app', () => {
   const render = renderer('mariadb')
 
-  it("lists the privileges of an admin's Grant only once it is being deleted", () => {
+  it("lists explicit privileges in an admin's Grant object only while that Grant is being deleted", () => {
     const spec = { privileges: ['ALL PRIVILEGES'] }
     const items = [
       { metadata: { name: 'kept', uid: '1' }, spec },
@@ -161,7 +176,7 @@ describe('MariaDB', () => {
     expect(JSON.stringify(older.patches)).not.toContain('SHOW CREATE')
   })
 
-  it('restores once, before it creates users or takes backups', () => {
+  it('restores from a backup only once, and before it creates users or takes backups', () => {
     const store = { enabled: true, s3Bucket: 'https://s3.example.org/backups/a/b' }
     const spec = { backup: store, bootstrap: store, users: { ann: {} }, databases: { shop: {} } }
     const first = render(spec)
@@ -183,7 +198,7 @@ describe('MariaDB', () => {
     },
   )
 
-  it('expires binary logs, but restarts existing servers only on request', () => {
+  it('expires binary logs by default if it is new, but an existing app only once binlogRetentionHours is set', () => {
     expect(text(render({}, applied(render({}))), 'cluster')).toContain('logs_seconds=259200')
     const existing = render({}, { cluster: {} })
     expect(text(existing, 'cluster')).toContain('max_allowed_packet=64M\\n"')
@@ -196,13 +211,16 @@ describe('MariaDB', () => {
   it.each([
     [3, 'the number of servers is changing to 2'],
     [2, 'the servers are being updated'],
-  ])('names the pending change while %d servers are Running', (replicas, progress) => {
-    const conditions = [{ type: 'Ready', status: 'True', message: 'Running' }]
-    const live = { cluster: { status: { conditions } }, servers: { spec: { replicas } } }
-    expect(render({}, live)).toMatchObject({ isReady: false, progress })
-  })
+  ])(
+    'is not ready and names the pending change, although the operator reports Running with %d servers',
+    (replicas, progress) => {
+      const conditions = [{ type: 'Ready', status: 'True', message: 'Running' }]
+      const live = { cluster: { status: { conditions } }, servers: { spec: { replicas } } }
+      expect(render({}, live)).toMatchObject({ isReady: false, progress })
+    },
+  )
 
-  it('names the claim of a removed replica when it blocks a new one', () => {
+  it('names the leftover PVC of a removed replica when that PVC blocks a scale-out', () => {
     const claim = { metadata: { ownerReferences: [{}] } }
     const live = { 'disk-1': claim, 'disk-2': claim, servers: { spec: { replicas: 2 } } }
     expect(render({}, live).objects.has('disk-2')).toBe(false)
@@ -216,14 +234,14 @@ describe('MariaDB', () => {
   })
 })
 
-describe('RabbitMQ', () => {
+describe('a RabbitMQ app', () => {
   const render = renderer('rabbitmq')
   const withPassword = (password: string): Fields => ({ users: { ann: { password } } })
   const copy = (password: string): Fields => ({
     'copy-ann': { data: { username: btoa('ann'), password: btoa(password) } },
   })
 
-  it("changes the operator's copy of a password first, and then the User", () => {
+  it("changes a password in the operator's Secret first, and only then updates the User object", () => {
     const first = render(withPassword('old'))
     const second = render(withPassword('new'), { ...applied(first), ...copy('old') })
     const retry = render(withPassword('new'), { ...applied(second), ...copy('old') })
@@ -239,7 +257,7 @@ describe('RabbitMQ', () => {
     expect(text(third, 'user-ann')).not.toBe(text(first, 'user-ann'))
   })
 
-  it('keeps a password that an earlier release failed to change, with a warning', () => {
+  it('keeps the old password, with a warning, if an earlier Keelson release failed to change it', () => {
     const live = { ...applied(render(withPassword('new'))), ...copy('old') }
     expect(render(withPassword('new'), live)).toMatchObject({
       patches: [],
@@ -247,7 +265,7 @@ describe('RabbitMQ', () => {
     })
   })
 
-  it('exposes the metrics port only where it was open, or on request', () => {
+  it('exposes its metrics port only if the port was already exposed or allowAnonymous is set', () => {
     const closed = render(EXTERNAL, { ...applied(render(EXTERNAL)), service })
     expect(text(closed, 'cluster')).toContain('"targetPort":"closed"')
     const upgraded = render(EXTERNAL, { ...applied(render(EXTERNAL, { service })), service })
@@ -257,7 +275,7 @@ describe('RabbitMQ', () => {
     }
   })
 
-  it('labels its pods, without restarting those of an earlier release', () => {
+  it('labels its pods, unless an earlier Keelson release created them and labelling would restart them', () => {
     const labels = { [APP_KIND]: 'RabbitMQ', [APP_NAME]: 'a' }
     const spec = { override: { statefulSet: { spec: { template: { metadata: { labels } } } } } }
     const before = applied(render({})).cluster
@@ -270,15 +288,18 @@ describe('RabbitMQ', () => {
   it.each([
     ['2', '4.2.4', 'RabbitMQ cannot be downgraded: set version to v4.2'],
     ['1', '4.1.8', ''],
-  ])('undoes only an unfinished upgrade: revision %s of 2', (currentRevision, image, progress) => {
-    const spec = { template: { spec: { containers: [{ image: 'rabbitmq:4.2.4-management' }] } } }
-    const servers = { spec, status: { currentRevision, updateRevision: '2' } }
-    const rendered = render({ version: 'v4.1' }, { servers })
-    expect(text(rendered, 'cluster')).toContain(image)
-    expect(rendered.progress).toBe(progress)
-  })
+  ])(
+    'allows a downgrade only while the upgrade is unfinished (StatefulSet at revision %s of 2)',
+    (currentRevision, image, progress) => {
+      const spec = { template: { spec: { containers: [{ image: 'rabbitmq:4.2.4-management' }] } } }
+      const servers = { spec, status: { currentRevision, updateRevision: '2' } }
+      const rendered = render({ version: 'v4.1' }, { servers })
+      expect(text(rendered, 'cluster')).toContain(image)
+      expect(rendered.progress).toBe(progress)
+    },
+  )
 
-  it('lowers the disk alarm on a small volume, and warns of risky specs', () => {
+  it('lowers the free-disk alarm threshold on a small volume, and warns about risky settings', () => {
     expect(text(render({ size: '1Gi' }), 'cluster')).toContain(`absolute = ${2 ** 28}`)
     expect(text(render({}), 'cluster')).not.toContain('disk_free_limit')
     expect(render({ replicas: 2, size: '3Gi' }).warnings.join()).toMatch(/replicas to 3.*to 4Gi/)
@@ -293,14 +314,14 @@ describe('RabbitMQ', () => {
   })
 })
 
-it('warns of Redis servers without a password', () => {
+it('a Redis app warns if its servers have no password', () => {
   const render = renderer('redis')
   const running = { items: [{ metadata: { name: 'rfr-0' }, spec: { containers: [{}] } }] }
   expect(render({ external: true, authEnabled: false }, { running }).warnings).toEqual([OPEN])
   expect(render({}, { running }).warnings).toEqual([expect.stringContaining('the pods rfr-0')])
 })
 
-describe('Etcd', () => {
+describe('an Etcd app', () => {
   const render = renderer('etcd')
   const { spec } = render({}).objects.get('cluster')!
   const member = { metadata: { name: 'a-x' }, spec, status: { isVoter: true } }
@@ -310,7 +331,7 @@ describe('Etcd', () => {
   })
 
   it.each([{ version: '3.6.12' }, { size: '8Gi' }, { resources: { cpu: 2 } }])(
-    'shows what the members have after %j',
+    "is not ready, and shows its members' actual version and size, after the spec change %j",
     (change) => {
       expect(render({}, live(3)).isReady).toBe(true)
       expect(render(change, live(3))).toMatchObject({
@@ -332,35 +353,38 @@ describe('Etcd', () => {
   it.each([
     ['a', true],
     ['other', false],
-  ])("keeps only its own DataStore without the tenant's setting: %s", (name, isKept) => {
-    const dataStore = { metadata: { labels: { [APP_KIND]: 'Etcd', [APP_NAME]: name } } }
-    expect(render({}, { dataStore }).objects.has('store')).toBe(isKept)
-  })
+  ])(
+    'keeps an existing DataStore only if it owns it, when the tenant has no etcd setting (owner: %s)',
+    (name, isKept) => {
+      const dataStore = { metadata: { labels: { [APP_KIND]: 'Etcd', [APP_NAME]: name } } }
+      expect(render({}, { dataStore }).objects.has('store')).toBe(isKept)
+    },
+  )
 
   it('never suggests deleting a member that quorum needs', () => {
     expect(render({ size: '8Gi' }, live(3, 2)).progress).not.toContain('delete')
     expect(render({ size: '8Gi', replicas: 1 }, live(1)).progress).toContain('set replicas to 3')
   })
 
-  it('extends only the deadline of the first start', () => {
+  it('sets a longer progress deadline only until the etcd cluster has first formed', () => {
     expect(spec).toHaveProperty('progressDeadlineSeconds')
     const formed = render({}, { before: { status: { clusterID: '1' } } })
     expect(text(formed, 'cluster')).not.toContain('progressDeadlineSeconds')
   })
 })
 
-it("fits ClickHouse's logs into their volume", () => {
+it('a ClickHouse app limits the size and number of its log files to fit the log volume', () => {
   const rendered = renderer('clickhouse')({ logStorageSize: '1G' })
   expect(text(rendered, 'installation')).toContain('"logger/size":"100000000","logger/count":"3"')
 })
 
-it("gives ClickHouse's backups the password of a listed backup user", () => {
+it('ClickHouse backups use the password from the spec if the spec lists a user named "backup"', () => {
   const backup = { enabled: true, s3Bucket: 'backups' }
   const rendered = renderer('clickhouse')({ backup, users: { backup: { password: 'own' } } })
   expect(text(rendered, 's3')).toContain(`"CLICKHOUSE_PASSWORD":"${btoa('own')}"`)
 })
 
-it('says why ClickHouse is not ready although its servers are', () => {
+it('a ClickHouse app reports why it is not ready even when all its servers are ready', () => {
   const spec = { replicas: 1, clickhouseKeeper: { enabled: false } }
   const live = { 'chi-clickhouse-a-clickhouse-0-0': { status: { readyReplicas: 1 } } }
   expect(renderer('clickhouse')(spec, live).progress).toBe(
@@ -368,19 +392,19 @@ it('says why ClickHouse is not ready although its servers are', () => {
   )
 })
 
-it("states the type of ClickHouse's Service, which then keeps its address", () => {
+it('a ClickHouse app sets its Service type to ClusterIP explicitly, so that the Service keeps its address', () => {
   expect(applied(renderer('clickhouse')({})).installation).toMatchObject({
     spec: { templates: { serviceTemplates: [{ spec: { type: 'ClusterIP' } }] } },
   })
 })
 
-it("deletes the claims that ClickHouse's operator leaves", () => {
+it('a ClickHouse app deletes the PVCs that its operator leaves behind', () => {
   expect(load('clickhouse').cleanup({ name: 'a', namespace: 'tenant-shop' })).toMatchObject([
     { kind: 'PersistentVolumeClaim', labels: { [APP_KIND]: 'ClickHouse', [APP_NAME]: 'a' } },
   ])
 })
 
-it('owns the claims of current and removed ClickHouse Keepers', () => {
+it('a ClickHouse app adopts the PVCs of both current and removed Keeper replicas', () => {
   const claims = [0, 4].map((index) => {
     const keeper = `chk-clickhouse-a-keeper-cluster1-0-${index}`
     return [`disk-${keeper}`, { metadata: { name: `default-${keeper}-0` } }]
@@ -390,7 +414,7 @@ it('owns the claims of current and removed ClickHouse Keepers', () => {
   expect(applied(renderer('clickhouse')({}, live))).toMatchObject(live)
 })
 
-it("sends alerts to each Alertmanager, and reports the operator's failures", () => {
+it('a Monitoring app sends alerts to every Alertmanager replica, and shows operator failures as warnings', () => {
   const agent = { status: { updateStatus: 'failed', reason: 'bad URL' } }
   const rendered = renderer('monitoring')({}, { agent })
   const notifiers = [0, 1].map((index) => ({

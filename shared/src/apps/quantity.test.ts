@@ -16,11 +16,11 @@ it.each([
   ['9007199254740993', 1n, 9_007_199_254_740_993n],
   // Rounded up, so that what is allowed is enough.
   ['1m', 1n, 1n],
-])('reads %s in parts of 1/%s', (text, parts, amount) => {
+])('converts the quantity %s to an integer after multiplying it by %s', (text, parts, amount) => {
   expect(quantityToInteger(text, parts)).toBe(amount)
 })
 
-it.each(['', '-5', 'many', '5X', '1.2.3', '1e'])('refuses "%s"', (text) => {
+it.each(['', '-5', 'many', '5X', '1.2.3', '1e'])('refuses the invalid quantity "%s"', (text) => {
   expect(() => quantityToInteger(text)).toThrow(/is not a quantity/)
 })
 
@@ -29,7 +29,7 @@ it.each([
   [1_000n, '1000'],
   [1_536n * 2n ** 20n, '1536Mi'],
   [2n ** 40n, '1Ti'],
-])('writes %s bytes as %s', (bytes, text) => {
+])('formats %s bytes as the quantity %s', (bytes, text) => {
   expect(formatByteQuantity(bytes)).toBe(text)
   expect(quantityToInteger(text)).toBe(bytes)
 })
@@ -39,10 +39,13 @@ it.each([
   ['-1.5Ki', -1536],
   ['+2e3', 2000],
   ['3k', 3000],
-])('parses %s as the number %d', (text, value) => {
+])('parses the quantity %s as the number %d', (text, value) => {
   expect(parseQuantity(text)).toBe(value)
 })
 
-it.each(['2GB', '2K', '.', '-'])('refuses %s where only Kubernetes syntax is allowed', (text) => {
-  expect(() => parseQuantity(text)).toThrow(RangeError)
-})
+it.each(['2GB', '2K', '.', '-'])(
+  'refuses the quantity %s where only Kubernetes syntax is allowed',
+  (text) => {
+    expect(() => parseQuantity(text)).toThrow(RangeError)
+  },
+)

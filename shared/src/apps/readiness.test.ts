@@ -63,7 +63,7 @@ describe.each<[string, (rendered: Rendered) => Fields, Fields[]]>([
   ['redis', redis, [{ authEnabled: false }]],
   ['opensearch', openSearch, [{ nodeRoles: { ml: true } }, { version: 'v3' }]],
   ['clickhouse', clickHouse, [{ users: { ann: {} } }, { logTTL: 1 }]],
-])('%s', (file, liveOf, changes) => {
+])('the app %s', (file, liveOf, changes) => {
   const url = new URL(`../../../bundles/apps/${file}.yaml`, import.meta.url)
   const app = loadApp(readFileSync(url, 'utf8'), file)
   const instance = { name: 'a', namespace: 'tenant-shop', spec: SPEC, live: {}, passwords: {} }
@@ -79,7 +79,7 @@ describe.each<[string, (rendered: Rendered) => Fields, Fields[]]>([
     { resources: { cpu: '501m', memory: '1Gi' } },
     { resources: { cpu: '500m', memory: '2Gi' } },
     ...changes,
-  ])('is not ready right after %j', (change) => {
+  ])('is not ready while the operator has not yet applied the spec change %j', (change) => {
     expect(app.render({ ...running, spec: { ...SPEC, ...change } }).isReady).toBe(false)
   })
 })

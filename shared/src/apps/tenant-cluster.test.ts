@@ -58,16 +58,19 @@ function render(changes: Instance['live'] = {}, spec: Instance['spec'] = {}): Re
   return app.render({ ...INSTANCE, spec, live: { ...RUNNING, ...changes } })
 }
 
-it('is ready when all its parts are', () => {
+it('a tenant Kubernetes cluster is ready when all its components are ready', () => {
   expect(render()).toMatchObject({
     isReady: true,
     progress: '2 of 2 control plane replicas are ready',
   })
 })
 
-it.each(Object.keys(RUNNING))('is not ready without %s', (id) => {
-  expect(render({ [id]: undefined }).isReady).toBe(false)
-})
+it.each(Object.keys(RUNNING))(
+  'a tenant cluster is not ready while its object %s is missing',
+  (id) => {
+    expect(render({ [id]: undefined }).isReady).toBe(false)
+  },
+)
 
 it.each<[string, Instance['live'], Instance['spec']?]>([
   ['denied by a webhook', { controlPlane: failing('TenantControlPlaneCreated') }],
@@ -84,26 +87,26 @@ it.each<[string, Instance['live'], Instance['spec']?]>([
   ['the CSI node plugin is not ready', { 'csi-check': withStatus({}) }],
   ['add-on cilium is not ready (detail)', { 'chart-cilium': release('False') }],
   ['add-on metrics-server is not ready', { 'chart-metrics-server': release('True', 1) }],
-])('reports "%s"', (cause, live, spec = {}) => {
+])('a tenant cluster that is not ready reports the cause "%s"', (cause, live, spec = {}) => {
   expect(render(live, spec)).toMatchObject({
     isReady: false,
     progress: expect.stringContaining(cause),
   })
 })
 
-it('starts no pod before Kamaji has issued the kubeconfig', () => {
+it('a tenant cluster starts no pod before Kamaji has issued the kubeconfig', () => {
   const { waiting } = render({ kubeconfig: undefined })
   expect([...waiting.keys()].sort()).toEqual(['autoscaler', 'cloud', 'csi-check', 'volumes'])
 })
 
-it('checks the CSI node plugin only once a node is ready', () => {
+it('a tenant cluster checks its CSI node plugin only once a worker node is ready', () => {
   const isChecked = (ready: number): boolean =>
     render({ 'group-md0': nodes(ready) }).objects.has('csi-check')
 
   expect([0, 1].map(isChecked)).toEqual([false, true])
 })
 
-it('waits for vmagent in a cluster with monitoring agents', () => {
+it('a tenant cluster with monitoring agents enabled is not ready until vmagent is ready', () => {
   const spec = { addons: { monitoringAgents: { enabled: true } } }
   const charts = ['kube-state-metrics', 'prometheus-node-exporter', 'fluent-bit']
   const live = Object.fromEntries(charts.map((name) => [`chart-${name}`, release('True')]))
@@ -111,7 +114,7 @@ it('waits for vmagent in a cluster with monitoring agents', () => {
   expect(render({ ...live, 'vmagent-check': AVAILABLE }, spec).isReady).toBe(true)
 })
 
-it('does not wait for add-ons in a cluster without node groups', () => {
+it('a tenant cluster without node groups does not wait for its add-ons', () => {
   expect(render({ 'chart-cilium': undefined }, { nodeGroups: {} }).isReady).toBe(true)
 })
 
@@ -122,11 +125,11 @@ it.each([
   ['machine-md0', '"evictionStrategy":"LiveMigrateIfPossible"'],
   ['chart-fluent-bit', '"dnsPolicy":"Default"'],
   ['guests', String.raw`\"dnsPolicy\":\"Default\"`],
-])('configures %s with %s', (id, text) => {
+])('a tenant cluster renders its object %s with the setting %s', (id, text) => {
   expect(JSON.stringify(render({}, { addons: app.example.addons }).objects.get(id))).toContain(text)
 })
 
-it("lets users override a chart's defaults, but not its required values", () => {
+it("users of a tenant cluster can override a Helm chart's defaults, but not the values that Keelson requires", () => {
   const valuesOverride = { operator: { replicas: 2 }, k8sServicePort: 1 }
   const { objects } = render({}, { addons: { cilium: { valuesOverride } } })
   expect(objects.get('chart-cilium')?.spec).toMatchObject({
@@ -134,13 +137,16 @@ it("lets users override a chart's defaults, but not its required values", () => 
   })
 })
 
-it.each([{}, { etcd: 'tenant-shop' }])('stays on its etcd when the tenant has %o', (tenant) => {
-  const live = { currentControlPlane: render().objects.get('controlPlane') }
-  const { objects } = app.render({ ...INSTANCE, live, platform: { tenant } })
-  expect(objects.get('controlPlane')?.spec).toMatchObject({ dataStoreName: 'tenant-root' })
-})
+it.each([{}, { etcd: 'tenant-shop' }])(
+  "an existing tenant cluster keeps its etcd data store when the tenant's settings change to %o",
+  (tenant) => {
+    const live = { currentControlPlane: render().objects.get('controlPlane') }
+    const { objects } = app.render({ ...INSTANCE, live, platform: { tenant } })
+    expect(objects.get('controlPlane')?.spec).toMatchObject({ dataStoreName: 'tenant-root' })
+  },
+)
 
-it('gives an ambiguous name its own keys in etcd, unless the cluster already has others', () => {
+it('a new tenant cluster whose name could collide gets its own etcd key prefix, and an existing cluster keeps its prefix', () => {
   const after = (currentControlPlane?: object): object | undefined =>
     app
       .render({ ...INSTANCE, name: 'kubernetes-a', live: { currentControlPlane } })
@@ -156,12 +162,15 @@ it.each([
   [0, [{ metadata: { name: 'kubernetes-a-md0' }, spec: { replicas: 0 } }]],
   [2, [{ spec: { replicas: 2 } }]],
   [3, []],
-])('keeps a group of three nodes within a maximum of %i', (maxReplicas, patches) => {
-  const live = { 'group-md0': { spec: { replicas: 3 } } }
-  expect(render(live, { nodeGroups: { md0: { maxReplicas } } }).patches).toMatchObject(patches)
-})
+])(
+  'a node group of three nodes is scaled down only if it exceeds maxReplicas (%i)',
+  (maxReplicas, patches) => {
+    const live = { 'group-md0': { spec: { replicas: 3 } } }
+    expect(render(live, { nodeGroups: { md0: { maxReplicas } } }).patches).toMatchObject(patches)
+  },
+)
 
-it('grows a group to its minimum, and never shrinks it to that', () => {
+it('a node group below minReplicas is scaled up, and a larger group is left unchanged', () => {
   const patchesFor = (group: object) =>
     render({ 'group-md0': group }, { nodeGroups: { md0: { minReplicas: 2 } } }).patches
 

@@ -18,7 +18,7 @@ function renderer(name: string): (instance?: Partial<Instance>) => Rendered {
 
 const text = ({ objects }: Rendered, id: string): string => JSON.stringify(objects.get(id))
 
-describe('Bucket', () => {
+describe('a Bucket app', () => {
   const renderBucket = renderer('bucket')
   const access = (user: string, accessGranted = true): object => ({
     metadata: { name: `bucket-a-${user}` },
@@ -36,12 +36,12 @@ describe('Bucket', () => {
     ['waits for its keys', BOTH, [access('ann', false)], ['user-ann']],
     ['adds the next user', BOTH, [access('ann')], ['user-ann', 'user-bob']],
     ["deletes a demoted user's access", { ann: { readonly: true } }, [access('ann')], []],
-  ])('%s', (_, users, accesses, expected) => {
+  ])('changes bucket access for one user at a time: %s', (_, users, accesses, expected) => {
     const ids = [...render(users, accesses).objects.keys()]
     expect(ids.filter((id) => id.startsWith('user-'))).toEqual(expected)
   })
 
-  it("lets the driver delete a removed user's Secret", () => {
+  it("keeps the storage driver's permission to delete the Secret of a removed user", () => {
     expect(text(render({}, [access('ann')]), 'keys')).toContain('bucket-a-ann')
   })
 
@@ -52,7 +52,7 @@ describe('Bucket', () => {
     ])
   })
 
-  it('stays with the SeaweedFS that has its objects', () => {
+  it('keeps using the SeaweedFS instance that already stores its objects', () => {
     const spec = { bucketClassName: 'lock.tenant-root' }
     const { objects } = render(BOTH, [], { currentClaim: { spec, status: { bucketName: 'b' } } })
     expect(objects.get('user-ann')?.spec).toMatchObject({ bucketAccessClassName: 'tenant-root' })
@@ -60,10 +60,10 @@ describe('Bucket', () => {
   })
 })
 
-describe('SeaweedFS', () => {
+describe('a SeaweedFS app', () => {
   const render = renderer('seaweedfs')
 
-  it('is needed by its buckets, also by one without a claim', () => {
+  it('lists the buckets that depend on it, including a bucket without a BucketClaim', () => {
     const driverName = `${namespace}.seaweedfs.objectstorage.k8s.io`
     const items = [{ name: 'photos', namespace: 'tenant-shop-dev' }, {}].map((bucketClaim) => ({
       metadata: { name: 'static' },
@@ -81,19 +81,19 @@ describe('SeaweedFS', () => {
   it.each([
     [namespace, 'https://s3.example.org'],
     ['', 'http://seaweedfs-s3.tenant-shop.svc:8333'],
-  ])('with the ingress "%s" gives users the endpoint %s', (ingress, endpoint) => {
+  ])('derives its endpoint from the ingress setting: "%s" gives %s', (ingress, endpoint) => {
     const platform = { tenant: { ...tenant, ingress, host: 'example.org' } }
     expect(text(render({ platform }), 'buckets')).toContain(endpoint)
   })
 
-  it('runs no second driver', () => {
+  it("runs no bucket driver if it is the tenant's second SeaweedFS app", () => {
     expect(render({ name: 'second' }).objects.has('buckets')).toBe(false)
   })
 
   it.each([
     ['only removed users', `echo ${KEPT}`, [`fs.rm /etc/iam/identities/ba-${REMOVED}.json`]],
     ['no user while the API server is down', 'false', null],
-  ])('revokes %s', (_, response, expected) => {
+  ])('revokes the S3 identity of %s', (_, response, expected) => {
     const { containers } = JSON.parse(text(render(), 'buckets')).spec.template.spec
     const fakes = `
       cat() { :; }
@@ -110,17 +110,20 @@ describe('SeaweedFS', () => {
   })
 })
 
-describe('Ingress', () => {
+describe('an Ingress app', () => {
   const render = renderer('ingress')
 
   it.each([
     [{}, true],
     [{ cloudflareProxy: true }, true],
     [{ proxyProtocol: true }, false],
-  ])("with %j recovers HTTPS clients' addresses with a snippet: %s", (spec, expected) => {
-    const rendered = render({ spec: { ...spec, controller: 'nginx' } })
-    expect(text(rendered, 'config').includes('set_real_ip_from 127.0.0.1')).toBe(expected)
-  })
+  ])(
+    "adds nginx's real-IP snippet for HTTPS clients unless the PROXY protocol is on (spec %j, added: %s)",
+    (spec, expected) => {
+      const rendered = render({ spec: { ...spec, controller: 'nginx' } })
+      expect(text(rendered, 'config').includes('set_real_ip_from 127.0.0.1')).toBe(expected)
+    },
+  )
 
   const runs = (controller: string) => render({ spec: { controller } }).objects.get('controller')!
 
@@ -129,14 +132,17 @@ describe('Ingress', () => {
     ['an app with Traefik', 'traefik', {}, { running: runs('traefik') }],
     ['an app with nginx', 'nginx', {}, { running: runs('nginx') }],
     ['an app that switches', 'traefik', { controller: 'traefik' }, { running: runs('nginx') }],
-  ])('gives %s the controller %s', (_, controller, spec, live) => {
-    const { objects, warnings } = render({ live, spec })
+  ])(
+    'keeps its running controller unless the spec sets another, and defaults to Traefik: %s gets %s',
+    (_, controller, spec, live) => {
+      const { objects, warnings } = render({ live, spec })
 
-    expect(objects.get('controller')).toEqual(runs(controller))
-    expect(warnings.join().includes('set controller to traefik')).toBe(controller === 'nginx')
-  })
+      expect(objects.get('controller')).toEqual(runs(controller))
+      expect(warnings.join().includes('set controller to traefik')).toBe(controller === 'nginx')
+    },
+  )
 
-  it("keeps nginx's whitelist until its last pod is gone", () => {
+  it("keeps nginx's IP whitelist during a switch to Traefik, until the last nginx pod is gone", () => {
     const spec = { controller: 'traefik', whitelist: ['192.0.2.1'] }
     const pods = { items: [(runs('nginx').spec as Fields).template] }
 
@@ -144,13 +150,13 @@ describe('Ingress', () => {
     expect(render({ spec }).objects.has('config')).toBe(false)
   })
 
-  it('warns about an address that it may not use', () => {
+  it('warns about an external IP that it is not allowed to use', () => {
     const { warnings } = render({ spec: { externalIPs: ['192.0.2.1'] } })
     expect(warnings).toEqual([expect.stringContaining('192.0.2.1')])
   })
 })
 
-describe('Monitoring', () => {
+describe('a Monitoring app', () => {
   const render = renderer('monitoring')
   const operational = { status: { updateStatus: 'operational' } }
   const running = {
@@ -159,18 +165,21 @@ describe('Monitoring', () => {
     grafanaPods: { status: { availableReplicas: 2 } },
   }
 
-  it.each(['agent', 'alertmanager', 'rules', 'logs-generic', 'grafanaPods'])('needs %s', (id) => {
-    expect(render({ live: running }).isReady).toBe(true)
-    expect(render({ live: { ...running, [id]: {} } }).isReady).toBe(false)
-  })
+  it.each(['agent', 'alertmanager', 'rules', 'logs-generic', 'grafanaPods'])(
+    'is not ready until its component %s is ready',
+    (id) => {
+      expect(render({ live: running }).isReady).toBe(true)
+      expect(render({ live: { ...running, [id]: {} } }).isReady).toBe(false)
+    },
+  )
 
-  it('answers no queries where descendants send their logs', () => {
+  it('disables queries on the endpoint that receives the logs of child tenants', () => {
     expect(render().objects.get('logs-generic')?.spec).toMatchObject({
       vlinsert: { extraArgs: { 'select.disable': 'true' } },
     })
   })
 
-  it("does not take over another app's store", () => {
+  it('refuses to take over a metrics store that belongs to another Monitoring app', () => {
     const ownerReferences = [{ kind: 'Monitoring', name: 'first' }]
     const live = { 'current-metrics-longterm': { metadata: { ownerReferences } } }
     expect(() => render({ name: 'first', live })).not.toThrow()
@@ -180,7 +189,7 @@ describe('Monitoring', () => {
   it.each([
     ['', 'none'],
     ['info, warning,', 'none|info|warning'],
-  ])('mutes the severities "%s"', (disabledSeverity, pattern) => {
+  ])('mutes alerts of the disabled severities "%s"', (disabledSeverity, pattern) => {
     const slack = { url: 'https://chat.example.org', disabledSeverity }
     const { data } = JSON.parse(
       text(render({ spec: { alerta: { alerts: { slack } } } }), 'alertConfig'),

@@ -26,14 +26,17 @@ const ANN = { users: { ann: {} } }
 it.each([
   ['postgres', 'cluster'],
   ['ferretdb', 'database'],
-])('%s disables the login of a removed user, except for reserved names', (file, id) => {
-  const users = { ann: { password: 'given' }, pg_monitor: {} }
-  const [, , later] = history(file, { users }, {}, {})
-  const roles = [{ name: 'ann', login: false, disablePassword: true }]
-  expect(later!.objects.get(id)).toMatchObject({ spec: { managed: { roles } } })
-})
+])(
+  'the %s app disables the login of a removed user, unless the user name is reserved',
+  (file, id) => {
+    const users = { ann: { password: 'given' }, pg_monitor: {} }
+    const [, , later] = history(file, { users }, {}, {})
+    const roles = [{ name: 'ann', login: false, disablePassword: true }]
+    expect(later!.objects.get(id)).toMatchObject({ spec: { managed: { roles } } })
+  },
+)
 
-it('revokes the roles of a MongoDB user that is removed or in no database', () => {
+it('a MongoDB user loses its roles when it is removed from the spec or is listed in no database', () => {
   const databases = { shop: { roles: { admin: ['ann'] } } }
   const [, later] = history('mongodb', { ...ANN, databases }, { users: { bob: {} }, databases })
   const roles = [{ db: 'keelson-no-access' }]
@@ -56,14 +59,14 @@ it('keeps authentication on when the last NATS user is removed', () => {
   expect(hasAccounts).toEqual([false, true, true, true])
 })
 
-it('gives a returning user a new password, and keeps the root password of MariaDB', () => {
+it("a user who is removed and added again gets a new password, but MariaDB's root password is kept", () => {
   const spec = { users: { ann: {}, root: {} } }
   const [first, , last] = history('mariadb', spec, {}, spec)
   expect(last!.passwords.ann).not.toBe(first!.passwords.ann)
   expect(last!.passwords.root).toBe(first!.passwords.root)
 })
 
-it('stores any password under a valid Secret key', () => {
+it('a password is stored under a valid Secret key, even for user names such as "a b" and "toString"', () => {
   const [rendered] = history('vpn', { users: { 'a b': {}, toString: {} } })
   expect(Object.entries(rendered!.passwords)).toEqual([
     [expect.stringMatching(/^-[0-9a-f]+$/), expect.stringMatching(/^\w{20}$/)],

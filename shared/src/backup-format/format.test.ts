@@ -7,7 +7,7 @@ import {
   sourceAccess,
 } from './index.ts'
 
-it('lets the data key open volumes and VMs, but not the cluster state', () => {
+it('the derived data key unlocks the backups of volumes and VMs, but not the backup of the cluster state', () => {
   const key = 'ab'.repeat(32)
   const opens = (name: string): boolean =>
     sourceAccess(dataKeyOf(key), name).password === repositoryAccess(key, name).password
@@ -24,7 +24,7 @@ it.each([
   ['sftp:host:/backups', false],
   ['https://s3.example.com', false],
   ['https://user:password@s3.example.com/bucket', false],
-])('accepts the location %s: %s', (location, isValid) => {
+])('validates the backup location %s (valid: %s)', (location, isValid) => {
   expect(isValidLocation(location)).toBe(isValid)
 })
 
@@ -33,6 +33,6 @@ it.each([
   ['{"version":1}', 'is damaged: invalid uid'],
   ['{"vers', 'is damaged'],
   ['', 'is damaged'],
-])('refuses the manifest %j', (json, message) => {
+])('refuses the invalid backup manifest %j', (json, message) => {
   expect(() => parseManifest(json)).toThrow(message)
 })

@@ -11,7 +11,7 @@ const read = (name: string) => readFileSync(`${BUNDLES}${name}.yaml`, 'utf8')
 const settings = { 'root-host': 'example.org', 'keelson-registry': 'registry.example' }
 
 it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted', 'platform'])(
-  '%s can enable all its components, in dependency order',
+  'the bundle %s can enable all its components, in dependency order',
   (name) => {
     const bundle = loadBundle(name, read)
     const enable = [...bundle.components.keys()]
@@ -31,7 +31,7 @@ it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted', 'platform']
   },
 )
 
-it('has the operators of all apps in a platform', () => {
+it('the paas-full bundle provides every API group that the managed apps need', () => {
   const { components } = loadBundle('paas-full', read)
   const apis = new Set([...components.values()].flatMap((component) => component.apis))
   const files = readdirSync(`${BUNDLES}apps`)
@@ -47,7 +47,7 @@ it('has the operators of all apps in a platform', () => {
   expect([...new Set(made)].filter((api) => !served(api))).toEqual([])
 })
 
-it('inherits components through a chain of bundles', () => {
+it('a bundle inherits the components of its base bundles, over several levels', () => {
   const texts: Readonly<Record<string, string>> = {
     mine: 'from: distro-full\ncomponents: { cilium: {}, velero: { optional: false } }',
     round: 'from: round',
@@ -62,7 +62,7 @@ it('inherits components through a chain of bundles', () => {
   expect(() => load('round')).toThrow('includes its own components recursively')
 })
 
-it('reports every error with its position', () => {
+it('loading an invalid bundle reports every error with its position in the file', () => {
   const part = '{ chart: c, version: v, address: https://a.b, namespace: n'
   const load = (text: string) => () => loadBundle('own', () => text)
 

@@ -47,7 +47,7 @@ const withFlux: BundleClusterState = {
 const outcomes = (found: BundleClusterState, wanted = baseOptions) =>
   planBundle(bundle, wanted, found).steps.map(({ action, component }) => `${component} ${action}`)
 
-it('selects the enabled components, and drops dependencies on disabled components', () => {
+it('a bundle plan includes the enabled components, and drops their dependencies on disabled components', () => {
   const names = (change: Partial<typeof baseOptions>) =>
     selectComponents(bundle, { ...baseOptions, ...change }).map(
       ({ component, dependsOn }) => `${component.name}(${dependsOn.join()})`,
@@ -71,7 +71,7 @@ it('selects the enabled components, and drops dependencies on disabled component
   )
 })
 
-it('installs the CNI plugin and Flux with Helm on a bare cluster, and the rest with Flux', () => {
+it('on a bare cluster, Helm installs the CNI plugin and Flux, and Flux installs the remaining components', () => {
   expect(outcomes(bare)).toEqual(['net first', 'flux first', 'db create', 'site create'])
   expect(outcomes(withFlux)).toEqual(['net create', 'flux create', 'db create', 'site create'])
 })
@@ -129,7 +129,7 @@ it('plans no changes for an applied bundle, and describes each later change', ()
   ])
 })
 
-it('lists the prerequisites that the cluster lacks', () => {
+it('a bundle plan lists the prerequisites that the cluster lacks', () => {
   const old = {
     ...bare,
     version: 'v1.30.9',
@@ -153,7 +153,7 @@ it('lists the prerequisites that the cluster lacks', () => {
   ])
 })
 
-it("reads settings in Cozystack's format and in its own", () => {
+it("bundle settings are accepted in both Cozystack's format and Keelson's format", () => {
   const data = {
     'bundle-name': 'paas-full',
     'bundle-enable': 'store, dashboard',
@@ -190,7 +190,7 @@ function appliedWith(options: typeof baseOptions, status: object): BundleCluster
 
 const ADOPTED = { lastAttemptedRevision: '1' }
 
-it("removes a release's last value, its last dependency, and plain HTTP", () => {
+it("a bundle plan detects the removal of a release's last value, of its last dependency, and of plain HTTP for the mirror", () => {
   const before = { ...baseOptions, mirror: 'http://m.example', values: { net: { debug: true } } }
   const after = { ...baseOptions, mirror: 'm.example', disable: ['db'] }
   const { releases, steps } = planBundle(bundle, after, appliedWith(before, ADOPTED))
@@ -203,7 +203,7 @@ it("removes a release's last value, its last dependency, and plain HTTP", () => 
   )
 })
 
-it('corrects values with Helm until Flux has adopted the release', () => {
+it('changed values of a bootstrap release are applied directly with Helm until Flux has adopted the release', () => {
   const wrong = { ...baseOptions, values: { flux: { registry: 'typo' }, db: { size: 2 } } }
   const unadopted = appliedWith(wrong, {})
   expect(outcomes(unadopted)).toEqual(['net keep', 'flux first', 'db change', 'site keep'])
@@ -211,7 +211,7 @@ it('corrects values with Helm until Flux has adopted the release', () => {
   expect(outcomes(appliedWith(wrong, ADOPTED))).toContain('flux change')
 })
 
-it('retries a failed release without uninstalling it, if Flux can', () => {
+it('a failed Helm release is retried without being uninstalled, if the installed Flux supports that', () => {
   const retries = (found: BundleClusterState) => {
     const { install, upgrade } = planBundle(bundle, baseOptions, found).releases.at(-1)!.spec
     expect(upgrade).toEqual(install)

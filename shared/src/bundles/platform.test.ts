@@ -42,7 +42,7 @@ const withRegistry = (address: string): Partial<BundleOptions> => ({
 })
 
 it.each(['distro-full', 'distro-hosted', 'paas-full', 'paas-hosted'])(
-  '%s installs Keelson only if its registry is given',
+  'the bundle %s installs Keelson only if a registry for Keelson is configured',
   (name) => {
     const without = plan({ settings: name === 'paas-full' ? HOST : {} }, name)
     expect(find(without, KEELSON)).toBeUndefined()
@@ -70,7 +70,7 @@ it.each([
   ['https://', undefined],
   ['http://', true],
 ])(
-  'takes chart and images from "%sregistry.example:5000/k", not the mirror',
+  'Keelson\'s chart and images come from its registry "%sregistry.example:5000/k", even if a mirror is set',
   (scheme, insecure) => {
     const planned = plan({
       ...withRegistry(`${scheme}registry.example:5000/k`),
@@ -83,19 +83,19 @@ it.each([
   },
 )
 
-it('refuses an image reference in place of a registry', () => {
+it('the registry setting refuses a full image reference', () => {
   expect(() => plan(withRegistry('registry.example/keelson-agent:0.3.0'))).toThrow(
     'invalid value "registry.example/keelson-agent:0.3.0" for setting keelson-registry',
   )
 })
 
-it('skips a Keelson and a metrics-server that other tools installed', () => {
+it('the platform bundle skips Keelson and metrics-server if other tools have already installed them', () => {
   const { steps } = plan(withRegistry('r.example'), 'paas-hosted', ['keelson.io', 'metrics.k8s.io'])
   const skipped = steps.filter(({ action }) => action === 'leave').map(({ component }) => component)
   expect(skipped).toEqual(['metrics-server', 'keelson'])
 })
 
-it('gives Cilium the NICs, and the host firewall only with its policy', () => {
+it('Cilium is set to detect NICs, and its host firewall is on only if cilium-networkpolicy is enabled', () => {
   expect(find(plan(), CILIUM)?.spec.values).toMatchObject({
     forceDeviceDetection: true,
     hostFirewall: { enabled: true },
@@ -105,7 +105,7 @@ it('gives Cilium the NICs, and the host firewall only with its policy', () => {
   expect([values.hostFirewall, values.image]).toEqual([undefined, undefined])
 })
 
-it('provides the namespaces and files that charts need', () => {
+it('the platform bundle provides the namespaces and files that its Helm charts need', () => {
   const planned = plan()
   expect(find(planned, 'Namespace cozy-public')).toBeDefined()
   expect(find(planned, 'Namespace cozy-system')?.metadata.labels).toMatchObject({
@@ -116,13 +116,13 @@ it('provides the namespaces and files that charts need', () => {
   expect(source?.spec.ignore).toBe('/*\n!/packages\n/packages/system/kamaji/.helmignore\n')
 })
 
-it("removes the chart's vmagent unless the user configures it", () => {
+it('the vmagent of the monitoring-agents chart is removed unless the user configures it', () => {
   expect(JSON.stringify(find(plan(), AGENTS)?.spec.postRenderers)).toContain('VMAgent')
   const values = { 'monitoring-agents': { vmagent: { remoteWrite: { urls: ['http://own'] } } } }
   expect(find(plan({ values }), AGENTS)!.spec.postRenderers).toBeUndefined()
 })
 
-it('installs Flux without a download past the mirror, and without its open status page', () => {
+it('Flux is installed with its status page disabled, and without a download that would bypass the mirror', () => {
   const release = (name: string, values = {}) =>
     find(plan({ values }), `HelmRelease cozy-fluxcd/${name}`)!.spec
 

@@ -49,7 +49,7 @@ const rows = (...objects: KubeObject[]): string[] =>
     `${one.component} ${one.state} ${one.message}`.trim(),
   )
 
-it("lists a source's error first, and the components that wait for it", () => {
+it('the bundle status lists a component whose Helm repository fails first, and shows which components wait for it', () => {
   const source = {
     apiVersion: 'source.toolkit.fluxcd.io/v1',
     kind: 'HelmRepository',
@@ -72,18 +72,21 @@ it("lists a source's error first, and the components that wait for it", () => {
   ])
 })
 
-it.each([NO_CHART, BLOCKED])('does not treat $reason as a failure', (ready) => {
-  expect(rows(release('db', [ready], 'ok'), release('ok', [READY]))[0]).toMatch(/^db starting/)
-})
+it.each([NO_CHART, BLOCKED])(
+  'a release that is not ready for the reason $reason is not shown as failed',
+  (ready) => {
+    expect(rows(release('db', [ready], 'ok'), release('ok', [READY]))[0]).toMatch(/^db starting/)
+  },
+)
 
 it.each([PROGRESSING, condition('Ready', 'False', 'RollbackSucceeded')])(
-  "keeps Helm's whole error while Ready says $reason",
+  "a failed release shows Helm's full error even while its Ready condition has the reason $reason",
   (ready) => {
     expect(rows(release('db', [ready, FAILED]))).toEqual(["db failed db: - at '/size': got string"])
   },
 )
 
-it('forgets the error of an earlier spec', () => {
+it("a release's status ignores an error from an earlier generation of its spec", () => {
   const conditions = [PROGRESSING, { ...FAILED, observedGeneration: 1 }]
   expect(rows(release('db', conditions))).toEqual(['db starting Progressing'])
 })
@@ -95,13 +98,16 @@ it.each([
     'container main cannot start: no secret',
   ],
   [{ terminated: { exitCode: 137, reason: 'OOMKilled' } }, 'container main runs out of memory'],
-])('names a failing pod before Helm times out: %j', (state, cause) => {
-  expect(rows(release('db', [PROGRESSING]), pod('', { state }))).toEqual([
-    `db failed pod d/p: ${cause}`,
-  ])
-})
+])(
+  "a release's status names a failing pod without waiting for Helm to time out: %j",
+  (state, cause) => {
+    expect(rows(release('db', [PROGRESSING]), pod('', { state }))).toEqual([
+      `db failed pod d/p: ${cause}`,
+    ])
+  },
+)
 
-it('blames an installed release only for its own active pods', () => {
+it('a crashing pod marks an installed release as failed only if the pod belongs to it and has not terminated', () => {
   const db = release('db', [READY])
   expect(rows(db, release('site', [PROGRESSING]), pod('db', CRASHING))).toEqual([
     'db failed pod d/p: container main exits with code 2; see its log',
@@ -112,7 +118,7 @@ it('blames an installed release only for its own active pods', () => {
   ])
 })
 
-it('shows an unschedulable pod without failing', () => {
+it("a release's status shows an unschedulable pod, but does not count it as a failure", () => {
   const conditions = [condition('PodScheduled', 'False', 'Unschedulable', 'Insufficient cpu')]
   expect(rows(release('db', [PROGRESSING]), pod('db', {}, { conditions }))).toEqual([
     'db starting pod d/p fits no node: Insufficient cpu',

@@ -53,7 +53,7 @@ async function play(
   return { error: await ended, opened, seen, interruptions }
 }
 
-describe('following a stream', () => {
+describe('following a watch stream', () => {
   it('resumes from the last version, and reports the interruption once', async () => {
     const played = await play([[[...list, { at: 6n }], lost], [[], lost], [[{ at: 7n }]]], {})
     expect(played.opened).toEqual([0n, 6n, 6n])

@@ -16,7 +16,7 @@ function server(total: number) {
   return { asked, fetch }
 }
 
-describe('pages', () => {
+describe('listPages', () => {
   it.each([
     [0, undefined, 0, 1, ''],
     [1_000, undefined, 1_000, 1, ''],
@@ -24,11 +24,14 @@ describe('pages', () => {
     [2_500, 10, 10, 1, '10'],
     [2_500, 1_500, 1_500, 2, '1500'],
     [10, 10, 10, 1, ''],
-  ])('%i items, limit %s: %i items in %i calls', async (total, limit, length, calls, next) => {
-    const { asked, fetch } = server(total)
-    const listed = await listPages(fetch, (page) => page.items, limit)
-    expect(listed.items).toEqual(Array.from({ length }, (_, index) => index))
-    expect(asked).toHaveLength(calls)
-    expect(listed.nextPageToken).toBe(next)
-  })
+  ])(
+    'given %i items and the limit %s, returns %i items in %i calls',
+    async (total, limit, length, calls, next) => {
+      const { asked, fetch } = server(total)
+      const listed = await listPages(fetch, (page) => page.items, limit)
+      expect(listed.items).toEqual(Array.from({ length }, (_, index) => index))
+      expect(asked).toHaveLength(calls)
+      expect(listed.nextPageToken).toBe(next)
+    },
+  )
 })

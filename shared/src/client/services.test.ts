@@ -3,7 +3,7 @@ import * as api from '../api/index.ts'
 import { channelOver } from '../grpc/index.ts'
 import { servicesOf } from './services.ts'
 
-it('exposes every method of every user-facing service', () => {
+it('the API client exposes every method of every user-facing service', () => {
   const client = {} as Parameters<typeof channelOver>[0][number]['client']
   const channel = channelOver([{ address: 'nobody', client }])
   const services = servicesOf({ channel, timeoutMs: 1, onInterruption: () => undefined })

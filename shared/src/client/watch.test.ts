@@ -35,14 +35,17 @@ async function play(from: bigint, ...streams: string[]): Promise<string> {
   return words.join(' ')
 }
 
-it('reports deletions before it lists again', async () => {
+it('after a compaction, a watch reports the resources deleted meanwhile, and then lists the remaining resources', async () => {
   expect(await play(0n, 'a b 5 !', 'b c 9')).toBe('a b 5 -a b c 9')
 })
 
-it("reports the deletion of a resource from the caller's own list", async () => {
+it('after a compaction, a watch reports the deletion of a resource that the caller had listed before watching', async () => {
   expect(await play(4n, 'a b 5', '4 5 !', 'b 9')).toBe('4 5 -a b 9')
 })
 
-it.each([4n, 7n])('fails if it cannot know what was deleted since version %i', async (from) => {
-  await expect(play(from, 'a b 5', `${from} !`)).rejects.toMatchObject({ reason: 'compacted' })
-})
+it.each([4n, 7n])(
+  'after a compaction, a watch from version %i fails if it cannot determine which resources were deleted',
+  async (from) => {
+    await expect(play(from, 'a b 5', `${from} !`)).rejects.toMatchObject({ reason: 'compacted' })
+  },
+)

@@ -12,7 +12,7 @@ it.each([
   'users: []',
   'user: deploy',
   'user: {name: deploy}\nusers: [default]',
-])('warns that %j creates no account "debian"', (config) => {
+])('warns that the cloud-init config %j does not create the login user "debian"', (config) => {
   expect(warningFor(config)).toMatch(/"debian".*--login-user/)
   expect(warningFor(config, 'deploy')).toBeUndefined()
 })
@@ -26,6 +26,6 @@ it.each([
   'user: {shell: /bin/zsh}\nusers: [deploy]',
   'users: *undefined',
   'users: &loop [*loop]',
-])('does not warn about %j', (config) => {
+])('gives no warning about the login user for the cloud-init config %j', (config) => {
   expect(warningFor(config)).toBeUndefined()
 })

@@ -37,9 +37,9 @@ const CODECS: Readonly<Record<string, unknown>> = {
 
 const GENERATED: Readonly<Record<string, unknown>> = { ...api, ...agent }
 
-describe('reading and then writing a message', () => {
+describe('converting a protobuf message to the domain model and back', () => {
   const cases = MESSAGES.filter((message) => codecName(message) in CODECS)
-  it.each(cases)('preserves $name', (message) => {
+  it.each(cases)('leaves a $name message unchanged', (message) => {
     const codec = CODECS[codecName(message)] as codecs.Codec<object, unknown>
     const { decode, encode } = GENERATED[message.name] as api.MessageFns<object>
     fc.assert(
@@ -60,7 +60,7 @@ describe('reading and then writing a message', () => {
   })
 })
 
-describe('reading a message', () => {
+describe('converting a protobuf message to the domain model', () => {
   const meta = () => ({ ...ObjectMeta.fromPartial({ name: 'a' }), createdAt: new Date(1) })
   const refused: [name: string, read: () => unknown, message: string][] = [
     [
@@ -163,7 +163,7 @@ describe('reading a message', () => {
 })
 
 describe('defaults and enums', () => {
-  it('an unset failure-domain mode prefers different domains', () => {
+  it('an unset failure-domain mode defaults to preferring different failure domains', () => {
     expect(failureDomainModeCodec.read(0, 'mode')).toBe('PreferDifferent')
     expect(failureDomainModeCodec.read(3, 'mode')).toBe('Same')
   })
@@ -196,7 +196,7 @@ describe('defaults and enums', () => {
     expect(bare.rules).toEqual(NO_RULES)
   })
 
-  it('a placement policy defaults to cluster scope, one loss and mode Off', () => {
+  it('a placement policy defaults to cluster scope, one tolerated failure and the mode Off', () => {
     const message = PlacementPolicy.fromPartial({ guarantees: [{}] })
     expect(placementPolicyCodec.read(message, 'policy')).toEqual({
       scope: 'Cluster',

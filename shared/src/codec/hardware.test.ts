@@ -38,12 +38,12 @@ describe('the hardware codec', () => {
   it.each<HardwareSection>([
     { name: 'cpu', meta: { ...meta('cpu'), status: 'UNAVAILABLE' } },
     { name: 'system', meta: meta('system'), facts: {} },
-  ])('keeps absent keys absent: $name', (section) => {
+  ])('does not add keys that are absent from the section $name', (section) => {
     const read = hardwareSectionCodec.read(hardwareSectionCodec.write(section), 'section')
     expect(read).toStrictEqual(section)
   })
 
-  it('leaves out a section from a newer version and keeps the others', () => {
+  it('skips an unknown inventory section from a newer release, and keeps the other sections', () => {
     const newer = { meta: { ...numa.meta!, name: 'tape-drives' }, facts: undefined }
     const sections = [newer, ...MESSAGE.sections]
     expect(hardwareInventoryCodec.read({ ...MESSAGE, sections }, 'inventory')).toEqual(INVENTORY)
@@ -56,13 +56,13 @@ describe('the hardware codec', () => {
     )
   })
 
-  it('refuses a section that carries the facts of another', () => {
+  it('refuses an inventory section whose data belongs to a different section', () => {
     expect(() => hardwareSectionCodec.read({ ...memory, facts: numa.facts }, 's')).toThrow(
       's: section memory has the facts of numa',
     )
   })
 
-  it('knows the facts of every section', () => {
+  it('recognizes the name of every inventory section', () => {
     const named = SECTION_NAMES.map((name) => ({ meta: { ...numa.meta!, name }, facts: undefined }))
     const read = hardwareInventoryCodec.read({ ...MESSAGE, sections: named }, 'inventory')
     expect(read.sections.map(({ name }) => name)).toEqual(SECTION_NAMES)

@@ -14,7 +14,7 @@ const RESOURCES: readonly ResourceName[] = [
 
 const NOTHING = Buffer.alloc(0)
 
-describe.each(RESOURCES)('%s', (resource) => {
+describe.each(RESOURCES)('the API of the resource %s', (resource) => {
   const { get, item, items, list, remove, watch } = contractOf(resource)
 
   it('has requests with the field names that all resources share', () => {

@@ -16,6 +16,9 @@ function fieldsWithoutRow({ fields, name }: DescMessage): string[] {
   })
 }
 
-it.each(['VirtualMachine', 'Volume'])('has a row for every field of %s', (name) => {
-  expect(fieldsWithoutRow(typeOf(`keelson.v1.${name}`))).toEqual([])
-})
+it.each(['VirtualMachine', 'Volume'])(
+  'the table of copy rules has an entry for every field of %s',
+  (name) => {
+    expect(fieldsWithoutRow(typeOf(`keelson.v1.${name}`))).toEqual([])
+  },
+)

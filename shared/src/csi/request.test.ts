@@ -11,7 +11,10 @@ it.each([
   [Mode.MULTI_NODE_MULTI_WRITER, 'mount', false, false],
   [Mode.MULTI_NODE_MULTI_WRITER, 'block', true, true],
   [Mode.MULTI_NODE_READER_ONLY, 'block', false, false],
-] as const)('knows how a volume may be used (mode %i, %s)', (mode, type, isPossible, isShared) => {
-  expect(findCapabilityProblem(ways(mode, type)) === undefined).toBe(isPossible)
-  expect(allowsDualAttach(ways(mode, type))).toBe(isShared)
-})
+] as const)(
+  'decides whether CSI access mode %i with access type %s is supported, and whether it allows dual attach',
+  (mode, type, isPossible, isShared) => {
+    expect(findCapabilityProblem(ways(mode, type)) === undefined).toBe(isPossible)
+    expect(allowsDualAttach(ways(mode, type))).toBe(isShared)
+  },
+)

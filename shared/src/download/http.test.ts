@@ -34,7 +34,7 @@ beforeAll(async () => {
 })
 afterAll(() => void mirror.close())
 
-it('names itself and follows a long chain of relative redirects', async () => {
+it('a download sends a User-Agent header, and follows a chain of 50 relative redirects', async () => {
   expect(await read(`http://${address}/hops/50`)).toBe('disk')
 })
 
@@ -45,15 +45,18 @@ it.each([
   ['status/503', 'UNAVAILABLE', 'answers 503 Service Unavailable'],
   ['hops/51', 'FAILED_PRECONDITION', 'redirects more than 50 times'],
   ['ftp', 'FAILED_PRECONDITION', 'redirects to an address that is not HTTP or HTTPS'],
-])('reports %s as %s, without the query', async (path, code, problem) => {
-  const url = `http://${address}/${path}`
-  await expect(read(`${url}?signature=secret`)).rejects.toMatchObject({
-    code,
-    message: `${url} ${problem}`,
-  })
-})
+])(
+  "a download of %s fails with %s, and the error omits the URL's query string",
+  async (path, code, problem) => {
+    const url = `http://${address}/${path}`
+    await expect(read(`${url}?signature=secret`)).rejects.toMatchObject({
+      code,
+      message: `${url} ${problem}`,
+    })
+  },
+)
 
-it('uses http_proxy unless no_proxy names the host', async () => {
+it('a download uses http_proxy unless no_proxy lists the server', async () => {
   await using proxy = createServer(({ url }, response) => response.end(`proxied ${url}`))
   const via = await listen(proxy)
   const env = Object.fromEntries([['http_proxy', `http://${via}`]])
@@ -63,7 +66,7 @@ it('uses http_proxy unless no_proxy names the host', async () => {
   expect(await read(url, { ...env, NO_PROXY: '127.0.0.1' })).toBe('disk')
 })
 
-it('treats an untrusted certificate as a permanent error', async () => {
+it('a download treats an untrusted certificate as a permanent error', async () => {
   const parts = { clock: systemClock, rng: systemRng }
   const ca = await loadAuthority(await createAuthority({ name: 'test', ...parts }), parts)
   const names = { commonName: 'mirror', dnsNames: [], ipAddresses: ['127.0.0.1'] }

@@ -9,7 +9,7 @@ import {
   unreachable,
 } from './index.ts'
 
-describe('an error', () => {
+describe('a KeelsonError', () => {
   it('carries a code, a message and structured details', () => {
     const cause = new Error('ENOSPC')
     const error = new KeelsonError('RESOURCE_EXHAUSTED', 'no room', {
@@ -55,7 +55,7 @@ describe('converting a thrown value to a KeelsonError', () => {
   )
 })
 
-describe('the chain of causes', () => {
+describe("the description of an error's chain of causes", () => {
   const chains: [error: unknown, text: string][] = [
     [new Error('a', { cause: new Error('b', { cause: 'c' }) }), 'a: b: c'],
     [new KeelsonError('INTERNAL', 'a', { cause: new Error('b') }), 'a: b'],
@@ -65,7 +65,7 @@ describe('the chain of causes', () => {
     [null, ''],
   ]
 
-  it.each(chains)('of %o reads "%s"', (error, text) => {
+  it.each(chains)('for %o is "%s"', (error, text) => {
     expect(errorChain(error)).toBe(text)
   })
 

@@ -11,7 +11,7 @@ describe('writeFileDurably', () => {
   })
   afterEach(() => rm(directory, { recursive: true, force: true }))
 
-  it('replaces the content and leaves nothing else behind', async () => {
+  it("replaces the file's content, and leaves no temporary file behind", async () => {
     const path = join(directory, 'record.json')
     await writeFileDurably(path, 'first, and longer')
     await writeFileDurably(path, new TextEncoder().encode('second'))

@@ -37,7 +37,7 @@ describe('acquireFileLock', () => {
   })
   afterEach(() => rm(directory, { recursive: true, force: true }))
 
-  it('refuses a second holder and names the first', async () => {
+  it('fails if the lock is already held, and names the holder', async () => {
     const lock = await acquireFileLock(path)
     await expect(acquireFileLock(path)).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',
@@ -67,7 +67,7 @@ describe('acquireFileLock', () => {
     await expect(waiting).rejects.toThrow('enough')
     await lock.release()
   })
-  it('does not count a lock on a file that was replaced meanwhile', async () => {
+  it('does not treat the lock as acquired if the lock file was replaced meanwhile', async () => {
     const first = await acquireFileLock(path)
     const waiting = acquireFileLock(path, { waitMs: 300_000 })
     await waitForWaiter(path)
@@ -82,7 +82,7 @@ describe('acquireFileLock', () => {
     const missing = join(directory, 'no', 'lock')
     await expect(acquireFileLock(missing)).rejects.toThrow(`cannot open lock file ${missing}`)
   })
-  it('is free as soon as its holder is killed', async () => {
+  it('acquires the lock as soon as the previous holder is killed', async () => {
     const program = `
       import { acquireFileLock } from '${room}'
       await acquireFileLock(process.argv[1])

@@ -15,14 +15,14 @@ async function openShell() {
   return { ask, shell }
 }
 
-it('returns a separate response for each request to the same process', async () => {
+it('an interactive process returns a separate response for each request', async () => {
   const { ask, shell } = await openShell()
   expect(await ask('a=1; echo one; echo two >&2')).toEqual({ stdout: 'one\n.', stderr: 'two\n.' })
   expect(await ask('echo $a')).toEqual({ stdout: '1\n.', stderr: '.' })
   expect(shell.isSound()).toBe(true)
 })
 
-it('becomes unusable when the process exits, or a request times out or is aborted', async () => {
+it('an interactive process becomes unusable once it exits, or once a request times out or is aborted', async () => {
   const stop = new AbortController()
   for (const [line, more, expected] of [
     ['echo gone >&2; exit 3', {}, { message: 'sh ended with 3', details: ['gone'] }],
@@ -38,7 +38,7 @@ it('becomes unusable when the process exits, or a request times out or is aborte
   }
 })
 
-it('becomes unusable when the process writes to stderr between requests', async () => {
+it('an interactive process becomes unusable if it writes to stderr between requests', async () => {
   const { shell } = await openShell()
   const text = 'trap "echo lost >&2" USR1; echo $$; while :; do sleep 0.05; done\n'
   const isWhole = ({ stdout }: { stdout: string }) => stdout.endsWith('\n')

@@ -42,7 +42,7 @@ describe('running a command', () => {
 
     expect(stdout).toBe('$(id)|a b|*|"|')
   })
-  it('gives the tool an empty stdin, the C locale and nothing of our environment', async () => {
+  it("gives the command an empty stdin, the C locale and none of the parent's environment variables", async () => {
     process.env.KEELSON_TEST_SECRET = 'hush'
     const { stdout } = await runner.run(shell('wc -c; env'))
     delete process.env.KEELSON_TEST_SECRET
@@ -73,11 +73,11 @@ describe('a failing command', () => {
   it.each([
     ['losetup-of-a-future', 'losetup-of-a-future is not installed'],
     ['/nonexistent/losetup', '/nonexistent/losetup is not installed'],
-  ])('says that %s is missing', async (file, message) => {
+  ])('reports that the executable %s is missing', async (file, message) => {
     const error = await rejection(runner.run({ file, args: [], timeoutMs: 1_000 }))
     expect(error).toMatchObject({ code: 'FAILED_PRECONDITION', message })
   })
-  it('stops a tool that prints too much', async () => {
+  it('is stopped when its output exceeds the size limit', async () => {
     const error = await rejection(runner.run({ ...shell('yes'), maxOutputBytes: 1_000 }))
     expect(error).toMatchObject({
       code: 'RESOURCE_EXHAUSTED',
@@ -92,7 +92,7 @@ describe('a long-running command', () => {
     for (const pid of pids.splice(0)) await waitUntilDead(pid)
   })
 
-  it('counts as stalled without activity, and its process group is stopped', async () => {
+  it('is treated as stalled when it shows no activity, and its process group is stopped', async () => {
     // The sleeping grandchild's id reaches us through stderr, hence through the details.
     const command = { ...shell('sleep 60 & echo $! >&2; wait'), stallMs: 400 }
     const error = await rejection(runner.run(command))
@@ -126,7 +126,7 @@ describe('a long-running command', () => {
     const late = runner.run({ ...shell('touch /nonexistent/x'), signal: abort.signal })
     expect(await rejection(late)).toMatchObject({ message: 'operation cancelled' })
   })
-  it('dies with a parent that is killed', async () => {
+  it('is terminated when its parent process is killed', async () => {
     const room = new URL('./index.ts', import.meta.url).pathname
     const program = `
       import { createLocalRunner } from '${room}'

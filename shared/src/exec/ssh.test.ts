@@ -48,7 +48,7 @@ describe('scripts over ssh', () => {
     expect(lines.slice(0, 2)).toEqual(['a', 'b'])
   })
 
-  it('fail with the end of their stderr', async () => {
+  it('report the end of their stderr when they fail', async () => {
     await expect(host.run('echo no room >&2; exit 3')).rejects.toMatchObject({
       code: 'UNKNOWN',
       message: 'a remote command exited with 3',
@@ -58,7 +58,7 @@ describe('scripts over ssh', () => {
 })
 
 describe('an SSH connection', () => {
-  it('is refused if the host key differs', async () => {
+  it("is refused if the server's host key is not the expected key", async () => {
     const isTrusted = async () => false
     await expect(connectSsh(server.address, options({ isTrusted }))).rejects.toMatchObject({
       code: 'FAILED_PRECONDITION',

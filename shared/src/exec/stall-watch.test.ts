@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { createStallWatch, readProcessActivity } from './stall-watch.ts'
 
 describe('a stall watch', () => {
-  it('counts the time since the last change, not since the start', () => {
+  it('measures a stall from the last change in activity, not from the start', () => {
     const watch = createStallWatch(0, 100)
     const seen = [
       watch.observe(40, 'a'),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { findTool, missingTool, toolPath } from './tools.ts'
 
-describe('a tool', () => {
+describe('an external tool', () => {
   it('is found by name on PATH and in the system directories, or by its path', async () => {
     const path = await findTool('losetup')
     expect(path).toMatch(/^\/.*\/losetup$/)

@@ -41,7 +41,7 @@ describe('message validation', () => {
     [POLICY, { weights: { space: 'many' } }, 'weights.space is the text "many", not a number'],
     [POLICY, { guarantees: { a: 1 } }, 'guarantees is a mapping, not a list'],
     [POLICY, { scope: 'storage-class', weights: { space: 0.5 } }, undefined],
-  ])('%s %j: %s', (message, value, problem) => {
+  ])('checks a %s with the fields %j, and reports the problem: %s', (message, value, problem) => {
     const found = findFieldProblem(message, value)
     if (problem instanceof RegExp) expect(found).toMatch(problem)
     else expect(found).toBe(problem)
@@ -82,6 +82,6 @@ it.each([
   [{ disks: [{ newVolume: { spec: { sizeBytes: 4096 } } }] }, /^$/],
   [{ disks: [{ newVolume: { spec: { sizeBytes: '1KiB' } } }] }, /^$/],
   [{ compute: { memoryBytes: 0 } }, /^$/],
-])('looks for a size without its unit in %j', (spec, problem) => {
+])('suggests a unit only if a size in the VM spec %j seems to lack one', (spec, problem) => {
   expect(findMissingUnit(VM, spec) ?? '').toMatch(problem)
 })

@@ -9,7 +9,7 @@ describe('a field path in a volume', () => {
     ['status.replicas.node', ['status', 'replicas', 'node']],
     ['status.replicas.0.node', ['status', 'replicas', '0', 'node']],
     ['meta.labels.example.com/a.b', ['meta', 'labels', 'example.com/a.b']],
-  ])('%s resolves to the steps %j', (path, steps) => {
+  ])('%s resolves to the path segments %j', (path, steps) => {
     expect(names(path)).toEqual(steps)
   })
 
@@ -34,17 +34,17 @@ it.each([
   ['Volume', 'status.move', 'group', false],
   ['Node', 'spec.schedulable', 'flag', true],
   ['HardwareProfile', 'spec.any.thing', 'text', false],
-])('%s %s is a %s', (message, path, type, hidesZero) => {
+])('in a %s message, the field path %s has the type %s', (message, path, type, hidesZero) => {
   expect(fieldAt(`keelson.v1.${message}`, path)).toMatchObject({ type, hidesZero })
 })
 
-it('every listed path resolves to a field', () => {
+it('every path that pathsOf lists for a volume resolves to a field', () => {
   const paths = pathsOf('keelson.v1.Volume')
   expect(paths).toEqual(expect.arrayContaining(['meta.name', 'status.replicas.node']))
   expect(paths.map((path) => fieldAt('keelson.v1.Volume', path).steps.length)).not.toContain(0)
 })
 
-it('enum values match in any case, with or without hyphens and prefix', () => {
+it("enum values match case-insensitively, with or without hyphens and the enum's prefix", () => {
   const { numberOf, words } = fieldAt('keelson.v1.StoragePool', 'spec.kind')
   expect(words).toContain('file-thin')
 

@@ -21,8 +21,8 @@ const files = new Map(
   ),
 )
 
-describe('from the protobuf definition of a new kind, the generator', () => {
-  it('writes its types', () => {
+describe('the code generator, given the protobuf definition of a new resource kind', () => {
+  it('generates the TypeScript types of the kind', () => {
     const [, ...types] = (files.get('model/note.ts') ?? '').split('\n\n')
     expect(`${types.join('\n\n')}`).toBe(`\
 /** Who may read a note. */
@@ -71,7 +71,7 @@ export interface Note {
 `)
   })
 
-  it('writes its codec', () => {
+  it('generates the codec of the kind', () => {
     const code = stripTypeScriptTypes(files.get('codec/note.ts') ?? '')
       .replace(/^import .*$/gm, '')
       .replaceAll('export const', 'const')
@@ -98,13 +98,13 @@ export interface Note {
     )
   })
 
-  it('exports it from the model and codec indexes', () => {
+  it('exports the kind from the model and codec index files', () => {
     expect(files.get('model/index.ts')).toBe("export * from './note.ts'\n")
     expect(files.get('codec/index.ts')).toBe("export * from './note.ts'\n")
   })
 })
 
-it('every generator exception names an existing message, field or enum', () => {
+it('every special case configured for the code generator names an existing message, field or enum', () => {
   const fields = MESSAGES.flatMap((message) => message.fields)
   const enums = fields.flatMap((field) => field.enum ?? [])
   const known = new Set([

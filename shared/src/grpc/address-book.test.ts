@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { openAddressBook } from './address-book.ts'
 
-it('keeps the latest list across restarts, without invalid or configured addresses', () => {
+it('the address book keeps the last learned coordinator addresses across restarts, except invalid or already configured ones', () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-addresses-'))
   const path = join(directory.path, 'coordinators')
   writeFileSync(path, '\uFEFFb:1\r\nunix:/x:1\r\nc:0\r\nc:65536\r\n[::1]:1\r\n')
@@ -15,7 +15,7 @@ it('keeps the latest list across restarts, without invalid or configured address
   expect(openAddressBook(['a:1'], path).learned()).toEqual(['d:1'])
 })
 
-it('uses addresses that it cannot save', () => {
+it('the address book reports an error, but still uses learned addresses, if it cannot save them', () => {
   const onError = vi.fn()
   const book = openAddressBook([], '/dev/null/coordinators', onError)
   book.learn(['b:1'])

@@ -30,8 +30,8 @@ async function unusedAddress(): Promise<string> {
 
 const echo = { say: async (text: string) => text }
 
-describe('TLS and credentials', () => {
-  it("reports a CA that did not sign the server's certificate", async () => {
+describe("a client's TLS and credentials handling", () => {
+  it("reports an error if the trusted CA did not sign the server's certificate", async () => {
     const { address } = await cluster.start(echo)
     const stranger = await createTestCluster()
     const authorityPem = stranger.authority.certificatePem
@@ -43,7 +43,7 @@ describe('TLS and credentials', () => {
     })
   })
 
-  it('refuses a malformed token without quoting it', async () => {
+  it('refuses a malformed token without including the token in the error', async () => {
     const { address } = await cluster.start(echo)
     for (const token of ['kut.secret\n', 'kut.secr\u00e9t', 'k\0u\0t\0']) {
       expect(() => cluster.channel({ servers: [address], token })).toThrow(
@@ -52,7 +52,7 @@ describe('TLS and credentials', () => {
     }
   })
 
-  it('reports a certificate for another hostname', async () => {
+  it("reports an error if the server's certificate is for another hostname", async () => {
     const { authority } = cluster
     const cases: [hosts: { ip?: string[]; dns?: string[] }, called: string][] = [
       [{ ip: ['127.0.0.2'] }, '127.0.0.1'],
@@ -77,7 +77,7 @@ describe('TLS and credentials', () => {
     expect(await callUnary(channel, TestService.say, 'hi')).toBe('hi')
   })
 
-  it("does not accept an agent's certificate from a server", async () => {
+  it("refuses a server that presents an agent's certificate", async () => {
     const certificates = createCertificateSource(
       cluster.authority.certificatePem,
       await cluster.agentCertificate('n1'),
@@ -92,8 +92,8 @@ describe('TLS and credentials', () => {
   it.each([
     ['no server', { servers: [] }],
     ['an address without a port', { servers: ['host'] }],
-    ['an authority that is none', { servers: ['host:1'], authorityPem: 'hello' }],
-  ])('refuses %s', (_, options) => {
+    ['a CA that is not a certificate', { servers: ['host:1'], authorityPem: 'hello' }],
+  ])('refuses invalid channel options: %s', (_, options) => {
     expect(() => cluster.channel(options)).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT' }),
     )
@@ -101,7 +101,7 @@ describe('TLS and credentials', () => {
 })
 
 describe('a client with several servers', () => {
-  it('names the unreachable server', async () => {
+  it('names an unreachable server in the error', async () => {
     const address = await unusedAddress()
     await expect(
       callUnary(cluster.channel({ servers: [address] }), TestService.say, 'hi'),
@@ -207,7 +207,7 @@ describe('a client with several servers', () => {
     await expect(call).rejects.toMatchObject({ code: 'UNAVAILABLE', reason })
   })
 
-  it('does not try another server after any other error', async () => {
+  it('does not try another server after an error that is unrelated to availability', async () => {
     const first = await cluster.start({
       say: () => Promise.reject(new KeelsonError('NOT_FOUND', 'no such volume')),
     })
@@ -220,7 +220,7 @@ describe('a client with several servers', () => {
   })
 })
 
-describe('cancelling', () => {
+describe('cancelling a call', () => {
   it('works before, during and after connecting', async () => {
     const { address } = await cluster.start({ say: () => new Promise(() => undefined) })
     const channel = cluster.channel({ servers: [address] })
@@ -246,7 +246,7 @@ describe('cancelling', () => {
   })
 })
 
-describe('streams', () => {
+describe('server streams', () => {
   it('deliver all messages in order, and then end', async () => {
     const { address } = await cluster.start({
       async *count(to) {
@@ -260,7 +260,7 @@ describe('streams', () => {
     expect(await collect(callStream(channel, TestService.count, -1))).toEqual([])
   })
 
-  it('are refused when a connection has too many, until others end', async () => {
+  it('are refused while a connection is at its stream limit, and accepted again once other streams end', async () => {
     const { address } = await cluster.start(
       {
         async *count(_, { signal }) {
@@ -358,7 +358,7 @@ describe('streams', () => {
   })
 })
 
-describe('sessions', () => {
+describe('bidirectional streams (sessions)', () => {
   type Session = DuplexSession<string, string>
 
   /** A server whose sessions are handed to the test. */

@@ -21,7 +21,7 @@ async function silentServer() {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-it('calls exactly one server, without waiting for an unresponsive server', async () => {
+it('a client that connects to several servers calls exactly one, without waiting for an unresponsive server', async () => {
   let calls = 0
   const say = async () => String(++calls)
   const servers = [
@@ -36,7 +36,7 @@ it('calls exactly one server, without waiting for an unresponsive server', async
   expect(await callUnary(channel, TestService.say, 'hi')).toBe('2')
 })
 
-it('names every server if none connects', async () => {
+it('the error names every server if the client can connect to none of them', async () => {
   const servers = [await silentServer(), await silentServer()]
   const channel = cluster.channel({ servers, racesConnections: true })
 

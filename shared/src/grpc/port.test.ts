@@ -60,7 +60,7 @@ describe('the TLS listener', () => {
     for (const socket of [first, second]) socket.destroy()
   })
 
-  it('queues a client behind stalled handshakes from its address until their slots expire', async () => {
+  it('delays a client whose address has too many stalled handshakes, until those handshakes time out', async () => {
     const { address } = await cluster.start(whoAmI)
     const [host, port] = address.split(':')
     const began = performance.now()

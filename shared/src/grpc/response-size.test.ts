@@ -34,7 +34,7 @@ async function readAll(handler: ReturnType<typeof listing>, total: number, pageS
   return { lengths, pages }
 }
 
-describe('a page', () => {
+describe('a page of a list response', () => {
   it.each([
     ['small items', Array(40).fill(10), []],
     ['large ones', Array(40).fill(300), []],
@@ -56,7 +56,7 @@ describe('a page', () => {
   })
 })
 
-it('an oversized response that cannot be paged is refused with its size', async () => {
+it('an oversized response that cannot be paged fails with an error that states its size', async () => {
   const refused = (handler: ReturnType<typeof listing>, request: Request) =>
     expect(withResponseLimit({ responseSerialize }, handler, LIMIT)(request, {} as CallContext))
       .rejects

@@ -111,7 +111,7 @@ describe('authentication', () => {
     expect(await seenAs(address, pair)).toEqual({ kind: 'anonymous' })
   })
 
-  it('does not accept a server certificate from a client', async () => {
+  it('refuses a client that presents a server certificate', async () => {
     const { address } = await cluster.start(whoAmI)
     expect(await seenAs(address, await cluster.serverCertificate())).toEqual({ kind: 'anonymous' })
   })
@@ -289,7 +289,7 @@ describe('the server', () => {
 })
 
 describe('the context of a call', () => {
-  it('has method, peer and deadline', async () => {
+  it('contains the method name, the peer and the deadline', async () => {
     const { address } = await cluster.start({
       say: async (_, { method, peer, deadlineMs }) => ({ method, peer, deadlineMs }),
     })
@@ -306,7 +306,7 @@ describe('the context of a call', () => {
     expect(Math.abs(deadlineMs - before - 20_000)).toBeLessThan(5_000)
   })
 
-  it('aborts when the client goes away or its deadline passes, not after the answer', async () => {
+  it('is aborted when the client disconnects or the deadline passes, but not after the response was sent', async () => {
     const seen: AbortSignal[] = []
     const arrived = Promise.withResolvers<void>()
     const aborted = (signal: AbortSignal) =>

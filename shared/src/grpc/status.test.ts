@@ -27,12 +27,12 @@ function local(code: status, details: string): ServiceError {
   })
 }
 
-describe('errors over the wire', () => {
+describe('errors sent over gRPC', () => {
   it.each(Object.keys(CODES) as Code[])('keep the code %s', (code) => {
     expect(roundTrip(new KeelsonError(code, 'x')).code).toBe(code)
   })
 
-  it('keep message, reason, lines and report', () => {
+  it('keep their message, reason, detail lines and attached report', () => {
     const error = new KeelsonError('FAILED_PRECONDITION', 'cannot place “data” 100 % sure\n…', {
       reason: 'not-placeable',
       details: ['needs 32 GiB, n7 has 21.4 GiB free', 'add a pool of 10.6 GiB'],
@@ -42,7 +42,7 @@ describe('errors over the wire', () => {
     expect(roundTrip(error, reports)).toEqual(error)
   })
 
-  it('leave the report out when either side does not know how to read it', () => {
+  it('lose only their attached report if the sender or receiver has no codec for it', () => {
     const error = new KeelsonError('NOT_FOUND', 'x', { details: ['y'], report: { a: 1 } })
     const plain = new KeelsonError('NOT_FOUND', 'x', { details: ['y'] })
     expect(roundTrip(error)).toEqual(plain)
@@ -139,7 +139,7 @@ describe('connection errors', () => {
     expect(isSafeToRetryElsewhere(error)).toBe(untouched)
   })
 
-  it('keep the reason as the cause', () => {
+  it('keep the underlying socket error as their cause', () => {
     expect(fromServiceError(refused, 'host:1').cause).toMatchObject({
       message: 'connect ECONNREFUSED 127.0.0.1:1',
     })

@@ -52,15 +52,18 @@ async function trailersOf(name: string, headers: object = {}): Promise<Record<st
 const statusIn = (trailers: Record<string, string>): RpcStatus =>
   RpcStatus.decode(Buffer.from(trailers['grpc-status-details-bin']!, 'base64'))
 
-it.each(Object.keys(ERRORS))('trailers stay under 8 KiB: large %s', async (name) => {
-  const trailers = await trailersOf(name)
-  const sizes = Object.entries(trailers).map(([key, value]) => `${key}${value}`.length + 32)
-  expect(sizes.reduce((a, b) => a + b)).toBeLessThan(8_192)
-  expect(statusIn(trailers).message).toMatch(/^no room/)
-  expect(statusIn(trailers).message).toBe(decodeURI(trailers['grpc-message']!))
-})
+it.each(Object.keys(ERRORS))(
+  'the gRPC trailers of an error stay under 8 KiB: large %s',
+  async (name) => {
+    const trailers = await trailersOf(name)
+    const sizes = Object.entries(trailers).map(([key, value]) => `${key}${value}`.length + 32)
+    expect(sizes.reduce((a, b) => a + b)).toBeLessThan(8_192)
+    expect(statusIn(trailers).message).toMatch(/^no room/)
+    expect(statusIn(trailers).message).toBe(decodeURI(trailers['grpc-message']!))
+  },
+)
 
-it('a stock client gets the start of a large report, and our client all of it', async () => {
+it("a standard gRPC client gets the start of a large error report, and Keelson's client gets the whole report", async () => {
   const { report } = ErrorDetail.decode(statusIn(await trailersOf('report')).details[0]!.value)
   expect(reports.decode(report!.value)).toHaveLength(10)
   const call = callUnary(
@@ -72,12 +75,15 @@ it('a stock client gets the start of a large report, and our client all of it', 
   await expect(call).rejects.toMatchObject({ report: lines('r') })
 })
 
-it.each(['600H', '2147484S', '99999999H'])('a call with a timeout of %s runs', async (timeout) => {
-  expect((await trailersOf('lines', { 'grpc-timeout': timeout }))['grpc-status']).toBe('5')
-})
+it.each(['600H', '2147484S', '99999999H'])(
+  'the server runs a call with the very long gRPC timeout %s',
+  async (timeout) => {
+    expect((await trailersOf('lines', { 'grpc-timeout': timeout }))['grpc-status']).toBe('5')
+  },
+)
 
 it.each([2 ** 31 - 1, 2 ** 32, 2 ** 53])(
-  'our client takes a timeout of %d ms',
+  "Keelson's client accepts a call timeout of %d ms",
   async (timeoutMs) => {
     const channel = cluster.channel({ servers: [address] })
     const call = callUnary(channel, TestService.say, 'lines', { timeoutMs })
@@ -85,7 +91,7 @@ it.each([2 ** 31 - 1, 2 ** 32, 2 ** 53])(
   },
 )
 
-it('our client skips a server whose name does not resolve', async () => {
+it("Keelson's client skips a server whose name does not resolve", async () => {
   // The label is too long for DNS, so no query is sent.
   const channel = cluster.channel({ servers: [`${'x'.repeat(64)}.invalid:1`, address] })
   const call = callUnary(channel, TestService.say, 'lines')

@@ -17,41 +17,44 @@ describe('the health verdict of a disk', () => {
   const still = { mediaErrors: 0, reallocatedSectors: 0, crcErrors: 0 }
   const well: DiskEvidence = { states: ['live'], reading: {}, grown: still, wasHot: false }
   const cases: [what: string, evidence: Partial<DiskEvidence>, expected: readonly string[]][] = [
-    ['nothing against it', {}, ['OK']],
+    ['no sign of a problem', {}, ['OK']],
     ['old errors that do not grow', { reading: { mediaErrors: 7, crcErrors: 90 } }, ['OK']],
     [
       'one new media error',
       { grown: { ...still, mediaErrors: 1 } },
       ['FAILING', 'disk-media-errors-grow'],
     ],
-    ['its own prediction', { predictsFailure: true }, ['FAILING', 'disk-predicts-failure']],
+    ['a SMART failure prediction', { predictsFailure: true }, ['FAILING', 'disk-predicts-failure']],
     ['wear of 79 %', { reading: { wearUsedPercent: 79 } }, ['OK']],
     ['wear of 80 %', { reading: { wearUsedPercent: 80 } }, ['WARN', 'disk-wear-high']],
     ['wear of 95 %', { reading: { wearUsedPercent: 95 } }, ['FAILING', 'disk-worn-out']],
     ['few spare blocks', { reading: { sparePercent: 9 } }, ['FAILING', 'disk-spare-low']],
     [
-      'no spare blocks where it wants none',
+      'no spare blocks and a spare threshold of zero',
       { reading: { sparePercent: 0 }, spareLimitPercent: 0 },
       ['OK'],
     ],
     ['pending sectors', { reading: { pendingSectors: 1 } }, ['WARN', 'disk-pending-sectors']],
     ['a bad cable', { grown: { ...still, crcErrors: 4 } }, ['WARN', 'disk-crc-errors-grow']],
-    ['heat', { wasHot: true }, ['WARN', 'disk-hot']],
-    ['silence', { silence: 'no smartctl' }, ['UNKNOWN', 'disk-silent']],
+    ['a high temperature', { wasHot: true }, ['WARN', 'disk-hot']],
+    ['no SMART data', { silence: 'no smartctl' }, ['UNKNOWN', 'disk-silent']],
     ['one of two paths lost', { states: ['offline', 'running'] }, ['OK']],
     [
-      'a dead one that tells nothing',
+      'an offline state and no SMART data',
       { states: ['offline'], silence: 'no answer' },
       ['FAILED', 'disk-offline', 'disk-silent'],
     ],
   ]
 
-  it.each(cases)('with %s', (_, evidence, expected) => {
-    expect(told(assessDisk('d', { ...well, ...evidence }))).toEqual(expected)
-  })
+  it.each(cases)(
+    'has the matching severity and reasons for a disk with %s',
+    (_, evidence, expected) => {
+      expect(told(assessDisk('d', { ...well, ...evidence }))).toEqual(expected)
+    },
+  )
 })
 
-describe('the health verdict of other parts', () => {
+describe('the health verdict of hardware other than disks', () => {
   const module = { id: 'A1', correctableErrors: 900, uncorrectableErrors: 0, correctedWithinDay: 9 }
   const bmc: BmcEvidence = { critical: [], eventLogUsedPercent: 79 }
   const link = (more: Partial<NetworkLink>): NetworkLink => ({
@@ -72,43 +75,45 @@ describe('the health verdict of other parts', () => {
   const cases: [what: string, judged: PartHealth, expected: readonly string[]][] = [
     ['memory with few corrected errors', assessMemoryModule('A1', module), ['OK']],
     [
-      'memory with a burst of them',
+      'memory with a burst of corrected errors',
       assessMemoryModule('A1', { ...module, correctedWithinDay: 10 }),
       ['WARN', 'memory-corrected-errors'],
     ],
     [
-      'memory with an uncorrected one',
+      'memory with an uncorrected error',
       assessMemoryModule('A1', { ...module, uncorrectableErrors: 1 }),
       ['FAILING', 'memory-uncorrected-errors'],
     ],
     ['a link that flaps', port({ carrier: true }, {}, 5), ['WARN', 'link-flaps']],
     ['a link without a cable', port({ carrier: false }, { carrier: false }), ['OK']],
     [
-      'a lost leg of a bond',
+      'a bond member without carrier',
       port({ carrier: false }, { carrier: true }),
       ['WARN', 'link-lost-in-bond'],
     ],
     [
-      'a slow leg of a bond',
+      'a slow bond member',
       port({ speedMbps: 10_000 }, { speedMbps: 25_000 }),
       ['WARN', 'link-slow-in-bond'],
     ],
     ['half duplex', port({ duplex: 'HALF' }), ['WARN', 'link-half-duplex']],
     ['a PCI device in a slot with fewer lanes than it has', pci(16, 8, 8), ['OK']],
     ['a PCI device that lost lanes', pci(16, 4, 8), ['WARN', 'pci-link-narrow']],
-    ['one that runs slower than it can', pci(8, 16, 16), ['WARN', 'pci-link-slow']],
+    ['a PCI device below its maximum link speed', pci(8, 16, 16), ['WARN', 'pci-link-slow']],
     ['a management controller without complaints', assessBmc('bmc', bmc), ['OK']],
     [
-      'one with a dead power supply and a full log',
+      'a BMC with a failed power supply and a full event log',
       assessBmc('bmc', { critical: ['PS2 Status'], eventLogUsedPercent: 80 }),
       ['WARN', 'sensor-critical', 'event-log-full'],
     ],
   ]
 
-  it.each(cases)('%s', (_, judged, expected) => expect(told(judged)).toEqual(expected))
+  it.each(cases)('has the matching severity and reasons for %s', (_, judged, expected) =>
+    expect(told(judged)).toEqual(expected),
+  )
 })
 
-describe('the growth of a counter', () => {
+describe('tracking the growth of an error counter', () => {
   const HOUR = 3_600_000
   const after = (...values: readonly (readonly [hour: number, value: number])[]) =>
     values.reduce<CounterGrowth | undefined>(
@@ -126,7 +131,7 @@ describe('the growth of a counter', () => {
   it('starts again when the counter is reset', () => {
     expect(grownWithin(after([0, 100], [1, 3], [2, 5]), 24 * HOUR, 2 * HOUR)).toBe(2)
   })
-  it('records a burst as one step, and no step for an unchanged value', () => {
+  it('records a burst of increases as one entry, and adds no entry for an unchanged value', () => {
     const storm = after([0, 0], [0.01, 50], [0.02, 90], [0.03, 91])
     expect(storm?.steps).toHaveLength(1)
     expect(updateCounterGrowth(storm, 91, HOUR)).toBe(storm)

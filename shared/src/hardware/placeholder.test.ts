@@ -11,9 +11,9 @@ describe('isPlaceholder', () => {
     'FFFFFFFF-FFFF-FFFF-FFFF-FFFFFFFFFFFF',
     '03000200-0400-0500-0006-000700080009',
     '0000000000000000',
-  ])('%s', (text) => expect(isPlaceholder(text)).toBe(true))
+  ])('treats "%s" as a vendor placeholder', (text) => expect(isPlaceholder(text)).toBe(true))
   it.each(['7XK2M04', 'Dell Inc.', '4c4c4544-0058-4b10-8032-b7c04f4d3034', 'X11DPi-N'])(
-    'not %s',
+    'treats "%s" as a real value',
     (text) => expect(isPlaceholder(text)).toBe(false),
   )
 })

@@ -64,8 +64,8 @@ const echo: Volumes = {
   }),
 }
 
-describe('a call', () => {
-  it('is answered in proto3 JSON, with a token, a certificate or no credentials', async () => {
+describe('an HTTP API call', () => {
+  it('is answered in proto3 JSON, whether the caller sends a token, a certificate or no credentials', async () => {
     const { ask } = await serve(echo)
 
     const labelsFor = async (question: TestRequest) => {
@@ -148,7 +148,7 @@ describe('a call', () => {
   })
 })
 
-describe('an error', () => {
+describe('an HTTP API error', () => {
   it('has the matching HTTP status and the same details as over gRPC', async () => {
     const report = { summary: 'no host has room' }
     const typeUrl = 'type.googleapis.com/keelson.v1.PlacementReport'
@@ -189,7 +189,7 @@ describe('an error', () => {
     expect(logged).toEqual([])
   })
 
-  it('that is unexpected has its details only in the log', async () => {
+  it('reveals its details only in the server log if it is unexpected', async () => {
     const bug = new TypeError('cannot read password of undefined')
     const { ask, logged } = await serve({ getVolume: () => Promise.reject(bug) })
     const { status, text } = await ask(GET)
@@ -258,7 +258,7 @@ describe('a request', () => {
   ]
 
   it.each(refusals)(
-    '%s is refused, and the next one works',
+    '%s is refused, and the next request succeeds',
     async (_, path, question, status, why) => {
       const { ask } = await serve(echo, { maxMessageBytes: 4_096 })
       const agent = new Agent({ keepAlive: true, maxSockets: 1 })
@@ -278,7 +278,7 @@ describe('a request', () => {
   })
 })
 
-describe('a stream', () => {
+describe('a streaming HTTP response', () => {
   it('is sent as JSON lines, also over HTTP/2 on the gRPC port', async () => {
     const { address } = await serve({
       async *watchVolumes({ name }) {
@@ -310,7 +310,7 @@ describe('a stream', () => {
     expect(await callUnary(channel, TestService.say, 'hi')).toBe('hi')
   })
 
-  it('is refused like a call, or ends with the error', async () => {
+  it('fails like an ordinary call if it is refused at the start, and otherwise ends with the error', async () => {
     const { ask } = await serve({
       async *watchVolumes({ name }) {
         if (name !== '') yield { type: 1, volume: volume(name), resourceVersion: 1n }
@@ -329,7 +329,7 @@ describe('a stream', () => {
     })
   })
 
-  it('without messages sends its headers and keepalive newlines', async () => {
+  it('sends its headers and keepalive newlines even while there are no messages', async () => {
     const over = Promise.withResolvers<unknown>()
     const { send } = await serve(
       {

@@ -10,7 +10,7 @@ import { loadStaticFiles } from './static-files.ts'
 
 const HASH = '0123456789ab'
 
-it('serves the files in its directory, and no others', async () => {
+it('the static file server serves the files in its directory, and no others', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-pages-'))
   mkdirSync(join(directory.path, HASH))
   writeFileSync(join(directory.path, 'index.html'), '<title>Keelson</title>')
@@ -46,7 +46,7 @@ it('serves the files in its directory, and no others', async () => {
   }
 })
 
-it('serves no page if none has been built', async () => {
+it('the static file server serves no page if the web console has not been built', async () => {
   const pages = await loadStaticFiles(join(tmpdir(), 'keelson-no-such-directory'))
   expect(pages({ headers: {}, method: 'GET', url: '/' } as never, {} as never)).toBe(false)
 })

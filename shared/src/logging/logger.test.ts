@@ -35,7 +35,7 @@ describe('createLogger', () => {
     expect(lines((log) => log.debug('x'), { level: 'debug' })).toHaveLength(1)
   })
 
-  it('writes readable lines when asked', () => {
+  it('writes human-readable lines instead of JSON in pretty mode', () => {
     const [line] = lines((log) => log.info({ node: 'n1' }, 'joined'), { pretty: true })
     expect(line).toMatch(/INFO.*agent: joined.*"node":"n1"/)
   })

@@ -47,7 +47,7 @@ describe('labels', () => {
   })
 })
 
-describe('a selector', () => {
+describe('a label selector', () => {
   const labels = { rack: 'a', tier: 'gold', ssd: '' }
   const selects: [text: string, selected: boolean][] = [
     ['', true],
@@ -76,9 +76,12 @@ describe('a selector', () => {
     ['toString', false],
   ]
 
-  it.each(selects)('"%s": %s', (text, selected) => {
-    expect(parseSelector(text)(labels)).toBe(selected)
-  })
+  it.each(selects)(
+    '"%s" is evaluated against the sample labels (matches: %s)',
+    (text, selected) => {
+      expect(parseSelector(text)(labels)).toBe(selected)
+    },
+  )
 
   const bad = [
     'a b',

@@ -37,7 +37,7 @@ describe('the phase of a volume', () => {
   const copies = (phases: readonly ReplicaPhase[]) =>
     phases.map((phase) => ({ role: 'Diskful', phase }) as Replica)
 
-  it.each(cases)('with replicas %s is %s', (phases, phase) => {
+  it.each(cases)('with replicas in the phases %s is %s', (phases, phase) => {
     expect(volumePhase(false, copies(phases))).toBe(phase)
     expect(volumePhase(true, copies(phases))).toBe('Deleting')
   })
@@ -54,28 +54,34 @@ describe('the phase of a volume', () => {
     [['Failed', 'Failed'], 'Pending', 'Failed'],
   ]
 
-  it.each(votes)('with replicas %s and a tie-breaker %s is %s', (phases, tiebreaker, phase) => {
-    const witness = { role: 'TieBreaker', phase: tiebreaker } as Replica
-    expect(volumePhase(false, [...copies(phases), witness])).toBe(phase)
-  })
+  it.each(votes)(
+    'with replicas in the phases %s and a tiebreaker in the phase %s is %s',
+    (phases, tiebreaker, phase) => {
+      const witness = { role: 'TieBreaker', phase: tiebreaker } as Replica
+      expect(volumePhase(false, [...copies(phases), witness])).toBe(phase)
+    },
+  )
 
   const connections: [what: string, peers: readonly object[], phase: string][] = [
     ['is connected', [{ connection: 'Connected', replication: 'Established' }], 'Ready'],
     ['is not connected', [{ connection: 'Connecting', replication: 'Off' }], 'Degraded'],
-    ['finds out what differs', [{ connection: 'Connected', replication: 'WFBitMapT' }], 'Degraded'],
+    ['is exchanging bitmaps', [{ connection: 'Connected', replication: 'WFBitMapT' }], 'Degraded'],
     ['knows of no connection yet', [], 'Degraded'],
   ]
 
-  it.each(connections)('whose second replica %s', (_, peers, phase) => {
-    const [first, second] = copies(['Ready', 'Ready'])
-    const replication = { peers: peers.map((peer) => ({ ...peer, node: 'n1' })) }
-    const replicas = [
-      { ...first, node: 'n1' },
-      { ...second, node: 'n2', replication },
-    ] as Replica[]
+  it.each(connections)(
+    'reflects the DRBD connection state when the second replica %s',
+    (_, peers, phase) => {
+      const [first, second] = copies(['Ready', 'Ready'])
+      const replication = { peers: peers.map((peer) => ({ ...peer, node: 'n1' })) }
+      const replicas = [
+        { ...first, node: 'n1' },
+        { ...second, node: 'n2', replication },
+      ] as Replica[]
 
-    expect(volumePhase(false, replicas)).toBe(phase)
-  })
+      expect(volumePhase(false, replicas)).toBe(phase)
+    },
+  )
 })
 
 describe('the phase of a snapshot', () => {
@@ -86,7 +92,7 @@ describe('the phase of a snapshot', () => {
     [['Ready', 'Failed'], 'Failed'],
   ]
 
-  it.each(cases)('with replicas %s is %s', (phases, phase) => {
+  it.each(cases)('with replicas in the phases %s is %s', (phases, phase) => {
     const replicas = phases.map((one) => ({ phase: one }) as SnapshotReplica)
     const snapshot = { meta: {}, status: { replicas } } as unknown as Snapshot
     const deleting = { ...snapshot, meta: { ...snapshot.meta, deletionRequestedAt: 1 } }

@@ -36,11 +36,17 @@ describe('a name', () => {
   })
 })
 
-describe('a new volume', () => {
-  it.each(['all', 'global', 'minor-0', 'minor-1000'])('may not be called %s', (name) => {
-    expect(() => checkNewVolumeName(name)).toThrow(`the volume name "${name}" is reserved`)
-  })
-  it.each(['all-1', 'minor', 'minor-a', 'resource'])('may be called %s', (name) => {
-    expect(() => checkNewVolumeName(name)).not.toThrow()
-  })
+describe('the name of a new volume', () => {
+  it.each(['all', 'global', 'minor-0', 'minor-1000'])(
+    'must not be the reserved name "%s"',
+    (name) => {
+      expect(() => checkNewVolumeName(name)).toThrow(`the volume name "${name}" is reserved`)
+    },
+  )
+  it.each(['all-1', 'minor', 'minor-a', 'resource'])(
+    'may be "%s", which is not reserved',
+    (name) => {
+      expect(() => checkNewVolumeName(name)).not.toThrow()
+    },
+  )
 })

@@ -22,7 +22,7 @@ describe('parsing a size', () => {
     ['9007199254740991', Number.MAX_SAFE_INTEGER],
   ]
 
-  it.each(sizes)('"%s" is %d', (text, sizeBytes) => {
+  it.each(sizes)('reads "%s" as %d bytes', (text, sizeBytes) => {
     expect(parseSize(text)).toBe(sizeBytes)
   })
 
@@ -72,11 +72,11 @@ describe('formatting a size', () => {
     [10 * 2 ** 30 + 1, '10.0 GiB'],
   ]
 
-  it.each(sizes)('%d is "%s"', (sizeBytes, text) => {
+  it.each(sizes)('prints %d bytes as "%s"', (sizeBytes, text) => {
     expect(formatSize(sizeBytes)).toBe(text)
   })
 
-  it('uses at most four digits, with an error below 5 percent', () => {
+  it('uses at most four digits, with a rounding error below 5 percent', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }), (sizeBytes) => {
         const text = formatSize(sizeBytes)
@@ -93,7 +93,7 @@ describe('formatting a size', () => {
   })
 })
 
-describe('aligning', () => {
+describe('alignUp', () => {
   const cases: [value: number, alignment: number, aligned: number][] = [
     [0, 4096, 0],
     [1, 4096, 4096],
@@ -102,7 +102,7 @@ describe('aligning', () => {
     [2 ** 50 - 1, 4096, 2 ** 50],
   ]
 
-  it.each(cases)('%d to %d is %d', (value, alignment, aligned) => {
+  it.each(cases)('rounds %d up to a multiple of %d, giving %d', (value, alignment, aligned) => {
     expect(alignUp(value, alignment)).toBe(aligned)
   })
 })

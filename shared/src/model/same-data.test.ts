@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { sameData } from './same-data.ts'
 
-describe('the same data', () => {
+describe('sameData', () => {
   it.each([
     [1, 1, true],
     ['a', 'b', false],
@@ -16,7 +16,7 @@ describe('the same data', () => {
     [[1, { a: [2] }], [1, { a: [2] }], true],
     [[1, { a: [2] }], [1, { a: [2, 3] }], false],
     [[1, 2], [2, 1], false],
-  ])('%j and %j: %s', (a, b, same) => {
+  ])('compares %j with %j and returns %s', (a, b, same) => {
     expect(sameData(a, b)).toBe(same)
   })
 })

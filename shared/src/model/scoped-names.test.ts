@@ -7,10 +7,13 @@ it.each([
   ['a/b--c', 'a--b--c'],
   ['a--b/c', 'a--b--c--509bcc07153f1c32'],
   [`shop/${'x'.repeat(63)}`, `shop--${'x'.repeat(39)}--a0b225872e26dc5e`],
-])('the flat name of %s is %s', (id, flat) => {
+])('the tenant-scoped name %s is flattened to %s', (id, flat) => {
   expect(flatName(id)).toBe(flat)
 })
 
-it.each(['', '/', 'shop/', 'a/b/c', '../b', 'shop/..', 'Shop/web'])('"%s" is refused', (name) => {
-  expect(() => checkScopedName('volume', name)).toThrow(/is empty|is not a DNS label/)
-})
+it.each(['', '/', 'shop/', 'a/b/c', '../b', 'shop/..', 'Shop/web'])(
+  'the invalid tenant-scoped name "%s" is refused',
+  (name) => {
+    expect(() => checkScopedName('volume', name)).toThrow(/is empty|is not a DNS label/)
+  },
+)

@@ -10,7 +10,7 @@ it.each([
   ['root-web', 'root'],
   ['root', ''],
   ['', ''],
-])('the parent of "%s" is "%s"', (name, parent) => {
+])('the parent of tenant "%s" is "%s"', (name, parent) => {
   expect(parentTenant(name)).toBe(parent)
 })
 
@@ -21,7 +21,7 @@ it.each([
   ['root', 'root'],
   ['shop', ''],
   ['', ''],
-])('"%s" is within "%s"', (tenant, ancestor) => {
+])('tenant "%s" is in the subtree of tenant "%s"', (tenant, ancestor) => {
   expect(isWithin(tenant, ancestor)).toBe(true)
 })
 
@@ -33,6 +33,6 @@ it.each([
   ['root', 'shop'],
   ['', 'shop'],
   ['', 'root'],
-])('"%s" is not within "%s"', (tenant, ancestor) => {
+])('tenant "%s" is not in the subtree of tenant "%s"', (tenant, ancestor) => {
   expect(isWithin(tenant, ancestor)).toBe(false)
 })

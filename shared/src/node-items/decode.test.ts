@@ -6,7 +6,7 @@ import { ITEMS, type ItemKind, type ItemSpec, type ItemStatus } from './registry
 const DISK = { name: 'root', volume: 'root', bus: 'Virtio', isReadOnly: false }
 
 describe('decodeItem', () => {
-  it('accepts the fields of a newer release, and leaves the original as it is', () => {
+  it('accepts unknown fields from a newer release, and does not modify its input', () => {
     const spec = { newer: 1, ...MINIMAL_VM, disks: [{ ...DISK, cache: 'none' }] }
     const text = JSON.stringify(spec)
     expect(decodeItem('machine', 'spec', spec)).toEqual({ ...MINIMAL_VM, disks: [DISK] })
@@ -29,14 +29,14 @@ describe('decodeItem', () => {
       'disks[0].files./x is not a valid file name',
     ],
     [{ move: { role: 'Waits', peer: {} } }, 'move.peer.node is missing'],
-  ])('refuses %j', (change, problem) => {
+  ])('refuses a VM spec with %j, and names the invalid field', (change, problem) => {
     expect(() => decodeItem('machine', 'spec', { ...MINIMAL_VM, ...change })).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT', message: `VM refused: ${problem}` }),
     )
   })
 })
 
-it('reads the valid fields of an invalid item', () => {
+it('the valid fields of an item can be read even if its other fields are invalid', () => {
   const group = { name: 'web', ports: ['p1', 7], rules: 'all' }
   expect(specField('securityGroup', group, 'ports')).toContain('p1')
   expect(specField('securityGroup', group, 'rules')).toBeUndefined()
@@ -45,7 +45,7 @@ it('reads the valid fields of an invalid item', () => {
   })
 })
 
-it('selects the valid Present items of a kind', () => {
+it('selecting the items of a kind returns only valid items with the intent Present', () => {
   const item = { kind: 'machine', uid: 'valid', intent: 'Present', spec: MINIMAL_VM } as const
   const specs = presentSpecs('machine', [
     item,
@@ -57,7 +57,7 @@ it('selects the valid Present items of a kind', () => {
   expect([...specs.keys()]).toEqual(['valid'])
 })
 
-it('makes a field that the schema lacks a compile error for writers and readers', () => {
+it("reading or writing a field that the item's schema lacks is a compile error", () => {
   // @ts-expect-error The field is `hasTpm`.
   const spec: ItemSpec<'machine'> = { ...MINIMAL_VM, tpm: true }
   // @ts-expect-error The field is `movedTo`.

@@ -62,13 +62,15 @@ describe('the certificate authority', () => {
     expect(loaded.fingerprint).toMatch(/^[0-9a-f]{64}$/)
   })
 
-  it.each(['a, O=b', 'a"b', '#30', '', 'x'.repeat(65), 'a\nb'])('refuses the name %j', (name) =>
-    expect(createAuthority({ name, ...options })).rejects.toMatchObject({
-      code: 'INVALID_ARGUMENT',
-    }),
+  it.each(['a, O=b', 'a"b', '#30', '', 'x'.repeat(65), 'a\nb'])(
+    'refuses the invalid CA name %j',
+    (name) =>
+      expect(createAuthority({ name, ...options })).rejects.toMatchObject({
+        code: 'INVALID_ARGUMENT',
+      }),
   )
 
-  it('refuses files that do not belong together', async () => {
+  it('fails to load from a mismatched key, a truncated certificate or a leaf certificate', async () => {
     const one = await createAuthority({ name: 'keelson', ...options })
     const two = await createAuthority({ name: 'keelson', ...options })
     const mixed = { certificatePem: one.certificatePem, privateKeyPem: two.privateKeyPem }
@@ -87,7 +89,7 @@ describe('the certificate authority', () => {
     await expect(loadAuthority(leaf, options)).rejects.toMatchObject({ code: 'DATA_LOSS' })
   })
 
-  it('issues a server certificate with its names and itself in the chain', async () => {
+  it('issues a server certificate with the requested names, and includes the CA certificate in the chain', async () => {
     const ca = await authority()
     const pair = await issueServerCertificate(ca, {
       commonName: 'coordinator-1',

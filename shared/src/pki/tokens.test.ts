@@ -14,7 +14,7 @@ import {
 
 const FINGERPRINT = 'ab'.repeat(32)
 
-describe('tokens', () => {
+describe('token handling', () => {
   it('parses an issued token, and stores no usable secret', () => {
     const join = createJoinToken(systemRng, FINGERPRINT)
     const parsed = parseJoinToken(` ${join.text}\n`)
@@ -28,7 +28,7 @@ describe('tokens', () => {
     expect(secretMatches(parseUserToken(user.text).secret, user.secretHash)).toBe(true)
   })
 
-  it('carries 256 bits of secret and never issues the same token twice', () => {
+  it('gives each token a 256-bit secret, and never issues the same token twice', () => {
     const texts = new Set(Array.from({ length: 100 }, () => createUserToken(systemRng).text))
     expect(texts.size).toBe(100)
     expect(parseUserToken([...texts][0] ?? '').secret).toMatch(/^[0-9a-f]{64}$/)
@@ -40,7 +40,7 @@ describe('tokens', () => {
     ['a truncated record', 'x', hashSecret('x').slice(2)],
     ['an empty record', 'x', ''],
     ['a record that is not hex', 'x', 'z'.repeat(64)],
-  ])('does not match %s', (_, secret, secretHash) => {
+  ])('fails the check of a secret against its stored hash for %s', (_, secret, secretHash) => {
     expect(secretMatches(secret, secretHash)).toBe(false)
   })
 
@@ -51,7 +51,7 @@ describe('tokens', () => {
     ['a short secret', `kjt.${'0'.repeat(16)}.${secret}.${FINGERPRINT}`],
     ['upper case', `KJT.${'0'.repeat(16)}.${secret}0000.${FINGERPRINT}`],
     ['something behind it', `kjt.${'0'.repeat(16)}.${secret}0000.${FINGERPRINT}.x`],
-  ])('refuses %s as a join token without quoting it', (_, text) => {
+  ])('refuses %s as a join token, without including the input in the error', (_, text) => {
     expect(() => parseJoinToken(text)).toThrow(KeelsonError)
     expect(() => parseJoinToken(text)).toThrow(/^not a join token/)
     expect(() => parseJoinToken(text)).not.toThrow(new RegExp(secret))

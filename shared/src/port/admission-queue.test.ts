@@ -23,7 +23,7 @@ function slowWork() {
   return { ask, nextRound }
 }
 
-it('ends a round when its time budget is spent, and continues in order', async () => {
+it('the admission queue ends a round of work when its time budget is spent, and continues in order in the next round', async () => {
   const { ask, nextRound } = slowWork()
   ask('next', 'abcde')
   expect([await nextRound(), await nextRound(), await nextRound()]).toEqual(['abc', 'de', ''])
@@ -31,7 +31,7 @@ it('ends a round when its time budget is spent, and continues in order', async (
   expect(await nextRound()).toBe('f')
 })
 
-it('serves admitted clients first, but admits at least one new client per round', async () => {
+it('the admission queue serves already admitted clients first, but admits at least one new client per round', async () => {
   const { ask, nextRound } = slowWork()
   ask('last', '1234')
   ask('next', 'abcd')

@@ -15,7 +15,7 @@ function open() {
   return { hear, stream, streams, sent }
 }
 
-it('requests no data before the first read, and more only as data is consumed', async () => {
+it('a call stream requests no data before the first read, and requests more only as data is consumed', async () => {
   const { hear, stream, sent } = open()
   expect(sent).toEqual([])
 
@@ -37,7 +37,7 @@ it('requests no data before the first read, and more only as data is consumed', 
   )
 })
 
-it('delivers no more messages after the consumer fails', async () => {
+it('a call stream delivers no more messages after its consumer fails', async () => {
   const { hear, stream } = open()
   let count = 0
   const reading = stream.each(() => Promise.reject(new Error(`number ${++count}`)))
@@ -47,18 +47,21 @@ it('delivers no more messages after the consumer fails', async () => {
   expect(count).toBe(1)
 })
 
-it.each(['the client', 'the server'])('fails a partial read when %s ends the call', async (who) => {
-  const { hear, stream, streams } = open()
-  const reading = text(stream.incoming())
-  hear(['data', 7, '{"name":'])
-  if (who === 'the client') hear(['gone', 7])
-  else stream.end()
+it.each(['the client', 'the server'])(
+  'reading a partly received message fails when %s ends the call',
+  async (who) => {
+    const { hear, stream, streams } = open()
+    const reading = text(stream.incoming())
+    hear(['data', 7, '{"name":'])
+    if (who === 'the client') hear(['gone', 7])
+    else stream.end()
 
-  await expect(reading).rejects.toThrow('over before its end')
-  expect(streams.size).toBe(0)
-})
+    await expect(reading).rejects.toThrow('over before its end')
+    expect(streams.size).toBe(0)
+  },
+)
 
-it('signals backpressure until the flow window reopens, and sends nothing after end()', () => {
+it('a call stream signals backpressure until the flow-control window reopens, and sends nothing after end()', () => {
   const { hear, stream, sent } = open()
   const hadRoom = Array.from({ length: FLOW_WINDOW.out }, () => stream.write(Buffer.from([0, 255])))
   expect(hadRoom.indexOf(false)).toBe(FLOW_WINDOW.out - 1)

@@ -16,7 +16,7 @@ function open() {
   return { after, send }
 }
 
-it('batches the frames of one event-loop turn, and splits large batches', () => {
+it('frames sent in one event-loop turn are batched together, and large batches are split', () => {
   const { after, send } = open()
   const notes = Array.from({ length: 150 }, (_, number) => number)
   for (const note of notes) send(note)
@@ -25,7 +25,7 @@ it('batches the frames of one event-loop turn, and splits large batches', () => 
   expect(bundles.flat()).toEqual(notes)
 })
 
-it('delays a deferrable frame only after another deferrable frame, and keeps the order', () => {
+it('a non-urgent frame is delayed only if it closely follows another non-urgent frame, and frames stay in order', () => {
   const { after, send } = open()
   send(1, true)
   expect(after(0)).toEqual([[1]])

@@ -30,10 +30,13 @@ describe('a hardware expectation', () => {
     ['Boolean', { is: true }, false, false, 'yes'],
     ['Words', { is: ['aes', 'avx2'] }, ['aes', 'avx', 'avx2'], true, 'aes, avx2'],
     ['Words', { is: ['aes', 'avx2'] }, ['aes'], false, 'aes, avx2'],
-  ])('%s %j is met by %j: %s', (kind, expectation, value, expected, text) => {
-    expect(meetsExpectation(kind, expectation, value)).toBe(expected)
-    expect(describeExpectation(kind, expectation)).toBe(text)
-  })
+  ])(
+    'of type %s, %j, is checked against the value %j (met: %s)',
+    (kind, expectation, value, expected, text) => {
+      expect(meetsExpectation(kind, expectation, value)).toBe(expected)
+      expect(describeExpectation(kind, expectation)).toBe(text)
+    },
+  )
 
   it.each([
     ['*R660*', 'PowerEdge R660xs', true],
@@ -42,9 +45,12 @@ describe('a hardware expectation', () => {
     ['a*ab*b', 'aab', false],
     ['plain', 'plain text', false],
     ['*', '', true],
-  ])('with the pattern %s is met by "%s": %s', (pattern, text, expected) => {
-    expect(matchesWildcard(pattern, text)).toBe(expected)
-  })
+  ])(
+    'with the pattern %s is checked against the text "%s" (met: %s)',
+    (pattern, text, expected) => {
+      expect(matchesWildcard(pattern, text)).toBe(expected)
+    },
+  )
 })
 
 const meta = { collectMs: 1, status: 'OK', gaps: [], collectedAt: 0, sha256: '' } as const
@@ -69,7 +75,7 @@ const ROLES = { disks: { data: { transport: 'NVME' } } } as const
 const nvme = (kernelName: string, firmware?: string) =>
   ({ kernelName, transport: 'NVME', ...(firmware && { firmware }) }) as const
 
-describe('comparing a node with profiles', () => {
+describe('comparing a node with hardware profiles', () => {
   it.each<[string, FactExpectations, Parameters<typeof node>[0], string[]]>([
     [
       'accepts slightly less usable memory if the DIMMs cannot be read',
@@ -114,7 +120,7 @@ describe('comparing a node with profiles', () => {
     ).toEqual(expected)
   })
 
-  it('prefers a matching profile to the profile that it extends', () => {
+  it('chooses the derived profile when the node matches both it and its base profile', () => {
     const specs = {
       wide: { match: { 'memory.dimms.count': { min: 1 } } },
       narrow: { extends: 'wide', match: { 'memory.dimms.count': 2 } },
@@ -134,14 +140,14 @@ describe('comparing a node with profiles', () => {
   })
 })
 
-describe('a profile file', () => {
+describe('a hardware profile file', () => {
   const file = (spec: unknown, metadata: object = { name: 'bad' }) =>
     checkProfileFile(
       { apiVersion: API_VERSION, kind: 'HardwareProfile', metadata, spec },
       'bad.yaml',
     )
 
-  it('is refused with all its errors and suggested corrections', async () => {
+  it('is refused if it is invalid, with a list of all errors and suggested corrections', async () => {
     const spec = {
       expects: {},
       expect: {
@@ -172,7 +178,7 @@ describe('a profile file', () => {
     })
   })
 
-  it('that is empty is refused with the missing fields', async () => {
+  it('is refused if it is empty, with a list of the missing fields', async () => {
     const found = (value: unknown) => checkProfileFile(value, 'bad.yaml').catch((error) => error)
     expect((await found(null)).details).toEqual(['must be a mapping'])
     expect((await found({ metadata: { name: 'a' } })).details).toEqual([

@@ -9,7 +9,7 @@ const TARGET = {
 
 const REPOSITORY = { name: 'vm-1', password: 'secret-password' }
 
-it('passes secrets only in the environment', () => {
+it('a restic command receives secrets only through environment variables', () => {
   const { args, env } = resticCommand(TARGET, REPOSITORY, {}, ['init'])
   expect(args.join(' ')).not.toContain('secret')
   expect(env).toMatchObject({
@@ -20,15 +20,18 @@ it('passes secrets only in the environment', () => {
   })
 })
 
-it.each(['accessKeyId', 'secretAccessKey'])('builds no S3 command without %s', (field) => {
-  for (const value of ['', undefined]) {
-    expect(() => resticCommand({ ...TARGET, [field]: value }, REPOSITORY, {}, [])).toThrow(
-      'needs an access key ID and a secret key',
-    )
-  }
-})
+it.each(['accessKeyId', 'secretAccessKey'])(
+  'a restic command for S3 is refused if %s is missing',
+  (field) => {
+    for (const value of ['', undefined]) {
+      expect(() => resticCommand({ ...TARGET, [field]: value }, REPOSITORY, {}, [])).toThrow(
+        'needs an access key ID and a secret key',
+      )
+    }
+  },
+)
 
-it('does not round a small bandwidth limit down to unlimited', () => {
+it('a small bandwidth limit is not rounded down to 0, which restic treats as unlimited', () => {
   const { args } = resticCommand({ ...TARGET, bandwidthBytesPerSecond: 100 }, REPOSITORY, {}, [])
   expect(args).toEqual(expect.arrayContaining(['--limit-upload=1', '--limit-download=1']))
 })

@@ -6,7 +6,7 @@ import { type Rng, seededRng } from './rng.ts'
 const fixed = (value: number): Rng => ({ ...seededRng(1), next: () => value })
 const options = { initialMs: 200, maximumMs: 5_000 }
 
-describe('a backoff', () => {
+describe('the backoff delay', () => {
   const cases: [failures: number, least: number, most: number][] = [
     [1, 100, 200],
     [2, 200, 400],
@@ -21,7 +21,7 @@ describe('a backoff', () => {
     expect(backoffMs(failures, options, fixed(1 - 2 ** -32))).toBe(most)
   })
 
-  it('is a whole number of milliseconds within its limits, whatever they are', () => {
+  it('is a whole number of milliseconds within the configured limits, for any limits', () => {
     const limits = fc.record({ initialMs: fc.nat(10_000), maximumMs: fc.nat(100_000) })
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 200 }), limits, fc.nat(), (failures, given, seed) => {

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest'
 import { createFakeClock } from '../testing/index.ts'
 import { createSteadyClock, sleep, systemClock } from './clock.ts'
 
-it('a steady clock keeps advancing when the wall clock is set back, and follows it forward', () => {
+it('a steady clock keeps advancing when the wall clock is set back, and jumps along when the wall clock is set forward', () => {
   let [wallMs, elapsedMs] = [1_000, 0]
   const wall = { ...systemClock, now: () => wallMs, elapsed: () => elapsedMs }
   const clock = createSteadyClock(wall)
@@ -15,7 +15,7 @@ it('a steady clock keeps advancing when the wall clock is set back, and follows 
   expect(clock.now()).toBe(9_100)
 })
 
-it('waits for months, beyond the limit of a Node.js timer', () => {
+it('a clock timer can wait for months, which is beyond the limit of a Node.js timer', () => {
   vi.useFakeTimers()
 
   try {
@@ -33,7 +33,7 @@ it('waits for months, beyond the limit of a Node.js timer', () => {
 })
 
 describe('sleeping', () => {
-  it('ends after its time', async () => {
+  it('resolves after the requested duration', async () => {
     const clock = createFakeClock({ now: 0 })
     let woke = 0
     const sleeping = sleep(clock, 100).then(() => {
@@ -45,7 +45,7 @@ describe('sleeping', () => {
     expect(woke).toBe(100)
   })
 
-  it('ends with the reason when it is aborted, and leaves no timer behind', async () => {
+  it('rejects with the abort reason when aborted, and leaves no timer behind', async () => {
     const clock = createFakeClock({ now: 0 })
     const abort = new AbortController()
     const reason = new Error('stopping')
@@ -89,7 +89,7 @@ describe('the system clock', () => {
   })
 })
 
-it('runs an overdue timer without a warning from Node', async () => {
+it('a timer that is already overdue fires without a warning from Node.js', async () => {
   using warn = vi.spyOn(process, 'emitWarning')
   await new Promise<void>((resolve) => systemClock.after(-5, resolve))
   expect(warn).not.toHaveBeenCalled()

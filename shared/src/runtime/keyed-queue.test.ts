@@ -21,8 +21,8 @@ function createTask(log: string[], name: string) {
 
 const settle = () => new Promise((resolve) => setImmediate(resolve))
 
-describe('tasks', () => {
-  it('of one key run in order, one at a time', async () => {
+describe('a keyed queue', () => {
+  it('runs tasks with the same key in order, one at a time', async () => {
     const queue = createKeyedQueue(10)
     const log: string[] = []
     const [a, b] = ['a', 'b'].map((name) => createTask(log, name))
@@ -35,7 +35,7 @@ describe('tasks', () => {
     expect(log).toEqual(['+a', '-a', '+b', '-b'])
   })
 
-  it('of different keys run concurrently, up to the limit', async () => {
+  it('runs tasks with different keys concurrently, up to the concurrency limit', async () => {
     const queue = createKeyedQueue(2)
     const log: string[] = []
     const tasks = ['a', 'b', 'c'].map((name) => createTask(log, name))
@@ -50,7 +50,7 @@ describe('tasks', () => {
     expect(await Promise.all(results)).toEqual(['a', 'b', 'c'])
   })
 
-  it('that fail reject for their caller, and the next task of the key still runs', async () => {
+  it("passes a task's failure to its caller, and still runs the next task with that key", async () => {
     const queue = createKeyedQueue(1)
     const log: string[] = []
     const error = new Error('no')
@@ -64,7 +64,7 @@ describe('tasks', () => {
     expect(await ran).toBe('good')
   })
 
-  it('that throw synchronously also free their slot', async () => {
+  it('frees the concurrency slot of a task that throws synchronously', async () => {
     const queue = createKeyedQueue(1)
     const thrown = queue.run('a', () => {
       throw new Error('at once')
@@ -76,7 +76,7 @@ describe('tasks', () => {
 })
 
 describe('for any sequence of tasks', () => {
-  it('tasks of one key never overlap, the limit holds, and each task runs once', async () => {
+  it('tasks with the same key never overlap, the concurrency limit holds, and each task runs once', async () => {
     const key = fc.constantFrom('a', 'b', 'c', 'd')
     const tasks = fc.array(fc.record({ key, turns: fc.nat(3), fails: fc.boolean() }))
     await fc.assert(

@@ -98,7 +98,7 @@ describe('a reconcile loop', () => {
   })
 })
 
-describe('a pass that fails', () => {
+describe('a failed reconcile pass', () => {
   it('is reported and retried with a backoff that triggers do not shorten', async () => {
     const { clock, loop, startedAt, errors } = start(async () => {
       throw new Error('no')
@@ -152,7 +152,7 @@ describe('a pass that fails', () => {
   })
 })
 
-describe('stopping', () => {
+describe('stopping a reconcile loop', () => {
   it('aborts the running pass, waits for it, and starts no new pass', async () => {
     const { clock, loop, startedAt, errors } = start(
       (signal) =>
@@ -186,8 +186,8 @@ describe('stopping', () => {
   })
 })
 
-describe('the status', () => {
-  it('says what the loop has been doing', async () => {
+describe('the status of a reconcile loop', () => {
+  it('shows the number of passes, whether a pass is running, and the start and duration of the last pass', async () => {
     const { pass, open } = gate()
     const { clock, loop } = start(pass)
     await clock.advance(250)

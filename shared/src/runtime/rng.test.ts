@@ -5,7 +5,7 @@ const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{1
 
 const take = (rng: Rng) => [rng.next(), rng.uuid(), rng.hex(8), rng.next()]
 
-describe('a seeded generator', () => {
+describe('a seeded random number generator', () => {
   it('repeats its sequence for the same seed, and differs for another seed', () => {
     expect(take(seededRng(7))).toEqual(take(seededRng(7)))
 
@@ -14,7 +14,7 @@ describe('a seeded generator', () => {
     }
   })
 
-  it('fills its range evenly', () => {
+  it('distributes its values evenly over its range', () => {
     const rng = seededRng(1)
     const tenths = new Array<number>(10).fill(0)
     for (let i = 0; i < 10_000; i++) tenths[Math.floor(rng.next() * 10)]!++

@@ -3,7 +3,7 @@ import { seededRng, sleep, startReconcileLoop } from '../runtime/index.ts'
 import { createFakeClock } from './fake-clock.ts'
 
 describe('the fake clock', () => {
-  it('fires timers at their due times, with ties in creation order', async () => {
+  it('fires timers at their due times, and timers that are due together in creation order', async () => {
     const clock = createFakeClock({ now: 0 })
     const fired: string[] = []
     const note = (name: string) => () => fired.push(`${name}@${clock.now()}`)
@@ -59,7 +59,7 @@ describe('the fake clock', () => {
     expect(seen).toEqual([10, 20, 30])
   })
 
-  it('drives a reconcile loop: passes by period, by trigger and with backoff', async () => {
+  it("can drive a reconcile loop's periodic passes, triggered passes and retries with backoff", async () => {
     const clock = createFakeClock({ now: 0 })
     const passes: number[] = []
     let fail = false

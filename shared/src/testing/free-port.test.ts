@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 
-it('gives different ports to processes that start searching at the same port', async () => {
+it('the free-port search gives different ports to processes that start searching at the same port', async () => {
   const module = JSON.stringify(fileURLToPath(new URL('./free-port.ts', import.meta.url)))
   const script = `Object.defineProperty(process, 'pid', { value: 7 })
     process.stdout.write(String(await (await import(${module})).freePort()))

@@ -7,8 +7,8 @@ import { listScripts, playScript, replayScript, type ScriptHandler } from './scr
 const echo: ScriptHandler = ({ words, flag, has }) =>
   `${words.join('|')} size=${flag('size') ?? 'none'}${has('dry-run') ? ' dry' : ''}`
 
-describe('replaying a script', () => {
-  it('puts the output of each block after its dashes and keeps comments and empty lines', async () => {
+describe('replaying a golden test script', () => {
+  it('writes each command\'s output below its "----" separator, and keeps comments and empty lines', async () => {
     const script = ['# Why.', '', 'a b', 'c --size 1GiB', '----', 'stale', '', 'd', ''].join('\n')
     expect(await replayScript(script, echo)).toBe(
       [
@@ -40,7 +40,7 @@ describe('replaying a script', () => {
     ['a --dry-run --size 1', 'a size=1 dry'],
   ]
 
-  it.each(words)('%s', async (text, output) => {
+  it.each(words)('splits the command line %s into arguments and flags', async (text, output) => {
     expect(await replayScript(text, echo)).toBe(`${text}\n----\n${output}\n`)
   })
 
@@ -59,7 +59,7 @@ describe('replaying a script', () => {
   })
 })
 
-describe('a script file', () => {
+describe('a golden test script file', () => {
   let directory: string
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'keelson-script-'))
@@ -69,7 +69,7 @@ describe('a script file', () => {
     rmSync(directory, { recursive: true })
   })
 
-  it('is compared, and rewritten only when asked', async () => {
+  it('is compared with the actual output, and is rewritten only if UPDATE_GOLDEN is set', async () => {
     const path = join(directory, 'b.txt')
     writeFileSync(path, 'a\n----\nold\n')
     writeFileSync(join(directory, 'notes.md'), '# no script\n')

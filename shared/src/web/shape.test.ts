@@ -57,7 +57,7 @@ it('the browser decodes JSON to the same domain values as the protobuf codecs', 
   expect(compared).toBeGreaterThan(100)
 })
 
-it('omits unset optional fields, and reads enum values from a newer release', () => {
+it("the browser's JSON decoder omits unset optional fields, and accepts enum values from a newer release", () => {
   const shape = () => web.getNode.answer()
   const json = { node: { meta: { name: 'n1' }, status: { phase: 'NODE_PHASE_FAST_ASLEEP' } } }
   const { node } = readMessage(shape(), json) as { node: { status: object; meta: object } }

@@ -40,19 +40,35 @@ function after(reports: readonly Report[]) {
   return { ...history!, section: 'memory' as const, parts }
 }
 
-describe('the history of a section', () => {
+describe('the change history of a hardware inventory section', () => {
   const cases: [what: string, reports: readonly Report[], found: readonly string[]][] = [
-    ['begins without a change', [[[64, 64]]], []],
-    ['has what became another one', [[[64, 64]], [[64, 32]]], ['1 A2: 64 GiB → 32 GiB']],
-    ['has what went and came', [[[64]], [[0]], [[64]]], ['1 A1: 64 GiB → -', '2 A1: - → 64 GiB']],
-    ['knows no change where nothing could be read', [[[64]], [[], 'UNAVAILABLE'], [[64]]], []],
+    ['records no change for the first report', [[[64, 64]]], []],
+    ['records a part that was replaced', [[[64, 64]], [[64, 32]]], ['1 A2: 64 GiB → 32 GiB']],
     [
-      'compares over what could not be read',
+      'records a part that was removed and later added again',
+      [[[64]], [[0]], [[64]]],
+      ['1 A1: 64 GiB → -', '2 A1: - → 64 GiB'],
+    ],
+    [
+      'records no change for a report in which the section was unreadable',
+      [[[64]], [[], 'UNAVAILABLE'], [[64]]],
+      [],
+    ],
+    [
+      'detects a replaced part although the reports in between were incomplete',
       [[[64]], [[], 'PARTIAL'], [[], 'PARTIAL'], [[32]]],
       ['3 A1: 64 GiB → 32 GiB'],
     ],
-    ['finds what went unseen', [[[64, 64]], [[], 'PARTIAL'], [[64]]], ['2 A2: 64 GiB → -']],
-    ['takes what can be read at last for old', [[[64], 'PARTIAL'], [[64, 64]]], []],
+    [
+      'detects a part that was removed while reports were incomplete',
+      [[[64, 64]], [[], 'PARTIAL'], [[64]]],
+      ['2 A2: 64 GiB → -'],
+    ],
+    [
+      'does not record a previously unreadable part as newly added',
+      [[[64], 'PARTIAL'], [[64, 64]]],
+      [],
+    ],
   ]
 
   it.each(cases)('%s', (_, reports, found) => {
@@ -63,19 +79,19 @@ describe('the history of a section', () => {
     expect(texts).toEqual(found)
   })
 
-  it('says when each part was last and first seen', () => {
+  it('records for each change when the old part was last seen and the new part first seen', () => {
     const [change] = after([[[64]], [[32]]]).changes
     expect(change).toMatchObject({ lastSeenAt: 0.5, firstSeenAt: 1 })
   })
 
-  it('forgets the oldest changes, and says since when it is complete', () => {
+  it('drops the oldest changes, and records the time from which it is still complete', () => {
     const reports = Array.from({ length: KEPT_PART_CHANGES + 4 }, (_, n): Report => [[n + 1]])
     const { changes, since } = after(reports)
     expect([changes.length, changes[0]?.firstSeenAt, since]).toEqual([KEPT_PART_CHANGES, 4, 3])
   })
 })
 
-describe('the parts at an earlier time', () => {
+describe('partsAt', () => {
   const timeline = [after([[[64, 64]], [[64, 32]], [[], 'UNAVAILABLE'], [[0, 32, 16]]])]
   const cases: [at: number, slots: readonly string[]][] = [
     [-1, []],
@@ -86,7 +102,7 @@ describe('the parts at an earlier time', () => {
     [3, ['A2 32 GiB', 'A3 16 GiB']],
   ]
 
-  it.each(cases)('%s are those reported then', (at, slots) => {
+  it.each(cases)('returns the hardware parts that the node had at time %s', (at, slots) => {
     const parts = [...partsAt(timeline, at)].map(([part, size]) => `${part.slice(-2)} ${size}`)
     expect(parts.toSorted()).toEqual(slots)
   })

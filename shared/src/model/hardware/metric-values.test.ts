@@ -3,7 +3,7 @@ import type { HardwareReadings } from '../../gen/model/index.ts'
 import { eachMetric, flattenMetrics } from './metric-values.ts'
 import { NO_METRICS } from './metrics.ts'
 
-it('flattens every numeric metric under its original name', () => {
+it('flattening the hardware metrics keeps every numeric value under its original name', () => {
   const metrics: HardwareReadings = {
     ...NO_METRICS,
     node: 'n1',
@@ -29,7 +29,7 @@ it('flattens every numeric metric under its original name', () => {
   })
 })
 
-it('keeps the metrics of at most 64 links', () => {
+it('flattening the hardware metrics keeps at most 64 network links', () => {
   const links = Array.from({ length: 300 }, (_, n) => ({ name: `tap${n}`, carrierChanges: 1 }))
   const metrics = { node: 'n1', collectedAt: 1, ...NO_METRICS, links }
   expect(flattenMetrics(metrics)).toHaveLength(64)
