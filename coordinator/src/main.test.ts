@@ -54,7 +54,7 @@ describe('restoring a backup', () => {
     await rm(root, { recursive: true })
   })
 
-  it('fails on a disk that is too small, names the old store, and can be retried', async () => {
+  it('fails if the disk is too small, prints where the previous store is kept, and succeeds once there is space', async () => {
     const before = await openLmdbStore({ directory: join(data, 'store') })
     await before.close()
 

@@ -26,7 +26,7 @@ function without(record: object, paths: readonly string[]): object {
   return copy
 }
 
-it('returns non-derived fields exactly as stored, since lists filter on them', async () => {
+it('API responses return all fields except computed ones exactly as stored, because list filters read the stored values', async () => {
   const { ask, report, state } = await startCluster()
   const disks = [{ name: 'd', newVolume: { spec: { sizeBytes: String(2 ** 30), replicas: 1 } } }]
   const compute = { vcpus: 1, memoryBytes: String(2 ** 30) }

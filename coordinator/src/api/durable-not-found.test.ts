@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { withDurableNotFound } from './durable-not-found.ts'
 import type { Term } from './term.ts'
 
-it('returns NOT_FOUND only once the deletion is durable', async () => {
+it('the API returns NOT_FOUND for a deleted resource only after the deletion is durable', async () => {
   const flushed = Promise.withResolvers<void>()
   const term = { pipeline: { settled: () => flushed.promise } } as unknown as Term
 

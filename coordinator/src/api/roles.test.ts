@@ -42,12 +42,12 @@ const table: ScriptHandler = async () => {
   return lines.join('\n')
 }
 
-it('every method allows exactly the roles that the table lists', async () => {
+it('every API method allows exactly the roles that testdata/roles.txt lists for it', async () => {
   const { actual, expected } = await playScript(TESTDATA, 'roles.txt', table)
   expect(actual).toBe(expected)
 })
 
-it('the Kubernetes layer changes its own labels only', async () => {
+it('the Kubernetes layer may change only the labels that it owns', async () => {
   const [[method, call]] = servedMethods(NO_COORDINATOR).get('keelson.v1.ResourceService') as [
     [Method, Call],
   ]

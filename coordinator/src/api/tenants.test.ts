@@ -74,7 +74,7 @@ const grant = (enforced: bigint, used: bigint) =>
     used: { storageBytes: used * GIB },
   })
 
-it('shares one quota between the API and Kubernetes, and reclaims unused grants', async () => {
+it('a tenant has one quota for the API and Kubernetes, and the part that Kubernetes does not use is reclaimed for API requests', async () => {
   const { tenants, volumes } = await start()
   await tenants.createTenant(tenant('shop', { storageBytes: 10n * GIB }), ADMIN)
 
@@ -106,7 +106,7 @@ it('shares one quota between the API and Kubernetes, and reclaims unused grants'
   })
 })
 
-it('reports daily usage, in pages', async () => {
+it('tenant usage is reported per day, with pagination', async () => {
   const { clock, count, tenants, volumes } = await start()
   for (const name of ['shop', 'bank']) await tenants.createTenant(tenant(name, {}), ADMIN)
 

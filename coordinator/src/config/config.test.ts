@@ -45,7 +45,7 @@ describe('the command line', () => {
   it.each([
     ['9444', '127.0.0.1:9444'],
     ['0.0.0.0:9444', '0.0.0.0:9444'],
-  ])('serves metrics on %s: %s', (given, metricsListen) => {
+  ])('turns --metrics-listen %s into the listen address %s', (given, metricsListen) => {
     const invocation = parseInvocation(['--data', '/d', '--metrics-listen', given])
     expect(invocation).toMatchObject({ options: { metricsListen } })
   })
@@ -76,7 +76,7 @@ describe('the command line', () => {
     ],
   ]
 
-  it.each(others)('parses %j', (args, invocation) => {
+  it.each(others)('accepts the arguments %j', (args, invocation) => {
     expect(parseInvocation(args)).toEqual(invocation)
   })
 
@@ -98,7 +98,7 @@ describe('the command line', () => {
     [['--data', '/d', '--colour'], '--colour'],
   ]
 
-  it.each(bad)('%j is refused', (args, message) => {
+  it.each(bad)('refuses the arguments %j', (args, message) => {
     expect(() => parseInvocation(args)).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT' }),
     )
@@ -129,7 +129,7 @@ describe('a data directory', () => {
     await second.close()
   })
 
-  it('sets a store aside without overwriting an earlier one', async () => {
+  it('renames its store before a restore, and never overwrites a store that was renamed earlier', async () => {
     const data = await openDataDirectory(directory)
     const now = Date.UTC(2026, 0, 2, 3, 4, 5)
     expect(await data.setStoreAside(now)).toBeUndefined()
@@ -145,8 +145,8 @@ describe('a data directory', () => {
   })
 })
 
-describe('the first user’s context', () => {
-  it('is written for its owner only, and its token can be read back', async () => {
+describe('the CLI context file of the first user', () => {
+  it('is readable only by its owner, and its token can be read back', async () => {
     const path = join(directory, 'new', 'config.yaml')
     expect(await readContextToken(path)).toBeUndefined()
     await writeContext(path, { servers: ['127.0.0.1:1'], authority: 'PEM', token: 'a token' })
@@ -155,7 +155,7 @@ describe('the first user’s context', () => {
   })
 
   it.each(['', 'contexts: []', 'contexts:\n  - name: other\n    token: x', 'a: 1'])(
-    'is not found in a file that contains %j',
+    'yields no token if its content is %j',
     async (text) => {
       const path = join(directory, 'config.yaml')
       writeFileSync(path, text)

@@ -8,7 +8,7 @@ import { expireAttachments } from './attachments.ts'
 
 const SHARED_MS = 60_000
 
-it('a dual attachment lasts until its deadline, even if the leader changes', async () => {
+it("a volume's temporary attachment to a second node expires exactly at its deadline, even after a leader change", async () => {
   const clock = createFakeClock()
   const admission = createAdmission({ clock, rng: seededRng(1) })
   const disk = createMemoryDisk()

@@ -99,7 +99,7 @@ describe('node liveness', () => {
     expect(expelled).toEqual(ALL)
   })
 
-  it('keeps the full grace period even if the clock is set', async () => {
+  it('grants the full startup grace period even if the system clock jumps back and forward', async () => {
     const { clock, phases, seen, standStill } = await start()
     standStill(-3600 * SECOND)
     await clock.advance(5 * SECOND)
@@ -305,7 +305,7 @@ describe('volume phases', () => {
 
   const offline = { phase: 'Offline', reason: 'silent' }
 
-  it('change at once when a node goes offline', async () => {
+  it('are updated immediately when a node goes offline', async () => {
     const { clock, submit, phase, pipeline } = await withVolume()
     await submit('SetNodePhase', { node: 'n2', ...offline })
     await clock.advance(100)
@@ -318,7 +318,7 @@ describe('volume phases', () => {
     expect(replica).toMatchObject({ phase: 'Unknown', message: 'node n2 is offline' })
   })
 
-  it('stay unchanged until a returning node has reported', async () => {
+  it('stay unchanged after a node comes back online, until that node has sent a report', async () => {
     const { clock, submit, phase, pipeline } = await withVolume()
     await submit('SetNodePhase', { node: 'n2', ...offline })
     await clock.advance(100)
@@ -331,7 +331,7 @@ describe('volume phases', () => {
     expect(phase()).toBe('Ready')
   })
 
-  it('write nothing when nothing has changed', async () => {
+  it('are not written to the store again when nothing has changed', async () => {
     const { clock, seen, pipeline } = await withVolume()
     await clock.advance(10 * SECOND)
     const { revision } = pipeline.state
@@ -344,7 +344,7 @@ describe('volume phases', () => {
   })
 })
 
-describe('history', () => {
+describe('the event history', () => {
   it('is trimmed to its limit, in as many transactions as needed', async () => {
     const { clock, submit, pipeline } = await start({ keepEvents: 7 })
     for (let i = 0; i < 60; i++) {
@@ -364,7 +364,7 @@ describe('history', () => {
 })
 
 describe('failover nodes', () => {
-  it('are assigned only while a guarantee is on, with one event if none is possible', async () => {
+  it('are assigned to VMs only while a failure guarantee is enabled, and a VM that cannot get one raises a single event', async () => {
     const { clock, seen, submit, pipeline } = await start()
     const { events, virtualMachines } = pipeline.state
 
@@ -414,7 +414,7 @@ describe('failover nodes', () => {
   })
 })
 
-describe('a controller that cannot write', () => {
+describe('a controller that cannot write to the store', () => {
   it('reports the error, shows it in its status, and retries', async () => {
     const { clock, controllers, errors, breakStore } = await start()
     breakStore(new KeelsonError('UNAVAILABLE', 'disk gone'))

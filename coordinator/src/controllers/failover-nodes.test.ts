@@ -8,7 +8,7 @@ import { createAdmission, createPipeline } from '../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../store/index.ts'
 import { createFailoverNodeController, MAX_VMS_PLANNED_INLINE } from './failover-nodes.ts'
 
-it('plans valid failover nodes for a large cluster in the worker, despite changes', async () => {
+it('failover nodes for a large cluster are planned in the worker thread, and stay valid if a VM is deleted meanwhile', async () => {
   const scene = createPlacementFixture()
   const nodes = Array.from({ length: 60 }, (_, number) => `n${number}`)
   for (const node of nodes) scene.node(node, node)

@@ -21,7 +21,7 @@ const memory = (gib: number): HardwareSection => ({
   facts: { installedBytes: gib * 2 ** 30, dimms: [], emptySlots: [], hugePages: [] },
 })
 
-it('checks a node against its profile when either changes, and writes only then', async () => {
+it('a node is checked against its hardware profile when its hardware or the profile changes; otherwise nothing is written', async () => {
   const state = createClusterState()
   const store = openMemoryStore(createMemoryDisk())
   const pipeline = createPipeline({ store, state, checked: true, onFailure: () => undefined })

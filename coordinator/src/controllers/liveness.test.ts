@@ -38,7 +38,7 @@ async function start(presence: LivenessDeps['presence'], nowOf = (now: number) =
   return { clock, expelled, judge, pipeline, names: state.nodes.sortedIds() }
 }
 
-it('waits for as long as the setting node.offline-after says', async () => {
+it('an unreachable node is marked offline only after the time set in node.offline-after', async () => {
   const { clock, expelled, judge, names, pipeline } = await start(() => undefined)
   const admission = createAdmission({ clock, rng: seededRng(2) })
   const forms = { written: RECORD_SCHEMAS.newest, oldest: 1 }
@@ -56,7 +56,7 @@ it('waits for as long as the setting node.offline-after says', async () => {
   expect(expelled).toEqual(names)
 })
 
-it('extends the grace period only while many nodes are still connecting', async () => {
+it('the grace period before nodes are marked offline is extended only while many nodes are still connecting', async () => {
   const heard = new Set<string>()
   const { clock, expelled, judge, names } = await start((node) =>
     heard.has(node) ? { ...PRESENT, lastSeenAt: clock.now() } : undefined,
@@ -72,7 +72,7 @@ it('extends the grace period only while many nodes are still connecting', async 
   expect(expelled).toEqual(names.slice(100))
 })
 
-it('does not mistake a heartbeat that arrives during the check for a clock jump', async () => {
+it('a heartbeat that arrives during the liveness check is not mistaken for a clock jump', async () => {
   let [nowMs, lookingMs] = [0, 0]
 
   const timeOf = (now: number) => {
@@ -95,7 +95,7 @@ it('does not mistake a heartbeat that arrives during the check for a clock jump'
   expect(expelled).toEqual([])
 })
 
-it('gives nodes that lose their standby coordinator an extensible grace period', async () => {
+it('nodes that were connected through a lost standby coordinator get a grace period, which is extended while they reconnect', async () => {
   let cutOffAt: number | undefined
   let nowMs = 0
   const back = new Set<string>()

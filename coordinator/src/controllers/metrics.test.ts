@@ -18,7 +18,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(directory, { recursive: true }))
 
-it('records every minute of a connected node, however late the controller runs', async () => {
+it('the metrics history has a sample of a connected node for every minute, even if the controller runs late', async () => {
   const state = createClusterState()
   const node = { meta: { name: 'n0', uid: 'u0' } }
   state.apply([{ kind: 'node', id: 'n0', value: node } as never], 1)

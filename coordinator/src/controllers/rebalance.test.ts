@@ -98,7 +98,7 @@ const PLAN: CommandOf<'ApplyRebalance'>['plan'] = {
 }
 
 describe('the rebalance controller', () => {
-  it('starts moves within the limits, records finished moves, and ends with totals', async () => {
+  it('starts moves within the limits, records each finished move, and reports totals when the rebalance ends', async () => {
     const { advance, phases, record, report, state } = await start()
     await advance()
     expect(phases()).toEqual(['Running', 'Waiting'])
@@ -127,7 +127,7 @@ describe('the rebalance controller', () => {
     })
   })
 
-  it('writes nothing while there is nothing new', async () => {
+  it('writes nothing to the store while the state of the moves is unchanged', async () => {
     const { advance, pipeline } = await start()
     await advance()
     const { revision } = pipeline.state

@@ -2,7 +2,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createThrottle } from './throttle.ts'
 
-it('runs at once, and coalesces all requests during the cooldown into one more run', async () => {
+it('a throttled task runs immediately, and all requests during its cooldown are coalesced into one more run', async () => {
   const clock = createFakeClock()
   const began = clock.now()
   const acts: number[] = []

@@ -114,7 +114,7 @@ const ENROLL = {
 
 const TOKEN = { id: 't1', text: 'secret text', secretHash: 'hash' }
 
-describe('sizes', () => {
+describe('a requested volume size', () => {
   const create = (sizeBytes: number) =>
     createVolumeCommand(admission, 'a', named, { ...VOLUME, sizeBytes }).spec.sizeBytes
 
@@ -125,7 +125,7 @@ describe('sizes', () => {
     [2 ** 50, 2 ** 50],
   ]
 
-  it.each(sizes)('%d becomes %d, a multiple of 4096', (asked, given) => {
+  it.each(sizes)('of %d bytes becomes %d bytes, a multiple of 4096', (asked, given) => {
     expect(create(asked)).toBe(given)
   })
 
@@ -136,7 +136,7 @@ describe('sizes', () => {
     [2 ** 50 + 1, 'is above the largest volume, 1 PiB'],
   ]
 
-  it.each(bad)('%d is refused', (sizeBytes, message) => {
+  it.each(bad)('of %d bytes is refused', (sizeBytes, message) => {
     refused(() => create(sizeBytes), message)
     refused(
       () => resizeVolumeCommand(admission, 'a', { name: 'data', sizeBytes, dryRun: false }),
@@ -155,7 +155,7 @@ describe('sizes', () => {
 })
 
 describe('a volume', () => {
-  it('has its nodes sorted and deduplicated, and leaves the replica count to its class', () => {
+  it('has its node list sorted and deduplicated, and an unset replica count is left for its storage class to decide', () => {
     const nodes = ['b', 'a', 'b']
     const { spec } = createVolumeCommand(admission, 'a', named, { ...VOLUME, nodes })
     expect([spec.nodes, spec.replicas]).toEqual([['a', 'b'], 0])
@@ -201,7 +201,7 @@ describe('a storage class', () => {
   })
 })
 
-describe('pool paths', () => {
+describe('the path of a new storage pool', () => {
   const path = (text: string) =>
     createPoolCommand(admission, 'a', named, { ...POOL, path: text }).spec.path
 
@@ -212,7 +212,7 @@ describe('pool paths', () => {
     ['/srv/./pool/../other', '/srv/other'],
   ]
 
-  it.each(paths)('%s is %s', (given, clean) => {
+  it.each(paths)('is normalized from %s to %s', (given, clean) => {
     expect(path(given)).toBe(clean)
   })
 
@@ -224,7 +224,7 @@ describe('pool paths', () => {
     ['/proc/keelson', '"/proc/keelson" is on a kernel pseudo file system and cannot hold a pool'],
   ]
 
-  it.each(bad)('"%s" is refused', (given, message) => {
+  it.each(bad)('is refused if it is "%s"', (given, message) => {
     refused(() => path(given), message)
   })
 
@@ -247,15 +247,18 @@ describe('pool paths', () => {
     ['LVM', '', ['--force'], '"--force" is not a disk path or serial'],
   ]
 
-  it.each(places)('of %s, "%s" with disks %j: %s', (kind, text, disks, wanted) => {
-    const make = () =>
-      createPoolCommand(admission, 'a', named, { ...POOL, kind, path: text, disks })
-    if (wanted.includes(' ')) refused(make, wanted)
-    else expect(make().spec.path).toBe(wanted)
-  })
+  it.each(places)(
+    'of kind %s, given as "%s" with the disks %j, results in this path or error: %s',
+    (kind, text, disks, wanted) => {
+      const make = () =>
+        createPoolCommand(admission, 'a', named, { ...POOL, kind, path: text, disks })
+      if (wanted.includes(' ')) refused(make, wanted)
+      else expect(make().spec.path).toBe(wanted)
+    },
+  )
 })
 
-describe('replication options', () => {
+describe('DRBD options of a storage class', () => {
   const options: [name: string, value: string, message: string][] = [
     ['net.ping-int', '15', ''],
     ['net.protocol', 'A', 'must be set through protocol'],
@@ -264,12 +267,15 @@ describe('replication options', () => {
     ['disk.c-max-rate', '100M; }', 'cannot have the value'],
   ]
 
-  it.each(options)('%s %s: %s', (name, value, message) => {
-    const replication = { options: { [name]: value } }
-    const make = () => createClassCommand(admission, 'a', named, { ...CLASS, replication })
-    if (message === '') expect(make().spec.replication).toEqual(replication)
-    else refused(make, message)
-  })
+  it.each(options)(
+    'setting %s to "%s" gives the error "%s" (empty if accepted)',
+    (name, value, message) => {
+      const replication = { options: { [name]: value } }
+      const make = () => createClassCommand(admission, 'a', named, { ...CLASS, replication })
+      if (message === '') expect(make().spec.replication).toEqual(replication)
+      else refused(make, message)
+    },
+  )
 
   it('are omitted if they equal the defaults', () => {
     const replication = { protocol: 'C', quorum: 'Auto', options: {} } as const
@@ -278,7 +284,7 @@ describe('replication options', () => {
   })
 })
 
-describe('overcommit', () => {
+describe('the overcommit percentage of a new pool', () => {
   const overcommit = (kind: 'FILE' | 'FILE_THIN', overcommitPercent: number) =>
     createPoolCommand(admission, 'a', named, { ...POOL, kind, overcommitPercent }).spec
       .overcommitPercent
@@ -295,14 +301,17 @@ describe('overcommit', () => {
     ['FILE_THIN', 10_001, 'overcommit 10001 % is outside'],
   ]
 
-  it.each(cases)('of %s: %d gives %s', (kind, asked, given) => {
-    if (typeof given === 'number') expect(overcommit(kind, asked)).toBe(given)
-    else refused(() => overcommit(kind, asked), given)
-  })
+  it.each(cases)(
+    'of kind %s, requested as %d, results in this value or error: %s',
+    (kind, asked, given) => {
+      if (typeof given === 'number') expect(overcommit(kind, asked)).toBe(given)
+      else refused(() => overcommit(kind, asked), given)
+    },
+  )
 })
 
-describe('tokens', () => {
-  it('for joining always expire, and have a use limit and a node only on request', () => {
+describe('creating a token', () => {
+  it('a join token always expires, and is limited to a number of uses or to one node only if requested', () => {
     const request = { validForMs: 500, uses: 0, node: '' }
     const any = createJoinTokenCommand(admission, 'a', TOKEN, request)
     expect(any).toMatchObject({ id: 't1', secretSha256: 'hash', expiresAt: 1_500, node: '' })
@@ -316,14 +325,14 @@ describe('tokens', () => {
     )
   })
 
-  it('of users expire only if asked for', () => {
+  it('a user token expires only if a lifetime is requested', () => {
     const request = { user: 'ada', role: 'viewer', validForMs: 0 } as const
     expect('expiresAt' in createUserTokenCommand(admission, 'a', TOKEN, request)).toBe(false)
     const short = createUserTokenCommand(admission, 'a', TOKEN, { ...request, validForMs: 500 })
     expect(short).toMatchObject({ user: 'ada', role: 'viewer', expiresAt: 1_500 })
   })
 
-  it('never carry their secret into a command', () => {
+  it("the command that stores a token never contains the token's secret", () => {
     const request = { user: 'ada', role: 'admin', validForMs: 0 } as const
     expect(JSON.stringify(createUserTokenCommand(admission, 'a', TOKEN, request))).not.toContain(
       TOKEN.text,

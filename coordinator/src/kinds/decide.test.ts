@@ -5,8 +5,8 @@ import { createDecideScript } from '../testing/index.ts'
 
 const TESTDATA = fileURLToPath(new URL('./testdata', import.meta.url))
 
-describe('golden scripts of decisions', () => {
-  it.each(listScripts(TESTDATA))('%s', async (name) => {
+describe('golden-file tests of coordinator commands', () => {
+  it.each(listScripts(TESTDATA))('the script %s produces its recorded output', async (name) => {
     const { expected, actual } = await playScript(TESTDATA, name, createDecideScript())
     expect(actual).toBe(expected)
   })

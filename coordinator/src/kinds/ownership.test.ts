@@ -16,7 +16,7 @@ function report(world: World): void {
   }
 }
 
-it('events and operations keep their tenant after their subject is deleted', () => {
+it('events and operations still belong to their tenant after the resource that they describe is deleted', () => {
   const world = createPopulatedWorld()
   const { state } = world
   const first = state.lastEventSequence

@@ -98,7 +98,7 @@ describe('no placement rule is ever violated', () => {
     expect(granted).toBeGreaterThan(CLUSTERS / 3)
   })
 
-  it('by the moves of a plan, in their order', () => {
+  it('by the moves of a plan when they are applied in order', () => {
     let moved = 0
     for (let seed = 1; seed <= CLUSTERS / 15; seed++) {
       // What binds neighbours is judged again when a move begins: plans need not know it.

@@ -529,8 +529,8 @@ function settle(world: World): void {
   world.run('RefreshVirtualMachines', 'all', { machines })
 }
 
-describe('the largest possible report', () => {
-  it('fits one transaction', () => {
+describe('the largest possible status report from an agent', () => {
+  it('fits into a single store transaction', () => {
     const world = createPopulatedWorld()
     const nodes = ['n0', 'n1', 'n2', 'n3']
     const names = Array.from({ length: MAX_REPORT_ITEMS }, (_, index) => `copy-${index}`)

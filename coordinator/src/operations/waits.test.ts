@@ -13,7 +13,7 @@ function stalledSubjects({ state }: ModelCluster): string[] {
   return stalledOperationFindings(state).flatMap(({ cases }) => cases.map(({ subject }) => subject))
 }
 
-it('names an offline node at once, and reports a problem until the operation ends', async () => {
+it('an operation that waits for an offline node names that node immediately, and is later reported as stalled until it ends', async () => {
   const cluster = await prepareCluster({})
   await cluster.script(MOVE, 'node offline b')
   cluster.settle()
@@ -34,7 +34,7 @@ it('names an offline node at once, and reports a problem until the operation end
   expect([...cluster.state.operations.values()].filter(({ waiting }) => waiting)).toEqual([])
 })
 
-it('stalls without progress, and suggests a cancellation that is safe', async () => {
+it('a replica move whose sync makes no progress is marked as stalled, with the suggestion to cancel it', async () => {
   const cluster = await prepareCluster({})
   await cluster.script(MOVE, 'clock 1', 'advance', 'clock 20', 'advance')
   expect(waitOf(cluster)).toMatchObject({
@@ -46,7 +46,7 @@ it('stalls without progress, and suggests a cancellation that is safe', async ()
   expect(waitOf(cluster)).toMatchObject({ stalled: false, remedy: '' })
 })
 
-it('keeps a rollback waiting while healing is off, until the node is confirmed off', async () => {
+it('with automatic healing disabled, a snapshot rollback waits for an offline node until the node is confirmed powered off', async () => {
   const cluster = await prepareCluster({
     prepare: ['settings heal=false', 'snapshot create s --volume v'],
   })
@@ -59,7 +59,7 @@ it('keeps a rollback waiting while healing is off, until the node is confirmed o
   expect(cluster.state.volumes.get('v')!.status.phase).toBe('Ready')
 })
 
-it('keeps the replica of a node whose agent alone is down', async () => {
+it("if only a node's agent is down, a replica move keeps waiting and advises starting the agent or powering the node off", async () => {
   const cluster = await prepareCluster({ prepare: ['volume attach v --node a', MOVE] })
   await cluster.script('node offline b', 'volume refresh v', 'clock 600', 'advance', 'heal')
   expect(waitOf(cluster)?.remedy).toBe('start the agent on b, or power the node off')

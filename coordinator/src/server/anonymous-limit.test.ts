@@ -13,7 +13,7 @@ import { createCoordinatorTestbed, send } from './coordinator-fixture.ts'
 
 const OFTEN = { interval: 0 }
 
-it('refuses a flood, and still serves users, nodes and probes from its address', async () => {
+it('a flood of anonymous requests is rate-limited, but users, enrolling nodes and health checks at that address are still served', async () => {
   const site = createCoordinatorTestbed()
   onTestFinished(site.remove)
 

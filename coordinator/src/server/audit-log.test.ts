@@ -8,7 +8,7 @@ import { createCoordinatorTestbed, send } from './coordinator-fixture.ts'
 
 const CLIENT = '127.0.0.9'
 
-it('records the real client of forwarded calls, and keeps entries at a leader change', async () => {
+it('the audit log records the original client of a forwarded call, and keeps its entries across a leader change', async () => {
   const site = createCoordinatorTestbed()
   onTestFinished(site.remove)
 

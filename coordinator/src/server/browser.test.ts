@@ -74,8 +74,8 @@ const codeFor = async (token: string) => {
   return (await openBrowser()(`${CLUSTER}/CreateSignInCode`, {}, headers)).answer.code as string
 }
 
-describe('signing in', () => {
-  it('works once with a code, and gives a cookie that only this page can use', async () => {
+describe('signing in from a browser', () => {
+  it('accepts a sign-in code only once, and sets a session cookie that other origins cannot use', async () => {
     const ask = openBrowser()
     expect(await ask(`${CLUSTER}/GetIdentity`)).toMatchObject({ status: 401 })
 
@@ -117,7 +117,7 @@ describe('signing in', () => {
   })
 })
 
-describe('access through a token', () => {
+describe('browser access that was granted with a token', () => {
   const callAs = (token: string, method: string, body: object = {}) =>
     openBrowser()(`${CLUSTER}/${method}`, body, { authorization: `Bearer ${token}` })
 
@@ -125,7 +125,7 @@ describe('access through a token', () => {
     (await callAs(admin, 'CreateUserToken', { user: 'kim', role: 'viewer', validForSeconds }))
       .answer
 
-  it('ends for sessions, codes and open streams when the token is deleted', async () => {
+  it('is revoked when the token is deleted, including its sessions, sign-in codes and open streams', async () => {
     const { token, userToken } = await createToken()
     const ask = openBrowser()
     await ask(`${CLUSTER}/SignIn`, { token })
@@ -140,7 +140,7 @@ describe('access through a token', () => {
     expect(await text(idle)).toContain('"code":16')
   })
 
-  it('cannot be extended by signing in', async () => {
+  it('expires with the token, and cannot be extended by signing in again from the session', async () => {
     const { token, userToken } = await createToken(600)
     const ask = openBrowser()
     const { answer, set } = await ask(`${CLUSTER}/SignIn`, { token })
@@ -151,7 +151,7 @@ describe('access through a token', () => {
     expect(await ask(`${CLUSTER}/CreateSignInCode`)).toMatchObject({ status: 403 })
   })
 
-  it('has a limit of codes and sessions that does not affect other tokens', async () => {
+  it('is limited to a number of sign-in codes and sessions per token, without affecting other tokens', async () => {
     const { token, userToken } = await createToken()
     const codes: string[] = []
     while (codes.length < 32) codes.push(await codeFor(token))
@@ -170,7 +170,7 @@ describe('access through a token', () => {
   })
 })
 
-it('WatchChanges sends the current revision first, then the kinds that change', async () => {
+it('WatchChanges sends the current revision first, and then the kinds of resources that change', async () => {
   const headers = { authorization: `Bearer ${admin}` }
   const origin = `https://127.0.0.1:${coordinator.port}`
   const watch = await send(`${origin}${CLUSTER}/WatchChanges`, { ca, headers }, {})
@@ -192,7 +192,7 @@ it('WatchChanges sends the current revision first, then the kinds that change', 
   watch.destroy()
 })
 
-it('presents the browser certificate only to clients that connect by its name', async () => {
+it('the TLS certificate for browsers is presented only to clients that request its host name through SNI', async () => {
   const issuerFor = (servername?: string) =>
     new Promise<string | undefined>((resolve, reject) => {
       const options = { host: '127.0.0.1', port: coordinator.port, rejectUnauthorized: false }
@@ -210,7 +210,7 @@ it('presents the browser certificate only to clients that connect by its name', 
   expect(await issuerFor()).toMatch(/^Keelson /)
 })
 
-it('refuses a browser certificate for a name that nodes use', async () => {
+it('a TLS certificate for browsers is refused if it covers a host name that nodes connect to', async () => {
   const files = ['cert', 'key'].flatMap((one) => [
     `--console-${one}`,
     join(site.path, `${one}.pem`),

@@ -15,7 +15,7 @@ function inDays(days: number): AuthorityOptions {
 }
 
 it.each([{ address: '127.0.0.1' }, { address: '192.0.2.1', withLoopback: true }])(
-  'reports an expiring certificate of $address, and renews it under a running etcd',
+  'an expiring etcd certificate for $address is reported, and can be renewed while etcd keeps running',
   async (subject) => {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-etcd-tls-'))
     const file = (name: string): string => join(directory.path, name)

@@ -16,7 +16,7 @@ const probe = (port: number) =>
     )
   })
 
-it('the probe succeeds for a leader or a standby, and fails without a coordinator', async () => {
+it('the health probe succeeds against a leader or a standby coordinator, and fails if no coordinator is running', async () => {
   const parts = { clock: systemClock, rng: systemRng }
   const authority = await loadAuthority(await createAuthority({ name: 'test', ...parts }), parts)
   const request = {

@@ -58,7 +58,7 @@ async function ask(path: string, body: object, token?: string) {
   return { status: response.statusCode, answer: JSON.parse(await text(response)) }
 }
 
-it('serves every API method, and requires a token except for signing in', async () => {
+it('the listener serves every API method, and requires a token for all of them except sign-in', async () => {
   expect(METHODS.length).toBeGreaterThan(80)
 
   for (const path of METHODS) {
@@ -71,7 +71,7 @@ it('serves every API method, and requires a token except for signing in', async 
   }
 })
 
-it('describes every method in its OpenAPI document', async () => {
+it('the OpenAPI document describes every API method', async () => {
   const { answer } = await ask('/openapi.json', {})
   expect(Object.keys(answer.paths).sort()).toEqual(METHODS.toSorted())
 
@@ -155,7 +155,7 @@ it('a placement error includes the placement report', async () => {
   ])
 })
 
-it('a standby answers 503, but serves stale reads to clients that accept them', async () => {
+it('a standby coordinator answers HTTP 503, but serves stale reads to clients that accept them', async () => {
   await using etcd = await startEtcd()
   const store = ['--store', `etcd://${etcd.endpoint}/http`]
   const leader = await start('leader', ...store, '--cli-context', contextFile)

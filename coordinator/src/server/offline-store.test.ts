@@ -33,7 +33,7 @@ const records = async (store: Store) =>
 const put = (store: Store, key: string, value = `value of ${key}`) =>
   store.commit({ guards: [], operations: [{ type: 'put', key, value }] })
 
-it('leaves a cluster alone when a newer version has written the backup', async () => {
+it('restoring a backup that a newer version wrote is refused, and leaves the existing store in place', async () => {
   const [dataDirectory, file] = [join(root, 'kept'), join(root, 'newer.backup')]
   const own = await openLmdbStore({ directory: join(dataDirectory, 'store') })
   await own.close()
@@ -51,7 +51,7 @@ it('leaves a cluster alone when a newer version has written the backup', async (
   expect(await readdir(dataDirectory)).toEqual(['store'])
 })
 
-it('makes watches list again after a restore, and after a second one of the same backup', async () => {
+it('restoring a backup forces watch clients to list again, even if the same backup is restored a second time', async () => {
   const [dataDirectory, file] = [join(root, 'restored'), join(root, 'old.backup')]
   const lost = createMemoryStore()
   await put(lost, 'volume/a')
@@ -71,7 +71,7 @@ it('makes watches list again after a restore, and after a second one of the same
   }
 })
 
-it('moves a cluster into etcd and back, and leaves no usable copy behind', async () => {
+it('the cluster state can be moved from the local store into etcd and back, leaving no usable copy at the source', async () => {
   const dataDirectory = join(root, 'data')
   const own = await openLmdbStore({ directory: join(dataDirectory, 'store') })
   await put(own, 'volume/a')

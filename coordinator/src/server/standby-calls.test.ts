@@ -54,7 +54,7 @@ beforeAll(async () => {
 })
 afterAll(() => cleanup.disposeAsync())
 
-it('a client of a standby is served once the standby knows the leader', async () => {
+it("a standby coordinator serves a client's calls once it knows which coordinator is the leader", async () => {
   const { volumes } = clientOf(admin)
   await expect.poll(() => volumes.listVolumes()).toMatchObject({ volumes: [] })
 })
@@ -77,7 +77,7 @@ it('a forwarded call is authorized and audited as the original client', async ()
     .toEqual(['', 'admin', 'viewer'].map((role) => `${role}@${CLIENT_ADDRESS}`))
 })
 
-it('error details and reflection come from the leader, health from the standby', async () => {
+it('a standby coordinator relays error details and gRPC reflection from the leader, but answers health checks itself', async () => {
   const request = { name: 'data', spec: { sizeBytes: 2n ** 30n, replicas: 1 } }
   await expect(clientOf(admin).volumes.createVolume(request)).rejects.toMatchObject({
     reason: 'not-placeable',
@@ -95,7 +95,7 @@ it('error details and reflection come from the leader, health from the standby',
   })
 })
 
-it('a standby refuses a client that looks for the leader by itself', async () => {
+it('a standby coordinator refuses calls instead of forwarding them if the client does its own leader discovery', async () => {
   await expect(clientOf(admin, false).volumes.listVolumes()).rejects.toThrow('is a standby')
 })
 

@@ -97,7 +97,7 @@ afterEach(async () => {
 
 const classes = ({ pipeline }: Term) => pipeline.state.classes.sortedIds()
 
-describe('the first term', () => {
+describe("a coordinator's first leadership term", () => {
   it('creates the cluster in an empty store, only once', async () => {
     const first = bench()
     const { cluster, authority } = (await first.start()).current().pipeline.state
@@ -109,7 +109,7 @@ describe('the first term', () => {
     expect(again.cluster.get('info')).toEqual(cluster.get('info'))
   })
 
-  it('selects the newest schema after a crash between its first two commits', async () => {
+  it('still uses the newest schema version after a crash between the first two commits of cluster creation', async () => {
     const first = bench()
     first.statusErrors.push(new KeelsonError('INTERNAL', 'crashed'))
     await expect(first.start()).rejects.toThrow('crashed')
@@ -117,7 +117,7 @@ describe('the first term', () => {
     expect(cluster.get('info')?.forms?.written).toBe(RECORD_SCHEMAS.newest)
   })
 
-  it('outlasts an etcd timeout, and creates the cluster in the newest schema', async () => {
+  it('is retried after an etcd timeout, and creates the cluster with the newest schema version', async () => {
     const { opened, start, statusErrors } = bench(undefined, new AbortController().signal)
     statusErrors.push(new KeelsonError('DEADLINE_EXCEEDED', 'no answer in time'))
     const { cluster } = (await start()).current().pipeline.state
@@ -139,12 +139,12 @@ describe('the first term', () => {
   })
 })
 
-describe('a store with records of a newer version', () => {
+describe('a store with records in a newer schema version', () => {
   const OLDER = createRecordSchemas([])
   const NEWER = createRecordSchemas([{ adds: ['settings'] }])
   const newer = { code: 'FAILED_PRECONDITION', reason: 'newer-records' }
 
-  it('is created by the newer version, and refused by the older version', async () => {
+  it('is refused at startup by a coordinator of an older version', async () => {
     const { disk, start } = bench()
     const { current } = await start(NEWER)
     expect(current().pipeline.state.cluster.get('info')?.forms?.written).toBe(2)
@@ -159,7 +159,7 @@ describe('a store with records of a newer version', () => {
     await expect(bench(disk).start(OLDER)).rejects.toMatchObject(newer)
   })
 
-  it('is not reopened in a loop by an older former leader', async () => {
+  it('makes a former leader of an older version report that it is outdated, instead of reopening the store in a loop', async () => {
     const { clock, createClass, faults, opened, outdated, start } = bench()
     const { current } = await start(OLDER)
     const { store, pipeline } = current()
@@ -177,7 +177,7 @@ describe('a store with records of a newer version', () => {
 })
 
 describe('when the store refuses a transaction', () => {
-  it('the next term begins with only the durable records', async () => {
+  it('the next leadership term begins with only the durable records', async () => {
     const { clock, faults, serving, start, createClass } = bench()
     const { current } = await start()
     const first = current()
@@ -201,7 +201,7 @@ describe('when the store refuses a transaction', () => {
     expect(classes(current())).toEqual(['durable', 'later'])
   })
 
-  it('sessions and watches of the term end', async () => {
+  it('the sessions and watches of the current leadership term are closed', async () => {
     const { clock, faults, start, createClass } = bench()
     const { current } = await start()
     const { pipeline, dispatcher } = current()
@@ -224,7 +224,7 @@ describe('when the store refuses a transaction', () => {
     await expect(said).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
 
-  it('an interrupted request is retried in the next term', async () => {
+  it('an interrupted request is retried in the next leadership term', async () => {
     const { clock, faults, start, createClass } = bench()
     const leading = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the leader lease was lost')
@@ -274,7 +274,7 @@ describe('when the store refuses a transaction', () => {
     expect(opened()).toBe(2)
   })
 
-  it('an error while closing the store does not prevent the next term', async () => {
+  it('an error while closing the store does not prevent the next leadership term', async () => {
     const { clock, faults, lines, start, createClass } = bench()
     const { current } = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the cable is out')
@@ -291,8 +291,8 @@ describe('when the store refuses a transaction', () => {
   })
 })
 
-describe('stopping', () => {
-  it('ends the term and begins no other', async () => {
+describe('stopping the coordinator', () => {
+  it('ends the current leadership term and does not begin another', async () => {
     const { clock, start, opened, disk } = bench()
     const { current, stop } = await start()
     await stop()
@@ -305,7 +305,7 @@ describe('stopping', () => {
     await openMemoryStore(disk).close()
   })
 
-  it('does not wait for a store that does not open', async () => {
+  it('does not wait for a store that is not opening', async () => {
     const { clock, faults, start, createClass } = bench()
     const { current, stop } = await start()
     faults.commit = new KeelsonError('UNAVAILABLE', 'the cable is out')

@@ -87,7 +87,7 @@ const looks = ({ current }: Terms, passes: number) =>
     )
     .toBeGreaterThanOrEqual(passes)
 
-it('an old coordinator can take turns as leader until the schema is upgraded', async () => {
+it("a coordinator of an older version can still become leader until the store's schema is upgraded", async () => {
   const first = await start('old', OLD)
   await createClass(first, 'a')
 

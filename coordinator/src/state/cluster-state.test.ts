@@ -10,7 +10,7 @@ function operation(name: string, phase: Operation['phase']): Write & { kind: 'op
   return { kind: 'operation', id: name, value: { meta, kind: 'VolumeResize', phase, ...rest } }
 }
 
-describe('applying writes', () => {
+describe('applying writes to the cluster state', () => {
   it('stamps the revision only on records that have a resource version', () => {
     const state = createClusterState()
     const write = operation('op-1', 'Running')
@@ -21,7 +21,7 @@ describe('applying writes', () => {
     expect(write.value?.meta.resourceVersion, 'the write itself is not touched').toBe(0)
   })
 
-  it('gives the same state in one batch as one by one', () => {
+  it('gives the same state whether the writes are applied in one batch or one by one', () => {
     const source = createPopulatedWorld()
     const writes: Write[] = []
     for (const name of ['v1', 'v2']) {
@@ -47,7 +47,7 @@ describe('applying writes', () => {
   })
 })
 
-describe('the running operation', () => {
+describe('looking up the running operation of a resource', () => {
   const find = (writes: readonly Write[]) => {
     const state = createClusterState()
     for (const write of writes) state.apply([write], state.revision + 1)
@@ -55,12 +55,24 @@ describe('the running operation', () => {
   }
 
   const cases: [name: string, writes: Write[], running: string | undefined][] = [
-    ['is the one that runs', [operation('a', 'Running')], 'a'],
-    ['is none once it has ended', [operation('a', 'Running'), operation('a', 'Failed')], undefined],
-    ['is none when it is gone', [operation('a', 'Running'), gone('a')], undefined],
-    ['is none of those that ended before', [operation('a', 'Succeeded')], undefined],
+    ['finds an operation in the phase Running', [operation('a', 'Running')], 'a'],
     [
-      'stays the later one when an earlier one ends after it began',
+      'finds nothing after the operation has failed',
+      [operation('a', 'Running'), operation('a', 'Failed')],
+      undefined,
+    ],
+    [
+      'finds nothing after the operation was deleted',
+      [operation('a', 'Running'), gone('a')],
+      undefined,
+    ],
+    [
+      'ignores an operation that was stored as already finished',
+      [operation('a', 'Succeeded')],
+      undefined,
+    ],
+    [
+      'still finds the newer of two overlapping operations after the older one ends',
       [operation('a', 'Running'), operation('b', 'Running'), operation('a', 'Cancelled')],
       'b',
     ],
@@ -76,7 +88,7 @@ describe('the running operation', () => {
 })
 
 describe('events', () => {
-  it('are numbered after the newest, even when older events are removed', () => {
+  it('continue from the newest sequence number, even after older events are removed', () => {
     const state = createClusterState()
     const event = (sequence: number, value = true): Write => ({
       kind: 'event',

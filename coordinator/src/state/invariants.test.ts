@@ -89,13 +89,13 @@ function tamper<K extends RecordKind>(
 
 const remove = () => undefined
 
-describe('a consistent state', () => {
+describe('a consistent cluster state', () => {
   it('violates no invariant', () => {
     expect(checkInvariants(soundWorld().state)).toEqual([])
   })
 })
 
-describe('an inconsistent state', () => {
+describe('an inconsistent cluster state', () => {
   type Replicas = RecordTypes['volume']['status']['replicas']
   const replicas = (change: (all: Replicas) => Replicas) => (volume: RecordTypes['volume']) => ({
     ...volume,
@@ -269,7 +269,7 @@ describe('an inconsistent state', () => {
     }
   }
 
-  it.each(broken)('violates %s', (rule, break_) => {
+  it.each(broken)('is reported as violating the invariant "%s"', (rule, break_) => {
     const world = soundWorld()
     break_(world)
     expect(checkInvariants(world.state).map((violation) => violation.rule)).toContain(rule)

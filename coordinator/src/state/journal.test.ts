@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { createJournal } from './journal.ts'
 
-describe('the journal', () => {
+describe('the change journal', () => {
   it('returns the changes since a position', () => {
     const journal = createJournal()
     journal.record({ kind: 'node', id: 'n1' })
@@ -12,7 +12,7 @@ describe('the journal', () => {
     expect(journal.since(journal.position)).toEqual([])
   })
 
-  it('reports that old changes were dropped, and always keeps the latest 8192', () => {
+  it('always keeps the latest 8192 changes, and tells a reader if older changes were dropped', () => {
     const journal = createJournal()
     for (let i = 0; i < 50_000; i++) journal.record({ kind: 'volume', id: `v${i}` })
     expect(journal.since(0)).toBeUndefined()

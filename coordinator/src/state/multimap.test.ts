@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { createMultimap } from './multimap.ts'
 
-it('keeps a member until its last reference is removed, and counts separately in a trial', () => {
+it('a multimap keeps a value until its last reference is removed, and a trial copy counts references independently', () => {
   const ports = createMultimap<number>()
   for (let count = 0; count < 3; count++) ports.update('n1', 7_000, 1)
   const trial = ports.forTrial()

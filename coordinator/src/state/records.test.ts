@@ -2,14 +2,17 @@ import { describe, expect, it } from 'vitest'
 import { eventId, poolId, recordKey } from './records.ts'
 import { parseRecordKey, RECORD_KINDS } from './schema-versions.ts'
 
-describe('keys', () => {
-  it.each(RECORD_KINDS)('of kind %s can be read back, also with slashes in the id', (kind) => {
-    for (const id of ['a', poolId('n1', 'local'), 'n1/cpu']) {
-      expect(parseRecordKey(recordKey(kind, id))).toEqual({ kind, id })
-    }
-  })
+describe('store keys of records', () => {
+  it.each(RECORD_KINDS)(
+    'of kind %s can be parsed back, even if the ID contains slashes',
+    (kind) => {
+      for (const id of ['a', poolId('n1', 'local'), 'n1/cpu']) {
+        expect(parseRecordKey(recordKey(kind, id))).toEqual({ kind, id })
+      }
+    },
+  )
 
-  it("are unambiguous: no kind's prefix begins another kind's keys", () => {
+  it('are unambiguous: the key prefix of one record kind never matches keys of another kind', () => {
     for (const kind of RECORD_KINDS) {
       for (const other of RECORD_KINDS) {
         if (kind !== other) expect(`${other}/`.startsWith(`${kind}/`)).toBe(false)
@@ -17,11 +20,14 @@ describe('keys', () => {
     }
   })
 
-  it.each(['volume', 'volume/', '', '/a'])('do not include the malformed "%s"', (key) => {
-    expect(() => parseRecordKey(key)).toThrow(expect.objectContaining({ code: 'DATA_LOSS' }))
-  })
+  it.each(['volume', 'volume/', '', '/a'])(
+    'fail to parse with DATA_LOSS if they are malformed, such as "%s"',
+    (key) => {
+      expect(() => parseRecordKey(key)).toThrow(expect.objectContaining({ code: 'DATA_LOSS' }))
+    },
+  )
 
-  it('of an unknown kind are attributed to a newer version', () => {
+  it('of an unknown record kind are refused as written by a newer version', () => {
     const newer = { code: 'FAILED_PRECONDITION', reason: 'newer-records' }
     expect(() => parseRecordKey('zebra/a')).toThrow(expect.objectContaining(newer))
   })

@@ -30,7 +30,7 @@ describe('encoded records', () => {
   })
 })
 
-it('a token of a role that older versions do not know waits for all coordinators', () => {
+it('a token with a role that older versions do not know cannot be stored until all coordinators are upgraded', () => {
   const token = (role: string, form: number) =>
     RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role } }, form)
 
@@ -43,7 +43,7 @@ it('a token of a role that older versions do not know waits for all coordinators
   expect(token('viewer', 2)).toBe('{"v":2,"r":{"role":"viewer"}}')
 })
 
-it('a tenant token needs all coordinators upgraded: older ones would ignore its scope', () => {
+it('a tenant token cannot be stored until all coordinators are upgraded, because older versions would ignore its scope', () => {
   const token = (form: number, limit: object) =>
     RECORD_SCHEMAS.encode({ kind: 'userToken', value: { role: 'admin', ...limit } }, form)
 
@@ -54,7 +54,7 @@ it('a tenant token needs all coordinators upgraded: older ones would ignore its 
   expect(token(3, {})).toBe('{"v":3,"r":{"role":"admin"}}')
 })
 
-it('a VM migration needs all coordinators to know that kind of operation', () => {
+it('a VM migration operation cannot be stored until all coordinators know that kind of operation', () => {
   const operation = (kind: string, form: number) =>
     RECORD_SCHEMAS.encode({ kind: 'operation', value: { kind } }, form)
 
@@ -65,7 +65,7 @@ it('a VM migration needs all coordinators to know that kind of operation', () =>
   expect(operation('VolumeMove', 3)).toBe('{"v":3,"r":{"kind":"VolumeMove"}}')
 })
 
-it('a bridge with bonds needs all coordinators upgraded: older ones would remove the bonds', () => {
+it('a bridge with bonds cannot be stored until all coordinators are upgraded, because older versions would remove the bonds', () => {
   const bridge = (form: number, more: object) =>
     RECORD_SCHEMAS.encode({ kind: 'ovsBridge', value: { spec: { node: 'n1', ...more } } }, form)
 
@@ -74,7 +74,7 @@ it('a bridge with bonds needs all coordinators upgraded: older ones would remove
   expect(bridge(7, {})).toBe('{"v":7,"r":{"spec":{"node":"n1"}}}')
 })
 
-describe('successive schema versions', () => {
+describe('with several schema versions', () => {
   // First a number, then its text, then an object with it.
   const forms = createRecordSchemas([
     {
@@ -95,12 +95,12 @@ describe('successive schema versions', () => {
     [1, '{"v":1,"r":{"generation":7}}'],
     [2, '{"v":2,"r":{"generation":"7"}}'],
     [3, '{"v":3,"r":{"in":{"generation":"7"}}}'],
-  ])('can each be written and read: %i', (form, text) => {
+  ])('a record can be encoded in version %i and decoded again unchanged', (form, text) => {
     expect(forms.encode({ kind: 'generation', value }, form)).toBe(text)
     expect(forms.decode('generation', 'n1', text)).toEqual(value)
   })
 
-  it('list the kinds that changed between them', () => {
+  it('changedKinds lists the record kinds whose encoding differs between two versions', () => {
     expect(forms.newest).toBe(3)
     expect(forms.changedKinds(1, 2)).toEqual(['generation'])
     expect(forms.changedKinds(1, 3)).toEqual(['generation', 'machine'])
@@ -109,7 +109,7 @@ describe('successive schema versions', () => {
   })
 })
 
-describe('kinds that older versions do not know', () => {
+describe('record kinds that older versions do not know', () => {
   const forms = createRecordSchemas([
     { adds: ['settings'] },
     {
@@ -161,7 +161,7 @@ describe('kinds that older versions do not know', () => {
 
   const added = RECORD_KINDS.filter((kind) => !FIRST.includes(kind))
 
-  it('each have a schema version that adds them', () => {
+  it('are each introduced by a specific schema version', () => {
     const writable = (kind: RecordKind) => {
       try {
         return RECORD_SCHEMAS.encode({ kind, value: {} }, 1) !== ''
@@ -174,7 +174,7 @@ describe('kinds that older versions do not know', () => {
     expect(FIRST.filter((kind) => !RECORD_KINDS.includes(kind))).toEqual([])
   })
 
-  it('sort after cluster/info, so that the schema version is read first', () => {
+  it('have keys that sort after cluster/info, so that the schema version is read before them', () => {
     expect(added.filter((kind) => kind < 'cluster')).toEqual([])
   })
 })

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { createSelection, createTally } from './selections.ts'
 import { createTable } from './table.ts'
 
-it('matches a full scan of the records after any writes since the first query', () => {
+it('incrementally updated selections and counts of records match a full table scan after any sequence of writes', () => {
   const rng = seededRng(1)
   const table = createTable<number>()
   let looks = 0

@@ -16,7 +16,7 @@ function createNodes() {
   }
 }
 
-it('keeps one copy of equal facts for as long as a node has them', () => {
+it('identical hardware facts of several nodes share one object in memory, which is released when no node has them', () => {
   const report = createNodes()
   const first = report('n1', '0-7')
   expect(report('n2', '0-7')).toBe(first)
@@ -26,13 +26,13 @@ it('keeps one copy of equal facts for as long as a node has them', () => {
   expect(report('n4', '0-7')).not.toBe(first)
 })
 
-it('does not share different facts between nodes that report the same hash', () => {
+it('nodes with different hardware facts do not share an object, even if they report the same hash', () => {
   const report = createNodes()
   report('n1', '0-1')
   expect(report('n2', '0-7')).toEqual({ nodes: [{ cpus: '0-7' }] })
 })
 
-it('parses facts that several stored sections share only once', () => {
+it('identical hardware facts in the stored inventories of several nodes are parsed only once', () => {
   const read = (node: string, cpus: string) => {
     const value = { name: 'numa', meta: { sha256: node }, facts: { nodes: [{ cpus }] } }
     const text = RECORD_SCHEMAS.encode({ kind: 'inventory', value }, RECORD_SCHEMAS.newest)
@@ -49,20 +49,23 @@ it('parses facts that several stored sections share only once', () => {
 it.each([
   ['facts first', { facts: { a: 1 }, meta: {} }],
   ['facts in the middle', { name: 'cpu', facts: { a: 1 }, meta: { b: {} } }],
-  ['the word deeper down', { meta: { a: 1, facts: { b: 2 } }, facts: { c: 3 } }],
-  ['the word deeper down, and last', { facts: { c: 3 }, meta: { a: 1, facts: { b: 2 } } }],
-  ['the word in a text', { name: ',"facts":1}}', facts: null }],
+  ['a nested "facts" key', { meta: { a: 1, facts: { b: 2 } }, facts: { c: 3 } }],
+  ['a nested "facts" key at the end', { facts: { c: 3 }, meta: { a: 1, facts: { b: 2 } } }],
+  ['"facts" inside a string', { name: ',"facts":1}}', facts: null }],
   ['no facts', { meta: {} }],
-])('parses a section with %s like JSON.parse, also the second time', (_, r) => {
-  const parse = createSectionParser()
-  const text = JSON.stringify({ v: 1, r })
-  expect([parse('n1/cpu', text), parse('n2/cpu', text)]).toEqual([
-    { v: 1, r },
-    { v: 1, r },
-  ])
-})
+])(
+  'the caching parser gives the same result as JSON.parse, twice in a row, for an inventory section with %s',
+  (_, r) => {
+    const parse = createSectionParser()
+    const text = JSON.stringify({ v: 1, r })
+    expect([parse('n1/cpu', text), parse('n2/cpu', text)]).toEqual([
+      { v: 1, r },
+      { v: 1, r },
+    ])
+  },
+)
 
-it('reports damaged facts as data loss', () => {
+it('decoding an inventory record with malformed JSON fails with DATA_LOSS', () => {
   const damaged = () =>
     RECORD_SCHEMAS.decode('inventory', 'n1/cpu', '{"v":1,"r":{"a":1,"facts":{}}')
 

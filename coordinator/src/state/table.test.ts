@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { createTable, lowerBound } from './table.ts'
 
 describe('a table', () => {
-  it('is a map whose ids are in order, whatever was put and removed', () => {
+  it('behaves like a map and keeps its IDs sorted after any sequence of inserts and removals', () => {
     const id = fc.string({ minLength: 1, maxLength: 3, unit: fc.constantFrom('a', 'b', '/') })
     const write = fc.record({ id, value: fc.option(fc.nat(), { nil: undefined }) })
     fc.assert(
@@ -48,7 +48,10 @@ describe('lowerBound', () => {
     ['g', 3],
   ]
 
-  it.each(cases)('of "%s" is %d', (id, index) => {
-    expect(lowerBound(ids, id)).toBe(index)
-  })
+  it.each(cases)(
+    'finds the insertion point of "%s" in a sorted list of IDs at index %d',
+    (id, index) => {
+      expect(lowerBound(ids, id)).toBe(index)
+    },
+  )
 })

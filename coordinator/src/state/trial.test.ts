@@ -85,7 +85,7 @@ function vm(key: number): Write {
   return { kind: 'virtualMachine', id: `m${key}`, value: value as unknown as VirtualMachine }
 }
 
-describe('a trial state', () => {
+describe('a trial (copy-on-write) copy of the cluster state', () => {
   it('applies any writes as its base state would, and leaves the base unchanged', () => {
     fc.assert(
       fc.property(arbitraryWalks(60), fc.nat(), (actions, cut) => {
@@ -112,7 +112,7 @@ describe('a trial state', () => {
     )
   })
 
-  it('also isolates ports and tenant usage from its base state', () => {
+  it('tracks ports and tenant usage without affecting its base state', () => {
     const gone: Write = { kind: 'virtualMachine', id: 'm1', value: undefined }
     const all = [vm(1), vm(2), gone].map((write, at): Transaction => [[write], at + 1])
     expectTrialOf(all.slice(0, 2), 1)

@@ -17,7 +17,7 @@ const outcomeOf = (promise: Promise<unknown>): Promise<string> =>
     (error) => (error instanceof KeelsonError ? error.code : `not a KeelsonError: ${error}`),
   )
 
-describe('backups', () => {
+describe('a backup of the store', () => {
   let store: Store
   let directory: string
   let path: string
@@ -46,7 +46,7 @@ describe('backups', () => {
     await store.commit(writes(put('larger', 'y'.repeat(1_400_000))))
   }
 
-  it('hold everything and restore it into an empty store', async () => {
+  it('contains every record, and can be restored into an empty store', async () => {
     await fill()
     const written = await writeBackup(store, path, systemClock)
     expect(written).toMatchObject({ path, clusterRevision: store.revision, records: 302 })
@@ -59,7 +59,7 @@ describe('backups', () => {
     expect(await withoutRevisions(other)).toEqual(await withoutRevisions(store))
   })
 
-  it('capture a single revision while commits continue', async () => {
+  it('captures a single revision while commits continue', async () => {
     await fill()
     const expected = await withoutRevisions(store)
     const writing = writeBackup(store, path, systemClock)
@@ -89,13 +89,13 @@ describe('backups', () => {
     expect(changed).toEqual([])
   })
 
-  it('of an empty store restore to an empty store', async () => {
+  it('restores to an empty store if the original store was empty', async () => {
     expect((await writeBackup(store, path, systemClock)).records).toBe(0)
     await restoreBackup(path, other)
     expect(await withoutRevisions(other)).toEqual([])
   })
 
-  it('are not written over a file and not restored over records', async () => {
+  it('never overwrites an existing file, and is never restored into a store that has records', async () => {
     await store.commit(writes(put('a', '1')))
     await writeBackup(store, path, systemClock)
     expect(await outcomeOf(writeBackup(store, path, systemClock))).toBe('ALREADY_EXISTS')
@@ -105,7 +105,7 @@ describe('backups', () => {
     expect(await outcomeOf(restoreBackup(`${path}.none`, other))).toBe('NOT_FOUND')
   })
 
-  it('that are damaged are refused with the line number, and change nothing', async () => {
+  it('is refused with the line number if it is damaged, and the target store stays unchanged', async () => {
     await store.commit(writes(...['a', 'b', 'c'].map((key) => put(key, `value ${key}`))))
     await writeBackup(store, path, systemClock)
 
@@ -144,13 +144,13 @@ describe('backups', () => {
     }
   })
 
-  it('are distinguished from other files at once, however large the file is', async () => {
+  it('is told apart from an unrelated file immediately, however large that file is', async () => {
     await writeFile(path, '')
     await truncate(path, 64 * 1024 ** 3)
     await expect(verifyBackup(path)).rejects.toThrow('line 1 is not the beginning')
   })
 
-  it('that cannot be finished leave no file behind', async () => {
+  it('leaves no file behind if it cannot be finished', async () => {
     await fill()
     const damage = new KeelsonError('DATA_LOSS', 'record k/7 fails its checksum')
     const failing: Store = {
@@ -170,7 +170,7 @@ describe('backups', () => {
     expect(await outcomeOf(writeBackup(store, nowhere, systemClock))).toBe('UNAVAILABLE')
   })
 
-  it('that were restored in part make the store refuse to open', async () => {
+  it('that was only partly restored leaves a store that refuses to open', async () => {
     await fill()
     await writeBackup(store, path, systemClock)
 

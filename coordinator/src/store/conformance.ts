@@ -80,7 +80,7 @@ interface Use {
 }
 
 function describeTransactions({ store, reopen }: Use): void {
-  it('puts, gets and deletes', async () => {
+  it('can put records, which can then be read and deleted', async () => {
     const first = await store().commit(writes(put('a', '1'), put('b', 'größe ✓')))
     expect(await store().get('b')).toEqual({ key: 'b', value: 'größe ✓', modRevision: first })
 
@@ -91,7 +91,7 @@ function describeTransactions({ store, reopen }: Use): void {
     expect(await store().get('b')).toBeUndefined()
   })
 
-  it('applies all operations or none when a guard does not hold', async () => {
+  it('apply all their operations, or none if a guard condition fails', async () => {
     const revision = await store().commit(writes(put('a', '1')))
     const cases: [Guard, string][] = [
       [{ key: 'a', modRevision: revision }, 'ok'],
@@ -112,7 +112,7 @@ function describeTransactions({ store, reopen }: Use): void {
     }
   })
 
-  it('evaluates a guard after all earlier transactions', async () => {
+  it('have their guard conditions evaluated after all earlier transactions', async () => {
     const outcomes = await Promise.all([
       outcomeOf(store().commit(guarded([absent('name')], put('name', 'first')))),
       outcomeOf(store().commit(guarded([absent('name')], put('name', 'second')))),
@@ -124,7 +124,7 @@ function describeTransactions({ store, reopen }: Use): void {
     expect((await store().get('name'))?.value).toBe('third')
   })
 
-  it('commits concurrent transactions in the order of the calls', async () => {
+  it('are committed in call order when they are concurrent', async () => {
     const calls = Array.from({ length: 300 }, (_, index) =>
       store().commit(writes(put('last', String(index)), put(`k${index}`, 'x'))),
     )
@@ -138,14 +138,14 @@ function describeTransactions({ store, reopen }: Use): void {
     expect((await store().get('last'))?.value).toBe('299')
   })
 
-  it('gives no revision to a transaction that changes nothing', async () => {
+  it('do not advance the revision if they change nothing', async () => {
     const revision = await store().commit(writes(put('a', '1')))
     expect(await store().commit(writes(remove('nothing')))).toBe(revision)
     expect(await store().commit(guarded([{ key: 'a', modRevision: revision }]))).toBe(revision)
     expect(await store().commit(writes(put('a', '1')))).toBeGreaterThan(revision)
   })
 
-  it('shows the same records and revision after it is reopened', async () => {
+  it('are durable: the store has the same records and revision after it is reopened', async () => {
     for (let index = 0; index < 50; index++) {
       await store().commit(writes(put(`k${index % 20}`, `v${index}`), remove(`k${index - 3}`)))
     }
@@ -157,7 +157,7 @@ function describeTransactions({ store, reopen }: Use): void {
     expect(await reopened.commit(writes(put('next', '1')))).toBeGreaterThan(before.revision)
   })
 
-  it('finishes pending commits when it is closed, and refuses later calls', async () => {
+  it('are finished if pending when the store is closed, and later calls are refused', async () => {
     const pending = store().commit(writes(put('a', '1')))
     const closing = store().close()
     expect(await outcomeOf(store().commit(writes(put('b', '1'))))).toBe('UNAVAILABLE')
@@ -180,7 +180,7 @@ function describeTransactions({ store, reopen }: Use): void {
     expect((await (await reopen()).get('a'))?.value).toBe('1')
   })
 
-  it('reports its record count and newest revision', async () => {
+  it('are reflected in the record count and newest revision that the store reports', async () => {
     await store().commit(writes(put('a', '1'), put('b', '1')))
     const revision = await store().commit(writes(put('a', '2'), remove('b'), put('c', '1')))
     const status = await store().status()
@@ -191,7 +191,7 @@ function describeTransactions({ store, reopen }: Use): void {
 }
 
 function describeSnapshots({ store }: Use): void {
-  it('returns the records under a prefix in key order', async () => {
+  it('return the records under a key prefix in key order', async () => {
     const keys = ['b/2', 'a', 'b/10', 'b/', 'b', 'b0', 'c/~', 'B/1', 'b/2/x']
     await store().commit(writes(...keys.map((key) => put(key, `value of ${key}`))))
 
@@ -205,12 +205,12 @@ function describeSnapshots({ store }: Use): void {
     expect(await under('d')).toEqual([])
   })
 
-  it('reports the revision of an empty range', async () => {
+  it("report the store's revision even if the key range is empty", async () => {
     const revision = await store().commit(writes(put('a', '1')))
     expect(await readAll(store(), 'none/')).toEqual({ revision, records: [] })
   })
 
-  it('is consistent over many pages while commits go on', async () => {
+  it('stay consistent across many pages while commits continue', async () => {
     const size = 5000
     for (let start = 0; start < size; start += 100) {
       await store().commit(
@@ -239,7 +239,7 @@ function describeSnapshots({ store }: Use): void {
     expect((await store().get('k/0'))?.value).toBe('new')
   })
 
-  it('can be abandoned before the last record', async () => {
+  it('can be abandoned before their last record is read', async () => {
     await store().commit(writes(put('a', '1')))
 
     for await (const page of store().range('')) {
@@ -256,14 +256,26 @@ function describeLimits({ store }: Use): void {
   const room = MAX_TRANSACTION_BYTES - ITEM_OVERHEAD_BYTES - 1
   const cases: [string, Transaction, string][] = [
     ['the most operations', writes(...many(MAX_TRANSACTION_ITEMS)), 'ok'],
-    ['one too many', writes(...many(MAX_TRANSACTION_ITEMS + 1)), 'INVALID_ARGUMENT'],
-    ['guards count', guarded([absent('g')], ...many(MAX_TRANSACTION_ITEMS)), 'INVALID_ARGUMENT'],
+    ['one operation too many', writes(...many(MAX_TRANSACTION_ITEMS + 1)), 'INVALID_ARGUMENT'],
+    [
+      'the most operations plus a guard',
+      guarded([absent('g')], ...many(MAX_TRANSACTION_ITEMS)),
+      'INVALID_ARGUMENT',
+    ],
     ['the largest value', writes(put('k', 'x'.repeat(room))), 'ok'],
-    ['one byte more', writes(put('k', 'x'.repeat(room + 1))), 'INVALID_ARGUMENT'],
-    ['bytes, not characters', writes(put('k', 'ü'.repeat(room / 2 + 1))), 'INVALID_ARGUMENT'],
+    ['a value one byte too large', writes(put('k', 'x'.repeat(room + 1))), 'INVALID_ARGUMENT'],
+    [
+      'a value too large in bytes but not in characters',
+      writes(put('k', 'ü'.repeat(room / 2 + 1))),
+      'INVALID_ARGUMENT',
+    ],
     ['an empty value', writes(put('k', '')), 'ok'],
     ['the longest key', writes(put('k'.repeat(MAX_KEY_BYTES), 'x')), 'ok'],
-    ['a longer key', writes(put('k'.repeat(MAX_KEY_BYTES + 1), 'x')), 'INVALID_ARGUMENT'],
+    [
+      'a key one byte too long',
+      writes(put('k'.repeat(MAX_KEY_BYTES + 1), 'x')),
+      'INVALID_ARGUMENT',
+    ],
     ['an empty key', writes(put('', 'x')), 'INVALID_ARGUMENT'],
     ['a key with a space', writes(put('a b', 'x')), 'INVALID_ARGUMENT'],
     ['a key that is not ASCII', writes(put('ä', 'x')), 'INVALID_ARGUMENT'],
@@ -272,23 +284,26 @@ function describeLimits({ store }: Use): void {
     ['a negative guard', guarded([{ key: 'k', modRevision: -1 }]), 'INVALID_ARGUMENT'],
   ]
 
-  it.each(cases)('%s', async (_, transaction, outcome) => {
-    const before = store().revision
-    expect(await outcomeOf(store().commit(transaction))).toBe(outcome)
-    expect(store().revision > before).toBe(outcome === 'ok')
+  it.each(cases)(
+    'a transaction is committed only if it is valid and within the limits: %s',
+    async (_, transaction, outcome) => {
+      const before = store().revision
+      expect(await outcomeOf(store().commit(transaction))).toBe(outcome)
+      expect(store().revision > before).toBe(outcome === 'ok')
 
-    for (const operation of transaction.operations) {
-      if (outcome !== 'ok' || operation.type !== 'put') continue
+      for (const operation of transaction.operations) {
+        if (outcome !== 'ok' || operation.type !== 'put') continue
 
-      expect((await store().get(operation.key))?.value === operation.value).toBe(true)
-    }
+        expect((await store().get(operation.key))?.value === operation.value).toBe(true)
+      }
 
-    expect(await outcomeOf(store().commit(writes(put('after', 'x'))))).toBe('ok')
-  })
+      expect(await outcomeOf(store().commit(writes(put('after', 'x'))))).toBe('ok')
+    },
+  )
 }
 
 function describeBackups({ reopen, store }: Use, open: () => Promise<StoreFixture>): void {
-  it('can skip revisions for a restore, but never go back', async () => {
+  it("the store's revision can be advanced for a restore, but never decreased", async () => {
     const far = 2 ** 41
     const revisions = await Promise.all(
       [0, far, 5].map((minRevision) =>
@@ -300,7 +315,7 @@ function describeBackups({ reopen, store }: Use, open: () => Promise<StoreFixtur
     expect(await (await reopen()).commit(writes(put('next', '')))).toBe(far + 2)
   })
 
-  it('hold everything and restore it into another store', async () => {
+  it('contain every record, and can be restored into another store', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'keelson-backup-'))
     const path = join(directory, 'backup.jsonl')
     const other = await open()
@@ -326,7 +341,7 @@ function describeBackups({ reopen, store }: Use, open: () => Promise<StoreFixtur
 }
 
 function describeProperties(open: () => Promise<StoreFixture>): void {
-  it('is atomic, ordered, guarded, durable and watched like a plain map', async () => {
+  it('the store behaves like a reference map in atomicity, ordering, guard conditions, durability and watches', async () => {
     const property = fc.asyncProperty(arbitraryTransactions, async (run) => {
       const fixture = await open()
       try {

@@ -61,7 +61,7 @@ describe('group commit', () => {
   it.each([
     ['transactions', 3000, 1, [1024, 1024, 952]],
     ['bytes', 10, 1_000_000, [4, 4, 2]],
-  ])('bounds a group in %s', async (_, count, sizeBytes, expected) => {
+  ])('limits the number of %s in one group', async (_, count, sizeBytes, expected) => {
     const { queue, groups } = start()
     const calls = Array.from({ length: count }, (_, index) =>
       queue.commit(put(`k${index}`, 'x'.repeat(sizeBytes))),

@@ -23,8 +23,8 @@ const put = (key: string, value: string): Transaction => ({
   operations: [{ type: 'put', key, value }],
 })
 
-describe('a memory disk', () => {
-  it('keeps what is durable over a crash and loses the rest', async () => {
+describe('the simulated disk of the in-memory store', () => {
+  it('keeps durable commits across a crash, and loses all others', async () => {
     const disk = createMemoryDisk()
     const store = openMemoryStore(disk)
     await store.commit(put('a', 'durable'))
@@ -40,7 +40,7 @@ describe('a memory disk', () => {
     expect((await next.get('a'))?.value).toBe('durable')
   })
 
-  it('has one store at a time', async () => {
+  it('can be opened by only one store at a time', async () => {
     const disk = createMemoryDisk()
     const store = openMemoryStore(disk)
     expect(() => openMemoryStore(disk)).toThrow('open in a store')
@@ -61,10 +61,10 @@ describe('a memory disk', () => {
   })
 })
 
-describe('a fault in the memory engine', () => {
+describe('a fault injected into the in-memory store', () => {
   const full = new KeelsonError('RESOURCE_EXHAUSTED', 'disk full')
 
-  it('before a commit stops the store with nothing of the group applied', async () => {
+  it('before a commit stops the store, and no transaction of that commit group is applied', async () => {
     const disk = createMemoryDisk()
     const failsOn = (value: string) => (transaction: Transaction) =>
       transaction.operations.some((o) => o.type === 'put' && o.value === value) ? full : undefined
@@ -100,8 +100,8 @@ describe('a fault in the memory engine', () => {
   })
 })
 
-describe('a delayed memory store', () => {
-  it('acknowledges after the delay, and batches commits meanwhile', async () => {
+describe('an in-memory store with a commit delay', () => {
+  it('acknowledges a commit after the delay, and batches the commits that arrive meanwhile', async () => {
     const timers: { at: number; run: () => void }[] = []
     let now = 0
     const clock = {

@@ -34,7 +34,7 @@ function heartbeat([time = 0, disk = 0, module = 0, sensor = 0]: readonly number
 
 const metricsOf = (message: AgentMessage) => (message as { readings: HardwareReadings }).readings
 
-it('decodes each message of a session as a stateless decoder would', () => {
+it('the caching decoder gives the same result as a stateless decoder for every message of an agent session', () => {
   const parts = fc.array(fc.nat(2), { minLength: 4, maxLength: 4 })
   const hello: AgentMessage = { type: 'hello', hello: helloOf('n0', { os: 'long '.repeat(99) }) }
   const others = fc.constantFrom<AgentMessage>(hello, { type: 'heartbeat', ledgerGeneration: 3 })
@@ -46,7 +46,7 @@ it('decodes each message of a session as a stateless decoder would', () => {
   )
 })
 
-it('reuses the objects of metrics that have not changed', () => {
+it('the decoder reuses the metrics objects of the previous heartbeat if those metrics have not changed', () => {
   const read = createAgentMessageDecoder()
   const said = (...parts: number[]) => metricsOf(read(encode(heartbeat(parts))))
   const [first, second, third] = [said(1, 1, 1, 1), said(2, 1, 1, 1), said(3, 2, 1, 1)]
@@ -58,7 +58,7 @@ it('reuses the objects of metrics that have not changed', () => {
   expect(third.bmc).toBe(first.bmc)
 })
 
-it('refuses a truncated message', () => {
+it('the decoder refuses a truncated agent message', () => {
   const bytes = encode(heartbeat([1, 2, 2, 2]))
   expect(() => createAgentMessageDecoder()(bytes.subarray(0, -20))).toThrow()
 })

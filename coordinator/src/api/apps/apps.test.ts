@@ -53,7 +53,7 @@ it('filters, sorts and pages apps like other resources', async () => {
   expect(asked, 'one question for all of them').toHaveLength(1)
 })
 
-it('shows a secret only to admins, and records the access without the contents', async () => {
+it("only admins can read an app's secret, and each read is recorded in an event that omits the secret's value", async () => {
   const entries = [{ key: 'ann', value: 'correct horse' }]
   const { ask, events, state } = await start({ GetApp: {}, GetAppSecret: { entries } })
   const question = { ...DB, secret: 'postgres-db-credentials' }

@@ -2,7 +2,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createAnonymousLimit } from './anonymous-limit.ts'
 
-it('counts an IPv6 network as one client, and refills at the set rate', async () => {
+it('the rate limit for anonymous calls counts an IPv6 /64 as one client, and allows calls again at the configured rate', async () => {
   const clock = createFakeClock()
   const limit = createAnonymousLimit(clock, 1, () => undefined)
   for (let host = 0; host < 10; host++) limit(`2001:db8::${host}`)

@@ -12,7 +12,7 @@ function callOf(tenant: string, signal: AbortSignal = new AbortController().sign
   return { identity, signal, method: '/keelson.v1.VolumeService/WatchVolumes' } as CallContext
 }
 
-it('alternates between top-level tenants, and between the tenants of each', async () => {
+it('queued API calls are served round-robin across top-level tenants, and across the child tenants within each', async () => {
   const { takeTurn } = createTenantScheduler(createFakeClock(), 200, ignore, () => 0)!
   const served: string[] = []
 
@@ -22,7 +22,7 @@ it('alternates between top-level tenants, and between the tenants of each', asyn
   expect(served).toEqual(['shop-a', 'bank', 'shop-b', 'bank', 'shop-a', 'shop-a'])
 })
 
-it('delays a tenant and its descendants until their CPU time is paid for', async () => {
+it('after a tenant exceeds its share of CPU time, calls of its child tenants are delayed, but those of other tenants are not', async () => {
   const clock = createFakeClock()
   const onLimited = vi.fn()
   let cpuMs = 0
@@ -45,7 +45,7 @@ it('delays a tenant and its descendants until their CPU time is paid for', async
   await waiting
 })
 
-it('does not run a call that was cancelled while it waited', async () => {
+it('an API call that is cancelled while it waits in the queue is never run', async () => {
   const handle = vi.fn()
   const call = withScheduling(handle, false, createTenantScheduler(createFakeClock(), 200, ignore)!)
 
@@ -53,7 +53,7 @@ it('does not run a call that was cancelled while it waited', async () => {
   expect(handle).not.toHaveBeenCalled()
 })
 
-it("limits a top-level tenant's streams, and reserves some for each descendant", async () => {
+it('a top-level tenant and its descendants share a limit of 1000 open streams, but a descendant with none can still open one', async () => {
   async function* watch(): AsyncGenerator<object> {
     yield {}
   }
@@ -76,7 +76,7 @@ it("limits a top-level tenant's streams, and reserves some for each descendant",
   for (const tenant of ['shop-c0', 'shop-quiet', 'shopping']) await open(tenant)
 })
 
-it('gives many descendants the request rate of one tenant', async () => {
+it('a tenant and all its descendant tenants together get the request rate of a single tenant', async () => {
   const clock = createFakeClock()
   const limit = createRateLimit(clock, 10, ignore)
   const stop = new AbortController()
@@ -101,7 +101,7 @@ it('gives many descendants the request rate of one tenant', async () => {
   await floods
 })
 
-it('refuses no tenant for the requests of its relatives', async () => {
+it('a tenant is refused only for exceeding the rate limit itself, not because its parent or sibling tenants send many requests', async () => {
   const clock = createFakeClock()
   const limit = createRateLimit(clock, 10, ignore)
 

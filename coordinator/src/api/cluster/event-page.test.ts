@@ -53,11 +53,11 @@ describe('a page of events', () => {
     [{ grouped: true, matches: ({ reason }) => reason === 'A' }, 'A5×4 since 1', 1],
   ]
 
-  it.each(cases)('%j: %s', (request, events, first) => {
+  it.each(cases)('requested with %j contains the events "%s"', (request, events, first) => {
     expect(page('AABAA', request)).toEqual([events, first])
   })
 
-  it('does not merge events of different types', () => {
+  it('does not group repeated events if only one of them is a warning', () => {
     const { events } = eventsOf('AA')
     events.set(eventId(2), { ...events.get(eventId(2))!, type: 'Warning' })
     const all = { grouped: true, limit: 9, matches: () => true, newestFirst: true }
@@ -73,7 +73,7 @@ it.each([
   [{ subject: 'volume/1', subjects: ['volume/4'] }, '1 4'],
   [{ subjects: ['vol'] }, ''],
   [{ warningsOnly: true }, '3'],
-])('the filter %j matches the events %s', (filter, expected) => {
+])('the event filter %j selects the events with the sequence numbers "%s"', (filter, expected) => {
   const events = [...eventsOf('AAbAA').events.values()]
   const found = events.filter(eventMatcher({ ...ALL, ...filter }))
   expect(found.map(({ sequence }) => sequence).join(' ')).toBe(expected)

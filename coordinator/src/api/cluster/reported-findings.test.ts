@@ -4,7 +4,7 @@ import { createReportedFindings } from './reported-findings.ts'
 
 const violation = (subject: string) => ({ rule: 'agrees', subject, message: 'is missing' })
 
-it('keeps the latest findings of each reporter, until it stops reporting', async () => {
+it("a new report of findings replaces the same reporter's previous report, and expires after five minutes", async () => {
   const clock = createFakeClock()
   const reported = createReportedFindings(clock)
   const subjects = () => reported.all().map(({ subject }) => subject)

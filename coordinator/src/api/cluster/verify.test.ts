@@ -34,7 +34,7 @@ async function start() {
   return { clock, disk, store, state, pipeline, cordon }
 }
 
-describe('comparing store and memory', () => {
+describe('verifying the store against the in-memory cluster state', () => {
   it('finds no difference in a healthy store, and reports how much it checked', async () => {
     const { disk, store, pipeline } = await start()
     const { violations, recordsChecked, revision } = await verifyStore(store, pipeline)

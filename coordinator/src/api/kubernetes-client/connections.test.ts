@@ -25,7 +25,7 @@ function start() {
   return { call, clock, layers }
 }
 
-it('uses the newest Kubernetes layer, and the previous one after that disconnects', async () => {
+it('requests go to the Kubernetes layer that connected last, and fall back to the earlier connection when it disconnects', async () => {
   const { call, layers } = start()
   await expect(layers.ask(QUESTION)).rejects.toMatchObject({
     code: 'FAILED_PRECONDITION',
@@ -48,7 +48,7 @@ it('uses the newest Kubernetes layer, and the previous one after that disconnect
   expect(older.asked).toHaveLength(1)
 })
 
-it('passes errors on with their details', async () => {
+it('an error from the Kubernetes layer reaches the caller with its details', async () => {
   const { call, layers } = start()
   const layer = call()
 
@@ -64,7 +64,7 @@ it('passes errors on with their details', async () => {
   expect(await refused(99)).toMatchObject({ code: 'UNKNOWN' })
 })
 
-it('reports an unknown outcome when no answer arrives', async () => {
+it('a request to the Kubernetes layer fails with "outcome-unknown" after a timeout, a disconnect or a loss of leadership', async () => {
   const { call, clock, layers } = start()
   const layer = call()
   const unknown = { code: 'UNAVAILABLE', reason: 'outcome-unknown' }
@@ -84,7 +84,7 @@ it('reports an unknown outcome when no answer arrives', async () => {
   expect([one.closed, other.closed]).toEqual([[over], [over]])
 })
 
-it('refuses requests beyond 256 per top-level tenant, or if the layer stops reading', async () => {
+it('a request is refused if its top-level tenant already has 256 pending, or if the Kubernetes layer has stopped reading', async () => {
   const { call, layers } = start()
   call()
   for (let count = 0; count < 256; count++) layers.ask(QUESTION).catch(() => undefined)

@@ -5,7 +5,7 @@ import { getCachedRows } from './column-cache.ts'
 
 const field = { path: 'text', isStored: true, read: (record: { text: string }) => record.text }
 
-it('columns match the table after any inserts, updates and deletes between two reads', () => {
+it("cached field values match the table's records after any inserts, updates and deletes between two reads", () => {
   const id = fc.string({ minLength: 1, maxLength: 2, unit: fc.constantFrom('a', 'b', 'c') })
   const write = fc.record({ id, text: fc.option(fc.string({ maxLength: 2 }), { nil: undefined }) })
   fc.assert(
@@ -33,7 +33,7 @@ it('caches a value computed from a table until the table changes', () => {
   expect(count()).toEqual({ count: 1 })
 })
 
-it('rereads only changed records, but recomputes derived columns each time', () => {
+it('the cache rereads stored fields only for changed records, but recomputes derived fields on every read', () => {
   const table = createTable<{ text: string }>()
   for (const id of ['a', 'b', 'c']) table.set(id, { text: id })
   const reads: string[] = []

@@ -33,7 +33,7 @@ const request = (changes: Partial<ListRequest> = {}): ListRequest => ({
 
 const names = (items: readonly Item[]) => items.map(({ meta }) => meta.name)
 
-describe('a page', () => {
+describe('a page of a list response', () => {
   const table = tableOf(
     item('b', { rack: 'r1' }),
     item('a', { rack: 'r1' }),
@@ -71,7 +71,7 @@ describe('a page', () => {
     expect(page.nextPageToken !== '').toBe(more)
   })
 
-  it('can go from the newest to the oldest', () => {
+  it('can list the records in descending order', () => {
     const first = paginateTable(table, request({ pageSize: 2 }), undefined, 'descending')
     expect(names(first.items)).toEqual(['data-1', 'd'])
     const rest = request({ pageSize: 9, pageToken: first.nextPageToken })
@@ -95,9 +95,12 @@ describe('a page', () => {
     [4_000_000_000, 500, 1_000],
   ]
 
-  it.each(sizes)('of size %d (default %d) has at most %d', (asked, fallback, size) => {
-    expect(pageSize(asked, fallback)).toBe(size)
-  })
+  it.each(sizes)(
+    'with a requested size of %d and a default size of %d holds at most %d items',
+    (asked, fallback, size) => {
+      expect(pageSize(asked, fallback)).toBe(size)
+    },
+  )
 })
 
 describe('a page at an offset', () => {
@@ -123,7 +126,7 @@ describe('a page at an offset', () => {
     )
   })
 
-  it('refuses the token of a list in another order', () => {
+  it('refuses a page token that was issued for a different sort order', () => {
     const field = { path: 'spec.size', isStored: true, read: () => 1 }
     const order = { field, isDescending: true }
     const { nextPageToken: pageToken } = paginateTable(table, request({ pageSize: 1 }), {
@@ -204,23 +207,26 @@ describe('paging through a table that changes', () => {
   })
 })
 
-it.each(['id', 'field'])('bounds pages of large records in bytes, in order of %s', (by) => {
-  const sizesMib = [1.5, 1.5, 1.5, 0, 5, 0]
-  const table = tableOf(
-    ...sizesMib.map((mib, index) => item(`v${index}`, { text: 'x'.repeat(mib * 2 ** 20) })),
-  )
+it.each(['id', 'field'])(
+  'pages of large records are cut off at a byte limit when the list is sorted by %s',
+  (by) => {
+    const sizesMib = [1.5, 1.5, 1.5, 0, 5, 0]
+    const table = tableOf(
+      ...sizesMib.map((mib, index) => item(`v${index}`, { text: 'x'.repeat(mib * 2 ** 20) })),
+    )
 
-  const field = { path: 'meta.uid', isStored: true, read: ({ meta }: Item): string => meta.uid }
-  const query = by === 'field' ? { order: { field, isDescending: false } } : {}
+    const field = { path: 'meta.uid', isStored: true, read: ({ meta }: Item): string => meta.uid }
+    const query = by === 'field' ? { order: { field, isDescending: false } } : {}
 
-  const pages: string[] = []
-  let pageToken = ''
+    const pages: string[] = []
+    let pageToken = ''
 
-  do {
-    const page = paginateTable(table, request({ pageToken }), query)
-    pages.push(page.items.map(({ meta }) => meta.name).join())
-    pageToken = page.nextPageToken
-  } while (pageToken !== '')
+    do {
+      const page = paginateTable(table, request({ pageToken }), query)
+      pages.push(page.items.map(({ meta }) => meta.name).join())
+      pageToken = page.nextPageToken
+    } while (pageToken !== '')
 
-  expect(pages).toEqual(['v0,v1', 'v2,v3', 'v4', 'v5'])
-})
+    expect(pages).toEqual(['v0,v1', 'v2,v3', 'v4', 'v5'])
+  },
+)

@@ -129,7 +129,7 @@ describe('a watch', () => {
     expect(watcher.steps).toEqual(['Bookmark - @0', 'Added a @1'])
   })
 
-  it('from a future revision is refused', async () => {
+  it('is refused if it asks to start at a future revision', async () => {
     const bench = start()
     await expect(read(bench, 7).done).rejects.toMatchObject({
       code: 'OUT_OF_RANGE',

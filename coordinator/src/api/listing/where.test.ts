@@ -55,7 +55,7 @@ it.each([
   ['meta.labels.a.b/c=x\\|y', true],
   ['meta.labels.a.b/c=x|y', false],
   ['meta.labels.constructor=', true],
-])('%s is %s', (condition, holds) => {
+])('the filter condition %s evaluates to %s for a sample volume', (condition, holds) => {
   expect(isTrue(condition, VOLUME)).toBe(holds)
 })
 
@@ -63,13 +63,16 @@ it.each([
   ['a=b\\c', 'a=b\\c'],
   ['\\', '\\\\'],
   ['<b>"$(x)`\n{y}\'; --', '<b>"$(x)`\n{y}\'; --'],
-])('matches %j as an ordinary string when it is written as %j', (text, written) => {
-  const volume = { ...VOLUME, spec: { ...VOLUME.spec, pool: text } }
-  const condition = `spec.pool=${written}`
-  expect([isTrue(condition, volume), isTrue(condition, VOLUME)]).toEqual([true, false])
-})
+])(
+  'a field with the value %j matches a filter condition that spells the value as %j',
+  (text, written) => {
+    const volume = { ...VOLUME, spec: { ...VOLUME.spec, pool: text } }
+    const condition = `spec.pool=${written}`
+    expect([isTrue(condition, volume), isTrue(condition, VOLUME)]).toEqual([true, false])
+  },
+)
 
-it('compares a boolean field with true or false', () => {
+it('a filter condition can compare a boolean field with true or false', () => {
   const isOpen = (schedulable: boolean) =>
     isTrue('spec.schedulable=True', { spec: { schedulable } }, 'Node', nodeCodec as never)
 
@@ -86,7 +89,7 @@ it.each([
   ['spec.replicas=two', '"two" is not a number'],
   ['meta.createdAt>monday', '"monday" is not a time such as 2026-05-01T13:37:00Z'],
   ['status.move=n1', 'the field is an object'],
-])('%s is refused', (condition, problem) => {
+])('the invalid filter condition "%s" is refused with an explanation', (condition, problem) => {
   const make = () => buildFieldCondition('Volume', condition)
   expect(make).toThrow(expect.objectContaining({ code: 'INVALID_ARGUMENT' }))
   expect(make).toThrow(`where "${condition}": ${problem}`)

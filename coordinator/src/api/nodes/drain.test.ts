@@ -108,7 +108,7 @@ describe('an approved drain plan', () => {
     await expect(drain({ planId })).rejects.toThrow('is already being drained')
   })
 
-  it('waits for pod eviction, and then keeps its planned moves', async () => {
+  it("waits until the node's pods are evicted, and still has the same planned moves afterwards", async () => {
     const { cluster, drain, host, planId, shown } = await show(({ ask }, name) =>
       ask('UpdateNode', { name, setLabels: { [EVICTS_LABEL]: 'true' } }),
     )

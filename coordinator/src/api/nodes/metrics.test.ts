@@ -88,7 +88,7 @@ describe('metrics of a node', () => {
   const one = { nameFilter: 'one' } as const
   const count = (points: number) => ({ 'load.oneMinute': points })
 
-  it('have steps of a minute for an hour, 15 minutes for a week, then two hours', async () => {
+  it('have a resolution of one minute for periods up to an hour, 15 minutes up to a week, and two hours beyond that', async () => {
     const cluster = await start()
     await cluster.measure(90 * MINUTE_MS)
     expect(await cluster.count(one)).toEqual([60, count(59)])
@@ -100,7 +100,7 @@ describe('metrics of a node', () => {
     expect(await cluster.count(weeks)).toEqual([7_200, count(1)])
   })
 
-  it('survive the loss of the in-memory copy, and continue', async () => {
+  it('are still returned after the in-memory history is lost, and new samples are appended to them', async () => {
     const cluster = await start()
     await cluster.measure(40 * MINUTE_MS)
     expect((await cluster.count({}))[1]).toHaveProperty('uptimeSeconds')
@@ -115,7 +115,7 @@ describe('metrics of a node', () => {
     expect(series?.[0]?.points?.at(-1)?.value).toBe(9)
   })
 
-  it('are refused beyond the retention period', async () => {
+  it('cannot be requested for a period longer than the retention period', async () => {
     const { count } = await start()
     await expect(count({ periodSeconds: 35 * 24 * 3_600 + 1 })).rejects.toThrow(
       'period_seconds is 3024001: metrics are kept for 35 days (3024000 s)',
@@ -123,7 +123,7 @@ describe('metrics of a node', () => {
   })
 })
 
-describe('metrics of other resources', () => {
+describe('metrics of resources other than nodes', () => {
   it('are taken from the status of volumes and pools', async () => {
     const cluster = await start()
     const where = { storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
@@ -163,7 +163,7 @@ describe('metrics of other resources', () => {
     expect(await cluster.count({ name })).toEqual([60, {}])
   })
 
-  it('are refused for a resource without metrics', async () => {
+  it('cannot be requested for a resource kind that has no metrics, or for a name that does not exist', async () => {
     const { count } = await start()
     await expect(count({ kind: 'class' })).rejects.toThrow(
       'kind: "class" has no metrics; use one of node, pool, volume, vm',

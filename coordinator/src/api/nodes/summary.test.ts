@@ -38,7 +38,7 @@ function summarize(request: Partial<typeof ALL> = {}) {
   return summaryHandlers(() => term).summarizeNodes!({ ...ALL, ...request }, context)
 }
 
-it('summarizes nodes by rack, with the nodes that have no rack last', async () => {
+it('the node summary groups nodes by rack, and lists nodes without a rack last', async () => {
   const { domains } = await summarize()
   expect(domains.map(({ domain, nodeCount }) => [domain, nodeCount])).toEqual([
     ['a', 1],
@@ -59,7 +59,7 @@ it('summarizes nodes by rack, with the nodes that have no rack last', async () =
   expect(Number(on!.use!.poolBytes)).toBeGreaterThan(0)
 })
 
-it('returns only the requested racks, and their nodes only on request', async () => {
+it('the node summary covers only the requested racks, and lists individual nodes only if asked to', async () => {
   const { domains } = await summarize({ domains: ['a'], withNodes: false })
   expect(domains).toMatchObject([{ domain: 'a', nodeCount: 1, nodes: [] }])
   const one = await summarize({ failureDomain: 'no-such-label' })

@@ -81,7 +81,7 @@ const rule = {
   relation: RuleRelation.RULE_RELATION_APART,
 }
 
-describe('an invalid demand is refused with the path of its field', () => {
+describe('validation of a placement request', () => {
   const vms: [what: string, demand: Vm, path: string][] = [
     ['no CPU', { compute: { ...small, vcpus: 0 } }, 'compute.vcpus: 0'],
     ['too many CPUs', { compute: { ...small, vcpus: 1025 } }, 'compute.vcpus: 1025'],
@@ -109,7 +109,7 @@ describe('an invalid demand is refused with the path of its field', () => {
     ['a new volume without size', { newVolumes: [{}] }, 'new_volumes[0].size_bytes'],
   ]
 
-  it.each(vms)('a VM with %s', async (_what, demand, path) => {
+  it.each(vms)('refuses a VM with %s, and names the invalid field', async (_what, demand, path) => {
     for (const ask of Object.values(askAboutVm(sceneOf(3), demand))) {
       await expect(ask()).rejects.toMatchObject({
         code: 'INVALID_ARGUMENT',
@@ -133,22 +133,25 @@ describe('an invalid demand is refused with the path of its field', () => {
     ],
   ]
 
-  it.each(volumes)('a volume with %s', async (_what, demand, path) => {
-    for (const ask of Object.values(askAboutVolume(sceneOf(3), demand))) {
-      await expect(ask()).rejects.toMatchObject({
-        code: 'INVALID_ARGUMENT',
-        message: expect.stringContaining(path),
-      })
-    }
-  })
+  it.each(volumes)(
+    'refuses a volume with %s, and names the invalid field',
+    async (_what, demand, path) => {
+      for (const ask of Object.values(askAboutVolume(sceneOf(3), demand))) {
+        await expect(ask()).rejects.toMatchObject({
+          code: 'INVALID_ARGUMENT',
+          message: expect.stringContaining(path),
+        })
+      }
+    },
+  )
 
-  it('but a size that is not a whole number of blocks is accepted', async () => {
+  it('accepts a volume size that is not a whole number of blocks', async () => {
     const { explain } = askAboutVolume(sceneOf(3), { sizeBytes: MIB + 1n })
     expect((await explain()).report?.placeable).toBe(true)
   })
 })
 
-describe('a valid demand that this cluster cannot meet gets a report, not an error', () => {
+describe('a valid placement request that the cluster cannot satisfy', () => {
   const cases: [what: string, demand: Vm][] = [
     [
       '1024 CPUs',
@@ -164,25 +167,28 @@ describe('a valid demand that this cluster cannot meet gets a report, not an err
     ['8 replicas', { newVolumes: [{ sizeBytes: MIB, replicas: 8 }] }],
   ]
 
-  it.each(cases)('%s', async (_what, demand) => {
-    for (const nodes of [0, 1, 4]) {
-      const { capacity, explain, whatIf } = askAboutVm(sceneOf(nodes), demand)
-      const { report } = await explain()
-      expect(report).toMatchObject({ placeable: false, summary: expect.stringMatching(/./) })
+  it.each(cases)(
+    'gets a "not placeable" report instead of an error if it asks for %s',
+    async (_what, demand) => {
+      for (const nodes of [0, 1, 4]) {
+        const { capacity, explain, whatIf } = askAboutVm(sceneOf(nodes), demand)
+        const { report } = await explain()
+        expect(report).toMatchObject({ placeable: false, summary: expect.stringMatching(/./) })
 
-      const { flavors } = await capacity()
-      for (const one of [
-        flavors![0]!.now,
-        flavors![0]!.withNodeLoss,
-        flavors![0]!.withDomainLoss,
-      ]) {
-        expect([one?.count, one?.upperBound]).toEqual([0n, 0n])
+        const { flavors } = await capacity()
+        for (const one of [
+          flavors![0]!.now,
+          flavors![0]!.withNodeLoss,
+          flavors![0]!.withDomainLoss,
+        ]) {
+          expect([one?.count, one?.upperBound]).toEqual([0n, 0n])
+        }
+
+        const { results } = await whatIf()
+        expect(results![0]!.summary).toMatch(/^0 of 2 × f placed/)
       }
-
-      const { results } = await whatIf()
-      expect(results![0]!.summary).toMatch(/^0 of 2 × f placed/)
-    }
-  })
+    },
+  )
 })
 
 describe('a what-if simulation', () => {
@@ -196,7 +202,7 @@ describe('a what-if simulation', () => {
     action: { $case: 'addNodes' as const, value: { profile, count } },
   })
 
-  it('accepts 32 steps', async () => {
+  it('accepts a request with the maximum of 32 steps', async () => {
     const { results } = await play(Array.from({ length: 16 }, () => [fail, back]).flat())
     expect(results).toHaveLength(32)
   })
@@ -230,7 +236,7 @@ describe('a what-if simulation', () => {
   })
 })
 
-describe('guarantees and flavors are bounded', () => {
+describe('request limits for failure guarantees and flavors', () => {
   const verify = (losses: number, times = 1) => {
     const guarantees = Array(times).fill({ failureDomain: RACK, losses, mode: 3 })
     return serve(sceneOf(40)).verifyGuarantees!(
@@ -239,11 +245,11 @@ describe('guarantees and flavors are bounded', () => {
     )
   }
 
-  it('treats the loss of more domains than exist as the loss of all domains', async () => {
+  it('a guarantee to survive the loss of more failure domains than exist is checked as the loss of all of them', async () => {
     const { checks } = await verify(16)
     expect(checks!.map(({ domains }) => domains)).toEqual([['r0', 'r1', 'r2']])
   })
-  it('refuses the loss of billions of domains, and 17 guarantees', async () => {
+  it('a request is refused if it has 17 guarantees, or a guarantee to survive billions of lost failure domains', async () => {
     await expect(verify(4_294_967_295)).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       message: expect.stringContaining('guarantees[0]: the guarantee about'),
@@ -259,15 +265,15 @@ describe('guarantees and flavors are bounded', () => {
       VIEWER,
     )
 
-  it('accepts 64 flavors and refuses 65', async () => {
+  it('a request may have 64 flavors, but is refused with 65', async () => {
     const { flavors } = await count(64)
     expect(new Set(flavors!.map(({ now }) => now!.count)).size).toBe(1)
     await expect(count(65)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' })
   })
 })
 
-describe('a large cluster', () => {
-  it('is explained in less than 64 kB, and a refusal fits the gRPC trailer', async () => {
+describe('in a cluster of 2000 nodes', () => {
+  it('the report that explains why a VM cannot be placed is smaller than 64 kB', async () => {
     const scene = createPlacementFixture()
     const labels = Object.fromEntries(
       Array.from({ length: 50 }, (_, l) => [`l${l}`, 'x'.repeat(63)]),

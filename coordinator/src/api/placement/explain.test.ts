@@ -45,7 +45,7 @@ describe('ExplainVolume', () => {
     expect(report!.summary).toBe('1 × 1 MiB cannot be placed: there are no storage pools')
   })
 
-  it('refuses a request whose subject is missing, unknown or no longer kept', async () => {
+  it('refuses a request that names no volume, an unknown volume or an unavailable revision', async () => {
     const named = { $case: 'name', value: 'data' } as const
     await expect(explain({})).rejects.toEqual(withCode('INVALID_ARGUMENT', /subject/))
     await expect(explain({ subject: named })).rejects.toEqual(withCode('NOT_FOUND', /data/))
@@ -68,8 +68,8 @@ describe('ExplainVirtualMachine', () => {
   })
 })
 
-describe('policies', () => {
-  it('get a new version when set, and are read by version or as effective values', async () => {
+describe('placement policies', () => {
+  it('get a new version on every update, and can be read at a given version or with inherited values filled in', async () => {
     const handlers = policyHandlers(termOf(createWorld()))
     const get = (request: object) =>
       handlers.getPolicy(GetPolicyRequest.fromPartial(request), context('viewer'))

@@ -67,14 +67,14 @@ describe('authorization', () => {
     ['WhatIf', (context) => handlers.whatIf!(steps, context)],
   ]
 
-  it.each(calls)('%s is open to any user, but not to nodes', async (_name, call) => {
+  it.each(calls)('%s can be called by any user, but not by nodes', async (_name, call) => {
     await expect(call(VIEWER)).resolves.toBeDefined()
     await expect(call(NODE)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   })
 })
 
 describe('VerifyGuarantees', () => {
-  it('reports the first violation, with figures and the revision', async () => {
+  it("reports which rack's loss would violate the guarantee, the affected volume, and the revision that was checked", async () => {
     const { handlers, state } = serve()
     const response = await handlers.verifyGuarantees!(verifyRequest(RACK), VIEWER)
     expect(response).toMatchObject({ allHold: false, resourceVersion: BigInt(state.revision) })
@@ -90,7 +90,7 @@ describe('VerifyGuarantees', () => {
     })
   })
 
-  it('checks the guarantees in force if none are named', async () => {
+  it('checks the currently configured guarantees if the request names none', async () => {
     const none = await serve().handlers.verifyGuarantees!(VerifyGuaranteesRequest.create(), VIEWER)
     expect(none).toMatchObject({ allHold: true, checks: [] })
 
@@ -178,7 +178,7 @@ describe('WhatIf', () => {
     expect([resourceVersion, state.revision]).toEqual([BigInt(revision), revision])
   })
 
-  it('explains the last placement of a step', async () => {
+  it('returns the report of the last placement attempt for a step that places several VMs', async () => {
     const flavor = {
       name: 'big',
       demand: {
@@ -238,7 +238,7 @@ describe('WhatIf', () => {
     await expect(call).rejects.toThrow(message)
   })
 
-  it('refuses zero steps and more than 32', async () => {
+  it('refuses a request with no steps or with more than 32 steps', async () => {
     const { whatIf } = serve()
     await expect(whatIf()).rejects.toThrow('steps: got 0, expected 1 to 32')
     const many = Array.from({ length: 33 }, () => ({ $case: 'failNode' as const, value: 'n1' }))
@@ -255,7 +255,7 @@ describe('GetCapacity', () => {
     demand: { $case: 'volume' as const, value: { sizeBytes: 100n * GIB, replicas } },
   })
 
-  it('counts each flavor independently', async () => {
+  it('reports how many volumes of each flavor would fit, independently of the other flavors in the request', async () => {
     const { handlers } = serve(createTestState(FOUR))
     const request = GetCapacityRequest.fromPartial({
       flavors: [volume('one', 1), volume('two', 2)],

@@ -84,8 +84,8 @@ async function start() {
   return { api: rebalanceHandlers(() => term, runQueryInline), clock, state }
 }
 
-describe('planning', () => {
-  it('says what moves, what it costs and why, and changes nothing', async () => {
+describe('planning a rebalance', () => {
+  it('returns the proposed moves with their costs and reasons, without changing the cluster', async () => {
     const { api, state } = await start()
     const { revision } = state
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
@@ -102,7 +102,7 @@ describe('planning', () => {
     expect(plan!.summary).toContain(`copying ${plan!.moves.length} GiB`)
   })
 
-  it('respects budgets and selectors', async () => {
+  it('respects the budgets and selectors of the request', async () => {
     const { api } = await start()
     const cheap = { ...SPREAD, budgetBytes: BigInt(GIB) }
     expect((await api.planRebalance(cheap, VIEWER)).plan!.moves).toHaveLength(1)
@@ -133,8 +133,8 @@ describe('planning', () => {
   })
 })
 
-describe('running a plan', () => {
-  it('starts a plan only once, only for admins, and only before it expires', async () => {
+describe('a rebalance plan', () => {
+  it('can be started only once, only by an admin, and only before it expires', async () => {
     const { api, clock } = await start()
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     const request = { planId: plan!.id, limits: undefined, dryRun: false }
@@ -160,7 +160,7 @@ describe('running a plan', () => {
     )
   })
 
-  it('shows why moves wait', async () => {
+  it('shows the reason why a move is waiting while the plan runs', async () => {
     const { api } = await start()
     await expect(api.getRebalance({ operation: '' }, VIEWER)).rejects.toThrow('no rebalance')
 
@@ -183,7 +183,7 @@ describe('running a plan', () => {
     })
   })
 
-  it('pauses and resumes', async () => {
+  it('can be paused and resumed while it runs', async () => {
     const { api } = await start()
     const { plan } = await api.planRebalance(SPREAD, VIEWER)
     await api.applyRebalance({ planId: plan!.id, limits: undefined, dryRun: false }, ADMIN)

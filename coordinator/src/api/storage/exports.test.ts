@@ -57,7 +57,7 @@ beforeEach(async () => {
   await settle()
 })
 
-it('allows one export of a volume, and removes its snapshot when the client disconnects', async () => {
+it("a volume can have only one export at a time, and the export's snapshot is removed when the client disconnects", async () => {
   const client = new AbortController()
   const { error } = await startDownload(client.signal)
   await expect(createImage('base')).rejects.toThrow('is already being exported')
@@ -66,7 +66,7 @@ it('allows one export of a volume, and removes its snapshot when the client disc
   await expectNothingLeft()
 })
 
-it("passes the node's error to the client", async () => {
+it("a volume export that fails on the node returns the node's error to the client", async () => {
   const { error, node, uid } = await startDownload()
   const items = [
     { kind: 'volumeExport', uid, phase: 'Failed' as const, message: 'I/O error', status: {} },
@@ -80,7 +80,7 @@ it("passes the node's error to the client", async () => {
   await expectNothingLeft()
 })
 
-it('continues while it makes progress, and fails when its node only starts over', async () => {
+it('a volume export fails after 6 hours without progress, and restarting the copy from zero does not count as progress', async () => {
   const { error, node, uid } = await startDownload()
   for (const percent of [0, 5, 10, 0, 5]) {
     expect(running()).toMatchObject([{ phase: 'Sending' }])
@@ -99,7 +99,7 @@ it('continues while it makes progress, and fails when its node only starts over'
   expect(await error).toContain('no progress for 6 hours')
 })
 
-it('fails an image whose snapshot never completes', async () => {
+it("creating an image from a volume fails if the volume's snapshot is not complete after 6 hours", async () => {
   await createImage('base')
   await advance()
   cluster.clock.set(6 * HOUR_MS)
@@ -109,14 +109,14 @@ it('fails an image whose snapshot never completes', async () => {
   )
 })
 
-it('gives way to a move of the volume', async () => {
+it('a volume export is aborted when the replica that it reads is moved to another node', async () => {
   const { error, node } = await startDownload()
   await cluster.ask('MoveReplica', { volume: 'shop/data', fromNode: node })
   await expectNothingLeft()
   expect(await error).toContain('interrupted by a move of the replica')
 })
 
-it('fails an image whose node stays offline, and returns its quota', async () => {
+it('creating an image from a volume fails and releases its quota if the exporting node stays offline', async () => {
   await createImage('base')
   await settle()
   await submit('SetNodePhase', {
@@ -132,19 +132,19 @@ it('fails an image whose node stays offline, and returns its quota', async () =>
   })
 })
 
-it('does not let an upload write into the copy', async () => {
+it('an upload cannot write to the file of an image that is being created from a volume', async () => {
   await createImage('base')
   const request = { uploadId: running()[0]!.uid.replaceAll('-', ''), sizeBytes: 1 }
   await expect(cluster.ask('UploadImageFile', request, SHOP)).rejects.toThrow('in use by an image')
 })
 
-it('stops the copy when its image is deleted', async () => {
+it('deleting an image that is being created from a volume stops the copy', async () => {
   await createImage('base')
   await cluster.ask('DeleteImage', { name: 'base' }, SHOP)
   await expectNothingLeft()
 })
 
-it('refuses an image past the quota, but still exports', async () => {
+it('a tenant at its quota cannot create an image from a volume, but can still download the volume', async () => {
   await cluster.ask('CreateVolume', { name: 'more', spec: { sizeBytes: GIB } }, SHOP)
   await expect(createImage('base')).rejects.toMatchObject({ reason: 'over-quota' })
   await startDownload()

@@ -63,7 +63,7 @@ async function start() {
   return { createVolume, moveReplica, request, state }
 }
 
-it('CreateVolume omits the placement report on request, except from a refusal', async () => {
+it('CreateVolume with omitReport returns no placement report on success, but still includes it if placement fails', async () => {
   const { createVolume } = await start()
   const create = (name: string, omitReport?: boolean, sizeBytes = 2n ** 30n) =>
     createVolume(
@@ -81,7 +81,7 @@ it('CreateVolume omits the placement report on request, except from a refusal', 
 })
 
 describe('MoveReplica', () => {
-  it('only reports the target in a dry run', async () => {
+  it('in a dry run reports the target node without starting the move', async () => {
     const { moveReplica, request, state } = await start()
     const { revision } = state
     const answer = await moveReplica({ ...request, dryRun: true }, context('admin'))
@@ -91,7 +91,7 @@ describe('MoveReplica', () => {
     expect(state.revision).toBe(revision)
   })
 
-  it('begins the move and names its operation', async () => {
+  it('starts the move and returns the name of the operation that tracks it', async () => {
     const { moveReplica, request, state } = await start()
     const { operation, volume } = await moveReplica(request, context('admin'))
     expect(state.operations.get(operation)).toMatchObject({ kind: 'VolumeMove', phase: 'Running' })

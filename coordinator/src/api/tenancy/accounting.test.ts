@@ -51,7 +51,7 @@ describe.each([{ memoryBytes: 4 * GIB }, { cpuMillis: 4_000 }])('a quota of %j',
     await createVm('kiosk', size(3))
   })
 
-  it('counts a halted VM until it has stopped', async () => {
+  it('still counts a VM that was told to stop until it has actually stopped', async () => {
     await updateVm('till', { compute: size(1), runPolicy: 'RUN_POLICY_HALTED' })
     await expect(createVm('kiosk', size(1))).rejects.toMatchObject(OVER_QUOTA)
     await reportVm('till', 'STOPPED')
@@ -59,7 +59,7 @@ describe.each([{ memoryBytes: 4 * GIB }, { cpuMillis: 4_000 }])('a quota of %j',
   })
 })
 
-it('a device counts until its guest restarts, however it is spelled', async () => {
+it('a device removed from a running VM still counts against the quota, and another spelling of its name cannot bypass the quota', async () => {
   const setLabels = { 'device.keelson.io/example.com.gpu': '4' }
   await cluster.ask('UpdateLabels', { kind: 'node', name: 'n0', setLabels })
   await createTenant('shop', { devices: { 'example.com/gpu': 1 } })
@@ -72,7 +72,7 @@ it('a device counts until its guest restarts, however it is spelled', async () =
   await expect(createVm('kiosk', withGpu('example.com.gpu'))).rejects.toThrow('has a quota as')
 })
 
-it('one request cannot spend a shared quota once for each child', async () => {
+it("a snapshot group across two child tenants is refused if the snapshots together exceed the parent tenant's quota", async () => {
   await createTenant('shop', { snapshotBytes: GIB })
   const volumes = ['shop-a', 'shop-b']
   for (const name of volumes) {
@@ -85,7 +85,7 @@ it('one request cannot spend a shared quota once for each child', async () => {
   await expect(group).rejects.toMatchObject(OVER_QUOTA)
 })
 
-describe('a bill', () => {
+describe("a tenant's billed usage", () => {
   const wait = (hours: number) => cluster.clock.advance(hours * HOUR_MS)
 
   async function cpuHours(asker = {}): Promise<number> {
@@ -109,7 +109,7 @@ describe('a bill', () => {
     await wait(1)
   })
 
-  it('has each size for as long as it was held, also between two periodic counts', async () => {
+  it('charges a resized VM for the exact time that it had each size, even between two periodic usage samples', async () => {
     await updateVm('till', { compute: size(4) })
     await wait(2)
     await cluster.ask('DeleteVirtualMachine', { name: 'till' })

@@ -7,11 +7,11 @@ import { RULES } from './rules.ts'
 
 const METHODS = Object.keys(RULES).filter((method) => typeof RULES[method] === 'object')
 
-it('every field that can hold a name has a tenancy rule', () => {
+it('every request field that can hold a resource name has a tenant access rule', () => {
   expect(fieldsWithoutRule(METHODS), 'fields to add to field-rules.ts').toEqual([])
 })
 
-it('every rule belongs to a field', () => {
+it('every tenant access rule refers to a field that exists in the API', () => {
   for (const [message, rules] of Object.entries(FIELD_RULES)) {
     expect(Object.keys(typeOf(`keelson.v1.${message}`).field), message).toEqual(
       expect.arrayContaining(Object.keys(rules)),
@@ -19,7 +19,7 @@ it('every rule belongs to a field', () => {
   }
 })
 
-it('a nested field without a rule is reported, and denied when it is set', () => {
+it('a nested request field without a tenant access rule is detected, and a tenant request that sets it is denied', () => {
   const { image: _, ...others } = FIELD_RULES.VolumeSpec!
   const rules = { ...FIELD_RULES, VolumeSpec: others }
   expect(fieldsWithoutRule(METHODS, rules)).toEqual(['VolumeSpec.image'])

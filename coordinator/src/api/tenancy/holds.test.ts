@@ -42,14 +42,14 @@ const TAKEN: Case[] = [
     'the snapshot name "daily" is taken',
   ],
   [
-    'machine',
+    'VM',
     'CreateVirtualMachine',
     { name: 'teller', spec: {} },
     'ALREADY_EXISTS',
     'the VM name "teller" is taken',
   ],
   [
-    'volume of a new machine',
+    'volume of a new VM',
     'CreateVirtualMachine',
     { name: 'v', spec: { disks: [{ name: 'd', newVolume: { name: 'vault' } }] } },
     'ALREADY_EXISTS',
@@ -64,64 +64,91 @@ const NODES = 'a token of tenant "shop" cannot choose nodes'
 const kubernetes = { kind: 'Pod', namespace: 'n', name: 'p', uid: 'u' }
 
 const BEYOND: Case[] = [
-  ['a host', 'CreateVolume', volumeWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', NODES],
   [
-    'a pool',
+    'choose the nodes of a volume',
+    'CreateVolume',
+    volumeWith({ nodes: ['n1'] }),
+    'PERMISSION_DENIED',
+    NODES,
+  ],
+  [
+    'choose a pool',
     'CreateVolume',
     volumeWith({ pool: 'p0' }),
     'PERMISSION_DENIED',
     'cannot choose pools',
   ],
-  ['no host', 'CreateVirtualMachine', vmWith({ nodes: ['n1'] }), 'PERMISSION_DENIED', NODES],
   [
-    'a taint',
+    'choose the nodes of a VM',
+    'CreateVirtualMachine',
+    vmWith({ nodes: ['n1'] }),
+    'PERMISSION_DENIED',
+    NODES,
+  ],
+  [
+    'tolerate a node taint',
     'CreateVirtualMachine',
     vmWith({ tolerations: [{ key: 'a' }] }),
     'PERMISSION_DENIED',
     NODES,
   ],
   [
-    'everybody',
+    'set an affinity by label selector',
     'CreateVirtualMachine',
     vmWith({ affinities: [selected] }),
     'PERMISSION_DENIED',
     'cannot select by label',
   ],
   [
-    'Kubernetes',
+    'act as the Kubernetes layer',
     'CreateVolume',
     { ...volumeWith({}), kubernetes },
     'PERMISSION_DENIED',
     'cannot act for the Kubernetes layer',
   ],
-  ['volumes of a host', 'ListVolumes', { node: 'n0' }, 'PERMISSION_DENIED', NODES],
+  ['list the volumes of a node', 'ListVolumes', { node: 'n0' }, 'PERMISSION_DENIED', NODES],
   [
-    'a host by its labels',
+    'change the labels of a node',
     'UpdateLabels',
     { kind: 'node', name: 'n0' },
     'PERMISSION_DENIED',
     'cannot change the labels of a node',
   ],
-  ['hosts', 'ListNodes', {}, 'PERMISSION_DENIED', 'it needs a cluster-wide token'],
+  ['list nodes', 'ListNodes', {}, 'PERMISSION_DENIED', 'it needs a cluster-wide token'],
   [
-    'itself',
+    'delete its own tenant',
     'DeleteTenant',
     { name: 'shop' },
     'PERMISSION_DENIED',
     'its descendants, but not the tenant itself',
   ],
-  ['a neighbour', 'DeleteTenant', { name: 'bank' }, 'NOT_FOUND', 'tenant "bank" does not exist'],
-  ['another tree', 'CreateTenant', { name: 'bank-a' }, 'PERMISSION_DENIED', '"bank-a" is not one'],
+  [
+    'delete an unrelated tenant',
+    'DeleteTenant',
+    { name: 'bank' },
+    'NOT_FOUND',
+    'tenant "bank" does not exist',
+  ],
+  [
+    'create a child of an unrelated tenant',
+    'CreateTenant',
+    { name: 'bank-a' },
+    'PERMISSION_DENIED',
+    '"bank-a" is not one',
+  ],
 ]
 
 describe('a tenant token', () => {
-  it.each(TAKEN)('shares no %s name during a rolling upgrade', async (_, method, ...rest) => {
-    const [request, code, message] = rest
-    const asked = (await start(SCOPED_NAMES_SCHEMA - 1)).ask(method, request, SHOP)
-    await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
-  })
+  it.each(TAKEN)(
+    "cannot reuse another tenant's name for a %s until a rolling upgrade has finished",
+    async (_, method, ...rest) => {
+      const [request, code, message] = rest
+      const asked = (await start(SCOPED_NAMES_SCHEMA - 1)).ask(method, request, SHOP)
+      await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
+    },
+  )
 
-  it.each(BEYOND)('is refused access to %s', async (_, method, request, code, message) => {
+  it.each(BEYOND)('is refused when it tries to %s', async (_, method, request, code, message) => {
     const asked = (await start()).ask(method, request, SHOP)
     await expect(asked).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
   })
@@ -171,7 +198,7 @@ describe('a tenant token', () => {
     })
   })
 
-  it('gets its labels unredacted, even if their keys match redacted fields', async () => {
+  it('reads its labels unredacted, even if a label key has the name of a field that is hidden from tenants', async () => {
     const { ask } = await start()
     const labels = { message: 'vault', moment: 'teller', placementReport: 'n0' }
     const request = { kind: 'volume', name: 'cart', setLabels: labels }
@@ -181,7 +208,7 @@ describe('a tenant token', () => {
     })
   })
 
-  it('learns of a shared quota, but not which tenants share it', async () => {
+  it('is told when a shared quota is exhausted, but not which other tenants use that quota', async () => {
     const { ask } = await start()
     for (const name of ['bank', 'shop']) await ask('CreateTenant', { name, spec: { quota: {} } })
     type Answer = { tenant: { meta: { resourceVersion: string }; spec: object } }

@@ -16,13 +16,13 @@ describe('CreateImage', () => {
     [{ url }, 'INVALID_ARGUMENT', 'spec: a checksum is required: set one of sha256 and sha512'],
     [{ url, sha512: sha256 }, 'INVALID_ARGUMENT', 'spec.sha512: "abab'],
     [{ url, sha256 }, 'FAILED_PRECONDITION', 'no online node has qemu-img'],
-  ])('refuses %j', async (spec, code, message) => {
+  ])('refuses an image with the spec %j', async (spec, code, message) => {
     const refused = ask('CreateImage', { name: 'debian', spec })
     await expect(refused).rejects.toMatchObject({ code, message: expect.stringContaining(message) })
     await expect(refused).rejects.not.toThrow('secret')
   })
 
-  it('from a URL is denied to tenants, who may still list images', async () => {
+  it('does not let a tenant create an image from a URL, although the tenant may list images', async () => {
     const shop = { tenant: 'shop' }
     const refused = ask('CreateImage', { name: 'debian', spec: { url, sha256 } }, shop)
     await expect(refused).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })

@@ -54,7 +54,7 @@ beforeEach(async () => {
 })
 
 describe('a shared network', () => {
-  it("takes a tenant's VMs, and gives floating IPs to them", async () => {
+  it('lets a tenant attach VMs to it and allocate floating IPs from it', async () => {
     await createVm(SHOP, 'kiosk', vmSpec('common', MAC))
     await createVm(SHOP, 'till', vmSpec('aisle'))
     const exit = { network: 'public', floatingAddresses: [{ virtualMachine: 'till' }] }
@@ -63,7 +63,7 @@ describe('a shared network', () => {
     })
   })
 
-  it("cannot join a tenant's router, whoever asks", async () => {
+  it("cannot be attached to a tenant's router as an internal network, even by an administrator", async () => {
     const spec = { networks: ['common'] }
     await expect(create(SHOP, 'Router', 'door', spec)).rejects.toThrow('does not own it')
     await expect(create(ADMIN, 'Router', 'door', spec, 'shop')).rejects.toThrow('does not belong')
@@ -79,12 +79,15 @@ describe('a shared network', () => {
     ['CreateRouter', { name: 'door', spec: { exit: { network: 'public', keepSources: true } } }],
     ['CreateVirtualMachine', { name: 'till', spec: vmSpec('public', MAC) }],
     ['CreateVirtualMachine', { name: 'till', spec: vmSpec('common', '06:00:00:04:00:01') }],
-  ])("refuses a tenant's %s that needs ownership", async (method, request) => {
-    await expect(cluster.ask(method, request, SHOP)).rejects.toThrow('does not own')
-  })
+  ])(
+    "refuses a tenant's %s request that only the network's owner may make",
+    async (method, request) => {
+      await expect(cluster.ask(method, request, SHOP)).rejects.toThrow('does not own')
+    },
+  )
 })
 
-it("a tenant can neither see nor publish an administrator's VM in its own network", async () => {
+it("a tenant cannot see an administrator's VM on the tenant's network, or give that VM a floating IP", async () => {
   await createVm(ADMIN, 'probe', vmSpec('aisle'))
   const exit = { network: 'public', floatingAddresses: [{ virtualMachine: 'probe' }] }
   const router = create(SHOP, 'Router', 'door', { networks: ['aisle'], exit })
@@ -94,7 +97,7 @@ it("a tenant can neither see nor publish an administrator's VM in its own networ
   expect(ports).not.toHaveProperty('ports')
 })
 
-it('a peering does not pass to another tenant that reuses the name of a deleted router', async () => {
+it("a router peering is not inherited by another tenant's router that reuses the name of the deleted peer", async () => {
   // Only cluster-wide names can pass to another tenant.
   cluster = await startCluster(SCOPED_NAMES_SCHEMA - 1)
   const peers = () => cluster.state.table('router').get('gate')?.status.connectedPeers
@@ -109,8 +112,8 @@ it('a peering does not pass to another tenant that reuses the name of a deleted 
   expect(peers()).toEqual(['hub'])
 })
 
-describe("a node's link", () => {
-  it('does not exist for a tenant, in a create, a batch or an update', async () => {
+describe("a node's own network link, used as a VM network,", () => {
+  it('is reported as nonexistent when a tenant names it in a VM create, batch create or update', async () => {
     const message = 'network "storage" does not exist'
     const spec = vmSpec('storage')
     await expect(createVm(SHOP, 'till', spec)).rejects.toThrow(message)
@@ -123,14 +126,14 @@ describe("a node's link", () => {
     await expect(update(SHOP, 'VirtualMachine', 'till', spec)).rejects.toThrow(message)
   })
 
-  it('stays attached if an administrator attached it, with the same MAC address', async () => {
+  it("stays on a tenant's VM if an administrator attached it, and the tenant cannot change the MAC address", async () => {
     await createVm(ADMIN, 'till', vmSpec('storage'), 'shop')
     await update(SHOP, 'VirtualMachine', 'till', { priority: 1 })
     const changed = update(SHOP, 'VirtualMachine', 'till', vmSpec('storage', MAC))
     await expect(changed).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
   })
 
-  it("cannot be shadowed by a tenant's network", async () => {
+  it('reserves its name, so that a tenant cannot create a network with the same name', async () => {
     await expect(create(SHOP, 'Network', 'storage', subnet(4))).rejects.toThrow('is taken')
   })
 
@@ -138,13 +141,16 @@ describe("a node's link", () => {
     ['storage', 'aisle'],
     ['aisle', 'storage'],
     ['storage', 'storage'],
-  ])('shares no MAC address: first in %s, then in %s', async (first, second) => {
-    await createVm(ADMIN, 'one', vmSpec(first, MAC))
-    const createSecond = () => createVm(ADMIN, 'two', vmSpec(second, MAC))
-    await expect(createSecond()).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
-    await cluster.ask('DeleteVirtualMachine', { name: 'one' })
-    await createSecond()
-  })
+  ])(
+    'needs unique MAC addresses: an address in use on network "%s" is refused for a second VM on "%s"',
+    async (first, second) => {
+      await createVm(ADMIN, 'one', vmSpec(first, MAC))
+      const createSecond = () => createVm(ADMIN, 'two', vmSpec(second, MAC))
+      await expect(createSecond()).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
+      await cluster.ask('DeleteVirtualMachine', { name: 'one' })
+      await createSecond()
+    },
+  )
 })
 
 it("a tenant cannot make an administrator's read-only disk writable", async () => {
@@ -162,7 +168,7 @@ it('a tenant cannot bind its VM to a Kubernetes object', async () => {
   await expect(bound).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
 })
 
-it('priority has a ceiling that only an administrator raises', async () => {
+it('a tenant cannot set a VM priority above its maximum, and only an administrator can raise that maximum', async () => {
   const spec = { ...vmSpec('aisle'), priority: 5_000 }
   await expect(createVm(SHOP, 'till', spec)).rejects.toThrow('above 1000')
 
@@ -177,7 +183,7 @@ it('priority has a ceiling that only an administrator raises', async () => {
   await expect(raised).rejects.toThrow('above 1000')
 })
 
-it('a tenant that is limited to storage classes gets nothing beyond them', async () => {
+it('a tenant that is restricted to certain storage classes can neither use another class nor override the replica count', async () => {
   for (const name of ['basic', 'gold']) await create(ADMIN, 'StorageClass', name, { replicas: 1 })
   await create(SHOP, 'Tenant', 'shop-web', { quota: {}, allowedStorageClasses: ['gold'] })
   await update(ADMIN, 'Tenant', 'shop', { allowedStorageClasses: ['basic'] })
@@ -227,7 +233,7 @@ it('a new tenant does not see the events of a deleted one with the same name', a
   })
 })
 
-it('cluster status names stored records that break isolation, which stay editable', async () => {
+it('existing resources that violate tenant isolation are reported in the cluster status, and can still be edited', async () => {
   const { admission, pipeline } = cluster.term
   const router = { name: 'door', tenant: 'shop', labels: {}, spec: { networks: ['common'] } }
   await pipeline.submit(admission.plain('CreateRouter', 'controller/older-release', router))
@@ -245,7 +251,7 @@ it('cluster status names stored records that break isolation, which stay editabl
   expect(invalid()).toBeUndefined()
 })
 
-it('a migration target gets the security groups of a port together with the port', async () => {
+it("the target node of a VM migration receives the VM's network port together with its security groups", async () => {
   const { ask, state, term } = cluster
   await create(SHOP, 'SecurityGroup', 'closed', {})
   await createVm(SHOP, 'till', { ...vmSpec('aisle'), runPolicy: 'RUN_POLICY_ALWAYS' })

@@ -15,7 +15,7 @@ const limited = (role: 'admin' | 'operator' | 'viewer'): CallContext['identity']
   tenant: 'shop',
 })
 
-it('every method has a rule for tenants, and every rule a method', () => {
+it('every API method has a tenant access rule, and every such rule refers to an existing method', () => {
   const methods = [...servedMethods(NO_COORDINATOR).values()].flat()
   const names = methods.map(([{ path }]) => rpcMethodName(path))
   const unruled = names.filter((name) => !Object.hasOwn(RULES, name))
@@ -23,7 +23,7 @@ it('every method has a rule for tenants, and every rule a method', () => {
   expect(Object.keys(RULES).filter((name) => !names.includes(name))).toEqual([])
 })
 
-it('a tenant token can call exactly the methods that the table lists', async () => {
+it('a tenant token can call exactly the API methods that testdata/rules.txt lists for its role', async () => {
   const { actual, expected } = await playScript(TESTDATA, 'rules.txt', async () => {
     const lines: string[] = []
     for (const [service, methods] of servedMethods(NO_COORDINATOR)) {

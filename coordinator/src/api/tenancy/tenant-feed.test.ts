@@ -5,7 +5,7 @@ import { expect, it, vi } from 'vitest'
 import { type Change, type Commit, createFeed, type Pipeline } from '../../store/commit/index.ts'
 import { followAsTenant } from './tenant-feed.ts'
 
-it("filters once for all watches, and keeps a slow one through others' changes", async () => {
+it("each commit is filtered once for all watches of a tenant, and other tenants' writes do not make a slow watch expire", async () => {
   const feed = createFeed(0, 2)
   const state = { revision: 0 }
 

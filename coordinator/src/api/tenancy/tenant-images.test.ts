@@ -91,18 +91,21 @@ it('a tenant uploads an image without a checksum, and only that tenant can use i
   await expect(createVolume({}, 'shop/os', 'bank')).rejects.toThrow('belongs to tenant "shop"')
 })
 
-it.each([SHOP, {}])('a checksum neither reveals nor grants the file of %j', async (owner) => {
-  await upload(owner)
-  await create(owner, 'secret')
-  expect(await upload(BANK, { data: '' })).toEqual({})
-  await expect(create(BANK)).rejects.toThrow('no file with that sha256 was uploaded')
-  await expect(upload(BANK, SHOP)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
-  await upload(BANK)
-  await create(BANK)
-  await cluster.ask('DeleteImage', { name: 'os' }, BANK)
-  expect(await upload(BANK, { data: '' })).toEqual({})
-  expect(await upload(owner, { data: '' })).toMatchObject({ sha256 })
-})
+it.each([SHOP, {}])(
+  'knowing the checksum of an image file uploaded by %j does not let another tenant detect or use that file',
+  async (owner) => {
+    await upload(owner)
+    await create(owner, 'secret')
+    expect(await upload(BANK, { data: '' })).toEqual({})
+    await expect(create(BANK)).rejects.toThrow('no file with that sha256 was uploaded')
+    await expect(upload(BANK, SHOP)).rejects.toMatchObject({ code: 'PERMISSION_DENIED' })
+    await upload(BANK)
+    await create(BANK)
+    await cluster.ask('DeleteImage', { name: 'os' }, BANK)
+    expect(await upload(BANK, { data: '' })).toEqual({})
+    expect(await upload(owner, { data: '' })).toMatchObject({ sha256 })
+  },
+)
 
 it('a new tenant does not inherit the uploads of a deleted one with the same name', async () => {
   await upload(BANK)
@@ -134,11 +137,11 @@ it.each([
   [{ sizeBytes: 65 * MIB }, 'has a quota of 64 MiB for storage'],
   [{ sha256: '0'.repeat(64) }, 'checksum mismatch'],
   [{ sha256: '', uploadId: '../x' }, 'is not 32 hexadecimal digits'],
-])('refuses the upload %j', async (fields, message) => {
+])('an image upload with the fields %j is refused', async (fields, message) => {
   await expect(upload(SHOP, fields)).rejects.toThrow(message)
 })
 
-it('pending uploads of all tenants under a quota count against it', async () => {
+it('pending image uploads of all tenants that share a quota count against that quota', async () => {
   await cluster.ask('CreateTenant', { name: 'shop-web', spec: { quota: {} } })
   await upload({ tenant: 'shop-web' })
   await expect(upload(SHOP, { sizeBytes: 64 * MIB })).rejects.toThrow('other uploads use 1 KiB')
@@ -159,7 +162,7 @@ it('images that are verified at the same time cannot exceed the quota together',
   )
 })
 
-it("an agent that would convert it as root never gets a tenant's image", async () => {
+it("a tenant's image is never sent to an old agent that would run the image conversion as root", async () => {
   await upload(SHOP)
   await create(SHOP)
   await verify(16 * MIB)

@@ -5,7 +5,7 @@ import { startCluster } from './fixture.ts'
 
 const SHOP = { tenant: 'shop' }
 
-it('shows a tenant the wait of its operation, without remedies or foreign names', async () => {
+it('a tenant sees why its operation is waiting, but not the remedy for administrators or names that belong to other tenants', async () => {
   const { ask, report, state, term } = await startCluster()
   const spec = { sizeBytes: String(2 ** 30), replicas: 1 }
   await ask('CreateVolume', { name: 'ledger', tenant: 'bank', spec })

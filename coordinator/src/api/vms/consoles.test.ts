@@ -82,14 +82,17 @@ it('a console follows its VM to another node, and ends when the VM stops', async
 it.each([
   ['migrated', { node: 'n2' }, true],
   ['stopped', { phase: 'Stopped' }, false],
-] as const)('ends the display of a VM that has %s', async (_, status, migrated) => {
-  const all = Readable.from(start().openDisplay!({ virtualMachine: 'web' }, as('ada'))).toArray()
-  await expect.poll(() => opened).toEqual(['n1'])
-  change(status)
-  say('n1', 1, 'RFB')
-  expect((await all).at(-1)).toMatchObject({ migrated })
-  expect(opened).toEqual(['n1'])
-})
+] as const)(
+  'the graphical console stream ends when its VM has %s, and tells the client whether a migration was the cause',
+  async (_, status, migrated) => {
+    const all = Readable.from(start().openDisplay!({ virtualMachine: 'web' }, as('ada'))).toArray()
+    await expect.poll(() => opened).toEqual(['n1'])
+    change(status)
+    say('n1', 1, 'RFB')
+    expect((await all).at(-1)).toMatchObject({ migrated })
+    expect(opened).toEqual(['n1'])
+  },
+)
 
 it('a console accepts input only from the user who opened it', async () => {
   const service = start()
@@ -115,7 +118,7 @@ it('a console accepts input only from the user who opened it', async () => {
 it.each<[string, Status]>([
   ['the console is available only while it is running', { phase: 'Stopped' }],
   ['VM "web" is run by KubeVirt', { engine: { name: 'KubeVirt', node: 'n1' } as never }],
-])('refuses to open a console: %s', async (why, status) => {
+])('opening a VM console is refused with the error: %s', async (why, status) => {
   change(status)
   const stream = start().openConsole!({ virtualMachine: 'web' }, as('ada'))
   await expect(read(stream as never)).rejects.toThrow(why)
@@ -123,7 +126,7 @@ it.each<[string, Status]>([
 })
 
 it.each(['Starting', 'Running', 'Unknown'] as const)(
-  'tells an SSH client that the node of a %s VM is disconnected',
+  'SSH to a VM in phase %s fails with "node-disconnected" if the VM\'s node is not connected',
   async (phase) => {
     change({ phase })
     const stream = start().openSsh!({ virtualMachine: 'web' }, as('ada'))

@@ -82,7 +82,7 @@ async function start(fields: DeepPartial<CreateVirtualMachineRequest> = {}) {
   }
 }
 
-describe('the report of an engine', () => {
+describe('a VM status report from the VM engine (libvirt or KubeVirt)', () => {
   it("updates the VM's status, and writes nothing when it is repeated", async () => {
     const { get, node, report, state } = await start()
     const startedAt = new Date('2026-01-01T00:00:00Z')
@@ -122,7 +122,7 @@ describe('the report of an engine', () => {
     ['no phase', {}, 'report.phase'],
     ['a phase that only we give', { phase: 8 }, 'report.phase: Unknown is not one of Starting'],
     ['no name', { name: '', phase: 3 }, 'report.name'],
-  ])('with %s is refused', async (_name, told, message) => {
+  ])('is refused if it has %s', async (_name, told, message) => {
     const { report } = await start()
     await expect(report(told)).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
@@ -139,7 +139,7 @@ describe('the report of an engine', () => {
     })
   })
 
-  it('releases the reservation of a halted VM once it has stopped', async () => {
+  it('releases the reserved capacity of a halted VM when it says that the VM has stopped', async () => {
     const { get, node, report, update } = await start()
     await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
 
@@ -150,7 +150,7 @@ describe('the report of an engine', () => {
   })
 })
 
-it('tracks the live migration of a running VM in an operation', async () => {
+it('the live migration of a running VM is tracked as an operation', async () => {
   const { get, node, report, service, state } = await start()
   const to = (fields: object) =>
     service.moveVirtualMachine(
@@ -173,7 +173,7 @@ it('tracks the live migration of a running VM in an operation', async () => {
   expect((await to({ toNode: targetNode })).operation).toBe('')
 })
 
-it('keeps a deleted VM until its engine has released it', async () => {
+it('the record of a deleted VM is kept until the VM engine (libvirt or KubeVirt) has released the VM', async () => {
   const { get, gone, remove, report, state } = await start()
   await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
 
@@ -189,7 +189,7 @@ describe('a VM that Kubernetes manages', () => {
   const kubernetes = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: 'u1' }
   const refusal = { code: 'FAILED_PRECONDITION', message: expect.stringContaining('Kubernetes') }
 
-  it('is changed and deleted only through Kubernetes, except for labels and force', async () => {
+  it('refuses direct updates and deletion through the API, except for label changes and forced deletion', async () => {
     const { get, remove, state, update } = await start({ kubernetes })
     expect((await get()).meta?.kubernetes).toEqual(kubernetes)
 

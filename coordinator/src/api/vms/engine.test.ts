@@ -37,15 +37,18 @@ it.each([
   ['auto', true, 'KubeVirt'],
   ['libvirt', true, 'libvirt'],
   ['kubevirt', false, 'KubeVirt'],
-])('setting %s, KubeVirt installed: %s, new VMs run on %s', async (setting, installed, engine) => {
-  if (installed !== undefined) await cluster.ask('ReportKubeVirt', { installed })
+])(
+  'with vm.engine=%s and KubeVirt installed=%s, new VMs run on %s',
+  async (setting, installed, engine) => {
+    if (installed !== undefined) await cluster.ask('ReportKubeVirt', { installed })
 
-  expect(await cluster.ask('SetVmEngine', { setting })).toMatchObject({ status: { engine } })
-  await createVm('web')
-  expect(goesToAgent('web')).toBe(engine === 'libvirt')
-})
+    expect(await cluster.ask('SetVmEngine', { setting })).toMatchObject({ status: { engine } })
+    await createVm('web')
+    expect(goesToAgent('web')).toBe(engine === 'libvirt')
+  },
+)
 
-it('a cluster with libvirt keeps it when KubeVirt appears, until the setting changes', async () => {
+it('a cluster that uses libvirt keeps running new VMs on it after KubeVirt is installed, until vm.engine is set', async () => {
   const { admission, pipeline } = cluster.term
   const plain = replicatingHello('n0', 0)
   const hypervisor = nodeHypervisorCodec.read(
@@ -71,7 +74,7 @@ it('a cluster with libvirt keeps it when KubeVirt appears, until the setting cha
   expect(await cluster.ask('GetVmEngine', {})).toMatchObject({ status: { engine: 'KubeVirt' } })
 })
 
-it('gives a VM with cloud-init data to KubeVirt', async () => {
+it('a new VM with cloud-init data runs on KubeVirt if KubeVirt is installed', async () => {
   await cluster.ask('ReportKubeVirt', { installed: true })
   await createVm('web', { spec: { ...SPEC, cloudInit: {} } })
 
@@ -82,21 +85,24 @@ it('gives a VM with cloud-init data to KubeVirt', async () => {
 it.each([
   ['add the package qemu-guest-agent', { cloudInit: { installGuestAgent: true } }],
   ['or use BIOS', { compute: { ...SPEC.compute, firmware: 'FIRMWARE_UEFI' } }],
-])('suggests libvirt only if a node has it, besides "%s"', async (remedy, settings) => {
-  const { admission, pipeline } = cluster.term
-  const create = () => createVm('web', { spec: { ...SPEC, ...settings } })
-  const message = expect.stringContaining(remedy)
-  await cluster.ask('ReportKubeVirt', { installed: true })
+])(
+  'the error for a VM that KubeVirt cannot run advises "%s", and also suggests libvirt only if a node has libvirt',
+  async (remedy, settings) => {
+    const { admission, pipeline } = cluster.term
+    const create = () => createVm('web', { spec: { ...SPEC, ...settings } })
+    const message = expect.stringContaining(remedy)
+    await cluster.ask('ReportKubeVirt', { installed: true })
 
-  const details = [expect.stringContaining('settings set vm.engine=libvirt')]
-  await expect(create()).rejects.toMatchObject({ details, message })
+    const details = [expect.stringContaining('settings set vm.engine=libvirt')]
+    await expect(create()).rejects.toMatchObject({ details, message })
 
-  const hello = replicatingHello('n0', 0)
-  await pipeline.submit(admission.plain('RecordHello', 'node/n0', { hello, address: '' }))
-  await expect(create()).rejects.toMatchObject({ details: [], message })
-})
+    const hello = replicatingHello('n0', 0)
+    await pipeline.submit(admission.plain('RecordHello', 'node/n0', { hello, address: '' }))
+    await expect(create()).rejects.toMatchObject({ details: [], message })
+  },
+)
 
-it('only VMs of libvirt limit the memory of pods', async () => {
+it('a node gets a memory limit for pods when it has a libvirt VM, but not when it has only KubeVirt VMs', async () => {
   const report = () => cluster.ask('ReportPodUse', { name: 'n0' })
   const kubernetes = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'pod', uid: 'u' }
   await createVm('pod', { kubernetes })
@@ -106,7 +112,7 @@ it('only VMs of libvirt limit the memory of pods', async () => {
   expect(await report()).toHaveProperty('podMemoryLimitBytes')
 })
 
-it('a dry run, an unknown setting and a repeated report write nothing', async () => {
+it('nothing is stored for a dry run of SetVmEngine, an unknown engine name, or a repeated report that KubeVirt is installed', async () => {
   await cluster.ask('ReportKubeVirt', { installed: true })
   const { revision } = cluster.state
   const tried = await cluster.ask('SetVmEngine', { setting: 'libvirt', dryRun: true })
@@ -116,7 +122,7 @@ it('a dry run, an unknown setting and a repeated report write nothing', async ()
   expect(cluster.state.revision).toBe(revision)
 })
 
-it('a VM stays with libvirt, also while no agent reports it', async () => {
+it('KubeVirt cannot take over a VM that has run on libvirt, even while no agent reports that VM', async () => {
   await createVm('web')
   await reportRunning('web', 'libvirt')
   await cluster.ask('ReportKubeVirt', { installed: true })
@@ -126,7 +132,7 @@ it('a VM stays with libvirt, also while no agent reports it', async () => {
   expect(goesToAgent('web')).toBe(true)
 })
 
-it('a cluster whose older layer runs VMs stays with KubeVirt', async () => {
+it('new VMs default to KubeVirt if an older Kubernetes layer already runs VMs without reporting KubeVirt as installed', async () => {
   await createVm('old')
   await reportRunning('old', 'KubeVirt')
   await createVm('new')
@@ -135,7 +141,7 @@ it('a cluster whose older layer runs VMs stays with KubeVirt', async () => {
   expect([goesToAgent('old'), goesToAgent('new')]).toEqual([false, true])
 })
 
-it('a VMInstance is for KubeVirt whatever the setting, and gets no firmware disk', async () => {
+it('a VM created from a Kubernetes VMInstance runs on KubeVirt even with vm.engine=libvirt, and gets no firmware volume', async () => {
   await cluster.ask('SetVmEngine', { setting: 'libvirt' })
   const kubernetes = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: 'u' }
   await createVm('web', { kubernetes, spec: { ...SPEC, compute: { ...SPEC.compute, tpm: true } } })
@@ -144,7 +150,7 @@ it('a VMInstance is for KubeVirt whatever the setting, and gets no firmware disk
   await reportRunning('web', 'KubeVirt')
 })
 
-it('the setting cannot be stored while a coordinator of 0.2.0 may lead, but the report can', async () => {
+it('while a 0.2.0 coordinator may become leader, vm.engine cannot be stored, but the fact that KubeVirt is installed can', async () => {
   const encode = () =>
     RECORD_SCHEMAS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
 

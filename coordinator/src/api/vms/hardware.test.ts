@@ -121,8 +121,8 @@ beforeEach(async () => {
   }
 })
 
-describe('dedicated resources', () => {
-  it('are pinned without a NUMA policy, and no CPU or device is given twice', async () => {
+describe('dedicated CPUs and PCI devices', () => {
+  it('are assigned to a VM even without a NUMA policy, and never to two VMs at once', async () => {
     const wanted = { ...DEDICATED, devices: [{ pciId: '10de:1eb8' }] }
     const requests = ['a', 'b'].map((name) => ({ name, spec: specOf(wanted, ON_N0) }))
     await cluster.ask('BatchCreateVirtualMachines', { requests })
@@ -137,7 +137,7 @@ describe('dedicated resources', () => {
     expect(item('b')).toMatchObject(second)
   })
 
-  it("are spread over NUMA nodes, with the emulator's CPUs last", async () => {
+  it('with the spread policy, CPUs come from several NUMA nodes, and those of the emulator thread are listed last', async () => {
     await create('db', {
       ...DEDICATED,
       numaPolicy: 'NUMA_POLICY_SPREAD',
@@ -146,7 +146,7 @@ describe('dedicated resources', () => {
     expect(item('db')).toMatchObject({ cpuIds: [0, 6, 1, 7], numaNodes: [0, 1] })
   })
 
-  it('stay with a running guest whose spec has given them up', async () => {
+  it('stay reserved for a running VM after they are removed from its spec', async () => {
     await create('a', DEDICATED)
     await reportRunning('a', { binding: { cpuIds: [0, 1], numaNodes: [], devices: [] } })
     await update('a', {}, {})
@@ -156,7 +156,7 @@ describe('dedicated resources', () => {
   })
 })
 
-describe('settings that would be ignored', () => {
+describe('VM settings that the engine or agent would silently ignore', () => {
   const limitedBridge = { interfaces: [{ name: 'eth0', network: 'br0', limitBitsPerSecond: 1e9 }] }
 
   it.each([
@@ -178,15 +178,18 @@ describe('settings that would be ignored', () => {
     ],
     ['kubevirt', 'only with --dedicated and --hugepages', { numaPolicy: 'NUMA_POLICY_SINGLE' }, {}],
     ['kubevirt', 'by resource name', { devices: [{ pciId: '10de:1eb8' }] }, {}],
-  ])('are refused in a create and an update: %s %s', async (setting, problem, compute, more) => {
-    const halted = { runPolicy: 'RUN_POLICY_HALTED' }
-    await cluster.ask('SetVmEngine', { setting })
-    await expect(create('web', compute, more)).rejects.toThrow(problem)
-    await create('web', {}, halted)
-    await expect(update('web', compute, { ...halted, ...more })).rejects.toThrow(problem)
-  })
+  ])(
+    'are refused on create and on update under %s, with the error "%s"',
+    async (setting, problem, compute, more) => {
+      const halted = { runPolicy: 'RUN_POLICY_HALTED' }
+      await cluster.ask('SetVmEngine', { setting })
+      await expect(create('web', compute, more)).rejects.toThrow(problem)
+      await create('web', {}, halted)
+      await expect(update('web', compute, { ...halted, ...more })).rejects.toThrow(problem)
+    },
+  )
 
-  it('include disk limits under KubeVirt, whether the VM or the limit comes first', async () => {
+  it('disk I/O limits are refused under KubeVirt, both when a VM is created and when its storage class is updated', async () => {
     const spec = { replicas: 1, vmDiskLimits: { iops: 100 } }
     await cluster.ask('SetVmEngine', { setting: 'kubevirt' })
     await cluster.ask('CreateStorageClass', { name: 'slow', spec })
@@ -200,7 +203,7 @@ describe('settings that would be ignored', () => {
     )
   })
 
-  it('keep a VM away from agents of 0.2.0', async () => {
+  it('a VM with Windows settings is neither placed on nor moved to a node with a 0.2.0 agent', async () => {
     for (const node of ['n0', 'n1', 'n3']) await connect(node)
     await expect(create('win', WINDOWS)).rejects.toThrow('does not support Windows settings')
     await create('win', WINDOWS, {})
@@ -210,7 +213,7 @@ describe('settings that would be ignored', () => {
   })
 })
 
-it('keeps the reported layout, and gives new VMs a machine type that every node has', async () => {
+it('an existing VM keeps its QEMU machine type and PCI layout, and a new VM gets a machine type that every node supports', async () => {
   const layout = { machineType: 'pc-q35-10.0', pciBuses: { 'rng/0': 9 }, diskTargets: {} }
   await create('web')
   await reportRunning('web', { layout })
@@ -223,7 +226,7 @@ it('keeps the reported layout, and gives new VMs a machine type that every node 
   await expect(move).rejects.toThrow('machine types up to pc-q35-7.2')
 })
 
-it('warns once about a relayed migration, and gives the reason in its result', async () => {
+it('a live migration that has to be relayed through the agents raises one warning, and its success event gives the reason', async () => {
   const messages = (reason: string): string[] =>
     [...cluster.state.events.values()].flatMap((one) => (one.reason === reason ? one.message : []))
 
@@ -252,17 +255,20 @@ it.each([
   ['pending changes take effect at the next start', true],
   ['the guest has suspended itself', false],
   ['paused by an I/O error', false],
-])('continues a new migration after the report "%s": %s', async (message, continues) => {
-  await create('web', { cpuModel: 'baseline' }, {})
-  await reportRunning('web', {})
-  await cluster.ask('MoveVirtualMachine', { name: 'web' })
+])(
+  'when a VM reports "%s" just after its migration was requested, the migration continues: %s',
+  async (message, continues) => {
+    await create('web', { cpuModel: 'baseline' }, {})
+    await reportRunning('web', {})
+    await cluster.ask('MoveVirtualMachine', { name: 'web' })
 
-  await reportRunning('web', {}, message)
+    await reportRunning('web', {}, message)
 
-  expect(vm('web').status.targetNode !== '').toBe(continues)
-})
+    expect(vm('web').status.targetNode !== '').toBe(continues)
+  },
+)
 
-it('gives a UEFI VM a firmware volume, also if its predecessor has left one', async () => {
+it('a new UEFI VM gets its own firmware volume, even if a deleted VM of the same name left its firmware volume behind', async () => {
   const uefi = { firmware: 'FIRMWARE_UEFI' }
   await create('web', uefi, withDisk({}))
   expect(item('web').disks[1]).toMatchObject({ bus: 'Firmware', volume: 'web-firmware' })
@@ -275,7 +281,7 @@ it('gives a UEFI VM a firmware volume, also if its predecessor has left one', as
   expect(item('web').disks.map(({ volume }) => volume)).toEqual(['web-root', 'web-firmware-2'])
 })
 
-it('applies the default CPU model only to new VMs that name none', async () => {
+it('the default CPU model applies only to new VMs that do not specify a CPU model', async () => {
   await create('old', {}, {})
   await expect(cluster.ask('SetVmDefaults', { cpuModel: 'EPYC' })).rejects.toThrow(
     'no node supports',
@@ -302,28 +308,37 @@ it.each([
   ['no other node meets its placement rules', {}, ON_N0],
   ['its CPU lacks adx, rdseed', {}, {}],
   [undefined, { cpuModel: 'baseline' }, {}],
-])('warns when a new VM cannot live-migrate: %s', async (why, compute, more) => {
-  for (const name of ['n1', 'n2', 'n3']) {
-    await cluster.ask('UpdateNode', { name, schedulable: false })
-  }
+])(
+  'creating a VM returns a warning only if the VM cannot live-migrate (expected reason: %s)',
+  async (why, compute, more) => {
+    for (const name of ['n1', 'n2', 'n3']) {
+      await cluster.ask('UpdateNode', { name, schedulable: false })
+    }
 
-  const { migrationWarning } = (await create('web', compute, more)) as { migrationWarning?: string }
-  expect(migrationWarning).toEqual(why && expect.stringContaining(why))
-})
+    const { migrationWarning } = (await create('web', compute, more)) as {
+      migrationWarning?: string
+    }
+
+    expect(migrationWarning).toEqual(why && expect.stringContaining(why))
+  },
+)
 
 it.each([
   ['CreateVirtualMachine', { name: 'win', spec: specOf(WINDOWS, {}) }],
   ['CreateStorageClass', { name: 'slow', spec: { vmDiskLimits: { iops: 100 } } }],
   ['CreateTenant', { name: 'shop', spec: { quota: {}, interfaceLimitBitsPerSecond: 1e9 } }],
   ['SetVmDefaults', { cpuModel: 'baseline' }],
-])('%s with a new field waits for the upgrade of all coordinators', async (method, request) => {
-  const old = await startCluster(16)
-  await expect(old.ask(method, request)).rejects.toThrow('until all coordinators are upgraded')
-})
+])(
+  '%s with a field that older coordinators do not know is refused until all coordinators are upgraded',
+  async (method, request) => {
+    const old = await startCluster(16)
+    await expect(old.ask(method, request)).rejects.toThrow('until all coordinators are upgraded')
+  },
+)
 
 describe('a node with /dev/kvm', () => {
   it.each(['', 'qemu'])(
-    'gets only KubeVirt VMs if its accelerator is "%s"',
+    'accepts KubeVirt VMs but no libvirt VMs if it reports the accelerator "%s" instead of KVM',
     async (accelerator) => {
       await reportHypervisor('n0', { accelerator, problem: 'install the package' })
       await expectRefusal('install the package')
@@ -333,7 +348,7 @@ describe('a node with /dev/kvm', () => {
     },
   )
 
-  it('gets no VM if its older agent finds no libvirt', async () => {
+  it('is refused for a VM if it runs an older agent that has not found libvirt', async () => {
     await sendHello('n0', { itemKinds: ['machine-move'] })
     await expectRefusal('install libvirt-daemon-system')
   })
@@ -345,7 +360,7 @@ describe('a node with /dev/kvm', () => {
   })
 })
 
-it('takes CPU models from libvirt, whatever the kernel flags suggest', async () => {
+it("the CPU models that a node supports are taken from libvirt's report, not from the kernel's CPU flags", async () => {
   for (const node of ['n0', 'n1']) {
     await reportHypervisor(node, { cpuModels: ['IvyBridge', 'Westmere', 'qemu64'] })
   }
@@ -361,7 +376,7 @@ it('takes CPU models from libvirt, whatever the kernel flags suggest', async () 
   }
 })
 
-describe("a running guest's CPU", () => {
+describe('CPU compatibility when a running VM is moved', () => {
   const migrate = (toNode: string, more: object = {}): Promise<object> =>
     cluster.ask('MoveVirtualMachine', { name: 'web', toNode, ...more })
 
@@ -374,14 +389,14 @@ describe("a running guest's CPU", () => {
     await reportRunning('web', { cpuFeatures: ['aes', 'smep', 'topoext'] })
   })
 
-  it('needs a restart for a node that lacks one of its features', async () => {
+  it("moving to a node that lacks one of the guest's CPU features requires a restart instead of a live migration", async () => {
     await expect(migrate('n1', { dryRun: true })).rejects.toThrow('its CPU lacks smep, which')
     await migrate('n1', { allowRestart: true })
     expect(vm('web').status.targetNode).toBe('n1')
     expect(liveMigrationTarget(cluster.state, vm('web'))).toBeUndefined()
   })
 
-  it('is not offered again to a libvirt that refused it, until the guest restarts', async () => {
+  it("after libvirt on a node rejects the guest's CPU, live migration to that node is refused until the guest restarts", async () => {
     const { operation } = (await migrate('n2')) as { operation: string }
     expect(liveMigrationTarget(cluster.state, vm('web'))).toBe('n2')
 
@@ -409,7 +424,7 @@ describe('an IOMMU group', () => {
     return reportInventory('n0', { pci: { devices } })
   }
 
-  it('goes to one VM, also in a batch', async () => {
+  it('is never split between two VMs, even if they are created in one batch', async () => {
     await reportGroups([7, 7, 8])
     const requests = ['a', 'b'].map((name) => ({ name, spec: specOf(gpus(1), ON_N0) }))
     await cluster.ask('BatchCreateVirtualMachines', { requests })
@@ -417,25 +432,25 @@ describe('an IOMMU group', () => {
     await expectRefusal('IOMMU group with 0000:00:00.0, which another VM has', gpus(1))
   })
 
-  it('is used up before a VM takes another', async () => {
+  it('supplies all of its matching devices to a VM before the VM gets a device from another group', async () => {
     await reportGroups([7, 8, 7])
     await create('web', gpus(2))
     expect(item('web').devices).toEqual(['0000:00:00.0', '0000:02:00.0'])
   })
 
-  it('goes to no VM while a driver of the node uses it', async () => {
+  it('is not passed through to a VM while one of its devices is bound to a host driver', async () => {
     await reportGroups([7, 7], 'nouveau')
     await expectRefusal('bound to vfio-pci instead of nouveau', gpus(1))
   })
 })
 
-it("refuses a node whose CPU cannot address the VM's memory", async () => {
+it("a VM is not placed on a node whose CPU has too few physical address bits for the VM's memory", async () => {
   const cpu = { flags: [], packages: [], caches: [], vulnerabilities: {}, physicalAddressBits: 41 }
   await reportInventory('n0', { cpu })
   await expectRefusal('CPU has 41 physical address bits', { memoryBytes: 1024 * GIB })
 })
 
-it('keeps an SMBIOS UUID and a sector size until an update resets them', async () => {
+it('a VM keeps its SMBIOS UUID and disk sector size across updates, unless an update explicitly resets them', async () => {
   const uuid = crypto.randomUUID()
   const spec = (smbiosUuid?: string, disk: object = {}): object => ({
     ...ON_N0,

@@ -59,7 +59,7 @@ beforeEach(async () => {
   await settle()
 })
 
-it('keeps the partial VM from being used, and takes no data once it is complete', async () => {
+it('a VM cannot be used while it is being imported, and accepts no more disk data once the import is complete', async () => {
   const uses = {
     UpdateVirtualMachine: { runPolicy: 'RUN_POLICY_ALWAYS' },
     CreateVmSnapshot: { virtualMachine: 'web' },
@@ -85,7 +85,7 @@ it('keeps the partial VM from being used, and takes no data once it is complete'
   await ask('UpdateVirtualMachine', uses.UpdateVirtualMachine)
 })
 
-it('hands the progress to a second client, and shuts out the first', async () => {
+it('a second client can take over a VM import at its recorded progress, after which the first client is refused', async () => {
   const disks = [{ disk: 'root', copiedBytes: '4096', checksum: 'abc' }]
   await record({ disks })
   await expect(start({ compute: { vcpus: 2, memoryBytes: GIB } })).rejects.toThrow('exists')
@@ -94,7 +94,7 @@ it('hands the progress to a second client, and shuts out the first', async () =>
   await expect(record(COMPLETE)).rejects.toThrow('taken over')
 })
 
-it('refuses invalid specs and chunks', async () => {
+it('a VM import refuses an invalid VM spec and invalid chunks of disk data', async () => {
   await expect(start({ runPolicy: 'RUN_POLICY_ALWAYS' })).rejects.toThrow('must be HALTED')
   await expect(start({ disks: [{ name: 'a', volume: 'web-root' }] })).rejects.toThrow('existing')
   await expect(write({ offsetBytes: GIB, lengthBytes: 4096 })).rejects.toThrow('past the end')
@@ -107,7 +107,7 @@ it('refuses invalid specs and chunks', async () => {
   }
 })
 
-it('deletes the attached volumes with the VM, and frees the names', async () => {
+it('deleting a VM during its import also deletes its volumes, so that a new import can use the same names', async () => {
   await ask('DeleteVirtualMachine')
   await settle()
   expect([phase(), cluster.state.volumes.size]).toEqual(['Failed', 0])
@@ -115,7 +115,7 @@ it('deletes the attached volumes with the VM, and frees the names', async () => 
   await expect(record(COMPLETE)).rejects.toThrow('taken over')
 })
 
-it('neither writes nor deletes the VM after the cluster state was restored', async () => {
+it("after the cluster state is restored, an unfinished VM import fails without writing to or deleting the VM's volumes", async () => {
   const [name = ''] = cluster.state.virtualMachines.sortedIds()
   await submit('BeginRecovery', { kind: 'virtualMachine', name })
   await expect(write({ lengthBytes: 4096 })).rejects.toThrow('is not being imported')

@@ -19,9 +19,12 @@ beforeAll(async () => {
   }
 })
 
-it.each(['RUN_POLICY_HALTED', 'RUN_POLICY_ALWAYS'])('an operator sets %s', async (runPolicy) => {
-  expect(await update({ runPolicy })).toMatchObject({ virtualMachine: { spec: { runPolicy } } })
-})
+it.each(['RUN_POLICY_HALTED', 'RUN_POLICY_ALWAYS'])(
+  "a user with the operator role can set a VM's run policy to %s",
+  async (runPolicy) => {
+    expect(await update({ runPolicy })).toMatchObject({ virtualMachine: { spec: { runPolicy } } })
+  },
+)
 
 it.each([
   { spec, expectedResourceVersion: 1 },
@@ -29,15 +32,15 @@ it.each([
   { ...STOP, spec },
   { ...STOP, setLabels: { backup: 'no' } },
   { ...STOP, removeLabels: ['backup'] },
-])('an operator cannot update %j', async (fields) => {
+])('a user with the operator role cannot update a VM with %j', async (fields) => {
   await expect(update(fields)).rejects.toThrow('editing one needs the role admin')
 })
 
-it("an operator cannot stop another tenant's VM", async () => {
+it("a user with the operator role cannot stop another tenant's VM", async () => {
   await expect(update({ ...STOP, name: 'bank/web' })).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
-it('an operator cannot call a method that destroys data', () => {
+it('a user with the operator role cannot call an API method that destroys data', () => {
   const destructive = cluster.methods.filter((name) =>
     /Delete|Reinstall|Remove|Rollback|Wipe/.test(name),
   )
@@ -46,7 +49,7 @@ it('an operator cannot call a method that destroys data', () => {
   expect(destructive.filter((name) => mayCall('operator', name))).toEqual([])
 })
 
-it('the web console offers an operator the power buttons, but no editing', () => {
+it("the web console offers the operator role a VM's power buttons, but no editing", () => {
   expect(isOfferedInConsole('operator', 'PowerVirtualMachine')).toBe(true)
   expect(isOfferedInConsole('operator', 'UpdateVirtualMachine')).toBe(false)
 })

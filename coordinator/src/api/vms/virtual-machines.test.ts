@@ -97,7 +97,7 @@ describe('a VM', () => {
     expect([state.virtualMachines.size, state.volumes.size]).toEqual([0, 0])
   })
 
-  it('is changed, stopped, started, moved and deleted', async () => {
+  it('can be updated, stopped, started, moved and deleted through the API', async () => {
     const { service, state } = await start()
     const { meta, status } = await create(service, creation('web', {}, 2n))
     const change = (fields: object) =>
@@ -192,7 +192,7 @@ describe('a VM', () => {
   })
 })
 
-describe('a batch', () => {
+describe('a batch of VM create requests', () => {
   it('is placed together, and an invalid or unplaceable VM does not affect the rest', async () => {
     const { service, state } = await start()
     const requests = [
@@ -242,8 +242,8 @@ describe('a batch', () => {
   })
 })
 
-describe('a listing', () => {
-  it('has pages, and filters by node, tenant, name and label', async () => {
+describe('the list of VMs', () => {
+  it('is paginated, and can be filtered by node, tenant, name and label', async () => {
     const { service } = await start()
     const first = await create(service, creation('a', { tenant: 't1', labels: { x: 'y' } }))
     for (const name of ['b', 'c']) await create(service, creation(name))
@@ -266,7 +266,7 @@ describe('a listing', () => {
     await expect(list({ node: 'ghost' })).rejects.toMatchObject({ code: 'NOT_FOUND' })
   })
 
-  it('can be watched', async () => {
+  it('can be watched for changes', async () => {
     const { service } = await start()
     await create(service, creation('a'))
 

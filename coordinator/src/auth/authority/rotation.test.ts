@@ -10,7 +10,7 @@ import { deriveReplicationKey } from './derived-secrets.ts'
 
 const newKeys = () => createAuthority({ clock: systemClock, rng: systemRng, name: 'test' })
 
-it('keeps every desired state, with its DRBD secrets, through two rotations', async () => {
+it("a node's desired state, including its DRBD shared secrets, is unchanged after two CA rotations", async () => {
   const { run, state } = createPopulatedWorld()
   state.apply([{ kind: 'authority', id: 'ca', value: await newKeys() }], state.revision + 1)
 
@@ -49,7 +49,7 @@ it('keeps every desired state, with its DRBD secrets, through two rotations', as
   }
 })
 
-it('issues nothing from the new CA while an online node does not trust it', async () => {
+it('during a CA rotation, the new CA issues no certificate while an online node does not trust it yet', async () => {
   const { run, state } = createPopulatedWorld()
   run('RotateCa', 'test', { next: { ...(await newKeys()), fingerprint: 'new' } })
 
@@ -73,6 +73,11 @@ it('issues nothing from the new CA while an online node does not trust it', asyn
 it.each([
   ['authority', { next: {} }],
   ['machine', { certificateGeneration: 1 }],
-] as const)('stores no %s %j that an older coordinator would ignore', (kind, value) => {
-  expect(() => RECORD_SCHEMAS.encode({ kind, value }, 17)).toThrow('all coordinators are upgraded')
-})
+] as const)(
+  'a record of kind "%s" with the CA rotation field %j cannot be stored until all coordinators are upgraded',
+  (kind, value) => {
+    expect(() => RECORD_SCHEMAS.encode({ kind, value }, 17)).toThrow(
+      'all coordinators are upgraded',
+    )
+  },
+)

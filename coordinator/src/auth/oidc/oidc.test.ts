@@ -8,10 +8,13 @@ it.each([
   [{ name: 'ada\x1b[2J', groups: 'a' }, 'oidc:42', ['a']],
   [{ email: 'a@example.com', email_verified: true }, 'oidc:a@example.com', []],
   [{ email: 'a@example.com', groups: { a: true } }, 'oidc:42', []],
-])('reads the claims %j', (claims, user, groups) => {
-  const settings = { usernameClaim: 'name', groupsClaim: 'groups' }
-  expect(personOf({ sub: '42', ...claims }, settings)).toEqual({ subject: '42', user, groups })
-})
+])(
+  'derives the user name and groups from the ID token claims %j, ignoring unusable values',
+  (claims, user, groups) => {
+    const settings = { usernameClaim: 'name', groupsClaim: 'groups' }
+    expect(personOf({ sub: '42', ...claims }, settings)).toEqual({ subject: '42', user, groups })
+  },
+)
 
 const email = 'ops@example.com'
 
@@ -33,12 +36,15 @@ it.each<[claim: string, idToken: object, userInfo: Record<string, unknown>, grou
   ['groups', { groups: ['ops'], email_verified: false }, {}, ['ops']],
   ['sub', {}, {}, ['42']],
   ['sub', { sub: 'tenant-shop-admin' }, {}, []],
-])('trusts "%s" of %j and %j for the groups %j', (groupsClaim, idToken, userInfo, groups) => {
-  const settings = { usernameClaim: 'name', groupsClaim }
-  expect(personOf({ sub: '42', ...idToken }, settings, userInfo).groups).toEqual(groups)
-})
+])(
+  'with the groups claim "%s", the ID token %j and the UserInfo response %j, the user gets the groups %j',
+  (groupsClaim, idToken, userInfo, groups) => {
+    const settings = { usernameClaim: 'name', groupsClaim }
+    expect(personOf({ sub: '42', ...idToken }, settings, userInfo).groups).toEqual(groups)
+  },
+)
 
-it('asks UserInfo about an address, and does not name a user after an unverified one', () => {
+it('an email address of unknown status needs a UserInfo lookup, and an unverified address is not used as the user name', () => {
   const settings = { usernameClaim: 'email', groupsClaim: 'email' }
   expect(needsUserInfo({ email }, settings)).toBe(true)
   expect(personOf({ sub: '42', email, email_verified: 'false' }, settings)).toMatchObject({
@@ -48,13 +54,13 @@ it('asks UserInfo about an address, and does not name a user after an unverified
 })
 
 it.each(['http://id.test', 'http://127.0.0.1.id.test', 'javascript:1', ''])(
-  'refuses the endpoint "%s"',
+  'refuses the OIDC endpoint "%s" because it is not an HTTPS URL',
   (url) => {
     expect(() => secureUrl(url)).toThrow('without HTTPS')
   },
 )
 
-it('limits sign-in requests per address and in total, for a minute', () => {
+it('limits the sign-in requests per minute, both per client address and in total', () => {
   let now = 0
   const limit = createSignInLimit({ now: () => now })
   for (let count = 0; count < 300; count++) limit('a')

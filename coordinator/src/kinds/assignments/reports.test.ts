@@ -46,18 +46,21 @@ function setup() {
 }
 
 it.each<[string, Partial<ObservedItem>]>([
-  ['an unknown kind', { kind: 'container', phase: 'Failed' }],
+  ['a resource of an unknown kind', { kind: 'container', phase: 'Failed' }],
   ['an unknown UID', { uid: 'other', phase: 'Failed' }],
   ['a removal that was not requested', { phase: 'Absent' }],
-  ['an arrival that has finished', { phase: 'Pending', status: { state: 'Arriving' } }],
-])('leaves a VM as it is after a report of %s', (_, item) => {
+  [
+    'an incoming migration that has already finished',
+    { phase: 'Pending', status: { state: 'Arriving' } },
+  ],
+])("a VM's record is unchanged after its agent reports %s", (_, item) => {
   const { report, vm } = setup()
   const before = vm()
   report(item)
   expect(vm()).toEqual(before)
 })
 
-it('warns about an invalid status instead of storing it', () => {
+it('an invalid VM status from an agent is not stored, and raises an InvalidReport event', () => {
   const { report, state, vm } = setup()
   const before = vm()
   report({ status: { state: 'Hibernating' } })

@@ -3,7 +3,7 @@ import { admitKubernetesObject, refuseKubernetesOwned } from './kubernetes-owned
 
 const shop = { kind: 'VMInstance', namespace: 'tenant-shop', name: 'web', uid: 'u1' }
 
-it('only the Kubernetes layer may change its resources; other callers get a hint', () => {
+it('a resource that Kubernetes manages can be changed only by the Kubernetes layer; other callers are refused with a hint', () => {
   const change = (asker: { role?: 'admin' | 'kubernetes' }, kubernetes = shop) =>
     refuseKubernetesOwned('machine', { name: 'm', kubernetes }, asker, 'edit')
 

@@ -63,117 +63,127 @@ function settleOffline(cluster: ModelCluster): void {
   }
 }
 
-describe.each(HOLDS)('a VM that is held by a $kind', ({ begin, end, kind }) => {
-  it('shows the hold, refuses to start, and can have a snapshot', async () => {
-    const cluster = await prepare(1, begin)
-    const { message } = vmRunState(cluster.state, vmOf(cluster)).hold!
-    expect(vmOf(cluster).status.conditions.find(({ type }) => type === 'Held')?.reason).toBe(kind)
-    expect(
-      cluster.attempt('UpdateVirtualMachine', { ...WEB, runPolicy: 'Always' })?.message,
-    ).toContain(message)
-    expect(
-      cluster.attempt('PowerVirtualMachine', { name: 'web', action: 'Restart' })?.message,
-    ).toContain(message)
+describe.each(HOLDS)(
+  'a VM that is kept stopped by a tenant suspension or cluster shutdown ($kind)',
+  ({ begin, end, kind }) => {
+    it('has the condition Held and refuses to start, but can be snapshotted and rolled back', async () => {
+      const cluster = await prepare(1, begin)
+      const { message } = vmRunState(cluster.state, vmOf(cluster)).hold!
+      expect(vmOf(cluster).status.conditions.find(({ type }) => type === 'Held')?.reason).toBe(kind)
+      expect(
+        cluster.attempt('UpdateVirtualMachine', { ...WEB, runPolicy: 'Always' })?.message,
+      ).toContain(message)
+      expect(
+        cluster.attempt('PowerVirtualMachine', { name: 'web', action: 'Restart' })?.message,
+      ).toContain(message)
 
-    cluster.run('CreateVmSnapshot', '', { name: 'final', labels: {}, virtualMachine: 'web' })
-    cluster.settle()
-    cluster.run('RollbackVirtualMachine', '', {
-      name: 'web',
-      snapshot: 'final',
-      restart: false,
-      requestId: '',
-    })
-    cluster.settle()
-    expect([failures(cluster), vmOf(cluster).status.phase]).toEqual([[], 'Stopped'])
+      cluster.run('CreateVmSnapshot', '', { name: 'final', labels: {}, virtualMachine: 'web' })
+      cluster.settle()
+      cluster.run('RollbackVirtualMachine', '', {
+        name: 'web',
+        snapshot: 'final',
+        restart: false,
+        requestId: '',
+      })
+      cluster.settle()
+      expect([failures(cluster), vmOf(cluster).status.phase]).toEqual([[], 'Stopped'])
 
-    end(cluster)
-    cluster.settle()
-    expect(vmOf(cluster).status.phase).toBe('Running')
-    expect(vmOf(cluster).status.conditions.map(({ type }) => type)).not.toContain('Held')
-  })
-
-  it('can be backed up from a pool that takes snapshots as full copies', async () => {
-    const cluster = await prepare(1, begin, ...SCENARIOS.BackupCreate[0].prepare!)
-    const { run, settle, state } = cluster
-    const pool = state.pools.get('a/p')!
-    const value = { ...pool, status: { ...pool.status, reflink: false } }
-    state.apply([{ kind: 'pool', id: 'a/p', value }], state.revision + 1)
-
-    const { name } = run('CreateBackup', '', {
-      name: 'final',
-      labels: {},
-      target: 't',
-      volume: '',
-      virtualMachine: 'web',
-      full: false,
+      end(cluster)
+      cluster.settle()
+      expect(vmOf(cluster).status.phase).toBe('Running')
+      expect(vmOf(cluster).status.conditions.map(({ type }) => type)).not.toContain('Held')
     })
 
-    settle()
-    expect(state.table('dataBackup').get(name)?.status.phase).toBe('Ready')
-  })
+    it('can be backed up from a pool that takes snapshots as full copies', async () => {
+      const cluster = await prepare(1, begin, ...SCENARIOS.BackupCreate[0].prepare!)
+      const { run, settle, state } = cluster
+      const pool = state.pools.get('a/p')!
+      const value = { ...pool, status: { ...pool.status, reflink: false } }
+      state.apply([{ kind: 'pool', id: 'a/p', value }], state.revision + 1)
 
-  it('leaves a node that enters maintenance mode', async () => {
-    const cluster = await prepare(3, begin)
-    cluster.run('DrainNode', '', { node: 'a', concurrency: 0, maintenanceSeconds: 0 })
-    cluster.settle()
+      const { name } = run('CreateBackup', '', {
+        name: 'final',
+        labels: {},
+        target: 't',
+        volume: '',
+        virtualMachine: 'web',
+        full: false,
+      })
 
-    expect(failures(cluster)).toEqual([])
-    expect(vmOf(cluster).status.node).not.toBe('a')
-  })
+      settle()
+      expect(state.table('dataBackup').get(name)?.status.phase).toBe('Ready')
+    })
 
-  it('is drained with its local disks, and waits for them if the hold ends first', async () => {
-    const cluster = await prepare(1, begin)
-    const { drain, operation = '' } = cluster.run('DrainNode', '', { node: 'a', concurrency: 1 })
-    expect(drain?.blockers).toEqual([])
+    it('is moved off a node that enters maintenance mode', async () => {
+      const cluster = await prepare(3, begin)
+      cluster.run('DrainNode', '', { node: 'a', concurrency: 0, maintenanceSeconds: 0 })
+      cluster.settle()
 
-    cluster.run('AdvanceRebalance', '', { operation })
-    end(cluster)
-    settleOffline(cluster)
+      expect(failures(cluster)).toEqual([])
+      expect(vmOf(cluster).status.node).not.toBe('a')
+    })
 
-    expect(failures(cluster)).toEqual([])
-    expect(vmOf(cluster).status).toMatchObject({ phase: 'Running', node: drain!.moves[0]!.toNode })
-  })
+    it('is moved with its local disks by a node drain, and does not start until the disks are copied', async () => {
+      const cluster = await prepare(1, begin)
+      const { drain, operation = '' } = cluster.run('DrainNode', '', { node: 'a', concurrency: 1 })
+      expect(drain?.blockers).toEqual([])
 
-  it('returns to its disks on a cordoned node if their move is cancelled', async () => {
-    const cluster = await prepare(1, begin, 'node cordon a')
-    await cluster.script('volume move x --from a --to b')
-    expect(vmOf(cluster).status.node).toBe('b')
+      cluster.run('AdvanceRebalance', '', { operation })
+      end(cluster)
+      settleOffline(cluster)
 
-    cluster.run('CancelOperation', '', { name: cluster.state.runningOperations()[0]!.meta.name })
-    end(cluster)
-    cluster.settle()
-    expect(vmOf(cluster).status).toMatchObject({ phase: 'Running', node: 'a' })
-  })
+      expect(failures(cluster)).toEqual([])
+      expect(vmOf(cluster).status).toMatchObject({
+        phase: 'Running',
+        node: drain!.moves[0]!.toNode,
+      })
+    })
 
-  it('does not return to a node that its rules exclude by then', async () => {
-    const cluster = await prepare(1, begin)
-    await cluster.script(
-      'volume move x --from a --to b',
-      'vm update web --nodes b',
-      'operation cancel volume/x',
-    )
-    end(cluster)
-    cluster.settle()
+    it('is assigned back to the cordoned node that has its disks if the move of a disk is cancelled', async () => {
+      const cluster = await prepare(1, begin, 'node cordon a')
+      await cluster.script('volume move x --from a --to b')
+      expect(vmOf(cluster).status.node).toBe('b')
 
-    expect(vmRunState(cluster.state, vmOf(cluster)).hold?.kind).toBe('DisksElsewhere')
-  })
+      cluster.run('CancelOperation', '', { name: cluster.state.runningOperations()[0]!.meta.name })
+      end(cluster)
+      cluster.settle()
+      expect(vmOf(cluster).status).toMatchObject({ phase: 'Running', node: 'a' })
+    })
 
-  it('has a disk migrated offline, and starts afterward', async () => {
-    const cluster = await prepare(1, begin, 'pool a q LVM_THIN 100GiB')
-    cluster.run('MigrateVolume', '', { volume: 'x', pool: 'q' })
-    end(cluster)
-    settleOffline(cluster)
+    it('stays stopped after a cancelled disk move if its placement rules now exclude the node that has its disks', async () => {
+      const cluster = await prepare(1, begin)
+      await cluster.script(
+        'volume move x --from a --to b',
+        'vm update web --nodes b',
+        'operation cancel volume/x',
+      )
+      end(cluster)
+      cluster.settle()
 
-    expect([failures(cluster), vmOf(cluster).status.phase]).toEqual([[], 'Running'])
-  })
+      expect(vmRunState(cluster.state, vmOf(cluster)).hold?.kind).toBe('DisksElsewhere')
+    })
 
-  it('has two minutes to stop, whatever grace period its tenant has chosen', async () => {
-    const cluster = await prepare(1)
-    cluster.run('PowerVirtualMachine', '', { name: 'web', action: 'Restart', graceSeconds: 86_400 })
-    begin(cluster)
+    it('can have a disk migrated offline to another pool, and starts only after the copy', async () => {
+      const cluster = await prepare(1, begin, 'pool a q LVM_THIN 100GiB')
+      cluster.run('MigrateVolume', '', { volume: 'x', pool: 'q' })
+      end(cluster)
+      settleOffline(cluster)
 
-    expect(deriveDesiredState(cluster.state, 'a').items).toMatchObject([
-      { intent: 'Absent', spec: { maxStopSeconds: 120 } },
-    ])
-  })
-})
+      expect([failures(cluster), vmOf(cluster).status.phase]).toEqual([[], 'Running'])
+    })
+
+    it('gets at most two minutes to shut down, even if its tenant chose a longer grace period', async () => {
+      const cluster = await prepare(1)
+      cluster.run('PowerVirtualMachine', '', {
+        name: 'web',
+        action: 'Restart',
+        graceSeconds: 86_400,
+      })
+      begin(cluster)
+
+      expect(deriveDesiredState(cluster.state, 'a').items).toMatchObject([
+        { intent: 'Absent', spec: { maxStopSeconds: 120 } },
+      ])
+    })
+  },
+)

@@ -18,7 +18,7 @@ function open(consoles: Consoles) {
   return { abort, console, over, read, sent }
 }
 
-it("delivers a VM's output in order, and forwards input", async () => {
+it("a console delivers the VM's output in order, and forwards input to the VM", async () => {
   const consoles = createConsoles()
   const { abort, console, over, read, sent } = open(consoles)
   console.write(bytes('ls'))
@@ -54,7 +54,7 @@ it('tells the reader why a console has closed, after all remaining output', asyn
   expect(await other.over).toContain('has disconnected')
 })
 
-it('closes without an error when the VM stops', async () => {
+it('a console closes without an error when its VM stops', async () => {
   const consoles = createConsoles()
   const { over, read, sent } = open(consoles)
   const ended = 'the VM has stopped'
@@ -63,7 +63,7 @@ it('closes without an error when the VM stops', async () => {
   expect(sent).toHaveLength(1)
 })
 
-it('keeps the newest output when the reader falls behind', async () => {
+it('a console keeps the newest output when its reader falls behind', async () => {
   const consoles = createConsoles()
   const console = consoles.open(n1, 'm1', () => undefined)
   for (let part = 0; part < 40; part++) {

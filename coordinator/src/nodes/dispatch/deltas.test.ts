@@ -26,7 +26,7 @@ describe('an agent that supports deltas', () => {
     expect(agent.document()).toEqual(deriveDesiredState(pipeline.state, 'n0'))
   })
 
-  it('gets a new volume without its existing replicas being derived again', async () => {
+  it("is sent a new volume without the coordinator recomputing the desired state of the node's other replicas", async () => {
     using cluster = await startTestDispatcher()
     const { clock, create, pipeline } = cluster
     const { state } = pipeline

@@ -20,8 +20,8 @@ async function begin(): Promise<Bench> {
 
 const phaseOf = (pipeline: Pipeline, node: string) => pipeline.state.nodes.get(node)?.status.phase
 
-describe('a session', () => {
-  it('answers a hello with a welcome and the full desired state', async () => {
+describe('an agent session', () => {
+  it("answers the agent's hello message with a welcome message and the full desired state", async () => {
     const { connect, clock } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -35,7 +35,7 @@ describe('a session', () => {
     ])
   })
 
-  it('always gets the desired state, even if the agent already has it', async () => {
+  it('always starts by sending the desired state, even if the agent already has it', async () => {
     const { connect, clock } = await begin()
     const first = connect('n0')
     await first.hello()
@@ -47,7 +47,7 @@ describe('a session', () => {
     expect(second.generations()).toEqual([generation])
   })
 
-  it('says which hardware sections are known', async () => {
+  it('tells the agent in the welcome message which hardware inventory sections are already stored, by hash', async () => {
     const { connect, clock } = await begin()
     const meta = { collectMs: 1, status: 'OK' as const, gaps: [], collectedAt: 1 }
     const section = { name: 'cpu' as const, meta: { ...meta, name: 'cpu' as const, sha256: 'aa' } }
@@ -103,7 +103,7 @@ describe('a session', () => {
     expect(dispatcher.presence(node)).toBeUndefined()
   })
 
-  it('accepts only one hello', async () => {
+  it('accepts only one hello message from the agent', async () => {
     const { connect } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -120,8 +120,8 @@ describe('a session', () => {
   })
 })
 
-describe('two sessions of a node', () => {
-  it('the newer ends the older', async () => {
+describe('when a node opens a second session', () => {
+  it('the older session is closed', async () => {
     const { connect, dispatcher } = await begin()
     const older = connect('n0')
     await older.hello()
@@ -136,7 +136,7 @@ describe('two sessions of a node', () => {
     expect(dispatcher.presence('n0')?.connected).toBe(true)
   })
 
-  it('only the newer is sent desired states', async () => {
+  it('only the newer session is sent desired states', async () => {
     const { connect, clock, create } = await begin()
     const older = connect('n0')
     await older.hello()
@@ -152,7 +152,7 @@ describe('two sessions of a node', () => {
     expect(newer.document()?.replicas.map(({ volume }) => volume)).toEqual(['v1'])
   })
 
-  it('late messages of the older are ignored', async () => {
+  it('late messages on the older session are ignored', async () => {
     const { connect, pipeline } = await begin()
     const older = connect('n0')
     await older.hello()
@@ -167,8 +167,8 @@ describe('two sessions of a node', () => {
   })
 })
 
-describe('a clone of a node', () => {
-  it('is rejected while the original is connected, with a single event', async () => {
+describe('a second agent with the identity of an existing node', () => {
+  it('is rejected as a clone while the original is connected, and only one event is raised', async () => {
     const { connect, clock, pipeline } = await begin()
     const node = connect('n0')
     await node.hello()
@@ -194,7 +194,7 @@ describe('a clone of a node', () => {
     expect(events[0]?.message).toMatch(/^two agents use this node's identity: 10\.0\.0\.1:1 stays/)
   })
 
-  it('is not suspected after heartbeats have stopped: a new boot ID means a reboot', async () => {
+  it('is accepted as a reboot if it has a new boot ID and the heartbeats of the original have stopped', async () => {
     const { connect, clock } = await begin()
     const before = connect('n0')
     await before.hello()
@@ -204,7 +204,7 @@ describe('a clone of a node', () => {
   })
 })
 
-describe('a desired state', () => {
+describe("a node's desired state", () => {
   it('is sent only once all the records that it derives from are durable', async () => {
     const { connect, clock, submit } = await begin()
     const agent = connect('n0')
@@ -252,7 +252,7 @@ describe('a desired state', () => {
     expect(agent.generations()).toEqual([generation, generation + 3])
   })
 
-  it('is sent again with the provisioned mark after an item is first reported', async () => {
+  it('is sent again with a replica marked as provisioned after the agent first reports that replica', async () => {
     const { connect, clock, create, pipeline } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -270,7 +270,7 @@ describe('a desired state', () => {
     expect(agent.document()).toMatchObject(marked)
   })
 
-  it('goes only to the nodes it concerns', async () => {
+  it('is sent only if a change affects that node', async () => {
     const { connect, clock, create } = await begin()
     const agent = connect('n1')
     await agent.hello()
@@ -281,7 +281,7 @@ describe('a desired state', () => {
   })
 })
 
-describe('the next desired state', () => {
+describe('the next desired state update for an agent', () => {
   /** A host that has been sent a document and has not stored it, with another change waiting. */
   async function waiting() {
     const world = await begin()
@@ -321,8 +321,8 @@ describe('the next desired state', () => {
   })
 })
 
-describe('reports', () => {
-  it('are committed in transaction-sized parts before the message counts as handled', async () => {
+describe('status reports from an agent', () => {
+  it('are split to fit store transactions, and count as handled only after all parts are committed', async () => {
     const { connect, clock, pipeline, submit } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -344,7 +344,7 @@ describe('reports', () => {
     expect(phases).toEqual(Array(40).fill('Ready'))
   })
 
-  it("and heartbeats update the node's in-memory presence", async () => {
+  it("together with heartbeats, update the node's last-seen time, applied generation and metrics in memory", async () => {
     const { connect, clock, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -368,8 +368,8 @@ describe('reports', () => {
   })
 })
 
-describe("the list of a volume's holders", () => {
-  it('is requested from the node, which may answer slowly', async () => {
+describe('the list of what uses a volume on a node, such as mounts,', () => {
+  it("is requested from the node's agent, and is still returned if the agent answers slowly", async () => {
     const { connect, dispatcher, clock } = await begin()
     const agent = connect('n0')
     await agent.hello({ tellsHolders: true })
@@ -400,7 +400,7 @@ describe("the list of a volume's holders", () => {
   })
 })
 
-describe('a console', () => {
+describe('a VM console', () => {
   it('is relayed to the node until the node disconnects', async () => {
     const { connect, dispatcher } = await begin()
     const agent = connect('n0')
@@ -420,7 +420,7 @@ describe('a console', () => {
 })
 
 describe('a screenshot request', () => {
-  it("returns the node's image or error, and fails without an answer", async () => {
+  it('returns the image or error that the node sends, and fails if the node does not answer', async () => {
     const { clock, connect, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -447,8 +447,8 @@ describe('a screenshot request', () => {
   })
 })
 
-describe('a node that says hello', () => {
-  it('counts as seen while its hello is being committed', async () => {
+describe('a node that opens a session', () => {
+  it('counts as alive while its hello message is still being committed', async () => {
     const { connect, clock, dispatcher } = await begin()
     expect(dispatcher.presence('n0')).toBeUndefined()
 
@@ -469,7 +469,7 @@ describe('a node that was marked offline', () => {
       reason: 'silent',
     })
 
-  it('loses its session, and is online again with its next hello', async () => {
+  it('loses its session, and is online again after its next hello message', async () => {
     const { connect, dispatcher, pipeline, clock } = await begin()
     const first = connect('n0')
     await first.hello()
@@ -482,7 +482,7 @@ describe('a node that was marked offline', () => {
     expect(phaseOf(pipeline, 'n0')).toBe('Online')
   })
 
-  it('while its hello was being committed must send another hello', async () => {
+  it('during the commit of its hello message is refused, and is online only after it connects again', async () => {
     const { connect, dispatcher, pipeline, clock } = await begin()
     const agent = connect('n0')
     const said = agent.say({ type: 'hello', hello: helloOf('n0', { bootId: 'boot-2' }) })
@@ -498,7 +498,7 @@ describe('a node that was marked offline', () => {
   })
 })
 
-describe('stopping', () => {
+describe('stopping the dispatcher', () => {
   it('ends every session and sends nothing more', async () => {
     const { connect, dispatcher, clock, create } = await begin()
     const agents = [connect('n0'), connect('n1')]
@@ -514,7 +514,7 @@ describe('stopping', () => {
     expect(clock.nextTimerAt()).toBeUndefined()
   })
 
-  it('refuses a session whose hello was in flight, since it would never be served', async () => {
+  it('refuses a session whose hello message is still being processed, since it would never be served', async () => {
     const { connect, dispatcher, clock } = await begin()
     const agent = connect('n0')
     const said = agent.say({ type: 'hello', hello: helloOf('n0', { bootId: 'boot-2' }) })

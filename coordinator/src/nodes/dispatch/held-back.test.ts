@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { convergedReport, helloOf } from '../../testing/index.ts'
 import { FLUSH_MS, startTestDispatcher } from './fixture.ts'
 
-it("does not count a report's time in the queue toward the heartbeat timeout", async () => {
+it("the time that an agent's report waits in the coordinator's queue does not count toward the heartbeat timeout", async () => {
   using bench = await startTestDispatcher()
   const { clock, dispatcher, pipeline } = bench
   let turn = Promise.resolve()

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { startTestDispatcher } from './fixture.ts'
 import { HOLDERS_TIMEOUT_MS } from './holders.ts'
 
-it('does not take the silence of a connected node for an unused volume', async () => {
+it('asking a connected node whether a volume is in use fails with UNAVAILABLE if the node does not answer', async () => {
   using bench = await startTestDispatcher()
   await bench.connect('n0').hello({ tellsHolders: true })
   const answer = bench.dispatcher.holdersOf('n0', ['volume-a']).catch((error) => error)
@@ -10,7 +10,7 @@ it('does not take the silence of a connected node for an unused volume', async (
   expect(await answer).toMatchObject({ code: 'UNAVAILABLE' })
 })
 
-it('stops waiting when the session ends', async () => {
+it("asking a node whether a volume is in use returns an unknown result as soon as the node's session ends", async () => {
   using bench = await startTestDispatcher()
   await bench.connect('n0').hello({ tellsHolders: true })
 

@@ -9,8 +9,8 @@ function setup(perSecond: number) {
   return { clock, pacer, served }
 }
 
-describe('the pacer', () => {
-  it('serves a single node within milliseconds, once for many requests', async () => {
+describe('the rate limiter for desired state updates', () => {
+  it('updates a single node within milliseconds, and merges repeated requests into one update', async () => {
     const { clock, pacer, served } = setup(100)
     pacer.request('n1')
     pacer.request('n1')
@@ -20,7 +20,7 @@ describe('the pacer', () => {
     expect(served).toEqual(['n1'])
   })
 
-  it('serves many waiting nodes in order and within the rate limit', async () => {
+  it('updates many waiting nodes in order and within the rate limit', async () => {
     const { clock, pacer, served } = setup(100)
     for (let i = 0; i < 50; i++) pacer.request(`n${i}`)
     await clock.advance(205)
@@ -30,7 +30,7 @@ describe('the pacer', () => {
     expect(served).toEqual(Array.from({ length: 50 }, (_, i) => `n${i}`))
   })
 
-  it('serves a node again if it is requested while being served', async () => {
+  it('updates a node again if a new request arrives during its update', async () => {
     const clock = createFakeClock()
     let count = 0
     const pacer = createPacer({

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { helloOf } from '../../testing/index.ts'
 import { FLUSH_MS, startTestDispatcher } from './fixture.ts'
 
-it('counts connected nodes as seen while the listener has a backlog, but no others', async () => {
+it('while the coordinator is behind on reading messages, connected nodes count as alive but disconnected nodes do not', async () => {
   using cluster = await startTestDispatcher()
   const { clock, dispatcher } = cluster
   let isBehind = false

@@ -52,7 +52,7 @@ it("computes a VM's CPU usage from the second sample on", () => {
   expect(ratesIn(mergeMetricsWithRates(second, told(31_000, 1)))).toMatchObject({ cpus: 0 })
 })
 
-it('keeps port counters until they expire, and ignores rates that the agent sends', () => {
+it('traffic counters of network ports are kept until they expire, and rates that the agent sends are ignored', () => {
   const rates = { receivedBytesPerSecond: 9e9, sentBytesPerSecond: 9e9 }
   const said = (collectedAt: number, sentBytes: number) =>
     at(collectedAt, { ports: { collectedAt, ports: [{ ...port(sentBytes), rates }] } })

@@ -11,7 +11,7 @@ import { createDispatcher } from './dispatcher.ts'
 
 const HOUR_MS = 3_600_000
 
-it('hardware replaced on an offline node counts as last seen when the node left', async () => {
+it("if a node's inventory changed while it was offline, the old value is recorded as last seen when the node went offline", async () => {
   const clock = createFakeClock()
   const state = createClusterState()
   const scene = { state, ...createStamps() }

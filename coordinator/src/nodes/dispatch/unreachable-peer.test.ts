@@ -44,7 +44,7 @@ beforeEach(() => {
   world.run('CreateVolume', 'data', { name: 'data', labels: {}, spec })
 })
 
-it('keeps quorum and the vote of a peer that boots without DRBD', () => {
+it('a replica keeps quorum enabled and keeps all its peers configured when a peer node boots without DRBD', () => {
   const before = desired()
   connect('n1', { capabilities: ['file'] })
   expect(desired().quorum).toBe(true)
@@ -55,19 +55,22 @@ it('keeps quorum and the vote of a peer that boots without DRBD', () => {
   expect(desired()).toEqual(before)
 })
 
-it.each(['127.0.0.1', '0.0.0.0', '::1', '::'])('never gives %s to an existing peer', (address) => {
-  connectAt('n1', address)
-  expect(peerAddress()).toBe('192.0.2.2')
+it.each(['127.0.0.1', '0.0.0.0', '::1', '::'])(
+  'if a node reports the unusable address %s, its DRBD peers are never told to connect to that address',
+  (address) => {
+    connectAt('n1', address)
+    expect(peerAddress()).toBe('192.0.2.2')
 
-  // The record loses its earlier address.
-  connect('n1', { capabilities: ['file'] })
-  connectAt('n1', address)
-  expect(peerAddress()).toMatch(/^203\.0\.113\./)
-  expect(reportedNodes()).toEqual(['node/n1'])
-  connectAt('n0', '2001:db8::1')
-  expect(peerAddress()).toMatch(/^100::/)
+    // The record loses its earlier address.
+    connect('n1', { capabilities: ['file'] })
+    connectAt('n1', address)
+    expect(peerAddress()).toMatch(/^203\.0\.113\./)
+    expect(reportedNodes()).toEqual(['node/n1'])
+    connectAt('n0', '2001:db8::1')
+    expect(peerAddress()).toMatch(/^100::/)
 
-  connectAt('n1', '2001:db8::2')
-  expect(peerAddress()).toBe('2001:db8::2')
-  expect(reportedNodes()).toEqual([])
-})
+    connectAt('n1', '2001:db8::2')
+    expect(peerAddress()).toBe('2001:db8::2')
+    expect(reportedNodes()).toEqual([])
+  },
+)

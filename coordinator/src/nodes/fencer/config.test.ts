@@ -16,12 +16,15 @@ async function read(content: string | Buffer, mode = 0o640): Promise<readonly Bm
   return await readConfig(path)
 }
 
-it.each(['utf8', 'utf16le'] as const)('reads %s with a BOM and CRLF', async (encoding) => {
-  const text = `\uFEFF${withSetting('password: 007').replaceAll('\n', '\r\n')}`
-  expect(await read(Buffer.from(text, encoding))).toMatchObject([
-    { node: 'n1', username: 'fencer', password: '007', automatic: true, delaySeconds: 10 },
-  ])
-})
+it.each(['utf8', 'utf16le'] as const)(
+  'reads a fencing configuration file in %s with a byte order mark and CRLF line endings',
+  async (encoding) => {
+    const text = `\uFEFF${withSetting('password: 007').replaceAll('\n', '\r\n')}`
+    expect(await read(Buffer.from(text, encoding))).toMatchObject([
+      { node: 'n1', username: 'fencer', password: '007', automatic: true, delaySeconds: 10 },
+    ])
+  },
+)
 
 it.each([
   ['address: redfish://192.0.2.1/redfish/v1/Systems/', 'nodes.n1.address must be'],
@@ -38,13 +41,16 @@ it.each([
   ['delaySeconds: 0', 'from 5 to 3600'],
   ['caFile: missing.pem', 'cannot read'],
   ['{}\n  n2: {}', 'n1 and n2 have the same address'],
-])('rejects %j without revealing the password', async (line, message) => {
-  const error = await read(withSetting(line)).then(() => 'accepted', errorChain)
-  expect(error).toContain(message)
-  expect(error).not.toContain('s3cret')
-})
+])(
+  'rejects the configuration line %j without revealing the password in the error',
+  async (line, message) => {
+    const error = await read(withSetting(line)).then(() => 'accepted', errorChain)
+    expect(error).toContain(message)
+    expect(error).not.toContain('s3cret')
+  },
+)
 
-it('rejects a file that is empty, too large or world-readable', async () => {
+it('rejects a fencing configuration file that is empty, too large or world-readable', async () => {
   expect(await read('nodes: {}')).toEqual([])
   await expect(read('')).rejects.toThrow('must be a YAML mapping')
   await expect(read('#'.repeat(2 ** 20 + 1))).rejects.toThrow('cannot read')

@@ -93,13 +93,16 @@ it.each<[string, Quirk]>([
     'needs an ETag',
     ({ headers, method }) => method === 'POST' && headers['if-match'] !== '"7"' && [428],
   ],
-])('switches each way once if the BMC %s', async (_, quirk) => {
-  const { driver, system } = await startBmc(quirk)
-  for (const wanted of ['Off', 'Off', 'On'] as const) await driver.switchPower(wanted)
-  expect(system.resets).toEqual(['ForceOff', 'ForceOn'])
-})
+])(
+  'powering a server off and on performs exactly one ForceOff and one ForceOn, even if the BMC %s',
+  async (_, quirk) => {
+    const { driver, system } = await startBmc(quirk)
+    for (const wanted of ['Off', 'Off', 'On'] as const) await driver.switchPower(wanted)
+    expect(system.resets).toEqual(['ForceOff', 'ForceOn'])
+  },
+)
 
-it('accepts a conflict if the server has just gone off', async () => {
+it('a power-off succeeds despite HTTP 409 from the BMC if the server has just turned off', async () => {
   const { driver } = await startBmc(onReset([409], 'Off'))
   await driver.switchPower('Off')
   expect(await driver.readPower()).toBe('Off')
@@ -127,10 +130,13 @@ it.each<[string, Quirk]>([
     ({ method, url }) =>
       method === 'POST' ? [202, {}, { location: '/task' }] : url === '/task' && [200, FAILED_TASK],
   ],
-])('reports "%s"', async (message, quirk) => {
-  const { driver } = await startBmc(quirk)
-  await expect(driver.switchPower('Off')).rejects.toThrow(message)
-})
+])(
+  'a power-off that fails at the BMC throws an error that contains "%s"',
+  async (message, quirk) => {
+    const { driver } = await startBmc(quirk)
+    await expect(driver.switchPower('Off')).rejects.toThrow(message)
+  },
+)
 
 it('does not retry a rejected login, which could lock the account', async () => {
   const { driver, system } = await startBmc(() => [401])
@@ -138,7 +144,7 @@ it('does not retry a rejected login, which could lock the account', async () => 
   expect(system.requestCount).toBe(1)
 })
 
-it('never takes a changing or missing state for Off', async () => {
+it('a server is never considered off while its power state is PoweringOff or missing', async () => {
   const { driver, system } = await startBmc(() => false)
   system.power = 'PoweringOff'
   expect(await driver.readPower()).toBe('On')

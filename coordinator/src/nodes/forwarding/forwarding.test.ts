@@ -144,7 +144,7 @@ async function take(from: AsyncIterable<Buffer>, count = Number.POSITIVE_INFINIT
   return messages
 }
 
-it('carries messages of every size both ways, whole and in order', async () => {
+it('a standby coordinator relays messages of every size between a node and the leader, intact and in order', async () => {
   const { context, forwarding, host, stream } = await startPair()
   expect(context.identity).toMatchObject({ kind: 'node', node: 'n1' })
   expect(forwarding.sessionCount()).toBe(1)
@@ -159,7 +159,7 @@ it('carries messages of every size both ways, whole and in order', async () => {
   }
 })
 
-it('bounds the buffer of a node that stops reading, and keeps serving other nodes', async () => {
+it('session forwarding buffers only a limited amount for a node that stops reading, and keeps serving other nodes', async () => {
   const { dial, host, leader, stream } = await startPair()
   await Promise.all([stream.send(Buffer.alloc(1)), host[Symbol.asyncIterator]().next()])
 
@@ -178,7 +178,7 @@ it('bounds the buffer of a node that stops reading, and keeps serving other node
   expect(taken).toBeLessThan(150)
 })
 
-it('leaves authorization to the leader, and forwards its errors unchanged', async () => {
+it("a standby coordinator leaves the authorization of nodes to the leader, and forwards the leader's errors unchanged", async () => {
   const { forwarding, host, standby, stream } = await startPair()
   const dial = await nodeAt(standby.address, 'stranger')
   await expect(dial().then(take)).rejects.toMatchObject({
@@ -191,7 +191,7 @@ it('leaves authorization to the leader, and forwards its errors unchanged', asyn
   expect(forwarding.sessionCount()).toBe(0)
 })
 
-it('distinguishes a node that disconnects from the loss of its standby coordinator', async () => {
+it('the leader can tell whether a node disconnected or the standby coordinator that forwarded its session was lost', async () => {
   const { context, dial, forwarding, host, leader, stream } = await startPair()
   await dial()
 
@@ -204,7 +204,7 @@ it('distinguishes a node that disconnects from the loss of its standby coordinat
   expect(second.context.way!.isLost()).toBe(true)
 })
 
-it("reports the backlog of the standby's listener to the leader", async () => {
+it('a standby coordinator tells the leader when it is behind on reading messages from nodes', async () => {
   const { context, standby } = await startPair()
   standby.role.behindMs = 3_600_000
   await vi.waitUntil(() => context.way!.behindMs() > 3_600_000, PATIENCE)
@@ -212,22 +212,25 @@ it("reports the backlog of the standby's listener to the leader", async () => {
   await vi.waitUntil(() => context.way!.behindMs() < 3_000, PATIENCE)
 })
 
-it.each(['another', 'itself'])('keeps a node connected until %s leads', async (who) => {
-  const { context, dial, host, leader, standby } = await startPair()
-  const next = who === 'itself' ? standby : await startCoordinator()
-  await leader.server.close(0)
-  await expect(take(host)).rejects.toMatchObject({ code: 'CANCELLED' })
+it.each(['another', 'itself'])(
+  "a standby coordinator keeps a node's new connection waiting until there is a leader again (new leader: %s)",
+  async (who) => {
+    const { context, dial, host, leader, standby } = await startPair()
+    const next = who === 'itself' ? standby : await startCoordinator()
+    await leader.server.close(0)
+    await expect(take(host)).rejects.toMatchObject({ code: 'CANCELLED' })
 
-  const again = dial()
-  await vi.waitUntil(() => standby.warnings.length > 0, PATIENCE)
+    const again = dial()
+    await vi.waitUntil(() => standby.warnings.length > 0, PATIENCE)
 
-  const leads = who === 'itself' ? { isLeading: true } : { leader: next.address }
-  Object.assign(standby.role, { leader: undefined }, leads)
-  await again
-  expect((await next.sessionAt(0)).context.peer).toBe(context.peer)
-})
+    const leads = who === 'itself' ? { isLeading: true } : { leader: next.address }
+    Object.assign(standby.role, { leader: undefined }, leads)
+    await again
+    expect((await next.sessionAt(0)).context.peer).toBe(context.peer)
+  },
+)
 
-it('turns nodes away with a warning after ten seconds without a usable leader', async () => {
+it('a standby coordinator refuses nodes with a warning after ten seconds without a usable leader', async () => {
   const [older, standby] = [await startCoordinator({ forwards: false }), await startCoordinator()]
   const fake = createFakeClock()
   standby.standBy(older.address, { clock: fake })
@@ -244,7 +247,7 @@ it('turns nodes away with a warning after ten seconds without a usable leader', 
   expect(standby.warnings).toEqual([{ leader: older.address, problem: expect.any(String) }])
 })
 
-it('forwards no sessions in a small cluster', async () => {
+it('a standby coordinator does not forward agent sessions in a small cluster', async () => {
   const [leader, standby] = [await startCoordinator(), await startCoordinator()]
   standby.standBy(leader.address, { clock: createFakeClock(), isWanted: () => false })
   const dial = await nodeAt(standby.address)

@@ -36,7 +36,7 @@ async function uploadImages(directory: string): Promise<ImageContent[]> {
   )
 }
 
-it('restores the images of a backup file, and reports a truncated one', async () => {
+it('uploaded VM images are restored from a cluster backup file, and a truncated image is reported', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-test-'))
   const path = join(directory.path, 'backup')
   const files = (await uploadImages(directory.path)).map(({ file }) => file)
@@ -56,7 +56,7 @@ it('restores the images of a backup file, and reports a truncated one', async ()
   }
 })
 
-it('stores one backup per run, ignores a truncated upload, and applies retention', async () => {
+it('a backup schedule stores one cluster backup per run, ignores a truncated upload, and applies its retention rules', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-test-'))
   const location = directory.path
   const clock = createFakeClock()

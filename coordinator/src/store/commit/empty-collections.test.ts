@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { shareEmptyCollections } from './empty-collections.ts'
 
-describe('a record with shared empty collections', () => {
+describe('a record whose empty arrays and objects are replaced by shared instances', () => {
   it('serializes to the text that it was parsed from', () => {
     fc.assert(
       fc.property(fc.jsonValue(), (value) => {
@@ -12,7 +12,7 @@ describe('a record with shared empty collections', () => {
     )
   })
 
-  it('uses the same immutable instances as other records', () => {
+  it('uses the same immutable empty instances as other records', () => {
     const parse = () => shareEmptyCollections(JSON.parse('{"labels":{},"disks":[{"tags":[]}]}'))
     const [one, other] = [parse(), parse()]
     expect(one.labels).toBe(other.labels)

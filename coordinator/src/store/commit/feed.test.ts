@@ -19,7 +19,7 @@ function follower(feed: WritableFeed, after: number) {
 /** Lets everything that is ready go on. */
 const settle = () => new Promise((resolve) => setImmediate(resolve))
 
-describe('following a feed', () => {
+describe('reading the feed of committed transactions', () => {
   it('begins after the requested revision, then waits for new transactions', async () => {
     const feed = createFeed(10, 100)
     for (const revision of [11, 12, 13]) feed.publish(commit(revision))
@@ -39,7 +39,7 @@ describe('following a feed', () => {
     }
   })
 
-  it('ends when its signal aborts, before or while it waits', async () => {
+  it('ends when its abort signal fires, either before or while it waits for a transaction', async () => {
     const feed = createFeed(0, 100)
     const waiting = follower(feed, 0)
     await settle()
@@ -72,7 +72,7 @@ describe('following a feed', () => {
   })
 })
 
-describe('a feed that has dropped old revisions', () => {
+describe('a transaction feed that has dropped old revisions', () => {
   it('fails a reader that starts at a dropped revision', async () => {
     const feed = createFeed(5, 2)
     await expect(follower(feed, 4).done).rejects.toMatchObject({
@@ -99,7 +99,7 @@ describe('a feed that has dropped old revisions', () => {
     await expect(reader.next()).rejects.toMatchObject({ reason: 'compacted' })
   })
 
-  it('gives every reader a sequence without gaps, or an error', async () => {
+  it('either gives a reader every transaction without gaps, or fails that reader with an error', async () => {
     const steps = fc.array(fc.constantFrom('publish', 'read'), { maxLength: 60 })
     await fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 5 }), steps, async (capacity, sequence) => {
@@ -128,7 +128,7 @@ describe('a feed that has dropped old revisions', () => {
   })
 })
 
-describe('a feed that has ended', () => {
+describe('a transaction feed that has ended', () => {
   it('delivers the remaining transactions, then throws the reason for the end', async () => {
     const feed = createFeed(0, 100)
     const end = new KeelsonError('UNAVAILABLE', 'loading anew')
@@ -146,8 +146,8 @@ describe('a feed that has ended', () => {
   })
 })
 
-describe('subscribers', () => {
-  it('are called in order until they stop', () => {
+describe('subscribers of the transaction feed', () => {
+  it('are called in order until they unsubscribe', () => {
     const feed = createFeed(0, 2)
     const seen: string[] = []
     const stop = feed.subscribe(({ revision }) => seen.push(`a${revision}`))

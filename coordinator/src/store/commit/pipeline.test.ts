@@ -109,7 +109,7 @@ function watched<T>(promise: Promise<T>): { readonly outcome: () => string } {
   return { outcome: () => outcome }
 }
 
-describe('a reply', () => {
+describe('the reply to a command', () => {
   it('is sent only once its transaction is durable', async () => {
     const { pipeline, disk, published, settle, flush } = startPipeline()
     const reply = watched(pipeline.submit(createClass('gold')))
@@ -120,7 +120,7 @@ describe('a reply', () => {
     expect([reply.outcome(), disk.revision, published.length]).toEqual(['done', 1, 1])
   })
 
-  it('to a command without writes waits until the state that it read is durable', async () => {
+  it('that writes nothing is delayed until the state that the command read is durable', async () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     await settle()
@@ -132,7 +132,7 @@ describe('a reply', () => {
     expect(again.outcome()).toBe('done')
   })
 
-  it('to a refused command waits until the cause of the refusal is durable', async () => {
+  it('that is refused is delayed until the write that caused the refusal is durable', async () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     void pipeline.submit(deleteClass('gold'))
@@ -144,7 +144,7 @@ describe('a reply', () => {
     expect(again.outcome()).toBe('NOT_FOUND')
   })
 
-  it('shows the record as its own command left it, with its resource version', async () => {
+  it('contains the record exactly as that command wrote it, with its resource version', async () => {
     const { pipeline, flush } = startPipeline()
     const created = pipeline.submit(createClass('gold'))
     const deleted = pipeline.submit(deleteClass('gold'))
@@ -156,7 +156,7 @@ describe('a reply', () => {
     expect(pipeline.state.classes.has('gold')).toBe(false)
   })
 
-  it('to a dry run shows the would-be result, and changes nothing', async () => {
+  it('in a dry run shows the would-be result, and the state stays unchanged', async () => {
     const { pipeline, disk, published, flush } = startPipeline()
     const { record, revision } = await pipeline.submit(createClass('gold', 3, true))
     await flush()
@@ -166,7 +166,7 @@ describe('a reply', () => {
     ])
   })
 
-  it('to a refused command is the refusal, and changes nothing', async () => {
+  it('that is refused is an error, and the state stays unchanged', async () => {
     const { pipeline, disk } = startPipeline()
     await expect(pipeline.submit(deleteClass('gold'))).rejects.toMatchObject({ code: 'NOT_FOUND' })
     expect([pipeline.state.revision, disk.revision]).toEqual([0, 0])
@@ -191,7 +191,7 @@ describe('a transaction beyond the limits of the store', () => {
   })
 })
 
-describe('readers', () => {
+describe('readers of the cluster state', () => {
   it('wait until the writes that they can see are durable, but not for later writes', async () => {
     const { pipeline, settle, flush } = startPipeline()
     const idle = watched(pipeline.settled())
@@ -207,7 +207,7 @@ describe('readers', () => {
   })
 })
 
-describe('followers', () => {
+describe('watchers of the transaction feed', () => {
   it('see transactions in order, each with the old and new values', async () => {
     const { pipeline, published, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
@@ -262,13 +262,13 @@ describe('followers', () => {
   })
 })
 
-describe('a store that refuses a transaction', () => {
+describe('when the store fails a transaction', () => {
   const faultAt = (nth: number, error: KeelsonError): MemoryFaults => {
     let commits = 0
     return { beforeCommit: () => (++commits === nth ? error : undefined) }
   }
 
-  it('fails all transactions in flight, and nothing later is acknowledged', async () => {
+  it('all transactions in flight fail, and no later transaction is acknowledged', async () => {
     const error = new KeelsonError('UNAVAILABLE', 'the cable is out')
     const bench = startPipeline(faultAt(2, error))
     const { pipeline, failures, disk, settle, flush } = bench
@@ -293,7 +293,7 @@ describe('a store that refuses a transaction', () => {
     expect([...disk.records.keys()].filter((key) => key.startsWith('class/'))).toEqual(['class/a'])
   })
 
-  it('ends every watch, so that no client waits on a feed without a writer', async () => {
+  it('every watch ends, so that no client waits for changes that will never come', async () => {
     const { pipeline, flush } = startPipeline(faultAt(2, new KeelsonError('UNAVAILABLE', 'gone')))
     const seen: number[] = []
     const watching = (async () => {
@@ -310,7 +310,7 @@ describe('a store that refuses a transaction', () => {
     expect([seen, ended.outcome(), lost.outcome()]).toEqual([[1], 'UNAVAILABLE', 'UNAVAILABLE'])
   })
 
-  it('says so when it is full', async () => {
+  it('the error says that the store is full if that is the cause', async () => {
     const full = new KeelsonError('RESOURCE_EXHAUSTED', '0 B free')
     const { pipeline, flush } = startPipeline(faultAt(1, full))
     const first = watched(pipeline.submit(createClass('a')))
@@ -321,7 +321,7 @@ describe('a store that refuses a transaction', () => {
     })
   })
 
-  it('may still have committed it, and a retry is safe', async () => {
+  it('the transaction may still have been committed, and retrying the command is safe', async () => {
     const { pipeline, disk, flush } = startPipeline({
       afterCommit: () => new KeelsonError('UNAVAILABLE', 'the answer got lost'),
     })
@@ -352,7 +352,7 @@ describe('a store that refuses a transaction', () => {
   })
 })
 
-describe('stopping', () => {
+describe('stopping the commit pipeline', () => {
   it('finishes the transactions in flight and accepts no more', async () => {
     const { pipeline, failures, flush } = startPipeline()
     const first = watched(pipeline.submit(createClass('a')))
@@ -368,7 +368,7 @@ describe('stopping', () => {
   })
 })
 
-describe('loading the state', () => {
+describe('loading the cluster state from the store', () => {
   const damaged: [name: string, key: string, text: string, message: string][] = [
     ['a key without a kind', 'zebra', '{"v":1,"r":{}}', 'store key "zebra" is not <kind>/<id>'],
     ['text that is not JSON', 'class/a', '{"v":1', 'record class/a is not readable'],
@@ -448,7 +448,7 @@ async function walkUntilCrash(
 
 describe('after a crash at any point of a random command sequence', () => {
   it.each(['beforeCommit', 'afterCommit'] as const)(
-    'the state equals an earlier state that has every acknowledged write (%s)',
+    'the recovered state equals a state from before the crash, and includes every acknowledged write (%s)',
     async (when) => {
       const crashAt = fc.integer({ min: 1, max: 80 })
       await fc.assert(
@@ -478,8 +478,8 @@ describe('after a crash at any point of a random command sequence', () => {
   })
 })
 
-describe('a state that follows the store', () => {
-  it("equals the leader's, although it gets only the latest value of each record", async () => {
+describe('a copy of the cluster state that is updated by watching the store', () => {
+  it("equals the leader's state, even if it receives only the latest value of each changed record", async () => {
     const together = fc.integer({ min: 1, max: 30 })
     await fc.assert(
       fc.asyncProperty(arbitraryWalks(60), together, async (actions, most) => {

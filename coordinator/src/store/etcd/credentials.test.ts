@@ -116,7 +116,7 @@ async function administer(path: string, body: object, token?: string): Promise<{
 }
 
 describe('the client of an etcd that invalidates tokens whenever its users change', () => {
-  it('gets a new token, and commits nothing twice', async () => {
+  it('gets a new auth token, and commits no transaction twice', async () => {
     const keys = generateKeyPairSync('rsa', {
       modulusLength: 2048,
       publicKeyEncoding: { type: 'spki', format: 'pem' },

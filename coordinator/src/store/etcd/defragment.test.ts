@@ -6,7 +6,7 @@ import { defragmentNext } from './defragment.ts'
 import { openEtcdStore } from './etcd.ts'
 import { startEtcd } from './fixture.ts'
 
-it('shrinks a mostly unused file, but not while another member is down', async () => {
+it('defragmentation shrinks a mostly unused etcd database file, but does not run while another etcd member is down', async () => {
   await using etcd = await startEtcd()
   const client = await createEtcdClient({ endpoints: [etcd.endpoint] })
   const degraded = await createEtcdClient({

@@ -159,7 +159,7 @@ describe('a leader whose main thread is blocked', () => {
   })
 })
 
-describe('a starved coordinator', () => {
+describe('a coordinator that is too slow to keep its etcd lease', () => {
   const { signal } = new AbortController()
 
   /** A client that records the leases it asks for, and whose first `expiring` end at once. */
@@ -181,7 +181,7 @@ describe('a starved coordinator', () => {
     return { client: { ...real, call }, seconds }
   }
 
-  it('campaigns again with a longer lease when one expires before it is used', async () => {
+  it('retries the leader election with a longer lease if its lease expires before it is used', async () => {
     const { client, seconds } = await starved(2)
     const leading = await campaign(client, { ...parts, name: 'slow' }, signal)
     expect(await findLeader(client)).toBe('slow')
@@ -189,7 +189,7 @@ describe('a starved coordinator', () => {
     await leading.resign()
   })
 
-  it('asks for a longer lease for ten minutes after it has lost one', async () => {
+  it('requests longer leases during the ten minutes after it has lost a lease', async () => {
     const client = await connect()
     const clock = createFakeClock()
     const length = createLeaseLength(clock)
@@ -211,7 +211,7 @@ describe('a starved coordinator', () => {
 })
 
 describe('an etcd that does not answer for a while', () => {
-  it('is reported while a coordinator waits for it', async () => {
+  it('is reported as a problem while a coordinator waits for it', async () => {
     const client = await createEtcdClient({ endpoints: ['127.0.0.1:1'] })
     const stop = new AbortController()
     const reportedError = new Promise((onError) => {
@@ -223,7 +223,7 @@ describe('an etcd that does not answer for a while', () => {
     client.close()
   })
 
-  it('delays commits, and each happens once', async () => {
+  it('delays commits, but each commit is applied exactly once', async () => {
     const client = await connect()
     const store = await openEtcdStore(client, parts)
     const before = await store.commit(put('a', '0'))

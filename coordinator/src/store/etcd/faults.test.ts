@@ -35,7 +35,7 @@ async function connect(options: Partial<Parameters<typeof createEtcdClient>[0]> 
   return client
 }
 
-describe('an etcd with users', () => {
+describe('an etcd with user authentication', () => {
   let directory: string
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'keelson-etcd-users-'))
@@ -77,13 +77,13 @@ describe('an etcd with users', () => {
   it.each([
     ['a wrong password', () => userWith('guess')],
     ['no user', async () => ({})],
-  ])('refuses %s at once', async (_, user) => {
+  ])('immediately refuses %s', async (_, user) => {
     const client = await connect(await user())
     await expect(openEtcdStore(client, parts)).rejects.toMatchObject({ code: 'UNAUTHENTICATED' })
   })
 })
 
-describe('an etcd without space', () => {
+describe('when etcd runs out of space', () => {
   /** What `etcdctl` does by the same call. */
   async function administer(path: string, body: object): Promise<void> {
     const url = `http://${etcd.endpoint}/v3/${path}`
@@ -101,7 +101,7 @@ describe('an etcd without space', () => {
     }
   }
 
-  it('has its quota read again after a probe has timed out', async () => {
+  it("the store reads etcd's space quota again after a probe has timed out", async () => {
     etcd = await startEtcd('--quota-backend-bytes', '60000000')
     const client = await connect()
     const store = await openEtcdStore(client, parts)
@@ -122,7 +122,7 @@ describe('an etcd without space', () => {
     await store.close()
   })
 
-  it('causes an early warning, refuses writes, and recovers when space is freed', async () => {
+  it('the store warns in advance, then refuses writes, and recovers when space is freed', async () => {
     etcd = await startEtcd('--quota-backend-bytes', '60000000')
     const client = await connect()
     const store = await openEtcdStore(client, parts)
@@ -158,7 +158,7 @@ describe('an etcd without space', () => {
   })
 })
 
-describe('a lease that is lost during a commit', () => {
+describe('losing the leader lease during a commit', () => {
   it('stops further writes, and the commit happens at most once', async () => {
     etcd = await startEtcd()
     const shared = createSharedStore(await connect(), { ...parts, name: 'one', version: '' })

@@ -11,24 +11,27 @@ async function connect(...members: readonly Pick<TestEtcd, 'endpoint'>[]): Promi
   return client
 }
 
-it.each(['different', 'equal'])('finds separate clusters with %s IDs', async (ids) => {
-  const peer = `http://127.0.0.1:${await freePort()}`
-  const flags =
-    ids === 'equal'
-      ? [`--initial-advertise-peer-urls=${peer}`, `--initial-cluster=default=${peer}`]
-      : []
+it.each(['different', 'equal'])(
+  'detects that two endpoints belong to separate etcd clusters when the cluster IDs are %s',
+  async (ids) => {
+    const peer = `http://127.0.0.1:${await freePort()}`
+    const flags =
+      ids === 'equal'
+        ? [`--initial-advertise-peer-urls=${peer}`, `--initial-cluster=default=${peer}`]
+        : []
 
-  await using a = await startEtcd(...flags)
-  await using b = await startEtcd(...flags)
-  const client = await connect(a, b)
-  const message = `${a.endpoint} is not in the same etcd cluster as ${b.endpoint}`
-  await expect.poll(() => readMembership(client)).toMatchObject({ separateClusters: message })
-  await expect
-    .poll(() => checkOneCluster(client).catch((error) => error.code))
-    .toBe('FAILED_PRECONDITION')
-})
+    await using a = await startEtcd(...flags)
+    await using b = await startEtcd(...flags)
+    const client = await connect(a, b)
+    const message = `${a.endpoint} is not in the same etcd cluster as ${b.endpoint}`
+    await expect.poll(() => readMembership(client)).toMatchObject({ separateClusters: message })
+    await expect
+      .poll(() => checkOneCluster(client).catch((error) => error.code))
+      .toBe('FAILED_PRECONDITION')
+  },
+)
 
-it('counts each voter once, whichever endpoints are configured', async () => {
+it('counts each voting etcd member once, even if the configured endpoints omit members or list one twice', async () => {
   await using stack = new AsyncDisposableStack()
   const [a, b, c] = (await startEtcdCluster(['127.0.0.11', '127.0.0.12', '127.0.0.13'])).map(
     (member) => stack.use(member),

@@ -27,14 +27,14 @@ describe('paged reads from etcd', () => {
   const keys = ['a', 'a.', 'a/1', 'a/2', 'a/3/x', 'a0', 'ab/1', 'ab/2', 'b', 'c/', 'c/1', '~/~']
 
   it.each(['', 'a', 'a/', 'a/3', 'ab', 'c/', 'x'])(
-    'return every record under "%s" once',
+    'return every record under the prefix "%s" exactly once',
     (prefix) => {
       const wanted = keys.filter((key) => key.startsWith(prefix))
       for (const most of [1, 2, 3, 5, 100]) expect(readAll(keys, prefix, most).read).toEqual(wanted)
     },
   )
 
-  it('bound their key range, so that etcd does not count all other kinds per page', () => {
+  it('limit their key range, so that etcd does not count the keys of all other record kinds for each page', () => {
     const many = [...'abcde'].flatMap((kind) =>
       Array.from({ length: 200 }, (_, index) => `${kind}/${100 + index}`),
     )

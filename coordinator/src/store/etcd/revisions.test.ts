@@ -17,11 +17,11 @@ function etcd(knows: (at: number) => boolean): EtcdClient {
   return { call } as unknown as EtcdClient
 }
 
-describe('the etcd revision of a store revision', () => {
+describe('looking up the etcd revision that corresponds to a Keelson store revision', () => {
   const find = (client: EtcdClient, revision: number) =>
     findEtcdRevision(client, etcdKeyLayout('/keelson'), revision)
 
-  it('is found among the uncompacted revisions', async () => {
+  it('succeeds if etcd has not compacted that revision', async () => {
     expect(
       await find(
         etcd(() => true),
@@ -42,7 +42,7 @@ describe('the etcd revision of a store revision', () => {
     ).toBe(101)
   })
 
-  it('is reported as compacted if the revision before it is gone', async () => {
+  it('fails with "compacted" if etcd has compacted the preceding revision', async () => {
     const gone = { code: 'OUT_OF_RANGE', reason: 'compacted' }
     await expect(
       find(
@@ -52,7 +52,7 @@ describe('the etcd revision of a store revision', () => {
     ).rejects.toMatchObject(gone)
   })
 
-  it('is not confused with a later revision when a lagging member answers', async () => {
+  it('does not return a later revision when a lagging etcd member answers', async () => {
     let asked = 0
     // The third question goes to a member that has come to 70 only.
     const client = etcd((at) => ++asked !== 3 || at <= 70)

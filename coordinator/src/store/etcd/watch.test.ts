@@ -45,7 +45,7 @@ async function take(watch: AsyncIterable<readonly Change[]>, count: number): Pro
   return changes
 }
 
-it('shows every change from a revision on, old and new', async () => {
+it('a watch delivers every change from its start revision on, both past changes and those committed later', async () => {
   const base = await store.commit(writes(put('v/a', '0')))
   const commit = (...operations: Operation[]) => store.commit(writes(...operations))
   const first = await commit(put('v/a', '1'), put('v/b', '1'))
@@ -62,7 +62,7 @@ it('shows every change from a revision on, old and new', async () => {
   ])
 })
 
-it('waits for a future revision', async () => {
+it('a watch that starts at a future revision waits for that revision', async () => {
   const future = store.revision + 2
   const changes = take(watch(future), 1)
   await store.commit(writes(put('a', '1')))
@@ -70,7 +70,7 @@ it('waits for a future revision', async () => {
   expect(await changes).toEqual([{ revision: future, key: 'a', value: '2' }])
 })
 
-it('continues a snapshot without a gap or a repeat', async () => {
+it("a watch that starts after a snapshot's revision neither misses nor repeats a change", async () => {
   const commits: Promise<number>[] = []
   for (let index = 0; index < 40; index++) {
     commits.push(store.commit(writes(put(`k${index % 7}`, String(index)))))
@@ -97,7 +97,7 @@ it('continues a snapshot without a gap or a repeat', async () => {
   expect([...state].sort()).toEqual(now.records.map(({ key, value }) => [key, value]))
 })
 
-it('never splits the changes of one revision', async () => {
+it('a watch always delivers the changes of one revision together', async () => {
   const from = store.revision + 1
   for (let index = 0; index < 60; index++) {
     await store.commit(
@@ -113,7 +113,7 @@ it('never splits the changes of one revision', async () => {
   }
 })
 
-it('reports a deletion once, at its first revision, even if it is repeated', async () => {
+it('a watch reports a key that is deleted repeatedly only once, at the revision of the first deletion', async () => {
   const from = (await store.commit(writes(put('a', '1')))) + 1
   const [first = 0] = await Promise.all([
     store.commit(writes(remove('a'), put('b', '1'))),
@@ -126,13 +126,13 @@ it('reports a deletion once, at its first revision, even if it is repeated', asy
   ])
 })
 
-it('ends when its signal aborts', async () => {
+it('a watch ends when its abort signal fires', async () => {
   const changes = take(watch(store.revision + 1), 1)
   abort.abort()
   expect(await changes).toEqual([])
 })
 
-it('refuses compacted revisions and goes on after them', async () => {
+it('a watch is refused if it starts at a compacted revision, but works from a later revision', async () => {
   const revisions: number[] = []
   for (const value of ['1', '2', '3', '4']) {
     revisions.push(await store.commit(writes(put('a', value))))
@@ -149,7 +149,7 @@ it('refuses compacted revisions and goes on after them', async () => {
   expect((await store.get('a'))?.value).toBe('4')
 })
 
-it('goes on after the store was reopened', async () => {
+it('watching still works after the store was reopened', async () => {
   const revision = await store.commit(writes(put('a', '1')))
   await store.close()
   const reopened = await openEtcdStore(client, parts)
@@ -158,7 +158,7 @@ it('goes on after the store was reopened', async () => {
   expect(await changes).toEqual([{ revision: next, key: 'a', value: '2' }])
 })
 
-it('follows the store after a restore has skipped revisions', async () => {
+it('a watch still delivers changes after a restore has skipped revision numbers', async () => {
   const restored = await store.commit({ ...writes(put('a', '1')), minRevision: 2 ** 41 })
   await store.commit(writes(put('b', '1')))
 

@@ -14,7 +14,7 @@ const value = fc.string({ unit: 'binary' })
 const revision = fc.nat({ max: 2 ** 48 - 1 })
 
 describe('a stored record', () => {
-  it('is read as it was written', () => {
+  it('is read back exactly as it was written', () => {
     fc.assert(
       fc.property(key, revision, value, (key, modRevision, value) => {
         const bytes = encodeRecord(key, modRevision, value)
@@ -24,7 +24,7 @@ describe('a stored record', () => {
     )
   })
 
-  it('with any one byte changed is damaged', () => {
+  it('is detected as damaged if any single byte is changed', () => {
     fc.assert(
       fc.property(key, revision, value, fc.nat(), fc.integer({ min: 1, max: 255 }), (...args) => {
         const [key, modRevision, value, at, change] = args
@@ -36,7 +36,7 @@ describe('a stored record', () => {
     )
   })
 
-  it('counts as damaged under another key, when truncated, or below the minimum size', () => {
+  it('is detected as damaged if it is read under another key, truncated, or below the minimum size', () => {
     const bytes = encodeRecord('a', 1, 'value')
     expect(decodeRecord('b', bytes)).toBeUndefined()
 
@@ -46,7 +46,7 @@ describe('a stored record', () => {
   })
 })
 
-describe('a digest', () => {
+describe('the digest of all records', () => {
   it('depends on the set of records, not on the order of writes', () => {
     const checksums = ['x', 'y', 'z'].map((text) => storedChecksum(encodeRecord('k', 1, text)))
     const [x = 0, y = 0, z = 0] = checksums

@@ -39,7 +39,7 @@ describe('a store whose process is killed', () => {
   const acknowledged: number[] = []
 
   it.each([1, 7, 40, 230, 1100, 33, 410, 90])(
-    'loses nothing after %i more acknowledged commits',
+    'keeps every acknowledged commit when the kill comes after %i further commits',
     async (count) => {
       acknowledged.push(...(await writeAndKill(directory, count)))
       const store = await openLmdbStore({ directory, create: false })

@@ -126,17 +126,20 @@ describe('a damaged store file', () => {
     ['all pages zero', () => edited((b) => b.fill(0, 2 * PAGE)), 'is of transaction 0'],
   ]
 
-  it.each(cases)('%s', async (_, damage, message) => {
-    const error = await openContent(damage())
-    expect(error).toMatchObject({
-      code: 'DATA_LOSS',
-      message: expect.stringMatching(/data\.mdb is damaged in \d+( or more)? places$/),
-      details: expect.arrayContaining([expect.stringContaining(message)]),
-    })
-    expect((error as KeelsonError).details.at(-1)).toContain('keelson cluster restore')
-  })
+  it.each(cases)(
+    'is refused with DATA_LOSS and the advice to restore a backup (damage: %s)',
+    async (_, damage, message) => {
+      const error = await openContent(damage())
+      expect(error).toMatchObject({
+        code: 'DATA_LOSS',
+        message: expect.stringMatching(/data\.mdb is damaged in \d+( or more)? places$/),
+        details: expect.arrayContaining([expect.stringContaining(message)]),
+      })
+      expect((error as KeelsonError).details.at(-1)).toContain('keelson cluster restore')
+    },
+  )
 
-  it('names every damaged record', async () => {
+  it('is refused with an error that names every damaged record', async () => {
     const error = await openContent(replaced(' 98 ', ' 97 '))
     const damages = (error as KeelsonError).details.filter((line) => line.startsWith('record "k/'))
     const changed = expected.filter(({ value }) => value.includes(' 98 ')).map(({ key }) => key)
@@ -144,7 +147,7 @@ describe('a damaged store file', () => {
     expect(damages).toEqual(changed.sort().map((key) => `record "${key}" fails its checksum`))
   })
 
-  it('with a page the disk never wrote is refused wherever that page is', async () => {
+  it('is refused if the disk lost the write of a page, wherever in the file that page is', async () => {
     const outcomes: string[] = []
     for (let at = 2 * PAGE; at < older.length; at += PAGE) {
       const before = older.subarray(at, at + PAGE)
@@ -162,7 +165,7 @@ describe('a damaged store file', () => {
     expect(new Set(outcomes)).toEqual(new Set(['DATA_LOSS', 'harmless']))
   })
 
-  it('is refused or harmless, and never causes a crash, whatever the damage', async () => {
+  it('never causes a crash: either the file is refused or the damage is harmless', async () => {
     const outcomes = new Map<string, number>()
     for (let seed = 1; seed <= 200; seed++) {
       const rng = seededRng(seed)

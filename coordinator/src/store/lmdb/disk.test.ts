@@ -145,7 +145,7 @@ describe.each([
     await store.close()
   })
 
-  it('is not created on a full disk', async () => {
+  it('cannot be created while there is no free space', async () => {
     fillUp(0)
     const directory = join(mountPoint, 'store')
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({ code: 'RESOURCE_EXHAUSTED' })
@@ -203,7 +203,7 @@ describe('a store on a disk that fails', () => {
 })
 
 describe('a store whose server loses power', () => {
-  it('has everything it acknowledged, from the first commit on', async () => {
+  it('keeps every acknowledged commit, including the very first', async () => {
     // What the loop device's file holds is what reached the disk; the rest is in the page cache of
     // the file system above and is what a power cut takes away.
     const image = makeImage(join(root, 'image'), 12 * MIB)

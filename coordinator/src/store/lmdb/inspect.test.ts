@@ -75,7 +75,7 @@ function inspectEdited(edit: (bytes: Buffer, fields: Fields) => void): readonly 
   return inspectLmdbFile(path, () => undefined).damages
 }
 
-describe('inspecting a file', () => {
+describe('inspecting an LMDB file', () => {
   it('visits every record in order and accounts for every page', () => {
     const keys: string[] = []
     const inspection = inspectLmdbFile(file, (key) => {
@@ -92,7 +92,7 @@ describe('inspecting a file', () => {
     expect(freePages).toBeGreaterThan(0)
   })
 
-  it('reports what the visitor finds', () => {
+  it('reports the damage that the per-record callback returns', () => {
     const { damages } = inspectLmdbFile(file, (key) =>
       key.toString() === 'k33' ? 'k33 is bad' : undefined,
     )
@@ -243,7 +243,7 @@ describe('inspecting a file', () => {
     expect(inspectEdited(edit).join('\n')).toMatch(message)
   })
 
-  it('relies on the digest for damage that no single page reveals', async () => {
+  it('misses a stale but intact page, which the digest of all records detects when the store is opened', async () => {
     const bytes = Buffer.from(whole)
     const { find, nodes, node, key } = fieldsOf(bytes)
     const { leaf } = find('k40')

@@ -104,7 +104,7 @@ describe("an lmdb store's directory", () => {
     await (await openLmdbStore({ directory })).close()
   })
 
-  it('does not depend on an old lock file', async () => {
+  it('can be opened regardless of a leftover lock file', async () => {
     const store = await openLmdbStore({ directory })
     await put(store, 'a', 'kept')
     await store.close()
@@ -118,7 +118,7 @@ describe("an lmdb store's directory", () => {
     }
   })
 
-  it('that a newer program wrote is refused', async () => {
+  it('is refused if a newer version wrote it', async () => {
     const options = { directory, create: true, mapSizeBytes: 1024 ** 2 }
     const { database, header } = await openLmdbFile(options)
     database.transactionSync(() => putHeader(database, { ...header, version: 2 }))
@@ -130,7 +130,7 @@ describe("an lmdb store's directory", () => {
     })
   })
 
-  it('that cannot be read or created raises UNAVAILABLE', async () => {
+  it('causes an UNAVAILABLE error if it cannot be read or created', async () => {
     writeFileSync(join(root, 'deep'), 'a file')
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   })
@@ -200,7 +200,7 @@ describe('an lmdb store', () => {
     await reopened.close()
   })
 
-  it('in which a restore was interrupted does not open', async () => {
+  it('refuses to open after an interrupted restore', async () => {
     const path = join(directory, 'backup.jsonl')
     const source = await openLmdbStore({ directory: join(directory, 'source') })
     for (const key of ['a', 'b', 'c']) await put(source, key)

@@ -19,7 +19,7 @@ beforeEach(async () => {
 })
 afterEach(() => rm(directory, { recursive: true }))
 
-it('stores each chunk once, also across a restart, and serves only complete files', async () => {
+it('each chunk of an upload is stored once, even across a restart, and only complete files can be read', async () => {
   const uploads = openUploads(directory, 0)
   const twice = [piece(0, 'keel'), piece(0, 'keel'), piece(6, 'n')]
   expect(await Promise.all(twice.map(uploads.write))).toEqual([4, 4, 4])
@@ -31,7 +31,7 @@ it('stores each chunk once, also across a restart, and serves only complete file
   expect(await next.write(piece(0, 'other'))).toBe(7)
 })
 
-it('refuses a wrong checksum, oversized data, and a path in place of a checksum', async () => {
+it('an upload is refused if it has a wrong checksum, too much data, or a file path in place of a checksum', async () => {
   const { read, write } = openUploads(directory, 0)
   await expect(write(piece(0, 'kielson'))).rejects.toMatchObject({ code: 'DATA_LOSS' })
   expect(await readdir(directory)).toEqual([])
@@ -42,7 +42,7 @@ it('refuses a wrong checksum, oversized data, and a path in place of a checksum'
   await expect(read('../store/data.mdb', 0)).rejects.toThrow('is not 64 hexadecimal digits')
 })
 
-it('a sweep keeps files that are recent or that an image refers to', async () => {
+it('the cleanup of uploads keeps files that are recent or that an image refers to', async () => {
   const uploads = openUploads(directory, 0)
   await uploads.write(piece(0, 'keelson'))
   await uploads.sweep(0, new Set())

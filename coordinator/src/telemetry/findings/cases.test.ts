@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createTable } from '../../state/index.ts'
 import { createCaseFinder } from './cases.ts'
 
-it('scans all records once, and then only changed records', () => {
+it('the search for problems examines all records on its first run, and only changed records on later runs', () => {
   const seen: string[] = []
   const casesOf = createCaseFinder<number>((value, id) => {
     seen.push(id)

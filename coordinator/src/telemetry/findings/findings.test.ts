@@ -22,7 +22,7 @@ it('reports nothing for a healthy cluster', () => {
   expect(findingsOf(createPopulatedWorld().state, well)).toEqual([])
 })
 
-it('attributes a dead coordinator and etcd member to their offline node', () => {
+it('reports an offline node as the cause when the coordinator and etcd member on that node are down', () => {
   const { state } = createPopulatedWorld()
   const node = state.nodes.get('n1')!
   const value = { ...node, status: { ...node.status, phase: 'Offline' as const } }
@@ -43,7 +43,7 @@ it('attributes a dead coordinator and etcd member to their offline node', () => 
   expect(causes('n1', 'n2')).toContainEqual(['StoreMemberUnwell', undefined])
 })
 
-it('reports suspect components, and nodes without switch redundancy', () => {
+it('reports suspect hardware components, and nodes without switch redundancy', () => {
   const { state } = createPopulatedWorld()
   const fact = (section: string, facts: object) => ({
     kind: 'inventory' as const,
@@ -63,7 +63,7 @@ it('reports suspect components, and nodes without switch redundancy', () => {
   ])
 })
 
-it('reports links separately from other components, grouped by fault', () => {
+it('reports faulty network links separately from other hardware components, grouped by fault', () => {
   const { state } = createPopulatedWorld()
   const link = (id: string, ...codes: string[]) => ({
     id,
@@ -91,7 +91,7 @@ it('reports links separately from other components, grouped by fault', () => {
   ])
 })
 
-it('groups the same problem of many resources into one finding, most urgent first', () => {
+it('merges a problem that many resources have into one finding, and lists the most urgent findings first', () => {
   const { run, state } = createPopulatedWorld()
   for (const node of ['n0', 'n1']) {
     run('SetNodePhase', node, { node, phase: 'Offline', reason: 'silent' })
@@ -128,7 +128,7 @@ it('groups the same problem of many resources into one finding, most urgent firs
   expect(found[3]?.effect).toBe('in 30 days; after that no node can connect')
 })
 
-it('reports a missing or old backup, but accepts weekly backups', () => {
+it('reports a missing or outdated backup, but does not treat weekly backups as outdated', () => {
   const { run, state } = createPopulatedWorld()
   const { createdAt } = state.cluster.get('info')!
   const told = (now: number) =>

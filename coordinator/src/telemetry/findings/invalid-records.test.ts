@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createPopulatedWorld } from '../../testing/index.ts'
 import { findingsOf } from './findings.ts'
 
-it('names invalid stored records until they are repaired or deleted', () => {
+it('invalid stored records are listed in a finding until they are repaired or deleted', () => {
   const { run, state } = createPopulatedWorld()
   const findings = () =>
     findingsOf(state, { now: 0, caExpiresAt: 2 ** 50, members: [], controllers: [] })

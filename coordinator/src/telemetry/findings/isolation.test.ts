@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { createPopulatedWorld, helloOf } from '../../testing/index.ts'
 import { isolationFindings } from './isolation.ts'
 
-it('names an old agent only while it has a pool that it does not zero', () => {
+it('a node is reported as an isolation risk only if it has a thick LVM pool and an agent too old to zero volumes there', () => {
   const world = createPopulatedWorld()
 
   const subjectsWith = (agentVersion: string): string[] => {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { createDecideScript, createWorld } from '../../testing/index.ts'
 import { convergenceFindings } from './convergence.ts'
 
-it('reports a failed bridge, and its router until the gateway has moved', async () => {
+it("a failed bridge is reported, and so is the router that uses it until the router's gateway moves to another node", async () => {
   const world = createWorld()
 
   async function findingsAfter(...commands: string[]): Promise<string[]> {

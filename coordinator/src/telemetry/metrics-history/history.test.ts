@@ -87,7 +87,7 @@ describe('metrics history files', () => {
     })
   })
 
-  it('keep one week at 15 minutes and five weeks at two hours, and nothing older', async () => {
+  it('keep one week at 15-minute resolution, five weeks at two-hour resolution, and nothing older', async () => {
     const history = openHistory()
     const now = START_MS + 60 * DAY_MS
     await tell(history, START_MS, now, 2 * HOUR_MS)
@@ -118,7 +118,7 @@ describe('metrics history files', () => {
     })
   })
 
-  it('include a node that appeared late in the interval', async () => {
+  it('include a node that first appeared late in a sampling interval', async () => {
     const history = openHistory()
     const both = [one('node/a', { load: 1 }), one('node/b', { load: 2 })]
     await history.record(START_MS, () => both.slice(0, 1))
@@ -128,7 +128,7 @@ describe('metrics history files', () => {
     expect(await valuesOf(history, START_MS + HOUR_MS, { level, of: 'node/b' })).toEqual({ 0: 2 })
   })
 
-  it('return the metrics of one resource among many', async () => {
+  it("return only the requested resource's metrics when they hold many resources", async () => {
     const history = openHistory()
     const load = (at: number, n: number) => (at * 7_919 + n) % 1_000
     const all = (at: number) =>
@@ -156,7 +156,7 @@ describe('metrics history files', () => {
   })
 })
 
-describe('metrics history under file faults', () => {
+describe('the metrics history, when file errors occur,', () => {
   const [now, first] = [START_MS + HOUR_MS, /-1m-/]
   /** The one file of minutes. */
   const file = async () =>
@@ -187,7 +187,7 @@ describe('metrics history under file faults', () => {
     expect(await valuesOf(openHistory(), now)).toEqual({ 0: 0, 1: 1, 5: 5 })
   })
 
-  it('never returns a false value, whichever bit is flipped', async () => {
+  it('never returns a wrong value, whichever bit of a file is flipped', async () => {
     await tell(openHistory(), START_MS, START_MS + 4 * MINUTE_MS)
     const path = await file()
     const whole = await readFile(path)
@@ -214,7 +214,7 @@ describe('metrics history under file faults', () => {
     expect(names.filter((name) => strange.includes(name))).toEqual([])
   })
 
-  it('pauses only while the disk is nearly full', async () => {
+  it('pauses recording while the disk is nearly full, and resumes afterwards', async () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'none', directory])
 
     try {
@@ -244,7 +244,7 @@ describe('metrics history under file faults', () => {
     expect(await valuesOf(history, now, { name: 'errors' })).toEqual({ 3: 7, 4: 7 })
   })
 
-  it('retries if there is no directory to write to', async () => {
+  it('retries writing if its directory is not available', async () => {
     const path = join(directory, 'readings')
     await writeFile(path, 'in the way')
 
@@ -256,8 +256,8 @@ describe('metrics history under file faults', () => {
   })
 })
 
-describe('setting the clock', () => {
-  it('back by an hour keeps the earlier samples', async () => {
+describe('setting the system clock', () => {
+  it('back by an hour keeps the metrics samples that were already recorded', async () => {
     const history = openHistory()
     await tell(history, START_MS + 2 * HOUR_MS, START_MS + 2 * HOUR_MS + 2 * MINUTE_MS)
     await tell(history, START_MS + HOUR_MS, START_MS + HOUR_MS + 2 * MINUTE_MS)
@@ -267,7 +267,7 @@ describe('setting the clock', () => {
     expect(await valuesOf(history, START_MS + 90 * MINUTE_MS)).toEqual({ 60: 60, 61: 61 })
   })
 
-  it('years ahead or back for a while loses at most the time span of one file', async () => {
+  it("temporarily wrong by years, in either direction, loses at most one file's time span of metrics history", async () => {
     const history = openHistory()
     const now = START_MS + 7 * DAY_MS
     await tell(history, START_MS, now, 2 * HOUR_MS)
@@ -280,7 +280,7 @@ describe('setting the clock', () => {
   })
 })
 
-describe('the size of files', () => {
+describe('the disk usage of the metrics history', () => {
   /** Minutes in files of an hour with room for a few pages of many hosts. */
   const small = { ...minutes, spans: 100, mostBytes: 60_000 }
   const many = (at: number) =>
@@ -302,7 +302,7 @@ describe('the size of files', () => {
     expect(kept.at(-1)).toBe(String(11 * 60))
   })
 
-  it('is also limited for the current time span, by refusing further writes', async () => {
+  it("is limited even within the current file's time span, by refusing further writes", async () => {
     const history = openHistory(directory, [small, quarters])
 
     const hour = async () => {
@@ -327,14 +327,14 @@ describe('the size of files', () => {
   })
 })
 
-describe('another coordinator', () => {
+describe('a coordinator other than the leader', () => {
   let copies: string
   beforeEach(async () => {
     copies = await mkdtemp(join(tmpdir(), 'keelson-readings-'))
   })
   afterEach(() => rm(copies, { recursive: true }))
 
-  it("copies the leader's history, and continues it", async () => {
+  it("copies the leader's metrics history, and can append to the copy", async () => {
     const [leader, standby] = [openHistory(), openHistory(copies)]
     await tell(leader, START_MS, START_MS + 3 * MINUTE_MS)
     await standby.copy(leader, START_MS + 3 * MINUTE_MS)
@@ -354,7 +354,7 @@ describe('another coordinator', () => {
     )
   })
 
-  it('copies large files in chunks, and skips files that it would not retain', async () => {
+  it('copies large history files in chunks, and skips files that it would not retain', async () => {
     const leader = openHistory()
     const at = START_MS + 10 * DAY_MS
     await tell(leader, START_MS, START_MS + 1)

@@ -57,7 +57,7 @@ describe('the metrics of a node', () => {
     expect(loads(log, 50)).toEqual([50])
   })
 
-  it('are limited in number, and drop a link that has been gone for a day', () => {
+  it('are limited to 384 series, and the series of a network link are dropped a day after it disappears', () => {
     const log = createRecentMetrics()
     const names = (prefix: string) => Array.from({ length: 60 }, (_, n) => `${prefix}${n}`)
     const count = (minute: number) => log.read('n1', at(minute), day).length
@@ -112,7 +112,7 @@ describe('the metrics of a node', () => {
     )
   })
 
-  it('begin with the first value that is a number', () => {
+  it('start a series only at its first numeric value', () => {
     const log = createRecentMetrics()
     for (const [minute, value] of [Number.NaN, 1e300, 3, 4].entries()) {
       log.add('n1', at(minute), load(value))

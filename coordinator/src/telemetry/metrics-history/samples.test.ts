@@ -25,7 +25,7 @@ const metrics: HardwareReadings = {
   },
 }
 
-it('samples selected node metrics to seven digits, and nothing for a disconnected node', () => {
+it('selected node metrics are sampled with seven digits of precision, and a disconnected node yields no samples', () => {
   const state = createClusterState()
   const n0 = { meta: { name: 'n0', uid: 'u0' } }
   const n1 = { meta: { name: 'n1', uid: 'u1' } }

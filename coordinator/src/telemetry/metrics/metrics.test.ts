@@ -240,7 +240,7 @@ it('a standby coordinator exports only its own metrics', async () => {
   expect(text).not.toContain('keelson_nodes')
 })
 
-it('the alerts are accepted by promtool, and fire when they should', async () => {
+it('the Prometheus alert rules are accepted by promtool, and fire in the expected situations', async () => {
   await promtool('check', 'rules', join(rules, 'keelson.rules.yaml'))
   await promtool('test', 'rules', join(rules, 'keelson.rules.test.yaml'))
 })

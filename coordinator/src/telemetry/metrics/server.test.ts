@@ -50,7 +50,7 @@ describe('the metrics endpoint', () => {
     expect(await get('/')).toBe('404 there is only /metrics\n')
   })
 
-  it('requires a token and TLS on other addresses', async () => {
+  it('requires a token and TLS on addresses other than loopback', async () => {
     const refused: unknown[] = []
     const get = await start('0.0.0.0:0', refused)
     expect(await get('/metrics')).toBe('401 the token is not known\n')
@@ -60,7 +60,7 @@ describe('the metrics endpoint', () => {
     expect(refused).toEqual([undefined, 'Bearer bad', 'Bearer limited'])
   })
 
-  it('names the address if it cannot listen', async () => {
+  it('fails with an error that names the address if it cannot listen there', async () => {
     await start('127.0.0.1:0')
     const taken = `127.0.0.1:${server?.port}`
     const again = serveMetrics({ listen: taken } as Parameters<typeof serveMetrics>[0])

@@ -24,14 +24,17 @@ function planAfterInterval(events: Event[]) {
   return planNotification({ ...observed, burst: first.burst, now: 90_000 })
 }
 
-it.each(['VirtualMachineFailover', 'BackupCreateFailed'])('lists 20 of many %s', (reason) => {
-  expect(planAfterInterval(eventsOf(25, reason))).toMatchObject({
-    cursor: { eventSequence: 25 },
-    changes: { events: eventsOf(20, reason), omittedEvents: 5 },
-  })
-})
+it.each(['VirtualMachineFailover', 'BackupCreateFailed'])(
+  'a notification lists only the first 20 of many %s events, and counts the rest as omitted',
+  (reason) => {
+    expect(planAfterInterval(eventsOf(25, reason))).toMatchObject({
+      cursor: { eventSequence: 25 },
+      changes: { events: eventsOf(20, reason), omittedEvents: 5 },
+    })
+  },
+)
 
-it("lists an event that follows many of another tenant's", () => {
+it("a notification still lists a tenant's only event when it follows a flood of events from other tenants", () => {
   const events = eventsOf(50, 'BackupCreateFailed').map((event, index) => ({
     ...event,
     tenant: index < 49 ? `shop-c${index}` : 'bank',
@@ -42,7 +45,7 @@ it("lists an event that follows many of another tenant's", () => {
   })
 })
 
-it('ignores routine events, but moves the cursor before they expire', () => {
+it('routine events trigger no notification, but the event cursor advances past them before they expire', () => {
   expect(planAfterInterval(eventsOf(100, 'VolumeCreated')).action).toBe('wait')
   expect(planAfterInterval(eventsOf(5_000, 'VolumeCreated'))).toMatchObject({
     cursor: { eventSequence: 5_000 },
@@ -50,7 +53,7 @@ it('ignores routine events, but moves the cursor before they expire', () => {
   })
 })
 
-it("keeps users' text out of headers and headings, and intact in the payload", () => {
+it("user-supplied text never appears in a notification's headers or headings, and is unchanged in its payload", () => {
   const text = '"x"\r\nBcc: a@example.com\u2028Resolved:'
   const plan = planAfterInterval(eventsOf(1, 'BackupCreateFailed', text))
   assert(plan.action === 'queue')

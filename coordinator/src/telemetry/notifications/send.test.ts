@@ -63,7 +63,7 @@ function send(
   return sendNotification({ spec, secrets, clusterId: 'c', message }, new AbortController().signal)
 }
 
-describe.each([1, 500])('a message with %d problems full of markup', (count) => {
+describe.each([1, 500])('a notification about %d problems whose text contains markup', (count) => {
   async function receive(format: NotificationFormat): Promise<(typeof posts)[number]> {
     const opened = Array.from({ length: count }, (_, index) => problem(`R${index}`))
     expect(await send(format, { opened })).toEqual({ isDelivered: true, error: '' })
@@ -76,7 +76,7 @@ describe.each([1, 500])('a message with %d problems full of markup', (count) => 
     return { body, request }
   }
 
-  it('is escaped plain text for Slack', async () => {
+  it('is sent to Slack as escaped plain text', async () => {
     const { body } = await receive('Slack')
     const payload = JSON.parse(body)
 
@@ -89,7 +89,7 @@ describe.each([1, 500])('a message with %d problems full of markup', (count) => 
     expect(payload.blocks[0].text.text.length).toBeLessThanOrEqual(3_000)
   })
 
-  it('is one code block without mentions for Discord', async () => {
+  it('is sent to Discord as one code block that triggers no mentions', async () => {
     const { body, request } = await receive('Discord')
     const payload = JSON.parse(body)
 
@@ -98,7 +98,7 @@ describe.each([1, 500])('a message with %d problems full of markup', (count) => 
     expect(payload.allowed_mentions).toEqual({ parse: [] })
   })
 
-  it('is a card of text runs for Teams', async () => {
+  it('is sent to Teams as a card with plain text elements', async () => {
     const { body } = await receive('Teams')
     const types = new Set(body.match(/(?<="type":")\w+/g))
 
@@ -107,7 +107,7 @@ describe.each([1, 500])('a message with %d problems full of markup', (count) => 
     expect(Buffer.byteLength(body)).toBeLessThan(28_000)
   })
 
-  it('is unchanged text for ntfy', async () => {
+  it('is sent to ntfy as unchanged text', async () => {
     const { body, request } = await receive('Ntfy')
     const [, title] = /^=\?UTF-8\?B\?(.*)\?=$/.exec(String(request.headers['x-title']))!
 
@@ -118,7 +118,7 @@ describe.each([1, 500])('a message with %d problems full of markup', (count) => 
   })
 })
 
-describe('PagerDuty', () => {
+describe('the PagerDuty notifier', () => {
   /** The keys of the alerts that all events so far leave open. */
   function openAlerts(): string[] {
     const open = new Set<string>()
@@ -130,7 +130,7 @@ describe('PagerDuty', () => {
     return [...open].map((key) => key.replace('keelson/c/', ''))
   }
 
-  it('has an alert for each root cause until it ends', async () => {
+  it('opens one alert for each root cause, and resolves the alert when that problem ends', async () => {
     const [offline, degraded] = [problem('Offline'), problem('Degraded', { urgency: 'Soon' })]
     await send('Pagerduty', { opened: [offline, { ...degraded, causedBy: 'Offline' }] })
     expect(openAlerts()).toEqual(['Offline/critical'])
@@ -145,7 +145,7 @@ describe('PagerDuty', () => {
     expect(openAlerts()).toEqual([])
   })
 
-  it('opens no second alert when it repeats a partly delivered message', async () => {
+  it('opens no duplicate alert when it retries a partly delivered notification', async () => {
     const event = {
       reason: 'Failover',
       subject: 'vm/web',
@@ -167,7 +167,7 @@ describe('PagerDuty', () => {
     expect(openAlerts()).toEqual(['Offline/critical', 'm'])
   })
 
-  it('needs a key, and resolves its test alert', async () => {
+  it('requires a routing key, and resolves the alert that a test notification opens', async () => {
     expect((await send('Pagerduty', undefined, {})).error).toContain('--routing-key-file')
     await send('Pagerduty')
 
@@ -182,12 +182,15 @@ it.each([
   ['<!DOCTYPE html><title>Blocked</title><p>…', 'Blocked'],
   [`no ${SECRETS.secretPath}, hunter2, abc-def, R0UT1NG or tk_123`, 'no ***, ***, ***, *** or ***'],
   ['x'.repeat(2 ** 20), 'x'.repeat(300)],
-])("shows the receiver's error without secrets (%#)", async (body, shown) => {
-  respond = (response) => response.writeHead(410).end(body)
-  expect((await send('Slack')).error).toBe(`the webhook responded with 410 Gone: ${shown}`)
-})
+])(
+  "a failed delivery reports the receiver's error with secrets removed (case %#)",
+  async (body, shown) => {
+    respond = (response) => response.writeHead(410).end(body)
+    expect((await send('Slack')).error).toBe(`the webhook responded with 410 Gone: ${shown}`)
+  },
+)
 
-it('suggests a format if the generic one is refused', async () => {
+it('if a webhook rejects the generic payload with HTTP 400, the error suggests the --format option', async () => {
   respond = (response) => response.writeHead(400).end('no_text')
   expect((await send('Generic')).error).toMatch(/no_text; .* --format$/)
 })
@@ -199,17 +202,23 @@ it.each([
   ['Tue, 31 Dec 2019 00:00:00 GMT', undefined],
   ['-1', undefined],
   ['soon', undefined],
-])('reads Retry-After: %s', async (value, delayMs) => {
-  const headers = { date: 'Wed, 01 Jan 2020 00:00:00 GMT', 'retry-after': value }
-  respond = (response) => response.writeHead(429, headers).end()
-  expect((await send('Discord')).retryAfterMs).toBe(delayMs)
-})
+])(
+  'the header "Retry-After: %s" sets the retry delay only if it is a valid duration or a future date',
+  async (value, delayMs) => {
+    const headers = { date: 'Wed, 01 Jan 2020 00:00:00 GMT', 'retry-after': value }
+    respond = (response) => response.writeHead(429, headers).end()
+    expect((await send('Discord')).retryAfterMs).toBe(delayMs)
+  },
+)
 
 it.each([
   ['n1.example.org', 'n1.example.org'],
   ['n1', 'example.com'],
   ['localhost.localdomain', 'example.com'],
   ['192.0.2.1', 'example.com'],
-])('the host %s greets a mail server as %s', (hostname, name) => {
-  expect(greetingName(hostname, 'keelson@example.com')).toBe(name)
-})
+])(
+  'a coordinator with the hostname %s identifies itself to an SMTP server as %s',
+  (hostname, name) => {
+    expect(greetingName(hostname, 'keelson@example.com')).toBe(name)
+  },
+)

@@ -34,13 +34,23 @@ it.each<[Partial<ScheduleSpec>, RegExp]>([
   [{ action: 'ClusterBackup', sources: 'Vms' }, /cannot select/],
   [{ keepLast: 0 }, /at least one retention rule/],
   [{ keepWeekly: 1_001 }, /^spec.keep_weekly: 1001 exceeds/],
-])('refuses %o', (fields, error) => {
+])('a backup schedule with the invalid fields %o is refused', (fields, error) => {
   expect(() => admitScheduleSpec({ ...SPEC, ...fields })).toThrow(error)
 })
 
 it.each([
-  ['a skipped hour', '30 2 * * *', '2026-03-28T12:00', ['2026-03-29T01:00', '2026-03-30T00:30']],
-  ['a repeated hour', '30 2 * * *', '2026-10-24T12:00', ['2026-10-25T00:30', '2026-10-26T01:30']],
+  [
+    'the hour skipped when DST starts',
+    '30 2 * * *',
+    '2026-03-28T12:00',
+    ['2026-03-29T01:00', '2026-03-30T00:30'],
+  ],
+  [
+    'the hour repeated when DST ends',
+    '30 2 * * *',
+    '2026-10-24T12:00',
+    ['2026-10-25T00:30', '2026-10-26T01:30'],
+  ],
   [
     'two fixed hours',
     '30 2,14 * * *',
@@ -54,8 +64,11 @@ it.each([
     '2026-01-01T00:00',
     ['2028-02-29T11:00', '2032-02-29T11:00'],
   ],
-])('is due once for %s in Berlin', (_, cron, from, expected) => {
-  const spec = admitScheduleSpec({ ...SPEC, cron, timeZone: 'Europe/Berlin' })
-  const first = dueAfter(spec, Date.parse(`${from}Z`))!
-  expect([first, dueAfter(spec, first)]).toEqual(expected.map((time) => Date.parse(`${time}Z`)))
-})
+])(
+  'a cron schedule in the Europe/Berlin time zone neither skips nor repeats a run for %s',
+  (_, cron, from, expected) => {
+    const spec = admitScheduleSpec({ ...SPEC, cron, timeZone: 'Europe/Berlin' })
+    const first = dueAfter(spec, Date.parse(`${from}Z`))!
+    expect([first, dueAfter(spec, first)]).toEqual(expected.map((time) => Date.parse(`${time}Z`)))
+  },
+)

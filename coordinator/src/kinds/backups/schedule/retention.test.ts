@@ -32,12 +32,12 @@ it.each<[Partial<Retention>, string]>([
   [{ keepWeekly: 3 }, '03-03T23 03-01T23 02-22T23'],
   [{ keepMonthly: 4 }, '03-03T23 02-28T23 01-31T23 12-31T23'],
   [{ keepLast: 2, keepDaily: 2, keepMonthly: 2 }, '03-03T23 03-03T11 03-02T23 02-28T23'],
-])('%o keeps %s', (rules, expected) => {
+])('the retention rules %o keep the recovery points taken at %s', (rules, expected) => {
   const times = survivors(HISTORY, rules).map(({ createdAt }) => new Date(createdAt).toISOString())
   expect(times.map((time) => time.slice(5, 13)).join(' ')).toBe(expected)
 })
 
-it('keeps the same good points whatever failed between them and however often it ran', () => {
+it('retention keeps the same good recovery points, regardless of failed backups between them and of how often it is applied', () => {
   const count = fc.nat(3)
   const anyRules = fc.record({
     keepLast: count,
