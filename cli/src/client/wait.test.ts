@@ -101,7 +101,7 @@ describe('waiting until a resource is ready', () => {
     ])
   })
 
-  it('times out with the last state, and says that the work continues', async () => {
+  it("fails on a timeout with the resource's last state, and says that the work continues in the background", async () => {
     const { error } = await outcome('ready', thing('Pending'), [
       step(WATCH_TYPE_MODIFIED, thing('Failed: no space')),
     ])
@@ -117,7 +117,7 @@ describe('waiting until a resource is ready', () => {
     })
   })
 
-  it('resumes after a coordinator restart, and relists if its version is too old', async () => {
+  it('resumes the watch after a coordinator restart, and lists again if the resource version is too old', async () => {
     const { last, opened } = await outcome(
       'ready',
       thing('Pending'),

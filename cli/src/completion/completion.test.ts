@@ -86,11 +86,11 @@ describe('shell completion', () => {
     ['nonsense x', []],
     ['volume nonsense', []],
     ['volume show data more', []],
-  ])('completes "%s"', async (line, expected) => {
+  ])('offers the expected words for the partial command line "%s"', async (line, expected) => {
     expect((await complete(...line.split(' '))).sort()).toEqual([...expected].sort())
   })
 
-  it('offers all nouns or verbs for an empty word', async () => {
+  it('offers all commands or subcommands when the current word is empty', async () => {
     expect(await complete('')).toContain('volume')
     expect(await complete('volume', '')).toEqual([
       'list',
@@ -175,7 +175,7 @@ describe('the bash completion script', () => {
     return stdout.trimEnd().split('\n')
   }
 
-  it('passes the words up to the cursor, including spaces and empty words', async () => {
+  it('passes the words up to the cursor to the CLI, including words with spaces and empty words', async () => {
     expect(await bash('volume', 'a b', '')).toEqual(['volume', 'a b'])
     expect(await bash('volume', 'show', 'da')).toEqual(['volume', 'show', 'da'])
   })
@@ -187,11 +187,14 @@ describe('the bash completion script', () => {
 })
 
 describe('completion scripts', () => {
-  it.each(['bash', 'zsh', 'fish'])('%s calls the hidden command', async (shell) => {
-    const { code, stdout } = await cluster.run(`completion ${shell}`)
-    expect(code).toBe(0)
-    expect(stdout).toContain('__complete')
-  })
+  it.each(['bash', 'zsh', 'fish'])(
+    'the script for %s calls the hidden __complete command',
+    async (shell) => {
+      const { code, stdout } = await cluster.run(`completion ${shell}`)
+      expect(code).toBe(0)
+      expect(stdout).toContain('__complete')
+    },
+  )
 
   it('an unknown shell is a usage error', async () => {
     const { code, stderr } = await cluster.run('completion tcsh')

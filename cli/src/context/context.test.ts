@@ -65,13 +65,13 @@ describe('finding the context file', () => {
     })
   })
 
-  it('reads a file that was saved in another encoding', async () => {
+  it('reads a context file that was saved as UTF-16', async () => {
     const path = join(directory, '.keelson/config.yaml')
     await writeFile(path, Buffer.from(`\uFEFF${file('here')}`, 'utf16le'), { mode: 0o600 })
     expect(await target()).toMatchObject({ token: 'token of here' })
   })
 
-  it('XDG_CONFIG_HOME is honoured', () => {
+  it('looks under XDG_CONFIG_HOME if that variable is set', () => {
     const env = { XDG_CONFIG_HOME: '/xdg' }
     const terminal = createTestTerminal({ directory, homeDirectory, env })
     expect(contextPaths(terminal).at(-1)).toBe('/xdg/keelson/config.yaml')
@@ -105,7 +105,7 @@ describe('precedence of connection settings', () => {
     expect(await target(flags, env)).toMatchObject({ token: 'token of the file' })
   })
 
-  it('extra characters around a pasted or saved token are removed', async () => {
+  it('a BOM, white space and comment lines around a token are removed', async () => {
     await write('token', '\uFEFF kut.secret \r\n# made on Monday\r\n')
     expect(await target({ tokenFile: 'token' })).toMatchObject({ token: 'kut.secret' })
     expect(await target({ token: 'kut.secret\n' })).toMatchObject({ token: 'kut.secret' })
@@ -119,7 +119,7 @@ describe('precedence of connection settings', () => {
     })
   })
 
-  it('a context can be selected by name, and is anonymous without a token', async () => {
+  it('a context can be selected by name, and supplies no token if it has none of its own', async () => {
     const chosen = await target({ context: 'other' })
     expect(chosen.servers).toEqual(['other:1'])
     expect(chosen).not.toHaveProperty('token')
@@ -164,12 +164,12 @@ describe('invalid connection settings', () => {
   })
 })
 
-describe('a file with a token that others can read', () => {
+describe('the warning about a context file whose token other users can read', () => {
   it.each([
     [0o600, 0],
     [0o640, 1],
     [0o604, 1],
-  ])('mode %i gives %i warnings', async (mode, warnings) => {
+  ])('the file mode %i (decimal) causes %i warnings', async (mode, warnings) => {
     await write('.keelson/config.yaml', file('here'))
     await chmod(join(directory, '.keelson/config.yaml'), mode)
     expect((await target()).warnings).toHaveLength(warnings)

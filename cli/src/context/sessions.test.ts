@@ -11,7 +11,7 @@ contexts:
   - { name: a, servers: ['a:1', 'a:2'], authority: ca-a, token: static }
 `
 
-it('keeps the sessions of two clusters apart, and the rest of the file', async () => {
+it('stores the login sessions of two clusters separately, and preserves the rest of the context file', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-sessions-'))
   const [path, ca] = [join(directory.path, 'config.yaml'), join(directory.path, 'ca.pem')]
   await writeFile(path, FILE)

@@ -24,9 +24,12 @@ const EXPECTED: Readonly<Record<Code, number>> = {
 }
 
 describe('exit codes', () => {
-  it.each(Object.entries(EXPECTED) as [Code, number][])('%s exits with %i', (code, expected) => {
-    expect(exitCodeForError(new KeelsonError(code, 'x'))).toBe(expected)
-  })
+  it.each(Object.entries(EXPECTED) as [Code, number][])(
+    'the error code %s maps to exit code %i',
+    (code, expected) => {
+      expect(exitCodeForError(new KeelsonError(code, 'x'))).toBe(expected)
+    },
+  )
 
   it('every error code has an exit code', () => {
     expect(Object.keys(EXPECTED).sort()).toEqual(Object.keys(CODES).sort())
@@ -39,7 +42,7 @@ describe('exit codes', () => {
     ['RESOURCE_EXHAUSTED', 'breaks-redundancy', 4],
     ['FAILED_PRECONDITION', 'in-use', 6],
     ['OUT_OF_RANGE', 'compacted', 1],
-  ])('%s with the reason %s exits with %i', (code, reason, expected) => {
+  ])('the error code %s with the reason %s maps to exit code %i', (code, reason, expected) => {
     expect(exitCodeForError(new KeelsonError(code, 'x', { reason }))).toBe(expected)
   })
 })

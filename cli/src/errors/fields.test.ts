@@ -20,8 +20,11 @@ it.each([
   ['placement what-if', 'steps[2].add_nodes.count: 5000 hosts', 'step 3: 5000 hosts'],
   ['placement capacity', 'flavors[1].demand.rules.nodes[0]: x', 'flavor 2: x'],
   ['volume show a', 'volume "a" does not exist', 'volume "a" does not exist'],
-])('%s: %s', (line, message, told) => {
-  const error = new KeelsonError('INVALID_ARGUMENT', message, { details: ['see'] })
-  const found = translateFieldNames(line.split(' '), error)
-  expect([found.message, found.code, found.details]).toEqual([told, 'INVALID_ARGUMENT', ['see']])
-})
+])(
+  'for the command "%s", any API field path in the error "%s" is translated into command-line terms',
+  (line, message, told) => {
+    const error = new KeelsonError('INVALID_ARGUMENT', message, { details: ['see'] })
+    const found = translateFieldNames(line.split(' '), error)
+    expect([found.message, found.code, found.details]).toEqual([told, 'INVALID_ARGUMENT', ['see']])
+  },
+)

@@ -19,20 +19,20 @@ async function save(content: string | Buffer): Promise<string> {
 const TEXT = 'name: Müller\r\nsize: 1\r\n'
 const utf16 = Buffer.from(TEXT, 'utf16le')
 
-describe('a file', () => {
+describe('reading an input file', () => {
   it.each([
     ['UTF-8', Buffer.from(TEXT)],
-    ['UTF-8 with a mark', Buffer.from(`\uFEFF${TEXT}`)],
-    ['UTF-16 with a mark', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
-    ['UTF-16 the other way round', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
-    ['UTF-16 without a mark', utf16],
+    ['UTF-8 with a BOM', Buffer.from(`\uFEFF${TEXT}`)],
+    ['UTF-16 with a BOM', Buffer.from(`\uFEFF${TEXT}`, 'utf16le')],
+    ['big-endian UTF-16', Buffer.from(`\uFEFF${TEXT}`, 'utf16le').swap16()],
+    ['UTF-16 without a BOM', utf16],
     ['Windows-1252', Buffer.from(TEXT, 'latin1')],
-    ['text of an old Mac', Buffer.from(TEXT.replaceAll('\r\n', '\r'))],
-  ])('reads the same when it was saved as %s', async (_, bytes) => {
+    ['text with CR line endings', Buffer.from(TEXT.replaceAll('\r\n', '\r'))],
+  ])('returns the same content when the file was saved as %s', async (_, bytes) => {
     expect(await readDocument(await save(bytes))).toEqual({ name: 'Müller', size: 1 })
   })
 
-  it('is refused if it exceeds the size limit', async () => {
+  it('refuses a file that exceeds the size limit', async () => {
     const path = await save('a: 1')
     await truncate(path, 3 * 1024 ** 3)
     await expect(readText(path, 'big.yaml')).rejects.toMatchObject({
@@ -41,7 +41,7 @@ describe('a file', () => {
     })
   })
 
-  it('with 60,000 keys is parsed and checked for duplicate keys', async () => {
+  it('parses a YAML file with 60,000 keys, and detects a duplicate key among them', async () => {
     const keys = Array.from({ length: 60_000 }, (_, n) => `key-${n}: 1\n`)
     expect(Object.keys((await readDocument(await save(keys.join('')))) as object)).toHaveLength(
       60_000,
@@ -51,7 +51,7 @@ describe('a file', () => {
     await expect(readDocument(path, 'k.yaml')).rejects.toThrow('k.yaml:60003:1: duplicate key "a"')
   })
 
-  it('with invalid YAML is refused with the position of the error', async () => {
+  it('refuses invalid YAML, and reports the line and column of the error', async () => {
     const path = await save('a: 1\nb:\n\t- x\n')
     await expect(readDocument(path, 'b.yaml')).rejects.toThrow(/^b\.yaml:3:1: Tabs are not allowed/)
     await expect(readDocument(await save('a:\u00a01\nb: 2\n'), 'n.yaml')).rejects.toMatchObject({

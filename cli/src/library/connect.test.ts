@@ -24,7 +24,7 @@ afterAll(async () => {
 const ending = createServer((socket) => socket.destroy())
 const volume = (name: string) => Volume.fromPartial({ meta: { name } })
 
-it('fails over to a reachable coordinator, and fills in defaults for omitted fields', async () => {
+it('the client library fails over to a reachable coordinator, and fills in defaults for omitted request fields', async () => {
   const asked: unknown[] = []
   cluster.services.volumes = {
     async listVolumes(request) {
@@ -41,7 +41,7 @@ it('fails over to a reachable coordinator, and fills in defaults for omitted fie
   expect(asked).toMatchObject([{ pageSize: 5, pageToken: '', labelSelector: '' }])
 })
 
-it('connects with a context file, and throws errors with their details', async () => {
+it('the client library connects using a context file, and throws API errors with their code and details', async () => {
   const configFile = join(cluster.directory, 'config.yaml')
   const context = { name: 'other', servers: [cluster.address], authority, token: TOKEN }
   await writeFile(configFile, JSON.stringify({ contexts: [context] }), { mode: 0o600 })
@@ -59,7 +59,7 @@ it('connects with a context file, and throws errors with their details', async (
   })
 })
 
-it('resumes a watch after losing its coordinator, until the watch is stopped', async () => {
+it('the client library resumes a watch from the last resource version after losing its coordinator', async () => {
   const from: bigint[] = []
   const told: string[] = []
   const step = (type: WatchType, resourceVersion: bigint, name?: string) =>

@@ -9,23 +9,35 @@ const NOUNS = [
 
 describe('a manifest file', () => {
   it.each([
-    ['what show prints', 'volume: {meta: {name: a, uid: x}, spec: {replicas: 2}, status: {}}'],
-    ['what list prints', 'volumes: [{meta: {name: a}, spec: {replicas: 2}}]\nresourceVersion: "7"'],
-    ['a document as in Kubernetes', 'kind: Volume\nmetadata: {name: a}\nspec: {replicas: 2}'],
-    ['one of several documents', '---\n---\nvolume: {meta: {name: a}, spec: {replicas: 2}}\n---\n'],
-    ['names of the contract', 'volume: {meta: {name: a}, spec: {replicas: 2}, status: {phase: 2}}'],
-  ])('may have %s', async (_, text) => {
+    [
+      'the output of a show command',
+      'volume: {meta: {name: a, uid: x}, spec: {replicas: 2}, status: {}}',
+    ],
+    [
+      'the output of a list command',
+      'volumes: [{meta: {name: a}, spec: {replicas: 2}}]\nresourceVersion: "7"',
+    ],
+    ['a Kubernetes-style document', 'kind: Volume\nmetadata: {name: a}\nspec: {replicas: 2}'],
+    [
+      'empty YAML documents around the resource',
+      '---\n---\nvolume: {meta: {name: a}, spec: {replicas: 2}}\n---\n',
+    ],
+    [
+      'a status with a numeric enum value',
+      'volume: {meta: {name: a}, spec: {replicas: 2}, status: {phase: 2}}',
+    ],
+  ])('is parsed when it contains %s', async (_, text) => {
     const manifests = await parseManifests(text, 'a.yaml', NOUNS)
     expect(manifests).toMatchObject([{ noun: NOUNS[1], name: 'a', spec: { replicas: 2 } }])
   })
 
-  it('may have sizes with units', async () => {
+  it('may give sizes with units, which are converted to bytes', async () => {
     const text = 'volume: {meta: {name: a}, spec: {size_bytes: 1.5GiB}}'
     const [manifest] = await parseManifests(text, 'a.yaml', NOUNS)
     expect(manifest?.spec).toEqual({ sizeBytes: '1610612736' })
   })
 
-  it('may have several kinds in one document', async () => {
+  it('may contain resources of several kinds in one YAML document', async () => {
     const text = 'volumes: [{meta: {name: a}}]\nstorageClass: {meta: {name: b}, spec: {}}'
     const names = (await parseManifests(text, 'a.yaml', NOUNS)).map(({ name, noun }) => [
       noun,
@@ -56,12 +68,12 @@ describe('a manifest file', () => {
       'volume: {meta: {name: a}, spec: {sizeBytes: 20}}',
       'a.yaml: volume "a": sizeBytes: 20 has no unit, so it would be bytes; did you mean 20GiB?',
     ],
-  ])('%s is refused', async (text, message) => {
+  ])('is refused if it has the invalid content %s', async (text, message) => {
     await expect(parseManifests(text, 'a.yaml', NOUNS)).rejects.toThrow(message)
   })
 })
 
-it('merging keeps omitted fields, unsets null fields, and matches list items by name', () => {
+it('merging a manifest into a spec keeps omitted fields, unsets null fields, and matches list items by name', () => {
   const base = {
     a: 1,
     b: { c: 2, d: 3 },
@@ -81,7 +93,7 @@ it('merging keeps omitted fields, unsets null fields, and matches list items by 
   })
 })
 
-it('a diff lists each changed field, and formats sizes with units', () => {
+it('the diff of two specs lists each changed field, and formats sizes with units', () => {
   const before = { sizeBytes: '1073741824', open: true, same: { a: 1 }, labels: { a: 'b' } }
   const after = { sizeBytes: '2147483648', same: { a: 1 }, labels: { c: 'd' }, count: 3 }
   expect(diffSpecs(before, after, 'spec').map(differenceText)).toEqual([

@@ -29,13 +29,13 @@ it.each([
   ['pool readings n1/fast', { kind: 'pool', name: 'n1/fast', periodSeconds: 3_600 }],
   ['vm readings web --filter cpu', { kind: 'vm', name: 'web', nameFilter: 'cpu' }],
   ['node readings n1', { kind: 'node', name: 'n1' }],
-])('%s requests the matching metrics', async (line, expectedRequest) => {
+])('the command "%s" requests the metrics of the named resource', async (line, expectedRequest) => {
   const { code, stderr } = await cluster.run(line, { clock })
   expect([code, stderr]).toEqual([0, ''])
   expect(asked.at(-1)).toMatchObject(expectedRequest)
 })
 
-it('fits a week of samples into one terminal line, keeping gaps and peaks', async () => {
+it('a sparkline fits a week of samples into one terminal line, keeping gaps and peaks', async () => {
   const { stdout } = await cluster.run('volume readings data --since 7d', { clock })
   const [, row = ''] = stdout.split('\n')
   expect(row).toMatch(/^allocatedBytes +1GiB +1GiB +100GiB +·+█+·+▁·*$/)

@@ -90,7 +90,7 @@ it('--watch prints changes of all resources, or only of the named resource', asy
   expect((await cluster.run('volume get b --watch -o name')).stdout).toBe('volume/b\n')
 })
 
-it('edit reopens a refused change with the reason, and lets the user cancel', async () => {
+it('the edit command reopens the editor with the reason when a change is refused, and lets the user cancel', async () => {
   const texts: string[] = []
 
   const edit = (text: string) => {
@@ -121,7 +121,7 @@ describe('list --where', () => {
 
   const line = 'volume list -o name --where spec.pool=a,b|c --where status.phase!=Ready'
 
-  it('passes every condition on as it was written', async () => {
+  it('sends every condition to the coordinator unchanged', async () => {
     const requests = list({ totalSize: 1 })
     expect(await cluster.run(line)).toMatchObject({ code: 0, stdout: 'volume/a\n' })
     expect(requests).toMatchObject([{ where: ['spec.pool=a,b|c', 'status.phase!=Ready'] }])
@@ -139,7 +139,7 @@ describe('list --where', () => {
   })
 })
 
-describe('completion', () => {
+describe('shell completion', () => {
   const known = new Set(['file', ...Object.keys(NON_RESOURCE_NAMES)])
   for (const { name, resource } of nouns) {
     if (resource) known.add(name)
@@ -152,7 +152,7 @@ describe('completion', () => {
           ({ complete }) => (typeof complete === 'string' ? complete : []),
         )
 
-  it.each(nouns)('of $name refers only to known resource kinds', async ({ load }) => {
+  it.each(nouns)('for the $name commands refers only to known resource kinds', async ({ load }) => {
     expect(wordsOf(await load()).filter((word) => !known.has(String(word)))).toEqual([])
   })
 })

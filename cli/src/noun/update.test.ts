@@ -17,15 +17,15 @@ describe.each([
   ['router update a --network lan', 'routers', 'Router', { networks: ['wan'] }],
   ['tenant quota a --machines 2', 'tenants', 'Tenant', { maxPriority: 1 }],
   ['backup-target update a --bandwidth 0', 'backupTargets', 'BackupTarget', { readOnly: true }],
-] as const)('%s', (line, service, resource, otherSpec) => {
+] as const)('"%s" after a resource version conflict', (line, service, resource, otherSpec) => {
   const { item, message } = contractOf(resource)
   const responseAt = (resourceVersion: number, uid: string, spec: object): object => ({
     [item]: message.fromJSON({ meta: { name: 'a', uid, resourceVersion }, spec }),
   })
 
   it.each([
-    ['succeeds after a status report', 'first', {}, { code: 0, sent: [7n, 8n] }],
-    ['fails after a change of the spec', 'first', otherSpec, { code: 6, sent: [7n] }],
+    ['retries if the spec is unchanged', 'first', {}, { code: 0, sent: [7n, 8n] }],
+    ['fails if the spec has changed', 'first', otherSpec, { code: 6, sent: [7n] }],
     ['fails if the resource was recreated', 'second', {}, { code: 6, sent: [7n] }],
   ])('%s', async (_, uid, spec, expected) => {
     const sent: bigint[] = []

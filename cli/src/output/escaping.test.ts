@@ -7,23 +7,26 @@ import { renderView } from './view.ts'
 
 const CONTROLS = [...'\x1b\x7f\x85\x9b\u061c\u200f\u2028\u202e\u2066']
 
-it.each(['json', 'yaml'] as const)('-o %s escapes controls and keeps the value', async (format) => {
-  for (const control of CONTROLS) {
-    const json = { userData: `#!/bin/sh\n\\${control}2J é\n`, [control.repeat(300)]: [control] }
-    const style = { format, headers: true, nowMs: 0, paint: noPaint }
-    const text = await renderView({ json, names: [], human: () => '' }, style)
+it.each(['json', 'yaml'] as const)(
+  '-o %s escapes control characters, and the output parses back to the original value',
+  async (format) => {
+    for (const control of CONTROLS) {
+      const json = { userData: `#!/bin/sh\n\\${control}2J é\n`, [control.repeat(300)]: [control] }
+      const style = { format, headers: true, nowMs: 0, paint: noPaint }
+      const text = await renderView({ json, names: [], human: () => '' }, style)
 
-    expect(text).not.toContain(control)
-    expect(format === 'json' ? JSON.parse(text) : parse(text)).toEqual(json)
-  }
-})
+      expect(text).not.toContain(control)
+      expect(format === 'json' ? JSON.parse(text) : parse(text)).toEqual(json)
+    }
+  },
+)
 
-it('an error in JSON escapes controls', () => {
+it('control characters are escaped when an error is printed as JSON', () => {
   const error = new KeelsonError('NOT_FOUND', CONTROLS.join(''))
   expect(renderErrorJson(error)).toMatch(/^[ -~\n]+$/)
 })
 
-it('joins lines, and keeps other white space of any length', () => {
+it('printable() joins lines with a space, and leaves other white space unchanged, however long it is', () => {
   const blanks = ' '.repeat(4_000_000)
   expect(printable(`a${blanks}b \r\n\n c`)).toBe(`a${blanks}b c`)
 })

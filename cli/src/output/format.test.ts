@@ -12,9 +12,9 @@ describe('sizes', () => {
     [4096n, '4KiB'],
     [1_610_612_736n, '1.5GiB'],
     [10_000_000_000, '9.3GiB'],
-  ])('%s is "%s"', (bytes, text) => expect(size(bytes)).toBe(text))
+  ])('%s bytes are formatted as "%s"', (bytes, text) => expect(size(bytes)).toBe(text))
 
-  it('include the byte count in the exact format', () => {
+  it('exactSize() prints the byte count after the rounded size', () => {
     expect(exactSize(1_610_612_736n)).toBe('1.5GiB (1610612736 bytes)')
   })
 })
@@ -32,7 +32,9 @@ describe('ages and durations', () => {
     [86_399, '23h59m'],
     [532_800, '6d4h'],
     [6_912_000, '80d'],
-  ])('%s s ago is "%s"', (seconds, text) => expect(age(at(-seconds), NOW)).toBe(text))
+  ])('an age of %s seconds is formatted as "%s"', (seconds, text) =>
+    expect(age(at(-seconds), NOW)).toBe(text),
+  )
 
   it('a timestamp in the future gives no negative age', () => {
     expect(age(at(5), NOW)).toBe('0s')
@@ -42,13 +44,15 @@ describe('ages and durations', () => {
     [950, '950ms'],
     [1_000, '1s'],
     [30_000, '30s'],
-  ])('%s ms is "%s"', (ms, text) => expect(duration(ms)).toBe(text))
+  ])('a duration of %s ms is formatted as "%s"', (ms, text) => expect(duration(ms)).toBe(text))
 
   it.each([
     [3_599.6, 'in 60m'],
     [0, 'expired'],
     [-5, 'expired'],
-  ])('%s s ahead is "%s"', (seconds, text) => expect(until(at(seconds), NOW)).toBe(text))
+  ])('an expiry time %s seconds from now is formatted as "%s"', (seconds, text) =>
+    expect(until(at(seconds), NOW)).toBe(text),
+  )
 })
 
 describe('enums, labels and unknown values', () => {
@@ -57,7 +61,9 @@ describe('enums, labels and unknown values', () => {
     ['REPLICA_ROLE_TIE_BREAKER', 'REPLICA_ROLE_', 'TieBreaker'],
     ['VOLUME_PHASE_UNSPECIFIED', 'VOLUME_PHASE_', ''],
     ['UNRECOGNIZED', 'VOLUME_PHASE_', 'Unrecognized'],
-  ])('%s', (value, prefix, expected) => expect(enumLabel(value, prefix)).toBe(expected))
+  ])('the enum value %s with the prefix %s is displayed as "%s"', (value, prefix, expected) =>
+    expect(enumLabel(value, prefix)).toBe(expected),
+  )
 
   it('pool kinds keep their upper-case command-line spelling', () => {
     expect(upperCaseEnumLabel('STORAGE_POOL_KIND_FILE_THIN', 'STORAGE_POOL_KIND_')).toBe(
@@ -65,7 +71,7 @@ describe('enums, labels and unknown values', () => {
     )
   })
 
-  it('an unknown value is empty, never zero or "no"', () => {
+  it('an unknown value is formatted as an empty string, never as zero or "no"', () => {
     expect([count(undefined), yesNo(undefined), age(undefined, NOW), labels(undefined)]).toEqual([
       '',
       '',

@@ -12,7 +12,7 @@ function stream(isTTY: boolean, columns?: number) {
   }
 }
 
-describe('progress', () => {
+describe('the progress display', () => {
   it('overwrites its line on a terminal, and clears it at the end', () => {
     const to = stream(true)
     const progress = createProgress(to, noPaint, false)
@@ -24,13 +24,13 @@ describe('progress', () => {
     expect(to.written).toEqual(['one', '\r\x1b[K', 'two', '\r\x1b[K'])
   })
 
-  it('never wraps, because a wrapped line cannot be cleared', () => {
+  it('truncates its line to the terminal width, because a wrapped line cannot be cleared', () => {
     const to = stream(true, 5)
     createProgress(to, noPaint, false).show('123456789')
     expect(to.written).toEqual(['1234'])
   })
 
-  it('prints only warnings to a pipe, each once', () => {
+  it('writes warnings and notes to a pipe, but no progress lines and no repeated warnings', () => {
     const to = stream(false)
     const progress = createProgress(to, noPaint, false)
     progress.show('one')

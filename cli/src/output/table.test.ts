@@ -48,7 +48,7 @@ describe('a table', () => {
     expect(lines.map((line) => line.split(/ +/).length)).toEqual([3, 3, 3])
   })
 
-  it('keeps its alignment under colours', () => {
+  it('keeps its columns aligned when cells contain colour codes', () => {
     const paint = paintFor({ write: () => undefined, isTTY: true }, {})
     const plain = renderTable(columns, disks, plainTable)
     const painted = renderTable(columns, disks, { ...plainTable, paint })
@@ -57,7 +57,7 @@ describe('a table', () => {
     expect(painted.replace(/\x1b\[\d+m/g, '')).toBe(plain)
   })
 
-  it('grows with a watch: one header, and widths that never shrink', () => {
+  it('prints the header once and never narrows a column when rows are added during a watch', () => {
     const table = createTable(columns, plainTable)
     expect(table.rows([])).toBe('')
     expect(table.rows(disks.slice(1))).toContain('NAME')
@@ -80,12 +80,15 @@ describe('colours', () => {
     ['NO_COLOR', tty, { NO_COLOR: '1' }, false],
     ['an empty NO_COLOR', tty, { NO_COLOR: '' }, true],
     ['a dumb terminal', tty, { TERM: 'dumb' }, false],
-  ])('%s', (_, stream, env, coloured) => {
-    expect(paintFor(stream, env)('x', 'bad') !== 'x').toBe(coloured)
-  })
+  ])(
+    'are used only on a capable terminal without NO_COLOR (case: %s)',
+    (_, stream, env, coloured) => {
+      expect(paintFor(stream, env)('x', 'bad') !== 'x').toBe(coloured)
+    },
+  )
 })
 
-describe('a description', () => {
+describe('the detail view of a resource', () => {
   it('aligns fields, omits empty fields, and indents sections', () => {
     const to = description(noPaint)
     to.fields([

@@ -36,15 +36,18 @@ const WORDS = [
   'a\tb',
 ]
 
-it.each(WORDS)('%j is quoted, as a value and as a key', async (word) => {
-  const value = { value: word, [word]: [word] }
-  const text = await toYaml(value)
-  expect(text).toMatch(/^value: ".*"\n".*":\n {2}- ".*"\n$/)
-  expect(parse(text, { version: '1.1' })).toEqual(value)
-  expect(parse(text)).toEqual(value)
-})
+it.each(WORDS)(
+  'YAML output quotes the ambiguous string %j, both as a value and as a key',
+  async (word) => {
+    const value = { value: word, [word]: [word] }
+    const text = await toYaml(value)
+    expect(text).toMatch(/^value: ".*"\n".*":\n {2}- ".*"\n$/)
+    expect(parse(text, { version: '1.1' })).toEqual(value)
+    expect(parse(text)).toEqual(value)
+  },
+)
 
-it('does not quote unambiguous values', async () => {
+it('YAML output does not quote unambiguous values', async () => {
   const value = {
     name: 'web',
     note: 'two\nlines\n',

@@ -26,8 +26,8 @@ async function allVerbs(): Promise<[path: string, verb: Verb][]> {
   return found
 }
 
-describe('help', () => {
-  it('without arguments lists the nouns in groups, and succeeds', async () => {
+describe('the help text', () => {
+  it('lists the top-level commands in groups when keelson runs without arguments, and the exit code is 0', async () => {
     const { code, stdout, stderr } = await run()
     expect([code, stderr]).toEqual([0, ''])
 
@@ -43,11 +43,11 @@ describe('help', () => {
     ['vm ls', 'keelson vm list [options]'],
     ['vm create', '--anti-affinity <'],
     ['image show', 'show an image'],
-  ])('of %s contains "%s"', async (command, text) => {
+  ])('of the command "%s" contains "%s"', async (command, text) => {
     expect((await run(...command.split(' '), '--help')).stdout).toContain(text)
   })
 
-  it('of a noun lists its verbs, and can be requested in three ways', async () => {
+  it('lists the same subcommands for "keelson help volume", "keelson volume --help" and "keelson volume"', async () => {
     const [help, long, bare] = [
       await run('help', 'volume'),
       await run('volume', '--help'),
@@ -59,7 +59,7 @@ describe('help', () => {
     expect(bare).toEqual(help)
   })
 
-  it('of every verb has a summary, its own examples and the global flags', async () => {
+  it('of every subcommand has a summary, examples of that subcommand and the global flags', async () => {
     for (const [path, verb] of await allVerbs()) {
       const { code, stdout } = await run(...path.split(' '), '--help')
       expect([path, code]).toEqual([path, 0])
@@ -74,7 +74,7 @@ describe('help', () => {
     }
   })
 
-  it('of every mutating verb offers --dry-run', async () => {
+  it('of every subcommand that changes something offers --dry-run', async () => {
     const onlyPrinting = ['cluster restore', 'cluster backup create', 'tenant kubeconfig create']
     const changing = new Set(
       [
@@ -94,7 +94,7 @@ describe('help', () => {
   })
 })
 
-describe('usage errors exit with 2, with a suggestion if possible', () => {
+describe('a usage error', () => {
   it.each<[string, string, string?]>([
     ['vlume list', "unknown command 'vlume'", 'Did you mean volume?'],
     ['vol list', "unknown command 'vol'", 'Did you mean volume?'],
@@ -114,15 +114,18 @@ describe('usage errors exit with 2, with a suggestion if possible', () => {
     ['volume list --timeout soon', '--timeout: "soon" is not a duration'],
     ['cluster token revoke', "unknown command 'revoke'"],
     ['volume list', 'no coordinator address is configured', 'make run'],
-  ])('%s', async (line, message, hint = '') => {
-    const { code, stdout, stderr } = await run(...line.split(' '))
-    expect(stderr).toMatch(/^error: /)
-    expect(stderr).toContain(message)
-    expect(stderr).toContain(hint)
-    expect([code, stdout]).toEqual([2, ''])
-  })
+  ])(
+    'in "%s" exits with 2 and prints the cause, with a suggestion if possible',
+    async (line, message, hint = '') => {
+      const { code, stdout, stderr } = await run(...line.split(' '))
+      expect(stderr).toMatch(/^error: /)
+      expect(stderr).toContain(message)
+      expect(stderr).toContain(hint)
+      expect([code, stdout]).toEqual([2, ''])
+    },
+  )
 
-  it('and are JSON if JSON output is requested anywhere on the command line', async () => {
+  it('is printed as JSON if JSON output is requested anywhere on the command line', async () => {
     for (const words of [
       ['-o', 'json', 'volume', 'crate'],
       ['volume', 'crate', '--output=json'],
@@ -147,11 +150,13 @@ describe('detecting a request for JSON output', () => {
     ['-o yaml', false],
     ['-o jsonx', false],
     ['volume show json', false],
-  ])('%s: %s', (line, expected) => expect(wantsJson(line.split(' '))).toBe(expected))
+  ])('the arguments "%s" count as a request for JSON: %s', (line, expected) =>
+    expect(wantsJson(line.split(' '))).toBe(expected),
+  )
 })
 
 describe('version', () => {
-  it('is available as a command, as a flag and as JSON', async () => {
+  it('is printed by "keelson version", by --version, and as JSON with -o json', async () => {
     expect(await run('version')).toMatchObject({ code: 0, stdout: 'keelson 0.5.0\n' })
     expect(await run('--version')).toMatchObject({ code: 0, stdout: '0.5.0\n' })
     const { stdout } = await run('version', '-o', 'json')

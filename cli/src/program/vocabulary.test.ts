@@ -25,15 +25,15 @@ async function helpOf(...words: string[]): Promise<string> {
   return terminal.output.stdout
 }
 
-describe('the vocabulary', () => {
-  it('has at most 70 verbs, which are exactly those of the commands', () => {
+describe("the CLI's list of standard verbs and common flags", () => {
+  it('has at most 70 verbs, and exactly the verbs that the commands use', () => {
     const used = commands.filter(([path]) => path.includes(' ')).map(([, { name }]) => name)
 
     expect(new Set(used)).toEqual(new Set(Object.keys(VERBS)))
     expect(Object.keys(VERBS).length).toBeLessThanOrEqual(70)
   })
 
-  it('gives each common flag one kind of value, and each letter one flag', () => {
+  it('matches the value placeholders and short flags that the commands use, and assigns no short flag twice', () => {
     const odd = flags.filter(({ long, short, value }) => {
       const common = COMMON_FLAGS[long]
       return short !== common?.short || (common && !(common.values ?? ['']).includes(value))
@@ -45,7 +45,7 @@ describe('the vocabulary', () => {
     expect([...new Set(letters)]).toEqual(letters)
   })
 
-  it('has every flag that more than five nouns use', () => {
+  it('includes every flag that more than five top-level commands use', () => {
     const missing = [...Map.groupBy(flags, ({ long }) => long)].filter(
       ([long, uses]) =>
         !COMMON_FLAGS[long] && new Set(uses.map(({ path }) => path.split(' ')[0])).size > 5,
@@ -55,7 +55,7 @@ describe('the vocabulary', () => {
   })
 })
 
-it('lists everyday commands first, and no former spellings', async () => {
+it('the help lists everyday commands first, and hides the old names of renamed commands and flags', async () => {
   for (const words of [[], ['vm'], ['node'], ['cluster']]) {
     const headings = (await helpOf(...words)).match(/^(?!Options)\w[\w ]+:$/gm)
     expect(headings?.[0]).toBe('Everyday commands:')
@@ -65,11 +65,14 @@ it('lists everyday commands first, and no former spellings', async () => {
   expect(await helpOf('vm', 'clone')).not.toContain('--to ')
 })
 
-describe('former commands', () => {
-  it.each(Object.entries(FORMER_COMMANDS))('"%s" is "%s"', (former, current) => {
-    expect(paths).toContain(current)
-    expect(paths).not.toContain(former)
-  })
+describe('renamed commands', () => {
+  it.each(Object.entries(FORMER_COMMANDS))(
+    'the old name "%s" maps to the existing command "%s"',
+    (former, current) => {
+      expect(paths).toContain(current)
+      expect(paths).not.toContain(former)
+    },
+  )
 
   it.each([
     ['-o json vm --context move move web', 'vm migrate -o json --context move web'],
@@ -86,7 +89,7 @@ describe('former commands', () => {
     ['vm rescue --help', 'vm rescue --help'],
     ['placement explain', 'vm explain --help'],
     ['placement explain node', 'placement explain node'],
-  ])('reads "%s" as "%s"', async (line, expected) => {
+  ])('the command line "%s" is interpreted as "%s"', async (line, expected) => {
     expect(await withCurrentName(line.split(' '), nouns)).toEqual(expected.split(' '))
   })
 })

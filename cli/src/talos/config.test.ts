@@ -29,20 +29,23 @@ describe('a talosconfig', () => {
     ['many', '10.0.0.6', { endpoints: ['10.0.0.1:50000'], node: '10.0.0.6' }],
     ['direct', undefined, { endpoints: ['10.0.0.5:50000'], node: undefined }],
     ['bare', '10.0.0.7', { endpoints: ['10.0.0.7:50000'], node: undefined }],
-  ])('context %s with --node %s', (context, node, target) => {
-    expect(readTalosConfig(CONFIG, { context, node })).toMatchObject(target)
-  })
+  ])(
+    'supplies the expected endpoint and target node for the context "%s" with --node %s',
+    (context, node, target) => {
+      expect(readTalosConfig(CONFIG, { context, node })).toMatchObject(target)
+    },
+  )
 
   it.each([
     ['many', 'context "many" has 2 nodes'],
     ['bare', 'context "bare" has neither endpoints nor nodes'],
     ['007', 'context "007" of the talosconfig has no ca'],
     ['two', 'the talosconfig has no context "two"'],
-  ])('context %s is refused: %s', (context, message) => {
+  ])('is refused for the context "%s" with the message: %s', (context, message) => {
     expect(() => readTalosConfig(CONFIG, { context })).toThrow(message)
   })
 
-  it('with unrelated content is refused', () => {
+  it('is refused if it has no contexts or is not valid YAML', () => {
     expect(() => readTalosConfig('- a list')).toThrow('no context ""')
     expect(() => readTalosConfig('{')).toThrow('is not valid YAML')
   })

@@ -33,9 +33,9 @@ function factsOf(spell: (key: string) => string) {
   return diskFacts(view).disks[0]
 }
 
-describe('partitions', () => {
+describe('the disk partitions of a Talos node', () => {
   it.each([
-    ['since Talos 1.8', (key: string) => key],
+    ['of Talos 1.8 and later', (key: string) => key],
     [
       'of Talos 1.7',
       (key: string) =>
@@ -43,7 +43,7 @@ describe('partitions', () => {
           ? 'partitionUUID'
           : key.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase()),
     ],
-  ])('are read in the spelling %s', (_, spell) => {
+  ])('are read using the field names %s', (_, spell) => {
     expect(factsOf(spell)).toMatchObject({
       uid: 'label:fast',
       usage: 'CEPH',

@@ -14,17 +14,19 @@ const CRI_PATH = '/etc/cri/conf.d/20-customization.part'
 const merge = (machine: object) =>
   parse(mergeMachineConfig(stringify({ machine }), ROLE).yaml).machine
 
-it.each(['\n', '\r\n'])('keeps comments, spellings and other documents, with %j', (end) => {
-  const kept = [
-    '# ours',
-    'permissions: 0644',
-    'a: 1.10',
-    'b: "1"',
-    'c:\n',
-    'd: 12345678901234567890',
-  ]
+it.each(['\n', '\r\n'])(
+  'merging into a Talos machine config preserves comments, value formatting and other documents (line ending %j)',
+  (end) => {
+    const kept = [
+      '# ours',
+      'permissions: 0644',
+      'a: 1.10',
+      'b: "1"',
+      'c:\n',
+      'd: 12345678901234567890',
+    ]
 
-  const config = `kind: KubeletConfig
+    const config = `kind: KubeletConfig
 ---
 machine: # ours
   kernel:
@@ -40,18 +42,19 @@ machine: # ours
 kind: HostnameConfig
 `
 
-  const { changes, yaml } = mergeMachineConfig(config.replaceAll('\n', end), ROLE)
-  expect(changes).toEqual(['machine.kernel.modules', 'machine.files', 'machine.sysctls'])
-  for (const text of kept) expect(yaml).toContain(text)
-  expect(parseAllDocuments(yaml).map((one) => one.get('kind'))).toEqual([
-    'KubeletConfig',
-    undefined,
-    'HostnameConfig',
-  ])
-  expect(mergeMachineConfig(yaml, ROLE)).toEqual({ yaml, changes: [] })
-})
+    const { changes, yaml } = mergeMachineConfig(config.replaceAll('\n', end), ROLE)
+    expect(changes).toEqual(['machine.kernel.modules', 'machine.files', 'machine.sysctls'])
+    for (const text of kept) expect(yaml).toContain(text)
+    expect(parseAllDocuments(yaml).map((one) => one.get('kind'))).toEqual([
+      'KubeletConfig',
+      undefined,
+      'HostnameConfig',
+    ])
+    expect(mergeMachineConfig(yaml, ROLE)).toEqual({ yaml, changes: [] })
+  },
+)
 
-it("keeps the administrator's own entries, and drops a second CRI file", () => {
+it("merging into a Talos machine config keeps the administrator's settings, and drops a duplicate CRI config file", () => {
   const own = { path: CRI_PATH, content: '[x]\ndevice_ownership_from_security_context = true' }
   const [lvm, cri] = merge({}).files
   const { files, kernel, sysctls } = merge({
@@ -65,7 +68,10 @@ it("keeps the administrator's own entries, and drops a second CRI file", () => {
   expect(sysctls).toEqual({ 'vm.max_map_count': '1048576' })
 })
 
-it.each([CRI_PATH, '/etc/lvm/lvm.conf'])('does not overwrite a different %s', (path) => {
-  const content = '# device_ownership_from_security_context = true'
-  expect(() => merge({ files: [{ path, content }] })).toThrow(`has its own ${path}`)
-})
+it.each([CRI_PATH, '/etc/lvm/lvm.conf'])(
+  "merging into a Talos machine config fails instead of overwriting the administrator's own %s",
+  (path) => {
+    const content = '# device_ownership_from_security_context = true'
+    expect(() => merge({ files: [{ path, content }] })).toThrow(`has its own ${path}`)
+  },
+)

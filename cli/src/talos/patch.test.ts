@@ -32,13 +32,16 @@ describe('the config patch for a Talos node', () => {
       { kinds: ['LVM', 'ZFS_THIN'], coordinator: true },
       { extensions: ['siderolabs/zfs'], modules: ['zfs'], mounts: 2, filter: true },
     ],
-  ])('for %o', (role, expected) => expect(needs(role)).toEqual(expected))
+  ])(
+    'contains the extensions, kernel modules and mounts that the role %o needs',
+    (role, expected) => expect(needs(role)).toEqual(expected),
+  )
 })
 
-describe('the patch for a bundle', () => {
+describe('the Talos config patch for a bundle of platform components', () => {
   const role: TalosRole = { kinds: ['LVM'], replicated: false, coordinator: false }
 
-  it('replaces the CNI plugin and kube-proxy, and prepares CDI and OpenSearch', () => {
+  it('disables the default CNI plugin and kube-proxy, and adds the settings that CDI and OpenSearch need', () => {
     const components = ['cilium', 'kubeovn', 'kubevirt-cdi', 'opensearch-operator']
     expect(talosPatch({ ...role, components })).toMatchObject({
       cluster: { network: { cni: { name: 'none' } }, proxy: { disabled: true } },
@@ -53,7 +56,7 @@ describe('the patch for a bundle', () => {
     })
   })
 
-  it('avoids the fields that conflict with the documents of Talos 1.14', () => {
+  it('uses the separate config documents of Talos 1.14 instead of the older fields that conflict with them', () => {
     const patch = talosPatch({ ...role, components: ['cilium'] })
     const [first, ...rest] = patchDocuments(patch, parseTalosVersion('1.14.0'), 'installer')
     expect(first).toEqual({
@@ -67,7 +70,7 @@ describe('the patch for a bundle', () => {
     ])
   })
 
-  it('keeps the network of a cluster whose bundle has no CNI plugin', () => {
+  it("leaves the cluster's network settings unchanged if the bundle has no CNI plugin", () => {
     expect(talosPatch({ ...role, components: ['cert-manager'] })).toEqual(talosPatch(role))
   })
 })

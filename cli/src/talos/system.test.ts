@@ -25,11 +25,11 @@ describe('CPU sockets', () => {
   })
 })
 
-describe('memory', () => {
+describe('the installed memory of a Talos node', () => {
   const GIB = 2 ** 30
   it.each<[string, usable: number, installed: number | undefined]>([
-    ['is that of the modules', 62 * GIB, 64 * GIB],
-    ['is not known where some are persistent', 31 * GIB, undefined],
+    ['is the sum of the DIMM sizes', 62 * GIB, 64 * GIB],
+    ['is unknown if far less is usable, as with persistent memory', 31 * GIB, undefined],
   ])('%s', (_, memoryBytes, installedBytes) => {
     const gaps: string[] = []
     const view: TalosView = {

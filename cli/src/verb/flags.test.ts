@@ -10,11 +10,14 @@ describe('durations', () => {
     ['7d', 604_800_000],
     ['1.5s', 1_500],
     ['30', 30_000],
-  ])('%s', (text, ms) => expect(parseDuration(text)).toBe(ms))
+  ])('"%s" is parsed as %i ms', (text, ms) => expect(parseDuration(text)).toBe(ms))
 
-  it.each(['', 's', '30x', '-1s', '1h 30m', '1e3', 'soon'])('"%s" is refused', (text) => {
-    expect(() => parseDuration(text)).toThrow('is not a duration')
-  })
+  it.each(['', 's', '30x', '-1s', '1h 30m', '1e3', 'soon'])(
+    '"%s" is refused as an invalid duration',
+    (text) => {
+      expect(() => parseDuration(text)).toThrow('is not a duration')
+    },
+  )
 })
 
 describe('values of flags', () => {
@@ -35,7 +38,9 @@ describe('values of flags', () => {
     [timeout, '16.1s', 16_100],
     [name, 'x', 'x'],
     [mode, 'same', 'same'],
-  ])('%# %s', (of, text, value) => expect(of.parse(text, undefined as never)).toBe(value))
+  ])('a flag parses valid text into a value of its type (case %#: %s)', (of, text, value) =>
+    expect(of.parse(text, undefined as never)).toBe(value),
+  )
 
   it.each([
     [size, '0', 'must be greater than 0'],
@@ -50,7 +55,7 @@ describe('values of flags', () => {
     [timeout, '0', 'must be greater than 0'],
     [name, '', 'empty'],
     [mode, 'sam', 'not one of same, different'],
-  ])('%# %s is refused', (of, text, message) => {
+  ])('a flag refuses text that is malformed or out of range (case %#: %s)', (of, text, message) => {
     expect(() => of.parse(text, undefined as never)).toThrow(message)
   })
 

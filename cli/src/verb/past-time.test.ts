@@ -10,11 +10,15 @@ it.each([
   ['2026-12-01', '2026-12-01T00:00'],
   ['2026-12-01T14:30', '2026-12-01T14:30'],
   ['2026-12-01T14:30Z', '2026-12-01T14:30Z'],
-])('%s is %s', (text, time) => expect(parsePastTime(text, now)).toBe(new Date(time).getTime()))
+])('parses "%s" as the past time %s', (text, time) =>
+  expect(parsePastTime(text, now)).toBe(new Date(time).getTime()),
+)
 
 it.each([
   ['tomorrow', 'is not a time'],
   ['', 'is not a time'],
   ['2026-13-01', 'is not a time'],
   ['2026-12-18', 'is in the future'],
-])('"%s" %s', (text, problem) => expect(() => parsePastTime(text, now)).toThrow(problem))
+])('refuses "%s" as a past time, because it %s', (text, problem) =>
+  expect(() => parsePastTime(text, now)).toThrow(problem),
+)

@@ -27,7 +27,7 @@ async function app(...words: string[]) {
   return { code, ...terminal.output }
 }
 
-it('lint accepts valid files, and names the errors in invalid files', async () => {
+it('"app lint" accepts valid files, and names the errors in invalid files', async () => {
   const right = await app('lint', POSTGRES, 'db.yaml')
   expect(right).toMatchObject({ code: 0, stdout: 'app Postgres is valid\nPostgres db is valid\n' })
 
@@ -39,7 +39,7 @@ it('lint accepts valid files, and names the errors in invalid files', async () =
   expect((await app('lint', 'db.yaml')).stderr).toContain('none of the files defines app Postgres')
 })
 
-it('render prints the objects of an app, and the values that pending objects wait for', async () => {
+it('"app render" prints the objects of an app, and names the missing value of an object that cannot be rendered yet', async () => {
   const { code, stdout } = await app('render', POSTGRES, 'db.yaml')
   expect([code, stdout]).toEqual([0, expect.stringContaining('instances: 3')])
   expect(stdout).toContain('# ca waits for live.operatorCa.data["ca.crt"]')

@@ -22,7 +22,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.close())
 
-it('lists apps across pages, and shows a single app', async () => {
+it('"app list" fetches every page of apps, and "app show" prints a single app', async () => {
   const asked: string[] = []
   cluster.services.apps = {
     async listApps({ orderBy, pageToken, where }) {

@@ -37,7 +37,7 @@ function respond(...responses: (ListAuditEntriesResponse | KeelsonError)[]): rea
   return requests
 }
 
-it('passes filters on, and says how to get the next page', async () => {
+it('"audit list" sends its filters to the coordinator, and says how to get the next page', async () => {
   const requests = respond(pageOf(5n))
   const { stderr, stdout } = await cluster.run('audit list --actor eve --outcome denied')
   expect(requests).toMatchObject([{ actor: 'eve', outcome: DENIED }])
@@ -46,7 +46,7 @@ it('passes filters on, and says how to get the next page', async () => {
   expect(await cluster.run('audit list --after x')).toMatchObject({ code: 2 })
 })
 
-it('follows as JSON lines through an outage, and reports a gap once', async () => {
+it('"audit list --follow" keeps printing JSON lines after a coordinator outage, and warns once about expired entries', async () => {
   const requests = respond(
     pageOf(5n),
     new KeelsonError('UNAVAILABLE', 'no leader'),

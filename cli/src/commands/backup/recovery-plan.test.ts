@@ -18,18 +18,41 @@ function plan(backups: Backup[], options: Partial<RecoveryOptions> = {}): readon
 }
 
 it.each<[string, Backup[], Partial<RecoveryOptions>, string[]]>([
-  ['a deleted VM', [backup('vm', 1, DELETED), backup('own', 2)], {}, ['own']],
-  ['a requested one', [backup('vm', 1, DELETED)], { includeDeleted: true }, ['vm']],
-  ['a newer VM', [backup('vm1', 1), backup('own', 2), backup('vm2', 3)], {}, ['vm2', 'vm1']],
-  ['a preferred VM', [backup('vm', 1), backup('own', 2)], { prefer: 'vm' }, ['vm']],
-  ['a preferred volume', [backup('vm', 1), backup('own', 2)], { prefer: 'volume' }, ['own', 'vm']],
-  ['damage', [backup('a', 1), backup('b', 2, { damaged: true })], {}, ['a']],
-  ['a wrong date', [backup('a', 7), backup('b', 2, { orderedAt: new Date(8) })], {}, ['b']],
-])('chooses backups with %s', (_, backups, options, expected) => {
-  expect(plan(backups, options)).toEqual(expected)
-})
+  ['a VM was deleted', [backup('vm', 1, DELETED), backup('own', 2)], {}, ['own']],
+  [
+    'a VM was deleted, but deleted VMs are requested',
+    [backup('vm', 1, DELETED)],
+    { includeDeleted: true },
+    ['vm'],
+  ],
+  [
+    'a VM backup is newer than the volume backup',
+    [backup('vm1', 1), backup('own', 2), backup('vm2', 3)],
+    {},
+    ['vm2', 'vm1'],
+  ],
+  ['the user prefers VM backups', [backup('vm', 1), backup('own', 2)], { prefer: 'vm' }, ['vm']],
+  [
+    'the user prefers volume backups',
+    [backup('vm', 1), backup('own', 2)],
+    { prefer: 'volume' },
+    ['own', 'vm'],
+  ],
+  ['the newest backup is damaged', [backup('a', 1), backup('b', 2, { damaged: true })], {}, ['a']],
+  [
+    'the newest backup has a wrong creation date',
+    [backup('a', 7), backup('b', 2, { orderedAt: new Date(8) })],
+    {},
+    ['b'],
+  ],
+])(
+  'the recovery plan chooses the expected backups to restore when %s',
+  (_, backups, options, expected) => {
+    expect(plan(backups, options)).toEqual(expected)
+  },
+)
 
-it('stops instead of restoring outdated data or nothing', () => {
+it("recovery planning fails if the plan would miss a volume's newest data, or would restore nothing", () => {
   expect(() => plan([backup('vm', 1), backup('own', 2)])).toThrow('newest data')
   expect(() => plan([backup('own', 1), backup('vm', 2, DELETED)])).toThrow('newest data')
   expect(() => plan([backup('own', 1, DELETED)])).toThrow('were deleted')

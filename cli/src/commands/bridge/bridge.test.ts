@@ -19,7 +19,7 @@ function bridge(phase: BridgePhase, message = ''): Bridge {
 
 const { BRIDGE_PHASE_FAILED, BRIDGE_PHASE_PENDING, BRIDGE_PHASE_READY } = BridgePhase
 
-it("create requests a bridge on a node, waits for it, and prints the node's errors", async () => {
+it('"bridge create" requests a bridge on a node, and prints the node\'s errors while waiting for the bridge', async () => {
   const asked: object[] = []
   cluster.services = {
     bridges: {
@@ -73,7 +73,7 @@ describe('bridge flags', () => {
     ['--port eth3,eth4', { ports: ['eth3', 'eth4'], bonds: [], accessVlans: {} }],
     ['--port eth0 --trial', { ports: ['eth0'], trial: true }],
     ['--mtu 9000 --datapath userspace', { mtuBytes: 9_000, datapath: 2, bonds: before.bonds }],
-  ])('update %s', async (flags, spec) => {
+  ])('"bridge update %s" sends the matching bridge spec', async (flags, spec) => {
     const asked: object[] = []
     const found = Bridge.fromJSON({ meta: { name: 'br-vms', resourceVersion: '7' }, spec: before })
     cluster.services = {
@@ -96,13 +96,13 @@ describe('bridge flags', () => {
     ['--bond bond0=eth1', '"bond0=eth1" must have the form bond0=eth1,eth2'],
     ['--bond eth1,eth2', '"eth1,eth2" must have the form bond0=eth1,eth2'],
     ['--port eth1:4095', 'invalid VLAN ID "4095": expected 1 to 4094'],
-  ])('create %s is refused', async (flags, message) => {
+  ])('"bridge create" refuses the flags %s with a usage error', async (flags, message) => {
     const { code, stderr } = await cluster.run(`bridge create br-vms --node n1 ${flags}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
 })
 
-it('a dry run of a trial prints the changes that the node would make', async () => {
+it('"bridge create --trial --dry-run" prints the network changes that the node would make', async () => {
   cluster.services = {
     bridges: {
       createBridge: async ({ name, spec }) => ({
@@ -117,7 +117,7 @@ it('a dry run of a trial prints the changes that the node would make', async () 
   expect(stderr).toContain('n1 would move the addresses and routes of eth0 into the bridge')
 })
 
-it('show accepts the node as NODE/NAME or with --node', async () => {
+it('"bridge show" accepts the node as NODE/NAME or with --node', async () => {
   const asked: object[] = []
   cluster.services = {
     bridges: {

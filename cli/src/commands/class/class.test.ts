@@ -44,7 +44,7 @@ describe('class create', () => {
         },
       },
     ],
-  ])('%s', async (line, spec) => {
+  ])('"%s" sends the matching storage class spec', async (line, spec) => {
     let asked: object | undefined
     cluster.services = {
       classes: {
@@ -63,7 +63,7 @@ describe('class create', () => {
   })
 })
 
-it('a DRBD option needs a section, a name and a value', async () => {
+it('"class create" refuses a --drbd-option that does not have the form section.name=value', async () => {
   const { code, stderr } = await cluster.run('class create x --replicas 1 --drbd-option ping-int=1')
   expect([code, stderr]).toEqual([2, expect.stringContaining('not an option such as net.ping-int')])
 })

@@ -15,7 +15,7 @@ beforeAll(async () => {
 })
 afterAll(() => rm(directory, { recursive: true }))
 
-it('reads keys and user data in whatever form they were saved', async () => {
+it('reads SSH key and user data files that were saved with a BOM, with CRLF line endings or as UTF-16', async () => {
   await writeFile(join(directory, 'keys'), `\uFEFF# mine\r\n${KEY}\r\n\r\n  ${KEY}-2\r\n`)
   await writeFile(join(directory, 'data'), '\uFEFF#cloud-config\r\nruncmd: [ls]\r\n', 'utf16le')
 
@@ -32,7 +32,7 @@ it.each([
   ['-----BEGIN OPENSSH PRIVATE KEY-----\nsecret\n', 'id is a private key'],
   ['PuTTY-User-Key-File-3: ssh-ed25519\nsecret\n', 'id is a private key'],
   ['# nothing\n', 'id contains no public key'],
-])('refuses content that is not a public key: %j', async (content, message) => {
+])('refuses an SSH key file that contains no public key: %j', async (content, message) => {
   await writeFile(join(directory, 'id'), content)
   const refused = cloudInitOf(directory, { sshKey: ['id'], userData: undefined })
   await expect(refused).rejects.toThrow(message)
@@ -70,7 +70,7 @@ it.each([
   [KEY.replace('ed25519', 'rsa'), 'the key data is not of type ssh-rsa'],
   ['---- BEGIN SSH2 PUBLIC KEY ----\nAAAA', 'the key block is incomplete'],
   ['SHA256:fingerprint', 'expected a public key'],
-])('names the line of a broken key: %j', async (broken, problem) => {
+])('refuses the malformed SSH key %j, and reports its line number', async (broken, problem) => {
   await expect(keysOf(`no-pty\t${KEY}\n\n${broken}\n`)).rejects.toThrow(`id, line 3: ${problem}`)
 })
 
@@ -90,7 +90,7 @@ it.each([
   expect(await userDataOf(gzipSync(text))).toBe(text)
 })
 
-it('keeps user data compressed if it fits only that way', async () => {
+it('keeps gzipped user data compressed if the plain text would exceed the size limit', async () => {
   const text = `#!/bin/sh\n${'true\n'.repeat(10_000)}`
   const [, body = ''] = (await userDataOf(gzipSync(text))).split('\n\n')
   expect(gunzipSync(Buffer.from(body, 'base64')).toString()).toBe(text)
@@ -103,8 +103,11 @@ it.each([
   ['a: 1\npackages: [secret\n', 3],
   ['password: secret: 1\n', 2],
   ['password: "secret\n', 2],
-])('names the line of a YAML error without quoting it: %j', async (body, line) => {
-  const refused = userDataOf(`#cloud-config\n${body}`)
-  await expect(refused).rejects.toThrow(`data: invalid cloud-config YAML in line ${line}:`)
-  await expect(refused).rejects.not.toThrow('secret')
-})
+])(
+  'reports the line number of the YAML error in the user data %j, without printing the possibly secret content',
+  async (body, line) => {
+    const refused = userDataOf(`#cloud-config\n${body}`)
+    await expect(refused).rejects.toThrow(`data: invalid cloud-config YAML in line ${line}:`)
+    await expect(refused).rejects.not.toThrow('secret')
+  },
+)

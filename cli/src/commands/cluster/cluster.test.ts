@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close())
 
 describe('cluster status', () => {
-  it('shows problems first, and the control plane in the wide form', async () => {
+  it('shows problems first, and adds control plane details in wide output', async () => {
     const status = ClusterStatus.fromPartial({
       clusterId: 'c1',
       version: '0.1.0',
@@ -81,7 +81,7 @@ describe('cluster verify', () => {
     }
   }
 
-  it('exits with 0 when there are no violations', async () => {
+  it('exits with 0 when no consistency check fails', async () => {
     verified([])
     expect(await cluster.run('cluster verify')).toEqual({
       code: 0,
@@ -93,7 +93,7 @@ describe('cluster verify', () => {
     expect(JSON.parse(stdout)).toMatchObject({ violations: [], recordsChecked: '7' })
   })
 
-  it('exits with 1 and lists the violations', async () => {
+  it('exits with 1 and lists the violations when a consistency check fails', async () => {
     verified([{ rule: 'minor-unique', subject: 'volume/data', message: 'n1: minor 1000 twice' }])
     const { code, stdout, stderr } = await cluster.run('cluster verify')
     expect(code).toBe(1)
@@ -127,7 +127,7 @@ describe('cluster backup', () => {
     expect((await stat(path('whole.backup'))).mode & 0o777).toBe(0o600)
   })
 
-  it('does not replace a file unless forced to', async () => {
+  it('overwrites an existing backup file only with --force', async () => {
     await writeFile(path('old.backup'), 'old')
     sending('new')
     expect((await cluster.run('cluster backup old.backup')).code).toBe(6)
@@ -160,7 +160,7 @@ describe('cluster backup', () => {
 })
 
 describe('cluster restore', () => {
-  it('prints the command to run, because only the coordinator can restore its store', async () => {
+  it('fails and prints the keelson-coordinator command to run instead, because only the coordinator can restore its store', async () => {
     const { code, stderr } = await cluster.run('cluster restore /b --data /d')
     expect([code, stderr]).toEqual([
       1,
@@ -207,7 +207,7 @@ describe('tokens', () => {
     expect([tried.code, tried.stderr]).toEqual([7, 'error: user token "none" does not exist\n'])
   })
 
-  it('a join token has a number of uses, a node and an expiry time', async () => {
+  it('a join token can be created with a use limit, a node name and an expiry time, which the token list shows', async () => {
     let asked: object | undefined
     const joinToken = { id: '77', expiresAt: new Date(NOW_MS + 3_600_000), usesLeft: 3, node: 'n7' }
     cluster.services = {
@@ -242,7 +242,7 @@ describe('cluster replication', () => {
     evacuateFailingDisks: true,
   }
 
-  it('set sends the given settings, and shows the resulting settings', async () => {
+  it('the set command sends the given settings, and prints the resulting settings', async () => {
     const asked: object[] = []
     cluster.services = {
       replication: {

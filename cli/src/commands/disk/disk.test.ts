@@ -45,8 +45,8 @@ const failing = diskOf('sdb', {
   pullBlockers: ['pool n1/fast holds 2 volumes; empty it: keelson disk drain n1/sdb'],
 })
 
-describe('disk list and show', () => {
-  it("show a disk's usage and health, and whether it is safe to remove", async () => {
+describe('the "disk list" and "disk show" commands', () => {
+  it("print a disk's usage and health, and whether the disk is safe to remove", async () => {
     const disks = [diskOf('sda'), failing]
     cluster.services = { disks: { listDisks: async () => ({ disks, nextPageToken: '' }) } }
 
@@ -68,7 +68,7 @@ describe('disk list and show', () => {
     expect((await cluster.run('disk show sda')).code).toBe(2)
   })
 
-  it("show that the disk's pool is closed, and the command that reopens it", async () => {
+  it("report that a disk's pool is closed to new volumes, and name the command that reopens the pool", async () => {
     const poolClosed = 'closed to new volumes; to open it: keelson pool resume n1/fast'
     const disks = [diskOf('sda', { pool: 'fast', poolClosed })]
     cluster.services = { disks: { listDisks: async () => ({ disks, nextPageToken: '' }) } }

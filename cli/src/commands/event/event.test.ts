@@ -22,7 +22,7 @@ beforeEach(() => {
 })
 
 describe('event list', () => {
-  it('passes its filters on, and shows the oldest first', async () => {
+  it('sends its filters to the coordinator, and prints the oldest event first', async () => {
     const { stdout } = await cluster.run('event list --subject volume --warnings --limit 5')
     expect(asked).toMatchObject([
       { subject: 'volume', subjects: [], warningsOnly: true, grouped: false, pageSize: 5 },
@@ -52,7 +52,7 @@ describe('event list', () => {
     expect(await cluster.run('event list --grouped --follow')).toMatchObject({ code: 2 })
   })
 
-  it('--follow continues after the list and across a restart without missing events', async () => {
+  it('with --follow prints past events and then new events, and misses none when the coordinator restarts', async () => {
     const streams = [
       [
         sampleEvent(5n, 'PoolReady'),

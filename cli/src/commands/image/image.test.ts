@@ -27,17 +27,20 @@ it.each([
     ],
   ],
   ['the disk with an image= option', ['1GiB,image=a-1,name=log'], undefined, [['log', 1n, 'a-1']]],
-])('the image is the source of %s', async (_, values, name, expected) => {
-  const disk = diskFlag(...(values as string[]))
-  const disks = disksOf(await disksWithImage(session, { disk, image: name }), [])
-  const shown = disks.map(({ name: called, source }) => {
-    const { spec } = (source as { value: { spec: { sizeBytes: bigint; image?: string } } }).value
-    return [called, spec.sizeBytes / GIB, ...(spec.image ? [spec.image] : [])]
-  })
+])(
+  'a VM that is created from an image uses the image as the source of %s',
+  async (_, values, name, expected) => {
+    const disk = diskFlag(...(values as string[]))
+    const disks = disksOf(await disksWithImage(session, { disk, image: name }), [])
+    const shown = disks.map(({ name: called, source }) => {
+      const { spec } = (source as { value: { spec: { sizeBytes: bigint; image?: string } } }).value
+      return [called, spec.sizeBytes / GIB, ...(spec.image ? [spec.image] : [])]
+    })
 
-  expect(shown).toEqual(expected)
-  expect(hasImage(VirtualMachineSpec.fromPartial({ disks }))).toBe(true)
-})
+    expect(shown).toEqual(expected)
+    expect(hasImage(VirtualMachineSpec.fromPartial({ disks }))).toBe(true)
+  },
+)
 
 it('shows an image with its size and format', () => {
   const cells = imageKind.columns(0).map(({ cell }) => cell(image))

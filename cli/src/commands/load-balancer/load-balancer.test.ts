@@ -43,7 +43,7 @@ beforeEach(() => {
   }
 })
 
-it('create sends the ports and the backend VMs', async () => {
+it('"load-balancer create" sends the ports and the selector for the backend VMs', async () => {
   const line = 'load-balancer create web --router shop --select tier=web'
   const { stdout } = await cluster.run(`${line} --port tcp:443=8443 --port udp:53`)
   expect(asked).toMatchObject([
@@ -61,7 +61,7 @@ it('create sends the ports and the backend VMs', async () => {
   expect(stdout).toMatch(/^web +192.0.2.20 +tcp:443=8443 +1\/2 +shop +outside /m)
 })
 
-it('update keeps the fields that no flag sets', async () => {
+it('"load-balancer update" keeps the fields for which no flag is given', async () => {
   await cluster.run('load-balancer update web --select tier=new')
   expect(asked).toMatchObject([{ ...BALANCER.spec, machineSelector: 'tier=new' }])
 })
@@ -70,12 +70,12 @@ it.each([
   ['create web --port tcp:80', '--router is missing'],
   ['create web --router shop', '--port is missing'],
   ['create web --router shop --port icmp:1', 'must have the form tcp:443'],
-])('refuses %s', async (line, message) => {
+])('refuses "load-balancer %s" with a usage error', async (line, message) => {
   const { code, stderr } = await cluster.run(`load-balancer ${line}`)
   expect([code, stderr, asked]).toEqual([2, expect.stringContaining(message), []])
 })
 
-it('show explains why a backend receives no traffic', async () => {
+it('"load-balancer show" explains why a backend receives no traffic', async () => {
   const { stdout } = await cluster.run('load-balancer show web')
   expect(stdout).toMatch(/web-2 +10.1.0.3 +it does not run/)
 })

@@ -65,7 +65,7 @@ beforeEach(() => {
   }
 })
 
-describe('create', () => {
+describe('network create', () => {
   it('enables DHCP on an overlay network, and reserves the first address for a router', async () => {
     const { stdout } = await cluster.run(
       'network create lan --subnet 10.1.0.0/24 --subnet fd00::/64 --dns 10.1.0.2 --share',
@@ -124,13 +124,13 @@ describe('create', () => {
     ['--subnet 10.1.0.0/24 --gateway router', '"router" is not an IP address'],
     ['--subnet 10.1.0.0/24 --no-dhcp --domain a.example', 'with DHCP options such as servers'],
     ['--subnet 10.1.0.0/24 --route 10.2.0.0/16', 'have the form 10.30.0.0/16=10.1.0.9'],
-  ])('refuses %s', async (flags, message) => {
+  ])('refuses the flags %s with a usage error', async (flags, message) => {
     const { code, stderr } = await cluster.run(`network create lan ${flags}`)
     expect([code, stderr, asked]).toEqual([2, expect.stringContaining(message), []])
   })
 })
 
-describe('update', () => {
+describe('network update', () => {
   it.each([
     ['--dns 10.1.0.2', { subnets: [{ dhcp: { leaseSeconds: 60, dnsServers: ['10.1.0.2'] } }] }],
     ['--subnet 10.1.0.0/16', { subnets: [{ cidr: '10.1.0.0/16', gateway: '10.1.0.1' }] }],
@@ -138,13 +138,13 @@ describe('update', () => {
     ['--subnet fd00::/64', { subnets: [{ cidr: '10.1.0.0/24' }, { cidr: 'fd00::/64' }] }],
     ['--gateway none --no-dhcp', { subnets: [{ gateway: '', dhcp: undefined }] }],
     ['--exclude 10.1.0.9 --isolate', { isolatePorts: true, subnets: [{ cidr: '10.1.0.0/24' }] }],
-  ])('%s changes only the given fields', async (flags, spec) => {
+  ])('with the flags %s changes only the given fields', async (flags, spec) => {
     expect(await cluster.run(`network update lan ${flags}`)).toMatchObject({ code: 0 })
     expect(asked).toMatchObject([spec])
   })
 })
 
-it('lists ports across pages, with node, MAC address, IP addresses and port ID', async () => {
+it('"network ports" lists the ports of every page, with node, MAC address, IP addresses and port ID', async () => {
   const port = { interface: 'eth0', node: 'n1', macAddress: '02:00:00:00:00:01', id: 'p1' }
   cluster.services.networks = {
     listNetworkPorts: async ({ pageToken }) => ({
@@ -161,13 +161,13 @@ it('lists ports across pages, with node, MAC address, IP addresses and port ID',
   expect(ports).toMatchObject([{ virtualMachine: 'db' }, { virtualMachine: 'web' }])
 })
 
-it('show prints the subnet and DHCP settings, and the errors of nodes', async () => {
+it('"network show" prints the subnet and DHCP settings, and the errors that nodes report', async () => {
   const { stdout } = await cluster.run('network show lan')
   expect(stdout).toMatch(/10.1.0.0\/24 +10.1.0.1 +2\/253 +- +yes +60s/)
   expect(stdout).toMatch(/n1 +br-keelson +no +no OVN/)
 })
 
-describe('wait', () => {
+describe('network wait', () => {
   it('prints node errors, and returns when the network is ready on every node', async () => {
     const phases = [NETWORK_PHASE_DEGRADED, NETWORK_PHASE_DEGRADED, NETWORK_PHASE_READY]
     cluster.services.networks = {
@@ -193,7 +193,7 @@ describe('wait', () => {
   })
 })
 
-describe('trace', () => {
+describe('network trace', () => {
   const steps = [{ subject: 'node/n1', passes: true, message: 'web is plugged into "lan"' }]
   let packets: object[]
   beforeEach(() => {
@@ -214,7 +214,7 @@ describe('trace', () => {
     expect(stdout).toMatch(/^yes +node\/n1 +web is plugged into "lan"/m)
   })
 
-  it('shows why packets are dropped, and then fails', async () => {
+  it('shows why packets are dropped, and exits with 6', async () => {
     const { code, stderr, stdout } = await cluster.run('network trace web 192.0.2.1')
     expect([code, packets]).toMatchObject([6, [{ protocol: 1, port: 0 }]])
     expect(stdout).toMatch(/^no +router\/edge +it has no way out/m)

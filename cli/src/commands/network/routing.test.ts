@@ -60,7 +60,7 @@ beforeEach(() => {
   }
 })
 
-it('changes one BGP setting and keeps the others, or turns BGP off', async () => {
+it('"network update" can change one BGP setting while keeping the others, and can turn BGP off', async () => {
   await cluster.run('network update public --bfd')
   await cluster.run('network update public --bgp-peer none')
   expect(specs).toMatchObject([
@@ -69,7 +69,7 @@ it('changes one BGP setting and keeps the others, or turns BGP off', async () =>
   ])
 })
 
-it('reads the password from a file, and refuses a bad one before any change', async () => {
+it('"network update" reads the BGP password from a file, and refuses an invalid password before changing anything', async () => {
   const file = join(directory, 'password')
   await writeFile(file, 'open "sesame"\n')
 
@@ -87,7 +87,7 @@ it('reads the password from a file, and refuses a bad one before any change', as
   expect(passwords).toEqual(['sesame', ''])
 })
 
-it('shows the ranges, the speakers and the routes for the upstream router', async () => {
+it('"network show" prints the routed ranges and BGP speakers, and "router show" prints the routes to add upstream', async () => {
   const { stdout } = await cluster.run('network show public')
   expect(stdout).toContain('AS 64512 to 192.0.2.1 (AS 64500), password')
   expect(stdout).toMatch(/2001:db8:100::\/48 +1\/65536 +\/64 prefixes/)

@@ -78,7 +78,7 @@ describe('a node whose agent was restarted', () => {
     expect(problems).toEqual(['the agent is not connected', 'the agent is not connected', problem])
   })
 
-  it('is healthy if a volume was deleted in the meantime', async () => {
+  it('counts as healthy even if one of its volumes was deleted during the restart', async () => {
     const volumes = [sampleVolume('data'), sampleVolume('log')]
     const client = clientOf(() => volumes)
     const look = watchHealth(client, 'n1', await readyVolumes(client, 'n1'))

@@ -63,7 +63,7 @@ afterAll(() => cluster.close())
 const lines = async (line: string) => (await cluster.run(line)).stdout.trimEnd().split('\r\n')
 
 describe('node export', () => {
-  it('writes one row per part, and escapes spreadsheet formulas', async () => {
+  it('writes one CSV row per hardware part, and escapes values that look like spreadsheet formulas', async () => {
     expect(await lines('node export csv')).toEqual([
       'node,kind,place,vendor,model,serial,firmware,sizeBytes,speedMbps,address,switch,switchPort',
       'n1,machine,machine,Dell Inc.,PowerEdge R660,7XK2M04,,,,,,',
@@ -93,11 +93,14 @@ describe('node export', () => {
       'device,name,status,part_id,serial,discovered,description',
       ['n1,disk sda,active,"=1+1,2",,true,"=1+1,2"'],
     ],
-  ])('%s has the columns of its import form', async (format, header, rows) => {
-    expect(await lines(`node export ${format}`)).toEqual([header, ...rows])
-  })
+  ])(
+    'in the format %s writes the columns that NetBox expects for an import',
+    async (format, header, rows) => {
+      expect(await lines(`node export ${format}`)).toEqual([header, ...rows])
+    },
+  )
 
-  it('gives the same rows as a list', async () => {
+  it('prints the exported rows as a JSON array with -o json', async () => {
     const { stdout } = await cluster.run('node export netbox-mac-addresses -o json')
     expect(JSON.parse(stdout)).toMatchObject([{ device: 'n1', interface: 'eno1' }])
   })
@@ -105,10 +108,13 @@ describe('node export', () => {
   it.each([
     ['xml', 'unknown format "xml"; use one of csv, netbox-devices'],
     ['netbox-devices', '--site NAME'],
-  ])('%s is refused', async (format, problem) => {
-    const { code, stderr } = await cluster.run(`node export ${format}`)
-    expect([code, stderr]).toEqual([2, expect.stringContaining(problem)])
-  })
+  ])(
+    'refuses "%s" with a usage error, because the format is unknown or needs another flag',
+    async (format, problem) => {
+      const { code, stderr } = await cluster.run(`node export ${format}`)
+      expect([code, stderr]).toEqual([2, expect.stringContaining(problem)])
+    },
+  )
 })
 
 describe('a CSV cell', () => {

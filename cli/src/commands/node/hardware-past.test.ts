@@ -62,7 +62,7 @@ describe("a node's hardware history", () => {
     expect(wide.stdout).toContain(`64 GiB → 32 GiB  ${timestamp(ago(4))}\n`)
   })
 
-  it('is compared with the present by --diff, which skips sections without history', async () => {
+  it('--diff compares past with present hardware, and skips sections whose history does not go back far enough', async () => {
     const { stderr, stdout } = await run('node hardware n1 --diff @yesterday')
     expect(stdout).toBe('PART            THEN    NOW\nmemory slot A2  64 GiB  32 GiB\n')
     expect(stderr).toContain(`skipped cpu: its history starts at ${timestamp(ago(2))}`)
@@ -86,7 +86,7 @@ describe("a node's hardware history", () => {
     ['--history --readings', 'use only one of --diff, --history and --metrics'],
     ['--since 1d', '--since requires --history or --metrics'],
     ['--diff @soon', '"soon" is not a time'],
-  ])('%s is refused', async (flags, problem) => {
+  ])('"node hardware" refuses the flags %s with a usage error', async (flags, problem) => {
     const { code, stderr } = await run(`node hardware n1 ${flags}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(problem)])
   })
@@ -97,5 +97,5 @@ describe('a sparkline', () => {
     [[0, 7, undefined, 3.5], '▁█·▅'],
     [[5, 5], '▁▁'],
     [[undefined], '·'],
-  ])('of %j is %s', (values, line) => expect(sparkline(values)).toBe(line))
+  ])('draws the values %j as %s', (values, line) => expect(sparkline(values)).toBe(line))
 })

@@ -56,7 +56,7 @@ describe('node drain', () => {
     expect([code, stderr]).toEqual([0, 'node/n1 is empty\n'])
   })
 
-  it('shows how to approve a plan, and runs an approved plan', async () => {
+  it('prints how to approve the plan after a dry run, and runs the approved plan with --plan', async () => {
     draining([])
     const { drainNode } = cluster.services.nodes!
     const expiresAt = new Date('2026-05-01T13:37:00Z')
@@ -145,16 +145,19 @@ describe('node can-reboot', () => {
       '',
       'error: node n1 is not safe to reboot now\n  volume/data has its only equal copy here\n',
     ],
-  ] as const)('safe: %s', async (safe, reasons, code, stdout, stderr) => {
-    cluster.services = { nodes: { checkReboot: async () => ({ safe, reasons: [...reasons] }) } }
-    expect(await cluster.run('node can-reboot n1')).toEqual({ code, stdout, stderr })
-    const { stdout: json } = await cluster.run('node can-reboot n1 -o json')
-    expect(JSON.parse(json)).toMatchObject({ safe })
-  })
+  ] as const)(
+    "reports the coordinator's verdict (safe: %s) in its output and exit code",
+    async (safe, reasons, code, stdout, stderr) => {
+      cluster.services = { nodes: { checkReboot: async () => ({ safe, reasons: [...reasons] }) } }
+      expect(await cluster.run('node can-reboot n1')).toEqual({ code, stdout, stderr })
+      const { stdout: json } = await cluster.run('node can-reboot n1 -o json')
+      expect(JSON.parse(json)).toMatchObject({ safe })
+    },
+  )
 })
 
 describe('node confirm-off', () => {
-  it("reports the effect on the node's resources", async () => {
+  it('lists the volumes that are released, and the volumes whose newest data is only on the powered-off node', async () => {
     cluster.services = {
       nodes: {
         async confirmNodeOff(request) {

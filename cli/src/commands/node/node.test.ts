@@ -49,7 +49,7 @@ beforeEach(() => {
 })
 
 describe('node list', () => {
-  it('shows liveness, and no value for unknown fields', async () => {
+  it('shows each node\'s phase and when the node was last seen, and prints "-" for unknown values', async () => {
     const { stdout } = await cluster.run('node list', { clock })
     expect(stdout).toBe(
       [
@@ -71,7 +71,7 @@ describe('node show', () => {
     expect(stdout).toContain('\nHardware:\n  256GiB, 2 disks\n')
   })
 
-  it('shows a node that has no hardware report', async () => {
+  it('succeeds and prints "no report yet" for a node without a hardware report', async () => {
     cluster.services.nodes = {
       ...cluster.services.nodes,
       async getNodeHardware() {
@@ -83,7 +83,7 @@ describe('node show', () => {
     expect([code, stdout]).toEqual([0, expect.stringContaining('no report yet')])
   })
 
-  it('prints only the response of a single API call as JSON', async () => {
+  it('with -o json prints only the node resource, and makes no further API calls', async () => {
     const { stdout } = await cluster.run('node show n1 -o json')
     expect(Object.keys(JSON.parse(stdout))).toEqual(['node'])
     expect(asked).toEqual([])
@@ -91,7 +91,7 @@ describe('node show', () => {
 })
 
 describe('node hardware', () => {
-  it('shows sections in order, explains gaps, and never shows a missing value as zero', async () => {
+  it('prints the sections in order, says why data is missing, and never shows a missing value as zero', async () => {
     const { stdout } = await cluster.run('node hardware n1', { clock })
     // The table of disks is wide: its first eight words are enough here.
     const lines = stdout.split('\n').map((line) => {
@@ -150,7 +150,7 @@ describe('hardware comparison', () => {
     }
   })
 
-  it('compares nodes with each other', async () => {
+  it('"node hardware --diff" lists the parts in which two nodes differ', async () => {
     const { stdout } = await cluster.run('node hardware n1 --diff n3')
     expect(stdout).toBe('PART    N1     N3\nkernel  6.1.0  6.1.7\n')
 
@@ -164,7 +164,7 @@ describe('hardware comparison', () => {
     expect(differences).toEqual([{ part: 'kernel', n1: '6.1.0', n3: '6.1.7' }])
   })
 
-  it('finds the node that differs from the rest', async () => {
+  it('"node outliers" finds the node whose kernel differs from that of the other nodes', async () => {
     const { stderr, stdout } = await cluster.run('node outliers')
     expect(stderr).toBe('')
     expect(stdout.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
@@ -204,7 +204,7 @@ describe('node label, taint, cordon, uncordon', () => {
     ],
     ['node cordon n1', { schedulable: false }],
     ['node uncordon n1', { schedulable: true }],
-  ])('%s', async (line, expected) => {
+  ])('"%s" sends the matching node update', async (line, expected) => {
     expect((await cluster.run(line)).code).toBe(0)
     expect(asked).toEqual([{ name: 'n1', ...none, ...expected }])
   })
@@ -214,7 +214,7 @@ describe('node label, taint, cordon, uncordon', () => {
     [['=a'], 'not a label'],
     [['a=b', 'a-'], 'both set and removed'],
     [['-'], 'not valid'],
-  ])('%j is refused', (changes, message) => {
+  ])('the invalid label changes %j are refused', (changes, message) => {
     expect(() => parseChanges(changes)).toThrow(message)
   })
 
@@ -222,7 +222,7 @@ describe('node label, taint, cordon, uncordon', () => {
     ['gpu=yes:Never', 'is not a taint such as key=value:NoSchedule'],
     ['gpu', 'is not a taint'],
     ['gpu_:NoSchedule', 'label key "gpu_" is not valid'],
-  ])('taint %s is refused', async (change, message) => {
+  ])('the invalid taint %s is refused with a usage error', async (change, message) => {
     const { code, stderr } = await cluster.run(`node taint n1 ${change}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })

@@ -22,39 +22,42 @@ describe('node reboot', () => {
     ['node reboot', 'specify node names or --all'],
     ['node reboot n1 --all', 'specify node names or --all'],
     ['node reboot n1 n2', '2 nodes requires --rolling'],
-  ])('%s is refused: %s', async (words, message) => {
+  ])('refuses "%s" with the message "%s"', async (words, message) => {
     const { code, stderr } = await cluster.run(words)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
 
-  it.each(['--dry-run', ''])('checks all nodes before it changes any %s', async (flag) => {
-    cluster.services = {
-      nodes: {
-        async getNode({ name }) {
-          const isOnline = name === 'n1'
-          const { NODE_PHASE_OFFLINE, NODE_PHASE_ONLINE } = NodePhase
-          const phase = isOnline ? NODE_PHASE_ONLINE : NODE_PHASE_OFFLINE
-          return { node: Node.fromPartial({ ...sampleNode(name), status: { phase } }) }
+  it.each(['--dry-run', ''])(
+    'checks all nodes first, and changes no node if a check fails (flags: "%s")',
+    async (flag) => {
+      cluster.services = {
+        nodes: {
+          async getNode({ name }) {
+            const isOnline = name === 'n1'
+            const { NODE_PHASE_OFFLINE, NODE_PHASE_ONLINE } = NodePhase
+            const phase = isOnline ? NODE_PHASE_ONLINE : NODE_PHASE_OFFLINE
+            return { node: Node.fromPartial({ ...sampleNode(name), status: { phase } }) }
+          },
+          checkReboot: async () => ({ safe: true, reasons: [] }),
         },
-        checkReboot: async () => ({ safe: true, reasons: [] }),
-      },
-    }
+      }
 
-    const env = { KEELSON_CONFIG: join(cluster.directory, 'config.yaml') }
-    const words = `node reboot n1 n2 --rolling ${flag}`
-    const { code, stderr, stdout } = await cluster.run(words, { env })
-    expect(`${stdout}${stderr}`.split('\n')).toEqual([
-      'NODE  RESULT  FOUND',
-      expect.stringContaining(`n1    fails   no ssh connection to 127.0.0.1 port ${port}`),
-      'n2    fails   offline: bring it back first',
-      ...(flag ? ['Dry run: nothing was changed.'] : []),
-      'error: n1, n2 cannot be rebooted now; nothing was done to any node',
-      expect.stringContaining('  n1: no ssh connection'),
-      '  n2: offline: bring it back first',
-      '',
-    ])
-    expect(code).toBe(6)
-  })
+      const env = { KEELSON_CONFIG: join(cluster.directory, 'config.yaml') }
+      const words = `node reboot n1 n2 --rolling ${flag}`
+      const { code, stderr, stdout } = await cluster.run(words, { env })
+      expect(`${stdout}${stderr}`.split('\n')).toEqual([
+        'NODE  RESULT  FOUND',
+        expect.stringContaining(`n1    fails   no ssh connection to 127.0.0.1 port ${port}`),
+        'n2    fails   offline: bring it back first',
+        ...(flag ? ['Dry run: nothing was changed.'] : []),
+        'error: n1, n2 cannot be rebooted now; nothing was done to any node',
+        expect.stringContaining('  n1: no ssh connection'),
+        '  n2: offline: bring it back first',
+        '',
+      ])
+      expect(code).toBe(6)
+    },
+  )
 })
 
 describe('the preflight of a reboot', () => {
@@ -85,7 +88,7 @@ describe('the preflight of a reboot', () => {
     ],
   ]
 
-  it.each(cases)('reports on %s', (_, found, checks) => {
+  it.each(cases)('returns the expected check results for %s', (_, found, checks) => {
     const told = checkNodes([{ ...fine, ...found }])
     expect(told.map(({ result, text }) => `${result} ${text}`)).toEqual(checks)
   })
@@ -93,14 +96,17 @@ describe('the preflight of a reboot', () => {
   it.each([
     ['is offline', offline, ['waits', 'waits']],
     ['is being drained', fine.sight, ['waits', 'ok']],
-  ])('tolerates blockers while a node from the previous run %s', (_, sight, results) => {
-    const other = { ...fine, name: 'n2', sight: { ...sight, mark } }
-    const checks = checkNodes([{ ...fine, reasons: ['n2 is busy'] }, other])
-    expect(checks.map(({ result }) => result)).toEqual(results)
-    expect(() => requireChecksPassed(checks)).not.toThrow()
-  })
+  ])(
+    'waits instead of failing on a blocked node while another node from the previous run %s',
+    (_, sight, results) => {
+      const other = { ...fine, name: 'n2', sight: { ...sight, mark } }
+      const checks = checkNodes([{ ...fine, reasons: ['n2 is busy'] }, other])
+      expect(checks.map(({ result }) => result)).toEqual(results)
+      expect(() => requireChecksPassed(checks)).not.toThrow()
+    },
+  )
 
-  it('fails with breaks-redundancy if volumes or VMs depend on the node', () => {
+  it('fails with the reason "breaks-redundancy" if volumes or VMs depend on the node', () => {
     const checks = checkNodes([{ ...fine, reasons: harm }])
     expect(() => requireChecksPassed(checks)).toThrow(
       expect.objectContaining({ reason: 'breaks-redundancy' }),

@@ -20,7 +20,7 @@ describe('an agent upgrade', () => {
     ['an old agent', { digest: 'old' }, true],
     ['the new agent installed but not started', { isCurrent: false }, true],
     ['the new agent', {}, false],
-  ])('of a node with %s (%j) is needed: %j', (_, changes, isNeeded) => {
+  ])('for a node with %s (%j) is reported as needed: %j', (_, changes, isNeeded) => {
     expect(needsUpgrade('n1', sampleNode(), { ...found, ...changes }, wanted)).toEqual(isNeeded)
   })
 
@@ -38,7 +38,7 @@ describe('an agent upgrade', () => {
     expect(() => needsUpgrade('n1', node, { ...found, node: name }, wanted)).toThrow(message)
   })
 
-  it('is refused for a node of the same name in another cluster', () => {
+  it('is refused if the server is enrolled under the same node name in another cluster', () => {
     const other = { ...found, clusterId: 'c2' }
     expect(() => needsUpgrade('n1', sampleNode(), other, wanted)).toThrow(
       'the server at the SSH address of node "n1" is n1 of another cluster, c2',

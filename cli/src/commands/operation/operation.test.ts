@@ -64,7 +64,7 @@ describe('operation watch with a name', () => {
 })
 
 describe('operation list and cancel', () => {
-  it('lists progress, and shows the operation after the request', async () => {
+  it('"operation list" shows the progress, and "operation cancel" prints the cancelled operation', async () => {
     const operation = sampleOperation()
     cluster.services = {
       operations: {
@@ -86,28 +86,31 @@ describe('operation list and cancel', () => {
   })
 })
 
-it.each(['list', 'show op-1'])('operation %s shows a wait and its remedy', async (command) => {
-  const waiting = {
-    reason: 'node n2, which is offline',
-    node: 'n2',
-    since: new Date(0),
-    remedy: 'bring n2 back',
-    stalled: true,
-  }
+it.each(['list', 'show op-1'])(
+  '"operation %s" shows what a stalled operation is waiting for, and how to unblock it',
+  async (command) => {
+    const waiting = {
+      reason: 'node n2, which is offline',
+      node: 'n2',
+      since: new Date(0),
+      remedy: 'bring n2 back',
+      stalled: true,
+    }
 
-  const operation = { ...sampleOperation(), waiting }
-  cluster.services = {
-    operations: {
-      getOperation: async () => ({ operation }),
-      listOperations: async () => ({
-        operations: [operation],
-        nextPageToken: '',
-        resourceVersion: 1n,
-      }),
-    },
-  }
+    const operation = { ...sampleOperation(), waiting }
+    cluster.services = {
+      operations: {
+        getOperation: async () => ({ operation }),
+        listOperations: async () => ({
+          operations: [operation],
+          nextPageToken: '',
+          resourceVersion: 1n,
+        }),
+      },
+    }
 
-  const { stdout } = await cluster.run(`operation ${command}`)
-  expect(stdout).toMatch(/node n2, which is offline.*bring n2 back/s)
-  expect(stdout).toMatch(/stalled, waiting \d+\w+ for|Waiting since: +19/)
-})
+    const { stdout } = await cluster.run(`operation ${command}`)
+    expect(stdout).toMatch(/node n2, which is offline.*bring n2 back/s)
+    expect(stdout).toMatch(/stalled, waiting \d+\w+ for|Waiting since: +19/)
+  },
+)

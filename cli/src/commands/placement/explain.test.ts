@@ -33,7 +33,7 @@ const response = ExplainVolumeResponse.fromPartial({
 })
 
 describe('placement explain volume', () => {
-  it('shows the filter funnel, the score breakdown of each node, and the rejections', async () => {
+  it('shows how many candidates remain after each filter, the score breakdown of each node, and why nodes were rejected', async () => {
     let asked: unknown
     cluster.services = {
       placement: {
@@ -69,7 +69,7 @@ describe('placement explain volume', () => {
     expect(code).toBe(0)
   })
 
-  it("sends the flavor's requirements, and shows every filter result of a single node", async () => {
+  it('sends the requirements of a hypothetical volume, and shows the result of every filter for a single node', async () => {
     let asked: unknown
     const filters = [
       { filter: 'node-online', passed: true, reason: '' },
@@ -107,7 +107,7 @@ describe('placement explain volume', () => {
   })
 })
 
-describe('node verdicts', () => {
+describe('the node table of "placement explain"', () => {
   const many = Array.from({ length: 8 }, (_, index) => ({
     node: `n${index}`,
     pool: 'nvme',
@@ -121,7 +121,7 @@ describe('node verdicts', () => {
   it.each([
     ['', ['n6', 'n7', 'n5', 'n4', 'n3', 'n2', 'n9', '…']],
     ['--full', ['n6', 'n7', 'n5', 'n4', 'n3', 'n2', 'n1', 'n0', 'n9']],
-  ])('with %j list chosen nodes first, then feasible nodes by score', async (flag, order) => {
+  ])('lists chosen nodes first, then feasible nodes by score (flags: %j)', async (flag, order) => {
     const report = { subject: 'volume/supposed', summary: '1 × 100 GiB on n6/nvme', nodes }
     cluster.services = {
       placement: { explainVolume: async () => ExplainVolumeResponse.fromPartial({ report }) },
@@ -136,7 +136,7 @@ describe('node verdicts', () => {
   })
 })
 
-describe('the filter funnel', () => {
+describe('the one-line summary of the placement filters', () => {
   it('names the filters that removed candidates, and says when no node was chosen', () => {
     expect(funnelText([{ filter: 'candidates', remaining: 3 }], 1)).toBe('3 candidates -> 1 chosen')
     expect(

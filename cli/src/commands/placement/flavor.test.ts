@@ -3,7 +3,7 @@ import { isFlavor, parseFlavor, parseVmDemand, parseVolumeDemand } from './flavo
 
 const GIB = 2n ** 30n
 
-describe('a command-line argument', () => {
+describe('telling a flavor (a VM or volume size) from a resource name', () => {
   it.each([
     ['100GiB', true],
     ['1.5TiB', true],
@@ -14,13 +14,13 @@ describe('a command-line argument', () => {
     ['web-4', false],
     ['4', false],
     ['100', false],
-  ])('"%s" is a flavor: %j', (word, expected) => {
+  ])('the argument "%s" is recognized as a flavor: %j', (word, expected) => {
     expect(isFlavor(word)).toBe(expected)
   })
 })
 
-describe('a flavor', () => {
-  it('of a volume sets size, replicas, storage class, pool and tenant', () => {
+describe('parsing a flavor (a VM or volume size such as "4cpu,16GiB")', () => {
+  it('reads the size, replica count, storage class, pool and tenant of a volume', () => {
     expect(parseVolumeDemand('100GiB,r3,class=fast,pool=nvme,tenant=blue')).toMatchObject({
       sizeBytes: 100n * GIB,
       replicas: 3,
@@ -31,7 +31,7 @@ describe('a flavor', () => {
     expect(parseVolumeDemand('1.5TiB')).toMatchObject({ sizeBytes: 1536n * GIB, replicas: 0 })
   })
 
-  it('of a VM takes the first size as memory, and the rest as volumes with shared options', () => {
+  it("takes a VM's first size as memory, and further sizes as volumes that share the storage options", () => {
     const demand = parseVmDemand('4cpu,16GiB,100GiB,20GiB,r2,class=fast')
     expect(demand.compute).toMatchObject({ vcpus: 4, memoryBytes: 16n * GIB, cpuPolicy: 1 })
     expect(demand.volumeLocality).toBe(1)
@@ -41,7 +41,7 @@ describe('a flavor', () => {
     ])
   })
 
-  it('of a VM accepts CPU pinning, huge pages, devices, existing volumes and networks', () => {
+  it("reads a VM's CPU pinning, huge pages, devices, existing volumes and networks", () => {
     const text =
       '8vcpu,32GiB,dedicated,local,hugepages=1GiB,device=10DE:1EB8,device=nvidia.com/T4,' +
       'volume=data,network=lan,network=wan:2Gbit/s'
@@ -64,7 +64,7 @@ describe('a flavor', () => {
     })
   })
 
-  it('describes a VM if it has CPUs, and keeps its text as its name', () => {
+  it('returns a VM flavor if the text has a CPU count, otherwise a volume flavor, and uses the text as the name', () => {
     expect(parseFlavor('4cpu,16GiB')).toMatchObject({
       name: '4cpu,16GiB',
       demand: { $case: 'virtualMachine' },
@@ -79,15 +79,18 @@ describe('a flavor', () => {
     ['1GiB,2GiB', 'volume flavor "1GiB,2GiB" needs exactly one size'],
     ['4cpu', '"4cpu" needs CPUs and memory'],
     ['', 'unknown option "" in flavor ""'],
-  ])('"%s" is refused: %s', (text, message) => {
+  ])('refuses "%s" with the message: %s', (text, message) => {
     expect(() => parseFlavor(text)).toThrow(message)
   })
 })
 
 describe('limits on the CPU count', () => {
-  it.each(['0cpu,1GiB', '1025cpu,1GiB', '4294967296cpu,1GiB'])('%s is refused', (text) => {
-    expect(() => parseFlavor(text)).toThrow(': expected 1 to 1024')
-  })
+  it.each(['0cpu,1GiB', '1025cpu,1GiB', '4294967296cpu,1GiB'])(
+    'the flavor %s is refused, because its CPU count is outside 1 to 1024',
+    (text) => {
+      expect(() => parseFlavor(text)).toThrow(': expected 1 to 1024')
+    },
+  )
   it('1 and 1024 CPUs are accepted', () => {
     for (const text of ['1cpu,1GiB', '1024cpu,1GiB']) {
       expect(parseFlavor(text).demand?.$case).toBe('virtualMachine')

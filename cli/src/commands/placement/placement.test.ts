@@ -105,7 +105,7 @@ describe('placement verify', () => {
     expect((await cluster.run('placement verify -o name')).stdout).toBe('rack=b\nrack=a\n')
   })
 
-  it('truncates a long list of passing domains unless all are requested', async () => {
+  it('truncates a long list of passing failure domains unless --full is given', async () => {
     verifying(...Array.from({ length: 25 }, (_, index) => check(`r${index}`)))
     const lines = async (line: string) => (await cluster.run(line)).stdout.split('\n')
     const few = await lines('placement verify')
@@ -114,7 +114,7 @@ describe('placement verify', () => {
     expect(await lines('placement verify --full')).toHaveLength(28)
   })
 
-  it('reports that there is nothing to check', async () => {
+  it('exits with 0 and prints a hint if no failover guarantee is configured', async () => {
     verifying()
     const { code, stdout } = await cluster.run('placement verify')
     expect([code, stdout]).toEqual([
@@ -123,7 +123,7 @@ describe('placement verify', () => {
     ])
   })
 
-  it('accepts several failure domains, including single nodes', async () => {
+  it('accepts several kinds of failure domain in --domain, including "node"', async () => {
     verifying(check('a'))
     await cluster.run('placement verify --domain node,zone --losses 2 --tenant t1 --full')
     expect(asked[0]).toEqual({
@@ -166,7 +166,7 @@ describe('placement capacity', () => {
     }
   })
 
-  it('shows the capacity for one flavor, by failure domain', async () => {
+  it('shows how many VMs of one flavor fit, in total and per failure domain', async () => {
     const { code, stdout } = await cluster.run('placement capacity --vm 4cpu,16GiB,100GiB,r2')
     expect(code).toBe(0)
     expect(stdout).toBe(
@@ -228,7 +228,7 @@ describe('placement capacity', () => {
     ['--vm 4cpu,16GiB,what', 'unknown option "what" in flavor "4cpu,16GiB,what"'],
     ['--domain node', 'node failures are always counted'],
     ['--flavors /nonexistent/a', '/nonexistent/a cannot be read: it does not exist'],
-  ])('%s is refused', async (flags, message) => {
+  ])('refuses the flags %s with a usage error', async (flags, message) => {
     const { code, stderr } = await cluster.run(`placement capacity ${flags}`)
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
@@ -269,7 +269,7 @@ describe('placement what-if', () => {
     brokenGuarantees: [BROKEN],
   })
 
-  it('shows what each step would do', async () => {
+  it('prints the impact of a simulated rack failure, and the moves that would follow', async () => {
     cluster.services = {
       placement: {
         async whatIf(request) {
@@ -332,11 +332,14 @@ describe('placement what-if', () => {
     ],
   ]
 
-  it.each(understood)('parses "%s"', async (line, expected) => {
-    expect(await actions(line)).toEqual(expected)
-  })
+  it.each(understood)(
+    'parses the scenario "%s" into the expected steps',
+    async (line, expected) => {
+      expect(await actions(line)).toEqual(expected)
+    },
+  )
 
-  it('assigns each flag to its step, and refuses ambiguous or unused flags', async () => {
+  it('assigns each flag to the scenario step that uses it, and refuses ambiguous or unused flags', async () => {
     const flags = { profile: ['ax162'], count: ['2'], labels: { rack: 'd' } }
     expect(await actions('fail n1 then add nodes', flags)).toEqual([
       ['failNode', 'n1'],
@@ -373,8 +376,11 @@ describe('placement what-if', () => {
     ['place fast', 'unknown option'],
   ]
 
-  it.each(refusedSteps)('refuses "%s"', async (line, message) => {
-    const { code, stderr } = await cluster.run(`placement what-if ${line}`)
-    expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
-  })
+  it.each(refusedSteps)(
+    'refuses the invalid scenario "%s" with a usage error',
+    async (line, message) => {
+      const { code, stderr } = await cluster.run(`placement what-if ${line}`)
+      expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
+    },
+  )
 })

@@ -31,7 +31,7 @@ beforeEach(() => {
   }
 })
 
-it('prints the recovery key of a new pool', async () => {
+it('"pool create --encrypted" prints the recovery key of the new pool', async () => {
   expect((await cluster.run(`${CREATE} --encrypted`)).stdout).toMatch(/Recovery key: +the-key/)
   const { stdout } = await cluster.run(`${CREATE} --encrypted --tang http://tang=abc -o json`)
   expect(JSON.parse(stdout)).toMatchObject({
@@ -46,16 +46,19 @@ it.each([
   ['pool recovery-key local -o name', 2, 'would not show the key'],
   [`${CREATE} --tang http://tang=abc`, 2, '--tang requires --encrypted'],
   [`${CREATE} --encrypted --tang http://tang`, 2, 'URL=THUMBPRINT'],
-])('does not use up the key: %s', async (command, code, message) => {
-  expect(await cluster.run(command)).toMatchObject({
-    code,
-    stderr: expect.stringContaining(message),
-  })
-  expect(revealed).toBe(0)
-})
+])(
+  '"%s" does not fetch the recovery key, which can be revealed only once',
+  async (command, code, message) => {
+    expect(await cluster.run(command)).toMatchObject({
+      code,
+      stderr: expect.stringContaining(message),
+    })
+    expect(revealed).toBe(0)
+  },
+)
 
 it.each([CREATE, 'class create secure --replicas 1'])(
-  'stops if the coordinator ignores --encrypted: %s',
+  '"%s --encrypted" stops after a dry run if the coordinator does not support encryption',
   async (command) => {
     const dryRuns: boolean[] = []
 

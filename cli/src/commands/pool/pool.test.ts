@@ -69,7 +69,7 @@ describe('pool create', () => {
     ])
   })
 
-  it('does not show values that the node has not reported yet as zero', async () => {
+  it('prints "-" instead of zero for sizes that the node has not reported yet', async () => {
     cluster.services = {
       pools: { createStoragePool: async () => ({ storagePool: pending, diskPlans: [] }) },
     }
@@ -131,15 +131,18 @@ describe('pool create from disks', () => {
     ])
   })
 
-  it.each(['', ' --dry-run'])('exits with 6 if a disk is unusable%s', async (dryRun) => {
-    answering(plans('mounted at /srv'))
-    const { code, stderr } = await cluster.run(`${line}${dryRun}`)
-    expect(asked).toHaveLength(1)
-    expect([code, stderr]).toEqual([
-      6,
-      expect.stringContaining('1 of 2 disks cannot be used\n  /dev/sdb: mounted at /srv\n'),
-    ])
-  })
+  it.each(['', ' --dry-run'])(
+    '"pool create%s" exits with 6 if a disk is unusable',
+    async (dryRun) => {
+      answering(plans('mounted at /srv'))
+      const { code, stderr } = await cluster.run(`${line}${dryRun}`)
+      expect(asked).toHaveLength(1)
+      expect([code, stderr]).toEqual([
+        6,
+        expect.stringContaining('1 of 2 disks cannot be used\n  /dev/sdb: mounted at /srv\n'),
+      ])
+    },
+  )
 
   it.each([
     ['no terminal to confirm on', '--wipe', undefined, 2, 0, 'also pass --yes'],
@@ -147,15 +150,18 @@ describe('pool create from disks', () => {
     ['the name', '--wipe', 'fast', 0, 2, 'becomes part of'],
     ['--yes', '--wipe --yes', undefined, 0, 2, 'becomes part of'],
     ['nothing to wipe', '', undefined, 0, 2, 'becomes part of'],
-  ])('confirmation of a wipe: %s', async (_, flags, answer, code, calls, told) => {
-    answering(plans())
-    const ended = await cluster.run(`${line} ${flags}`, answer === undefined ? {} : { answer })
-    expect([ended.code, asked.length, ended.stderr]).toEqual([
-      code,
-      calls,
-      expect.stringContaining(told),
-    ])
-  })
+  ])(
+    'proceeds only if a requested disk wipe is confirmed by the pool name or by --yes (case: %s)',
+    async (_, flags, answer, code, calls, told) => {
+      answering(plans())
+      const ended = await cluster.run(`${line} ${flags}`, answer === undefined ? {} : { answer })
+      expect([ended.code, asked.length, ended.stderr]).toEqual([
+        code,
+        calls,
+        expect.stringContaining(told),
+      ])
+    },
+  )
 })
 
 describe('a pool is addressed by name, with an optional node', () => {
@@ -163,7 +169,7 @@ describe('a pool is addressed by name, with an optional node', () => {
     ['pool show local', { name: 'local', node: '' }],
     ['pool show local --node n1', { name: 'local', node: 'n1' }],
     ['pool show n1/local', { name: 'local', node: 'n1' }],
-  ])('%s', async (line, expected) => {
+  ])('"%s" requests the pool with the matching name and node', async (line, expected) => {
     cluster.services = {
       pools: {
         async getStoragePool(request) {
@@ -180,7 +186,7 @@ describe('a pool is addressed by name, with an optional node', () => {
 })
 
 describe('pool show', () => {
-  it('says how full data and metadata are', async () => {
+  it("prints how much of the pool's data space and metadata space is used", async () => {
     const { status } = samplePool()
     const storagePool = {
       ...samplePool(),
@@ -243,7 +249,7 @@ describe('a pool that is closed to new volumes', () => {
     status: { ...pool.status!, closed },
   }
 
-  it('is flagged by pool list, pool show and node show, with the command to reopen it', async () => {
+  it('is flagged by "pool list", "pool show" and "node show", which print the command that reopens it', async () => {
     const storagePools = [storagePool]
     cluster.services = {
       pools: {
@@ -263,7 +269,7 @@ describe('a pool that is closed to new volumes', () => {
     expect((await cluster.run('node show n1')).stdout).toContain(`pool/n1/local: ${closed}`)
   })
 
-  it('is reopened by pool restore', async () => {
+  it('is reopened by the "pool restore" command', async () => {
     cluster.services = {
       pools: {
         async restoreStoragePool(request) {

@@ -28,7 +28,7 @@ async function lint(...files: string[]) {
   return { code, ...terminal.output }
 }
 
-it('resolves "extends" among the given files without a coordinator', async () => {
+it('"profile lint" finds the base profile of "extends" among the given files, without needing a coordinator', async () => {
   expect(await lint('rack-a.yaml', 'base.yaml')).toEqual({
     code: 0,
     stdout: 'profile/rack-a is valid, extends base\nprofile/base is valid\n',
@@ -36,7 +36,7 @@ it('resolves "extends" among the given files without a coordinator', async () =>
   })
 })
 
-it('warns that it cannot check a base profile without a coordinator', async () => {
+it('"profile lint" warns if a base profile is not among the given files and no coordinator is reachable', async () => {
   const { code, stderr, stdout } = await lint('rack-a.yaml')
   expect([code, stdout]).toEqual([0, 'profile/rack-a is valid\n'])
   expect(stderr).toMatch(
@@ -44,7 +44,7 @@ it('warns that it cannot check a base profile without a coordinator', async () =
   )
 })
 
-it('reports the errors of all files together', async () => {
+it('"profile lint" reports the errors of all files together', async () => {
   const { code, stderr } = await lint('wrong.yaml', 'base.yaml', 'twice.yaml', 'none.yaml')
   expect([code, stderr]).toEqual([
     2,

@@ -37,8 +37,8 @@ const shown = (over?: Partial<ProfileTarget>, spec?: HardwareProfileSpec) =>
 const has = (profile: string, labels = {}) =>
   Node.fromPartial({ meta: { name: 'n1', labels }, spec: { profile } })
 
-describe('the plan of a profile', () => {
-  it('applies the whole profile to a new node', () => {
+describe('the plan for applying a hardware profile to a node', () => {
+  it('adds the profile with its label, reservation and pool to a new node', () => {
     expect(shown()).toEqual([
       '+ profile p',
       '+ label tier gold',
@@ -47,7 +47,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('creates bridges from the ports of a role if the node has Open vSwitch', () => {
+  it('creates a bridge from the network ports that the profile selects, if the node has Open vSwitch', () => {
     const spec = {
       links: { fast: { speedMbps: 25_000 } },
       bridges: { 'br-vms': { links: 'fast' } },
@@ -82,7 +82,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('derives the rack from the switch names if they agree', () => {
+  it('derives the rack label from the LLDP switch names, if they all indicate the same rack', () => {
     const spec = { switchLabels: { rack: 'tor-*-?' } }
 
     const cabled = (...names: string[]) => {
@@ -103,7 +103,7 @@ describe('the plan of a profile', () => {
     expect(shown({ ...node, pools: new Set(['nvme']) })).toEqual([])
   })
 
-  it('lists replacements and removals', () => {
+  it('lists the settings that are replaced or removed when the node had another profile', () => {
     const before = { node: has('old', { tier: 'tin' }), reserve: SPEC.reserve }
     expect(shown(before, { labels: { tier: 'gold' } })).toEqual([
       '~ profile old p',
@@ -112,7 +112,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('uses only free disks of the role, by their stable IDs', () => {
+  it('builds a pool only from the free disks that the profile selects, and refers to them by stable ID', () => {
     const sections = [
       disks(
         disk('nvme0n1'),
@@ -131,7 +131,7 @@ describe('the plan of a profile', () => {
     ])
   })
 
-  it('creates no pool if no disk of the role is free', () => {
+  it('creates no pool if none of the disks that the profile selects is free', () => {
     const { changes, pools } = plan({ sections: [disks(disk('nvme0n1', { usage: 'OS' }))] })
     expect(changes.at(-1)).toMatchObject({
       sign: '!',

@@ -43,7 +43,7 @@ beforeEach(() => {
   }
 })
 
-it('create connects networks and requests external addresses', async () => {
+it('"router create" sends the networks to connect, the external network and the floating IPs', async () => {
   const line = 'router create edge --network lan --network db --exit public'
   const { stdout } = await cluster.run(`${line} --floating web=192.0.2.9 --floating mail`)
   const floatingAddresses = [FLOATING, { virtualMachine: 'mail', address: '' }]
@@ -67,7 +67,7 @@ it.each([
     '--floating-ip a --floating b',
     { exit: { floatingAddresses: [{ virtualMachine: 'a' }, { virtualMachine: 'b' }] } },
   ],
-])('update %s keeps the other fields', async (flags, spec) => {
+])('"router update %s" changes only the given fields', async (flags, spec) => {
   expect(await cluster.run(`router update edge ${flags}`)).toMatchObject({ code: 0 })
   expect(asked).toMatchObject([spec])
 })
@@ -81,7 +81,7 @@ it('refuses a floating IP without an external network', async () => {
   ])
 })
 
-it('show lists the external addresses with their owners, and the missing peers', async () => {
+it('"router show" lists the external addresses with their owners, and marks peerings that are still pending', async () => {
   const { stdout } = await cluster.run('router show edge')
   expect(stdout).toMatch(/192.0.2.9 +web/)
   expect(stdout).toMatch(/Peers: +lab, office \(pending until it peers with edge\)/)

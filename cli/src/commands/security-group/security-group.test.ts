@@ -30,7 +30,7 @@ beforeEach(() => {
   }
 })
 
-it('parses rules in the same syntax that it prints', async () => {
+it('"security-group create" parses the --in and --out rules, and prints them in the same syntax', async () => {
   const rules = '--in tcp:80-81 --in tcp:5432=web,10.0.0.0/8 --in icmp=fd00::1 --out any=self'
   const { stdout } = await cluster.run(`security-group create web --select tier=web ${rules}`)
   expect(asked).toMatchObject([
@@ -49,7 +49,7 @@ it('parses rules in the same syntax that it prints', async () => {
   )
 })
 
-it('update replaces the rules of one direction, and leaves the other', async () => {
+it('"security-group update --in" replaces the ingress rules, and keeps the egress rules', async () => {
   await cluster.run('security-group create web --in tcp:80 --out udp:53')
   await cluster.run('security-group update web --in tcp:443')
   expect(asked[1]).toMatchObject({
@@ -60,11 +60,14 @@ it('update replaces the rules of one direction, and leaves the other', async () 
   })
 })
 
-it.each(['http', 'tcp:http', 'TCP:80', 'tcp:80='])('refuses "%s"', async (rule) => {
-  const { code, stderr } = await cluster.run(`security-group create web --in ${rule}`)
-  expect([code, stderr, asked]).toEqual([
-    2,
-    expect.stringContaining('must have the form tcp:443'),
-    [],
-  ])
-})
+it.each(['http', 'tcp:http', 'TCP:80', 'tcp:80='])(
+  'refuses the malformed rule "%s" with a usage error',
+  async (rule) => {
+    const { code, stderr } = await cluster.run(`security-group create web --in ${rule}`)
+    expect([code, stderr, asked]).toEqual([
+      2,
+      expect.stringContaining('must have the form tcp:443'),
+      [],
+    ])
+  },
+)

@@ -12,10 +12,10 @@ it.each([
   ['127.0.0.2 --agent-only', 'needs a single server'],
   ['--install-packages', '--install-packages needs --agent-only'],
   ['admin@127.0.0.1:22', 'is listed twice'],
-])('refuses %s', async (rest, message) => {
+])('"node add" refuses the conflicting or incomplete arguments %s', async (rest, message) => {
   expect((await cluster.run(`node add 127.0.0.1 ${rest}`)).stderr).toContain(message)
 })
 
-it('refuses a workstation whose Node.js cannot run on the servers', () => {
+it('setup refuses to run from macOS, whose Node.js binary cannot run on the servers', () => {
   expect(() => requireLinuxWorkstation('Darwin')).toThrow('from macOS')
 })

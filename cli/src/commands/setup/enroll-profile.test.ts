@@ -11,7 +11,7 @@ import {
 } from '../../testing/index.ts'
 import { checkProfile, waitForProfileCheck } from './enroll-profile.ts'
 
-describe('an unknown profile', () => {
+describe('enrolling a node with an unknown hardware profile', () => {
   let cluster: FakeCluster
   beforeAll(async () => {
     cluster = await createFakeCluster()
@@ -32,7 +32,7 @@ describe('an unknown profile', () => {
   })
 })
 
-describe('the preflight check of the profile', () => {
+describe('the hardware profile check before enrollment', () => {
   const member = (profile: string) => Node.fromPartial({ ...sampleNode(), spec: { profile } })
   const apply = 'keelson profile apply n1 --profile dell'
   it.each([
@@ -50,7 +50,7 @@ describe('the preflight check of the profile', () => {
       'warning',
       `the node is already enrolled and keeps its profile (none): ${apply}`,
     ],
-  ])('reports on %s', (_, node, result, text) => {
+  ])('returns the expected result and message for %s', (_, node, result, text) => {
     expect(checkProfile('dell', node)).toEqual({ name: 'profile', result, text })
   })
 })

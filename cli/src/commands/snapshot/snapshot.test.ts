@@ -37,7 +37,7 @@ const taken = Snapshot.fromPartial({
 })
 
 describe('snapshot create', () => {
-  it('shows the copy progress on a terminal, and then the snapshot with its method', async () => {
+  it('shows the copy progress on a terminal, then prints the finished snapshot and the method used to take it', async () => {
     cluster.services = {
       snapshots: {
         createSnapshot: async () => ({ snapshot: taking, operation: 'op-1' }),
@@ -76,7 +76,7 @@ describe('group snapshots', () => {
     return Snapshot.fromPartial({ ...sampleSnapshot(name), spec: { volume }, status })
   }
 
-  it('create with several volumes makes a group, and waits for its operation', async () => {
+  it('"snapshot create" with several volumes creates a snapshot group, and waits for the operation to finish', async () => {
     const asked: object[] = []
     let phase = OperationPhase.OPERATION_PHASE_SUCCEEDED as OperationPhase
     cluster.services = {
@@ -104,7 +104,7 @@ describe('group snapshots', () => {
     expect([code, stderr]).toEqual([6, expect.stringContaining('n2 went offline')])
   })
 
-  it('show prints how long writes were suspended', async () => {
+  it('"snapshot show" prints how long writes were suspended on each node', async () => {
     cluster.services = { snapshots: { getSnapshot: async () => ({ snapshot: ofVolume('db') }) } }
     const { stdout } = await cluster.run('snapshot show monday-db')
     expect(stdout).toMatch(
@@ -114,7 +114,7 @@ describe('group snapshots', () => {
 })
 
 describe('snapshot rollback', () => {
-  it('sends the request ID', async () => {
+  it('sends the ID from --request-id to the coordinator', async () => {
     const ids: string[] = []
     cluster.services = {
       snapshots: {
@@ -128,7 +128,7 @@ describe('snapshot rollback', () => {
     expect(ids).toEqual(['job-7'])
   })
 
-  it('prints its own request ID if the outcome is unknown', async () => {
+  it('prints the generated request ID for a retry if the outcome of the request is unknown', async () => {
     let sent = ''
     cluster.services = {
       snapshots: {
@@ -144,7 +144,7 @@ describe('snapshot rollback', () => {
     expect(stderr).toContain(`add --request-id ${sent}`)
   })
 
-  it('joins a rollback that is running', async () => {
+  it('succeeds by joining the existing operation if the rollback is already running', async () => {
     cluster.services = {
       snapshots: {
         async rollbackSnapshot({ requestId }) {
@@ -171,7 +171,7 @@ describe('snapshot rollback', () => {
 })
 
 describe('snapshot restore', () => {
-  it('requests a new volume and shows it', async () => {
+  it("requests a new volume from the snapshot, and prints the volume's name", async () => {
     const asked: object[] = []
     cluster.services = {
       snapshots: {

@@ -17,7 +17,7 @@ const tenant = (quota: DeepPartial<TenantResources>, used: DeepPartial<TenantRes
     status: { used, usedInTree: used, available: quota, ancestors: ['root'] },
   })
 
-it('create sends the quota and the allowed storage classes from its flags', async () => {
+it('"tenant create" sends the quota and the allowed storage classes from its flags', async () => {
   const asked: object[] = []
   cluster.services = {
     tenants: {
@@ -55,7 +55,7 @@ it('create sends the quota and the allowed storage classes from its flags', asyn
   expect([wrong.code, wrong.stderr]).toEqual([2, expect.stringContaining('the form nvidia.com')])
 })
 
-it('quota changes only the given limits', async () => {
+it('"tenant quota" changes only the given limits', async () => {
   const asked: object[] = []
   cluster.services = {
     tenants: {
@@ -73,7 +73,7 @@ it('quota changes only the given limits', async () => {
   expect([quota.storageBytes, quota.cpuMillis]).toEqual([2n * GIB, undefined])
 })
 
-it('show has a row for each resource type', async () => {
+it('"tenant show" prints a row with quota and usage for each resource type', async () => {
   const quota = { storageBytes: 10n * GIB, extended: { pods: 9n } }
   cluster.services = {
     tenants: { getTenant: async () => ({ tenant: tenant(quota, { storageBytes: GIB }) }) },
@@ -84,7 +84,7 @@ it('show has a row for each resource type', async () => {
   expect(stdout).toMatch(/pods +9 +- +- +- +9/)
 })
 
-it('usage prints a table or CSV', async () => {
+it('"tenant usage" prints a table by default, and CSV with --csv', async () => {
   const row = {
     tenant: 'shop',
     day: '2026-12-24',
@@ -105,7 +105,7 @@ it('usage prints a table or CSV', async () => {
   )
 })
 
-it('usage has traffic after the columns of every storage class', async () => {
+it('"tenant usage --csv" puts the network traffic column after all storage class columns', async () => {
   const usage = ['gold', 'slow'].map((name) =>
     TenantUsage.fromPartial({ tenant: name, storageGibHours: { [name]: 1 }, sentBytes: GIB }),
   )
@@ -116,7 +116,7 @@ it('usage has traffic after the columns of every storage class', async () => {
   expect(first).toBe('gold,,0,0,1,0,,1073741824')
 })
 
-it('delete --cascade needs the typed name, and is bound to the tenant of its dry run', async () => {
+it('"tenant delete --cascade" makes the user type the tenant\'s name, and deletes only the tenant UID that it previewed', async () => {
   const deleted: unknown[] = []
   const deletionPlan = { resources: ['vm/shop/web'], resourceCount: 2, keptBackupCount: 3 }
   cluster.services = {

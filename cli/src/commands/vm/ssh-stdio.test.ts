@@ -31,18 +31,18 @@ function relay(errors: KeelsonError[]): Promise<Outcome> {
   return cluster.run('vm ssh --stdio web')
 }
 
-it('waits through a disconnected agent and a leader change, and says so', async () => {
+it('"vm ssh --stdio" retries while the agent is disconnected or no coordinator is leader, and prints why it is waiting', async () => {
   const outcome = await relay([disconnected, new KeelsonError('UNAVAILABLE', 'no leader')])
   expect(outcome).toMatchObject({ code: 0, stdout: 'SSH-2.0' })
   expect(outcome.stderr).toMatch(/Waiting: the node is disconnected\n.*Waiting: .*no leader/)
 })
 
-it('does not wait for a stopped VM', async () => {
+it('"vm ssh --stdio" fails at once if the VM is stopped', async () => {
   const outcome = await relay([new KeelsonError('FAILED_PRECONDITION', 'the VM is Stopped')])
   expect(outcome).toMatchObject({ code: 6, stdout: '' })
 })
 
-it('names the disconnected node as the cause of a timeout', async () => {
+it('"vm ssh --stdio" names the disconnected node as the cause when it times out', async () => {
   const timers = createFakeClock()
   const timeoutMs = 3_600_000
   let attempts = 0

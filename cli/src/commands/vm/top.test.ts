@@ -48,7 +48,7 @@ const placed = (name: string, node: string) =>
 const linesOf = (text: string) => text.trim().split('\n')
 const namesIn = (text: string) => linesOf(text).map((line) => line.split(/\s+/)[0])
 
-it('lists the busiest VMs first, and VMs without metrics last', async () => {
+it('"vm top" lists the busiest VMs first, and VMs without metrics last', async () => {
   const { code, stdout } = await cluster.run('vm top')
   expect(code).toBe(0)
   expect(namesIn(stdout)).toEqual(['NAME', 'web', 'db', 'idle', 'off'])
@@ -62,7 +62,7 @@ it('lists the busiest VMs first, and VMs without metrics last', async () => {
   expect(byDisk.stdout).toBe('vm/db\n')
 })
 
-it('falls back to per-VM metrics if the user may not read nodes', async () => {
+it('"vm top" falls back to per-VM metrics if the user has no permission to read nodes', async () => {
   const last = (name: string, value: number) => {
     return {
       name,
@@ -91,7 +91,7 @@ it('falls back to per-VM metrics if the user may not read nodes', async () => {
   expect(JSON.parse(stdout).machines).toMatchObject([{ name: 'db', use: { cpus: 1.5 } }])
 })
 
-it('--watch runs until --timeout, and exits with 0', async () => {
+it('"vm top --watch" runs until --timeout expires, and exits with 0', async () => {
   // The timeout also limits connecting. It must end before the refresh after 15 s.
   const { code, stdout } = await cluster.run('vm top --watch --limit 1 --timeout 10s -o json')
   expect(code).toBe(0)

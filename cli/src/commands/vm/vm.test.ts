@@ -289,7 +289,7 @@ describe('vm update', () => {
     ])
   })
 
-  it('bases a spec change on the resource version that it read', async () => {
+  it('sends a spec change with the resource version that it read as the expected version', async () => {
     const line = 'vm update web --cpu 8 --volume data --detach root --run-policy halted'
     expect((await run(line)).code).toBe(0)
     expect(asked).toMatchObject([{ expectedResourceVersion: 7n, runPolicy: undefined }])
@@ -300,7 +300,7 @@ describe('vm update', () => {
     expect(runPolicy).toBe(RunPolicy.RUN_POLICY_HALTED)
   })
 
-  it('accepts the edited output of show, with its resource version', async () => {
+  it('accepts the edited YAML output of "vm show", and sends the resource version in it as the expected version', async () => {
     const file = join(cluster.directory, 'edited.yaml')
     const { stdout } = await run('vm show web -o yaml')
     await writeFile(file, stdout.replace('vcpus: 4', 'vcpus: 5').replace('"7"', '"6"'))
@@ -344,14 +344,14 @@ describe('other vm commands', () => {
     ['vm delete web --force', { force: true }, /^vm\/web deleted/],
     ['vm delete web --keep-volumes --dry-run', { keepVolumes: true }, /^vm\/web would be deleted/],
     ['vm list --node n1 --tenant t1 -l a=b', { node: 'n1', tenant: 't1' }, /\ndb .*\nweb /],
-  ])('%s', async (line, expected, stdout) => {
+  ])('"%s" sends the matching request, and prints the result', async (line, expected, stdout) => {
     const outcome = await run(line)
     expect([outcome.code, outcome.stderr]).toEqual([0, ''])
     expect(asked).toMatchObject([expected])
     expect(outcome.stdout).toMatch(stdout)
   })
 
-  it('show prints placement, reservation and disks', async () => {
+  it('"vm show" prints the VM\'s node, reserved resources and disks', async () => {
     const { stdout } = await run('vm show web')
     expect(stdout).toMatch(/\nNode: +n1\n/)
     expect(stdout).toMatch(
@@ -363,7 +363,7 @@ describe('other vm commands', () => {
     )
   })
 
-  it("list and show print the engine's status and the managing Kubernetes object", async () => {
+  it('"vm list" and "vm show" print the status that KubeVirt reports, and the Kubernetes object that manages the VM', async () => {
     const kubernetes = { kind: 'VMInstance', namespace: 'shop', name: 'web', uid: 'u' }
     const addresses = [{ interface: 'eth0', ipAddresses: ['10.0.0.7', 'fe80::1'] }]
     const engine = { name: 'KubeVirt', phase, node: 'n1', message: 'no agent', addresses }
@@ -391,7 +391,7 @@ describe('other vm commands', () => {
     }
   })
 
-  it('move and delete wait for the engine', async () => {
+  it('"vm move" and "vm delete" wait until KubeVirt has finished, unless --no-wait is given', async () => {
     const engine = { name: 'KubeVirt', phase, node: 'n1' }
     const vm = sampleVm('web', { status: { engine } })
     const step = { resourceVersion: 9n, virtualMachine: vm }
@@ -429,7 +429,7 @@ describe('other vm commands', () => {
     expect((await run('vm delete web --no-wait')).stdout).toBe('vm/web is being deleted\n')
   })
 
-  it('watch follows changes until interrupted', async () => {
+  it('"vm watch" prints changes until the user interrupts it', async () => {
     cluster.services.machines = {
       async *watchVirtualMachines(_request, { signal }) {
         const step = { resourceVersion: 8n, virtualMachine: sampleVm() }

@@ -114,7 +114,7 @@ describe('volume create', () => {
     expect(stdout).toMatch(/^data +1GiB +Pending +0\/1/)
   })
 
-  it('reports a failing replica, keeps waiting, and exits with 5 and the last state', async () => {
+  it('warns about a failing replica and keeps waiting, then prints the last state and exits with 5 on the timeout', async () => {
     const failing = pendingVolume('data', { message: 'no space left (ENOSPC)' })
     creating(pendingVolume(), failing)
     const ended = await runUntilToldOf('still waiting', 'volume create data --size 1GiB')

@@ -68,7 +68,7 @@ describe('volume move', () => {
     ])
   })
 
-  it('exits with 6 and the reason when the move is abandoned', async () => {
+  it('prints the reason and exits with 6 when the move fails', async () => {
     moving(OPERATION_PHASE_FAILED)
     const { code, stderr } = await cluster.run('volume move data --from n1')
     expect(code).toBe(6)

@@ -142,7 +142,7 @@ describe('volume show of a replicated volume', () => {
       { rollback: { snapshot: 'monday', operation: 'op-2' } },
       'snapshot/monday (op-2)',
     ],
-  ])('shows %s', async (_, status, expected) => {
+  ])('includes %s in its output', async (_, status, expected) => {
     const text = await shown(replicatedVolume({}, status))
     expect(text.replace(/ +/g, ' ')).toContain(expected)
   })
@@ -200,7 +200,7 @@ describe('volume attach and detach', () => {
     }
   }
 
-  it('attach waits until the node can write, and prints the device path', async () => {
+  it('"volume attach" waits until the node can write, and prints the device path', async () => {
     answering(detached, detached, replicatedVolume())
     const { code, stdout } = await cluster.run('volume attach data --node n1 --shared 60s')
     expect([code, stdout]).toEqual([0, 'volume/data attached to n1 at /dev/keelson/data\n'])
@@ -209,7 +209,7 @@ describe('volume attach and detach', () => {
     ])
   })
 
-  it('attach keeps waiting while the node reports no DRBD role', async () => {
+  it('"volume attach" keeps waiting while the node reports no DRBD role', async () => {
     const [first, ...others] = detached.status!.replicas
     const replicas = [{ ...first!, replication: undefined }, ...others]
     answering({ ...detached, status: { ...detached.status!, replicas } })
@@ -220,14 +220,14 @@ describe('volume attach and detach', () => {
     expect([code, stderr]).toEqual([5, expect.stringContaining('is not usable on n1 after 45s')])
   })
 
-  it('detach waits until the node has released the volume', async () => {
+  it('"volume detach" waits until the node has released the volume', async () => {
     answering(replicatedVolume(), detached)
     const { code, stdout } = await cluster.run('volume detach data')
     expect([code, stdout]).toEqual([0, 'volume/data detached\n'])
     expect(asked).toEqual([{ volume: 'data', node: '', dryRun: false }])
   })
 
-  it('a timeout reports why the volume is still in use', async () => {
+  it('"volume detach" reports why the volume is still in use when it times out', async () => {
     const volume = replicatedVolume()
     const [first, ...others] = volume.status!.replicas
     const replicas = [{ ...first!, message: 'in use: mounted at /srv' }, ...others]
@@ -246,7 +246,7 @@ describe('volume attach and detach', () => {
     ])
   })
 
-  it('a refused request exits with 6', async () => {
+  it('"volume attach" exits with 6 if the coordinator refuses because the volume is in use', async () => {
     cluster.services = {
       volumes: {
         async attachVolume() {
@@ -333,7 +333,7 @@ describe('volume replica, resolve, clone, resync and verify', () => {
       { volume: 'data', paused: false, priority: undefined, dryRun: false },
       /^volume\/data copies are not held$/m,
     ],
-  ])('%s', async (line, request, output) => {
+  ])('"%s" sends the matching request, and prints the result', async (line, request, output) => {
     const { code, stdout, stderr } = await cluster.run(line)
     expect([code, stderr]).toEqual([0, ''])
     expect(asked).toEqual([request])
@@ -343,16 +343,19 @@ describe('volume replica, resolve, clone, resync and verify', () => {
   it.each([
     [0n, 0, 'volume/data is equal everywhere\n'],
     [8192n, 1, 'volume/data differs in 8KiB\n'],
-  ])('verify with %s bytes out of sync exits with %s', async (outOfSyncBytes, code, stdout) => {
-    const volume = replicatedVolume({}, { verification: { operation, outOfSyncBytes } })
-    cluster.services.volumes = {
-      ...cluster.services.volumes,
-      getVolume: async () => ({ volume }),
-    }
-    expect(await cluster.run('volume verify data')).toMatchObject({ code, stdout })
-  })
+  ])(
+    'when %s bytes are out of sync, "volume verify" exits with %s',
+    async (outOfSyncBytes, code, stdout) => {
+      const volume = replicatedVolume({}, { verification: { operation, outOfSyncBytes } })
+      cluster.services.volumes = {
+        ...cluster.services.volumes,
+        getVolume: async () => ({ volume }),
+      }
+      expect(await cluster.run('volume verify data')).toMatchObject({ code, stdout })
+    },
+  )
 
-  it('resync lists the queue in order', async () => {
+  it('"volume resync" without a volume lists the resync queue, and the total bytes left', async () => {
     const { stdout, stderr } = await cluster.run('volume resync', { clock })
     expect(stdout).toBe(
       [
@@ -365,7 +368,7 @@ describe('volume replica, resolve, clone, resync and verify', () => {
   })
 
   it.each(['volume resync --pause', 'volume resync data --pause --resume'])(
-    '%s is refused',
+    '"%s" is refused with a usage error',
     async (line) => expect((await cluster.run(line)).code).toBe(2),
   )
 })

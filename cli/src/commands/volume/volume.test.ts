@@ -66,20 +66,23 @@ describe('volume delete', () => {
     ['volume delete data', 'volume/data deleted\n', 2],
     ['volume delete data --no-wait', 'volume/data is being deleted\n', 1],
     ['volume delete data --dry-run', 'volume/data would be deleted\n', 1],
-  ])('%s', async (line, expected, calls) => {
-    cluster.services = {
-      volumes: {
-        async deleteVolume(request) {
-          asked.push({ ...request })
-          return { volume: deletingVolume() }
+  ])(
+    '"%s" sends the delete request, and prints the matching status line',
+    async (line, expected, calls) => {
+      cluster.services = {
+        volumes: {
+          async deleteVolume(request) {
+            asked.push({ ...request })
+            return { volume: deletingVolume() }
+          },
+          watchVolumes: fakeVolumeWatch(asked, [[WATCH_TYPE_DELETED, deletingVolume()]]),
         },
-        watchVolumes: fakeVolumeWatch(asked, [[WATCH_TYPE_DELETED, deletingVolume()]]),
-      },
-    }
-    expect(await run(line)).toEqual({ code: 0, stdout: expected, stderr: '' })
-    expect(asked[0]).toEqual({ name: 'data', dryRun: line.endsWith('--dry-run') })
-    expect(asked).toHaveLength(calls)
-  })
+      }
+      expect(await run(line)).toEqual({ code: 0, stdout: expected, stderr: '' })
+      expect(asked[0]).toEqual({ name: 'data', dryRun: line.endsWith('--dry-run') })
+      expect(asked).toHaveLength(calls)
+    },
+  )
 })
 
 describe('volume list', () => {
@@ -101,7 +104,7 @@ describe('volume list', () => {
     }
   }
 
-  it('lists everything, over all pages, with the filters it was given', async () => {
+  it('fetches every page of volumes, and sends the given filters to the coordinator', async () => {
     listing(1_500)
     const { stdout } = await run('volume list --node n1 -l app=db --match v -o name')
     expect(stdout.trimEnd().split('\n')).toHaveLength(1_500)
@@ -114,7 +117,7 @@ describe('volume list', () => {
     })
   })
 
-  it('stops at the limit, and says that there is more', async () => {
+  it('stops after --limit volumes, and says that the list is incomplete', async () => {
     listing(1_500)
     const { stdout, stderr } = await run('volume list --limit 2 --no-headers')
     expect(stdout.trimEnd().split('\n')).toHaveLength(2)
@@ -125,7 +128,7 @@ describe('volume list', () => {
     expect(json.volumes).toHaveLength(2)
   })
 
-  it('prints an empty result as an empty list', async () => {
+  it('prints an empty list in JSON and YAML, and "no volumes" in text, if no volume exists', async () => {
     listing(0)
     expect(JSON.parse((await run('volume list -o json')).stdout)).toEqual({
       volumes: [],
@@ -137,7 +140,7 @@ describe('volume list', () => {
 })
 
 describe('volume show', () => {
-  it('has fields, then a table of replicas with both device paths', async () => {
+  it("prints the volume's fields, then a table of replicas with their stable and kernel device paths", async () => {
     const volume = sampleVolume('data', {
       meta: { ...sampleVolume().meta, labels: { app: 'db' } },
       status: {
@@ -180,7 +183,7 @@ describe('volume show', () => {
 })
 
 describe('a tiebreaker', () => {
-  it('is not counted as a replica, and is marked as a tiebreaker', async () => {
+  it('is shown separately by "volume list" and "volume show", and is not counted as a replica', async () => {
     const witness = { pool: '', role: 3, devicePath: '', kernelDevice: '', sizeBytes: 0n } as const
     const volumeWith = (phase: 2 | 4) =>
       sampleVolume('data', {
@@ -271,18 +274,21 @@ describe('volume watch', () => {
   })
 })
 
-describe('a failed API call prints its cause and sets the exit code', () => {
+describe('a failed API call', () => {
   it.each([
     ['no server', 'volume list --server 127.0.0.1:1', 9, /^error: cannot reach 127.0.0.1:1/],
     ['a wrong token', 'volume list --token nope', 8, /^error: unknown token/],
     ['an unimplemented method', 'volume list', 1, /^error: the test has no listVolumes/],
-  ])('%s', async (_, line, code, message) => {
-    const ended = await run(line)
-    expect(ended.stderr).toMatch(message)
-    expect([ended.code, ended.stdout]).toEqual([code, ''])
-  })
+  ])(
+    'prints the cause and sets the matching exit code in the case of %s',
+    async (_, line, code, message) => {
+      const ended = await run(line)
+      expect(ended.stderr).toMatch(message)
+      expect([ended.code, ended.stdout]).toEqual([code, ''])
+    },
+  )
 
-  it("a CA that did not sign the server's certificate", async () => {
+  it("prints the cause and exits with 8 if the given CA did not sign the server's certificate", async () => {
     const other = await createFakeCluster()
     try {
       const ca = other.env.KEELSON_CA!

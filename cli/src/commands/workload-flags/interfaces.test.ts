@@ -3,7 +3,7 @@ import { network } from './interfaces.ts'
 
 const parse = (text: string) => network.parse(text, [])[0]
 
-describe('an interface on the command line', () => {
+describe('a VM network interface on the command line', () => {
   it.each([
     ['lan', [], '', undefined],
     ['lan=10.1.0.5', ['10.1.0.5'], '', undefined],
@@ -15,14 +15,17 @@ describe('an interface on the command line', () => {
       '02:00:00:00:00:ab',
       1_500_000_000n,
     ],
-  ])('%s', (text, ipAddresses, macAddress, reservedBitsPerSecond) => {
-    expect(parse(text)).toEqual({
-      network: 'lan',
-      macAddress,
-      ipAddresses,
-      ...(reservedBitsPerSecond !== undefined && { reservedBitsPerSecond }),
-    })
-  })
+  ])(
+    '"%s" is parsed into network, addresses and reserved bandwidth',
+    (text, ipAddresses, macAddress, reservedBitsPerSecond) => {
+      expect(parse(text)).toEqual({
+        network: 'lan',
+        macAddress,
+        ipAddresses,
+        ...(reservedBitsPerSecond !== undefined && { reservedBitsPerSecond }),
+      })
+    },
+  )
 
   it.each([
     ['lan,reserve=2GB/s', '"2GB/s" is not a rate; write 2Gbit/s, 500Mbit/s or 64kbit/s'],
@@ -32,7 +35,7 @@ describe('an interface on the command line', () => {
     ['lan,10.1.0.5', 'addresses come after "=", such as lan=10.1.0.5'],
     ['lan=', '"" is neither an IP nor a MAC address'],
     ['lan=there', '"there" is neither an IP nor a MAC address'],
-  ])('%s is refused', (text, said) => {
+  ])('"%s" is refused as malformed', (text, said) => {
     expect(() => parse(text)).toThrow(said)
   })
 })

@@ -53,7 +53,7 @@ const membership = {
   presence: 'unknown' as Presence,
 }
 
-describe('a server survey', () => {
+describe('inspecting a server before enrollment', () => {
   it('lists the disks and their contents', () => {
     expect(survey().disks).toMatchObject([
       { name: 'sda', sizeBytes: 480, model: 'BOSS', content: 'gpt, ext4 on /' },
@@ -66,12 +66,15 @@ describe('a server survey', () => {
     ['1000000', 0],
     ['1001000', 0],
     ['1003000', 2_000],
-  ])('a clock at %s during a call from 1000000 to 1001000 is %d ms ahead', (clock, ms) => {
-    expect(survey({ clock }).clockAheadMs).toBe(ms)
-  })
+  ])(
+    'reports a server clock that reads %s during a call from 1000000 to 1001000 ms as %d ms ahead',
+    (clock, ms) => {
+      expect(survey({ clock }).clockAheadMs).toBe(ms)
+    },
+  )
 })
 
-describe('the preflight', () => {
+describe('the enrollment preflight', () => {
   it('passes on a suitable server', () => {
     expect(preflight(survey(), membership).filter(({ result }) => result !== 'ok')).toEqual([])
   })
@@ -95,7 +98,7 @@ describe('the preflight', () => {
   ]
 
   it.each(cases)(
-    'of a server with %j reports the check %s as %s: %s',
+    'on a server with %j gives the check "%s" the result "%s" and the message "%s"',
     (changes, name, result, text) => {
       const check = preflight(survey(changes), membership).find((each) => each.name === name)
       expect(check).toMatchObject({ result, text: expect.stringContaining(text) })
@@ -109,10 +112,13 @@ describe('the preflight', () => {
     ['the name of the member itself', 'c1', 'online', 'ok'],
   ]
 
-  it.each(names)('checks the node name for %s', (_, cluster, presence, result) => {
-    const checks = preflight(survey({ cluster }), { ...membership, presence })
-    expect(checks.find(({ name }) => name === 'name')).toMatchObject({ result })
-  })
+  it.each(names)(
+    'accepts, warns about or refuses the node name as expected when given %s',
+    (_, cluster, presence, result) => {
+      const checks = preflight(survey({ cluster }), { ...membership, presence })
+      expect(checks.find(({ name }) => name === 'name')).toMatchObject({ result })
+    },
+  )
 })
 
 it.each<[string, Presence, string, Step[]]>([
@@ -120,19 +126,27 @@ it.each<[string, Presence, string, Step[]]>([
   ['', 'online', 'fails', ['token']],
   ['', 'unknown', 'fails', ['token']],
   ['c1', 'away', 'ok', ['token']],
-])('a reinstalled server of cluster "%s" whose node is %s', (cluster, presence, result, steps) => {
-  const desired = {
-    ...membership,
-    presence,
-    reinstalled: true,
-    unit: '',
-    settings: '',
-    installPackages: false,
-  }
+])(
+  'enrolling a reinstalled server with the cluster ID "%s", whose node is %s, gives the name check the result "%s"',
+  (cluster, presence, result, steps) => {
+    const desired = {
+      ...membership,
+      presence,
+      reinstalled: true,
+      unit: '',
+      settings: '',
+      installPackages: false,
+    }
 
-  expect(preflight(survey({ cluster }), desired).at(-1)).toMatchObject({ name: 'name', result })
-  expect(stepsToJoin(survey({ cluster }), desired)).toEqual(['agent', 'service', ...steps, 'start'])
-})
+    expect(preflight(survey({ cluster }), desired).at(-1)).toMatchObject({ name: 'name', result })
+    expect(stepsToJoin(survey({ cluster }), desired)).toEqual([
+      'agent',
+      'service',
+      ...steps,
+      'start',
+    ])
+  },
+)
 
 describe('the enrollment steps', () => {
   const desired = { ...membership, unit: 'unit', settings: 'new', installPackages: true }
@@ -153,7 +167,7 @@ describe('the enrollment steps', () => {
     [{ ...member, settings: base64('old') }, ['service', 'token', 'start'], 'unknown'],
   ]
 
-  it.each(cases)('from %j are %j', (found, steps, presence = 'unknown') => {
+  it.each(cases)('for a server in the state %j are %j', (found, steps, presence = 'unknown') => {
     expect(stepsToJoin(survey(found), { ...desired, presence })).toEqual(steps)
   })
 

@@ -20,21 +20,26 @@ async function script(): Promise<string> {
 }
 
 it.each([
-  ['ends for the fifth time', 'exit-code', 4, 'former'],
+  ['exits with an error for the fifth time', 'exit-code', 4, 'former'],
   ['is killed for the sixth time', 'signal', 5, 'former'],
-  ['ends for the fourth time', 'exit-code', 3, 'new'],
+  ['exits with an error for the fourth time', 'exit-code', 3, 'new'],
   ['is stopped', 'success', 9, 'new'],
-])('an agent that %s', async (_, result, restarts, left) => {
-  await writeFile(join(directory, 'keelson-agent'), 'new')
-  await writeFile(join(directory, 'keelson-agent.former'), 'former')
-  await writeFile(join(directory, 'systemctl'), `#!/bin/sh\necho ${restarts}\n`, { mode: 0o755 })
+])(
+  'the previous agent binary is restored only after five failures (case: the new agent %s)',
+  async (_, result, restarts, left) => {
+    await writeFile(join(directory, 'keelson-agent'), 'new')
+    await writeFile(join(directory, 'keelson-agent.former'), 'former')
+    await writeFile(join(directory, 'systemctl'), `#!/bin/sh\necho ${restarts}\n`, { mode: 0o755 })
 
-  const env = { PATH: `${directory}:${process.env.PATH}`, SERVICE_RESULT: result }
-  const run = async () => execFileSync('/bin/sh', ['-c', await script()], { env, encoding: 'utf8' })
-  const said = await run()
-  expect(await readFile(join(directory, 'keelson-agent'), 'utf8')).toBe(left)
-  expect(said !== '').toBe(left === 'former')
+    const env = { PATH: `${directory}:${process.env.PATH}`, SERVICE_RESULT: result }
+    const run = async () =>
+      execFileSync('/bin/sh', ['-c', await script()], { env, encoding: 'utf8' })
 
-  // There is no other to go back to.
-  expect(await run()).toBe('')
-})
+    const said = await run()
+    expect(await readFile(join(directory, 'keelson-agent'), 'utf8')).toBe(left)
+    expect(said !== '').toBe(left === 'former')
+
+    // There is no other to go back to.
+    expect(await run()).toBe('')
+  },
+)

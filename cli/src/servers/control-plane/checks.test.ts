@@ -35,7 +35,7 @@ function voter(number: number): EtcdMember {
   return { id: `${number}`, name: `n${number}`, address: `10.0.0.${number}`, isLearner: false }
 }
 
-describe('setting up', () => {
+describe('the checks before setting up the control plane', () => {
   it.each<[string, InspectedServer[]]>([
     ['different cluster', [member(1), member(2, { authorities: ['other'] })]],
     ['no server has its etcd data', [member(1, { hasEtcdData: false }), blank(2)]],
@@ -50,17 +50,17 @@ describe('setting up', () => {
     ['recovery was interrupted', [member(1, { isRecovering: true })]],
     ['name or address of n1', [blank(1), { ...blank(2), name: 'n1' }]],
     ['not a valid node name', [{ ...blank(1), name: 'n1; reboot' }]],
-  ])('refuses: %s', (text, servers) => {
+  ])('refuse unsuitable servers with the message "%s"', (text, servers) => {
     expect(serverProblems(servers)).toMatchObject([{ text: expect.stringContaining(text) }])
   })
 
-  it('accepts the leftovers of an interrupted run', () => {
+  it('accept the certificates and the etcd learner that an interrupted setup left behind', () => {
     const servers = [member(1), blank(2, { isManaged: true, authorities: ['earlier'] })]
     expect(serverProblems(servers)).toEqual([])
     expect(membershipProblems(servers, [voter(1), { ...voter(2), isLearner: true }])).toEqual([])
   })
 
-  it('refuses a wiped voter, and growth without all voters', () => {
+  it('refuse a voting etcd member whose server was wiped, and refuse to add a member unless all voters take part', () => {
     const voters = [1, 2].map(voter)
     expect(membershipProblems([blank(1), member(2)], voters)[0]?.text).toContain('replace n1')
     expect(membershipProblems([member(1), blank(3)], voters)[0]?.text).toContain('must take part')
@@ -75,21 +75,24 @@ it.each([
   { running: 4, other: 4, installed: 6, refused: true },
   { running: 5, other: 4, installed: 6, refused: true },
   { running: 5, other: 5, installed: 4, refused: true },
-])('moves etcd one minor version at a time: %o', ({ installed, other, refused, running }) => {
-  const members = [
-    member(1, {
-      runningEtcdMinorVersion: running,
-      etcdMinorVersion: installed,
-      isEtcdOutdated: true,
-    }),
-    member(2, { runningEtcdMinorVersion: other, etcdMinorVersion: other }),
-  ]
+])(
+  'an etcd restart is refused if it would skip a minor version or downgrade the cluster: %o',
+  ({ installed, other, refused, running }) => {
+    const members = [
+      member(1, {
+        runningEtcdMinorVersion: running,
+        etcdMinorVersion: installed,
+        isEtcdOutdated: true,
+      }),
+      member(2, { runningEtcdMinorVersion: other, etcdMinorVersion: other }),
+    ]
 
-  expect(etcdRestartProblems(members).map(({ server }) => server)).toEqual(refused ? ['n1'] : [])
-})
+    expect(etcdRestartProblems(members).map(({ server }) => server)).toEqual(refused ? ['n1'] : [])
+  },
+)
 
-describe('removing', () => {
-  it('is allowed exactly if a majority of the remaining voters is healthy', () => {
+describe('removing a control plane member', () => {
+  it('is allowed if and only if a majority of the remaining etcd voters is healthy', () => {
     for (let size = 1; size <= 7; size++) {
       for (let up = Math.floor(size / 2) + 1; up <= size; up++) {
         const numbers = Array.from({ length: size }, (_, index) => index + 1)
@@ -104,7 +107,7 @@ describe('removing', () => {
     }
   })
 
-  it('does not leave only a witness', () => {
+  it('is refused if only a witness, which runs no coordinator, would remain', () => {
     const healthy = [member(1), member(2, { isCoordinatorRunning: false })]
     expect(whyNotRemove({ members: [1, 2].map(voter), healthy }, '10.0.0.1')).toContain(
       'no other coordinator',
@@ -112,11 +115,11 @@ describe('removing', () => {
   })
 })
 
-describe('the drop-in for a hand-made unit', () => {
+describe('the systemd drop-in that upgrades a manually installed coordinator', () => {
   const unit =
     '[Service]\r\nExecStart=/opt/keelson/keelson-coordinator run \\\r\n  --data /d $OPTIONS\r\n#ExecStart=/bin/false\r\n'
 
-  it('keeps the flags, also in a second upgrade', () => {
+  it('keeps the flags of the original ExecStart, and stays the same in a second upgrade', () => {
     const dropIn = releaseDropIn(unit)
     expect(dropIn).toContain(
       '\nExecStart=/opt/keelson-coordinator/current/keelson-coordinator run --data /d $OPTIONS\n',
@@ -124,7 +127,7 @@ describe('the drop-in for a hand-made unit', () => {
     expect(releaseDropIn(unit + dropIn)).toBe(dropIn)
   })
 
-  it('is not written for a wrapper', () => {
+  it('is not written if the unit starts the coordinator through a wrapper such as podman', () => {
     expect(
       releaseDropIn(`${unit}ExecStart=\nExecStart=/usr/bin/podman run keelson-coordinator run\n`),
     ).toBeUndefined()

@@ -20,7 +20,7 @@ afterAll(async () => {
 })
 
 it.each(['', "it's $(id) \\n ü\r\n\n"])(
-  'writes %j, and then only corrects its mode',
+  'writes a remote file with the content %j, and changes only its mode and group when the same content is written again',
   async (content) => {
     const path = '/run/new directory/a:b'
     const stat = (format: string): Promise<string> => host.run(`stat --printf ${format} '${path}'`)
@@ -35,7 +35,7 @@ it.each(['', "it's $(id) \\n ü\r\n\n"])(
   },
 )
 
-it('keeps a file whose new content arrives incomplete', async () => {
+it('keeps the old content of a remote file if the new content arrives truncated', async () => {
   const file = { path: '/run/kept/file', content: 'old', mode: '600' }
   await writeFiles(host, [file])
 
@@ -46,7 +46,7 @@ it('keeps a file whose new content arrives incomplete', async () => {
   expect(await host.run('cat /run/kept/*')).toBe('old')
 })
 
-it('keeps the sections of a survey apart', async () => {
+it('isolates the scripts that inspect a server, so that the variables, output or failure of one do not affect the next', async () => {
   const facts = await surveyHost(host, [
     { script: 'v=1; say x $v; printf noise; exit 1', parse: ({ all }) => ({ first: all('x') }) },
     { script: 'say x "2$v"; say x ""; false', parse: ({ all }) => ({ second: all('x') }) },

@@ -23,25 +23,28 @@ it.each([
   ['drbd', '9.3.3', '', /has no DRBD module/],
   ['zfs', '2.1.11-1', '', /has no ZFS module/],
   ['other', '1', '', /^$/],
-])('%s %s, followed by "%s"', async (module, loaded, next, expected) => {
-  const root = mkdtempSync(join(tmpdir(), 'keelson-kernel-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
+])(
+  'reports a problem only if the next kernel lacks a suitable DRBD or ZFS module (loaded: %s %s, next kernel: "%s")',
+  async (module, loaded, next, expected) => {
+    const root = mkdtempSync(join(tmpdir(), 'keelson-kernel-'))
+    onTestFinished(() => rmSync(root, { recursive: true }))
 
-  const files = {
-    ...KERNELS,
-    [`sys/module/${module}/version`]: loaded,
-    [`lib/modules/6.1.0-10/${module}`]: next,
-  }
+    const files = {
+      ...KERNELS,
+      [`sys/module/${module}/version`]: loaded,
+      [`lib/modules/6.1.0-10/${module}`]: next,
+    }
 
-  for (const [path, content] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true })
-    writeFileSync(join(root, path), content)
-  }
+    for (const [path, content] of Object.entries(files)) {
+      mkdirSync(dirname(join(root, path)), { recursive: true })
+      writeFileSync(join(root, path), content)
+    }
 
-  async function run(script: string): Promise<string> {
-    const relative = script.replace(/\/(boot|lib|sys)\//g, '$1/')
-    return execFileSync('sh', ['-c', MODINFO + relative], { cwd: root, stdio: 'pipe' }).toString()
-  }
+    async function run(script: string): Promise<string> {
+      const relative = script.replace(/\/(boot|lib|sys)\//g, '$1/')
+      return execFileSync('sh', ['-c', MODINFO + relative], { cwd: root, stdio: 'pipe' }).toString()
+    }
 
-  expect(await checkNextKernel({ run })).toMatch(expected)
-})
+    expect(await checkNextKernel({ run })).toMatch(expected)
+  },
+)

@@ -49,7 +49,7 @@ async function upgradeWith(failing: readonly string[], isInterrupted = false) {
   return state
 }
 
-it('commits a version that works', async () => {
+it('a service upgrade commits the new version once that version runs and passes its health check', async () => {
   expect(await upgradeWith([])).toEqual({
     selected: 'new',
     running: 'new',
@@ -59,7 +59,7 @@ it('commits a version that works', async () => {
 })
 
 it.each(['configure', 'restart new', 'check new', 'override'])(
-  'rolls back after %s',
+  'a service upgrade rolls back to the old version after a failure at "%s"',
   async (name) => {
     expect(await upgradeWith([name])).toEqual({
       selected: 'old',
@@ -71,7 +71,7 @@ it.each(['configure', 'restart new', 'check new', 'override'])(
 )
 
 it.each(['selectPrevious', 'restart old', 'check old'])(
-  'reports a rollback that fails at %s',
+  'a failed service upgrade reports that its rollback also failed, at the step "%s"',
   async (name) => {
     expect((await upgradeWith(['check new', name])).error).toMatch(
       new RegExp(`so did the rollback.*${name}`),
@@ -79,7 +79,7 @@ it.each(['selectPrevious', 'restart old', 'check old'])(
   },
 )
 
-it('does not roll back before the switch, or after an interruption', async () => {
+it('a service upgrade does not roll back if it fails before switching versions, or if the user interrupts it', async () => {
   expect((await upgradeWith(['select'])).error).toBe('select')
   expect(await upgradeWith(['check new'], true)).toMatchObject({ selected: 'new', verified: 'old' })
 })

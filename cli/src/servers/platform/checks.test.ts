@@ -71,14 +71,14 @@ function besideUplink(...excludedRanges: string[]): Case {
 
 const record = { plan: check({}).plan, phase: 'installing' } as const
 
-it('accepts fresh nodes, and the files and ports of its own interrupted run', () => {
+it('the platform preflight accepts fresh nodes, and nodes with files and open ports from an interrupted installation', () => {
   expect(check({}).failures).toEqual([])
   expect(
     check({ survey: { record, traces: ['/etc/kubernetes'], listening: ['tcp/6443'] } }).failures,
   ).toEqual([])
 })
 
-it('plans three control plane nodes, or one beside a witness', () => {
+it('plans three Kubernetes control plane nodes, but only one if one of the three servers is a witness', () => {
   expect(record.plan.controlPlane).toHaveLength(3)
 
   const nodes: PlatformNode[] = [{ ...node(1), role: 'witness' }, node(2), node(3)]
@@ -105,15 +105,15 @@ it.each<[string, Case]>([
   ['network/public: assigns', besideUplink('192.0.2.200-192.0.2.219')],
   ['omit --skip-bundle', { answers: { podNetwork: 'cilium', skipBundle: true } }],
   ['install with --restore', { survey: { record, hasJoined: true } }],
-])('refuses: %s', (text, given) => {
+])('the platform preflight refuses an unsuitable setup with the message "%s"', (text, given) => {
   expect(check(given).failures).toEqual([expect.stringContaining(text)])
 })
 
-it('accepts addresses that the external network excludes', () => {
+it('the platform preflight accepts an address range inside an external network if that network excludes the range', () => {
   expect(check(besideUplink('192.0.2.220', '192.0.2.100-192.0.2.219')).failures).toEqual([])
 })
 
-it('keeps the surviving control plane nodes, and fills up with coordinators', () => {
+it('keeps the surviving Kubernetes control plane nodes, and replaces a missing member only with a coordinator node', () => {
   const members = (...nodes: PlatformNode[]) =>
     planPlatform(nodes, {}, createReport()).controlPlane.map(({ name }) => name)
 
@@ -133,17 +133,20 @@ it.each([
   ['v1.33.9', 'upgrading', true, /^fails: .* was interrupted/],
   ['v1.34.3', 'upgrading', false, /^fails: .* was interrupted/],
   ['v1.34.1', 'installed', false, /^fails: .* first run keelson platform upgrade/],
-] as const)('checks Kubernetes %s, %s (upgrade: %s)', (version, phase, isUpgrade, expected) => {
-  const report = createReport()
-  checkVersions(
-    [node(1, { hasJoined: true, record: { plan: { ...record.plan, version }, phase } })],
-    isUpgrade,
-    report,
-  )
-  expect(report.problems.map(({ result, text }) => `${result}: ${text}`).join()).toMatch(expected)
-})
+] as const)(
+  'the version check passes, warns or fails as expected for Kubernetes %s in the phase "%s" (upgrade requested: %s)',
+  (version, phase, isUpgrade, expected) => {
+    const report = createReport()
+    checkVersions(
+      [node(1, { hasJoined: true, record: { plan: { ...record.plan, version }, phase } })],
+      isUpgrade,
+      report,
+    )
+    expect(report.problems.map(({ result, text }) => `${result}: ${text}`).join()).toMatch(expected)
+  },
+)
 
-it('restores only an intact backup, and never over an installation', async () => {
+it('a platform restore refuses a damaged backup, and refuses to overwrite an existing installation', async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-'))
   const file = join(directory.path, 'snapshot')
 

@@ -10,7 +10,7 @@ import type { Session } from '../../verb/index.ts'
 import { fetchDownloads } from './downloads.ts'
 import { PINS } from './pins.ts'
 
-it('takes files from a mirror only with their checksums, and caches the intact ones', async () => {
+it('accepts downloads from a mirror only if their checksums match, and downloads a cached file again only if it is damaged', async () => {
   const requested: string[] = []
   await using server = createServer(({ url = '' }, response) => {
     requested.push(url)

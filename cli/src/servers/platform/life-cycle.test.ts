@@ -102,22 +102,25 @@ it.each([
   ['grows from one member', ['1'], ['1']],
   ['replaces a member without data', ALL, ['1', '3']],
   ['replaces a deleted node', ['1', '2', '9'], ['1', '2']],
-])('%s, and keeps the quorum wherever it is interrupted', async (_, voters, withData) => {
-  for (let steps = 0, isInterrupted = true; isInterrupted; steps++) {
-    const fake = createServers(voters, withData)
+])(
+  'the etcd cluster of Kubernetes %s, and keeps its quorum no matter which step is interrupted',
+  async (_, voters, withData) => {
+    for (let steps = 0, isInterrupted = true; isInterrupted; steps++) {
+      const fake = createServers(voters, withData)
 
-    function start(stepsLeft: number): Promise<void> {
-      const servers = ALL.map(fake.survey)
-      fake.stepsLeft = stepsLeft
-      return startKubernetesEtcd(createSession(), servers[0]!, servers, undefined)
+      function start(stepsLeft: number): Promise<void> {
+        const servers = ALL.map(fake.survey)
+        fake.stepsLeft = stepsLeft
+        return startKubernetesEtcd(createSession(), servers[0]!, servers, undefined)
+      }
+
+      await start(steps).catch((error) => expect(error.message).toContain('killed'))
+      isInterrupted = fake.stepsLeft < 0
+      await start(Number.POSITIVE_INFINITY)
+      expect([fake.voters(), [...fake.running].sort()]).toEqual([ALL, ALL])
     }
-
-    await start(steps).catch((error) => expect(error.message).toContain('killed'))
-    isInterrupted = fake.stepsLeft < 0
-    await start(Number.POSITIVE_INFINITY)
-    expect([fake.voters(), [...fake.running].sort()]).toEqual([ALL, ALL])
-  }
-})
+  },
+)
 
 it('upgrades all API servers before any kubelet, and stops pods only for a new minor version', async () => {
   const { log, survey } = createServers(ALL)
@@ -135,7 +138,7 @@ it('upgrades all API servers before any kubelet, and stops pods only for a new m
   ])
 })
 
-it('with a member down, upgrades nothing and lets only that member leave', async () => {
+it('while a control plane node is down, refuses to upgrade Kubernetes or to remove any other control plane node', async () => {
   const { log, survey, voters } = createServers(ALL, ['1', '2'])
   const leave = (name: string) =>
     leaveKubernetes(

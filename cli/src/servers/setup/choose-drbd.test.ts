@@ -40,22 +40,25 @@ async function choose(servers: readonly Planned<Server>[], answer = '', report =
 it.each([
   ['apt', [server(MIRRORED), server(MIRRORED)]],
   ['linbit', [server(MIRRORED), server()]],
-])('suggests %s, without the patch service', async (source, servers) => {
-  expect(await choose(servers)).toMatchObject({
-    prompts: [`DRBD source [${source}]: `],
-    drbd: { source, allowsSpaas: false },
-    failures: '',
-  })
-})
+])(
+  'suggests "%s" as the DRBD source based on the servers\' APT packages, and leaves the online patch service (SPAAS) off',
+  async (source, servers) => {
+    expect(await choose(servers)).toMatchObject({
+      prompts: [`DRBD source [${source}]: `],
+      drbd: { source, allowsSpaas: false },
+      failures: '',
+    })
+  },
+)
 
-it('asks nothing after a failed check', async () => {
+it('does not prompt for a DRBD source if an earlier preflight check has failed', async () => {
   const report = createReport()
   report.fail('n1', 'has no KVM')
 
   expect(await choose([server()], '', report)).toEqual({ prompts: [], failures: 'n1: has no KVM' })
 })
 
-it('refuses a witness with DRBD 8.4', async () => {
+it('refuses DRBD 8.4 for a cluster with a witness server, which needs DRBD 9', async () => {
   const { failures } = await choose([server({}, 'witness')], '8.4')
   expect(failures).toContain('a witness needs DRBD 9')
 })
@@ -64,10 +67,13 @@ it.each([
   ['E: Unable to locate package linux-headers-6.12.1-amd64', 'run apt full-upgrade and reboot'],
   ["E: Package 'drbd-dkms' has no installation candidate", 'no APT source has drbd-dkms'],
   [' drbd-dkms : Depends: drbd-utils (>= 9.28.0)', 'Depends: drbd-utils (>= 9.28.0); supply'],
-])('explains "%s"', async (output, expected) => {
-  const { failures } = await choose([server({ '--simulate': output })], 'apt')
-  expect(failures).toContain(expected)
-})
+])(
+  'turns the APT error "%s" into an explanation of why DRBD cannot be installed',
+  async (output, expected) => {
+    const { failures } = await choose([server({ '--simulate': output })], 'apt')
+    expect(failures).toContain(expected)
+  },
+)
 
 it('reports a broken APT source only if a package is missing', async () => {
   const broken = { 'update --error-on': 'E: Failed to fetch file:/srv/mirror/Packages' }

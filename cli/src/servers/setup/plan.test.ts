@@ -47,13 +47,13 @@ function after(
   }))
 }
 
-describe('a new cluster', () => {
+describe('the setup plan for a new cluster', () => {
   it.each([
     [1, undefined, 'coordinator', 1],
     [2, undefined, 'coordinator node', 2],
     [3, 'ssh://root@n3', 'coordinator coordinator witness', 2],
     [4, undefined, 'coordinator coordinator coordinator node', 3],
-  ])('of %i servers with the witness %s has the roles %s', (count, witness, roles, replicas) => {
+  ])('gives %i servers (witness: %s) the roles "%s"', (count, witness, roles, replicas) => {
     expect(plan(fresh(count), { witness })).toMatchObject({
       failures: '',
       roles,
@@ -61,13 +61,13 @@ describe('a new cluster', () => {
     })
   })
 
-  it('takes only fixed blank disks unless others are named, and none of a witness', () => {
+  it('uses only blank, non-removable disks by default, and uses no disks on a witness server', () => {
     const { servers } = plan(fresh(3), { witness: 'ssh://root@n3' })
     const stable = ['/dev/disk/by-id/ata-B']
     expect(servers.map((one) => one.plan.disks)).toEqual([stable, stable, []])
   })
 
-  it('wipes a disk only in a run that names it', () => {
+  it('wipes a disk only if the user names the disk in the current run, not when an earlier plan is resumed', () => {
     const answers = { ...NO_ANSWERS, disks: ['n1:sdc'], wipe: true }
     const first = plan(fresh(1), answers)
     expect(describePlan(first, [], noPaint)).toContain('DESTROYS unrecognized data')
@@ -75,7 +75,7 @@ describe('a new cluster', () => {
     expect(wipesDisks(plan(after(first, false)).servers[0]!, NO_ANSWERS)).toBe(false)
   })
 
-  it('refuses a disk that two servers share, and etcd on two Debian releases', () => {
+  it('refuses a disk that two servers share, and refuses etcd members that run different Debian releases', () => {
     const lun = 'disk\tsdf blank 0 sas naa.6001'
     const { failures } = plan([
       surveyedServer(1, lun),
@@ -86,7 +86,7 @@ describe('a new cluster', () => {
     expect(failures).toMatch(/n2: sdf is the same disk as sdf on n1.*the same Debian release/s)
   })
 
-  it('avoids routed subnets and local resolvers', () => {
+  it('chooses a subnet that no existing route covers, and skips DNS resolvers that are local to the server', () => {
     const { cluster } = plan([surveyedServer(1, 'routes\t[{"dst":"10.0.0.0/8"}]')])
     expect(cluster).toMatchObject({ subnet: '172.29.0.0/22', dns: ['192.0.2.53'] })
   })
@@ -105,7 +105,7 @@ describe('a new cluster', () => {
     [{ uplink: 'eno1', uplinkRange: '192.0.2.3-192.0.2.9' }, 'in use: 192.0.2.3'],
     [{ uplink: 'eno1', uplinkRange: '192.0.3.3-192.0.3.9' }, 'not inside 192.0.2.0/24'],
     [{ ipv6Range: '2001:db8:100::/48' }, 'IPv6 needs --ipv6-range, --uplink-ipv6-gateway and'],
-  ])('refuses %j', (answers, failure) => {
+  ])('is refused for the unusable setup options %j', (answers, failure) => {
     expect(plan(fresh(3), answers).failures).toContain(failure)
   })
 
@@ -122,7 +122,7 @@ describe('a new cluster', () => {
     )
   })
 
-  it('bridges a management interface only where the agent can roll back', () => {
+  it('bridges the management interface only with three coordinators, so that the agent can roll the change back', () => {
     const answers = { uplink: 'eno1', uplinkRange: '192.0.2.100-192.0.2.150' }
     expect(plan(fresh(1), answers).failures).toContain('needs three coordinators')
     expect(plan(fresh(3), answers)).toMatchObject({
@@ -136,8 +136,8 @@ describe('a new cluster', () => {
   })
 })
 
-describe('a repeated run', () => {
-  it('can add IPv6 to a bridged uplink, and then keeps it', () => {
+describe('running the cluster setup again', () => {
+  it('can add IPv6 to a bridged uplink, and keeps the IPv6 settings in later runs', () => {
     const first = plan(fresh(3), { uplink: 'eno1', uplinkRange: '192.0.2.100-192.0.2.150' })
     const answers = { uplinkIpv6Gateway: '2001:db8::1/64', ipv6Range: '2001:db8:100::/48' }
     const second = plan(after(first, true), answers)
@@ -150,16 +150,19 @@ describe('a repeated run', () => {
     )
   })
 
-  it.each([false, true])('keeps the plan in any order (complete: %s)', (isComplete) => {
-    const first = plan(fresh(4), { subnet: '10.9.0.0/24', poolDirectory: '/srv/pool' })
-    const second = plan(after(first, isComplete).reverse())
-    expect(second).toMatchObject({ failures: '', isComplete, cluster: first.cluster })
-    expect(second.servers.map((one) => one.plan).reverse()).toEqual(
-      first.servers.map((one) => one.plan),
-    )
-  })
+  it.each([false, true])(
+    'produces the same plan when the servers are listed in another order (first run completed: %s)',
+    (isComplete) => {
+      const first = plan(fresh(4), { subnet: '10.9.0.0/24', poolDirectory: '/srv/pool' })
+      const second = plan(after(first, isComplete).reverse())
+      expect(second).toMatchObject({ failures: '', isComplete, cluster: first.cluster })
+      expect(second.servers.map((one) => one.plan).reverse()).toEqual(
+        first.servers.map((one) => one.plan),
+      )
+    },
+  )
 
-  it('does not need a server that has left a finished cluster', () => {
+  it('succeeds without a server that left the cluster after the first setup completed', () => {
     const rest = after(plan(fresh(4)), true).slice(1)
     expect(plan(rest)).toMatchObject({
       failures: '',
@@ -168,7 +171,7 @@ describe('a repeated run', () => {
     })
   })
 
-  it('grows one server to three', () => {
+  it('grows a single-server cluster to three coordinators and three replicas', () => {
     const grown = plan([surveyedServer(2), surveyedServer(3), ...after(plan(fresh(1)), true)])
     expect(grown).toMatchObject({
       failures: '',
@@ -178,7 +181,7 @@ describe('a repeated run', () => {
     })
   })
 
-  it('refuses missing, reinstalled and foreign servers, and other disks', () => {
+  it('is refused if a server is missing, was reinstalled or belongs to another cluster, or if different disks are requested', () => {
     const two = after(plan(fresh(3)), true).slice(0, 2)
     expect(plan([...two, surveyedServer(4)]).failures).toContain('belongs to a cluster with n3')
     expect(plan([...two, surveyedServer(3)]).failures).toContain('n3: has been reinstalled')
@@ -191,7 +194,7 @@ describe('a repeated run', () => {
   })
 })
 
-describe('an answers file', () => {
+describe('a YAML file with setup answers', () => {
   async function read(text: string, given: Partial<Answers> = {}): Promise<Answers> {
     await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-answers-'))
     await writeFile(join(directory.path, 'a.yaml'), text)
@@ -202,7 +205,7 @@ describe('an answers file', () => {
     )
   }
 
-  it('is read like flags, also with a BOM and CRLF', async () => {
+  it('supplies the options that no flag sets, even if it has a BOM and CRLF line endings', async () => {
     const text =
       '\ufeffservers: [a, b]\r\ndrbd: 8.4\r\ndisks: blank\r\nssh-key: ~/k\r\nwipe: false\r\n'
 
@@ -222,10 +225,12 @@ describe('an answers file', () => {
     ['uplink: [a, b]', 'a single value'],
     ['subnet: 10.0.0.0', 'prefix length'],
     ['disks: { n1: sdb }', '[node:]device'],
-  ])('refuses "%s"', (text, message) => expect(read(text)).rejects.toThrow(message))
+  ])('is refused if it has the invalid content "%s"', (text, message) =>
+    expect(read(text)).rejects.toThrow(message),
+  )
 })
 
-it("saves a context without replacing another cluster's", async () => {
+it("saves a new cluster's credentials under a new context name instead of overwriting another cluster's context", async () => {
   await using home = await mkdtempDisposable(join(tmpdir(), 'keelson-context-'))
   const terminal = createTestTerminal({
     env: { KEELSON_CONFIG: join(home.path, 'new/config.yaml') },

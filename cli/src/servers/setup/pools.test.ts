@@ -13,7 +13,7 @@ import { planInit } from './plan.ts'
 import { wipesDisks } from './plan-server.ts'
 import { checkPoolDirectories } from './pool-directory.ts'
 
-describe('a server without a blank disk', () => {
+describe('choosing the pool for a server without a blank disk', () => {
   const used = 'devices\t{"blockdevices":[{"name":"sdb","size":1073741824,"fstype":"xfs"}]}'
   const servers = [surveyedServer(1), surveyedServer(2, used)]
 
@@ -29,7 +29,7 @@ describe('a server without a blank disk', () => {
     return { pools, wipes: wipesDisks(planned[1]!, answers), shown: terminal.output.stderr }
   }
 
-  it('takes a used disk after a confirmation', async () => {
+  it('accepts a disk that contains data once the user confirms the wipe', async () => {
     expect(await planWith('sda', 'sdz', '/dev/sdc', 'y')).toEqual({
       pools: ['/dev/disk/by-id/ata-B', '/dev/sdc'],
       wipes: true,
@@ -39,16 +39,17 @@ describe('a server without a blank disk', () => {
     })
   })
 
-  it('takes a directory, while the other server keeps its blank disk', async () => {
+  it('accepts a directory instead of a disk, while another server still uses its blank disk', async () => {
     expect(await planWith('sdb', 'n', '/srv/pool')).toMatchObject({
       pools: ['/dev/disk/by-id/ata-B', '/srv/pool'],
       wipes: false,
     })
   })
 
-  it('cancels on an empty reply', () => expect(planWith()).rejects.toThrow('no pool was chosen'))
+  it('is cancelled if the user gives an empty reply', () =>
+    expect(planWith()).rejects.toThrow('no pool was chosen'))
 
-  it('fails with the list of its disks in a non-interactive run', () => {
+  it("fails and lists the server's disks in a non-interactive run", () => {
     const report = createReport()
     planInit(servers, NO_ANSWERS, report)
     expect(problemLines(report.problems, 'fails').join()).toMatch(
@@ -61,24 +62,27 @@ it.each([
   ['LINK/new/pool', /is on tmpfs/],
   ['/tmp/pool', /tmpfs|empties at boot/],
   ['/srv/pool', /^$/],
-])('checks the pool directory %s', async (path, failure) => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-pool-'))
-  await symlink('/dev/shm', join(directory.path, 'link'))
+])(
+  'accepts a pool directory only if its content survives a reboot (path: %s)',
+  async (path, failure) => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-pool-'))
+    await symlink('/dev/shm', join(directory.path, 'link'))
 
-  const host = {
-    run: async (script: string) => execFileSync('sh', ['-c', script], { encoding: 'utf8' }),
-    close: () => undefined,
-  }
+    const host = {
+      run: async (script: string) => execFileSync('sh', ['-c', script], { encoding: 'utf8' }),
+      close: () => undefined,
+    }
 
-  const answers = {
-    ...NO_ANSWERS,
-    poolDirectory: path.replace('LINK', join(directory.path, 'link')),
-  }
+    const answers = {
+      ...NO_ANSWERS,
+      poolDirectory: path.replace('LINK', join(directory.path, 'link')),
+    }
 
-  const report = createReport()
-  await checkPoolDirectories(
-    planInit([{ ...surveyedServer(1), host }], answers, report).servers,
-    report,
-  )
-  expect(problemLines(report.problems, 'fails').join()).toMatch(failure)
-})
+    const report = createReport()
+    await checkPoolDirectories(
+      planInit([{ ...surveyedServer(1), host }], answers, report).servers,
+      report,
+    )
+    expect(problemLines(report.problems, 'fails').join()).toMatch(failure)
+  },
+)

@@ -150,18 +150,18 @@ describe('the SSH configuration', () => {
     expect(await (await open()).addresses()).toContain('127.0.0.1')
   })
 
-  it('yields to the user and port in the address', async () => {
+  it('is overridden by a user and port in the server address', async () => {
     configure('User test-ops', `Port ${await freePort()}`)
     expect(await logIn(undefined, {}, `ssh://root@n1:${server.address.port}`)).toBe('>root')
   })
 
-  it('leaves root as the fallback of an address without a user', async () => {
+  it('falls back to root if the configured user cannot log in and the address names no user', async () => {
     configure('User test-missing')
     expect(await logIn()).toBe('>root')
     expect(usersToTry('ada', 'ada')).toEqual(['root', 'ada'])
   })
 
-  it('is refused with its faulty line', async () => {
+  it('is refused if it is invalid, and the error names the faulty line', async () => {
     configure('Usr admin')
     expect(await logIn()).toMatch(/ssh rejects its configuration.*line 2.*usr/s)
   })
@@ -170,7 +170,7 @@ describe('the SSH configuration', () => {
     'ProxyJump jump',
     'ProxyJump jump,root@127.0.0.1:PORT',
     'ProxyCommand ssh -F "HOME/.ssh/config" -W %h:%p jump',
-  ])('is followed for %s', async (line) => {
+  ])('routes the connection through a jump host if it contains "%s"', async (line) => {
     // ssh does not quote the path of its configuration for further hops.
     const link = `${home.replace(' ', '-')}-link`
     execFileSync('ln', ['-s', home, link])
@@ -184,7 +184,7 @@ describe('the SSH configuration', () => {
     expect(await host.run('set -- $SSH_CONNECTION; ss -Htp sport $2')).toContain('"sshd')
   })
 
-  it('names a jump host that is down', async () => {
+  it('with an unreachable jump host causes an error that names the jump host', async () => {
     configure(`ProxyJump 127.0.0.1:${await freePort()}`)
     expect(await logIn()).toMatch(/through the jump host .*Connection refused/)
     await expect(probeSsh(createSession(), 'n1')).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -194,7 +194,7 @@ describe('the SSH configuration', () => {
   })
 })
 
-describe('credentials', () => {
+describe('SSH authentication', () => {
   const ENCRYPT = 'ssh-keygen -q -p -a 1 -N sesame -f id_ed25519'
 
   it('asks for a passphrase until it is right, and only for a key that the server accepts', async () => {
@@ -204,7 +204,7 @@ describe('credentials', () => {
     expect(questions).toEqual(Array(2).fill(`Passphrase for ${home}/.ssh/id_ed25519: `))
   })
 
-  it('names the passphrase of --identity-file as the cause', async () => {
+  it('reports a missing or wrong passphrase for the --identity-file key as the cause of a failed login', async () => {
     shell(`${ENCRYPT}; sed 's/$/\\r/' id_ed25519 >rack; rm id_ed25519`)
     const flags = { identityFile: join(home, '.ssh/rack') }
     expect(await logIn(undefined, flags)).toMatch(/rack needs its passphrase.*ssh-add/)
@@ -213,7 +213,7 @@ describe('credentials', () => {
   })
 
   it.each(['rsa -b 2048', 'rsa -b 2048 -m PEM', 'ecdsa'])(
-    'unlocks a key of type %s',
+    'logs in with a passphrase-protected key of type %s',
     async (type) => {
       shell(
         `rm id_ed25519; ssh-keygen -q -t ${type} -a 1 -N sesame -f id_rsa; cat id_rsa.pub >>${server.keyFile}.pub`,
@@ -222,11 +222,11 @@ describe('credentials', () => {
     },
   )
 
-  it('asks for a second factor after the key', async () => {
+  it('prompts for a password if the server requires a second factor after the key', async () => {
     expect(await logIn(createSession([PASSWORD]), {}, 'test-twice@n1')).toBe('test-twice>root')
   })
 
-  it('falls back from a stale ssh-agent to the key files', async () => {
+  it('falls back to the key files if the ssh-agent does not answer', async () => {
     const session = createSession(undefined, { SSH_AUTH_SOCK: join(home, 'gone') })
     expect(await logIn(session)).toBe('>root')
 
@@ -234,7 +234,7 @@ describe('credentials', () => {
     expect(await logIn(session)).toMatch(/ssh-agent at .* does not answer.*id_ed25519 is not an/)
   })
 
-  it('picks the configured key from an ssh-agent with many', async () => {
+  it('picks the configured key from an ssh-agent that holds more keys than the server allows attempts', async () => {
     const socket = join(home, 'agent')
     const agent = spawn('ssh-agent', ['-D', '-a', socket])
     onTestFinished(() => void agent.kill())
@@ -260,8 +260,8 @@ describe('credentials', () => {
   )
 })
 
-describe('scripts', () => {
-  it('do not return what .bashrc prints', async () => {
+describe('running a script over SSH', () => {
+  it("returns the script's output without the text that .bashrc prints", async () => {
     configure('User test-noisy')
     expect(shell('ssh -F config -i id_ed25519 n1 true')).toContain('Welcome')
 
@@ -281,14 +281,17 @@ describe('scripts', () => {
     await expect(host.run('echo full >&2; false')).rejects.toMatchObject({ details: ['full'] })
   })
 
-  it.each(['none', 'jump'])('report a connection that ends, with ProxyJump %s', async (proxy) => {
-    configure(`ProxyJump ${proxy}`)
-    const host = await open()
-    const run = host.run('echo started; cat', { input: new PassThrough(), onLine: host.close })
-    await expect(run).rejects.toMatchObject({ code: 'UNAVAILABLE' })
-  })
+  it.each(['none', 'jump'])(
+    'fails with UNAVAILABLE if the connection closes during the script (ProxyJump %s)',
+    async (proxy) => {
+      configure(`ProxyJump ${proxy}`)
+      const host = await open()
+      const run = host.run('echo started; cat', { input: new PassThrough(), onLine: host.close })
+      await expect(run).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+    },
+  )
 
-  it('use a sudo password that appears in no input, process or file', async () => {
+  it("keeps the sudo password out of the script's input, command line and environment, and out of hosts.yaml", async () => {
     configure('User test-careful')
     const session = createSession(['wrong', PASSWORD])
     const host = await open(session)
@@ -309,9 +312,12 @@ describe('scripts', () => {
   it.each([
     ['careful', undefined, /cannot become root.*needs a password.*NOPASSWD/],
     ['guest', [PASSWORD], /cannot become root.*not in the sudoers.*log in as root/],
-  ])('are refused with a remedy for the user %s', async (user, secrets, message) => {
-    expect(await logIn(createSession(secrets), {}, `test-${user}@n1`)).toMatch(message)
-  })
+  ])(
+    'fails and suggests a fix if the user "%s" cannot become root',
+    async (user, secrets, message) => {
+      expect(await logIn(createSession(secrets), {}, `test-${user}@n1`)).toMatch(message)
+    },
+  )
 })
 
 describe('a host key', () => {
@@ -320,7 +326,7 @@ describe('a host key', () => {
   it.each([
     ['hashed', 'ssh-keygen -H -f known_hosts'],
     ['only as ECDSA', 'sed -i /ed25519/d known_hosts'],
-  ])('is trusted if known_hosts has it %s', async (_, script) => {
+  ])('is trusted if it is listed in known_hosts (%s)', async (_, script) => {
     shell(script)
     expect([await logIn(), await logIn()]).toEqual(['>root', '>root'])
   })
@@ -332,17 +338,20 @@ describe('a host key', () => {
     expect(await logIn()).toBe('>root')
   })
 
-  it.each(['a prompt', 'accept-new'])('is saved after %s', async (how) => {
-    shell('rm known_hosts')
-    if (how === 'accept-new') configure('StrictHostKeyChecking accept-new')
+  it.each(['a prompt', 'accept-new'])(
+    'of an unknown server is saved once it is accepted through %s',
+    async (how) => {
+      shell('rm known_hosts')
+      if (how === 'accept-new') configure('StrictHostKeyChecking accept-new')
 
-    const session = createSession(how === 'a prompt' ? [] : undefined)
-    expect(await logIn(session)).toBe('>root')
-    expect(session.terminal.output.stderr).toContain(server.fingerprint)
+      const session = createSession(how === 'a prompt' ? [] : undefined)
+      expect(await logIn(session)).toBe('>root')
+      expect(session.terminal.output.stderr).toContain(server.fingerprint)
 
-    configure()
-    expect(await logIn()).toBe('>root')
-  })
+      configure()
+      expect(await logIn()).toBe('>root')
+    },
+  )
 
   it.each([
     ['known_hosts', LIST_OTHER],
@@ -350,14 +359,17 @@ describe('a host key', () => {
       'hosts.yaml',
       `echo 'hosts: [{ ssh: "ssh://root@n1", key: "SHA256:old", node: n1 }]' >../hosts.yaml`,
     ],
-  ])('that differs from %s is accepted only with --host-key', async (file, script) => {
-    shell(script)
-    configure('StrictHostKeyChecking no', 'User test-ops')
-    expect(await logIn(createSession([]))).toMatch(new RegExp(`does not match.*${file}`))
+  ])(
+    'that differs from the key recorded in %s is accepted only with --host-key',
+    async (file, script) => {
+      shell(script)
+      configure('StrictHostKeyChecking no', 'User test-ops')
+      expect(await logIn(createSession([]))).toMatch(new RegExp(`does not match.*${file}`))
 
-    expect(await logIn(undefined, { trustedKeys: [server.fingerprint] })).toBe('test-ops>root')
-    expect(await logIn(undefined, {}, 'root@n1')).toBe('>root')
-  })
+      expect(await logIn(undefined, { trustedKeys: [server.fingerprint] })).toBe('test-ops>root')
+      expect(await logIn(undefined, {}, 'root@n1')).toBe('>root')
+    },
+  )
 
   it('is never accepted once it is revoked', async () => {
     shell("sed -i 's/^/@revoked /' known_hosts")

@@ -10,12 +10,15 @@ type SshConfig = Parameters<typeof readIdentities>[1]
 const KEY = 'first line\nsecond line\n'
 const WINDOWS = `\uFEFF${KEY.replaceAll('\n', '\r\n')}`
 
-it.each(['utf8', 'utf16le'] as const)('reads a key that Windows saved as %s', async (encoding) => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-key-'))
-  await writeFile(join(directory.path, 'key'), WINDOWS, encoding)
-  const terminal = createTestTerminal({ directory: directory.path })
+it.each(['utf8', 'utf16le'] as const)(
+  'reads an SSH private key file that was saved on Windows as %s',
+  async (encoding) => {
+    await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-key-'))
+    await writeFile(join(directory.path, 'key'), WINDOWS, encoding)
+    const terminal = createTestTerminal({ directory: directory.path })
 
-  const identities = await readIdentities(terminal, {} as SshConfig, 'key')
+    const identities = await readIdentities(terminal, {} as SshConfig, 'key')
 
-  expect(identities.map(({ content }) => content)).toEqual([KEY])
-})
+    expect(identities.map(({ content }) => content)).toEqual([KEY])
+  },
+)

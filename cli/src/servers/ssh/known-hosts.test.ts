@@ -35,7 +35,7 @@ describe('known hosts', () => {
   })
   afterAll(() => rm(directory, { recursive: true }))
 
-  it('are kept beside the context file, and only their owner reads them', async () => {
+  it('are stored next to the context file, in a file that only its owner can read', async () => {
     const config = join(directory, 'config.yaml')
     await writeFile(config, 'contexts: []\n')
 

@@ -16,7 +16,7 @@ const volume = (name: string, driver: string): KubeObject => ({
   spec: { csi: { driver } },
 })
 
-it('adopts tenants, and reports the migration that each VM and disk needs', () => {
+it('the adoption plan for a Cozystack cluster adopts its tenants, and reports the migration that each VM and disk needs', () => {
   const labels = {
     'apps.cozystack.io/application.kind': 'Postgres',
     'apps.cozystack.io/application.name': 'db',

@@ -8,7 +8,7 @@ import { protectFromVms } from './nat-rules.ts'
 const RULES = 'ip daddr { 10.0.0.0/24 } tcp dport { 2379, 2380 } drop\n'
 const ADDRESSES = { down: '10.0.0.1', far: '10.0.0.2', plain: '10.0.0.3', near: '10.9.0.1' }
 
-it("extends the rules of NAT nodes outside a new coordinator's subnet", async () => {
+it("adds a new coordinator's subnet to the firewall rules that keep VMs away from etcd, on the NAT nodes in other subnets", async () => {
   const nodes = Object.entries(ADDRESSES).map(([name, address]) =>
     Node.fromPartial({ meta: { name }, status: { address } }),
   )

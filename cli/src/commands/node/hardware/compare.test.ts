@@ -21,7 +21,7 @@ describe('hardware outliers', () => {
     ])
   })
   it.each([[['6.1', '6.6']], [['6.1', '6.6', '6.12']], [['6.1']]])(
-    'are not reported without a majority to compare with: %s',
+    'are not reported for nodes with the kernels %s, because there is no majority to differ from',
     (kernels) => {
       expect(find(...kernels)).toEqual([])
     },

@@ -105,8 +105,12 @@ describe('a node in a rolling reboot', () => {
   })
 
   it.each([
-    ['enters maintenance mode', new Date(0), ['keepReplicas true']],
-    ['is not drained by a coordinator without maintenance mode', undefined, []],
+    [
+      'enters maintenance mode and keeps its replicas if its VMs are to be moved',
+      new Date(0),
+      ['keepReplicas true'],
+    ],
+    ['is not drained if the coordinator does not support maintenance mode', undefined, []],
   ])('%s', async (_, maintenanceUntil, drains) => {
     cluster.services.nodes = {
       ...cluster.services.nodes,
@@ -154,7 +158,7 @@ describe('a node in a rolling reboot', () => {
     expect(pending).toEqual(['the agent is not connected', 'the agent is not connected', ''])
   })
 
-  it('is drained first on request, and is pending until the drain succeeds', async () => {
+  it('is drained before the reboot if a drain is requested, and stays pending until the drain succeeds', async () => {
     const fleet = fleetOf({ isDraining: true })
     const { OPERATION_PHASE_FAILED, OPERATION_PHASE_RUNNING, OPERATION_PHASE_SUCCEEDED } =
       OperationPhase

@@ -9,7 +9,7 @@ import {
 
 const HOUR_MS = 3_600_000
 
-describe('the reboot mark on a node', () => {
+describe('the node label that records the progress of a reboot', () => {
   const mark: RebootMarker = { bootId: 'b0-01', beganAt: 1_000_000, duty: 'uncordon' }
   const read = (one: RebootMarker, now: number) =>
     readRebootMarker({ [REBOOT_LABEL]: formatRebootMarker(one) }, 'b0-02', now)
@@ -20,7 +20,7 @@ describe('the reboot mark on a node', () => {
     expect(readRebootMarker({ [REBOOT_LABEL]: 'mine' }, 'b0-01', 0)).toBeUndefined()
   })
 
-  it('requires a new reboot after a day, but keeps the pending uncordon', () => {
+  it('expires after a day, so that the node is rebooted again, but still records that the node must be uncordoned', () => {
     const later = 1_000_000 + 25 * HOUR_MS
     expect(read(mark, later)).toEqual({ ...mark, bootId: 'b0-02' })
     expect(read({ ...mark, duty: 'done' }, later)).toBeUndefined()
@@ -46,10 +46,13 @@ describe('the reboot stage of a node', () => {
     ['back', '', { bootId: 'new' }],
   ]
 
-  it.each(cases)('is %s after the steps "%s" with the state %j', (stage, orders, changed) => {
-    const given = { isBegun: orders.includes('begun'), isTold: orders.includes('told') }
-    expect(currentRebootStage({ ...seen, ...changed }, given)).toBe(stage)
-  })
+  it.each(cases)(
+    'is "%s" when the steps taken so far are "%s" and the node is observed with %j',
+    (stage, orders, changed) => {
+      const given = { isBegun: orders.includes('begun'), isTold: orders.includes('told') }
+      expect(currentRebootStage({ ...seen, ...changed }, given)).toBe(stage)
+    },
+  )
 })
 
 describe('the next step of a rolling reboot', () => {
@@ -74,7 +77,7 @@ describe('the next step of a rolling reboot', () => {
   ]
 
   it.each(cases)(
-    'for the stages %s with maxUnavailable %d is %s',
+    'for nodes in the stages "%s" and maxUnavailable %d is "%s"',
     (stages, maxUnavailable, text, isStopping) => {
       const nodes = stages
         .split(' ')

@@ -26,7 +26,7 @@ const policy = (version: bigint) =>
   })
 
 describe('placement policy', () => {
-  it('show: prints the effective policy of a storage class', async () => {
+  it('"policy show --effective" prints the effective policy of a storage class', async () => {
     let asked: unknown
     cluster.services = {
       placement: {
@@ -45,7 +45,7 @@ describe('placement policy', () => {
     expect(stdout).toMatch(/^ {2}space: +3$/m)
   })
 
-  it('set: accepts the YAML from show, and sends its version as the expected version', async () => {
+  it('"policy set" accepts the YAML that "policy show" prints, and sends the version in it as the expected version', async () => {
     let asked: unknown
     cluster.services = {
       placement: {
@@ -76,7 +76,7 @@ describe('placement policy', () => {
     expect(code).toBe(0)
   })
 
-  it('set: accepts the same short label names as --domain', async () => {
+  it('"policy set" accepts short failure domain names such as "rack" in the file, as the --domain flag does', async () => {
     let asked: unknown
     cluster.services = {
       placement: {
@@ -94,7 +94,7 @@ describe('placement policy', () => {
     expect(asked).toEqual(['topology.kubernetes.io/rack', '', 'example.org/row'])
   })
 
-  it('show and history: suggest --effective if no policy exists', async () => {
+  it('"policy show" and "policy history" suggest --effective if no policy exists', async () => {
     cluster.services = {
       placement: {
         async getPolicy() {
@@ -115,14 +115,14 @@ describe('placement policy', () => {
     ['weigths: {}', 'weigths is not known; did you mean "weights"?'],
     ['- 1', 'has no policy in it'],
     ['a: [', 'policy.yaml:1:5: Flow sequence'],
-  ])('set: refuses a file that contains %j', async (content, message) => {
+  ])('"policy set" refuses a file that contains %j', async (content, message) => {
     await writeFile(file, content)
     const { code, stderr } = await cluster.run(`placement policy set --file ${file}`)
     expect(stderr).toContain(message)
     expect(code).toBe(2)
   })
 
-  it('history: lists every retained version, newest first', async () => {
+  it('"policy history" lists every retained version, newest first', async () => {
     cluster.services = {
       placement: {
         async getPolicy({ version }) {
@@ -136,7 +136,7 @@ describe('placement policy', () => {
     expect(stdout.split('\n').map((line) => line.trim().split(' ')[0])).toEqual(['5', '4', ''])
   })
 
-  it('accepts only one scope at a time', async () => {
+  it('refuses --class together with --tenant, because a policy has only one scope', async () => {
     const { code } = await cluster.run('placement policy show --class a --tenant b')
     expect(code).toBe(2)
   })

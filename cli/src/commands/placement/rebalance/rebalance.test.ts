@@ -109,7 +109,7 @@ function serve(phase: OperationPhase, plan = PLAN): void {
 }
 
 describe('placement rebalance plan', () => {
-  it('lists moves with cost, gain and order, and sums them up', async () => {
+  it('lists the moves with their cost, gain and order, followed by a summary line', async () => {
     serve(OPERATION_PHASE_RUNNING)
     const line = 'placement rebalance plan --objective capacity --budget 200GiB --max-moves 9'
     const { code, stdout } = await cluster.run(line)
@@ -153,7 +153,7 @@ describe('placement rebalance apply', () => {
     expect(asked.map(({ planId }) => planId)).toEqual([undefined, 'plan-1'])
   })
 
-  it('applies nothing when no move is worth it', async () => {
+  it('applies nothing and exits with 0 when the plan has no worthwhile moves', async () => {
     serve(OPERATION_PHASE_SUCCEEDED, { ...PLAN, moves: [], summary: 'no move is worth its bytes' })
     const { code, stdout } = await cluster.run('placement rebalance apply')
     expect([code, stdout]).toEqual([0, 'no move is worth its bytes\n'])
@@ -179,7 +179,7 @@ describe('placement rebalance show, pause, resume', () => {
     ['placement rebalance pause', 'operation/op-1 pauses', { operation: '', dryRun: false }],
     ['placement rebalance pause op-1 --dry-run', 'would pause', { dryRun: true }],
     ['placement rebalance resume', 'operation/op-1 resumed', { operation: '', dryRun: false }],
-  ])('%s', async (line, expected, request) => {
+  ])('"%s" sends the matching request, and prints "%s"', async (line, expected, request) => {
     serve(OPERATION_PHASE_RUNNING)
     const { code, stdout } = await cluster.run(line)
     expect(code).toBe(0)

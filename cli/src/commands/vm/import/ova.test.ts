@@ -34,7 +34,7 @@ async function firstDisk(path: string, cutAt?: number) {
   return { ...content, text: String(await readChunk(content, 0)) }
 }
 
-it('reads the hardware, with the disks in the order of their addresses', () => {
+it("reads a VM's hardware from an OVF descriptor, and sorts the disks by controller address", () => {
   expect(parseOvf(OVF)).toEqual({
     vcpus: 1,
     memoryBytes: 128 * MIB,
@@ -72,17 +72,17 @@ it.each([
   [{ memoryBytes: 128 * MIB }, OVF.replace('>byte * 2^20<', '>MegaBytes<')],
   [{ vcpus: 8 }, descriptor(32, OPTIONS + cpus('s', 2) + cpus('m l', 8))],
   [{ omissions: ['unattached disks left out: system'] }, OVF.replaceAll('>17<', '>24<')],
-])('finds %j', (expected, xml) => {
+])('reads the settings %j from an OVF descriptor', (expected, xml) => {
   expect(parseOvf(xml)).toMatchObject(expected)
 })
 
-it('reads the chosen deployment option', () => {
+it('reads the CPU count of the chosen OVF deployment option, and refuses an unknown option', () => {
   const xml = descriptor(32, OPTIONS + cpus('s', 2) + cpus('l', 8))
   expect(parseOvf(xml, 's').vcpus).toBe(2)
   expect(() => parseOvf(xml, 'xl')).toThrow('it has l, s')
 })
 
-it('reads OVF 0.9 like OVF 1', () => {
+it('reads the same hardware from an OVF 0.9 descriptor as from an OVF 1 descriptor', () => {
   const old = OVF.replace(/<(\w+Section)/g, '<Section xsi:type="ovf:$1_Type"')
     .replace(/<\/\w+Section>/g, '</Section>')
     .replace('<VirtualSystem', '<Content xsi:type="ovf:VirtualSystem_Type"')
@@ -122,12 +122,12 @@ it.each([
     'ide0:0 scsi0:0 scsi0:1 scsi1:0',
     '<Order position="2" device="HardDisk"/><Order position="1" device="DVD"/>',
   ],
-])('boots in the order %s with %j', (order, extra) => {
+])('sorts the disks into the boot order %s if the OVF descriptor contains %j', (order, extra) => {
   const { disks } = parseOvf(appliance(extra))
   expect(disks.map(({ address }) => address)).toEqual(order.split(' '))
 })
 
-it('imports CDs and blank disks, and follows the choices of the user', async () => {
+it('imports the CD images and blank disks of an OVA, and lets the user choose the boot disk or leave CDs out', async () => {
   async function read(iso: string, choices?: OvaChoices): Promise<Ova> {
     await using file = await open(pack({ 'vm.ovf': appliance(), [iso]: 'iso' }))
     const { size: sizeBytes } = await file.stat()
@@ -155,7 +155,7 @@ it.each([
   ['2 cores per socket', item({ ResourceType: 3, CoresPerSocket: 2 })],
   ['nested virtualization', setting('nestedHVEnabled', 'TRUE')],
   ['network boot', setting('bios.bootOrder', 'ethernet0,hdd')],
-])('warns: %s', (warning, extra) => {
+])('warns "%s" about a part of the OVF descriptor that is not imported', (warning, extra) => {
   expect(parseOvf(descriptor(32, extra)).omissions).toEqual([expect.stringContaining(warning)])
 })
 
@@ -168,13 +168,19 @@ it.each(['gnu', 'pax'])('finds a disk with a long name in a %s archive', async (
   })
 })
 
-it.each(['utf8', 'utf16le'] as const)('reads %s with a BOM and CRLF', async (encoding) => {
-  const saved = (text: string): Buffer =>
-    Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, encoding)
+it.each(['utf8', 'utf16le'] as const)(
+  'reads an OVF descriptor and manifest that were saved as %s with a BOM and CRLF line endings',
+  async (encoding) => {
+    const saved = (text: string): Buffer =>
+      Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, encoding)
 
-  const files = { 'vm.ovf': saved(OVF), 'vm.mf': saved('SHA1 (disk.vmdk) = ab12\n') }
-  expect(await firstDisk(pack(files))).toMatchObject({ text: 'data', checksums: { sha1: 'ab12' } })
-})
+    const files = { 'vm.ovf': saved(OVF), 'vm.mf': saved('SHA1 (disk.vmdk) = ab12\n') }
+    expect(await firstDisk(pack(files))).toMatchObject({
+      text: 'data',
+      checksums: { sha1: 'ab12' },
+    })
+  },
+)
 
 it.each([0, 1, 200])('says that a text file of %i words is not an OVA', async (count) => {
   const path = join(directory, 'notes.txt')
@@ -199,7 +205,7 @@ it.each([
   ['invalid capacity', descriptor(2 ** 40)],
   ['is not valid XML', '<!DOCTYPE a [<!ENTITY b SYSTEM "disk.vmdk">]><a>&b;</a>'],
   ['is larger than 2 MiB', OVF + ' '.repeat(2 * MIB)],
-])('refuses a descriptor: %s', async (message, xml) => {
+])('refuses an unusable OVF descriptor with the message: %s', async (message, xml) => {
   await expect(firstDisk(pack({ 'vm.ovf': xml }))).rejects.toThrow(message)
 })
 
@@ -207,14 +213,17 @@ it.each([
   ['cannotBoot', 'no disk or CD has any data', OVF.replace('ovf:fileRef="file1"', '')],
   ['cannotBoot', 'AHCI', OVF.replace('debian12', 'winXPPro')],
   ['bootRisks', 'virtio_blk', OVF],
-])('%s: %s', async (list, text, xml) => {
-  await using file = await open(pack({ 'vm.ovf': xml }))
-  const { size: sizeBytes } = await file.stat()
-  const ova = await readOva({ name: 'vm.ova', file, startBytes: 0, sizeBytes })
+])(
+  'the boot check of an OVA reports a problem under %s that mentions "%s"',
+  async (list, text, xml) => {
+    await using file = await open(pack({ 'vm.ovf': xml }))
+    const { size: sizeBytes } = await file.stat()
+    const ova = await readOva({ name: 'vm.ova', file, startBytes: 0, sizeBytes })
 
-  expect(checkOvaBoot(ova, {} as ImportFlags)).toEqual({
-    cannotBoot: [],
-    bootRisks: [],
-    [list]: [expect.stringContaining(text)],
-  })
-})
+    expect(checkOvaBoot(ova, {} as ImportFlags)).toEqual({
+      cannotBoot: [],
+      bootRisks: [],
+      [list]: [expect.stringContaining(text)],
+    })
+  },
+)

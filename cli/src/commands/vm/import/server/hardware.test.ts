@@ -111,20 +111,23 @@ it.each<[string, object]>([
   ['lock: suspended\nvmstate: a:b', { problems: [expect.stringContaining('hibernated')] }],
   ['lock: backup', { problems: [expect.stringContaining('(backup)')] }],
   ['arch: aarch64', { problems: [expect.stringContaining('only x86')] }],
-])('reads the Proxmox options %j', (text, expected) => {
-  expect(readProxmoxVm(text)).toMatchObject(expected)
-})
+])(
+  'translates the Proxmox options %j into the matching VM settings or import problems',
+  (text, expected) => {
+    expect(readProxmoxVm(text)).toMatchObject(expected)
+  },
+)
 
 it.each([
   ['bootdisk: virtio0', 'virtio0 ide2 scsi0'],
   ['bootdisk: virtio0\nboot: dc', 'ide2 virtio0 scsi0'],
   ['bootdisk: virtio0\nboot: order=scsi0', 'scsi0 virtio0 ide2'],
-])('orders the disks for %j', (boot, order) => {
+])("sorts a Proxmox VM's disks into the boot order given by %j", (boot, order) => {
   const vm = readProxmoxVm(`scsi0: a:b\nvirtio0: a:c\ncdrom: a:iso/d.iso\n${boot}`)
   expect(chooseDisks(vm, NO_FLAGS).map(({ name }) => name)).toEqual(order.split(' '))
 })
 
-it('converts a libvirt domain', () => {
+it('converts a libvirt domain into a VM spec, and lists the settings that are not kept', () => {
   const vm = { ...readLibvirtVm(testdata('desktop.xml')), startsAtBoot: false }
   expect(vm.uefiVariables?.name).toBe('/var/lib/libvirt/qemu/nvram/R&D_VARS.fd')
   expect(vm.disks).toMatchObject([
@@ -146,7 +149,7 @@ it('converts a libvirt domain', () => {
   expect(notKept.join()).toMatch(/sound.*shareable.*filterref.*spice.*vdb: skipped.*UTC.*i440FX/)
 })
 
-it('refuses what it would have to guess', () => {
+it('refuses to import a VM with an unclear network mapping, an unreadable memory size or an unknown disk to skip', () => {
   const vm = readProxmoxVm('memory: lots\nnet0: virtio,bridge=lan,tag=20')
   const flags: ImportFlags = { ...NO_FLAGS, mapNetwork: [['lan', 'lan']] }
   expect(mapInterfaces(vm.interfaces, flags, [DMZ, ...NETWORKS]).problems).toHaveLength(1)
@@ -154,7 +157,7 @@ it('refuses what it would have to guess', () => {
   expect(() => convert(vm, { skipDisk: ['scsi9'] })).toThrow('no disk "scsi9"')
 })
 
-it('gives each VM of a server its own valid name', () => {
+it('derives a unique, valid name for each imported VM, even from duplicate or non-ASCII source names', () => {
   const all = ['web', 'web', 'DB_1.example', '日本'].map((name, id) => ({ id: `10${id}`, name }))
   const names = all.map((vm) => importedName(vm, all))
   expect(names).toEqual(['web-100', 'web-101', 'db-1-example', 'vm-103'])
@@ -203,10 +206,13 @@ it.each<[string, SourceVm, string, number?]>([
     'VIRTIO',
     4096,
   ],
-])('chooses the bus and sector size for %s', (_, vm, bus, sectorSizeBytes) => {
-  const { disks } = convert(vm).spec as { disks: Record<string, unknown>[] }
-  expect([disks[0]!.bus, disks[0]!.sectorSizeBytes]).toEqual([`DISK_BUS_${bus}`, sectorSizeBytes])
-})
+])(
+  'chooses the expected disk bus and sector size for an imported VM (case: %s)',
+  (_, vm, bus, sectorSizeBytes) => {
+    const { disks } = convert(vm).spec as { disks: Record<string, unknown>[] }
+    expect([disks[0]!.bus, disks[0]!.sectorSizeBytes]).toEqual([`DISK_BUS_${bus}`, sectorSizeBytes])
+  },
+)
 
 function bootOf(vm: SourceVm, flags: Partial<ImportFlags> = {}): ReturnType<typeof checkBoot> {
   return checkBoot(vm, { ...NO_FLAGS, ...flags }, { kind: flags.firmware ?? vm.firmware })
@@ -233,12 +239,15 @@ it.each<[string, SourceVm, Partial<ImportFlags>?]>([
   ['the BIOS cannot read', libvirt('', diskXml('virtio', SECTORS_4K)), { firmware: 'uefi' }],
   ['AHCI', proxmox('ostype: wxp', 'ide0: a:b'), { diskBus: 'sata' }],
   ['cannot be a SATA disk', WINDOWS_4K, { diskBus: 'scsi' }],
-])('a VM cannot boot: %s (%#)', (cause, vm, remedy) => {
-  expect(bootOf(vm).cannotBoot).toEqual([expect.stringContaining(cause)])
-  if (remedy) expect(bootOf(vm, remedy).cannotBoot).toEqual([])
-})
+])(
+  'the boot check reports that an imported VM cannot boot, with the cause "%s" (case %#)',
+  (cause, vm, remedy) => {
+    expect(bootOf(vm).cannotBoot).toEqual([expect.stringContaining(cause)])
+    if (remedy) expect(bootOf(vm, remedy).cannotBoot).toEqual([])
+  },
+)
 
-it('distinguishes a skipped system disk from a skipped data disk', () => {
+it('the boot check treats a skipped boot disk as fatal, but a skipped data disk only as a risk', () => {
   const vm = proxmox(
     'boot: order=virtio1;hostpci0',
     'hostpci0: 04:00',
@@ -259,6 +268,12 @@ it.each<[string, SourceVm, Partial<ImportFlags>?]>([
   ['Safe Mode', proxmox('ostype: win10', 'ide0: a:b')],
   ['virtio_scsi in the initramfs', proxmox('ostype: l26', 'scsi0: a:b')],
   ['a boot loader for uefi', proxmox('sata0: a:b'), { firmware: 'uefi' }],
-])('a VM may not boot: %s', (risk, vm, flags) => {
-  expect(bootOf(vm, flags)).toEqual({ cannotBoot: [], bootRisks: [expect.stringContaining(risk)] })
-})
+])(
+  'the boot check warns that an imported VM might not boot, and mentions "%s"',
+  (risk, vm, flags) => {
+    expect(bootOf(vm, flags)).toEqual({
+      cannotBoot: [],
+      bootRisks: [expect.stringContaining(risk)],
+    })
+  },
+)
