@@ -60,21 +60,27 @@ it('parses JSON responses, line-delimited streams and errors', async () => {
   })
 })
 
-it.each(['empty', 'missing'])('reports the path of a kubeconfig that is %s', async (name) => {
-  await expect(connectToApiServer(join(directory, name))).rejects.toMatchObject({
-    code: 'INVALID_ARGUMENT',
-    message: expect.stringContaining(join(directory, name)),
-  })
-})
+it.each(['empty', 'missing'])(
+  'fails with an error that names the kubeconfig path if the file is %s',
+  async (name) => {
+    await expect(connectToApiServer(join(directory, name))).rejects.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining(join(directory, name)),
+    })
+  },
+)
 
 it.each([
   [409, '{"reason":"AlreadyExists","message":"it exists"}', 'ALREADY_EXISTS', 'it exists'],
   [409, '{"reason":"Conflict","message":"changed"}', 'ABORTED', 'changed'],
   [500, '<html>', 'UNAVAILABLE', '<html>'],
   [503, '', 'UNAVAILABLE', 'the API server answered 503'],
-])('turns status %i %s into %s', (status, text, code, message) => {
-  expect(apiServerError(status, text)).toMatchObject({ code, message })
-})
+])(
+  'maps the HTTP status %i with the body %s to the error code %s',
+  (status, text, code, message) => {
+    expect(apiServerError(status, text)).toMatchObject({ code, message })
+  },
+)
 
 it('extracts the text of a Warning header', () => {
   const header = Buffer.from('299 - "spec.a is not known; did you mean \\"b\\"? …"').toString(

@@ -11,6 +11,6 @@ it.each([
   ['1E', 1e18],
   [undefined, 0],
   ['many', 0],
-])('parses the quantity %s', (quantity, amount) => {
+])('converts the Kubernetes quantity %s to the number %s', (quantity, amount) => {
   expect(quantityOrZero(quantity)).toBe(amount)
 })

@@ -23,9 +23,12 @@ it.each([
   [ready('False', 'Refused'), AppPhase.APP_PHASE_BLOCKED],
   [{ metadata }, AppPhase.APP_PHASE_PROGRESSING],
   [{ metadata: { ...metadata, deletionTimestamp: '2026-01-01' } }, AppPhase.APP_PHASE_DELETING],
-])('derives the app phase from %j', (order, phase) => {
-  expect(appPhase(order)).toBe(phase)
-})
+])(
+  "derives an app's phase from the Ready condition and deletion timestamp of the object %j",
+  (order, phase) => {
+    expect(appPhase(order)).toBe(phase)
+  },
+)
 
 it("lists a Service's internal and external endpoints without duplicates", () => {
   const service = {

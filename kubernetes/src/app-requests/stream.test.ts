@@ -12,7 +12,7 @@ async function told(answer: () => Promise<unknown>, method = 'GetAppKind') {
   return (await handleAppRequest(answers, { id: 7n, method, request, tenant: '' })).result
 }
 
-it('answers with the response as bytes', async () => {
+it('answers a successful app request with the serialized response message', async () => {
   const appKind = { kind: 'Postgres', description: 'a', forTenants: true, schema: '', example: '' }
   const result = await told(async () => ({ appKind }))
   const bytes = result?.$case === 'response' ? result.value : Buffer.alloc(0)

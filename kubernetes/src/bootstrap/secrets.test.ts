@@ -55,13 +55,13 @@ it('replaces the join token at half its lifetime, and when it is revoked', async
   expect(stored()).toBe('kjt.3.secret')
 })
 
-it('leaves one valid token when three sidecars race', async () => {
+it('leaves exactly one valid join token when three sidecars refresh the token concurrently', async () => {
   const { refreshAt, stored, tokens } = fixture()
   await Promise.all([0, 0, 0].map(refreshAt))
   expect([...tokens.keys()].map((id) => `kjt.${id}.secret`)).toEqual([stored()])
 })
 
-it("updates the layer's CA certificates only when they change, and keeps its token", async () => {
+it('patches the CA certificates in the keelson-access Secret only when they change, and leaves its token untouched', async () => {
   const metadata = { resourceVersion: '7' }
   const patches: unknown[] = []
   const api = {

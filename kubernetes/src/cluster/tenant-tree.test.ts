@@ -12,7 +12,7 @@ it.each([
   ['tenant-root', 'acme', 'tenant-acme', ['tenant-root']],
   ['tenant-acme', 'dev', 'tenant-acme-dev', ['tenant-root', 'tenant-acme']],
   ['tenant-acme', 'root', 'tenant-acme-root', ['tenant-root', 'tenant-acme']],
-])('%s/%s owns the namespace %s', (parent, name, namespace, ancestors) => {
+])('the Tenant object %s/%s owns the namespace %s', (parent, name, namespace, ancestors) => {
   expect(childNamespace(parent, name)).toBe(namespace)
   expect(tenantObjectKey(namespace)).toBe(`${parent}/${name}`)
   expect(ancestorNamespaces(namespace)).toEqual(ancestors)

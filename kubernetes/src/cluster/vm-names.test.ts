@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { tenantOf } from './tenant-tree.ts'
 import { recordName, vmNamespace, vmOfPod } from './vm-names.ts'
 
-it('maps between namespaces and tenants, and derives unique record names', () => {
+it('maps between namespaces and tenants, and derives a unique Keelson resource name for each Kubernetes object', () => {
   expect(['tenant-shop-web', 'default'].map(tenantOf)).toEqual(['shop-web', ''])
   expect(['shop', '', undefined].map(vmNamespace)).toEqual([
     'tenant-shop',

@@ -39,12 +39,12 @@ it.each([
   ['other', '9.3.3', 'replica', false],
   ['other', '9.3.3', 'unrelated', true],
 ])(
-  'node "%s" with DRBD %s can attach while node "%s" runs DRBD 8.4: %s',
+  'DRBD versions decide whether a node can attach a volume (node "%s" with DRBD %s, DRBD 8.4 on node "%s", allowed: %s)',
   (name, version, oldPeer, attaches) => {
     expect(canAttach(nodeOf(name, version), oldPeer)).toEqual([attaches, attaches])
   },
 )
 
-it('keeps pods off a node that peers cannot reach', () => {
+it('a node without a replica cannot attach a volume if its replication address is a loopback address', () => {
   expect(canAttach(nodeOf('other', '9.3.3', '127.0.0.1'))).toEqual([false, false])
 })

@@ -36,6 +36,6 @@ it.each([
   ['bootstrap --in-cluster', '--cli-context is missing'],
   ['bootstrap --cli-context c', 'bootstrap needs --kubeconfig'],
   ['run --bogus', '--bogus'],
-])('refuses "%s"', (line, problem) => {
+])('refuses the invalid command line "%s"', (line, problem) => {
   expect(() => parse(line)).toThrow(problem)
 })

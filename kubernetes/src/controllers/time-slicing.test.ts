@@ -3,7 +3,7 @@ import { createFakeClock } from '@keelson/shared/testing'
 import { expect, it } from 'vitest'
 import { createTimeSlicer } from './time-slicing.ts'
 
-it('yields to the event loop when its time slice is used up', async () => {
+it('a long-running loop yields to the event loop when its time slice is used up', async () => {
   let elapsedMs = 0
   const turns = createTimeSlicer({ ...createFakeClock(), elapsed: () => elapsedMs })
   const order: string[] = []

@@ -5,7 +5,7 @@ import { paginateByName } from './page.ts'
 const things = (...names: string[]) => names.map((name) => ({ meta: { name } }) as Resource)
 const names = (items: readonly Resource[]) => items.map(({ meta }) => meta?.name)
 
-it('continues after the previous page although items were added or removed', () => {
+it('pagination continues after the last item of the previous page, even if items were added or removed in between', () => {
   const first = paginateByName(things('c', 'a', 'b', 'd'), 2, '')
   expect(names(first.items)).toEqual(['a', 'b'])
 

@@ -57,12 +57,12 @@ describe('a StorageClass', () => {
     [{ replica: '2' }, 'parameter "replica" is not known'],
     [{ replicas: 'two' }, 'replicas "two" is not a number from 1 to 8'],
     [{ replicas: '9' }, 'replicas "9"'],
-  ])('is refused with %j', (parameters, problem) => {
+  ])('is refused if it has the invalid parameters %j', (parameters, problem) => {
     expect(() => parseClassParameters(parameters)).toThrow(problem)
   })
 })
 
-it('labels a volume with its claim, unless the name is too long for a label', () => {
+it('labels a volume with the name and namespace of its PVC, unless the name is too long for a label', () => {
   const of = (name: string) =>
     claimLabels({ 'csi.storage.k8s.io/pvc/name': name, 'csi.storage.k8s.io/pvc/namespace': 'shop' })
 
@@ -82,9 +82,12 @@ describe('the volume size', () => {
     ['the request is below the minimum', { requiredBytes: 1n, limitBytes: 0n }, 0n, 2n ** 20n],
     ['the source is larger', { requiredBytes: GIB, limitBytes: 0n }, 2n * GIB, 2n * GIB],
     ['only a source is given', undefined, 2n * GIB, 2n * GIB],
-  ])('is chosen when %s', (_, range, least, size) => {
-    expect(chooseSizeBytes(range, least)).toBe(size)
-  })
+  ])(
+    'is derived from the requested capacity range and the source size when %s',
+    (_, range, least, size) => {
+      expect(chooseSizeBytes(range, least)).toBe(size)
+    },
+  )
 
   it('is refused if it is negative or exceeds the limit', () => {
     const range = { requiredBytes: GIB, limitBytes: GIB }
@@ -95,7 +98,7 @@ describe('the volume size', () => {
   })
 })
 
-it('tries the preferred node first, then all requisite nodes', () => {
+it('volume placement tries the preferred node of the CSI topology requirement first, then all requisite nodes', () => {
   expect(candidateNodeSets(undefined)).toEqual([[]])
   expect(candidateNodeSets({ requisite: on('a', 'b'), preferred: [] })).toEqual([['a', 'b']])
   expect(candidateNodeSets({ requisite: on('a', 'b'), preferred: on('b', 'a') })).toEqual([

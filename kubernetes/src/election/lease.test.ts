@@ -56,7 +56,7 @@ async function startElection() {
 const refuse = () => Promise.reject(new KeelsonError('UNAVAILABLE', 'no route'))
 const hang = () => new Promise<never>(() => undefined)
 
-it('keeps one leader through a short outage and a clock jump', async () => {
+it('the leader keeps its Lease through a short API server outage and a clock jump', async () => {
   const { clock, faults, observe } = await startElection()
   faults.set('a', refuse)
   clock.set(3_600_000)
@@ -68,27 +68,30 @@ it('keeps one leader through a short outage and a clock jump', async () => {
 it.each([
   ['fail', refuse],
   ['hang', hang],
-])('stops a leader whose requests %s before the standby takes over', async (_, fault) => {
-  const { faults, observe } = await startElection()
-  faults.set('a', fault)
-  expect(await observe(20)).toEqual(['a', '', 'b'])
-})
+])(
+  "when the leader's API requests %s, the leader steps down before the standby takes over",
+  async (_, fault) => {
+    const { faults, observe } = await startElection()
+    faults.set('a', fault)
+    expect(await observe(20)).toEqual(['a', '', 'b'])
+  },
+)
 
-it('has no second leader when the Lease is deleted', async () => {
+it('there are never two leaders at once, even if the Lease object is deleted', async () => {
   const { faults, observe, server } = await startElection()
   faults.set('a', refuse)
   delete server.lease
   expect(await observe(20)).toEqual(['a', '', 'b'])
 })
 
-it('hands a released Lease over at the next attempt', async () => {
+it('the standby acquires the Lease at its next attempt after the leader releases it', async () => {
   const { leaders, observe } = await startElection()
   await leaders.get('a')!.release()
   leaders.delete('a')
   expect(await observe(2)).toEqual(['', 'b'])
 })
 
-it('ends the campaign of a standby that is stopped', async () => {
+it('a standby stops trying to acquire the Lease when it is shut down', async () => {
   const { leaders, standby, stop } = await startElection()
   stop.abort()
   await standby

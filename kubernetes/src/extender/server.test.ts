@@ -23,7 +23,7 @@ const claimed = {
   volumes: new Map([['db', db]]),
 }
 
-it('waits for the initial listing, then answers for the requested nodes', async () => {
+it("the scheduler extender waits until its cache is loaded, then answers for the nodes in the scheduler's request", async () => {
   const port = await freePort()
   const { promise: listed, resolve } = Promise.withResolvers<void>()
   const picture = {

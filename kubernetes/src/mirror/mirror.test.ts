@@ -51,7 +51,7 @@ function setup() {
   return { mirror, opened, stop, tell }
 }
 
-it('shows items only after the initial listing, and then follows changes', async () => {
+it('the watch cache exposes items only after the initial listing is complete, and then applies each change', async () => {
   const { mirror, stop, tell } = setup()
   await tell(step(WATCH_TYPE_ADDED, 7, thing('a')))
   expect([...mirror.all().keys()]).toEqual([])
@@ -64,7 +64,7 @@ it('shows items only after the initial listing, and then follows changes', async
   expect(await mirror.ended).toBeUndefined()
 })
 
-it('drops deleted items when an expired watch forces a new listing', async () => {
+it('the watch cache drops deleted items when an expired watch forces a new listing', async () => {
   const { mirror, opened, tell } = setup()
   const tooOld = new KeelsonError('OUT_OF_RANGE', 'too old')
   await tell(step(WATCH_TYPE_ADDED, 7, thing('a')), step(WATCH_TYPE_BOOKMARK, 7))
@@ -79,7 +79,7 @@ it('drops deleted items when an expired watch forces a new listing', async () =>
   expect(opened).toEqual([0n, 7n, 0n])
 })
 
-it('reports a change once for an expected item that a new listing lacks', async () => {
+it('the watch cache notifies listeners once if an item registered with expect() is missing from a new listing', async () => {
   const { mirror, tell } = setup()
   const told: string[] = []
   mirror.onChange((key) => told.push(key))
@@ -93,7 +93,7 @@ it('reports a change once for an expected item that a new listing lacks', async 
   expect(told).toEqual(['brief'])
 })
 
-it('resolves a wait only when both the condition and the minimum revision are met', async () => {
+it('waiting for a cached item ends only when the condition holds and the cache has reached the minimum revision', async () => {
   const { mirror, tell } = setup()
   const { signal } = new AbortController()
   await tell(step(WATCH_TYPE_ADDED, 7, thing('a')), step(WATCH_TYPE_BOOKMARK, 7))
@@ -109,7 +109,7 @@ it('resolves a wait only when both the condition and the minimum revision are me
   expect(await gone).toBeUndefined()
 })
 
-it('rejects an aborted wait, and ends on an error that cannot be retried', async () => {
+it('an aborted wait for an item is rejected, and the watch cache stops on an error that cannot be retried', async () => {
   const { mirror, tell } = setup()
   const late = AbortSignal.abort(new KeelsonError('DEADLINE_EXCEEDED', 'late'))
   await expect(mirror.until('a', 0n, () => true, late)).rejects.toThrow('late')

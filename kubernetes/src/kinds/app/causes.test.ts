@@ -13,7 +13,7 @@ const NONE: AppEvidence = {
 const metadata = { name: 'db-1', uid: '1' }
 const pod = (status: NonNullable<Pod['status']>): Pod => ({ metadata, status })
 
-it('blames a claim without a class rather than the pod that waits for it', () => {
+it('reports a PVC without a StorageClass, rather than the pod waiting for it, as the reason why an app is not ready', () => {
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }]
   const pods = [pod({ phase: 'Pending', conditions })]
   const claims = [{ metadata, status: { phase: 'Pending' } }]
@@ -21,14 +21,14 @@ it('blames a claim without a class rather than the pod that waits for it', () =>
   expect(findNotReadyCause({ ...NONE, claims, pods })?.message).toContain('no default StorageClass')
 })
 
-it('names a lack of memory, but not an old failure next to running pods', () => {
+it('reports an OOM-killed pod as the reason why an app is not ready, unless another pod is running', () => {
   const state = { terminated: { exitCode: 137, reason: 'OOMKilled' } }
   const failed = pod({ phase: 'Failed', containerStatuses: [{ name: 'server', state }] })
   expect(findNotReadyCause({ ...NONE, pods: [failed] })?.message).toContain('runs out of memory')
   expect(findNotReadyCause({ ...NONE, pods: [failed, pod({ phase: 'Running' })] })).toBeUndefined()
 })
 
-it("quotes an operator's warning, unless the app has been ready since", () => {
+it("adds the operator's last warning to an app's not-ready message, unless the app has been ready since that warning", () => {
   const [kind, lastTimestamp] = ['OpenSearchCluster', '2030-01-31T12:00:00Z']
   const involvedObject = { ...metadata, kind }
   const evidence = {
@@ -44,7 +44,7 @@ it("quotes an operator's warning, unless the app has been ready since", () => {
   expect(withOperatorWarnings(cause, evidence, Date.parse(lastTimestamp) + 1)).toEqual(cause)
 })
 
-it('blames a full quota only while a replica is missing', () => {
+it('reports an exhausted quota as the reason why an app is not ready only while the app lacks a replica', () => {
   const status = { hard: { 'limits.memory': '1Gi' }, used: { 'limits.memory': '768Mi' } }
   const causeWith = (instances: number) =>
     findNotReadyCause({

@@ -15,7 +15,7 @@ it.each([
   [30_000, 30_000],
   [86_400_000, 60_000],
   [-5_000, 10_000],
-])('requeues an app that has waited for %i ms after %i ms', (waitedMs, nextMs) => {
+])('an app that has been waiting for %i ms is reconciled again after %i ms', (waitedMs, nextMs) => {
   expect(requeueDelayMs(order, BEGAN + waitedMs)).toBe(nextMs)
 })
 
@@ -23,7 +23,7 @@ it('requeues an app without a status after 10 s', () => {
   expect(requeueDelayMs({ metadata: { name: 'a' } }, BEGAN)).toBe(10_000)
 })
 
-it('applies nothing for an app whose deletion has not reached the cache', async () => {
+it('applies no objects for an app that is being deleted, even if the cache does not show the deletion yet', async () => {
   const apps = await readApps(new URL('../../../../bundles/apps/', import.meta.url))
   const metadata = { name: 'a', namespace: 'tenant-shop' }
   const cache = { all: () => new Map([['tenant-shop/a', { metadata }]]), onChange: () => undefined }

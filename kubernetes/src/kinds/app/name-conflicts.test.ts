@@ -7,7 +7,7 @@ import { unlessNamesTaken } from './name-conflicts.ts'
 const KIND = { apiVersion: 'kubeovn.io/v1', kind: 'Vpc', plural: 'vpcs' }
 const OBJECTS = new Map([['vpc', { ...KIND, metadata: { name: 'vpc-1' } }]])
 
-it('gives a name to only one of two tenants that ask at once, until it is deleted', async () => {
+it('when two tenants request the same object name concurrently, only one gets it, until that object is deleted', async () => {
   let stored: KubeObject | undefined
   const live = { kindOf: async () => KIND, get: async () => stored }
   const create = (tenant: string): Promise<string> =>

@@ -13,25 +13,30 @@ const USERS = { ...VHOSTS, apiVersion: 'kafka.strimzi.io/v1beta2', kind: 'KafkaU
 
 it.each([
   ['a failed virtual host', VHOSTS, 'Ready', 'False', {}, 2],
-  ['a ready one', VHOSTS, 'Ready', 'True', {}, 0],
-  ['a deleted one', VHOSTS, 'Ready', 'True', { deletionTimestamp: 'now' }, 2],
+  ['a ready virtual host', VHOSTS, 'Ready', 'True', {}, 0],
+  ['a virtual host being deleted', VHOSTS, 'Ready', 'True', { deletionTimestamp: 'now' }, 2],
   ['a failed Kafka user', USERS, 'NotReady', 'True', {}, 2],
-  ['a failed Kafka', { ...USERS, kind: 'Kafka' }, 'NotReady', 'True', {}, 0],
-])('paces the retries of %s', async (_, kind, type, status, fields, retries) => {
-  const metadata = { name: 'shop', ...fields }
-  const live = {
-    kindOf: async () => kind,
-    get: async () => ({ metadata, status: { conditions: [{ type, status }] } }),
-  }
+  ['a failed Kafka cluster', { ...USERS, kind: 'Kafka' }, 'NotReady', 'True', {}, 0],
+])(
+  'triggers rate-limited operator retries only for users and virtual hosts that failed or await deletion (case: %s)',
+  async (_, kind, type, status, fields, retries) => {
+    const metadata = { name: 'shop', ...fields }
+    const live = {
+      kindOf: async () => kind,
+      get: async () => ({ metadata, status: { conditions: [{ type, status }] } }),
+    }
 
-  const patch = vi.fn()
-  patch.mockImplementation(async (_kind, _key, change) => Object.assign(metadata, change.metadata))
+    const patch = vi.fn()
+    patch.mockImplementation(async (_kind, _key, change) =>
+      Object.assign(metadata, change.metadata),
+    )
 
-  const api = { patch } as Partial<ApiServer> as ApiServer
-  const owner = { namespace: 'tenant-a', recorded: [{ ...kind, id: 'shop', name: 'shop' }] }
-  for (const now of [100_000, 101_000, 130_000]) {
-    await retryFailedObjects({ api, now: () => now }, live, owner)
-  }
+    const api = { patch } as Partial<ApiServer> as ApiServer
+    const owner = { namespace: 'tenant-a', recorded: [{ ...kind, id: 'shop', name: 'shop' }] }
+    for (const now of [100_000, 101_000, 130_000]) {
+      await retryFailedObjects({ api, now: () => now }, live, owner)
+    }
 
-  expect(patch.mock.calls.map(([, key]) => key)).toEqual(Array(retries).fill('tenant-a/shop'))
-})
+    expect(patch.mock.calls.map(([, key]) => key)).toEqual(Array(retries).fill('tenant-a/shop'))
+  },
+)

@@ -23,21 +23,29 @@ it.each([
   ['name the labelled primary', [OLD, OLD, NEW].map(naming), []],
   ['have no majority', [naming(NEW), '-ERR\r\n', ''], []],
   ['are not configured yet', Array<string>(3).fill(naming('127.0.0.1')), []],
-])('labels the pods when the Sentinels %s', async (_, replies, expected) => {
-  const sentinels = replies.map(() => pod('sentinel', 'sentinel', '127.0.0.1'))
-  await using server = createServer((socket) =>
-    socket.once('data', () => socket.end(replies.pop()!)),
-  )
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+])(
+  'relabels the Redis pods only if a majority of Sentinels names a new primary (case: the Sentinels %s)',
+  async (_, replies, expected) => {
+    const sentinels = replies.map(() => pod('sentinel', 'sentinel', '127.0.0.1'))
+    await using server = createServer((socket) =>
+      socket.once('data', () => socket.end(replies.pop()!)),
+    )
+    await once(server.listen(0, '127.0.0.1'), 'listening')
 
-  const patched: string[] = []
-  const api = {
-    async patch(_kind: unknown, key: string, { metadata }: Pod) {
-      patched.push(`${key} ${metadata.labels?.['redisfailovers-role']}`)
-    },
-  } as Partial<ApiServer> as ApiServer
+    const patched: string[] = []
+    const api = {
+      async patch(_kind: unknown, key: string, { metadata }: Pod) {
+        patched.push(`${key} ${metadata.labels?.['redisfailovers-role']}`)
+      },
+    } as Partial<ApiServer> as ApiServer
 
-  const pods = [...sentinels, pod('new', 'redis', NEW, 'slave'), pod('old', 'redis', OLD, 'master')]
-  expect(await followSentinel({ api }, pods, (server.address() as AddressInfo).port)).toBe(true)
-  expect(patched).toEqual(expected)
-})
+    const pods = [
+      ...sentinels,
+      pod('new', 'redis', NEW, 'slave'),
+      pod('old', 'redis', OLD, 'master'),
+    ]
+
+    expect(await followSentinel({ api }, pods, (server.address() as AddressInfo).port)).toBe(true)
+    expect(patched).toEqual(expected)
+  },
+)

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { cachedRequest } from './request-cache.ts'
 
-it('shares one request among callers, and repeats it after expiry or failure', async () => {
+it('concurrent callers share one cached request, which is sent again after it expires or fails', async () => {
   let time = 0
   let asked = 0
   const world = { api: {} as never, now: () => time }

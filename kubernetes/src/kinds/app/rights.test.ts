@@ -5,7 +5,7 @@ import { readApps } from './index.ts'
 
 const at = (path: string) => new URL(`../../../../${path}`, import.meta.url)
 
-it("the layer's RBAC role covers every API group that the example apps use", async () => {
+it('the RBAC role in rbac-apps.yaml covers every API group that the example apps use', async () => {
   const text = readFileSync(at('deploy/kubernetes/csi/rbac-apps.yaml'), 'utf8')
   const [role] = parseAllDocuments(text).map((one) => one.toJS())
   const groups = new Set(role.rules.flatMap((rule: { apiGroups: string[] }) => rule.apiGroups))

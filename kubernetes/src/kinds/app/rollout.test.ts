@@ -6,9 +6,12 @@ it.each([
   ['Ready', 'True', undefined],
   ['Ready', 'False', 'KafkaUser ann is not ready: timed out'],
   ['NotReady', 'True', 'KafkaUser ann is not ready: timed out'],
-])('reads the condition %s=%s', (type, status, expected) => {
-  const metadata = { name: 'ann', annotations: { [WAIT_FOR]: 'Ready' } }
-  const conditions = [{ type, status, message: 'timed out' }]
-  const user = { kind: 'KafkaUser', metadata, status: { conditions } }
-  expect(pendingChange(user, user)).toBe(expected)
-})
+])(
+  'a rollout keeps waiting for a KafkaUser unless its condition says that it is ready (condition: %s=%s)',
+  (type, status, expected) => {
+    const metadata = { name: 'ann', annotations: { [WAIT_FOR]: 'Ready' } }
+    const conditions = [{ type, status, message: 'timed out' }]
+    const user = { kind: 'KafkaUser', metadata, status: { conditions } }
+    expect(pendingChange(user, user)).toBe(expected)
+  },
+)

@@ -7,7 +7,7 @@ const object = (group: string, by?: typeof service) => ({
   spec: { group, ...(by && { service: by }) },
 })
 
-it('leaves the API group to another API server that already serves it', () => {
+it('detects that another API server already serves the apps API group through an APIService', () => {
   const group = 'apps.cozystack.io'
   expect(findForeignServer([object(group), object('core.cozystack.io', service)], group)).toBe(
     undefined,

@@ -18,7 +18,7 @@ it.each([
   ['n1.medium', 4, 4n * GIB, GIB, OWN, NUMA_POLICY_ANY],
   ['rt1.micro', 1, GIB, GIB, OWN, NUMA_POLICY_SINGLE],
 ])(
-  'derives the CPU, memory and NUMA requirements of %s',
+  'derives the CPU, memory and NUMA requirements of the instance type %s',
   (name, vcpus, memoryBytes, hugepageSizeBytes, cpus, numaPolicy) => {
     const demand = instanceTypeToDemand(KNOWN_TYPES.get(name)!)
     expect(demand).toMatchObject({ vcpus, memoryBytes, hugepageSizeBytes, numaPolicy, ...cpus })
@@ -43,7 +43,7 @@ it('rounds memory up to whole MiB or whole huge pages', () => {
   expect([bytesOf('1500M'), bytesOf('1500M', '1Gi')]).toEqual([1_431n * 2n ** 20n, 2n * GIB])
 })
 
-it('counts GPUs by device name', () => {
+it('counts the GPUs of an instance type by device name', () => {
   const gpus = ['a', 'b', 'a'].map((deviceName) => ({ deviceName }))
   const { devices } = instanceTypeToDemand({ cpu: { guest: 1 }, memory: { guest: '1Gi' }, gpus })
   expect(devices).toEqual([

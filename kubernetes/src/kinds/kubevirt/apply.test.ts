@@ -8,7 +8,7 @@ const thing = (size: number, generation?: number) => ({
   spec: { size },
 })
 
-it('applies an object only if it differs or the last apply is old, even after a restart', async () => {
+it('applies an object again only if it has changed or was last applied long ago, not merely because the controller restarted', async () => {
   let there = thing(0)
   let applied = 0
   let now = 0

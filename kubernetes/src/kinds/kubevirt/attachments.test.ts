@@ -32,16 +32,16 @@ function worldWith(cached: readonly object[], listed = cached): ControllerContex
 }
 
 it.each([
-  ['keeps an instance whose disk is on two nodes', [on('a'), on('b')], undefined, 0],
-  ['keeps it if the cache lacks the second node', [on('a')], [on('a'), on('b')], 0],
-  ['releases it when one node is left', [on('a'), on('b', 'pvc-2')], undefined, 1],
-])('%s', async (_, cached, listed, patches) => {
+  ['stays while the disk is attached to two nodes', [on('a'), on('b')], undefined, 0],
+  ['stays if only the cache lacks the second node', [on('a')], [on('a'), on('b')], 0],
+  ['is removed once the disk is attached to one node', [on('a'), on('b', 'pvc-2')], undefined, 1],
+])('the dual-attach finalizer of a failed VMI %s', async (_, cached, listed, patches) => {
   const world = worldWith(cached, listed)
   await createDualAttachController(world).reconcile('shop/web')
   expect(world.api.patch).toHaveBeenCalledTimes(patches)
 })
 
-it('explains why a VM does not restart', async () => {
+it('reports the volume attachment problem that keeps a VM from restarting', async () => {
   const attachError = { message: 'rpc error: code = FailedPrecondition desc = it is in use' }
   const world = worldWith([{ ...on('b'), status: { attachError } }, on('a')])
   expect(await attachmentProblem(world, held)).toMatch('kubelet on a or b to release data')

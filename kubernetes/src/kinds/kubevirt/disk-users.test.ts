@@ -48,12 +48,15 @@ it.each([
   ['a finished migration', false, [running], [migration('Succeeded')]],
   ["another VM's migration", false, [running], [migration('Running', 'db')]],
   ['a second VM', false, [running, instance('Scheduling', {}, 'db')], [migration('Running')]],
-])('allows a second node for %s: %s', async (_, isAllowed, instances, migrations) => {
-  const lists = { VirtualMachineInstance: instances, VirtualMachineInstanceMigration: migrations }
-  expect((await reasonWith(lists)) === undefined).toBe(isAllowed)
-})
+])(
+  'a VM disk may attach to a second node only for a live migration or if it can be shared (case: %s, allowed: %s)',
+  async (_, isAllowed, instances, migrations) => {
+    const lists = { VirtualMachineInstance: instances, VirtualMachineInstanceMigration: migrations }
+    expect((await reasonWith(lists)) === undefined).toBe(isAllowed)
+  },
+)
 
-it('allows a migration only once its instance cannot be replaced', async () => {
+it("a migrating VM's disk may attach to a second node only after the dual-attach finalizer is set on the VMI", async () => {
   const lists = {
     VirtualMachineInstance: [running],
     VirtualMachineInstanceMigration: [migration('Scheduling')],
@@ -64,13 +67,13 @@ it('allows a migration only once its instance cannot be replaced', async () => {
   expect(patch.mock.lastCall?.[2].metadata.finalizers).toEqual(['keelson.io/dual-attach'])
 })
 
-it('protects a VM between two instances, and leaves other claims alone', async () => {
+it('refuses a second attachment for the disk of a VM that currently has no VMI, but not for a PVC that no VM uses', async () => {
   const vm = { metadata: running.metadata, spec: { template: running } }
   expect(await reasonWith({ VirtualMachine: [vm] })).toBe('VM shop/web is not migrating')
   expect(await reasonWith({})).toBeUndefined()
 })
 
-it('withholds a disk until its former guest has released it', () => {
+it('withholds a disk from a VM until the VM that used the disk before has released it', () => {
   const guest = { name: 'db', namespace: 'shop', disks: [{ name: 'moved', claim: 'data' }] }
   const held = (other: KubeVirtVmi) =>
     findHeldDisks(guest, undefined, new Map([['', other]]), () => undefined)
@@ -83,7 +86,7 @@ it('withholds a disk until its former guest has released it', () => {
   expect(held({ ...running, metadata: { name: 'web', namespace: 'other' } })).toEqual([])
 })
 
-it('hotplugs no disk that is still attached without an instance', () => {
+it('does not hotplug a disk that is still attached to a node, even though no VMI lists the disk', () => {
   const guest = { name: 'web', namespace: 'shop', disks: [{ name: 'moved', claim: 'data' }] }
   const held = (own: KubeVirtVmi, node?: string) =>
     findHeldDisks(guest, undefined, new Map([['shop/web', own]]), () => node)
@@ -98,14 +101,17 @@ it.each([
   ['a finished pod', true, {}, 'Succeeded', false],
   ['a reader', true, {}, 'Pending', true],
   ["the migration's target", true, { 'kubevirt.io': 'virt-launcher' }, 'Pending', false],
-])('allows a migration beside %s: %s', async (_, isAllowed, labels, phase, readOnly) => {
-  const spec = { volumes: [{ persistentVolumeClaim: { claimName: 'data', readOnly } }] }
+])(
+  'a migration may attach a disk to a second node only if no unrelated pod would write to it (case: %s, allowed: %s)',
+  async (_, isAllowed, labels, phase, readOnly) => {
+    const spec = { volumes: [{ persistentVolumeClaim: { claimName: 'data', readOnly } }] }
 
-  const reason = await reasonWith({
-    Pod: [{ metadata: { name: 'rival', labels }, spec, status: { phase } }],
-    VirtualMachineInstance: [running],
-    VirtualMachineInstanceMigration: [migration('Scheduling')],
-  })
+    const reason = await reasonWith({
+      Pod: [{ metadata: { name: 'rival', labels }, spec, status: { phase } }],
+      VirtualMachineInstance: [running],
+      VirtualMachineInstanceMigration: [migration('Scheduling')],
+    })
 
-  expect(reason).toBe(isAllowed ? undefined : 'pod shop/rival would write to it too')
-})
+    expect(reason).toBe(isAllowed ? undefined : 'pod shop/rival would write to it too')
+  },
+)

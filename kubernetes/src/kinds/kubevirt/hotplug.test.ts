@@ -21,7 +21,7 @@ const instance: KubeVirtVmi = {
   status: { phase: 'Running', volumeStatus: [{ name: 'disk-leaving' }] },
 }
 
-it("adds a disk on virtio, or on the preference's bus", () => {
+it("hotplugs a disk on the virtio bus by default, or on the bus of the VM's KubeVirt preference", () => {
   const disks = [root, extra, fresh]
   expect(planHotplug({ disks }, instance)).toEqual({
     add: [{ ...fresh, bus: 'virtio' }],
@@ -31,19 +31,19 @@ it("adds a disk on virtio, or on the preference's bus", () => {
 })
 
 it.each([{ bus: 'sata' }, { isOptical: true }, { name: 'leaving' }])(
-  'does not add %o',
+  'does not hotplug a SATA disk, an optical disk or a disk that is still being unplugged: %o',
   (change) => {
     expect(planHotplug({ disks: [{ ...fresh, ...change }] }, instance).add).toEqual([])
   },
 )
 
-it('removes only the disks that it has hotplugged', () => {
+it('unplugs only the disks that Keelson itself has hotplugged', () => {
   for (const disks of [[], [{ ...extra, claim: 'another' }]]) {
     expect(planHotplug({ disks }, instance)).toEqual({ add: [], remove: ['disk-extra'] })
   }
 })
 
-it('leaves an instance alone until it runs', () => {
+it('neither adds nor removes disks until the VMI is running', () => {
   const starting = { ...instance, status: { phase: 'Scheduling' } }
   expect(planHotplug({ disks: [fresh] }, starting)).toEqual({ add: [], remove: [] })
 })

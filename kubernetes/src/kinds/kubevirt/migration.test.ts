@@ -18,7 +18,7 @@ const way = (hostname: string, phase: string): Migration => ({
 
 const plan = (...there: Migration[]) => planMigration(instance, there, target, 1_000)
 
-it('starts a migration unless one to the target is already running', () => {
+it('starts a live migration unless a migration to the same target node is already running', () => {
   expect(plan().begin).toMatchObject({
     metadata: { namespace: 'shop', labels: { 'kubevirt.io/vmi-name': 'web' } },
     spec: { vmiName: 'web', addedNodeSelector: { 'kubernetes.io/hostname': 'n2.example' } },
@@ -27,7 +27,7 @@ it('starts a migration unless one to the target is already running', () => {
   expect(plan(way('n2.example', 'Succeeded')).begin).toBeDefined()
 })
 
-it('cancels a migration if the VM has another target or none', () => {
+it('cancels a live migration if the VM should now move to a different node, or should not move at all', () => {
   const wrong = way('n3.example', 'Pending')
   expect(plan(wrong)).toEqual({ end: [wrong], problem: '' })
   expect(planMigration(instance, [wrong], undefined, 1_000)).toEqual({ end: [wrong], problem: '' })
@@ -47,7 +47,7 @@ const foreign = (phase: string, spec = {}, annotations = {}): Migration => ({
   status: { phase },
 })
 
-it("replaces KubeVirt's migration only once the coordinator has chosen a target", () => {
+it('cancels a pending migration that KubeVirt started only after the coordinator has chosen its own target node', () => {
   const waiting = foreign('Scheduling')
   expect(planMigration(instance, [waiting], undefined, 1_000).end).toEqual([])
   expect(plan(waiting)).toEqual({ end: [waiting], problem: '' })
@@ -58,13 +58,16 @@ it.each([
   ['is an evacuation', foreign('Pending', {}, { 'kubevirt.io/evacuationMigration': 'n1' })],
   ['selects a zone', foreign('Pending', { addedNodeSelector: { zone: 'a' } })],
   ['leads to another cluster', foreign('Pending', { sendTo: {} })],
-])('leaves a migration to KubeVirt that %s', (_, migration) => {
-  for (const to of [target, undefined]) {
-    expect(planMigration(instance, [migration], to, 1_000)).toEqual({ end: [], problem: '' })
-  }
-})
+])(
+  'does not interfere with a migration that KubeVirt started if the migration %s',
+  (_, migration) => {
+    for (const to of [target, undefined]) {
+      expect(planMigration(instance, [migration], to, 1_000)).toEqual({ end: [], problem: '' })
+    }
+  },
+)
 
-it('gives up a migration that a quota keeps rejecting, and names the cause', () => {
+it('cancels a migration that a ResourceQuota keeps rejecting, and reports the quota as the cause', () => {
   const { metadata, spec } = way('n2.example', 'Pending')
   const conditions = [{ type: 'migrationRejectedByResourceQuota', status: 'True' }]
   const rejected: Migration = {

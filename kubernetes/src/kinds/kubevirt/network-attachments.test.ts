@@ -7,7 +7,7 @@ const vm = VirtualMachine.fromPartial({
   status: { interfaces: [port, { name: 'old', network: 'vlan-7' }] },
 })
 
-it('selects the interfaces that are in Keelson networks', () => {
+it('selects only the VM interfaces that are connected to Keelson networks', () => {
   expect(keelsonNetworkPorts(vm)).toMatchObject([{ name: 'eth0' }])
 })
 

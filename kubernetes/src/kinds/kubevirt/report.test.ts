@@ -42,11 +42,14 @@ it.each([
   ],
   ['has ended', undefined, { phase: 'Succeeded' }, Phase.VIRTUAL_MACHINE_PHASE_STOPPED],
   ['is unreachable', undefined, { phase: 'Unknown' }, undefined],
-])('derives the phase of a VM that %s', (_, one, status, phase) => {
-  expect(report(one, status && instance(status))?.phase).toBe(phase)
-})
+])(
+  'maps the KubeVirt status to the matching Keelson phase for a VM that %s',
+  (_, one, status, phase) => {
+    expect(report(one, status && instance(status))?.phase).toBe(phase)
+  },
+)
 
-it("reports a running VM's node, start time, addresses and problem", () => {
+it("reports a running VM's node, start time, IP addresses and error message", () => {
   const running = instance({
     phase: 'Running',
     interfaces: [{ name: 'default', ipAddress: '10.0.0.7' }, { ipAddress: '10.0.0.8' }],
@@ -73,19 +76,24 @@ it.each([
   ['PausedIOError', /^paused by an I\/O error/],
   ['PausedByUser', /^paused outside Keelson/],
   ['PausedByMigrationMonitor', /^$/],
-])('reports the pause %s', (reason, message) => {
-  const conditions = [{ type: 'Paused', status: 'True', reason }]
-  expect(report(vm('Paused'), instance({ phase: 'Running', conditions }))?.message).toMatch(message)
-})
+])(
+  'reports why a VM is paused, unless a migration paused it (KubeVirt reason: %s)',
+  (reason, message) => {
+    const conditions = [{ type: 'Paused', status: 'True', reason }]
+    expect(report(vm('Paused'), instance({ phase: 'Running', conditions }))?.message).toMatch(
+      message,
+    )
+  },
+)
 
-it('omits link-local addresses', () => {
+it('omits link-local addresses from the reported IP addresses of a VM', () => {
   const interfaces = [{ name: 'default', ipAddresses: ['10.0.0.7', 'fe80::1'] }]
   expect(report(undefined, instance({ interfaces }))?.addresses).toEqual([
     { interface: 'default', ipAddresses: ['10.0.0.7'] },
   ])
 })
 
-it('advises a stop and start when virt-handler has a stale ghost record', () => {
+it('advises stopping and starting the VM when KubeVirt\'s virt-handler fails with a "ghost record" error', () => {
   const message = 'can not add ghost record when entry already exists with differing UID'
   const conditions = [{ type: 'Synchronized', status: 'False', message }]
   expect(report(undefined, instance({ conditions }))?.message).toMatch('stop the VM and start it')

@@ -17,23 +17,29 @@ it.each([
   ['Once', 'Failed', false],
   ['RerunOnFailure', undefined, false],
   ['Halted', 'Running', false],
-])('a %s VM with the instance phase %s is halted: %s', (runStrategy, phase, isHalted) => {
-  const patch = planHalt(vmWith({ runStrategy }), phase ? instanceIn(phase) : undefined)
-  expect(patch !== undefined).toBe(isHalted)
-})
+])(
+  'suspension halts a VM only if it would otherwise run (run strategy: %s, VMI phase: %s, halted: %s)',
+  (runStrategy, phase, isHalted) => {
+    const patch = planHalt(vmWith({ runStrategy }), phase ? instanceIn(phase) : undefined)
+    expect(patch !== undefined).toBe(isHalted)
+  },
+)
 
 it.each([
   [{ runStrategy: 'RerunOnFailure' }, { runStrategy: 'Halted' }],
   [{ running: true }, { running: false }],
-])("restores %o in another controller's VM", (before, during) => {
-  const halted = planHalt(vmWith(before), instanceIn('Running')) as KubeVirtVm
-  expect(halted.spec).toEqual(during)
+])(
+  'resuming a suspended VM that another controller manages restores its original setting %o',
+  (before, during) => {
+    const halted = planHalt(vmWith(before), instanceIn('Running')) as KubeVirtVm
+    expect(halted.spec).toEqual(during)
 
-  const annotations = { [SUSPENDED_STRATEGY]: null }
-  expect(planResume(halted)).toEqual({ metadata: { annotations }, spec: before })
-})
+    const annotations = { [SUSPENDED_STRATEGY]: null }
+    expect(planResume(halted)).toEqual({ metadata: { annotations }, spec: before })
+  },
+)
 
-it("leaves the restart of Keelson's own VM to its record", () => {
+it('resuming does not patch a KubeVirt VM that Keelson manages, because the Keelson VM decides whether it restarts', () => {
   const vm = vmWith({ runStrategy: 'Always' }, { [APPLIED_STRATEGY]: 'Always' })
   const halted = planHalt(vm, instanceIn('Running')) as KubeVirtVm
 

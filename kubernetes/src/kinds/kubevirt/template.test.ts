@@ -20,11 +20,14 @@ it.each([
     { guest: 1, dedicatedCPUPlacement: true },
     { guest: '1Gi', hugepages: { pageSize: '2Mi' } },
   ],
-])('reads the size in %o', (domain, cpu, memory) => {
-  expect(explicitSize(vm({ domain }))).toEqual({ cpu, memory })
-})
+])(
+  'reads the CPU count and memory size from the KubeVirt domain spec %o',
+  (domain, cpu, memory) => {
+    expect(explicitSize(vm({ domain }))).toEqual({ cpu, memory })
+  },
+)
 
-it('reads the instance type of a VM without an explicit size', () => {
+it('reads the instance type name of a VM that does not specify CPU and memory itself', () => {
   const typed = vm({ domain: { devices: {} } }, { instancetype: { name: 'u1.small' } })
   expect([instanceTypeName(typed), explicitSize(typed)]).toEqual(['u1.small', undefined])
   expect(instanceTypeName(vm({}))).toBeUndefined()

@@ -36,7 +36,7 @@ const guest: Guest = {
 
 const assigned = { matchExpressions: [{ key: 'vm.keelson.io/shop-web-1', operator: 'Exists' }] }
 
-it('restricts a VM to its nodes by affinity, and prefers the first', () => {
+it('sets a node affinity that restricts a VM to the given nodes and prefers the first of them', () => {
   const made = buildKubeVirtVm(vm, guest, ['n1', 'n2'])
   expect(made.spec.runStrategy).toBe('Always')
 
@@ -62,7 +62,7 @@ it('restricts a VM to its nodes by affinity, and prefers the first', () => {
   expect(['n1', 'n3'].map((node) => affinityAdmits(older, node))).toEqual([true, false])
 })
 
-it('halts a VM that has not been placed', () => {
+it('sets the run strategy to Halted for a VM that has not been placed on a node', () => {
   const { spec } = buildKubeVirtVm(vm, guest, [])
   expect(spec.runStrategy).toBe('Halted')
 
@@ -72,7 +72,7 @@ it('halts a VM that has not been placed', () => {
   })
 })
 
-it('sets an explicit size unless KubeVirt has the instance type', () => {
+it('sets CPU count and memory in the VM manifest, unless the VM uses a KubeVirt instance type', () => {
   const domain = (more: Partial<Guest>) =>
     buildKubeVirtVm(vm, { ...guest, ...more }, ['n1']).spec.template.spec.domain
 
@@ -86,7 +86,7 @@ it('sets an explicit size unless KubeVirt has the instance type', () => {
   expect(typed).not.toHaveProperty('memory')
 })
 
-it('requests dedicated CPUs, huge pages and NUMA placement', () => {
+it("passes a VM's dedicated CPUs, huge pages and NUMA placement to KubeVirt", () => {
   const compute = {
     vcpus: 2,
     memoryBytes: 2n ** 32n,
@@ -107,7 +107,7 @@ it('requests dedicated CPUs, huge pages and NUMA placement', () => {
   })
 })
 
-it('gives the guest its disks, networks and secrets', () => {
+it("includes a VM's disks, networks and Secrets in the KubeVirt manifest", () => {
   const { domain, volumes, networks, accessCredentials } = buildKubeVirtVm(vm, guest, ['n1']).spec
     .template.spec as Record<string, { devices: unknown }>
 

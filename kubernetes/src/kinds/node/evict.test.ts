@@ -13,11 +13,14 @@ it.each([
   ['belongs to a DaemonSet', pod({ ownerReferences: owner('DaemonSet') }), false],
   ['is static', pod({ annotations: { 'kubernetes.io/config.mirror': 'x' } }), false],
   ['has ended', pod({}, 'Succeeded'), false],
-])('decides whether to evict a pod that %s', (_, one, expected) => {
-  expect(needsEviction(one)).toBe(expected)
-})
+])(
+  'a drain evicts all pods except DaemonSet, static and finished pods (case: the pod %s)',
+  (_, one, expected) => {
+    expect(needsEviction(one)).toBe(expected)
+  },
+)
 
-it('leaves VMs and their volumes to the coordinator, which migrates them', () => {
+it('a drain skips the pods and volume attachments of Keelson VMs, because the coordinator migrates those VMs', () => {
   const vm = VirtualMachine.fromPartial({ status: { disks: [{ volume: 'root' }] } })
   const launcher = pod({ labels: { 'keelson.io/machine': 'web' } })
   const attachment = (persistentVolumeName: string): Attachment => ({
@@ -35,7 +38,7 @@ it('leaves VMs and their volumes to the coordinator, which migrates them', () =>
   expect(podsToEvictFirst(...all, new Map())).toEqual({ pods: all[0], attached: all[1] })
 })
 
-it('waits for neither the pod nor the attachment of a hotplugged volume', () => {
+it('a drain does not wait for the helper pod or the attachment of a volume that is hotplugged into a Keelson VM', () => {
   const vms = new Map([['web', VirtualMachine.fromPartial({ status: {} })]])
   const launcher = pod({ uid: '1', labels: { 'keelson.io/machine': 'web' } })
   const hotplug = {

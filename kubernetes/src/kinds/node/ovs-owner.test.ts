@@ -13,11 +13,16 @@ it.each([
   ['Kube-OVN that is gone', {}, 'kube-ovn', null],
   ['Kube-OVN replacing OVN-Kubernetes', KUBE_OVN, 'ovn-kubernetes', 'kube-ovn'],
   ['no OVN, labelled as shared', {}, 'shared', undefined],
-])('plans the Open vSwitch owner label for %s', (_, annotations, label, change) => {
-  expect(planSwitchLabel({ metadata: { name: 'n', annotations } }, label, () => false)).toBe(change)
-})
+])(
+  "sets, keeps or removes a node's Open vSwitch owner label to match its CNI plugin (case: %s)",
+  (_, annotations, label, change) => {
+    expect(planSwitchLabel({ metadata: { name: 'n', annotations } }, label, () => false)).toBe(
+      change,
+    )
+  },
+)
 
-it('labels the switch as shared if an unlabelled node already has Keelson networks', () => {
+it('labels Open vSwitch as shared if a Kube-OVN node has no owner label yet and already has Keelson networks', () => {
   const node = { metadata: { name: 'n', annotations: KUBE_OVN } }
   expect(planSwitchLabel(node, undefined, () => true)).toBe('shared')
   expect(planSwitchLabel(node, 'kube-ovn', () => true)).toBeUndefined()

@@ -67,7 +67,7 @@ it('taints a fenced node as out of service until it returns', () => {
   }
 })
 
-it('finds the Keelson node by the CSI node ID, or else by name', () => {
+it('maps a Kubernetes node to a Keelson node by its CSI node ID, and falls back to the node name', () => {
   const drivers = [{ name: 'csi.keelson.io', nodeID: 'n1' }]
   const there = new Map([['web-1', { metadata: { name: 'web-1' }, spec: { drivers } }]])
   expect(keelsonNodeName('web-1', there)).toBe('n1')

@@ -15,7 +15,7 @@ const volumes = new Map(
 const object = (name: string, volumeHandle: string, driver = 'csi.keelson.io') =>
   [name, { metadata: { name }, spec: { csi: { driver, volumeHandle } } }] as const
 
-it('reports missing volumes, and missing or duplicate PersistentVolumes', () => {
+it('reports PersistentVolumes without a Keelson volume, and Keelson volumes with no or several PersistentVolumes', () => {
   const objects = new Map<string, PersistentVolume>([
     object('pv-a', 'a'),
     object('pv-a2', 'a'),

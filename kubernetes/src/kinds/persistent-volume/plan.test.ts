@@ -77,6 +77,9 @@ it.each([
   ['a provisioner is at work', volume(), claim('1'), 0, 120_000],
   ['the claim is gone but the volume is new', volume(), undefined, 20_000, 100_000],
   ['the volume never had a claim', volume({}), undefined, 1e9, undefined],
-])('creates no PersistentVolume if %s', (_, one, its, afterMs, expected) => {
-  expect(planMissingPersistentVolume(one, its, CREATED + afterMs)).toBe(expected)
-})
+])(
+  "does not recreate a volume's missing PersistentVolume if %s",
+  (_, one, its, afterMs, expected) => {
+    expect(planMissingPersistentVolume(one, its, CREATED + afterMs)).toBe(expected)
+  },
+)

@@ -24,16 +24,16 @@ it.each([
   ['sidecars in addition', { initContainers: [container('1', '1Gi', 'Always')] }, 2_250, 3 * GIB],
   ['pod-level requests', { resources: { requests: { cpu: '2' } } }, 2_000, 2 * GIB],
   ['the runtime overhead', { overhead: { memory: '1Gi' } }, 1_250, 3 * GIB],
-])('counts %s', (_, spec, cpuMillis, memoryBytes) => {
+])("a pod's CPU and memory requests take into account %s", (_, spec, cpuMillis, memoryBytes) => {
   expect(pod(spec).use).toEqual({ cpuMillis, memoryBytes })
 })
 
-it('does not count a finished pod against its node', () => {
+it("does not count the resource requests of a finished pod towards its node's usage", () => {
   expect(pod({}).node).toBe('n1')
   expect(pod({}, 'Succeeded').node).toBeUndefined()
 })
 
-it('rounds the sum up, so that small changes do not alter it', () => {
+it("rounds up the sum of the pods' resource requests, so that small changes do not alter the total", () => {
   expect(sumPodRequests([])).toBeUndefined()
   const use = { cpuMillis: 130, memoryBytes: GIB + 1 }
   expect(sumPodRequests([use, use])).toEqual({

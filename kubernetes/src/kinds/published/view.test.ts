@@ -8,11 +8,11 @@ it.each([
   [512n, '512'],
   [10n * 2n ** 30n, '10Gi'],
   [3n * 2n ** 39n, '1.5Ti'],
-])('writes %i bytes as Kubernetes does', (bytes, text) => {
+])('formats %i bytes as the Kubernetes quantity "%s"', (bytes, text) => {
   expect(formatQuantity(bytes)).toBe(text)
 })
 
-it('publishes a volume with its labels, and omits empty status fields', () => {
+it('publishes a Keelson volume as a Kubernetes object with the same labels, and omits empty status fields', () => {
   const labels = { 'csi.keelson.io/claim-name': 'data', 'csi.keelson.io/claim-namespace': 'acme' }
   const volume = Volume.fromPartial({
     meta: { name: 'pvc-1', labels },

@@ -22,7 +22,7 @@ const app = {
 const MEMBER = 'securitygroup.sdn.cozystack.io/a'
 const LIMITED = 'keelson.io/limited-ingress'
 
-it('labels pods as members of a group only once its policies exist', () => {
+it("labels a pod as a member of a security group only after the group's network policies exist", () => {
   expect(labelChange({}, DB, [group('a', ['ingress'])])).toEqual({
     ...app,
     [MEMBER]: '',
@@ -35,7 +35,7 @@ it('labels pods as members of a group only once its policies exist', () => {
   expect(labelChange({}, undefined, [group('a', ['ingress'])])).toBeUndefined()
 })
 
-it('removes only the labels of groups that no longer apply', () => {
+it('removes from a pod only the labels of security groups that no longer apply to it', () => {
   const labels = { ...app, [MEMBER]: '', [LIMITED]: '', 'app.kubernetes.io/name': 'x' }
   expect(labelChange(labels, DB, [group('a', ['ingress'])])).toBeUndefined()
   const none = { [MEMBER]: null, [LIMITED]: null }

@@ -116,7 +116,7 @@ it.each([
   ['nothing', {}, []],
   ['nothing if its port list is empty', { toPorts: [{ ports: [] }] }, []],
   ['any source on its port', { toPorts: [{ ports: [{ port: '80', protocol: 'TCP' }] }] }, [80]],
-] as const)('treats a rule without peers as allowing %s', (_, rule: IngressRule, ports) => {
+] as const)('an ingress rule that lists no sources allows %s', (_, rule: IngressRule, ports) => {
   const [{ spec }] = plain({ ingress: [rule] })
   expect(spec.policyTypes).toEqual(['Ingress'])
   expect(spec.ingress).toEqual(ports.map((port) => ({ ports: [{ port, protocol: 'TCP' }] })))

@@ -57,7 +57,7 @@ it('sets no limit for an omitted quota, but keeps a quota of zero', () => {
   expect(toHardLimits(parseTenantQuotas({ storage: 0 }))).toEqual({ 'requests.storage': '0' })
 })
 
-it('refuses a derived quota key, and names the key to set instead', () => {
+it('refuses a quota key that is computed from another, such as requests.cpu, and names the key to set instead', () => {
   expect(() => parseTenantQuotas({ 'requests.cpu': '4' })).toThrow(
     /is derived from cpu: set that instead/,
   )
@@ -69,6 +69,6 @@ it.each([
   [{ pods: '1' }, {}, false],
   [{}, { pods: '1' }, false],
   [{ pods: '1' }, { services: '1' }, false],
-])('compares the hard limits %o and %o', (one, other, isSame) => {
+])('the ResourceQuota limits %o and %o count as equal: %s', (one, other, isSame) => {
   expect(areHardLimitsEqual(one, other)).toBe(isSame)
 })

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { sumClaimedStorage } from './claims.ts'
 
-it('sums the storage requests of claims only for keys that have a quota', () => {
+it('sums the storage requests of PVCs, in total and per StorageClass, but only where a quota is set', () => {
   const claim = (storage: string, storageClassName?: string) => ({
     metadata: { name: 'data' },
     spec: { resources: { requests: { storage } }, ...(storageClassName && { storageClassName }) },

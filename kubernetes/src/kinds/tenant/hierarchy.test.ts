@@ -20,7 +20,7 @@ const tenants: Tenants = new Map([
 
 const at = (key: string) => tenants.get(key)!
 
-it('inherits the domain, scheduling class and services from ancestor tenants', () => {
+it('a tenant inherits its DNS domain, scheduling class and services from its ancestors', () => {
   expect(resolveTenant(at('tenant-acme/dev'), tenants)).toEqual({
     namespace: 'tenant-acme-dev',
     ancestors: ['tenant-root', 'tenant-acme'],
@@ -32,7 +32,7 @@ it('inherits the domain, scheduling class and services from ancestor tenants', (
   expect(resolveTenant(at('tenant-lost/child'), tenants)).toBe(undefined)
 })
 
-it('reports a conflict for a domain that an earlier tenant already has', () => {
+it('reports a conflict if a tenant requests a DNS domain that an older tenant already uses', () => {
   const clash = (key: string) =>
     findDomainConflict(at(key), resolveTenant(at(key), tenants)!, tenants)
 

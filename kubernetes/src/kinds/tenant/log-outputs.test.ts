@@ -7,7 +7,10 @@ it.each([
   ['db-1_tenant-shopping_postgres', false],
   ['db-1_tenant-root_postgres', false],
   ['tenant-shop_tenant-bank_tenant-shop', false],
-])('routes the log file %s to tenant-shop: %s', (file, expected) => {
-  const pattern = /Match_Regex (.+)/.exec(logOutput('tenant-shop'))![1]!
-  expect(new RegExp(pattern).test(`kube.var.log.containers.${file}-0a1b.log`)).toBe(expected)
-})
+])(
+  "tenant-shop receives only the logs of its own and its descendants' namespaces (log file: %s, received: %s)",
+  (file, expected) => {
+    const pattern = /Match_Regex (.+)/.exec(logOutput('tenant-shop'))![1]!
+    expect(new RegExp(pattern).test(`kube.var.log.containers.${file}-0a1b.log`)).toBe(expected)
+  },
+)

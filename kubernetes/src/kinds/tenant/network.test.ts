@@ -65,11 +65,14 @@ it.each([
   ['tenant-a', 'tenant-c', false],
   ['tenant-a-b', 'tenant-a-c', false],
   ['tenant-ab', 'tenant-a', false],
-])('pods of %s reach those of %s: %s', (from, to, isAllowed) => {
-  expect(reaches(from, to)).toBe(isAllowed)
-})
+])(
+  'the tenant network policies allow traffic from pods in %s to pods in %s: %s',
+  (from, to, isAllowed) => {
+    expect(reaches(from, to)).toBe(isAllowed)
+  },
+)
 
-it("opens a tenant's services to its descendants, and its ingress to all tenants", () => {
+it("a tenant's shared services are reachable from its descendants, and its ingress controller from all tenants", () => {
   const etcd = { 'cozystack.io/service': 'etcd' }
   expect(reaches('tenant-a-b', 'tenant-a', etcd)).toBe(true)
   expect(reaches('tenant-c', 'tenant-a', etcd)).toBe(false)
@@ -77,7 +80,7 @@ it("opens a tenant's services to its descendants, and its ingress to all tenants
   expect(reaches('tenant-a-b', 'tenant-a', { 'app.kubernetes.io/name': 'vminsert' })).toBe(true)
 })
 
-it('does not open a pod to its own tenant if a security group restricts it', () => {
+it('the default rule that allows traffic within a tenant does not apply to a pod that a security group restricts', () => {
   const limited = { [limitLabel('ingress')]: '' }
   expect(reaches('tenant-a', 'tenant-a', limited)).toBe(false)
   expect(reaches('tenant-root', 'tenant-a', limited)).toBe(true)

@@ -11,7 +11,7 @@ const seat: ResolvedTenant = {
   schedulingClass: '',
 }
 
-it("reapplies a tenant's objects on a change or when due, but not after a restart", async () => {
+it("reapplies a tenant's objects when the tenant changes or a periodic refresh is due, but not after a controller restart", async () => {
   let space: KubeObject | undefined
   let now = 0
   let applied = 0

@@ -43,7 +43,7 @@ function cluster(answers: readonly bigint[], pods: readonly object[] = []) {
   }
 }
 
-it("reports the higher limit of a ResourceQuota's spec and status", async () => {
+it("reports the higher limit to the coordinator as enforced when a ResourceQuota's spec and status differ", async () => {
   const { asked, grant, objects } = cluster([10n, 5n, 5n])
   await grant('tenant-acme')
   expect(objects.get('ResourceQuota')).toMatchObject({
@@ -57,7 +57,7 @@ it("reports the higher limit of a ResourceQuota's spec and status", async () => 
   expect(asked).toEqual([undefined, 10n, 10n])
 })
 
-it('serializes concurrent grants, so that the last one stays in effect', async () => {
+it('runs concurrent quota updates for a tenant one after another, so that the last granted limit stays in effect', async () => {
   const { asked, grant, objects } = cluster([10n, 7n, 5n])
   await Promise.all([grant('tenant-acme'), grant('tenant-acme'), grant('tenant-acme')])
   expect(asked).toEqual([undefined, 10n, 7n])
@@ -66,7 +66,7 @@ it('serializes concurrent grants, so that the last one stays in effect', async (
   })
 })
 
-it('reports the pods that Kubernetes missed in a recount', async () => {
+it("includes pods in a tenant's reported usage even if the ResourceQuota status has not counted them", async () => {
   const container = { resources: { limits: { cpu: '250m', memory: '1Gi', 'nvidia.com/gpu': '1' } } }
   const spec = {
     containers: [container],

@@ -23,6 +23,9 @@ it.each([
   ['cirros', false, { http: { url: expect.stringMatching(/^https:.*cirros/) } }],
   // No download URL is known, so the disk will report the image as missing.
   ['own', false, { image: { name: 'own' } }],
-])('chooses between a local image and a download for "%s"', (image, hasImage, source) => {
-  expect(toVmDisk(vm(image), hasImage).spec.source).toEqual(source)
-})
+])(
+  'a VM\'s disk downloads its image only if there is no local image and a URL is known (image: "%s")',
+  (image, hasImage, source) => {
+    expect(toVmDisk(vm(image), hasImage).spec.source).toEqual(source)
+  },
+)

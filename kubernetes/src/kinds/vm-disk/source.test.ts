@@ -57,11 +57,14 @@ it.each([
   ['Missing', 'tenant-shop', 'old', { name: 'old' }],
   ['Missing', 'tenant-shop', 'bank--old', { name: 'bank--old', tenant: 'bank' }],
   ['Missing', 'tenant-shop', 'golden', { name: 'golden', tenant: 'shop' }],
-])('copies only its own unclaimed volumes: %s in %s for %s', (expected, namespace, name, meta) => {
-  const volumes = new Map([[meta.name, Volume.fromPartial({ meta })]])
-  const wanted = { ...disk({ volume: { name } }), metadata: { name: 'new', namespace } }
-  expect(resolveDiskSource(wanted, { ...known, volumes }).as).toBe(expected)
-})
+])(
+  'a VMDisk may copy only unclaimed volumes that belong to its namespace (result: %s, namespace: %s, volume: %s)',
+  (expected, namespace, name, meta) => {
+    const volumes = new Map([[meta.name, Volume.fromPartial({ meta })]])
+    const wanted = { ...disk({ volume: { name } }), metadata: { name: 'new', namespace } }
+    expect(resolveDiskSource(wanted, { ...known, volumes }).as).toBe(expected)
+  },
+)
 
 it('lists the available images when an image is unknown', () => {
   const message = 'there is no image "unbuntu": there are debian-13, ubuntu'
@@ -71,7 +74,7 @@ it('lists the available images when an image is unknown', () => {
   })
 })
 
-it('builds the volume request from the StorageClass, and refuses unknown or foreign classes', () => {
+it('builds the volume request from the StorageClass, and refuses a class that is unknown or has another provisioner', () => {
   const classOf = (name: string, provisioner: string, annotations = {}) =>
     [name, { metadata: { name, annotations }, provisioner, parameters: { replicas: '2' } }] as const
 

@@ -13,7 +13,7 @@ it.each([
   [VOLUME_PHASE_FAILED, undefined, 'False', 'none of its replicas is usable'],
   [VOLUME_PHASE_READY, { reason: 'Filling', message: 'half' }, 'False', 'half'],
 ])(
-  "derives a disk's Ready condition from its volume phase and pending work",
+  'a VMDisk is Ready only if its volume is ready and no work, such as an import, is pending',
   (phase, waiting, status, message) => {
     expect(diskReadyCondition(volume(phase), waiting)).toMatchObject({
       type: 'Ready',

@@ -24,11 +24,11 @@ it.each([
   [{ running: true }, RunPolicy.RUN_POLICY_ALWAYS],
   [{ running: false }, RunPolicy.RUN_POLICY_HALTED],
   [{ running: true, runStrategy: 'Once' }, RunPolicy.RUN_POLICY_ONCE],
-] as const)('derives the run policy from %o', (spec, policy) => {
+] as const)("derives the VM's run policy from the VMInstance spec %o", (spec, policy) => {
   expect(toRunPolicy(spec)).toBe(policy)
 })
 
-it('creates new volumes together with the VM, and marks them to outlive it', () => {
+it('creates new volumes together with the VM, and marks them to be kept when the VM is deleted', () => {
   const { disks } = newVm(instance(), size(1), [
     { ...root, make },
     { name: 'iso', volume: 'v2', isReadOnly: true },
@@ -89,11 +89,11 @@ it.each([
     { external: true, externalMethod: 'WholeIP', externalPorts: [] },
     { ports: [{ port: 65_535 }] },
   ],
-] as const)('has a Service with %s', (_, spec, expected) => {
+] as const)('builds the Service for a VMInstance that exposes %s', (_, spec, expected) => {
   expect(buildService(instance(spec)).spec).toMatchObject(expected)
 })
 
-it('hands an external Service to cozy-proxy only if the cluster runs it', () => {
+it("labels a VM's external Service for cozy-proxy only if the cluster runs cozy-proxy", () => {
   const proxyOf = (hasProxy: boolean): string | undefined =>
     buildService(instance({ external: true }), hasProxy).metadata.labels?.[
       'service.kubernetes.io/service-proxy-name'
