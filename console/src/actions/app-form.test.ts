@@ -37,7 +37,7 @@ it('builds form fields from a schema, with top-level fields first', () => {
   ])
 })
 
-it('writes only the changed fields to the spec', () => {
+it("applying an app form writes only the fields that the user changed to the app's spec", () => {
   const spec = { replicas: 3, unknown: 1, size: '10Gi' }
   const values = Object.fromEntries(
     fieldsOfSchema(SCHEMA, spec).map(({ initial = '', name }) => [name, initial]),

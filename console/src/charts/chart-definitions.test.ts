@@ -7,7 +7,7 @@ const series = (name: string, ...values: readonly number[]): ReadingSeries => ({
   points: values.map((value, minute) => ({ time: minute * 60_000, value })),
 })
 
-it('has charts only for the metrics that are reported', () => {
+it('selects charts only for the metrics that a node reports', () => {
   const found = selectCharts({ kind: 'node', name: 'a' }, [
     series('bmc.sensors[Inlet Temp].value', 21, 22),
     series('bmc.sensors[System Power].value', 212, 1_250),
@@ -28,7 +28,7 @@ it('has charts only for the metrics that are reported', () => {
   ])
 })
 
-it('plots the hottest disk at each time, even if a disk has no sample', () => {
+it('plots the highest disk temperature at each point in time, even if one disk lacks a sample', () => {
   const [disks] = selectCharts({ kind: 'node', name: 'a' }, [
     series('disks[a].temperatureCelsius', 30, 44),
     series('disks[b].temperatureCelsius', 35),
@@ -37,7 +37,7 @@ it('plots the hottest disk at each time, even if a disk has no sample', () => {
   expect(disks?.points.map(({ value }) => value)).toEqual([35, 44])
 })
 
-it('has charts for volumes, pools and VMs', () => {
+it('selects charts with the expected titles and units for volumes, pools and VMs', () => {
   const written = (kind: 'volume' | 'pool' | 'vm', ...told: readonly ReadingSeries[]) =>
     selectCharts({ kind, name: 'a/data' }, told).map(
       ({ points, title, write }) => `${title}: ${write(points[0]!.value)}`,
@@ -64,7 +64,7 @@ it('has charts for volumes, pools and VMs', () => {
   ])
 })
 
-it("derives a node's CPU usage and physical traffic, and skips a reboot", () => {
+it("derives a node's CPU usage and physical NIC traffic from counters, and skips the interval in which the node rebooted", () => {
   const charts = selectCharts({ kind: 'node', name: 'a', links: ['eno1', 'eno2'] }, [
     series('uptimeSeconds', 1_000, 1_060, 20, 50),
     series('load.cpuBusySeconds', 100, 115, 5, 20),

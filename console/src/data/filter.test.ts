@@ -18,16 +18,16 @@ describe('the filter text of a list', () => {
     ['-is:moving -tenant:shop', '', ['status.move.toNode=', 'meta.tenant!=shop']],
     ['tenant:shop|bank', '', ['meta.tenant=shop|bank']],
     ['spec.sizeBytes>=1TiB', '', ['spec.sizeBytes>=1TiB']],
-  ])('is parsed: %j', (text, nameFilter, where) => {
+  ])('%j is parsed into a name filter and field conditions', (text, nameFilter, where) => {
     expect(parseFilter(text, grammar)).toEqual({ nameFilter, where })
   })
 
   it.each(['is:shor', 'is:', 'tenant:', 'rack:a', 'is:toString', 'toString:x', 'two parts'])(
-    'finds nothing for %j, and says why',
+    '%j is reported as invalid, with an explanation',
     (text) => expect(parseFilter(text, grammar).problem).toMatch(/\.$/),
   )
 
-  it('gains or loses a term when the term is toggled', () => {
+  it('gains a toggled term that was absent, and loses a toggled term that was present', () => {
     expect(toggleFilterTerm('db', 'is:short')).toBe('is:short db')
     expect(toggleFilterTerm('is:short db', 'is:short')).toBe('db')
   })

@@ -9,7 +9,7 @@ it.each([
   ['52:54:00:AB:00:01', { address: '52:54:00:ab:00:01' }],
   ['label:gpu env=Prod', { labelSelector: 'gpu,env=Prod' }],
   ['web Tenant:shop', { name: 'web', tenant: 'shop' }],
-])('interprets "%s"', (text, terms) => {
+])('parses the search text "%s" into a name, address, tenant or label selector', (text, terms) => {
   expect(parseSearch(text)).toEqual({
     name: '',
     address: '',

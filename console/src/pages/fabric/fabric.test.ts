@@ -24,7 +24,7 @@ const node = (name: string, ...links: readonly NetworkLink[]): WiredNode => ({
 const pair = (name: string, ...switches: readonly [string, string]) =>
   node(name, link('a', switches[0]), link('b', switches[1]))
 
-it('groups the switches that share bonds, despite one miscabled link', () => {
+it('groups switches that are connected to the same bonds, and does not merge two groups because of one miscabled link', () => {
   const { groups, withProblems, unknown } = buildFabric([
     pair('n10', 's1', 's2'),
     pair('n2', 's2', 's1'),
@@ -53,7 +53,7 @@ it.each([
   ['administratively down', { adminUp: false }],
   ['it comes and goes', { carrier: undefined }],
   ['1 Gbit/s', { speedMbps: 1_000 }],
-] as const)('reports the problem of a bond member: %s', (problem, over) => {
+] as const)('reports the problem "%s" on the affected link of a bond', (problem, over) => {
   const second = { ...link('b', 's2'), ...over } as NetworkLink
   const { withProblems } = buildFabric([node('n1', link('a', 's1'), second)])
   expect(withProblems.map(({ legs }) => legs.map((leg) => leg.problem))).toEqual([
@@ -61,7 +61,7 @@ it.each([
   ])
 })
 
-it('reports a bond without switch redundancy, and nodes with unknown cabling', () => {
+it('reports a bond whose links all connect to the same switch, and lists nodes with unknown cabling', () => {
   const { groups, withProblems, unknown } = buildFabric([
     pair('n1', 's1', 's1'),
     node('n2', link('a'), link('b')),

@@ -23,6 +23,9 @@ it.each([
   ['channels of one processor', 1, ['A1', 'B1'], [['A1', 'B1']]],
   ['more letters than processors', 2, ['A1', 'B1', 'C1'], [['A1', 'B1', 'C1']]],
   ['no socket information', 2, ['DIMM 0', 'DIMM 1'], [['DIMM 0', 'DIMM 1']]],
-])('groups DIMMs by CPU socket, given locators with %s', (_, nodeCount, locators, expected) => {
-  expect(sides(nodeCount, ...locators)).toEqual(expected)
-})
+])(
+  'groups DIMMs by CPU socket where their slot names allow it (case: %s)',
+  (_, nodeCount, locators, expected) => {
+    expect(sides(nodeCount, ...locators)).toEqual(expected)
+  },
+)

@@ -7,7 +7,7 @@ function warning(reason: string, more: Partial<Finding> = {}): Finding {
   return { ...texts, reason, urgency: 'Soon', subjects: [], count: 1, ...more }
 }
 
-it('names urgent findings and a shutdown, each before its consequences', () => {
+it('the overview headline lists urgent problems and a cluster shutdown, and puts a cause before its consequences', () => {
   const shown = headlineFindings([
     warning('PoolFull', { urgency: 'Now' }),
     warning('BackupOld'),
@@ -18,7 +18,7 @@ it('names urgent findings and a shutdown, each before its consequences', () => {
   expect(shown.map(({ reason }) => reason)).toEqual(['PoolFull', 'ClusterShutDown', 'HostOffline'])
 })
 
-it('does not call a pending volume available', () => {
+it('the overview headline does not say that volumes are available while a volume is still pending', () => {
   expect(calmHeadline({ nodes: 1, volumes: 1 })).toContain('available')
   expect(calmHeadline({ nodes: 1, volumes: 1, 'volumes.pending': 1 })).not.toContain('available')
 })

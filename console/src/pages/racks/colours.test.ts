@@ -36,9 +36,12 @@ it.each([
   ['written', ['warn', '85 %', '53%']],
   ['promised', ['warn', '140 %', '62%']],
   ['state', ['', 'Online', '0%']],
-])('colours a node by %s', (by, expected) => {
-  expect(look(by)).toEqual(expected)
-})
+])(
+  'the rack view gives a node the expected colour and text in the colour mode "%s"',
+  (by, expected) => {
+    expect(look(by)).toEqual(expected)
+  },
+)
 
 it('shows an unknown value as a dash, not as zero', () => {
   for (const by of ['wear', 'inlet', 'power', 'loss']) expect(look(by)).toEqual(['', '–', '0%'])
