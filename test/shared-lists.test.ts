@@ -12,7 +12,7 @@ const KINDS = [/router/i, /load[-_]?balancer/i, /security[-_]?group/i]
 /** The logic of networking itself, which a kind of another area does not touch. */
 const NETWORKING = /\/networks?\/|\/limits\/desired-state\.ts$/
 
-it('has at most five shared lists of kinds, and CONTRIBUTING.md names them', () => {
+it('the source has at most five central lists of resource kinds, and CONTRIBUTING.md names them', () => {
   const lists = readSources(ROOT)
     .filter(({ kind, path }) => kind === 'product' && /\/src\/.*\.tsx?$/.test(path))
     .filter(({ path, text }) => !NETWORKING.test(path) && KINDS.every((name) => name.test(text)))

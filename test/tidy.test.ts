@@ -73,7 +73,7 @@ describe('every directory of a module', () => {
   })
 })
 
-describe('the rules themselves', () => {
+describe('the source code checks', () => {
   const decide = 'coordinator/src/kinds/x.ts'
   const offences: [rule: string, path: string, text: string][] = [
     ['a pure module', decide, 'const now = Date.now()'],
@@ -156,7 +156,7 @@ describe('the rules themselves', () => {
     expect(wrongDirection(found!) !== undefined).toBe(wrong)
   })
 
-  it('find every form of import, and no text that looks like one', () => {
+  it('find every form of import, and ignore text that only looks like an import', () => {
     const text = [
       "import './a.ts'",
       "import {\n  b,\n} from './b.ts'",
@@ -171,7 +171,7 @@ describe('the rules themselves', () => {
     expect(found).toEqual(['./a.ts', './b.ts', './c.ts', './d.ts', './e.ts'])
   })
 
-  it('find cycles', () => {
+  it('find import cycles', () => {
     const edges = new Map([
       ['a', new Set(['b'])],
       ['b', new Set(['c', 'd'])],

@@ -59,7 +59,7 @@ function damagesOf(location: string, olderCopy: string): [string, () => Promise<
   })
 }
 
-it('restores every Ready backup after damage, whether a scan or a backup meets it first', {
+it('restores every Ready backup after damage to the target, whether a scan or a new backup finds it first', {
   timeout: ROUNDS * 600_000,
 }, async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-damage-'))

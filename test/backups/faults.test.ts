@@ -78,8 +78,8 @@ async function flipBit(path: string): Promise<void> {
   await writeFile(path, data)
 }
 
-describe('a target', () => {
-  it('that is full fails the backup, and still restores and deletes', async () => {
+describe('a backup target', () => {
+  it('fails a new backup when it is full, but still allows restores and deletions', async () => {
     await runTool('mount', '-o', 'remount,size=2m', location)
     await node.write(0, SIZE, 'second')
     await node.snapshot('second')
@@ -93,7 +93,7 @@ describe('a target', () => {
     expect(files('data/*/*')).toEqual([])
   })
 
-  it('that is full to the last byte deletes with its reserve, but only for its writer', async () => {
+  it('uses its reserved space to delete a backup when completely full, but only for the cluster that writes to it', async () => {
     const writer = createClient(node, { location, writer: 'one' })
     await writer.ok(tasks.check())
     await expect(writeFile(join(location, 'other'), Buffer.alloc(16 * MiB))).rejects.toThrow(
@@ -110,7 +110,7 @@ describe('a target', () => {
     expect(files('data/*/*')).toEqual([])
   })
 
-  it("inside the agent's container is neither created nor written", async () => {
+  it("is neither created nor written if its path is inside the agent's container", async () => {
     vi.stubEnv('KEELSON_CONTAINER', '1')
     onTestFinished(() => void vi.unstubAllEnvs())
     const created = await createClient(node, { location: join(location, 'new') }).run(tasks.check())
@@ -119,12 +119,12 @@ describe('a target', () => {
     }
   })
 
-  it('that is read-only restores', async () => {
+  it('allows restores when it is read-only', async () => {
     await runTool('mount', '-o', 'remount,ro', location)
     expect(await client.restore('first', SIZE)).toBe(checksum)
   })
 
-  it('that is not mounted is neither written nor reported as damaged', async () => {
+  it('is neither written nor reported as damaged while it is not mounted', async () => {
     const empty = join(location, 'mount-point')
     await mkdir(empty)
 
@@ -151,7 +151,7 @@ describe('a target', () => {
     expect(await client.ok(tasks.check())).toEqual({ repositories: 1 })
   })
 
-  it('that another process has locked restores, but deletes nothing', async () => {
+  it('allows restores but no deletions while another process has locked it', async () => {
     const release = Promise.withResolvers<Buffer>()
 
     async function* slowInput(): AsyncGenerator<Buffer> {
@@ -172,7 +172,7 @@ describe('a target', () => {
     expect(files('snapshots/*')).toEqual([expect.stringContaining(id)])
   })
 
-  it('is listed in pages, without the backups that are known', async () => {
+  it('lists its backups in pages, and omits those that the caller already knows', async () => {
     await client.ok(
       tasks.commit({ ...first, snapshotUid: 'big' }, { userData: 'x'.repeat(300_000) }),
     )
@@ -186,8 +186,8 @@ describe('a target', () => {
   })
 })
 
-describe('damage', () => {
-  it('in a pack fails only the backups that need it, and the next backup repairs it', async () => {
+describe('in a damaged backup repository', () => {
+  it('a corrupt pack file fails only the backups that need it, and the next backup repairs it', async () => {
     await node.write(0, 2 * MiB, 'second')
     await client.backUp('second', SIZE, first)
 
@@ -207,7 +207,7 @@ describe('damage', () => {
     expect(await client.restore('third', SIZE)).toBe(await node.checksum(SOURCE, SIZE))
   })
 
-  it("in a pack's header loses none of its data in the repair", async () => {
+  it('a pack file with a damaged header is repaired without losing any of its data', async () => {
     const pack = files('data/*/*').sort((a, b) => statSync(b).size - statSync(a).size)[0]!
     await truncate(pack, statSync(pack).size - 8)
     await client.backUp('second', SIZE, first)
@@ -215,7 +215,7 @@ describe('damage', () => {
     expect(await client.restore('first', SIZE)).toBe(checksum)
   })
 
-  it('by a lost layer unlists the backup and starts a new chain', async () => {
+  it('a backup that has lost a layer is no longer listed, and the next backup is a full one', async () => {
     await rm(files(`snapshots/${first.layers[0]!.id}`)[0]!)
 
     for (const task of [tasks.verify('first'), tasks.commit(first)]) {
@@ -226,7 +226,7 @@ describe('damage', () => {
     expect(await client.list()).toEqual(['second'])
   })
 
-  it('is found by the checksum in the manifest', async () => {
+  it("the checksum in the backup's manifest reveals the damage", async () => {
     await client.ok(
       tasks.commit({ ...first, layers: [{ ...first.layers[0]!, sha256: '0'.repeat(64) }] }),
     )
@@ -236,7 +236,7 @@ describe('damage', () => {
     })
   })
 
-  it('by a truncated manifest does not list a backup or hide one', async () => {
+  it('a truncated manifest is not listed as a backup, and does not hide an intact backup', async () => {
     for (const uid of ['first', 'partial']) {
       await openRepository({ location }, REPOSITORY).store(
         'manifest.json',
@@ -250,7 +250,7 @@ describe('damage', () => {
 })
 
 describe('an upload', () => {
-  it('skips preallocated space, and is full after a long chain or a shrink', async () => {
+  it('skips preallocated space, and is a full backup after a long incremental chain or after the volume shrinks', async () => {
     expect(first.layers[0]!.lengthBytes).toBeLessThan(1.5 * MiB)
     const long = { ...first, layers: Array(MAX_LAYERS).fill(first.layers[0]) }
     for (const task of [
@@ -261,7 +261,7 @@ describe('an upload', () => {
     }
   })
 
-  it('is always full in a pool without reflinks', async () => {
+  it('is never incremental in a pool without reflinks', async () => {
     const ext4 = await mountTestFilesystem('ext4')
     onTestFinished(() => ext4.unmount())
 
@@ -339,7 +339,7 @@ describe('a restore', () => {
     expect(await node.checksum(SOURCE, SIZE)).toBe(checksum)
   })
 
-  it('to a zeroed volume reads back only what it wrote', async () => {
+  it('to a zeroed volume verifies only the ranges that it wrote', async () => {
     await node.ensureVolume('new', SIZE)
     const { totalBytes } = await client.ok({ ...tasks.restore('first', 'new'), isZeroed: true })
     expect([totalBytes, await node.checksum('new', SIZE)]).toEqual([MiB, checksum])

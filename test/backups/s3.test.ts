@@ -49,7 +49,7 @@ it('initializes a target after an interrupted initialization', async () => {
   expect(await listTarget(target, 'keelson/keys')).not.toContain(leftover)
 })
 
-it('names its writer, and sets a corrupt pack aside before the next backup', async () => {
+it('records in the S3 target which cluster writes to it, and sets a corrupt pack file aside before the next backup', async () => {
   const target = { ...s3.target('repair'), writer: 'one' }
   await seedTarget((path, data) => s3.put(`repair/${path}`, data))
 
@@ -68,7 +68,7 @@ it('names its writer, and sets a corrupt pack aside before the next backup', asy
   expect(await listTarget(target, REPOSITORY.name)).toContain(`corrupt-${id}`)
 })
 
-it('lists more names than fit in one response', async () => {
+it('lists all objects when their names do not fit in one S3 response', async () => {
   const names = Array.from({ length: 1_005 }, (_, index) => `volume-${index}`).sort()
   for (const name of names) await s3.put(`many/${name}/config`, Buffer.alloc(0))
   expect((await listTarget(s3.target('many'), '')).sort()).toEqual(names)

@@ -28,7 +28,7 @@ it.each([
   expect(figures).toMatchObject([{ name: 'a', goal, met }])
 })
 
-it('omits and names the figures that only one version measures', () => {
+it('a comparison of two versions leaves out the figures that only one of them measures, and lists their names', () => {
   const { figures, leftOut } = compare(roundsOf('new', 'lower', 1), roundsOf('old', 'lower', 1))
   expect(figures).toEqual([])
   expect(leftOut).toEqual(['new', 'old'])

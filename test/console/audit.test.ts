@@ -5,7 +5,7 @@ import { startCluster } from '../manifests/cluster.ts'
 import { startBrowser } from './browser.ts'
 import { signIn, visibleText } from './user.ts'
 
-it('lists, filters and pages entries', async () => {
+it('the audit log page lists, filters and paginates its entries', async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using cluster = await startCluster()
   await using browser = await startBrowser()

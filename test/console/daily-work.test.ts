@@ -76,7 +76,7 @@ it('finds a VM by address, label and tenant, and a node by address', async () =>
   await shows('Summary')
 })
 
-it("leads with a VM's common actions, and edits its description and memory", async () => {
+it("shows a VM's common actions first, and edits the VM's description and memory", async () => {
   const toolbar = user.page.locator('.vm-toolbar')
   await user.visit('machines/web')
   await shows(/^Stop…\s+Restart…\s+Migrate…\s+Resize…\s+More/, toolbar)
@@ -146,7 +146,7 @@ it('creates, edits and deletes a bridge', async () => {
 
 // Simulated nodes have only file pools and fixed disks. The drain and the deletion are real, but
 // the pool's disk, the swap and the new pool are edited into the browser's traffic.
-it('guides through a disk replacement, across a reload', async () => {
+it('guides the user through a disk replacement, and continues after a page reload', async () => {
   const { page } = user
   await cluster.ok('volume create data --size 1GiB --replicas 2')
 
@@ -206,7 +206,7 @@ it("keeps a long form's buttons in view above a phone's keyboard", async () => {
   await user.cancel()
 })
 
-it('fits every page on a phone, and signs out there', async () => {
+it('fits every page on a phone screen, and lets the user sign out on a phone', async () => {
   const { page } = user
   await page.setViewportSize(PHONE)
 

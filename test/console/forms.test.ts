@@ -99,7 +99,7 @@ it.each(['pools', 'classes', 'backup-status', 'schedules', 'backup-targets'])(
 )
 
 // Runs before any overlay exists, because the default MTU would fail the check.
-it('turns encryption in transit on, and follows the CLI turning it off', async () => {
+it('turns encryption in transit on, and shows the change when the CLI turns it off', async () => {
   await admin.visit('transit-encryption')
   await admin.open('Enable encryption')
   expect(await admin.command()).toBe('keelson cluster settings set network.transit-encryption=on')
@@ -353,7 +353,7 @@ it('creates a VM that installs from an ISO', async () => {
   })
 })
 
-it('draws a trace on the topology, and follows a change of security groups', async () => {
+it('shows on the topology page where traffic is blocked, and shows it as reachable once the security group is removed', async () => {
   await user.visit('load-balancers')
   await act('New load balancer', { Name: 'www', Router: 'edge' })
   await user.visit('topology')

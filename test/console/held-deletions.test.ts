@@ -8,7 +8,7 @@ import { signIn, visibleText } from './user.ts'
 const NODE = 'sim-a-01'
 const POLL = { interval: 1_000, timeout: 120_000 }
 
-it('lists held deletions, and carries out only those that are confirmed', async () => {
+it('lists the deletions that are on hold after a cluster restore, and carries out only the confirmed ones', async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using cluster = await startCluster()
 

@@ -150,7 +150,7 @@ describe('an action', () => {
   })
 })
 
-it('make demo-data adds its examples once, and cluster status counts them', async () => {
+it('"make demo-data" adds its sample resources only once, and "keelson cluster status" counts them', async () => {
   const addExamples = () =>
     promisify(execFile)('make', ['demo-data', `DATA=${dirname(demo.config)}`])
 

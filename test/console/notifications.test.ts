@@ -6,7 +6,7 @@ import { startWebhook } from '../opentofu/webhook.ts'
 import { startBrowser } from './browser.ts'
 import { signIn } from './user.ts'
 
-it("keeps a chat URL secret, and does not send it to the target's next service", async () => {
+it("never shows a chat webhook's secret URL, and stops using it when the notification target changes to another service", async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using webhook = await startWebhook()
   await using cluster = await startCluster()

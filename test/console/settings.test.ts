@@ -5,7 +5,7 @@ import { startCluster } from '../manifests/cluster.ts'
 import { startBrowser } from './browser.ts'
 import { signIn, visibleText } from './user.ts'
 
-it('changes a setting, follows the CLI, and shuts the cluster down and starts it', async () => {
+it('the web console changes a setting, shows a change made with the CLI, and shuts down and starts the cluster', async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using cluster = await startCluster()
   await using browser = await startBrowser()

@@ -44,7 +44,7 @@ async function authenticate(page: Page, user: string): Promise<void> {
   await press(page, 'Continue')
 }
 
-it('returns to the requested page, and signs in again after a revocation', async () => {
+it('returns to the requested page after sign-in, and signs in again after the session is revoked', async () => {
   await using page = await open(`${programs.origin}/#/tokens`)
   await press(page, 'Continue with single sign-on')
   await authenticate(page, 'ada')
@@ -66,7 +66,7 @@ it('explains why a user without a matching group has no access', async () => {
   expect(page.url()).not.toContain('code=')
 })
 
-it('approves keelson login', async () => {
+it('lets the user approve a "keelson login" in the browser', async () => {
   await programs.login(async (link) => {
     const page = await open(link)
     await page.getByText('Confirm Device').waitFor()
@@ -76,7 +76,7 @@ it('approves keelson login', async () => {
   expect(await programs.keelson('whoami', '-o', 'name')).toBe('oidc:ada\n')
 })
 
-it('changes the groups in the console, and keeps the client secret', async () => {
+it('keeps the OIDC client secret when the groups are changed in the web console', async () => {
   await using page = await open(`${programs.origin}/#/tokens`)
   await press(page, 'Continue with single sign-on')
   await authenticate(page, 'ada')

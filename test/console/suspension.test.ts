@@ -5,7 +5,7 @@ import { startCluster } from '../manifests/cluster.ts'
 import { startBrowser } from './browser.ts'
 import { signIn, visibleText } from './user.ts'
 
-it('shows the reason and disables actions, until the tenant is resumed', async () => {
+it('shows why a tenant is suspended and disables its actions, until the tenant is resumed', async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using cluster = await startCluster()
   await using browser = await startBrowser()

@@ -15,7 +15,7 @@ async function createAs(user: User, name: string): Promise<void> {
   await user.page.getByRole('heading', { name, exact: true }).waitFor()
 }
 
-it('two tenants each create web, lan and data, and the administrator tells them apart', async () => {
+it('two tenants create resources with the same names, and the administrator can tell them apart', async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using cluster = await startCluster()
   await using browser = await startBrowser()

@@ -15,20 +15,23 @@ it.each<[Site, string, string]>([
   ['cluster', 'image create a --from https://mirror.example/a.qcow2', 'mirror.example'],
   ['kubernetes', 'bundle status --kubeconfig admin.conf', 'admin.conf'],
   ['talos', 'talos hardware show --talosconfig other', 'other'],
-])('at the site %s, refuses to run "%s"', async (site, line, target) => {
-  const run = vi.fn()
-  const surroundings = { site, config: '/nonexistent/config.yaml', localize: String }
+])(
+  'in the test environment %s, refuses to run the example command "%s"',
+  async (site, line, target) => {
+    const run = vi.fn()
+    const surroundings = { site, config: '/nonexistent/config.yaml', localize: String }
 
-  await expect(runExample(surroundings, line, run)).rejects.toThrow(`no stand-in for ${target}`)
-  expect(run).not.toHaveBeenCalled()
-})
+    await expect(runExample(surroundings, line, run)).rejects.toThrow(`no stand-in for ${target}`)
+    expect(run).not.toHaveBeenCalled()
+  },
+)
 
-it('takes only a free port on loopback for a stand-in', () => {
+it('accepts only a high port on the loopback address as the endpoint of a mock server', () => {
   const endpoints = ['127.0.0.1:40000', '127.0.0.1:22', '127.0.0.1.example:40000', '192.0.2.1:7443']
   expect(endpoints.filter(isStandIn)).toEqual(['127.0.0.1:40000'])
 })
 
-it('refuses a connection to another address', async () => {
+it("refuses a connection to an address that is not a mock server's", async () => {
   await using server = createServer((socket) => socket.end())
   await once(server.listen(0, '127.0.0.1'), 'listening')
 

@@ -26,7 +26,7 @@ afterAll(() => cluster[Symbol.asyncDispose]())
 
 const pathOf = (name: string): string => join(dirname(cluster.config), name)
 
-it('finds no broken example', async () => {
+it('finds no broken command among the examples in the CLI help and the manual', async () => {
   const lines = await examplesAt('cluster')
   const broken: string[] = []
   let succeeded = 0
@@ -41,26 +41,29 @@ it('finds no broken example', async () => {
   expect(succeeded).toBeGreaterThan(lines.length / 2)
 })
 
-it.each(Object.entries(SITE_TESTS))('has a test for the site "%s"', (site, file) => {
-  expect(readText(file)).toContain(`examplesAt('${site}')`)
-})
+it.each(Object.entries(SITE_TESTS))(
+  'has a test file that runs the example commands of the test environment "%s"',
+  (site, file) => {
+    expect(readText(file)).toContain(`examplesAt('${site}')`)
+  },
+)
 
 it.each([
   'vm rescue enable web --image ubuntu-24.04',
   'vm create big --cpu 1 --memory 1500KiB',
   'profile verify missing.yaml',
-])('would report "%s"', async (line) => {
+])('recognizes the deliberately wrong example command "%s" as broken', async (line) => {
   expect(isBroken((await runExample(cluster, line))!)).toBe(true)
 })
 
-it('prints every list as CSV', async () => {
+it('every list command can print its output as CSV', async () => {
   for (const line of help.filter((one) => /^[\w -]+ list( lan)?$/.test(one))) {
     const outcome = await runExample(cluster, `${line} -o csv`)
     if (outcome) expect.soft(outcome.stdout, line).toMatch(/^[A-Z ]+,.*\r\n(.*,.*\r\n)*$/)
   }
 })
 
-it('runs the imports from a hypervisor', async () => {
+it('runs the documented example commands that import VMs from a hypervisor', async () => {
   await using proxmox = await startProxmox(pathOf('proxmox'))
   proxmox.write('local/disk.raw', Buffer.alloc(2 ** 20))
   await prepare(cluster, 'network create dmz --subnet 10.3.0.0/24')
@@ -93,7 +96,7 @@ it('runs the imports from a hypervisor', async () => {
   }
 })
 
-it('runs the logins to a guest', async () => {
+it('runs the documented examples of "keelson vm ssh"', async () => {
   // With -G, OpenSSH checks its arguments and prints its settings instead of connecting.
   const settings = pathOf('ssh-settings')
   const ssh = `#!/bin/sh\nexec /usr/bin/ssh -G -T -F /dev/null "$@" >>${settings}\n`
@@ -107,7 +110,7 @@ it('runs the logins to a guest', async () => {
   expect(proxies).toHaveLength(lines.length)
 })
 
-it('runs the examples that need the launcher', async () => {
+it('runs the documented example commands that need the launcher script or standard input', async () => {
   await prepare(cluster, `cluster backup create ${pathOf('keelson.backup')}`)
   const files = { 'keelson.backup': await readFile(pathOf('keelson.backup')) }
 

@@ -19,13 +19,13 @@ const FORMER = new RegExp(
   'g',
 )
 
-it('tells a former name from a current one', () => {
+it('the check for outdated names distinguishes a former name from a current one', () => {
   const text = 'keelson vm rescue web, keelson vm rescue enable web, keelson vm move web'
 
   expect(text.match(FORMER)).toEqual(['keelson vm rescue', 'keelson vm move'])
 })
 
-it('finds no former name in the product or the manual', () => {
+it('neither the product nor the manual uses a name that has been replaced', () => {
   const sources = readSources(fileURLToPath(new URL('../..', import.meta.url)))
     .filter(({ kind, path }) => kind === 'product' && /\.tsx?$/.test(path))
     .map(({ path, text }): [string, string] => [path, text])

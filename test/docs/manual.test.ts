@@ -36,7 +36,7 @@ describe('commands in the manual', () => {
   })
 
   it.each(['volume grow', 'volume list --colour', 'volume resize db --size big'])(
-    'would be reported for "%s"',
+    'fail the check if they are invalid, such as "%s"',
     async (command) => {
       const [words = []] = commandsOf(`Run \`keelson ${command}\`.`)
       expect(await usageErrorOf(words)).toBeDefined()

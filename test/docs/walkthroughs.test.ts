@@ -21,7 +21,7 @@ async function expectStep({ shell }: LocalCluster, command: string, sample: stri
   }
 }
 
-it("the README has the first tutorial's commands, and names only existing targets", () => {
+it("the README has the first tutorial's commands, and names only make targets that exist", () => {
   const readme = readText('README.md')
 
   // The lab scenario cluster-init runs these commands from the tutorial.
@@ -40,7 +40,7 @@ describe('after make run', () => {
   })
   afterAll(() => cluster?.[Symbol.asyncDispose]())
 
-  it('the installation page creates a volume and signs in to the web console', async () => {
+  it('the commands of the installation page create a volume and sign in to the web console', async () => {
     const [commands = ''] = codeBlocks(readText('docs/how-to/install/set-up.md'))
     const { code, stderr, stdout } = await cluster.shell(commands)
     expect(code, stderr).toBe(0)
@@ -48,7 +48,7 @@ describe('after make run', () => {
     expect(stdout).toContain('https://')
   })
 
-  it('the Python example creates a volume in that pool, and reports errors', async () => {
+  it("the Python example creates a volume in the installation page's pool, and reports errors", async () => {
     const [commands = ''] = codeBlocks(readText('docs/how-to/automation/api-clients.md'))
     await expectStep(cluster, commands, 'from-python is ready on')
     await expectStep(cluster, './keelson volume list --match from-python', 'from-python…1GiB…Ready')
@@ -60,7 +60,7 @@ describe('after make run', () => {
   })
 })
 
-it('the demo tutorial prints the output that it shows', async () => {
+it('the commands of the demo tutorial print the output that the tutorial shows', async () => {
   const [start, ...blocks] = codeBlocks(readText('docs/tutorial/first-hour.md'))
   expect(start).toBe('make demo\n')
 

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest'
 import { askerOf } from '../machines/life.ts'
 import { poolDirectory, startEndToEnd } from './cluster.ts'
 
-it('survives a killed coordinator, and restores from the target and its key alone', async () => {
+it('a backup survives a killed coordinator, and can be restored with only the backup target and its key', async () => {
   await using cluster = await startEndToEnd()
   const ask = askerOf((...args) => cluster.keelson(...args, '--timeout', '4m'))
   const key = join(cluster.directory, 'key')
@@ -38,7 +38,7 @@ it('survives a killed coordinator, and restores from the target and its key alon
   expect(data.equals(await readFile(volume.status.replicas[0].devicePath))).toBe(true)
 })
 
-it('overwrites the grown disk of a stopped VM, and its snapshot undoes that', async () => {
+it('a restore overwrites the grown disk of a stopped VM, and can be undone with the snapshot that it takes', async () => {
   await using cluster = await startEndToEnd()
   const ask = askerOf((...args) => cluster.keelson(...args, '--timeout', '4m'))
   const path = (name: string): string => join(cluster.directory, name)

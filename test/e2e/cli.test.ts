@@ -34,7 +34,7 @@ async function devicePath(volume: string): Promise<string> {
   return shown.json().volume.status.replicas[0].devicePath
 }
 
-describe('the tour', () => {
+describe("the README's tour of the CLI", () => {
   it('lists the node and its hardware sections', async () => {
     const list = await cluster.keelson('node', 'list', '-o', 'name')
     expect(list.stdout).toBe(`node/${cluster.node}\n`)
@@ -171,7 +171,7 @@ describe('bad input ends in a clear error with the right exit code', () => {
     expect(ran.stdout).toBe('')
   })
 
-  it('creates are idempotent by name; other parameters are a conflict', async () => {
+  it('repeating a create command succeeds, but the same name with other parameters is a conflict', async () => {
     const args = create('same', '--size', '8MiB')
     const uid = async () =>
       (await cluster.keelson('volume', 'show', 'same', '-o', 'json')).json().volume.meta.uid

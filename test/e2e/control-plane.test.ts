@@ -63,7 +63,7 @@ beforeAll(async () => {
 })
 afterAll(() => stack.disposeAsync())
 
-it('refuses to start a new coordinator on separate etcd clusters', async () => {
+it('refuses to start a new coordinator whose etcd endpoints belong to different etcd clusters', async () => {
   await using stray = await startEtcd()
   const flags = [`--data=${path('new')}`, '--listen=127.0.0.1:0', storeFlag([stray, ...etcd])]
   const { code, stderr } = await execute('keelson-coordinator', ['run', ...flags], {})
@@ -92,7 +92,7 @@ it('announces new coordinators to connected clients', async () => {
   expect(await keelson(`cluster coordinator forget ${addresses[1]}`)).toMatchObject({ code: 6 })
 })
 
-it('keeps its clients, and protects the quorum, after the first server fails', async () => {
+it('after the first server fails, still serves agents and the CLI, and refuses a reboot that would cost etcd its quorum', async () => {
   await Promise.all([first.stop('SIGKILL'), agents.stop('SIGKILL')])
   etcd[0]!.signal('SIGKILL')
   startAgents()
@@ -110,7 +110,7 @@ it('keeps its clients, and protects the quorum, after the first server fails', a
   expect(stdout + stderr).toMatch(/etcd would lose quorum, with \d of 3 members left; bring /)
 })
 
-it('forgets a coordinator until it starts again', async () => {
+it('"cluster coordinator forget" removes a stopped coordinator from the list until it starts again', async () => {
   const forget = `cluster coordinator forget ${addresses[0]}`
   expect(await keelson(`${forget} --dry-run`)).toMatchObject({ code: 0 })
   expect(await output('cluster coordinator list')()).toMatch(/ down .* sim-a-01/)

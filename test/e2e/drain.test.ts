@@ -41,7 +41,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 
 describe('a drain', () => {
-  it('empties every node that has a snapshot, which still restores and rolls back', async () => {
+  it('empties each node that holds a snapshot, and the snapshot can still be restored and rolled back to', async () => {
     await keelson('volume create db --size 1GiB --replicas 3')
     await keelson('snapshot create nightly --volume db')
 

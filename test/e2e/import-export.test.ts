@@ -124,7 +124,7 @@ it('keeps an existing file when an export is refused', async () => {
   expect(globSync(path('kept*')).map((file) => readFileSync(file, 'utf8'))).toEqual(['old'])
 })
 
-it('makes an image from a volume, which outlives the volume', async () => {
+it('creates an image from a volume, and keeps the image when the volume is deleted', async () => {
   const shared = await run('image create all --from-volume shop/erp-root', ADMIN)
   expect(shared.stderr).toContain('would be shared with all tenants')
   writeFileSync(path('image.yaml'), 'image: { meta: { name: base }, spec: { volume: erp-root } }')

@@ -101,7 +101,7 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]()
 })
 
-it('lists every problem of a running VM, and creates nothing', async () => {
+it('lists every problem that prevents the import of a running VM, and creates nothing', async () => {
   pve.write('100.running', '')
   const problems = /qm shutdown 100.*--map-network vmbr0.20=NETWORK/s
   const { code, stdout } = await run('vm import --all --dry-run')
@@ -115,7 +115,7 @@ it('lists every problem of a running VM, and creates nothing', async () => {
   expect(await ok('volume list -o name')).toBe('')
 })
 
-it('sends only data, needs no extra quota, and leaves the source as it was', async () => {
+it('an import transfers only allocated data, needs no extra quota, and does not modify the source disk', async () => {
   const modifiedAt = (): number => statSync(pve.path('local/web.qcow2')).mtimeMs
   const before = modifiedAt()
   pve.write('99.conf', 'scsi0: local:missing.raw')
@@ -136,7 +136,7 @@ it('sends only data, needs no extra quota, and leaves the source as it was', asy
   await ok('tenant quota shop --storage 1GiB', ADMIN)
 })
 
-it('keeps a partial VM from starting, and resumes after both daemons were killed', async () => {
+it('keeps a partly imported VM from starting, and resumes the import after coordinator and agent were killed', async () => {
   await importHalf('resumed')
   expect((await run('vm start resumed')).stderr).toContain('it is being imported')
   await Promise.all([cluster.agent.stop('SIGKILL'), cluster.coordinator.stop('SIGKILL')])
@@ -147,7 +147,7 @@ it('keeps a partial VM from starting, and resumes after both daemons were killed
   await expectCopy('resumed-virtio0', 'local/data.raw')
 })
 
-it('reports a full pool, and resumes once it has space', async () => {
+it('an import reports a full pool, and resumes once the pool has space', async () => {
   await importHalf('full')
   const { bfree, blocks, bsize } = statfsSync(pool)
   shell(`mount -o remount,size=${(blocks - bfree) * bsize + MIB / 4} ${pool}`)
@@ -159,7 +159,7 @@ it('reports a full pool, and resumes once it has space', async () => {
   await expectCopy('full-virtio0', 'local/data.raw')
 })
 
-it('notices a source that changes during the copy, and erases what it no longer has', async () => {
+it('an import fails if the source disk changes during the copy, and the retry erases data that the source has discarded', async () => {
   defineSource(':')
   const discard = 'fallocate --punch-hole --length 2M "$PVE/local/data.raw"'
 
@@ -172,14 +172,14 @@ it('notices a source that changes during the copy, and erases what it no longer 
   await expectCopy('changed-virtio0', 'local/data.raw')
 })
 
-it('does not finish if the source VM was started, and deletes the partial VM on request', async () => {
+it('an import does not finish if the source VM was started, and deletes the partly imported VM on request', async () => {
   defineSource('touch "$PVE/200.running"')
   expect((await run('vm import started --source 200')).stderr).toContain('source VM was started')
   await ok('vm delete started')
   await expect.poll(() => ok('volume list -o name')).not.toContain('started')
 })
 
-it('refuses a VM that cannot boot, and keeps the UUID and sector size if told to import it', async () => {
+it('imports a VM that cannot boot only with --allow-unbootable, and keeps its SMBIOS UUID and sector size', async () => {
   const smbiosUuid = crypto.randomUUID()
   pve.write('hook', '')
   pve.write(

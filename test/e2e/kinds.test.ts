@@ -51,7 +51,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.[Symbol.asyncDispose]())
 
 describe.each(KINDS)('%s', (kind, name, make) => {
-  it('is recreated by applying the output of show -o yaml', async () => {
+  it('is recreated by applying the output of its "show -o yaml" command', async () => {
     await answer(make)
     await answer(`${kind} label ${name} tier=gold`)
     await writeFile(path('one.yaml'), await answer(`${kind} show ${name} -o yaml`))
@@ -76,7 +76,7 @@ describe.each(KINDS)('%s', (kind, name, make) => {
     expect(tried).toBe(`${kind}/${name} would be deleted\n`)
   })
 
-  it('is updated by edit only if the text has changed', async () => {
+  it('is updated by the edit command only if the text has changed', async () => {
     expect(await answer(`${kind} edit ${name}`)).toContain('was left as it was')
     const edit = (text: string) => text.replace('tier: gold', 'tier: silver')
     const changed = await answer(`${kind} edit ${name}`, { edit })
@@ -85,7 +85,7 @@ describe.each(KINDS)('%s', (kind, name, make) => {
   })
 })
 
-it('apply recreates a VM with its own volumes, even if the volumes are listed first', async () => {
+it('"keelson apply" recreates a VM with its own volumes, even if the volumes are listed first', async () => {
   await answer('vm create box --cpu 1 --memory 1GiB --disk 1GiB')
   await writeFile(path('box.yaml'), await answer('vm show box -o yaml'))
   await writeFile(path('volumes.yaml'), await answer('volume list -o yaml'))
@@ -100,7 +100,7 @@ it('apply recreates a VM with its own volumes, even if the volumes are listed fi
   expect(await answer(`diff ${files}`)).toBe('')
 })
 
-it("edit changes a storage class's replica count, but not its file system", async () => {
+it("the edit command changes a storage class's replica count, but not its file system", async () => {
   const edit = (from: string, to: string) => ({ edit: (text: string) => text.replace(from, to) })
   const changed = await answer('class edit gold', edit('replicas: 1', 'replicas: 2'))
   expect(changed).toBe('class/gold changed: spec.replicas 1 → 2\n')
@@ -108,7 +108,7 @@ it("edit changes a storage class's replica count, but not its file system", asyn
   expect(refused).toMatchObject({ code: 6, stderr: expect.stringContaining('it cannot change') })
 })
 
-it('apply changes nothing if one resource is refused', async () => {
+it('"keelson apply" changes nothing if one resource is refused', async () => {
   const volumes = [
     { meta: { name: 'one-more' }, spec: { sizeBytes: 2 ** 30 } },
     { meta: { name: 'base' }, spec: { sizeBytes: 2 ** 20 } },

@@ -113,7 +113,7 @@ describe('an unreplicated volume with snapshots', () => {
     await cluster?.[Symbol.asyncDispose]()
   })
 
-  it('is refused at once while a process has it open', async () => {
+  it('cannot be moved while a process has it open, and the error names the process', async () => {
     await using _ = await open((await replicaOf('data')).devicePath, 'r')
     const move = await cluster.keelson('volume', 'move', 'data', '--from', 'e2e')
     expect(move.stderr).toContain(`is in use on e2e: open by process ${process.pid}`)
@@ -136,7 +136,7 @@ describe('an unreplicated volume with snapshots', () => {
     await expect.poll(() => filesOn('second')).toEqual({})
   })
 
-  it('leaves a drained node empty, and stays thin', async () => {
+  it('moves off a drained node completely, and stays thinly provisioned', async () => {
     await keelson('node drain e2e')
     expect(await filesOn('e2e')).toEqual({})
     expect(await checksum('data')).toBe(sums.current)
@@ -148,12 +148,15 @@ describe('an unreplicated volume with snapshots', () => {
     await keelson('node restore e2e')
   })
 
-  it.each(['monday', 'tuesday'] as const)('restores %s with the same checksum', async (name) => {
-    await keelson(`snapshot restore ${name} --to from-${name}`)
-    expect(await checksum(`from-${name}`)).toBe(sums[name])
-  })
+  it.each(['monday', 'tuesday'] as const)(
+    'restores its snapshot %s with the same checksum',
+    async (name) => {
+      await keelson(`snapshot restore ${name} --to from-${name}`)
+      expect(await checksum(`from-${name}`)).toBe(sums[name])
+    },
+  )
 
-  it('is offline during a move, and returns when the move is cancelled', async () => {
+  it('is offline during a move, and is available again when the move is cancelled', async () => {
     // Large enough that the move is still running when its target is paused.
     await keelson('volume create large --size 8GiB --node second')
     const { devicePath } = await replicaOf('large')
@@ -172,7 +175,7 @@ describe('an unreplicated volume with snapshots', () => {
     expect(await filesOn('e2e')).toEqual({})
   })
 
-  it('arrives although both agents and the coordinator are killed', async () => {
+  it('completes a move although both agents and the coordinator are killed', async () => {
     const { operation } = await keelson('volume move data --from second --no-wait')
     const snapshots = join(cluster.directory, 'pool-e2e', 'snapshots')
     await until('the first snapshot', async () => (await readdir(snapshots))[0])

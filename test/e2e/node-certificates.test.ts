@@ -168,7 +168,7 @@ it('lets a node rejoin after a month without a token, unless it was revoked', as
   })
 })
 
-it('renews an expired certificate only with its key and the machine key', async () => {
+it("renews an expired node certificate only for a caller with both its private key and the node's machine.key", async () => {
   await enrollAMonthAgo('n1')
   const { authorityPem, certificatePem, privateKeyPem } = await identityOf('n1')
   const { csrPem, privateKeyPem: otherKey } = createSigningRequest('n1')
@@ -256,7 +256,7 @@ it('lists the obstacles to retiring the old CA, and readmits a node that missed 
   ])
 })
 
-it('restores backups from during and before a rotation', async () => {
+it('restores cluster backups that were taken before and during a CA rotation', async () => {
   const agent = await startAgent('n1', await joinToken())
   await agent.connect()
   await backUp('before')

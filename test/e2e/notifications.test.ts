@@ -63,7 +63,7 @@ afterAll(async () => {
   await directory?.[Symbol.asyncDispose]()
 })
 
-it('explains why a test fails, without the secrets', async () => {
+it("explains why a test notification fails, without showing the target's secrets", async () => {
   await writeFile(path('password'), 'hunter2\n')
   const login = `--username keelson --password-file ${path('password')}`
   const addresses = '--from keelson@example.com --to ops@example.com,gone@example.com'
@@ -137,7 +137,7 @@ it('sends each receiver one message for a lost rack, and one when it is back', a
   expect(back.mail).toMatch(/^Subject: .* Resolved: 2 nodes are offline/m)
 })
 
-it('pages through PagerDuty, and changes the target to other formats', async () => {
+it('sends an alert to PagerDuty, and switches the notification target to other message formats', async () => {
   const create = `notification-target create pager --url ${receivers.webhookUrl} --format pagerduty`
   expect((await run(create)).stderr).toContain('needs --routing-key-file')
 

@@ -85,7 +85,7 @@ describe('VM placement', () => {
     for (const name of ['api-1', 'api-2', 'api-3', 'api-4']) await keelson('vm', 'delete', name)
   })
 
-  it('exits with 3 on a refusal, creates nothing, and reports it as JSON', async () => {
+  it('exits with code 3 if a VM cannot be placed, creates nothing, and reports the refusal as JSON', async () => {
     const ran = await keelson(
       ...'vm create huge --cpu 8 --memory 4TiB --disk 1GiB,replicas=2 -o json'.split(' '),
     )
@@ -103,7 +103,7 @@ describe('VM placement', () => {
   })
 })
 
-describe('explanations', () => {
+describe('placement explanations', () => {
   it('name the filter that rejected a node', async () => {
     const other = HOSTS.find((host) => host !== 'sim-a-01')!
     await answer(`node taint ${other} dedicated=db:NoSchedule`)
@@ -127,8 +127,8 @@ describe('explanations', () => {
   })
 })
 
-describe('guarantees', () => {
-  it('are kept by an enforced policy, and proven by verify', async () => {
+describe('placement guarantees', () => {
+  it('are upheld by an enforced policy, and confirmed by the verify command', async () => {
     await writeFile(
       path('policy.yaml'),
       'scope: cluster\nguarantees:\n  - {failureDomain: rack, mode: enforce}\n',
@@ -155,7 +155,7 @@ describe('guarantees', () => {
     await answer('vm delete bound')
   })
 
-  it('can be explored with what-if, which changes nothing', async () => {
+  it('can be explored with the what-if command, which changes nothing', async () => {
     const everything = async () =>
       Promise.all(['vm list', 'volume list', 'node list', 'event list'].map(listing))
 
@@ -233,7 +233,7 @@ describe('moves', () => {
     expect((await answer('vm list')).virtualMachines).toHaveLength(1)
   })
 
-  it('cluster verify passes after all moves', async () => {
+  it('"keelson cluster verify" passes after all moves', async () => {
     const verified = await keelson('cluster', 'verify')
     expect([verified.code, verified.stdout]).toEqual([0, expect.stringMatching(/^sound: /)])
   })

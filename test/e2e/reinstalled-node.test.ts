@@ -8,7 +8,7 @@ async function run(program: string, ...args: string[]): Promise<void> {
   expect(await execute(program, args, {})).toMatchObject({ code: 0 })
 }
 
-it('rejoins under its name, leaves the empty mount point alone, and then serves the same data', async () => {
+it("a reinstalled node rejoins under its name, leaves its pool's empty mount point alone, and serves the same data once it is mounted", async () => {
   await using cluster = await startEndToEnd()
   const { directory, keelson, node } = cluster
   const pool = await poolDirectory(cluster, 'pool')

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { poolDirectory, startEndToEnd } from './cluster.ts'
 
-it('backs up a volume, tests its restore, and restores the cluster state from the target', async () => {
+it('schedules back up a volume and test its restore, and the cluster state can be restored from the backup target', async () => {
   await using cluster = await startEndToEnd()
   const path = (name: string): string => join(cluster.directory, name)
 

@@ -57,7 +57,7 @@ it('a coordinator does not stand for election if a newer version has written the
   )
 })
 
-it("copies a tenant's image file to the standby", async () => {
+it("copies a tenant's image file to the standby coordinator", async () => {
   const { path } = cluster
   const node = cluster.startSimulatedNodes(1, '--ephemeral')
   onTestFinished(async () => void (await node.stop('SIGKILL')))

@@ -30,7 +30,7 @@ async function startWithMetrics(cluster: Cluster, index: number): Promise<Coordi
   }
 }
 
-it('agents reconnect to the leader when their standby hangs, and no node goes offline', async () => {
+it('agents reconnect to the leader when the standby coordinator that relays for them hangs, and no node goes offline', async () => {
   await using etcd = await startEtcd()
   await using cluster = await createCluster({
     coordinators: 2,

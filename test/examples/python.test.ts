@@ -8,7 +8,7 @@ import { poolDirectory, startEndToEnd } from '../e2e/cluster.ts'
 import { askerOf } from '../machines/life.ts'
 import { exampleEnvironment } from './environment.ts'
 
-it('the mirror follows changes, including a deletion before a coordinator restart', async () => {
+it('the Python mirror example keeps its local copy current, including a deletion before a coordinator restart', async () => {
   await using cluster = await startEndToEnd()
   const ask = askerOf((...args) => cluster.keelson(...args, '--timeout', '4m'))
   const pool = await poolDirectory(cluster, 'pool')

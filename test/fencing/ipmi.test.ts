@@ -61,7 +61,7 @@ it.each([
   expect(isOff()).toBe(false)
 })
 
-it('gives up on a BMC that hangs, and does not switch when it wakes up', async () => {
+it('gives up on a BMC that hangs, and does not switch the power when the BMC responds again', async () => {
   bmc.program.setPaused(true)
   expect(await run({ switchTo: 'Off', timeoutMs: 300 })).toMatchObject({
     state: 'Unknown',

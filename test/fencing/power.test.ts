@@ -35,7 +35,7 @@ beforeAll(async () => {
 })
 afterAll(() => started.disposeAsync())
 
-it('shows the BMC once its fencer has connected', async () => {
+it("shows a node's BMC once the fencer daemon that controls it has connected", async () => {
   const admin = await access(path('config.yaml'))
   await untilMetric('fencer_sessions 0')
   cluster.startSimulatedNodes(1, '--ephemeral')
@@ -94,7 +94,7 @@ it('switches the power from the web console', async () => {
   expect(existsSync(path('bmc/off'))).toBe(false)
 })
 
-it('drops the fencer when its token is revoked', async () => {
+it('disconnects the fencer daemon when its token is revoked', async () => {
   await keelson(`cluster token delete ${tokenId}`)
   await untilMetric('fencer_sessions 0')
   expect(await keelson(`node power status ${NODE}`)).toMatchObject({
@@ -104,7 +104,7 @@ it('drops the fencer when its token is revoked', async () => {
   await untilMetric('findings{reason="BmcUnusable",urgency="soon"} 1')
 })
 
-it("shows the problem on the node's page in the web console", async () => {
+it("shows a fencing problem on the node's page in the web console", async () => {
   await using browser = await startBrowser()
   const page = await (await newVisitor(browser)).newPage()
   await page.goto(await linkFor(path('config.yaml')))

@@ -73,7 +73,7 @@ it("lists Cozystack's resources, and writes the files that take over its tenants
   expect(await suspended('back.sh')).toBe('false 5m')
 })
 
-it('runs the examples that name a kubeconfig', async () => {
+it('runs the documented examples of the commands that take a kubeconfig', async () => {
   const { apply, directory, kubeconfig, server } = kubernetes
   const namespace = 'cozy-system'
   const labels = { 'keelson.io/bundle': 'paas-full' }

@@ -112,7 +112,7 @@ function objectsUnlessRefused(app: App, spec: App['example']): readonly AppObjec
   }
 }
 
-it("accepts the objects of each example and of each field's limits from the layer", async () => {
+it("the API server accepts the objects generated for each app's example spec, also with each field at its limits", async () => {
   const layer = await accountOf('keelson-csi', 'keelson-kubernetes')
   const problems = new Set<string>()
   const checked = new Set<string>()
@@ -180,7 +180,7 @@ it("lets a tenant and its ancestors read an app's credentials, and no other Secr
   await expect(readAs('view')).rejects.toThrow(/Forbidden/)
 })
 
-it('is not ready while old pods serve, and names the quota that refuses new ones', async () => {
+it('an app is not ready while its old pods still serve, and its status names the quota that blocks the new pods', async () => {
   await create(`${CORE}/resourcequotas`, { metadata: { name: 'few' }, spec: { hard: { pods: 1 } } })
 
   // The API server enforces a quota only after its controller has written the status.
@@ -193,14 +193,14 @@ it('is not ready while old pods serve, and names the quota that refuses new ones
   await expectState('VPN', 'office').toMatch(/^Ready/)
 })
 
-it('names a pending claim', async () => {
+it("an app's status names a PersistentVolumeClaim that is pending", async () => {
   await order('Qdrant', 'lost', { storageClass: 'absent' })
   await expectState('Qdrant', 'lost').toMatch(
     /^ClaimPending: claim qdrant-lost.*"absent" not found/,
   )
 })
 
-it('replaces an object with an immutable field, and goes on after a refusal', async () => {
+it("recreates an app's Backup object to change an immutable field, even if the update of its MariaDB object is refused", async () => {
   const group = 'k8s.mariadb.com'
   const immutable = { rule: 'self == oldSelf', message: 'field is inmutable' }
   const field = { type: 'string', maxLength: 200, 'x-kubernetes-validations': [immutable] }
@@ -231,7 +231,7 @@ it('replaces an object with an immutable field, and goes on after a refusal', as
   expect((await get('Backup')).spec.storage.s3.bucket).toBe('new')
 })
 
-it('deletes claims without an owner by label, unless the app is deleted with orphaning', async () => {
+it("deletes an app's ownerless PersistentVolumeClaims by label, unless the deletion orphans dependents", async () => {
   const claims = `${CORE}/persistentvolumeclaims`
   for (const name of ['deleted', 'orphaned', 'partly']) {
     await order('Etcd', name, {})
@@ -259,7 +259,7 @@ it('deletes claims without an owner by label, unless the app is deleted with orp
   expect(await codeOf(`${CORE}/secrets/orphaned-root`)).toBe(200)
 })
 
-it('refuses the changes that an operator cannot make', async () => {
+it('refuses changes to an app that its Kubernetes operator cannot carry out', async () => {
   const topics = (change: object) => ({
     topics: [{ name: 't', partitions: 2, replicas: 2, ...change }],
   })
@@ -293,7 +293,7 @@ it('deletes the topics of a Kafka app without their operator', async () => {
   expect(await codeOf(topic)).toBe(404)
 })
 
-it("makes a demoted MariaDB admin's Grant revocable", async () => {
+it('lists individual privileges in the Grant of a demoted MariaDB admin, so that they can be revoked', async () => {
   const grant = `${collections.get('k8s.mariadb.com/v1alpha1 Grant')}/mariadb-fixed-shop-ann`
   const setAdmins = (...admin: string[]) =>
     ask('PATCH', pathOf('MariaDB', 'fixed'), {

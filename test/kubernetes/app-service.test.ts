@@ -142,7 +142,7 @@ it("limits a tenant's token to that tenant's apps", async () => {
   await expect(shop('ApplyApp', monitoring)).rejects.toThrow(/only cluster administrators/)
 })
 
-it('lists components of bundles with the first cause', async () => {
+it('lists the components of installed bundles with their state', async () => {
   expect((await admin('ListBundleComponents', {})).components ?? []).toEqual([])
   const { apply, kubectl } = driver.kubernetes
   await apply(RELEASES)
@@ -171,7 +171,7 @@ it('deletes an app, but not in a dry run', async () => {
   })
 })
 
-it('runs the examples of the app commands', async () => {
+it('runs the documented examples of the "keelson app" commands', async () => {
   const config = join(driver.keelson.directory, 'config.yaml')
   const surroundings: Surroundings = { site: 'apps', config, localize: (line) => line }
   const { create, wait, other } = Object.groupBy(
@@ -229,7 +229,7 @@ it("issues a new tenant's kubeconfig, which works only in its namespace and unti
   )
 })
 
-it('refuses a kubeconfig with the cause, and issues none in a dry run', async () => {
+it('gives the reason when it refuses to issue a kubeconfig, and issues none in a dry run', async () => {
   const request = { tenant: 'bank', apiServer: driver.kubernetes.server }
   const issue = (fields: object) => admin('CreateKubeconfig', { ...request, ...fields })
   expect(await issue({ dryRun: true })).toEqual({})
@@ -281,7 +281,7 @@ it('creates an app from the CLI, waits for it, shows its credentials, changes an
   expect((await cli(`app show ${app}`)).stderr).toContain('there is no NATS')
 })
 
-it('names what blocks an app when the wait ends', async () => {
+it('names what blocks an app when the wait for its readiness ends', async () => {
   const app = 'tenant-bank/Postgres/db'
   expect(await cli(`app create ${app} --no-wait`)).toMatchObject({ code: 0 })
 
@@ -292,7 +292,7 @@ it('names what blocks an app when the wait ends', async () => {
   })
 })
 
-it("gives a database an address for only its own tenant's routers", async () => {
+it('gives a database an address that only the routers of its own tenant may reach', async () => {
   const { kubectl } = driver.kubernetes
   const slowly = { interval: 500, timeout: 60_000 }
   const specOf = async (object: string) =>

@@ -55,7 +55,7 @@ async function shows(expected: RegExp, ...args: readonly string[]): Promise<stri
 
 const conditions = ['-o', 'jsonpath={.status.conditions}'] as const
 
-it('has a kind for every file, with a description of each field', async () => {
+it('serves an app kind for every app definition file, with a description of each field', async () => {
   const files = readdirSync(join(import.meta.dirname, '../../bundles/apps'))
   for (const file of files) {
     const text = readFileSync(join(import.meta.dirname, '../../bundles/apps', file), 'utf8')
@@ -66,7 +66,7 @@ it('has a kind for every file, with a description of each field', async () => {
   await shows(/Volume size per replica/, 'explain', 'postgres.spec.size')
 })
 
-it('creates objects that the API server accepts', async () => {
+it('creates Kubernetes objects for apps that the API server accepts as valid', async () => {
   const { ask } = driver.kubernetes
   const own = ['v1', 'apps/v1', 'batch/v1', 'policy/v1', 'networking.k8s.io/v1']
   const made = everything()

@@ -67,7 +67,7 @@ it("installs Flux on an empty cluster, and creates the bundle's HelmReleases", a
   expect(secrets).toContain('sh.helm.release.v1.flux.v1')
 })
 
-it('changes nothing the second time, and keeps the answers', async () => {
+it('a second installation of the bundle changes nothing, and keeps the answers given to the first', async () => {
   const again = await bundle('apply', '--no-wait', own)
   expect(again.stdout).toMatch(/^flux +1.0.0 +as it is/m)
   expect(again.stdout).toMatch(/^metallb +0.16.1 +as it is/m)

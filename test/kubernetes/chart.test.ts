@@ -57,7 +57,7 @@ it.each(['', 'prometheus', 'victoria-metrics'])(
   },
 )
 
-it('applies its values', async () => {
+it('the Helm chart applies the given values to the objects that it renders', async () => {
   const chart = await render(
     'coordinator.nodes={a,b,c,d,e}',
     'agent.kubeletDir=/var/lib/k0s/kubelet/',
@@ -97,6 +97,6 @@ it.each([
   ['image.registry=https://r.example', /match pattern/],
   ['coordinator.nodes={a,b}', '1, 3 or 5 nodes'],
   ['layer.replica=3', /not allowed/],
-])('refuses %s', async (value, problem) => {
+])('the Helm chart refuses the value %s', async (value, problem) => {
   await expect(render(value)).rejects.toThrow(problem)
 })

@@ -8,7 +8,7 @@ beforeAll(async () => {
 })
 afterAll(() => kubernetes?.[Symbol.asyncDispose]())
 
-it('runs a pod after each of its parts was killed', async () => {
+it('the Kubernetes control plane of the tests still runs a pod after each of its components was killed', async () => {
   const { apply, kill, kubectl } = kubernetes
   const annotations = { 'kwok.x-k8s.io/node': 'fake' }
   await apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'n1', annotations } })

@@ -167,7 +167,7 @@ const COPIES = [
 ] as const
 
 it.each(COPIES)(
-  'keeps the data of pods on %s over a killed agent and copies',
+  'keeps pod data on %s when the agent is killed and the volume is copied',
   async (fsType, copyMib) => {
     const volumeCapability = {
       accessMode: { mode: 1 },

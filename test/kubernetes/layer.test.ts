@@ -104,7 +104,7 @@ it('publishes nodes, pools and volumes as Kubernetes objects while they exist', 
   expect(await kubernetes.kubectl('explain', 'volumes.status')).toMatch(/Nodes that hold a replica/)
 })
 
-it('keeps a StorageClass for each Keelson class, plus local and replicated', async () => {
+it('maintains a StorageClass for each Keelson storage class, plus the classes "local" and "replicated"', async () => {
   await shows(
     /^local +csi\.keelson\.io +Delete +WaitForFirstConsumer +true/m,
     'get',
@@ -122,7 +122,7 @@ it('keeps a StorageClass for each Keelson class, plus local and replicated', asy
   )
 })
 
-it('leaves a StorageClass alone that Keelson does not manage', async () => {
+it('does not touch a StorageClass that Keelson does not manage', async () => {
   const foreign = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', provisioner: 'other' }
   await kubernetes.apply({ ...foreign, metadata: { name: 'silver' } })
   await cluster.keelson('class', 'create', 'silver', '--replicas', '1')

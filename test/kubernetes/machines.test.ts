@@ -216,7 +216,7 @@ it('accepts Cozystack manifests, including the older VirtualMachine kind', async
   }
 })
 
-it('refers to types and preferences that KubeVirt has', async () => {
+it('refers only to instance types and preferences that exist in KubeVirt', async () => {
   const group = 'instancetype.kubevirt.io/v1beta1'
   await driver.kubernetes.apply(
     {
@@ -246,7 +246,7 @@ it('refers to types and preferences that KubeVirt has', async () => {
   await shows(/^LoadBalancer$/, ...service)
 })
 
-it('keeps a VM off after virtctl stop, also one of the older kind', async () => {
+it('keeps a VM off after "virtctl stop", also a VM of the older VirtualMachine kind', async () => {
   await stopAndStart('vm-instance-old', await kubectl(...statusOf('old', 'machine')))
 })
 
@@ -377,7 +377,7 @@ it("runs VMs that were created through Keelson's own API", async () => {
   await shows(/^((?!plain).)*$/s, 'get', 'persistentvolumeclaims,persistentvolumes', ...IN)
 })
 
-it('leaves a VM to libvirt if that is the setting, also after the setting changes', async () => {
+it('leaves a VM to libvirt if the cluster setting chose libvirt for it, even after the setting changes', async () => {
   const engine = async (...args: string[]) =>
     (await keelson('cluster', 'vm-engine', ...args, '-o', 'json')).json().status
 
@@ -493,7 +493,7 @@ it('migrates VMs off a drained node, even with a pending restart', async () => {
   await shows(new RegExp(`^(?!${other}$)sim-`), ...place)
 })
 
-it("starts a VM that fills its quota, and turns KubeVirt's migration into a move", async () => {
+it("starts a VM that uses its tenant's whole quota, and carries out a migration requested by KubeVirt as a Keelson move", async () => {
   const { apply, ask } = driver.kubernetes
   const namespace = 'tenant-full'
   await apply({

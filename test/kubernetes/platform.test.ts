@@ -126,7 +126,7 @@ it('routes pod logs to a tenant while it has its own monitoring', async () => {
   await expect.poll(outputs).toBeUndefined()
 })
 
-it('reports the fields of a Tenant that do nothing', async () => {
+it('reports which fields of a Tenant have no effect', async () => {
   await put(app('Tenant', 'shop', { gateway: true, schedulingClass: 'gold' }))
   await expect
     .poll(async () => JSON.stringify((await get(`${TENANTS}/shop`)).status))
@@ -176,7 +176,7 @@ it('accepts the subnets of a VPC as a map or a list, and validates both', async 
   }
 })
 
-it("deletes a tenant cluster's load balancers and snapshots, and no other's", async () => {
+it('deletes the load balancers and snapshots of a tenant cluster, but not those of other clusters', async () => {
   const { ask } = driver.kubernetes
   const path = `/apis/${APPS}/namespaces/tenant-root/kuberneteses`
   await create(path, app('Kubernetes', 'a', {}))
@@ -284,7 +284,7 @@ it('refuses to delete an Etcd that holds the data of a cluster', async () => {
   await expect.poll(() => refusal()).toBeUndefined()
 })
 
-it("keeps a SeaweedFS from releasing another one's bucket", async () => {
+it("refuses to let one tenant's SeaweedFS remove the finalizer from another tenant's bucket", async () => {
   const cosi = 'objectstorage.k8s.io/v1alpha1'
   await createClusterKind(cosi, 'Bucket')
   await create(`/apis/${cosi}/buckets`, {

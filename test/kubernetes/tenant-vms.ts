@@ -17,7 +17,8 @@ interface ListedVm {
 
 /** Registers the tests. The tenant "test" must have only running VMs. */
 export function tenantVmTests(driver: () => Driver): void {
-  it('gives KubeVirt the keys, user data and addresses of vm create', () => passesSeed(driver()))
+  it('passes the keys, user data and addresses from "keelson vm create" to KubeVirt', () =>
+    passesSeed(driver()))
   it('keeps every VM of a suspended tenant stopped', () => suspendsVms(driver()))
   it('deletes the cloud-init Secrets with their VM', () => deletesSeed(driver()))
 }

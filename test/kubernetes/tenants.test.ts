@@ -223,7 +223,7 @@ it('lets a suspended tenant and its descendants only read, until it is resumed',
   await shows(/created/, ...create, ...admin)
 })
 
-it('shares one quota among claims, and concurrent volumes and child tenants', async () => {
+it('enforces one tenant quota across PersistentVolumeClaims and concurrently created volumes and child tenants', async () => {
   const { apply } = driver.kubernetes
   const part = 32n * MIB
   const quota = 10n * part
@@ -362,7 +362,7 @@ it('manages a tenant from Kubernetes once its read-only label is removed', async
   await expect(recordOf('moved')).rejects.toThrow(/"moved" does not exist/)
 })
 
-it('deletes a tenant tree leaves first, but no resource that was created in Keelson', async () => {
+it('deletes a tree of tenants from the bottom up, but deletes no resource that was created in Keelson', async () => {
   const { apply } = driver.kubernetes
   await apply(tenantOf('tenant-root', 'gone'))
   await says('tenant-root', 'gone', /^can be used$/)
@@ -421,7 +421,7 @@ it("runs the manual's tenant examples", async () => {
   expect(ran.stdout).toMatch(/^tenant-root +acme +tenant-acme +True +can be used/m)
 })
 
-it('leaves the API group to Cozystack while Cozystack serves it', async () => {
+it("does not take over Cozystack's API group while Cozystack still serves it", async () => {
   const name = 'v1alpha1.apps.cozystack.io'
   const service = { name: 'cozystack-api', namespace: 'cozy-system' }
   const labels = { 'kube-aggregator.kubernetes.io/automanaged': null }

@@ -102,7 +102,7 @@ it.each([
   expect(await createPod(`more-${node}`, node, 5 * GIB)).toContain('Insufficient memory')
 })
 
-it('gives VMs only the memory that pods leave, and withholds that too', async () => {
+it('gives a new VM only the memory that pods leave free, and then withholds that memory from pods', async () => {
   const create = (size: string) =>
     keelson(`vm create second --cpu 1 --memory ${size} --node ${vm.node},${vm.standbyNode}`)
 
@@ -127,7 +127,7 @@ it('returns the memory of deleted VMs to pods', async () => {
   }
 })
 
-it('replaces a placeholder that cannot be resized', async () => {
+it('replaces the placeholder pod that reserves VM memory if the pod cannot be resized', async () => {
   const create = (name: string) =>
     keelson(`vm create ${name} --cpu 1 --memory 1GiB --node ${vm.node},${vm.standbyNode}`)
 

@@ -107,7 +107,7 @@ it('takes a screenshot, and ends the console session when the VM stops', async (
   await expect.poll(refusal).toContain('the console is available only while it is running')
 })
 
-it('accepts a repeated image create from the same file, and deletes the file with the image', async () => {
+it('accepts a repeated "image create" from the same file, and deletes the stored file with the image', async () => {
   const files = () => readdir(join(cluster.directory, 'coordinator/images'))
   const [sum] = await files()
   const from = ['--from', join(cluster.directory, 'coordinator/images', sum!)]

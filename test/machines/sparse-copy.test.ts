@@ -83,14 +83,14 @@ beforeAll(async () => {
 })
 afterAll(() => started.disposeAsync())
 
-it('allocates only the data of a read-only disk', async () => {
+it('migrating a read-only disk allocates space only for its data', async () => {
   await ask('volume migrate fixed --pool main')
 
   expect((await readVolume('fixed')).equals(DATA)).toBe(true)
   expect(allocatedBytesOf('fixed')).toBeLessThan(5 * MIB)
 })
 
-it('erases copied data that the guest zeroes, during a copy and before its retry', async () => {
+it('erases already copied data that the guest zeroes, either during the copy or before the copy is retried', async () => {
   const { operation } = await ask('volume migrate data --pool main --bandwidth 1MiB --no-wait')
   const job = (): string => cluster.libvirt.virsh('blockjob', domain, 'sda', '--raw')
   const copiedBytes = (): number => Number(/cur=(\d+)/.exec(job())?.[1] ?? 0)
@@ -141,16 +141,19 @@ it('resumes the guest on the old copy if the agent dies before the copy is compl
   await expectWritingGuest(1)
 })
 
-it.each(['after --disk-only', 'after --shallow'])('survives a killed agent %s', async (fault) => {
-  const operation = await migrateWithFault('root', fault)
-  cluster.agent = cluster.startAgent()
+it.each(['after --disk-only', 'after --shallow'])(
+  'a disk migration survives an agent that is killed %s',
+  async (fault) => {
+    const operation = await migrateWithFault('root', fault)
+    cluster.agent = cluster.startAgent()
 
-  await untilEnded(operation)
-  await expectWritingGuest(1)
-  await ask('volume migrate root --pool thick')
-})
+    await untilEnded(operation)
+    await expectWritingGuest(1)
+    await ask('volume migrate root --pool thick')
+  },
+)
 
-it('restarts on the old copy if QEMU dies while it has the overlay', async () => {
+it("restarts the VM on the old copy of its disk if QEMU dies while it uses the migration's overlay", async () => {
   const operation = await migrateWithFault('root', 'after --disk-only')
   cluster.libvirt.killVm(domain)
   cluster.agent = cluster.startAgent()

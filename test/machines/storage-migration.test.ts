@@ -86,7 +86,7 @@ it('moves a disk that is being written, and keeps it thin', async () => {
   expect(statSync(join(directory, file)).blocks - count).toBeLessThan(4096)
 })
 
-it('limits the bandwidth, and can be cancelled', async () => {
+it('a disk migration obeys its bandwidth limit, and can be cancelled', async () => {
   const { operation } = await ask('volume migrate data --pool other --bandwidth 1MiB --no-wait')
   const job = (): string => cluster.libvirt.virsh('blockjob', domain, 'vdb', '--raw').trim()
   await expect.poll(job, { interval: 500 }).toContain('bandwidth=1\n')
@@ -95,7 +95,7 @@ it('limits the bandwidth, and can be cancelled', async () => {
   expect(await poolOf('data')).toBe('main')
 })
 
-it('stays on the old copy if the new one cannot be written', async () => {
+it('keeps the VM on the old copy of its disk if the new copy cannot be written', async () => {
   const path = await poolDirectory(cluster, 'small')
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=256M', 'tmpfs', path])
   started.defer(() => void execFileSync('umount', ['--lazy', path]))
@@ -112,7 +112,7 @@ it('stays on the old copy if the new one cannot be written', async () => {
 })
 
 it.each(['before --pivot', 'after --pivot', 'before resume'])(
-  'survives a killed agent %s',
+  'a disk migration survives an agent that is killed %s',
   async (point) => {
     const { operation, pool } = await migrateUntilKilled(point)
     cluster.agent = cluster.startAgent()
@@ -122,7 +122,7 @@ it.each(['before --pivot', 'after --pivot', 'before resume'])(
   },
 )
 
-it('restarts on the old copy if QEMU dies between its switch and the record of it', async () => {
+it('restarts the VM on the old disk if QEMU dies after switching to the new disk but before that is recorded', async () => {
   const { operation, pool } = await migrateUntilKilled('after --pivot')
   const { count } = await readBlocks(readRoot)
   cluster.libvirt.killVm(domain)
@@ -133,7 +133,7 @@ it('restarts on the old copy if QEMU dies between its switch and the record of i
   expect((await readRoot()).readUInt32LE((count + 1) * 512 + 4)).toBe(count + 1)
 })
 
-it('empties a pool of a read-only disk, the TPM state and an unused volume', async () => {
+it('empties a pool by migrating a read-only disk, the TPM state and an unused volume', async () => {
   await createVolume('idle', '24MiB', DATA)
   const { disks } = await untilPhase(ask, 'web', 'RUNNING')
   const firmware = disks.at(-1).volume
@@ -147,7 +147,7 @@ it('empties a pool of a read-only disk, the TPM state and an unused volume', asy
   expect(await untilWriting(readRoot)).toMatchObject({ boots: 2 })
 })
 
-it('snapshots, grows and restarts on the new copy, and frees the name with the volume', async () => {
+it('a migrated volume can be resized, snapshotted and booted from, and its name can be reused after deletion', async () => {
   const addresses = (): unknown =>
     cluster.libvirt.virsh('dumpxml', domain).match(/<address type='pci'.*|dev='vd.'|<serial>.*/g)
 

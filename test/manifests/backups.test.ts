@@ -33,7 +33,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-it('saves a private key file, never overwrites it, and exports no secret', async () => {
+it("saves a backup target's key in a private file, never overwrites that file, and exports no secret", async () => {
   const key = await readFile(path('key'), 'utf8')
   expect((await stat(path('key'))).mode & 0o777).toBe(0o600)
 
@@ -56,7 +56,7 @@ it('saves a private key file, never overwrites it, and exports no secret', async
   expect(await cluster.ok('backup-target delete nas')).toBe('backup-target/nas deleted\n')
 })
 
-it('restores the newest backup of a missing VM, and its disk only once', async () => {
+it('"backup restore --all" restores a deleted VM from its newest backup, and does not restore its disk a second time', async () => {
   await expect.poll(() => cluster.ok('volume list')).toContain('Ready')
   expect(await cluster.ok('backup create --vm web')).toMatch(
     /web-\d{8}-\d{6} +vm\/web +s3 +Ready +full/,

@@ -25,8 +25,8 @@ afterAll(() => cluster?.[Symbol.asyncDispose]())
 const withAddress = (name: string, address: string): string =>
   `{meta: {name: ${name}}, spec: {interfaces: [{name: eth0, ipAddresses: [${address}]}]}}`
 
-describe('apply', () => {
-  it('does not give a firewall rule the fields of a removed one', async () => {
+describe('keelson apply', () => {
+  it('does not carry the fields of a removed firewall rule over to another rule', async () => {
     await cluster.ok('security-group create ssh --select a=b --in tcp:8000-9000 --in tcp:22')
     await cluster.ok(
       'apply',
@@ -63,20 +63,23 @@ tenant: {meta: {name: lab}, spec: {nodeSelector: topology.kubernetes.io/rack=rac
       `virtualMachine: {meta: {name: a}, spec: {${COMPUTE}, cloudInit: {userData: "#cloud-config\\na: b: c"}}}`,
       'YAML in line 2',
     ],
-  ])('and --dry-run both refuse, changing nothing: %s', async (_, manifest, problem) => {
-    const before = await cluster.ok('export')
-    const tried = await cluster.run('apply --dry-run', manifest)
-    expect(tried.code).not.toBe(0)
-    expect(tried.stderr).toContain(problem)
-    expect(await cluster.run('apply', manifest)).toEqual(tried)
-    expect(await cluster.ok('export')).toBe(before)
-  })
+  ])(
+    'refuses a manifest with or without --dry-run, and changes nothing: %s',
+    async (_, manifest, problem) => {
+      const before = await cluster.ok('export')
+      const tried = await cluster.run('apply --dry-run', manifest)
+      expect(tried.code).not.toBe(0)
+      expect(tried.stderr).toContain(problem)
+      expect(await cluster.run('apply', manifest)).toEqual(tried)
+      expect(await cluster.ok('export')).toBe(before)
+    },
+  )
 
   it.each([
     ['--role viewer', `virtualMachine: {meta: {name: a}, spec: {${COMPUTE}}}`],
     ['--role admin --tenant shop', 'storageClass: {meta: {name: a}}'],
     ['--role admin --tenant shop', 'snapshot: {meta: {name: a}, spec: {volume: vault}}'],
-  ])('--dry-run has the permissions of its token: %s, %s', async (scope, manifest) => {
+  ])("checks the token's permissions in a dry run too: %s, %s", async (scope, manifest) => {
     const { token } = JSON.parse(
       await cluster.ok(`cluster token create --user ada ${scope} -o json`),
     )
@@ -100,7 +103,7 @@ tenant: {meta: {name: lab}, spec: {nodeSelector: topology.kubernetes.io/rack=rac
   })
 })
 
-describe('update', () => {
+describe('the update command', () => {
   it('changes a VM with a TPM, also after its storage class has changed', async () => {
     await cluster.ok('class create plain --replicas 1')
     await cluster.ok(
@@ -116,7 +119,7 @@ describe('update', () => {
     })
   })
 
-  it('changes buses, interface models and limits, which apply can set back', async () => {
+  it('changes disk buses, interface models and limits, and "keelson apply" can change them back', async () => {
     await cluster.ok('class create slow --replicas 1 --iops 500 --bandwidth 50MiB/s')
     const created = await cluster.run(
       `vm create legacy ${SMALL} --guest-os windows --disk 1GiB,class=slow,bus=sata --network lan,model=e1000e,limit=1Gbit/s`,
@@ -150,7 +153,7 @@ virtualMachine:
     expect(await specs()).toEqual(before)
   })
 
-  it("gives an applied VM the cluster's CPU model, and finds no change afterwards", async () => {
+  it("gives a VM from a manifest the cluster's CPU model, and the manifest still matches afterwards", async () => {
     const manifest = `virtualMachine: {meta: {name: preset}, spec: {${COMPUTE}}}`
     await cluster.ok('cluster vm-defaults set --cpu-model host-passthrough')
     await cluster.ok('apply', manifest)
@@ -159,7 +162,7 @@ virtualMachine:
     expect((await cluster.show('vm', 'preset')).spec.compute.cpuModel).toBe('host-passthrough')
   })
 
-  it('keeps the gateway of a widened subnet, and empties each list of a network', async () => {
+  it('keeps the gateway of a widened subnet, and can clear each list field of a network', async () => {
     const lists =
       '--dns 10.5.1.2 --ntp 10.5.1.3 --domain a.example --exclude 10.5.1.4 --route 10.9.0.0/16=10.5.1.9 --bridge bond0'
 
@@ -177,7 +180,7 @@ virtualMachine:
     expect(spec.bridgeMappings).toBeUndefined()
   })
 
-  it('empties the lists of routers and security groups', async () => {
+  it('can clear the list fields of routers and security groups', async () => {
     await cluster.ok(`vm create web ${SMALL} --network lan`)
     await cluster.ok('router create edge --network lan --exit public --floating web')
     await cluster.ok('router update edge --network none --floating none')
@@ -189,7 +192,7 @@ virtualMachine:
     ])
   })
 
-  it('keeps the mode of a bond whose links change, and empties the lists of a bridge', async () => {
+  it('keeps the mode of a bond whose links change, and can clear the list fields of a bridge', async () => {
     await cluster.ok(
       'bridge create br --node sim-a-01 --port e0 --bond b=e1,e2 --bond-mode balance-tcp --no-wait',
     )
@@ -204,7 +207,7 @@ virtualMachine:
   })
 })
 
-describe('a repeated create', () => {
+describe('a repeated create request', () => {
   it('returns the same object for the same tenant only', async () => {
     for (const line of [
       'security-group create twice --in tcp:22',
@@ -224,7 +227,7 @@ describe('a repeated create', () => {
     }
   })
 
-  it('fails if it leaves out an optional field', async () => {
+  it('fails if it omits an optional field that the first request set', async () => {
     await cluster.ok('network create named --subnet 10.8.0.0/24 --names a.example')
     const { stderr } = await cluster.run('network create named --subnet 10.8.0.0/24')
     expect(stderr).toContain('domain is "a.example"')

@@ -43,13 +43,13 @@ it('stops and starts several VMs, and carries on after a failure', async () => {
   expect(await phases()).toEqual(['RUNNING', 'RUNNING'])
 })
 
-it('restarts a VM once that is named twice', async () => {
+it('restarts a VM only once if the command names it twice', async () => {
   const { starts = 0 } = (await cluster.show('vm', 'web-1')).status
   await cluster.ok('vm reboot web-1 web-1')
   expect((await cluster.show('vm', 'web-1')).status.starts).toBe(starts + 1)
 })
 
-it('returns at once without --wait, and waits on request', async () => {
+it('"vm stop" returns at once without --wait, and "vm wait" waits for the requested state', async () => {
   expect(await cluster.ok('vm stop web-2')).toContain('Stopping')
   expect(await cluster.ok('vm wait web-2 --for stopped')).toContain('Stopped')
 
@@ -77,7 +77,7 @@ it('keeps replicas on a node in maintenance mode', async () => {
   expect(await cluster.ok('node list sim-a-01')).not.toContain('maintenance')
 })
 
-it('sets and removes the texts of a VM', async () => {
+it('sets and removes the display name and description of a VM', async () => {
   await cluster.ok('vm update web-1 --display-name Shop --description one\ntwo')
   expect(await cluster.ok('vm show web-1')).toMatch(/Display name: +Shop\n.*\n {2}one\n {2}two\n/s)
 
@@ -90,7 +90,7 @@ it('sets and removes the texts of a VM', async () => {
   expect(await cluster.ok('vm show web-1')).not.toMatch(/Display name|Description/)
 })
 
-it('keeps unquoted text as typed, and still reads numbers', async () => {
+it('keeps unquoted text in a manifest as typed, and still parses numbers', async () => {
   const spec = '{ displayName: 2.50, priority: 0x10, compute: { vcpus: 2.0, memoryBytes: 4G } }'
   const labels =
     '{ version: 1.10, site: 0421, commit: 12e3, live: True, 1.0: a, 1.00: b, null: 010, ok: yes, day: 2026-12-01 }'
@@ -136,7 +136,7 @@ it.each([
   })
 })
 
-it('warns at a terminal of a tenant that does not exist', async () => {
+it('warns about a tenant that does not exist when the CLI runs in a terminal', async () => {
   expect(await atTerminal('volume create a --size 1GiB --tenant shpo --dry-run')).toContain(
     'check the spelling',
   )

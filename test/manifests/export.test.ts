@@ -21,14 +21,14 @@ beforeAll(async () => {
 })
 afterAll(() => source?.[Symbol.asyncDispose]())
 
-it('has every kind, and no diff from its hand-written manifest', async () => {
+it('the test cluster has every resource kind, and does not differ from the manifest that it was built from', async () => {
   const subjects = await source.ok('export -o name')
   expect(new Set(subjects.match(/^[^/\n]+/gm))).toEqual(new Set(KINDS))
   expect(await source.ok('diff', MANIFEST)).toBe('')
   expect((await source.show('vm', 'web')).spec.compute.headless).toBeUndefined()
 })
 
-it('is reproduced on an empty cluster by its export', async () => {
+it("applying a cluster's export to an empty cluster reproduces its resources", async () => {
   const exported = await source.ok('export')
   await using target = await startCluster()
   await target.ok('apply', exported)
@@ -36,7 +36,7 @@ it('is reproduced on an empty cluster by its export', async () => {
   expect(await target.ok('export')).toBe(exported)
 })
 
-it('is reproduced by the output of list, even with --no-wait', async () => {
+it("applying the output of the list commands reproduces a cluster's resources, even with --no-wait", async () => {
   const lists: string[] = []
   for (const kind of KINDS) lists.push(await source.ok(`${kind} list -o yaml`))
   const listed = lists.join('---\n')

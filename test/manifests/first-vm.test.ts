@@ -78,7 +78,7 @@ it.each([
   expect(await cluster.ok(`image create ${name}`)).toContain('Ready')
 })
 
-it('gives the CLI and manifests the same defaults, and changes nothing that exists', async () => {
+it('applies the same defaults to VMs from the CLI and from manifests, and new defaults change no existing resource', async () => {
   const subnet = (name: string): string =>
     `network: {meta: {name: ${name}}, spec: {subnets: [{cidr: 10.${name === 'bare' ? 9 : 1}.0.0/24}]}}`
 
@@ -117,7 +117,7 @@ it('gives the CLI and manifests the same defaults, and changes nothing that exis
   expect((await specOf('old')).interfaces).toBeUndefined()
 })
 
-it('respects what a manifest leaves empty on purpose', async () => {
+it('adds no default interface or SSH key if the manifest has an empty list for them', async () => {
   const manifest = vmManifest('alone', 'interfaces: [], cloudInit: {sshKeys: []},')
   await cluster.ok('apply', manifest)
   const { cloudInit, interfaces } = await specOf('alone')
@@ -152,7 +152,7 @@ it("never gives a VM another owner's key, network or image", async () => {
   expect((await specOf('third')).cloudInit.sshKeys).toEqual([keyOf('admin')])
 })
 
-it('lets a VM decline the guest agent, and keeps that through changes', async () => {
+it('lets a VM opt out of the guest agent, and keeps that choice through updates', async () => {
   await cluster.ok('vm create lean --image debian-13 --no-guest-agent --halted')
   await cluster.ok('vm reinstall lean --image debian-12')
   await cluster.ok('apply', vmManifest('plain', 'cloudInit: {installGuestAgent: false},'))

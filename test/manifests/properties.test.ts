@@ -173,7 +173,7 @@ function named(stored: unknown, written: unknown, field = ''): unknown {
   )
 }
 
-it('applying A and then B equals applying B in every field that B names', async () => {
+it('applying manifest A and then B gives the same result as applying only B, in every field that B sets', async () => {
   await using cluster = await startCluster()
   let copies = 0
 

@@ -20,7 +20,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-it('keeps the prefix of a manifest that is applied again, and releases it on request', async () => {
+it("keeps a network's routed prefix when its manifest is applied again, and releases the prefix on request", async () => {
   await cluster.ok('apply', MANIFEST)
   expect(await cluster.ok('apply', MANIFEST)).toContain('is as it should be')
   expect(await subnetsOf('web')).toEqual(['10.3.0.0/24', '2001:db8:100::/64'])
@@ -52,7 +52,7 @@ it('prints the routes for the upstream router, until BGP announces them', async 
     .toMatch(/BGP speakers:\n.*\n(.* yes.*\n){3}/)
 })
 
-it("keeps a router's floating IPs out of the names that scripts use", async () => {
+it('"floating-ip list" omits floating IPs that are defined in a router from its name and JSON output', async () => {
   expect(await cluster.ok('floating-ip list -o name')).toBe('')
   expect(JSON.parse(await cluster.ok('floating-ip list -o json')).floatingIps).toEqual([])
 })

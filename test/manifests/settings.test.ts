@@ -17,7 +17,7 @@ const withVm = (memory: string): string => `
 settings: { vm.cpu-model: host-passthrough }
 virtualMachine: { meta: { name: web }, spec: { compute: { vcpus: 1, memoryBytes: ${memory} } } }`
 
-it('documents every setting, and accepts its own output as a manifest', async () => {
+it('the CLI describes every setting, and accepts its own settings output as a manifest', async () => {
   const page = readFileSync(new URL('../../docs/reference/settings.md', import.meta.url), 'utf8')
   const shown = await cluster.ok('cluster settings show -o json')
   for (const { accepts, defaultValue, name } of JSON.parse(shown).settings as Setting[]) {
@@ -52,7 +52,7 @@ it.each([
   expect(await cluster.ok('export vm settings -o name')).toBe('')
 })
 
-it('applies settings before resources, and resets one with null', async () => {
+it("applies a manifest's settings before its resources, and resets a setting whose value is null", async () => {
   await cluster.ok('apply --dry-run', withVm('1GiB'))
   expect(await exported()).toBeUndefined()
   await cluster.ok('apply', withVm('1GiB'))
@@ -61,7 +61,7 @@ it('applies settings before resources, and resets one with null', async () => {
   expect(await exported()).toBeUndefined()
 })
 
-it('restores settings that share a record from an export', async () => {
+it('applying an export restores settings that are stored together in one record', async () => {
   const values = {
     'node.offline-after': '20s',
     'replication.heal': 'off',

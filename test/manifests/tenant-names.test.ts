@@ -49,7 +49,7 @@ async function expectRunning(tenant: string): Promise<void> {
   expect(replicas[0].devicePath).toMatch(new RegExp(`/${tenant}--data$`))
 }
 
-it('applies one file with the same names for two tenants', async () => {
+it('applies one manifest in which two tenants use the same resource names', async () => {
   const file = stack('red') + stack('blue')
   expect(await cluster.ok('apply', file)).toContain('vm/blue/web created')
   await expectRunning('red')
@@ -59,7 +59,7 @@ it('applies one file with the same names for two tenants', async () => {
   expect((await cluster.run('apply --tenant red', file)).stderr).toContain('both "blue" and "red"')
 })
 
-it("creates them by CLI, with a tenant's token and with --tenant", async () => {
+it("creates resources of the same names with the CLI, both with a tenant's token and with --tenant", async () => {
   const token = await tokenOf('shop')
   for (const line of [
     'network create lan --subnet 10.1.0.0/24',
@@ -86,7 +86,7 @@ it("creates them by CLI, with a tenant's token and with --tenant", async () => {
   expect(await cluster.ok('placement explain vm shop/web')).toContain('sim-a-01')
 })
 
-it('applies a file without tenants for whoever runs it', async () => {
+it("creates the resources of a manifest that names no tenant in the caller's own tenant", async () => {
   for (const token of [undefined, await tokenOf('lab')]) {
     expect(await cluster.ok('apply', stack(), token)).toContain('vm/web created')
     await cluster.ok('diff', stack(), token)
@@ -105,14 +105,14 @@ it('applies a file without tenants for whoever runs it', async () => {
   ])
 })
 
-it('exports what it can compare again', async () => {
+it('"keelson diff" finds no difference in an export, whether of one tenant or of all', async () => {
   const exported = await cluster.ok('export --tenant red')
   expect(exported).not.toContain('blue')
   await cluster.ok('diff', exported)
   await cluster.ok('diff', await cluster.ok('export vm volume snapshot network'))
 })
 
-it('limits selectors and names to --tenant', async () => {
+it('matches selectors and names only within the tenant that --tenant names', async () => {
   expect(await cluster.ok('volume list --tenant bank -o name')).toBe('volume/bank/data\n')
   expect(await cluster.ok('vm delete -l tier=front --tenant bank --yes -o name')).toBe(
     'vm/bank/web\n',

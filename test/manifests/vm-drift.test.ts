@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { startCluster } from './cluster.ts'
 
-it('export follows the volume, and the old manifest still matches', async () => {
+it("after a disk migrates to another storage class, the VM's export shows the new class and the old manifest still matches", async () => {
   await using cluster = await startCluster()
 
   for (const name of ['slow', 'fast']) {
@@ -31,7 +31,7 @@ it('export follows the volume, and the old manifest still matches', async () => 
   expect(JSON.stringify((await cluster.show('vm', 'db')).spec)).not.toContain('slow')
 })
 
-it('apply warns of user data that a booted guest will not run', async () => {
+it('"keelson apply" warns about user data that an already booted guest will not run', async () => {
   await using cluster = await startCluster()
 
   const manifest = (userData: string): string => {

@@ -63,23 +63,26 @@ beforeAll(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 describe.each(Object.entries(LAYOUTS))('%s', (_, layout) => {
-  it('keeps one writer and every acknowledged write', () => {
+  it('the replica safety rule allows only one writer and loses no acknowledged write', () => {
     const report = search(layout, WHOLE_RULE)
 
     expect(report).toContain('errors: 0')
     expect(report).not.toMatch(/Search not completed|depth too small|out of memory/)
   })
 
-  it.each(variantsBelow(layout, 'What the rule must allow'))('allows %s', (_, variant) => {
-    expect(search(layout, variant)).toContain(`assertion violated (variant!=${variant})`)
-  })
+  it.each(variantsBelow(layout, 'What the rule must allow'))(
+    'the replica safety rule allows %s',
+    (_, variant) => {
+      expect(search(layout, variant)).toContain(`assertion violated (variant!=${variant})`)
+    },
+  )
 })
 
 describe.each(['two replicas and a tiebreaker', 'a diskless writer'] as const)('%s', (name) => {
   const layout = LAYOUTS[name]
   const parts = variantsBelow(layout, 'The parts that a run can leave out')
 
-  it.each(parts)('fails without %s', (_, variant) => {
+  it.each(parts)('the model checker finds a safety violation without %s', (_, variant) => {
     const report = search(layout, variant)
 
     expect(report).toMatch(/assertion violated .*(hasAllWrites|primary&quorate)/)

@@ -150,7 +150,7 @@ it.each([
   ['applying a firewall', APPLY_FIREWALL],
   ['deleting the NAT table', 'nft delete table inet keelson-nat'],
   ['flushing both tables', 'nft "flush table inet keelson-nat; flush table netdev keelson-nat"'],
-])('stays closed after %s while the agent is down', async (_, script) => {
+])('keeps the node unreachable for guests after %s while the agent is down', async (_, script) => {
   await agent?.stop()
   await onNode(script)
   expect(await probe()).toBe(0)
@@ -160,7 +160,7 @@ it.each([
   await untilForwarding()
 })
 
-it('closes the open link of release 0.4.0, which has no tc filter', async () => {
+it('blocks guest access to the node on a NAT link from release 0.4.0, which has no tc filter', async () => {
   await agent?.stop()
   await onNode(`tc qdisc delete dev keelson-nat clsact; ${APPLY_FIREWALL}`)
   expect(await probe()).toBe(5)
@@ -179,7 +179,7 @@ it.each([
   'ip link set keelson-nat down',
   'ip -4 address flush dev keelson-nat',
   'echo 0 >/proc/sys/net/ipv4/ip_forward',
-])('recovers from: %s', async (script) => {
+])('NAT recovers after the command: %s', async (script) => {
   await onNode(script)
   await untilForwarding()
   expect(await probe()).toBe(0)
@@ -206,17 +206,20 @@ it('applies an exception from the rules file', async () => {
 it.each([
   [`${RULES}nonsense\n`, /cannot set up NAT.*nat\.nft:\d+.*syntax error/s],
   ['', /nat\.nft does not define the table/],
-])('stays closed with an invalid rules file, and names it (%#)', async (rules, message) => {
-  await writeFile(rulesFile, rules)
-  await onNode(APPLY_FIREWALL)
-  await expect
-    .poll(report)
-    .toMatchObject({ phase: 'Failed', message: expect.stringMatching(message) })
-  expect(await probe()).toBe(0)
+])(
+  'keeps the node unreachable for guests if the rules file is invalid, and names the file (%#)',
+  async (rules, message) => {
+    await writeFile(rulesFile, rules)
+    await onNode(APPLY_FIREWALL)
+    await expect
+      .poll(report)
+      .toMatchObject({ phase: 'Failed', message: expect.stringMatching(message) })
+    expect(await probe()).toBe(0)
 
-  await writeFile(rulesFile, RULES)
-  await untilForwarding()
-})
+    await writeFile(rulesFile, RULES)
+    await untilForwarding()
+  },
+)
 
 it('reports an uplink without a carrier or a default route', async () => {
   const ports = [{ name: 'keelson-nat-br' }]

@@ -186,7 +186,7 @@ it('gives running guests a routed prefix by SLAAC, and both nodes announce it', 
   }
 })
 
-it('imports no route', async () => {
+it('the nodes import no route from the upstream BGP router', async () => {
   for (const node of nodes.hosts) {
     const socket = join(birdDirectory(node), 'bird.sock')
     const tables = await upstream.router.run('birdc', '-s', socket, 'show route table all')
@@ -289,7 +289,7 @@ it('forwards a routed floating IP, and load balancers of both families', async (
   }
 })
 
-it('connects two networks through a VM, which can send from no other range', async () => {
+it('routes between two networks through a VM, which cannot send from any other address range', async () => {
   const { meta, status } = world.state.virtualMachines.get('vpn')!
   const { vswitch } = nodes.hosts[0]!
   await vpn!.run(
@@ -326,7 +326,7 @@ it('connects two networks through a VM, which can send from no other range', asy
   expect(await arrivesFrom(db!, '10.2.0.77', vpn!, addressOf('vpn', 4))).toBe(false)
 })
 
-it('lets no foreign source out, even from a network that allows spoofing', async () => {
+it('lets no packet with a foreign source address out, even from a network that allows spoofing', async () => {
   const { spec } = world.state.table('network').get('lan')!
   world.network('lan', admitNetworkSpec({ ...spec, allowSpoofing: true }))
   await dispatch()
@@ -346,7 +346,7 @@ it('lets no foreign source out, even from a network that allows spoofing', async
   await dispatch()
 })
 
-it('keeps its sessions while the agent restarts, and restarts a BIRD that dies', async () => {
+it('keeps BGP sessions up while the agent restarts, and restarts BIRD if it dies', async () => {
   const node = nodes.hosts[0]!
   const pid = await birdPid(node)
   await speakers.get(node)!.stop()
@@ -361,7 +361,7 @@ it('keeps its sessions while the agent restarts, and restarts a BIRD that dies',
   await expect.poll(() => upstream.speakersOf(PREFIX)).toEqual(['192.0.2.21', '192.0.2.22'])
 })
 
-it('carries traffic after the loss of the gateway node with its speaker, and of all coordinators', async () => {
+it('carries traffic after the gateway node, its BGP speaker and all coordinators are lost', async () => {
   const [gateway, survivor] = nodes.hosts as [TestNode, TestNode]
   const routes = await upstream.routes()
   expect(world.state.table('router').get('edge')!.status.exitNode).toBe(gateway.node)

@@ -97,7 +97,7 @@ describe('routed ranges', () => {
     ).toThrow('198.51.100.0/24 of network "other" overlaps 198.51.100.8/30 of network "public"')
   })
 
-  it('provide floating IPs until they are used up, and the subnet only on request', () => {
+  it('supply floating IPs until they are used up; an address of the external subnet must be requested explicitly', () => {
     expect(reserve('wished', '198.51.100.9')).toBe('198.51.100.9')
     expect(['a', 'b', 'c'].map((name) => reserve(name))).toEqual([
       '198.51.100.8',
@@ -109,7 +109,7 @@ describe('routed ranges', () => {
     expect(reserve('d', '192.0.2.200')).toBe('192.0.2.200')
   })
 
-  it('stay while something is allocated from them', () => {
+  it('cannot be removed while anything is allocated from them', () => {
     reserve('www')
     world.network('lan', LAN)
 
@@ -129,7 +129,7 @@ describe('routed ranges', () => {
 })
 
 describe('a routed prefix', () => {
-  it('is kept by a repeated request, and by a client that does not know its source', () => {
+  it('is kept when the request is repeated, and when an older client omits the ipv6From field', () => {
     world.network('lan', LAN)
     const { meta, spec } = stored('lan')
     const { ipv6From: _, ...old } = spec
@@ -143,7 +143,7 @@ describe('a routed prefix', () => {
     expect(stored('lan')).toMatchObject({ spec, meta: { generation: meta.generation } })
   })
 
-  it('is reused last after its release', () => {
+  it('is the last to be allocated again after it is released', () => {
     for (const name of ['a', 'b']) world.network(name, { ipv6From: 'public' })
     world.network('a', { ...stored('a').spec, ipv6From: '' })
     for (const name of ['c', 'd', 'e']) world.network(name, { ipv6From: 'public' })
@@ -171,7 +171,7 @@ describe('a routed prefix', () => {
     )
   })
 
-  it('reaches existing VMs and their router', () => {
+  it("gives the network's existing VMs IPv6 addresses, and their router an upstream route", () => {
     world.network('lan', { subnets: LAN.subnets })
     world.router('edge', { networks: ['lan'], exit: EXIT })
     for (const name of ['web', 'db']) world.vm(name, FIRST, ['lan'])
@@ -192,7 +192,7 @@ describe('a routed prefix', () => {
     )
   })
 
-  it('waits for older agents, which would leave its VMs open', () => {
+  it('is refused until all agents are upgraded, because older agents would leave its VMs unprotected', () => {
     world.hello(SECOND, [])
     expect(() => world.network('lan', LAN)).toThrow('until the agents of all nodes are upgraded')
   })
@@ -232,7 +232,7 @@ describe('static routes', () => {
     ['169.254.0.0/16', 'reserved for the metadata service'],
   ])('cannot lead to %s', (destination, message) => expect(route(destination)).toThrow(message))
 
-  it("need a VM in the router's networks, and cannot cover a peer's", () => {
+  it("need a next-hop VM in one of the router's networks, and cannot overlap a peer router's subnet", () => {
     expect(route('10.9.0.0/16', 'stranger')).toThrow('needs VM "stranger" in one of')
 
     const routes = [{ destination: '10.2.0.0/16', virtualMachine: 'vpn' }]
@@ -242,7 +242,7 @@ describe('static routes', () => {
     )
   })
 
-  it('leave the gateway only where SNAT hides them', () => {
+  it('let their address ranges send out through the gateway only if SNAT hides those addresses', () => {
     const routes = ['10.9.0.0/16', 'fd00:9::/64'].map((destination) => ({
       destination,
       virtualMachine: 'vpn',
@@ -258,7 +258,7 @@ describe('static routes', () => {
     expect(allowed(true)).toEqual(['10.1.0.0/24', '2001:db8:100::/64'])
   })
 
-  it('do not pass to the next VM of the same name', () => {
+  it('are not inherited by a new VM with the name of their former next-hop VM', () => {
     route('10.9.0.0/16')()
     world.run('DeleteVirtualMachine', 'vpn', { name: 'vpn', keepVolumes: false, force: true })
     expect(world.state.table('router').get('edge')!.spec.routes).toBeUndefined()
@@ -306,7 +306,7 @@ describe('BGP', () => {
     world.tell()
   })
 
-  it('gives the nodes with the bridge the same routes, of allocated addresses only', () => {
+  it('gives every node that has the bridge the same routes, which cover only allocated addresses', () => {
     world.network('lan', LAN)
     world.network('private', { subnets: [subnet('2001:db8:200::/64')] })
     world.vm('web', FIRST, ['lan'])
@@ -329,7 +329,7 @@ describe('BGP', () => {
     expect(announced(FIRST)).toEqual([])
   })
 
-  it('reports sessions that are down, and a lone speaker', () => {
+  it('reports sessions that are down, and reports when only one node is a BGP speaker', () => {
     const down = { phase: 'Pending', message: 'no session with 192.0.2.1' } as const
     for (const node of GATEWAYS) report(node, down)
     expect(reasons()).toEqual(['BgpDown'])
@@ -342,7 +342,7 @@ describe('BGP', () => {
     expect(reasons()).toEqual(['BgpNotRedundant'])
   })
 
-  it('keeps the password out of the network, and deletes it with the network', () => {
+  it('stores the password outside the network resource, and deletes it with the network', () => {
     const set = (bgpPassword: string) => () =>
       world.run('SetNetworkSecrets', 'public', { name: 'public', bgpPassword })
 

@@ -45,7 +45,7 @@ it("forwards a VM's packets after a restart has replaced its link", async () => 
   }
 })
 
-it('leaves a tap device up that was set up while the switch opened it', async () => {
+it('a tap device stays up if it is brought up just while Open vSwitch is opening it', async () => {
   const ovs = await createTestSwitch()
   onTestFinished(() => ovs.stop())
   await ovs.start('server')

@@ -123,7 +123,7 @@ afterAll(async () => {
 })
 
 // First, because the log summarizes refusals after 30 in a minute.
-it('records sign-ins and refusals in the audit log, with the person', async () => {
+it("records successful and refused sign-ins in the audit log, with the user's identity", async () => {
   const page = openConsole()
   await expect(page.signIn('eve')).rejects.toThrow('403')
   await expect(page.finish({ flowToken: 'none' })).rejects.toThrow('401')
@@ -146,8 +146,8 @@ it('records sign-ins and refusals in the audit log, with the person', async () =
   for (const secret of [CLIENT_SECRET, flowToken, 'kut.']) expect(whole).not.toContain(secret)
 })
 
-describe('the code flow', () => {
-  it('gives the role and tenant of a group, and redeems a code once', async () => {
+describe('the authorization code flow', () => {
+  it("grants the role and tenant of the user's group, and accepts each code only once", async () => {
     const page = openConsole()
     const response = await page.authorize('lee')
     await page.finish(response)
@@ -207,7 +207,7 @@ describe('the code flow', () => {
     await expect(openConsole().signIn(user, tenant)).rejects.toThrow(message)
   })
 
-  it('begins by way of a standby, and finishes after a failover', async () => {
+  it('can begin through a standby coordinator, and finish after a leader change', async () => {
     await using etcd = await startEtcd()
     const config = join(site.path, 'shared.yaml')
     const startOn = (port: number, ...flags: string[]): Promise<Coordinator> =>
@@ -237,7 +237,7 @@ describe('the code flow', () => {
 })
 
 describe('a session', () => {
-  it('needs no provider, while a new sign-in says that it is down', async () => {
+  it('keeps working while the OIDC provider is down, whereas a new sign-in reports the outage', async () => {
     const page = openConsole()
     await page.signIn('ada')
     provider.faults = { isDown: true }

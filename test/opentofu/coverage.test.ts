@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { readText } from '../docs/markdown.ts'
 import { appliedKinds } from './kinds.ts'
 
-it('the provider, its test and its page have every kind that apply has', async () => {
+it('the OpenTofu provider, its test and its manual page cover every resource kind that "keelson apply" supports', async () => {
   const kinds = await appliedKinds()
   const source = readText('deploy/opentofu/internal/provider/kinds.go')
   const listed = [...source.matchAll(/message: +"(\w+)"/g)]

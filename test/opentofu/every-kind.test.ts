@@ -22,7 +22,7 @@ beforeAll(async () => {
 })
 afterAll(() => started.disposeAsync())
 
-it('creates every kind, and then plans nothing', async () => {
+it('creates a resource of every kind, after which the plan shows no changes', async () => {
   await tofu.write(FIRST)
   await tofu.ok('apply')
   expect((await cluster.show('volume', 'shop/again')).status.phase).toBe('VOLUME_PHASE_READY')
@@ -36,7 +36,7 @@ it('creates every kind, and then plans nothing', async () => {
   await tofu.expectNoChanges()
 })
 
-it('reads every kind with both data sources', async () => {
+it("reads resources of every kind with both of the kind's data sources", async () => {
   await using reader = await createWorkspace({ KEELSON_CONFIG: cluster.config })
   const kinds = await appliedKinds()
   const blocks = kinds.map(({ type }) => {
@@ -59,7 +59,7 @@ it('reads every kind with both data sources', async () => {
   }
 })
 
-it('imports every kind without changing the cluster', async () => {
+it('imports a resource of every kind without changing the cluster', async () => {
   const before = await cluster.ok('export')
   await tofu.forgetAndImport()
 
@@ -74,7 +74,7 @@ it('imports every kind without changing the cluster', async () => {
   await tofu.expectNoChanges()
 })
 
-it('changes every kind in place', async () => {
+it('updates a resource of every kind in place', async () => {
   await tofu.write(SECOND)
   const output = await tofu.ok('apply')
   expect(output).toMatch(/0 added, \d+ changed, 0 destroyed/)
@@ -89,7 +89,7 @@ it('changes every kind in place', async () => {
   await tofu.expectNoChanges()
 })
 
-it('assigns the same floating IP to a VM that it has replaced', async () => {
+it('assigns the same floating IP to a VM after OpenTofu has replaced the VM', async () => {
   const { spec, status } = await cluster.show('floating-ip', 'shop/www')
   expect(spec.virtualMachine).toBe('web')
   const output = await tofu.ok('apply -replace=keelson_virtual_machine.web')
@@ -100,7 +100,7 @@ it('assigns the same floating IP to a VM that it has replaced', async () => {
   })
 })
 
-it('destroys every kind', async () => {
+it('"tofu destroy" deletes the resources of every kind', async () => {
   await tofu.ok('destroy')
   expect(await cluster.ok('export')).toBe(emptyCluster)
 })

@@ -47,7 +47,7 @@ it('applies a tenant, a network and 20 VMs while the leader is killed', async ()
   await tofu.expectNoChanges()
 })
 
-it('changes the VMs in place', async () => {
+it('updates the 20 VMs without replacing them', async () => {
   const before = await listVms()
   await tofu.write(EXAMPLE.replace('default = 1', 'default = 2'))
   expect(await tofu.ok('apply')).toContain('0 added, 20 changed, 0 destroyed')
@@ -75,12 +75,12 @@ it("reverts drift, and ignores another tenant's resources with the same names", 
   expect(withShortNames(await cluster.ok('export --tenant shop'))).toBe(withShortNames(before))
 })
 
-it('imports everything into a new state', async () => {
+it('imports all existing resources into a new OpenTofu state', async () => {
   await tofu.forgetAndImport()
   expect(await tofu.ok('apply')).toContain('22 imported, 0 added, 0 changed, 0 destroyed')
 })
 
-it('leaves nothing after destroy', async () => {
+it('"tofu destroy" leaves no resource behind', async () => {
   expect(await tofu.ok('destroy')).toContain('22 destroyed')
   expect(await cluster.ok('export')).toBe(emptyCluster)
 })

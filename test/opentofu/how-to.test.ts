@@ -9,7 +9,7 @@ import { readText } from '../docs/markdown.ts'
 import { startCluster } from '../manifests/cluster.ts'
 import { createWorkspace, REQUIRED_PROVIDERS } from './workspace.ts'
 
-it("the how-to's configuration applies as printed, and cannot be half destroyed", async () => {
+it("the how-to's configuration applies as printed, and a destroy already fails in the plan while a volume is protected", async () => {
   const { file } = findCatalogImage('debian-13')!
   const image = Buffer.alloc(2 ** 20, 1)
   await using mirror = createServer(({ url = '' }, response) => {

@@ -107,7 +107,7 @@ it.each<[string, Variables, string?]>([
   expect(await attempt(change, replace)).toContain(message)
 })
 
-it("keeps a VM's address known through an update", async () => {
+it("the plan for a VM update shows the VM's address as a known value", async () => {
   expect(await attempt({ label: 'b', vcpus: 2, computed: 'vcpus' })).toBe('')
 })
 
@@ -120,7 +120,7 @@ it('sets and removes a description and display name', async () => {
   }
 })
 
-it('checks new resources together against a quota and the capacity', async () => {
+it("the plan checks the sum of all new resources against the quota and the cluster's capacity", async () => {
   await using own = await createWorkspace({ KEELSON_CONFIG: cluster.config })
   const write = (quotaGib: number, count: number, size = '2GiB') =>
     own.write(`${REQUIRED_PROVIDERS}
@@ -157,7 +157,7 @@ it('checks new resources together against a quota and the capacity', async () =>
   await expectRefusal(/Error: Keelson would refuse this change .* pool/)
 })
 
-it('applies every accepted plan of random changes, and deletes only the data that it names', async () => {
+it('every accepted plan of random changes can be applied, and deletes only the data that the plan names', async () => {
   const rng = seededRng(SEED)
   const pick = <T>(values: readonly T[]): T => values[Math.floor(rng.next() * values.length)]!
   let passed = 0

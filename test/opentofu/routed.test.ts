@@ -92,7 +92,7 @@ beforeAll(async () => {
 })
 afterAll(() => started.disposeAsync())
 
-it('creates routed networks, and does not take an allocated prefix for drift', async () => {
+it('creates routed networks, and does not report an allocated prefix as drift', async () => {
   await tofu.write(CONFIGURATION)
   await tofu.ok('apply')
 
@@ -112,7 +112,7 @@ it('creates routed networks, and does not take an allocated prefix for drift', a
   await tofu.expectNoChanges()
 })
 
-it('keeps the prefix when another subnet changes', async () => {
+it("keeps a network's routed prefix when another of its subnets changes", async () => {
   await tofu.write(CONFIGURATION.replace('10.4.0.0/24', '10.5.0.0/24'))
   await tofu.ok('apply')
 
@@ -129,7 +129,7 @@ it('turns BGP off and releases a prefix when their arguments are removed', async
   await tofu.expectNoChanges()
 })
 
-it('destroys all of it', async () => {
+it('"tofu destroy" deletes all resources of the routed networks', async () => {
   await tofu.ok('destroy')
 
   expect(await cluster.ok('export')).toBe(emptyCluster)

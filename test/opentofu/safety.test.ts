@@ -110,7 +110,7 @@ it('keeps an imported VM through a migration, a new disk and new user data', asy
   expect(await tofu.refused('plan')).toContain('disks[0].new_volume.spec.replicas is 3')
 })
 
-it("works with a tenant's token, and replaces a resource without data", async () => {
+it("works with a tenant's token, and plans to replace a schedule, which holds no data, when its action changes", async () => {
   await cluster.ok('tenant create shop')
   await cluster.ok('volume create /web-root --size 1GiB')
 
@@ -185,7 +185,7 @@ it('keeps an omitted SMBIOS UUID and sector size, and resets them on request', a
   expect(await applied('smbios_uuid = ""', 'sector_size_bytes = 512')).toEqual(['', 512])
 })
 
-it('plans a partly unknown argument of an imported VM only if it can apply it', async () => {
+it('refuses to plan the import of a VM until every part of its compute argument is known', async () => {
   await cluster.ok('vm create spelled --cpu 1 --memory 1GiB')
   await write(
     'import {\nto = keelson_virtual_machine.it\nid = "spelled"\n}',

@@ -17,7 +17,7 @@ const OMITTED = {
 const CALL =
   /(?:\bfile: |(?:find|require|lackOf)Tool\(|\[(?='(?:lv|vg|pv)[a-z]{4,}'))'([\w./-]+)'(?! \|)/g
 
-it('knows the package of every program that the agent names in a call', () => {
+it('every external program that the agent runs is mapped to a package', () => {
   const sources = globSync(['agent/src/**/*.ts', 'shared/src/{exec,restic}/*.ts']).filter(
     (path) => !/test|fixture|conformance/.test(path),
   )
@@ -32,7 +32,7 @@ it('knows the package of every program that the agent names in a call', () => {
   expect([...programs].filter((name) => !PACKAGE_OF.has(name))).toEqual([])
 })
 
-it('installs those packages, except for the features that the manual rules out', () => {
+it("the agent's image installs the packages of the programs that it runs, except for features documented as unsupported", () => {
   const recipe = readFileSync('deploy/image/Containerfile', 'utf8')
   const installed = /AS agent.*?apt-get install ([^&]*)/s.exec(recipe)![1]!.split(/\s+/)
   const present = [...ESSENTIAL, ...installed]

@@ -75,7 +75,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(checkout, { recursive: true, force: true }))
 
-it('builds one bundle for concurrent starts', async () => {
+it('builds only one JavaScript bundle when several programs start concurrently', async () => {
   const outputs = await Promise.all([keelson(), keelson(), keelson(), keelson()])
   expect(outputs).toEqual(Array(4).fill('one from bundle'))
   expect(bundles()).toHaveLength(1)
@@ -103,7 +103,7 @@ it('reports broken or deleted source instead of running the previous bundle', as
   await expect(keelson()).rejects.toThrow('ERR_MODULE_NOT_FOUND')
 })
 
-it('uses a current bundle in a read-only checkout, and otherwise the source', async () => {
+it('in a read-only checkout, runs the bundle if it is up to date, and otherwise the source', async () => {
   // A new mount namespace would keep the file systems of parallel tests mounted.
   async function readOnly(): Promise<string> {
     await run('mount', ['--bind', '-o', 'ro', checkout, checkout])
@@ -131,7 +131,7 @@ it('ignores compiled code that is damaged or belongs to another version', async 
   expect(await withCache()).toBe('two from bundle')
 })
 
-it('keeps text beyond ASCII', async () => {
+it('preserves non-ASCII text in the bundle', async () => {
   setWord('é…✓😀')
   expect(await keelson()).toBe('é…✓😀 from bundle')
 })
@@ -140,7 +140,7 @@ it('runs the source with KEELSON_FROM_SOURCE', async () => {
   expect(await keelson('KEELSON_FROM_SOURCE=1')).toBe('one from source')
 })
 
-it('says in one line what an installation from git needs on an old Node', async () => {
+it('explains in one line what an installation from git requires when Node.js is too old', async () => {
   write('old/node', '#!/bin/sh\necho v18.20.4')
   chmodSync(join(checkout, 'old/node'), 0o755)
   const oldNode = { PATH: join(checkout, 'old'), npm_package_resolved: checkout }

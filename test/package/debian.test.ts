@@ -28,7 +28,7 @@ afterAll(async () => {
   await directory[Symbol.asyncDispose]()
 })
 
-it('installs, starts the configured services, upgrades with existing volumes, and keeps the data', async () => {
+it('the Debian packages install, start the configured services, and keep the data of existing volumes in an upgrade', async () => {
   const state = () => host.sh('systemctl is-active keelson-coordinator keelson-agent')
 
   expect(await host.ok('dpkg -i *.deb')).toMatch(/keelson-agent starts when .*agent.env says how/)

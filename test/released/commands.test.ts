@@ -35,7 +35,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-it('knows every command and flag', async () => {
+it('the current CLI accepts every command and flag of earlier releases', async () => {
   const lines = recorded.flatMap(({ flags, names }) => [
     ...names,
     ...flags.map((flag) => `${names[0]} ${flag}`),
@@ -65,7 +65,7 @@ it('prints help for every group of commands', async () => {
   }
 })
 
-it('runs every example', async () => {
+it('the current CLI runs every example command of earlier releases', async () => {
   for (const line of examples) {
     const outcome = await runExample(cluster, line)
     if (outcome) expect.soft(isBroken(outcome), `${line}: ${outcome.stderr}`).toBe(false)
@@ -94,25 +94,28 @@ function resultOf({ code, stdout }: Outcome) {
   }
 }
 
-it.skipIf(!hasCommit(RELEASE))('gives former spellings their output and exit codes', async () => {
-  await using directory = await temporaryDirectory()
-  const released = await releasedCli(RELEASE, directory.path)
-  let compared = 0
+it.skipIf(!hasCommit(RELEASE))(
+  'former command spellings keep their output and exit codes',
+  async () => {
+    await using directory = await temporaryDirectory()
+    const released = await releasedCli(RELEASE, directory.path)
+    let compared = 0
 
-  // Streams, metrics, usage and backups change from one moment to the next. The release cannot
-  // read today's app definitions.
-  for (const line of examples.filter(
-    (one) => !/watch|follow|wait |readings|vm top|usage|cluster backup|app lint/.test(one),
-  )) {
-    // The cluster's revision can advance between the two runs.
-    await vi.waitFor(async () => {
-      const before = await runExample(cluster, line, released)
-      if (!before) return
+    // Streams, metrics, usage and backups change from one moment to the next. The release cannot
+    // read today's app definitions.
+    for (const line of examples.filter(
+      (one) => !/watch|follow|wait |readings|vm top|usage|cluster backup|app lint/.test(one),
+    )) {
+      // The cluster's revision can advance between the two runs.
+      await vi.waitFor(async () => {
+        const before = await runExample(cluster, line, released)
+        if (!before) return
 
-      expect(resultOf((await runExample(cluster, line))!), line).toMatchObject(resultOf(before))
-      compared++
-    }, 120_000)
-  }
+        expect(resultOf((await runExample(cluster, line))!), line).toMatchObject(resultOf(before))
+        compared++
+      }, 120_000)
+    }
 
-  expect(compared).toBeGreaterThan(60)
-})
+    expect(compared).toBeGreaterThan(60)
+  },
+)

@@ -34,7 +34,7 @@ async function upgradedRecords(): Promise<Records> {
   return records.set('cluster/info', JSON.stringify(info))
 }
 
-it('stored names and device names keep their meaning when another tenant uses them too', async () => {
+it('resource and device names from 0.2.0 still refer to the same objects after another tenant uses the same names', async () => {
   await using cluster = await startCluster({ checked: false })
   await cluster.restart(await upgradedRecords())
 

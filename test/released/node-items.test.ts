@@ -50,7 +50,7 @@ describe.each(['0.2.0', '0.3.0', '0.4.0'])('after an upgrade from %s', (version)
     expect(encode(desired)).toEqual(encode(ledger))
   })
 
-  it('accepts the items of all nodes', () => {
+  it('accepts the desired-state items of all nodes as valid', () => {
     const items = state.nodes
       .sortedIds()
       .flatMap((node) => deriveDesiredState(state, node).items ?? [])

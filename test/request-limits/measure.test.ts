@@ -14,7 +14,7 @@ function excesses(encoded: Buffer | string, type = CREATE): string[] {
   return [...found].map(([{ max, unit }, { path }]) => `${path}: ${max} ${unit}`)
 }
 
-it('every string, bytes, list and map of a request declares its limits', () => {
+it('every string, bytes, list and map field of a request declares its size limits', () => {
   expect(missingLimits(METHODS.map(({ parent }) => parent.file))).toEqual([])
 })
 
@@ -28,7 +28,7 @@ it('a field without limits is reported, also in a nested message', () => {
   )
 })
 
-it('every limit allows its maximum and no more, in both encodings', () => {
+it('every limit allows its maximum and no more, in both protobuf and JSON', () => {
   for (const { input } of METHODS) {
     for (const limit of limitsIn(input)) {
       for (const size of [limit.max, limit.max + 1]) {
@@ -52,7 +52,7 @@ it.each(['é', '語', '"', '\\', '\u0001'])('%j counts as one character', (chara
   }
 })
 
-it('no JSON value hides a field that follows it', () => {
+it('no JSON value makes the size check miss a field that follows it', () => {
   const long = `"sp\\u0065c" : { "storage_class":"${'a'.repeat(513)}"}`
   const key = fc.constantFrom('name', 'labels', 'spec', 'unknown')
   fc.assert(
@@ -64,7 +64,7 @@ it('no JSON value hides a field that follows it', () => {
   )
 })
 
-it('truncated JSON is left to the parser', () => {
+it('the size check leaves truncated JSON for the parser to reject', () => {
   const text = JSON.stringify({ name: 'a\n"', labels: { a: 'b' }, spec: { nodes: ['n'] }, x: [{}] })
   for (let end = 0; end < text.length; end++) expect(excesses(text.slice(0, end))).toEqual([])
 })
@@ -93,7 +93,7 @@ it('limits the nesting of a Struct', () => {
   expect(excesses(bytes, type)).toEqual(['spec: 64 levels of nesting'])
 })
 
-it('limits the total of lists that are each within their limit', () => {
+it('limits the total size of several lists, even if each is within its own limit', () => {
   const nodes: JsonValue = Array(1_000).fill('n')
   const requests = Array(256).fill({ spec: { nodes, rules: { nodes } } })
   const type = typeOf('keelson.v1.BatchCreateVolumesRequest')

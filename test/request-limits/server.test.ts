@@ -30,7 +30,7 @@ function post(name: string, request: object, token = admin): Promise<Status> {
 }
 
 // This comes first, because the audit log summarizes a flood of refusals.
-it('authenticates and audits an oversized request', async () => {
+it("checks the token of an oversized request first, and records the request's refusal in the audit log", async () => {
   const request = { name: 'audited', labels: { note: 'a'.repeat(64) } }
   expect((await post('CreateVolume', request, 'wrong')).code).toBe(CODES.UNAUTHENTICATED)
   await post('CreateVolume', request)

@@ -45,7 +45,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-it("stored names do not inflate the parent's status", async () => {
+it("oversized resource names in the stored quotas of child tenants do not inflate the parent tenant's status", async () => {
   const response = (await cluster.call('GetTenant', { name: 'shop' })) as GetTenantResponse
 
   expect(response.tenant?.status?.reservedForChildren?.volumes).toBe(12)
@@ -72,11 +72,14 @@ it.each([
   ['a longer name', 'UpdateTenant', tenant('shop-k2', `22${LONG}`), 'shop'],
   ['a new tenant', 'CreateTenant', tenant('shop-new', LONG), 'shop'],
   ['a caller who cannot see it', 'UpdateTenant', tenant('shop-k2', `2${LONG}`), 'bank'],
-])('a stored name does not exempt %s', async (_, method, request, caller) => {
-  await expect(call(method, request, caller)).rejects.toMatchObject({ reason: 'too-large' })
-})
+])(
+  'an oversized name that is already stored does not lift the size limit for %s',
+  async (_, method, request, caller) => {
+    await expect(call(method, request, caller)).rejects.toMatchObject({ reason: 'too-large' })
+  },
+)
 
-it('limits the different names in a tree of tenants', async () => {
+it('limits the number and total length of distinct quota resource names in a tree of tenants', async () => {
   const names = (prefix: string, length: number) => Array.from({ length }, (_, n) => prefix + n)
   const create = (name: string, resources: string[]) =>
     call('CreateTenant', tenant(name, ...resources), 'bank')

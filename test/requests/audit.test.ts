@@ -30,7 +30,7 @@ beforeEach(async () => {
 })
 afterEach(() => cluster[Symbol.asyncDispose]())
 
-it('records every RPC that a viewer may not call, and its denial', async () => {
+it("records a viewer's denied call in the audit log, for every RPC that viewers may not call", async () => {
   const unrecorded: string[] = []
   const { call, entries } = api
   let count = 0
@@ -59,7 +59,7 @@ it('records every RPC that a viewer may not call, and its denial', async () => {
   ])
 })
 
-it("stores the entry of each random change in the change's first transaction", async () => {
+it("stores the audit entry of each randomly generated change in that change's first transaction", async () => {
   const rng = seededRng(1)
   const draws = ['', ...TENANTS].map((tenant) => createDraw(rng, cluster.state, tenant))
   const changed = new Set<string>()
@@ -100,12 +100,12 @@ it('records each item of a batch, and no read, dry run or status report', async 
   ])
 })
 
-it('records a stream before its first message', async () => {
+it('records a streaming call in the audit log before its first message', async () => {
   await api.call('BackupCluster', {})
   expect(api.entries()).toMatchObject([{ method: 'BackupCluster', outcome: 'Succeeded' }])
 })
 
-it('keeps secrets out, even a token that is pasted as an ID', async () => {
+it('keeps secrets out of the audit log, even a token that is pasted as an ID', async () => {
   const created = await api.call('CreateUserToken', { user: 'bob', role: 'ROLE_VIEWER' })
   const token = /kut\.[0-9a-f.]+/.exec(Object.values(created as object).join())![0]
   await api.call('DeleteUserToken', { id: token }).catch(ignore)
@@ -122,7 +122,7 @@ it('keeps secrets out, even a token that is pasted as an ID', async () => {
   expect(JSON.stringify(api.entries())).not.toMatch(/hunter2|kut\./)
 })
 
-it('shows a tenant its own calls and those of its descendants, since it was created', async () => {
+it('shows a tenant only the calls that it and its descendants have made since the tenant was created', async () => {
   for (const tenant of ['', 'shop', 'shop-web', 'bank']) {
     await api.call('DeleteVolume', { name: 'x' }, adminOf(tenant)).catch(ignore)
   }
@@ -156,7 +156,7 @@ it('summarizes a flood of refusals, and still records other callers', async () =
   ])
 })
 
-it("evicts only a busy tenant's own entries, and reports the gap to those who see them", async () => {
+it('a tenant over its audit entry limit loses only its own entries, and unrelated tenants are shown no gap', async () => {
   await api.call('CreateVolume', volume('a'))
   await api.call('CreateVolume', volume('b'), adminOf('bank'))
 
@@ -211,7 +211,7 @@ it('gives a reader every entry once, across a new leader and a restored backup',
   expect(shipped.join('')).toBe('abcdef')
 })
 
-it('withholds a response whose entry cannot be stored, except a cluster backup', async () => {
+it('withholds a response if its audit entry cannot be stored, except for a cluster backup', async () => {
   await api.call('CreateVolume', volume('a'))
   const full = new KeelsonError('RESOURCE_EXHAUSTED', 'disk full')
   vi.spyOn(cluster.term().audit!, 'append').mockRejectedValue(full)

@@ -116,7 +116,7 @@ afterEach(async () => {
   expect(cluster.problems).toEqual([])
 })
 
-it('is off by default, then suggests a move, and then makes only that move', async () => {
+it('automatic rebalancing is off by default, only proposes a move in "suggest" mode, and makes one move in "apply" mode', async () => {
   expect(await simulate(HOUR, busyOn('n0'))).toEqual([])
   await set({ 'rebalance.mode': 'suggest' })
   expect(await simulate(HOUR, busyOn('n0'))).toEqual([])
@@ -131,7 +131,7 @@ it('is off by default, then suggests a move, and then makes only that move', asy
   ])
 })
 
-it('waits for its window, its budget and an offline node, and says so', async () => {
+it('automatic rebalancing waits for its time window, its move budget and an offline node, and reports why it waits', async () => {
   const load = busyOn('n0', 'n1')
   await expect(set({ 'rebalance.window': '22:00-25:00' })).rejects.toThrow('time range')
   await set({

@@ -46,8 +46,8 @@ async function runPlan(request = {}): Promise<void> {
   await cluster.wait(3)
 }
 
-describe('a target', () => {
-  it('is scanned regularly, which marks vanished backups until they are back', async () => {
+describe('a backup target', () => {
+  it('is scanned regularly, and backups that have vanished from it are marked until they reappear', async () => {
     await cluster.backUp('a')
     const [[uid, stored] = []] = cluster.store.manifests
     cluster.store.manifests.clear()
@@ -61,7 +61,7 @@ describe('a target', () => {
     expect([await findings(), await atRisk()]).toEqual([[], []])
   })
 
-  it('that a job cannot reach protects nothing, loses no record, and recovers', async () => {
+  it('is reported as failed while it is unreachable, and its backups count as unavailable until it recovers', async () => {
     await cluster.backUp('a')
     cluster.store.faults.set('Verify', 'Unreachable')
     await cluster.run('VerifyBackup', { name: 'a' })
@@ -73,7 +73,7 @@ describe('a target', () => {
     expect([await findings(), await atRisk()]).toEqual([[], []])
   })
 
-  it('has one writer, until another cluster takes it over', async () => {
+  it('is written by only one cluster, until another cluster takes it over', async () => {
     await cluster.backUp('a')
     await using second = await startBackupCluster(cluster.store, 2)
     await expect(second.call('DeleteBackup', { name: 'a' })).rejects.toThrow('another cluster')
@@ -86,7 +86,7 @@ describe('a target', () => {
     expect(backups()).toEqual(['b'])
   })
 
-  it('tells a new cluster which sources were deleted', async () => {
+  it('tells a new cluster which of the backed-up VMs and volumes had been deleted', async () => {
     await cluster.call('CreateVolume', { name: 'live', spec: { sizeBytes: MIB } })
     await cluster.backUp('a')
     await cluster.backUp('b', { volume: 'live' })
@@ -101,8 +101,8 @@ describe('a target', () => {
   })
 })
 
-describe('retention', () => {
-  it('continues after the clock was ahead, and never prefers the misdated backup', async () => {
+describe('backup retention', () => {
+  it('keeps working after the clock was set ahead, and never prefers the backup with the future date', async () => {
     await cluster.call('CreateSchedule', { name: 'plan', spec: { ...PLAN, keepLast: 2 } })
     await jump(7 * DAY_MS)
 
@@ -118,7 +118,7 @@ describe('retention', () => {
     expect(backups()).not.toContain(misdated)
   })
 
-  it('spares what may have been pinned before the cluster state was restored', async () => {
+  it('keeps older backups after a cluster state restore until the user releases them, because they may have been pinned', async () => {
     await cluster.call('CreateSchedule', { name: 'plan', spec: PLAN })
     await runPlan()
 
@@ -135,7 +135,7 @@ describe('retention', () => {
     expect([backups().length, await findings()]).toEqual([1, []])
   })
 
-  it('expires the scheduled backups of a deleted source only if asked to', async () => {
+  it('expires the scheduled backups of a deleted VM or volume only on request', async () => {
     await cluster.backUp('manual')
     await cluster.call('CreateSchedule', { name: 'plan', spec: PLAN })
     await runPlan()
@@ -164,7 +164,7 @@ describe('retention', () => {
   })
 })
 
-it('a base gives way to a volume that needs its capacity', async () => {
+it('the base snapshot for incremental backups is deleted when a volume needs its space', async () => {
   const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
   const pool = cluster.state.nodeIndex.candidates().find((one) => one.pool.spec.node === node)!
   const sizeBytes = Math.floor(provisionableBytes(pool) / MIB) * MIB
@@ -174,7 +174,7 @@ it('a base gives way to a volume that needs its capacity', async () => {
   expect(cluster.state.snapshots.size).toBe(0)
 })
 
-it("a tenant's quota counts every layer that its backups need", async () => {
+it("a tenant's quota counts every full and incremental layer that its backups depend on", async () => {
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: { backupBytes: 2_500 } } })
   await cluster.call('CreateVolume', { name: 'db', spec: { sizeBytes: MIB } }, 'shop')
 

@@ -100,7 +100,7 @@ describe('an empty cluster', () => {
   })
 })
 
-it('a restored VM cannot start early, and is deleted if a disk fails', async () => {
+it('a VM cannot start while it is being restored, and is deleted if the restore of a disk fails', async () => {
   const volumes = cluster.state.volumes.sortedIds()
   cluster.store.faults.set('Restore', 'Hang')
   await cluster.run('RestoreBackup', { backup: 'a', name: 'copy', replicas: 1 })
@@ -126,7 +126,7 @@ it('backs up and restores a VM with the most disks allowed', async () => {
   expect(cluster.status('big')?.restoredAt).toBeDefined()
 })
 
-it('refuses to back up several disks of a running VM while one is degraded', async () => {
+it('refuses to back up a running VM with several disks while one of the disks is degraded', async () => {
   const { attachments, replicas } = cluster.state.volumes.get('shop/web-root')!.status
   const peer = replicas.find(
     ({ node, role }) => role === 'Diskful' && node !== attachments![0]!.node,
@@ -139,7 +139,7 @@ it('refuses to back up several disks of a running VM while one is degraded', asy
   )
 })
 
-it('base snapshots do not keep the volumes of a deleted VM', async () => {
+it("the base snapshots of incremental backups do not keep a deleted VM's volumes from being deleted", async () => {
   await cluster.run('DeleteVirtualMachine', { name: 'web' }, 'shop')
   await cluster.wait(12)
   expect(cluster.state.volumes.idsWithPrefix('shop/')).toEqual(['shop/tools'])
@@ -148,7 +148,7 @@ it('base snapshots do not keep the volumes of a deleted VM', async () => {
 })
 
 describe('a tenant', () => {
-  it("neither sees nor uses another's backups", async () => {
+  it("can neither see nor use another tenant's backups", async () => {
     expect(await cluster.call('ListBackups', {}, 'bank')).toMatchObject({ backups: [] })
 
     for (const name of ['a', 'shop/a']) {
@@ -173,7 +173,7 @@ describe('a tenant', () => {
     })
   })
 
-  it('cannot be deleted while it has backups, which its successor would get', async () => {
+  it('cannot be deleted while it has backups, because a new tenant of the same name would inherit them', async () => {
     await cluster.call('CreateVolume', { name: 'db', spec: SIZE }, 'bank')
     await cluster.run('CreateBackup', { name: 'b', volume: 'db' }, 'bank')
     await cluster.run('DeleteVolume', { name: 'db' }, 'bank')
@@ -204,7 +204,7 @@ describe('a tenant', () => {
   })
 })
 
-describe('a target', () => {
+describe('a backup target', () => {
   const wrongKey = { name: 'nas', recoveryKey: 'cd'.repeat(32) }
 
   it('shows no secrets, and keeps its key and location', async () => {

@@ -32,7 +32,7 @@ async function createVm(...names: string[]): Promise<void> {
   await cluster.run('CreateVirtualMachine', vm('web', { disks }))
 }
 
-it('reads an attached volume on its primary, which need not suspend writes', async () => {
+it('backs up an attached volume from its primary node, which does not have to suspend writes', async () => {
   const node = await attach()
   await cluster.backUp('a')
   expect(cluster.status('a')).toMatchObject({ phase: 'Ready', disks: [{ node }] })
@@ -63,12 +63,12 @@ it('does not delay a failover when the primary is lost during the copy', async (
   await cluster.call('AttachVolume', { volume: 'data', node: other, force: true })
 })
 
-it('refuses a volume that is attached on a node without its data', async () => {
+it('refuses to back up a volume that is attached on a node without a replica', async () => {
   await attach('TieBreaker')
   await expect(cluster.backUp('a')).rejects.toThrow(/full copies.*use it on a node with a replica/)
 })
 
-it('refuses a VM with several disks while it runs, and names two ways that work', async () => {
+it('refuses to back up a running VM with several disks, and suggests two alternatives', async () => {
   await createVm('root', 'logs')
   await expect(cluster.run('CreateBackup', VM_BACKUP)).rejects.toThrow(
     /2 disks \(root, logs\).*full copies.*stop the VM, back up its volumes one by one/,

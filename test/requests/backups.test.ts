@@ -37,8 +37,8 @@ afterEach(async () => {
   expect(ended.problems).toEqual([])
 })
 
-describe('a chain', () => {
-  it('is read from a secondary, continues after growth, and keeps one base', async () => {
+describe('a chain of incremental backups', () => {
+  it('is read from a secondary replica, continues after the volume grows, and keeps only one base snapshot', async () => {
     const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
     await cluster.call('AttachVolume', { volume: 'data', name: 'data', node })
     expect(await cluster.backUp('a')).toBe(1)
@@ -57,7 +57,7 @@ describe('a chain', () => {
     ['DrainNode', () => ({ name: reader('a') })],
     ['DeleteBackup', () => ({ name: 'a' })],
     ['VerifyBackup', () => ({ name: 'a' })],
-  ])('restarts after %s has made its base useless', async (method, request) => {
+  ])('starts over after %s has made its base snapshot useless', async (method, request) => {
     await cluster.call('CreateSnapshot', { name: 'before', volume: 'data' })
     await cluster.backUp('a')
     cluster.store.faults.set('Verify', 'Damaged')
@@ -81,7 +81,7 @@ describe('a chain', () => {
     expect(cluster.status('c')).toMatchObject({ phase: 'Ready', disks: [{ layers: 3 }] })
   })
 
-  it('gives up its base if the pool has no space for another snapshot', async () => {
+  it('deletes its base snapshot if the pool has no space for another snapshot', async () => {
     const candidate = cluster.state.nodeIndex.candidates()[0]!
     const { spec } = candidate.pool
     const sizeBytes = Math.floor((provisionableBytes(candidate) * 0.4) / MIB) * MIB
@@ -91,19 +91,22 @@ describe('a chain', () => {
 })
 
 describe('a backup', () => {
-  it.each(['Upload', 'Commit'] as const)('fails with its %s, and is cleaned up', async (step) => {
-    await cluster.backUp('a')
-    cluster.store.faults.set(step, 'Full')
-    await cluster.backUp('b')
-    expect(cluster.status('b')).toMatchObject({
-      phase: 'Failed',
-      message: `on ${reader('b')}: Full`,
-    })
-    expect(cluster.store.log.at(-1)!.task).toMatchObject({ type: 'Delete', partialOnly: true })
-    await expect(cluster.call('RestoreBackup', { backup: 'b' })).rejects.toThrow('is Failed')
-    await heal()
-    expect(await cluster.backUp('c')).toBe(2)
-  })
+  it.each(['Upload', 'Commit'] as const)(
+    'fails if its %s step fails, and is cleaned up',
+    async (step) => {
+      await cluster.backUp('a')
+      cluster.store.faults.set(step, 'Full')
+      await cluster.backUp('b')
+      expect(cluster.status('b')).toMatchObject({
+        phase: 'Failed',
+        message: `on ${reader('b')}: Full`,
+      })
+      expect(cluster.store.log.at(-1)!.task).toMatchObject({ type: 'Delete', partialOnly: true })
+      await expect(cluster.call('RestoreBackup', { backup: 'b' })).rejects.toThrow('is Failed')
+      await heal()
+      expect(await cluster.backUp('c')).toBe(2)
+    },
+  )
 
   it.each(['CancelOperation', 'DeleteBackup'])('is cancelled by %s', async (method) => {
     cluster.store.faults.set('Upload', 'Hang')
@@ -132,7 +135,7 @@ describe('a backup', () => {
     })
   })
 
-  it('releases its deleted volume when the upload fails', async () => {
+  it('lets the pending deletion of its volume finish when the upload fails', async () => {
     cluster.store.faults.set('Upload', 'Hang')
     await cluster.backUp('a')
     await cluster.run('DeleteVolume', { name: 'data' })
@@ -240,7 +243,7 @@ describe('a backup', () => {
   })
 })
 
-it('runs each job once although the leader changes after every report', async () => {
+it('runs each backup job only once although the leader changes after every report from a node', async () => {
   for (const [method, request] of [
     ['CreateBackup', { name: 'a', volume: 'data' }],
     ['VerifyBackup', { name: 'a' }],
@@ -274,7 +277,7 @@ describe('a restore', () => {
     cluster.store.faults.set('Restore', 'Hang')
   })
 
-  it('overwrites nothing, and keeps users off its volume until it is complete', async () => {
+  it('overwrites no existing volume, and blocks use of the new volume until it is complete', async () => {
     await expect(cluster.call('RestoreBackup', { backup: 'a' })).rejects.toThrow('"data" exists')
     await start('RestoreBackup', { backup: 'a', name: 'copy' })
 
@@ -308,7 +311,7 @@ describe('a restore', () => {
     expect(cluster.status('a')?.damaged).toBe(phase === 'Failed')
   })
 
-  it('does not run again, and no backup is lost, when an older cluster state returns', async () => {
+  it('does not run again, and no backup is lost, when an older cluster state is restored', async () => {
     cluster.store.faults.set('Upload', 'Hang')
     await start('RestoreBackup', { backup: 'a', name: 'copy' })
     await cluster.backUp('b')
@@ -325,7 +328,7 @@ describe('a restore', () => {
     expect(cluster.status('b')?.phase).toBe('Ready')
   })
 
-  it('is never formatted by its storage class', async () => {
+  it("creates a volume that is never formatted with its storage class's file system", async () => {
     await cluster.call('CreateStorageClass', {
       name: 'ext',
       spec: { replicas: 1, filesystem: 'ext4' },

@@ -65,7 +65,7 @@ afterEach(async () => {
   expect(cluster.problems).toEqual([])
 })
 
-describe('a reinstall', () => {
+describe('a VM reinstall', () => {
   it.each([1, 2])('replaces only the boot disk, at full quota (%i replicas)', async (replicas) => {
     await createVm(replicas, { storageBytes: 24 * MIB, volumes: 2 })
     await run('ResizeVolume', { name: 'web-root', sizeBytes: 16 * MIB })
@@ -113,7 +113,7 @@ describe('a reinstall', () => {
     )
   })
 
-  it('keeps a disk with snapshots only on request, and a rollback returns to it', async () => {
+  it('needs keepVolume if the old boot disk has snapshots, and a rollback then returns the VM to the old disk', async () => {
     await createVm()
     await run('CreateVmSnapshot', { name: 'monday', virtualMachine: 'web' })
     await expect(run('ReinstallVirtualMachine', NEW)).rejects.toThrow('has snapshots')
@@ -126,16 +126,19 @@ describe('a reinstall', () => {
   it.each([
     ['ProtectVirtualMachine', 'web'],
     ['ProtectVolume', 'web-root'],
-  ])('respects %s, also after its start', async (method, name) => {
-    await createVm()
-    const operation = await begin('ReinstallVirtualMachine', NEW)
-    await begin(method, { name, enabled: true })
-    expect((await finish(operation))?.message).toContain('kept volume')
-    expect(volumes()).toContain('web-root')
-    await expect(run('ReinstallVirtualMachine', NEW)).rejects.toThrow('deletion protection')
-  })
+  ])(
+    'keeps the old boot disk after %s, even if the reinstall had already started',
+    async (method, name) => {
+      await createVm()
+      const operation = await begin('ReinstallVirtualMachine', NEW)
+      await begin(method, { name, enabled: true })
+      expect((await finish(operation))?.message).toContain('kept volume')
+      expect(volumes()).toContain('web-root')
+      await expect(run('ReinstallVirtualMachine', NEW)).rejects.toThrow('deletion protection')
+    },
+  )
 
-  it('gives the place of a kept disk in its group to the new one', async () => {
+  it('moves the anti-affinity group membership from the retained old boot disk to the new one', async () => {
     await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
     const rules = { groups: [{ name: 'pair', relation: 'RULE_RELATION_APART' }] }
     const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: 8 * MIB, rules } } }]
@@ -174,29 +177,37 @@ describe('a reinstall', () => {
 })
 
 describe('rescue mode', () => {
-  it.each(['ALWAYS', 'MANUAL', 'HALTED'])('returns to the run policy %s', async (policy) => {
-    await createVm(2, { storageBytes: 16 * MIB })
-    await run('UpdateVirtualMachine', { ...WEB, runPolicy: `RUN_POLICY_${policy}` })
+  it.each(['ALWAYS', 'MANUAL', 'HALTED'])(
+    'restores the run policy %s when it ends',
+    async (policy) => {
+      await createVm(2, { storageBytes: 16 * MIB })
+      await run('UpdateVirtualMachine', { ...WEB, runPolicy: `RUN_POLICY_${policy}` })
 
-    const { meta, spec, status } = getVm()
-    expect(await run('RescueVirtualMachine', NEW)).toMatchObject({ phase: 'Succeeded' })
-    expect(await begin('RescueVirtualMachine', NEW)).toBe('')
-    expect(getVm()).toMatchObject({ spec: { disks: spec.disks }, status: { phase: 'Running' } })
+      const { meta, spec, status } = getVm()
+      expect(await run('RescueVirtualMachine', NEW)).toMatchObject({ phase: 'Succeeded' })
+      expect(await begin('RescueVirtualMachine', NEW)).toBe('')
+      expect(getVm()).toMatchObject({ spec: { disks: spec.disks }, status: { phase: 'Running' } })
 
-    const { disks } = sentToNode()
-    expect(disks.map(({ name }) => name)).toEqual(['keelson.rescue', 'root', 'data', 'cloud-init'])
+      const { disks } = sentToNode()
+      expect(disks.map(({ name }) => name)).toEqual([
+        'keelson.rescue',
+        'root',
+        'data',
+        'cloud-init',
+      ])
 
-    const seed = JSON.stringify(disks[3]!.files)
-    expect(seed).toContain(KEY)
-    expect(seed).not.toMatch(new RegExp(`${meta.uid}|/bin/sh`))
+      const seed = JSON.stringify(disks[3]!.files)
+      expect(seed).toContain(KEY)
+      expect(seed).not.toMatch(new RegExp(`${meta.uid}|/bin/sh`))
 
-    await run('UnrescueVirtualMachine', WEB)
-    expect(await begin('UnrescueVirtualMachine', WEB)).toBe('')
-    expect([getVm().spec, getVm().status.phase]).toEqual([spec, status.phase])
-    expect(volumes()).toEqual(ORIGINAL)
-  })
+      await run('UnrescueVirtualMachine', WEB)
+      expect(await begin('UnrescueVirtualMachine', WEB)).toBe('')
+      expect([getVm().spec, getVm().status.phase]).toEqual([spec, status.phase])
+      expect(volumes()).toEqual(ORIGINAL)
+    },
+  )
 
-  it('lasts through a migration and a rollback, and is in no copy', async () => {
+  it('stays active through a migration and a rollback, and a clone of the VM gets no rescue disk', async () => {
     await createVm()
     await run('RescueVirtualMachine', NEW)
 
@@ -214,7 +225,7 @@ describe('rescue mode', () => {
     expect(volumes()).toEqual(['copy-data', 'copy-root', ...ORIGINAL])
   })
 
-  it('refuses the installed image, other uses of its disk, and a second excess', async () => {
+  it("refuses the VM's installed image, any other use of the rescue disk, and a second rescue disk over the quota", async () => {
     await createVm(1, { storageBytes: 24 * MIB })
     const own = { name: 'root', newVolume: { spec: { sizeBytes: MIB } } }
     await run('CreateVirtualMachine', vm('db', { disks: [own] }))
@@ -289,8 +300,8 @@ describe('an operation that restarts the VM', () => {
   })
 })
 
-describe('a temporary volume over the quota', () => {
-  it('fails a reinstall whose old disk has become protected', async () => {
+describe('a temporary reinstall or rescue volume that exceeds the quota', () => {
+  it('makes the reinstall fail if the old boot disk becomes protected, because the quota cannot hold both', async () => {
     await createVm(1, { storageBytes: 16 * MIB })
     const operation = await begin('ReinstallVirtualMachine', NEW)
     await expect(begin('ProtectVolume', { name: 'web-root-2', enabled: true })).rejects.toThrow(
@@ -302,7 +313,7 @@ describe('a temporary volume over the quota', () => {
     expect([volumes(), getVm().status.phase]).toEqual([ORIGINAL, 'Running'])
   })
 
-  it('cannot be kept by a snapshot, and leaves no excess to a child tenant', async () => {
+  it('cannot be snapshotted, and keeps a child tenant from exceeding the quota as well', async () => {
     await createVm(1, { storageBytes: 24 * MIB })
     await cluster.call('CreateTenant', { name: 'shop-dev', spec: { quota: { storageBytes: MIB } } })
 
@@ -319,7 +330,7 @@ describe('a temporary volume over the quota', () => {
   })
 })
 
-it('a reinstall names the scheduled snapshots that it deletes, and the others expire as usual', async () => {
+it('a reinstall names the scheduled snapshots that it deletes, and the remaining snapshots expire as usual', async () => {
   await createVm(1)
   const spec = { action: 'SCHEDULE_ACTION_SNAPSHOT', cron: '@yearly', keepLast: 2 }
   await run('CreateSchedule', { name: 'h', spec })

@@ -34,7 +34,7 @@ async function list(resource: ResourceName): Promise<Item[]> {
 describe.each(RESOURCES)('$message', ({ message, noun }) => {
   const contract = contractOf(message)
 
-  it('is identified by its qualified name, and guarded by its UID', async () => {
+  it('is identified by its tenant-qualified name, and a request with the wrong UID is refused', async () => {
     const items = await list(message)
     for (const { meta } of items) {
       expect(await cluster.submit(`Get${message}`, { name: meta.qualifiedName })).toMatchObject({
@@ -62,7 +62,7 @@ describe.each(RESOURCES)('$message', ({ message, noun }) => {
 
   if (!contract.update) return
 
-  it('keeps what a mask does not name, and checks the generation', async () => {
+  it('keeps the fields that an update mask does not name, and checks the expected generation', async () => {
     const before = (await list(message))[0]!
     const { generation, qualifiedName: name, uid } = before.meta
     const { spec } = contract.message.toJSON(before) as { readonly spec: object }
@@ -172,7 +172,7 @@ describe('an idempotency key', () => {
     expect(cluster.state.revision).toBe(revision)
   })
 
-  it('neither deletes a namesake, nor brings a deleted resource back', async () => {
+  it('keeps a retried delete from deleting a new resource of the same name, and a retried create from recreating a deleted one', async () => {
     const request = { name: 'scratch', spec: SIZE }
     await once('create', 'CreateVolume', request)
     await once('delete', 'DeleteVolume', request)
@@ -183,14 +183,14 @@ describe('an idempotency key', () => {
     expect(cluster.state.volumes.get('shop/scratch')!.meta.deletionRequestedAt).toBeUndefined()
   })
 
-  it('issues no second token', async () => {
+  it('keeps a retried request from issuing a second token', async () => {
     const create = () => once('token', 'CreateUserToken', { user: 'eve', role: 'ROLE_VIEWER' }, '')
     await create()
     await expect(create()).rejects.toMatchObject({ reason: 'already-applied' })
     expect(cluster.state.userTokens.size).toBe(1)
   })
 
-  it('belongs to one accepted request of one caller, for a day', async () => {
+  it('is bound to the first accepted request that uses it, separately for each caller, and expires after a day', async () => {
     const create = (fields: object, tenant?: string) =>
       once('k', 'CreateVolume', { name: 'k', spec: SIZE, ...fields }, tenant)
 
@@ -238,7 +238,7 @@ it('claims that Kubernetes admitted beyond the quota get no volume', async () =>
   await expect(provision('pvc-3')).rejects.toMatchObject({ reason: 'over-quota' })
 })
 
-it('CheckSpec returns taints as UpdateNode stores them', async () => {
+it('CheckSpec returns taints in the same form in which UpdateNode stores them', async () => {
   const name = (await list('Node'))[0]!.meta.name
   const taints = ['b', 'a'].map((key) => ({ key, effect: 'PreferNoSchedule' }))
   const sorted = { spec: { taints: taints.toReversed() } }

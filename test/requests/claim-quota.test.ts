@@ -4,7 +4,7 @@ import { startCluster } from './cluster.ts'
 
 const MIB = 2 ** 20
 
-it('gives concurrent claims, grants and volumes exactly the quota', async () => {
+it("concurrent Kubernetes claims, quota grants and volume creations fill a tenant's quota exactly, and the rest is refused", async () => {
   await using cluster = await startCluster({ nodeCount: 1 })
   const { call, state, submit } = cluster
   const volume = { tenant: 'shop', spec: { sizeBytes: MIB, replicas: 1 } }

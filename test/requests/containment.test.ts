@@ -11,7 +11,7 @@ const cloudInit = { userData: `#!/bin/sh\n# ${'é'.repeat(16_000)}` }
 const phasesOf = ({ state }: TestCluster): ReadonlySet<string> =>
   new Set([...state.virtualMachines.values()].map(({ status }) => status.phase))
 
-it('follows the loss of a node whose VMs exceed one transaction', async () => {
+it('handles the loss of a node whose VM records are too large to update in one transaction', async () => {
   await using cluster = await startCluster({ checked: false })
   const requests = Array.from({ length: 125 }, (_, index) =>
     vm(`vm${index}`, { ...ON_N0, ...(index < 65 && { cloudInit }) }),
@@ -33,7 +33,7 @@ it('follows the loss of a node whose VMs exceed one transaction', async () => {
   expect([cluster.state.nodes.has('n0'), cluster.problems]).toEqual([false, []])
 })
 
-it('reports a VM that cannot be sent, and keeps its node working', async () => {
+it('reports a VM whose corrupt record cannot be sent to its node, and still starts other VMs on that node', async () => {
   await using cluster = await startCluster({ checked: false })
   await cluster.call('CreateVirtualMachine', vm('bad', { ...ON_N0, cloudInit }))
   await cluster.restart(patchSpec(await cluster.records(), 'virtualMachine/bad', { disks: [null] }))
@@ -73,7 +73,7 @@ it('keeps the last desired state of a node rather than drop its security groups'
   expect(await cluster.findings()).toEqual([])
 })
 
-it('leaves the largest VM out of a stored desired state that exceeds a message', async () => {
+it("omits the largest VM from a node's desired state if the stored records exceed the message size limit", async () => {
   await using cluster = await startCluster()
   const names = ['a', 'b', 'c', 'd']
   for (const name of names) await cluster.call('CreateVirtualMachine', vm(name, ON_N0))
@@ -98,7 +98,7 @@ it('leaves the largest VM out of a stored desired state that exceeds a message',
   ])
 })
 
-it('computes the size of items as protobuf encodes them', async () => {
+it('computes the same size for desired-state items as their protobuf encoding has', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
   await cluster.call('CreateVirtualMachine', vm('seeded', { ...ON_N0, ...nic('lan'), cloudInit }))
@@ -111,7 +111,7 @@ it('computes the size of items as protobuf encodes them', async () => {
   expect(excess).toBeLessThan(50)
 })
 
-it('limits the rules that one tenant sends to a node, whichever is created last', async () => {
+it("limits the size of a tenant's security group rules per node, whether the VM or the group is created last", async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
 
@@ -132,7 +132,7 @@ it('limits the rules that one tenant sends to a node, whichever is created last'
   await expect(call('CreateSecurityGroup', { name: 'f', spec })).rejects.toThrow('limit is 1 MiB')
 })
 
-it('limits the objects of a tenant together with those of its descendants', async () => {
+it('counts the objects of a tenant and of its descendants against one limit', async () => {
   await using cluster = await startCluster({ checked: false })
   const create = (name: string, tenant: string) =>
     cluster.call('CreateSecurityGroup', { name, tenant, spec: {} })
@@ -142,7 +142,7 @@ it('limits the objects of a tenant together with those of its descendants', asyn
   await create('more', 'bank')
 })
 
-it('stops a VM that was deleted by force before it starts the next of that name', async () => {
+it('stops a force-deleted VM before it starts a new VM of the same name', async () => {
   await using cluster = await startCluster()
   const agent = cluster.agents[0]!
   await cluster.call('CreateVirtualMachine', vm('web', ON_N0))

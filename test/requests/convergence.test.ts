@@ -69,7 +69,7 @@ function strandedRouter(): object {
   return { kind: 'router', id: 'stranded', value }
 }
 
-it('finds nothing in a cluster that has a healthy resource of every kind', () => {
+it('reports no finding in a cluster that has a healthy resource of every kind', () => {
   expect(findingsAnHourAfter([])).toEqual([])
 })
 
@@ -107,7 +107,7 @@ it.each([
   ])
 })
 
-it('exempts no kind whose status has a phase, except tenants', () => {
+it('checks the readiness of every resource kind whose status has a phase, except tenants', () => {
   const withPhase = RESOURCES.filter(({ kind }) =>
     [...cluster.state.table(kind).values()].some(
       ({ status }: Stored) => status && 'phase' in status,

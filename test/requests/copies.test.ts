@@ -26,7 +26,7 @@ const noting = (text: string): object => ({
   notes: expect.arrayContaining([expect.stringContaining(text)]),
 })
 
-it('a copy keeps its firewall and limits, and gets traffic only on request', async () => {
+it('a cloned or restored VM keeps its security groups and limits, and gets load balancer traffic only on request', async () => {
   await using cluster = await startBackupCluster()
   const { call, run, state } = cluster
   const interfaces = [{ name: 'eth0', network: 'lan', limitBitsPerSecond: 10 ** 8 }]
@@ -114,28 +114,31 @@ describe('the placement of a clone', () => {
       {},
     ],
     ['a CD', 9, { disks: [...disks(1), { name: 'cd', volume: 'iso', readOnly: true }] }, {}],
-  ] as const)('uses all nodes, with %s and a leader change', async (_, drbd, spec, flags) => {
-    await using cluster = await withTemplate(spec, drbd)
-    await cluster.call('CreateVmSnapshot', { name: 'base', virtualMachine: 'web' })
-    await cluster.wait(2)
+  ] as const)(
+    'spreads clones over all nodes, with %s and across a leader change',
+    async (_, drbd, spec, flags) => {
+      await using cluster = await withTemplate(spec, drbd)
+      await cluster.call('CreateVmSnapshot', { name: 'base', virtualMachine: 'web' })
+      await cluster.wait(2)
 
-    const request = { ...CLONE, ...flags, snapshot: 'base' }
-    for (const name of 'abc') await cluster.call('CloneVirtualMachine', { ...request, name })
-    await expect(cluster.call('CloneVirtualMachine', request)).rejects.toThrow('cannot be placed')
-    await cluster.restart(await cluster.records())
-    await cluster.connect()
-    await cluster.wait(8)
+      const request = { ...CLONE, ...flags, snapshot: 'base' }
+      for (const name of 'abc') await cluster.call('CloneVirtualMachine', { ...request, name })
+      await expect(cluster.call('CloneVirtualMachine', request)).rejects.toThrow('cannot be placed')
+      await cluster.restart(await cluster.records())
+      await cluster.connect()
+      await cluster.wait(8)
 
-    for (const name of 'abc') {
-      const { node, phase } = getVm(cluster, name).status
-      expect(phase).toBe('Running')
-      expect(nodesOf(cluster, `${name}-d0`)).toContain(node)
-    }
+      for (const name of 'abc') {
+        const { node, phase } = getVm(cluster, name).status
+        expect(phase).toBe('Running')
+        expect(nodesOf(cluster, `${name}-d0`)).toContain(node)
+      }
 
-    expect([cluster.state.runningOperations(), cluster.problems]).toEqual([[], []])
-  })
+      expect([cluster.state.runningOperations(), cluster.problems]).toEqual([[], []])
+    },
+  )
 
-  it('follows the nodes and class of the request, and accepts an early start', async () => {
+  it('uses the requested nodes and storage class, and accepts a start request before the clone is complete', async () => {
     await using cluster = await withTemplate({ disks: disks(1) })
     const { call } = cluster
     await call('CreateStorageClass', { name: 'twice', spec: { replicas: 2 } })
@@ -187,7 +190,7 @@ describe('the placement of a clone', () => {
     },
   )
 
-  it("falls back to the source's node if it fits there", async () => {
+  it("falls back to the source's node if the disk's move is cancelled and the clone fits there", async () => {
     const compute = { vcpus: 16, memoryBytes: 32 * 2 ** 30 }
     await using cluster = await withTemplate({ compute, disks: disks(1) })
     const { agents, call, state } = cluster
@@ -200,7 +203,7 @@ describe('the placement of a clone', () => {
     expect(getVm(cluster, 'copy').status).toMatchObject({ node: 'n0', phase: 'Running' })
   })
 
-  it('takes as many disks as a new VM', async () => {
+  it('supports as many disks as a new VM may have', async () => {
     await using cluster = await withTemplate({ disks: disks(16, { replicas: 2 }) })
     await cluster.call('CloneVirtualMachine', CLONE)
     await cluster.wait(3)
@@ -252,7 +255,7 @@ describe('the protection of a storage class or pool', () => {
     expect(accepted).toMatchObject(noting('does not require encryption'))
   })
 
-  it('drops I/O limits only for a class that the user names', async () => {
+  it('lets a restore drop the I/O limits of a deleted storage class only if the user names another class', async () => {
     await using cluster = await withBackup({ vmDiskLimits: { iops: 100 } })
     await cluster.run('DeleteVirtualMachine', { name: 'web' })
     await cluster.run('DeleteStorageClass', { name: 'vault' })

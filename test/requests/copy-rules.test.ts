@@ -17,7 +17,7 @@ it('takes a copy out of an anti-affinity group only if it cannot be placed withi
   expect(cluster.state.volumes.get('copy')!.spec.rules?.groups).toMatchObject([{ name: 'loose' }])
 })
 
-it("moves a VM clone's disk to keep its group, and refuses to leave it halfway", async () => {
+it("moves a cloned VM's disk to satisfy its anti-affinity group, and refuses to delete the VM but keep the disk meanwhile", async () => {
   await using cluster = await startCluster({ capabilities: ['transfer'] })
   const disks = [{ name: 'root', newVolume: { spec: { ...SIZE, rules: { groups: [GROUP] } } } }]
   await cluster.call('CreateVirtualMachine', vm('web', { disks }))

@@ -54,7 +54,7 @@ it('keeps a VM protected through an update that omits the setting', async () => 
   expect(cluster.state.virtualMachines.has('web')).toBe(false)
 })
 
-it('deletes a VM only without its protected disk', async () => {
+it('deletes a VM that has a protected disk only if the disk is kept', async () => {
   await cluster.call('ProtectVolume', { name: 'web-root', enabled: true })
 
   for (const force of [true, false]) {
@@ -65,7 +65,7 @@ it('deletes a VM only without its protected disk', async () => {
   expect(cluster.state.volumes.get('web-root')?.status.phase).toBe('Ready')
 })
 
-it('keeps a disk that is protected while its deleted VM shuts down', async () => {
+it('keeps a disk that becomes protected while its deleted VM is shutting down', async () => {
   await cluster.submit('DeleteVirtualMachine', { name: 'web' })
   await cluster.call('ProtectVolume', { name: 'web-root', enabled: true })
   expect(cluster.state.virtualMachines.has('web')).toBe(false)
@@ -79,7 +79,7 @@ it('refuses to cancel the restore of a protected volume', async () => {
   await expectProtected('CancelOperation', { name: operation })
 })
 
-it('refuses to give up the node with the last replica', async () => {
+it('refuses to delete a node that has the last replica of a protected volume', async () => {
   cluster.agents[0]!.disconnect()
   await cluster.wait(35)
   await expectProtected('DeleteNode', { name: 'n0', lost: true, acceptDataLoss: true })

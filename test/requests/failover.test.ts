@@ -80,7 +80,7 @@ describe('on an offline node', () => {
     { received: ['45s'], missed: ['90s', '45s'], seconds: 90 },
     { received: ['15s'], missed: [], seconds: 20 },
   ])(
-    'the delay is $seconds s if it acknowledged $received but not $missed',
+    'the failover delay is $seconds s if the node acknowledged the delay settings $received but not $missed',
     async ({ missed, received, seconds }) => {
       const scene = await startScene()
       for (const value of received) await scene.setDelay(value)
@@ -92,7 +92,7 @@ describe('on an offline node', () => {
     },
   )
 
-  it('the delay starts again after the node has regained quorum', async () => {
+  it('the failover delay starts over after the node has regained quorum', async () => {
     const scene = await startScene()
     await scene.stopAgent()
     scene.cutReplication()
@@ -148,7 +148,7 @@ describe('on an online node', () => {
     expect([ready().status, status().node, home.guests.size]).toEqual(['True', home.node, 1])
   })
 
-  it('a VM is not Ready while its node reaches no data', async () => {
+  it('a VM is not Ready while its node can reach no replica of its disk', async () => {
     const { cluster, home, peers, ready } = await startScene()
     home.setReplication(
       peers.map(({ node }) => node),
@@ -159,7 +159,7 @@ describe('on an online node', () => {
     expect(ready()).toMatchObject({ status: 'False', reason: 'NoQuorum' })
   })
 
-  it('a VM with asynchronous replication stays with its last writes', async () => {
+  it('a VM with asynchronous replication does not fail over, because other replicas may lack its last writes', async () => {
     const scene = await startScene({ replication: { protocol: 'REPLICATION_PROTOCOL_A' } })
     scene.cutReplication()
     await scene.cluster.wait(60)

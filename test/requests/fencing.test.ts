@@ -229,7 +229,7 @@ describe('automatic fencing', () => {
     expect(scene.off.size).toBe(2)
   })
 
-  it('fences a second failed node of five, and only confirms a third', async () => {
+  it('powers off a second failed node of five but not a third, whose VM fails over only once its BMC reports it off', async () => {
     await using scene = await startScene(5)
     const { cluster, home, off, peer } = scene
     const nodeOfDb = (): string => cluster.state.virtualMachines.get('db')!.status.node
@@ -252,7 +252,7 @@ describe('automatic fencing', () => {
     expect(nodeOfDb()).toBe(third === 'n2' ? 'n3' : 'n2')
   })
 
-  it('does not count a node that is off for maintenance', async () => {
+  it('does not count a node that is off for maintenance toward the limit of fenced nodes', async () => {
     await using scene = await startScene(3)
     const { cluster, home, off, peer } = scene
     scene.addFencer()
@@ -293,8 +293,8 @@ describe('automatic fencing', () => {
   })
 })
 
-describe('node power', () => {
-  it('needs a fencer, and force for a node that is online', async () => {
+describe('node power control', () => {
+  it('needs a connected fencer daemon, and needs the force option for a node that is online', async () => {
     await using scene = await startScene()
     const { cluster, home } = scene
     await expect(setPower(cluster, home, 'ON')).rejects.toThrow('no fencer is configured')
@@ -322,7 +322,7 @@ describe('node power', () => {
     expect(scene.vmNode()).toBe(peer)
   })
 
-  it('reports a BMC that refused a power change until one succeeds', async () => {
+  it('reports a BMC that refused a power change, until a later power change succeeds', async () => {
     await using scene = await startScene()
     const fencer = scene.addFencer()
     fencer.fault = ({ switchTo }) => (switchTo ? 'read-only' : '')
@@ -336,7 +336,7 @@ describe('node power', () => {
     expect(scene.power('n3')).toMatchObject({ state: 'On', problem: '' })
   })
 
-  it('sends no identifier that two nodes share', async () => {
+  it('does not identify a server to the fencer by a serial number that two nodes share', async () => {
     await using scene = await startScene()
     const { admission, pipeline } = scene.cluster.term()
     const meta = { name: 'system', sha256: '1', collectedAt: 0, status: 'OK', gaps: [] }
@@ -352,7 +352,7 @@ describe('node power', () => {
   })
 })
 
-it('lists a fencer as connected only while it is', async () => {
+it('lists a fencer daemon as connected only until it disconnects', async () => {
   await using scene = await startScene()
   const check = (): Promise<object> => scene.cluster.call('CheckNodePower', { name: 'n1' })
   const fencer = scene.addFencer()
@@ -381,7 +381,7 @@ it('raises a finding for a broken BMC or a lost fencer, until the BMC is removed
   expect([await finding(), scene.power('n2')]).toEqual([undefined, undefined])
 })
 
-describe('the failover verdict', () => {
+describe('the prediction of whether a VM can fail over', () => {
   it('names what would prevent a failover', async () => {
     await using scene = await startScene()
     const { cluster, peer } = scene

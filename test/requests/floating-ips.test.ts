@@ -44,7 +44,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-it('holds an address and its network without a VM or router', async () => {
+it('a floating IP reserves its address and keeps its network in use, even without a VM or router', async () => {
   const { call } = cluster
   await shop('CreateFloatingIp', ip('www', { address: ADDRESS }))
   await expect(call('CreateFloatingIp', ip('other', { address: ADDRESS }))).rejects.toThrow('taken')
@@ -57,7 +57,7 @@ it('holds an address and its network without a VM or router', async () => {
   )
 })
 
-it('forwards once a router exists, and follows a new assignment', async () => {
+it('a floating IP forwards traffic once a router exists, and follows its assignment to another VM', async () => {
   expect(await shop('UpdateFloatingIp', ip('www', { virtualMachine: 'db' }))).toMatchObject({
     floatingIp: { status: { address: ADDRESS, message: expect.stringContaining('no router') } },
   })
@@ -77,12 +77,12 @@ it.each([
   expect(shop(method, request)).rejects.toThrow(reason),
 )
 
-it("is not assigned to another owner's VM", () =>
+it("a floating IP cannot be assigned to another owner's VM", () =>
   expect(
     cluster.call('CreateFloatingIp', ip('new', { virtualMachine: 'shop/db' })),
   ).rejects.toThrow('different owners'))
 
-it("takes over a router's entry, even at the quota", async () => {
+it("a new floating IP resource takes over the same address from a router's spec, even if the quota is used up", async () => {
   const entry = { virtualMachine: 'db', address: '192.0.2.20' }
   await shop('UpdateRouter', edgeWith(entry))
 
@@ -94,7 +94,7 @@ it("takes over a router's entry, even at the quota", async () => {
   expect(await natRules()).toEqual([`${ADDRESS}=10.1.0.2`])
 })
 
-it('outlives its VM, skips a namesake, and returns to the restored VM', async () => {
+it('a floating IP outlives its VM, ignores a new VM of the same name, and returns to the VM when it is restored', async () => {
   const { run, store } = cluster
   await run('CreateBackup', { name: 'monday', virtualMachine: 'web' }, 'shop')
   await run('DeleteVirtualMachine', { name: 'web' }, 'shop')

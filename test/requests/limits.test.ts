@@ -13,7 +13,7 @@ function sent(kind: string): readonly object[] {
   return items.filter((item) => item.kind === kind).map(({ spec }) => spec)
 }
 
-it('sends the limits of a storage class, and each change', async () => {
+it("sends a storage class's I/O limits, and each change of them, to the node of a running VM", async () => {
   const slow = (vmDiskLimits: object): object => ({ name: 'slow', spec: { vmDiskLimits } })
   const limits = () => decodeItem('machine', 'spec', sent('machine')[0]!).disks[0]!.limits
   await call('CreateStorageClass', slow({ iops: 100 }))
@@ -28,7 +28,7 @@ it('sends the limits of a storage class, and each change', async () => {
   expect(limits()).toBeUndefined()
 })
 
-it("sends the lower of an interface's and its tenant's limit, which the tenant cannot lift", async () => {
+it("sends the node the lower of an interface's and its tenant's bandwidth limits, and the tenant cannot raise its own", async () => {
   const web = (limitBitsPerSecond: number): object =>
     vm('web', { interfaces: [{ name: 'eth0', network: 'lan', limitBitsPerSecond }] })
 

@@ -18,7 +18,7 @@ async function createVm(cluster: TestCluster, fields: object = {}): Promise<stri
   return nodeOfVm(cluster)
 }
 
-it('makes each of three nodes safe to reboot in turn', async () => {
+it('maintenance mode makes each of three nodes safe to reboot in turn', async () => {
   await using cluster = await startCluster({ nodeCount: 3 })
   const { call, wait } = cluster
   const home = await createVm(cluster)
@@ -49,7 +49,7 @@ it('makes each of three nodes safe to reboot in turn', async () => {
   expect(cluster.problems).toEqual([])
 })
 
-it('ends only when the node has released and demoted the volumes of its VMs', async () => {
+it('entering maintenance mode completes only when the node has released and demoted the volumes of its VMs', async () => {
   await using cluster = await startCluster({ nodeCount: 3 })
   const name = await createVm(cluster)
   const source = cluster.agents.find(({ node }) => node === name)!
@@ -70,7 +70,7 @@ it('ends only when the node has released and demoted the volumes of its VMs', as
   expect(reasons).toContain(`${name} to release the volumes of VM "web"`)
 })
 
-it('rebuilds replicas only after the stated time, also under a new leader', async () => {
+it("rebuilds a node's replicas only after its stated maintenance time has passed, also under a new leader", async () => {
   await using cluster = await startCluster()
   const name = await createVm(cluster)
   const before = replicas(cluster)
@@ -92,23 +92,26 @@ it('rebuilds replicas only after the stated time, also under a new leader', asyn
   expect(await cluster.findings()).not.toContainEqual(overdue)
 })
 
-it.each([false, true])('moves VMs back unless leaveVms is set: %s', async (leaveVms) => {
-  await using cluster = await startCluster({ nodeCount: 3 })
-  const name = await createVm(cluster)
-  await cluster.call('DrainNode', { name, keepReplicas: true })
-  await cluster.wait(15)
+it.each([false, true])(
+  'moves VMs back after maintenance unless leaveVms is set: %s',
+  async (leaveVms) => {
+    await using cluster = await startCluster({ nodeCount: 3 })
+    const name = await createVm(cluster)
+    await cluster.call('DrainNode', { name, keepReplicas: true })
+    await cluster.wait(15)
 
-  const refuge = nodeOfVm(cluster)
-  expect(refuge).not.toBe(name)
-  await cluster.submit('RestoreNode', { name, leaveVms })
-  await cluster.restart(await cluster.records())
-  await cluster.connect()
-  await cluster.wait(25)
-  expect(nodeOfVm(cluster)).toBe(leaveVms ? refuge : name)
-  expect(cluster.state.nodes.get(name)!.status.displacedVmUids).toBeUndefined()
-})
+    const refuge = nodeOfVm(cluster)
+    expect(refuge).not.toBe(name)
+    await cluster.submit('RestoreNode', { name, leaveVms })
+    await cluster.restart(await cluster.records())
+    await cluster.connect()
+    await cluster.wait(25)
+    expect(nodeOfVm(cluster)).toBe(leaveVms ? refuge : name)
+    expect(cluster.state.nodes.get(name)!.status.displacedVmUids).toBeUndefined()
+  },
+)
 
-it('waits for a VM that is already leaving', async () => {
+it('entering maintenance mode waits for a VM that is already migrating off the node', async () => {
   await using cluster = await startCluster({ nodeCount: 3 })
   const name = await createVm(cluster)
   await cluster.submit('MoveVirtualMachine', { name: 'web' })
@@ -121,7 +124,7 @@ it('waits for a VM that is already leaving', async () => {
   expect(drain?.phase).toBe('Succeeded')
 })
 
-it('moves a NAT gateway', async () => {
+it('moves a NAT gateway off a node that enters maintenance mode', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
 

@@ -56,7 +56,7 @@ function noteUncountedChanges({ term }: TestCluster, found: unknown[]): void {
   })
 }
 
-it(`list and watch miss no change of any kind, seed ${SEED}`, async () => {
+it(`a client that lists and then watches misses no change of any resource kind, seed ${SEED}`, async () => {
   await using cluster = await startCluster({ checked: false })
   const end = new AbortController()
   using _ = { [Symbol.dispose]: () => end.abort() }

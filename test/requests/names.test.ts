@@ -90,7 +90,7 @@ function itemSpecs(kind: string): object[] {
 
 describe('a tenant', () => {
   it.each([...LISTS, 'Events', 'Operations'])(
-    'reads only short names in List%s',
+    'sees only names without a tenant prefix in List%s',
     async (plural) => {
       const answer = await call(`List${plural}`, {}, 'shop')
       expect(Object.values(answer)[0]).not.toEqual([])
@@ -100,7 +100,7 @@ describe('a tenant', () => {
     },
   )
 
-  it('can repeat its creates', async () => {
+  it('can repeat its create requests without an error', async () => {
     const { revision } = cluster.state
     for (const [method, request] of STACK) await cluster.submit(method, request, 'shop')
     expect(cluster.state.revision).toBe(revision)
@@ -138,7 +138,7 @@ describe('a tenant', () => {
     expect(await answers('claimed')).toEqual(unused)
   })
 
-  it("means its own object, and a descendant's by the qualified name", async () => {
+  it('refers to its own object by the short name, and to a descendant\'s object by "tenant/name"', async () => {
     await createVolume('shop-dev/data', 'shop')
     expect(await names('Volumes', { nameFilter: 'data' }, 'shop')).toEqual([
       'shop-dev/data',
@@ -150,7 +150,7 @@ describe('a tenant', () => {
 })
 
 describe('the administrator', () => {
-  it('is refused an ambiguous name, with the candidates', async () => {
+  it('gets an error that lists the candidates when a name is ambiguous', async () => {
     await expect(call('DeleteVirtualMachine', { name: 'web' })).rejects.toMatchObject({
       code: 'INVALID_ARGUMENT',
       reason: 'ambiguous',
@@ -163,7 +163,7 @@ describe('the administrator', () => {
     })
   })
 
-  it.each(LISTS)('can send back every name in List%s', async (plural) => {
+  it.each(LISTS)('can get each object by the name that List%s returns for it', async (plural) => {
     for (const { name, uid } of await list(plural)) {
       const [found] = Object.values(await call(`Get${plural.slice(0, -1)}`, { name }))
       expect(found.meta.uid).toBe(uid)
@@ -191,7 +191,7 @@ describe('the administrator', () => {
     expect(await subjects('vm/shop')).toEqual([])
   })
 
-  it("does not delete a tenant's volume by deleting its own twice", async () => {
+  it("does not delete a tenant's volume of the same name by deleting their own volume twice", async () => {
     await createVolume('scratch')
     await createVolume('scratch', 'shop')
     await call('DeleteVolume', { name: 'scratch' })
@@ -201,7 +201,7 @@ describe('the administrator', () => {
     expect(await names('Volumes', { nameFilter: 'scratch' })).toEqual(['shop/scratch'])
   })
 
-  it('never reaches another tenant by a name that it has stored', async () => {
+  it("cannot delete another tenant's volume by a short name that used to refer to a now deleted volume", async () => {
     await using own = await startCluster()
     const create = (name: string) => own.call('CreateVolume', { name, spec: SIZE })
     for (const name of ['shop', 'bank']) {
@@ -242,7 +242,7 @@ describe('the administrator', () => {
     }
   })
 
-  it('filters by the qualified name', async () => {
+  it('can filter by a tenant-qualified name', async () => {
     const where = ['meta.qualifiedName=shop/data']
     expect(await names('Volumes', { where })).toEqual(['shop/data'])
   })
@@ -257,7 +257,7 @@ describe('the administrator', () => {
 })
 
 describe('nodes', () => {
-  it('get flat names for devices, and short host names for guests', () => {
+  it('get device names that combine tenant and name, and short host names for guests', () => {
     const volumes = cluster.agents.flatMap(({ desired }) =>
       desired()!.replicas.map(({ volume }) => volume),
     )
@@ -278,7 +278,7 @@ describe('nodes', () => {
     expect(cluster.problems).toEqual([])
   })
 
-  it('get the same desired state from deltas as in full', async () => {
+  it('get the same desired state from incremental updates as from a full update', async () => {
     // "shop--a" sorts before "shop-a", but "shop/a" after it.
     for (const name of ['shop/a', 'shop-a']) {
       await call('CreateVolume', { name, spec: { ...SIZE, nodes: ['n0'] } })
@@ -290,7 +290,7 @@ describe('nodes', () => {
   })
 
   it.each(['short', 'x'.repeat(63)])(
-    'never get two volumes with the flat name of %s',
+    "never get a second volume with the device name of the tenant's volume %s",
     async (name) => {
       await createVolume(name, 'shop')
       const flat = flatName(`shop/${name}`)
@@ -306,14 +306,14 @@ describe('a shared network', () => {
     await call('CreateNetwork', network('common', '10.9.0', { sharedWithChildren: true }))
   })
 
-  it('neither hides a network of a tenant, nor can be hidden', async () => {
+  it("does not hide a tenant's existing network of the same name, and tenants cannot create a new one of that name", async () => {
     expect(await names('Networks', {}, 'lab')).toEqual(['/common', 'common'])
     await expect(call('CreateNetwork', network('common', '10.7.0'), 'shop')).rejects.toMatchObject({
       code: 'ALREADY_EXISTS',
     })
   })
 
-  it('leaves a DNS name with the first VM', async () => {
+  it('gives a short DNS name to the first VM when two tenants have VMs of the same name', async () => {
     await call('CreateVirtualMachine', vm('mail', nic('common')), 'shop')
     await call('CreateVirtualMachine', vm('mail', nic('/common')), 'lab')
 
@@ -338,7 +338,7 @@ describe('a shared network', () => {
   })
 })
 
-it('routers of two tenants peer by qualified names only', async () => {
+it('routers of two tenants can peer only by tenant-qualified names', async () => {
   const peersOf = (id: string) => cluster.state.table('router').get(id)!.status.connectedPeers
   await call('CreateRouter', { name: 'hub', spec: { peers: ['bank/hub', 'spoke'] } }, 'shop')
   await call('CreateRouter', { name: 'spoke', spec: { peers: ['shop/hub'] } }, 'lab')
@@ -348,7 +348,7 @@ it('routers of two tenants peer by qualified names only', async () => {
   expect(peersOf('shop/hub')).toEqual(['bank/hub', 'shop/spoke'])
 })
 
-it('every API field that is named after a tenant-owned kind is declared', () => {
+it('every API field that is named after a tenant-owned kind is declared for tenant name resolution', () => {
   const methods = Object.keys(RULES).flatMap((method) => {
     try {
       return [typeOf(`keelson.v1.${method}Request`), typeOf(`keelson.v1.${method}Response`)]

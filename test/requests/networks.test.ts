@@ -122,7 +122,7 @@ it('opens a store whose external network has lost its gateway, and names the rou
   expect([await cluster.findings(), cluster.problems]).toEqual([[], []])
 })
 
-it('sends nodes nothing new after a restart', async () => {
+it('sends nodes no change of their desired state after a coordinator restart', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
 
@@ -138,7 +138,7 @@ it('sends nodes nothing new after a restart', async () => {
   expect(cluster.agents.map((agent) => agent.desired()!.generation)).toEqual(before)
 })
 
-describe('traces', async () => {
+describe('packet traces', async () => {
   const cluster = await startCluster()
   afterAll(() => cluster[Symbol.asyncDispose]())
 
@@ -163,7 +163,7 @@ describe('traces', async () => {
     await call('CreateSecurityGroup', { name, spec: { machineSelector: `app=${name}`, rules } })
   }
 
-  it('agree with the node about a group behind a peer router', () => {
+  it('agree with the rules that nodes get for a security group that admits a VM behind a peer router', () => {
     const specs = cluster.agents
       .flatMap((agent) => agent.desired()!.items ?? [])
       .map((item) => item.spec)
@@ -185,7 +185,7 @@ describe('traces', async () => {
   })
 })
 
-it('routes a network whose name is a property of every object', async () => {
+it('routes a network whose name is also a built-in property of JavaScript objects', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateNetwork', network('constructor', '10.1.0'))
   await cluster.call('CreateVirtualMachine', vm('web', nic('constructor')))

@@ -55,7 +55,7 @@ async function pruneAfter(hours: number): Promise<void> {
   }
 }
 
-it('keeps the events, operations and event watches of other tenants', async () => {
+it('a busy tenant does not evict the events and operations of other tenants, or break their event watches', async () => {
   const { events, operations } = cluster.state
   await cluster.call('CreateSnapshot', { name: 'one', volume: 'own' }, 'bank')
   await cluster.wait(2)
@@ -90,28 +90,33 @@ it('keeps the events, operations and event watches of other tenants', async () =
   await expect(resume('shop-a')).rejects.toMatchObject({ reason: 'compacted' })
 })
 
-it('has an example for every method with a request ID', () => {
+it('these tests have an example request for every method that takes a request ID', () => {
   expect(METHODS_WITH_ID.toSorted()).toEqual(Object.keys(EXAMPLES).sort())
 })
 
-it.each(Object.entries(EXAMPLES))('%s acts once in 24 hours', async (method, example) => {
-  const send = (): Promise<object> => cluster.submit(method, { ...example, requestId: 'a' }, 'shop')
-  const { operation } = (await send()) as { readonly operation: string }
-  await cluster.wait(15)
-  expect(cluster.state.operations.get(operation)?.phase).toBe('Succeeded')
+it.each(Object.entries(EXAMPLES))(
+  '%s runs only once if its request ID is repeated within 24 hours',
+  async (method, example) => {
+    const send = (): Promise<object> =>
+      cluster.submit(method, { ...example, requestId: 'a' }, 'shop')
 
-  await pruneAfter(23.9)
-  await cluster.failOver()
+    const { operation } = (await send()) as { readonly operation: string }
+    await cluster.wait(15)
+    expect(cluster.state.operations.get(operation)?.phase).toBe('Succeeded')
 
-  const { revision } = cluster.state
-  expect(await send()).toMatchObject({ operation })
-  expect(cluster.state.revision).toBe(revision)
+    await pruneAfter(23.9)
+    await cluster.failOver()
 
-  await pruneAfter(24.1)
-  expect(cluster.state.operations.has(operation)).toBe(false)
-})
+    const { revision } = cluster.state
+    expect(await send()).toMatchObject({ operation })
+    expect(cluster.state.revision).toBe(revision)
 
-it('refuses new IDs and keys at the limit, and forgets no old one', async () => {
+    await pruneAfter(24.1)
+    expect(cluster.state.operations.has(operation)).toBe(false)
+  },
+)
+
+it('refuses new request IDs and idempotency keys at the limit, instead of forgetting old ones', async () => {
   const rollBack = (requestId: string): Promise<object> =>
     cluster.submit('RollbackSnapshot', { snapshot: 's0', requestId }, 'shop-a')
 
@@ -138,7 +143,7 @@ it('refuses new IDs and keys at the limit, and forgets no old one', async () => 
   await cluster.failOver()
 })
 
-it('applies no random request with an idempotency key twice', async () => {
+it('never applies a randomly generated request twice if it has an idempotency key', async () => {
   const rng = seededRng(1)
   const accepted: Parameters<TestCluster['call']>[] = []
   for (let index = 0; index < 300; index++) {

@@ -74,7 +74,7 @@ async function setUp(spec: object = {}) {
   }
 }
 
-it('reports a burst once, a node that fails again, and the end', async () => {
+it('sends one message for a burst of node failures, another when a node fails again, and one when the problem ends', async () => {
   const { setOffline, summaries } = await setUp()
   await setOffline(['brief'], 2)
   await setOffline([])
@@ -83,13 +83,13 @@ it('reports a burst once, a node that fails again, and the end', async () => {
   expect(summaries()).toEqual(['a,b offline', 'a,b offline', 'c offline', 'over: c offline'])
 })
 
-it('reports a burst that does not end', async () => {
+it('sends a message even if a burst of node failures never pauses', async () => {
   const { received, setOffline } = await setUp()
   for (let step = 0; step < 9; step++) await setOffline([`n${step}`], 2)
   expect(received).toHaveLength(1)
 })
 
-it('retries with the same ID after a leader change, and then never again', async () => {
+it('retries a message with the same ID after a leader change, and does not send it again after that', async () => {
   const { attempts, cluster, setOffline, status, summaries, world } = await setUp()
   world.isDown = true
   await setOffline(['a'])
@@ -108,7 +108,7 @@ it('retries with the same ID after a leader change, and then never again', async
   expect(status()).toMatchObject({ error: '', queued: 0 })
 })
 
-it('drops the oldest messages from a full queue, and says so', async () => {
+it('drops the oldest messages from a full queue, and reports that messages were dropped', async () => {
   const { cluster, received, setOffline, status, summaries, world } = await setUp()
   world.isDown = true
 
@@ -159,7 +159,7 @@ it('waits for Retry-After across a leader change, for at most an hour or until a
   expect(status().retryAt).toBeUndefined()
 })
 
-it('is not delayed by a receiver that hangs', async () => {
+it('a receiver that hangs does not delay notifications to other receivers', async () => {
   const { create, setOffline, summaries } = await setUp()
   await create('hangs', { url: 'https://hangs.invalid', groupSeconds: 1 })
   await setOffline(['a'])
@@ -167,13 +167,13 @@ it('is not delayed by a receiver that hangs', async () => {
   expect(summaries()).toEqual(['a offline', 'over: a offline'])
 })
 
-it('sends a heartbeat target nothing else', async () => {
+it('sends only heartbeats to a heartbeat target', async () => {
   const { received, setOffline } = await setUp({ heartbeatSeconds: 10 })
   await setOffline(['a'], 35)
   expect(received.map(({ type }) => type)).toEqual(Array(3).fill('cluster.heartbeat'))
 })
 
-it('gives a reused name neither the old secrets nor the old messages', async () => {
+it("a notification target with a reused name inherits neither the old target's secrets nor its messages", async () => {
   const { attempts, cluster, create, setOffline, summaries, world } = await setUp()
   await cluster.call('SetNotificationTargetSecrets', { name: 'ops', secretPath: '/token' })
   world.isDown = true
@@ -186,7 +186,7 @@ it('gives a reused name neither the old secrets nor the old messages', async () 
   expect(attempts.at(-1)!.secrets).toEqual({})
 })
 
-it('refuses invalid specs without quoting them', async () => {
+it('refuses an invalid notification target without quoting its spec in the error', async () => {
   const { create } = await setUp()
   const mail = {
     url: 'smtp://mail.invalid',

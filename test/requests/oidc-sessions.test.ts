@@ -60,7 +60,7 @@ it("ends a user's oldest session at the limit, with the browser sessions it star
   expect(cluster.state.userTokens.sortedIds()).toEqual(['other', 'second'])
 })
 
-it("refuses a session at the cluster's limit", () => {
+it('refuses a new session when the cluster has reached its session limit', () => {
   const sessions = Array.from({ length: 10_000 }, (_, n) =>
     sessionOf(`${n}`, { oidcSubject: `${n}` }),
   )
@@ -71,7 +71,7 @@ it("refuses a session at the cluster's limit", () => {
   expect(() => decideCreateOidcSession(full, command)).toThrow('limit of 10000')
 })
 
-it('lets everyone else sign in while one tenant is at its limit', async () => {
+it('lets other users sign in while one tenant is at its session limit', async () => {
   for (const name of ['shop', 'shop-web', 'bank']) {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
   }

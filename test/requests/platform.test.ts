@@ -52,7 +52,7 @@ it("refuses a reboot that would cost Kubernetes' quorum", async () => {
   expect(await check('n1')).toMatchObject({ safe: true })
 })
 
-it('reports Kubernetes as down while no layer takes over', async () => {
+it("reports Kubernetes as down while no instance of Keelson's Kubernetes layer takes over", async () => {
   await using cluster = await startCluster()
   await cluster.wait(61)
   expect(await kubernetesStatus(cluster)).not.toContain('KubernetesDown')
@@ -64,7 +64,7 @@ it('reports Kubernetes as down while no layer takes over', async () => {
   expect(await kubernetesStatus(cluster)).not.toContain('KubernetesDown')
 })
 
-it("shuts down with a pod's volume attached only if the caller can stop the pod", async () => {
+it("shuts the cluster down while a pod's volume is attached only if the caller can stop the pod", async () => {
   await using cluster = await startCluster()
   const { call } = cluster
   const spec = { sizeBytes: 2 ** 20, replicas: 2, nodes: ['n0', 'n1'] }

@@ -5,7 +5,7 @@ import { deriveDesiredState } from '../../coordinator/src/nodes/dispatch/index.t
 import { startCluster } from './cluster.ts'
 import { vm } from './examples.ts'
 
-it('shortens a stop in progress, and never a later one', async () => {
+it('a grace period of zero shortens the VM stop that is in progress, but does not apply to later stops', async () => {
   await using cluster = await startCluster({ nodeCount: 1 })
   const { call, submit } = cluster
   const name = 'web'

@@ -68,7 +68,7 @@ async function step(
   return true
 }
 
-it('draws requests for every kind that users write', () => {
+it('generates random requests for every resource kind that users can write', () => {
   const served = KINDS.flatMap(({ resource }) => resource?.message ?? [])
   expect([...Object.keys(RESOURCES), 'Operation'].sort()).toEqual(served.sort())
 })

@@ -28,7 +28,7 @@ async function apply(cluster: TestCluster, plan: RebalancePlan): Promise<MoveSta
   return moves.filter(({ phase }) => phase !== 'Done')
 }
 
-it('migrates a running VM before it moves the replica on its node', async () => {
+it("a rebalance migrates a running VM before it moves the replica on the VM's node", async () => {
   await using cluster = await startCluster({ nodeCount: 9 })
   const disks = [{ name: 'root', newVolume: VOLUME }]
   const plan = await planFor(cluster, (name) =>
@@ -39,7 +39,7 @@ it('migrates a running VM before it moves the replica on its node', async () => 
   expect(await apply(cluster, plan)).toEqual([])
 })
 
-it('skips a move whose source stays in use, also if it follows another move', async () => {
+it('a rebalance skips a move whose source replica stays in use, also if it follows another move', async () => {
   await using cluster = await startCluster({ nodeCount: 9 })
   const plan = await planFor(cluster, (name) => cluster.call('CreateVolume', { name, ...VOLUME }))
   const { fromNode, number, subject } = plan.moves.findLast(({ after }) => after.length > 0)!
@@ -49,7 +49,7 @@ it('skips a move whose source stays in use, also if it follows another move', as
   ])
 })
 
-it("moves a replica to its tie-breaker's node, whose last report is still in flight", async () => {
+it("moves a replica to the node of the volume's tiebreaker while that node's last report is still in flight", async () => {
   await using cluster = await startCluster({ nodeCount: 3 })
   const { admission, pipeline } = cluster.term()
   await cluster.call('CreateVolume', { name: 'data', ...VOLUME })

@@ -44,7 +44,7 @@ afterEach(async () => {
   expect(ended.problems).toEqual([])
 })
 
-it('does what its dry run names, once per request ID, and can be undone and repeated', async () => {
+it('an in-place restore does what its dry run announced, runs once per request ID, and can be undone and repeated', async () => {
   const { spec } = web()
   expect(await request({ dryRun: true })).toMatchObject({
     overwrittenVolumes: ['web-root', 'web-log'],
@@ -69,35 +69,38 @@ it('does what its dry run names, once per request ID, and can be undone and repe
   expect(snapshots()).toContain('shop/web-before-restore-2')
 })
 
-it.each(['fails', 'is cancelled'])('returns to the snapshot if the restore %s', async (fate) => {
-  const before = contents()
-  cluster.store.faults.set('Restore', 'Hang')
+it.each(['fails', 'is cancelled'])(
+  'rolls the VM back to its pre-restore snapshot if the restore %s',
+  async (fate) => {
+    const before = contents()
+    cluster.store.faults.set('Restore', 'Hang')
 
-  const operation = await restore()
+    const operation = await restore()
 
-  expect(web().status.phase).toBe('Stopped')
+    expect(web().status.phase).toBe('Stopped')
 
-  for (const [method, fields] of Object.entries({
-    UpdateVirtualMachine: { name: 'web', runPolicy: 'RUN_POLICY_ALWAYS' },
-    DeleteVmSnapshot: { name: 'web-before-restore' },
-    DeleteBackup: { name: 'monday' },
-    ResizeVolume: { name: 'web-log', sizeBytes: 2 ** 23 },
-  })) {
-    await expect(cluster.call(method, fields, 'shop'), method).rejects.toMatchObject({
-      code: 'FAILED_PRECONDITION',
-    })
-  }
+    for (const [method, fields] of Object.entries({
+      UpdateVirtualMachine: { name: 'web', runPolicy: 'RUN_POLICY_ALWAYS' },
+      DeleteVmSnapshot: { name: 'web-before-restore' },
+      DeleteBackup: { name: 'monday' },
+      ResizeVolume: { name: 'web-log', sizeBytes: 2 ** 23 },
+    })) {
+      await expect(cluster.call(method, fields, 'shop'), method).rejects.toMatchObject({
+        code: 'FAILED_PRECONDITION',
+      })
+    }
 
-  if (fate === 'fails') cluster.store.faults.set('Restore', 'Damaged')
-  else await cluster.call('CancelOperation', { name: web().status.rollback!.restoreOperation })
+    if (fate === 'fails') cluster.store.faults.set('Restore', 'Damaged')
+    else await cluster.call('CancelOperation', { name: web().status.rollback!.restoreOperation })
 
-  await cluster.wait(25)
+    await cluster.wait(25)
 
-  expect(operation().phase).toBe('Failed')
-  expect(operation().message).toMatch(/was not restored.*rolled back to shop\/web-before-restore/)
-  expect(contents().filter((uid) => before.includes(uid))).toEqual([])
-  expect(web().status.phase).toBe('Running')
-})
+    expect(operation().phase).toBe('Failed')
+    expect(operation().message).toMatch(/was not restored.*rolled back to shop\/web-before-restore/)
+    expect(contents().filter((uid) => before.includes(uid))).toEqual([])
+    expect(web().status.phase).toBe('Running')
+  },
+)
 
 describe('a failed restore that cannot be undone', () => {
   const start = (): Promise<unknown> =>
@@ -128,7 +131,7 @@ describe('a failed restore that cannot be undone', () => {
     await cluster.wait(15)
   })
 
-  it('keeps the VM from running until it is rolled back, whatever is done to it', async () => {
+  it('keeps the VM from running until the VM is rolled back, whatever other requests are made', async () => {
     await expect(start()).rejects.toMatchObject(REFUSAL)
 
     // The second attempt returns to its own snapshot, which has the partial data.
@@ -157,7 +160,7 @@ describe('a failed restore that cannot be undone', () => {
     expect(web().status.phase).toBe('Running')
   })
 
-  it('is still refused after a storage migration, and ends with a restore that succeeds', async () => {
+  it("still blocks the VM's start after a storage migration, until another restore succeeds", async () => {
     const [before] = contents()
     for (const { node } of cluster.agents) {
       const spec = { node, kind: 'STORAGE_POOL_KIND_FILE', path: '/srv/new' }
@@ -176,7 +179,7 @@ describe('a failed restore that cannot be undone', () => {
   })
 })
 
-it('is refused before the VM stops', async () => {
+it('refuses an invalid in-place restore without stopping the VM', async () => {
   await cluster.run('CreateBackup', { name: 'log', volume: 'web-log' }, 'shop')
 
   await expect(request({ restart: false })).rejects.toThrow('while it is Running')

@@ -33,7 +33,7 @@ beforeEach(async () => {
 })
 afterEach(() => cluster[Symbol.asyncDispose]())
 
-it('restores the manifest for the tenant, and starts the VM', async () => {
+it("restores a VMInstance's manifest for its tenant, and starts the VM", async () => {
   await restore({ start: true }, 'shop')
 
   expect(instance('web')).toMatchObject({
@@ -43,7 +43,7 @@ it('restores the manifest for the tenant, and starts the VM', async () => {
   })
 })
 
-it('refuses the name of an existing VMInstance, and gives a copy its own disks', async () => {
+it('refuses to restore under the name of an existing VMInstance, and gives a restored copy its own disks', async () => {
   await restore()
   await expect(restore()).rejects.toThrow('VMInstance tenant-shop/web exists')
   await expect(restore({ name: 'a'.repeat(52) })).rejects.toThrow('at most 51 characters')
@@ -57,7 +57,7 @@ it('refuses the name of an existing VMInstance, and gives a copy its own disks',
   expect(cluster.state.runningOperations()).toEqual([])
 })
 
-it('leaves the disks of a deleted VMInstance alone', async () => {
+it('a restore does not touch the disks that a deleted VMInstance has left behind', async () => {
   await restore()
   await cluster.run('DeleteVirtualMachine', { name: recordOf('VMInstance', 'web'), force: true })
 
@@ -69,7 +69,7 @@ it('leaves the disks of a deleted VMInstance alone', async () => {
   expect(cluster.state.volumes.get(kept.meta.name)).toEqual(kept)
 })
 
-it('leaves nothing when it is cancelled', async () => {
+it('a cancelled restore of a VMInstance leaves nothing behind', async () => {
   await cluster.submit('RestoreBackup', RESTORE)
   await cluster.run('CancelOperation', { name: cluster.state.runningOperations()[0]!.meta.name })
 
@@ -77,7 +77,7 @@ it('leaves nothing when it is cancelled', async () => {
   expect(cluster.state.volumes.has(recordOf('VMDisk', 'root'))).toBe(false)
 })
 
-it('restores an ordinary VM without KubeVirt', async () => {
+it("restores a VMInstance's backup as an ordinary VM if the cluster has no KubeVirt", async () => {
   await cluster.call('ReportKubeVirt', { installed: false })
   await restore({ name: 'copy' })
 

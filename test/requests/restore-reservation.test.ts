@@ -45,7 +45,7 @@ it('releases the node capacity and quota when the restore is cancelled', async (
   expect(phase()).toBeUndefined()
 })
 
-it('says at once that the VM cannot start, and still restores the data', async () => {
+it('reports at once if the restored VM will not be able to start, and still restores its data', async () => {
   await cluster.call('CreateVirtualMachine', IN_QUOTA)
 
   expect(await cluster.run('RestoreBackup', RESTORE)).toMatchObject({

@@ -36,28 +36,31 @@ it.each([
   { when: 'it got a diskless replica', to: 'n3', order: [0, 1, 2, 3] },
   { when: 'the agents are of 0.2.0', to: 'n1', order: [0, 1, 2, 3], isOld: true },
   { when: 'the store was rolled back directly', to: 'n1', order: [0, 1, 2, 3], isRaw: true },
-])('finds a VM that has migrated when $when', async ({ isOld, isRaw, order, to }) => {
-  await using cluster = await startCluster({ reportsStored: !isOld })
-  const backup = await backUp(cluster)
-  await move(cluster, to)
-  await (isRaw ? cluster.restart(backup) : restore(cluster, backup))
+])(
+  'after a cluster restore, finds a VM that has migrated since the backup, when $when',
+  async ({ isOld, isRaw, order, to }) => {
+    await using cluster = await startCluster({ reportsStored: !isOld })
+    const backup = await backUp(cluster)
+    await move(cluster, to)
+    await (isRaw ? cluster.restart(backup) : restore(cluster, backup))
 
-  for (const index of order) {
-    await cluster.connect([cluster.agents[index]!])
-    await cluster.wait(16)
-    expect(nodesWithGuests(cluster)).toEqual([to])
-  }
+    for (const index of order) {
+      await cluster.connect([cluster.agents[index]!])
+      await cluster.wait(16)
+      expect(nodesWithGuests(cluster)).toEqual([to])
+    }
 
-  expect(cluster.state.virtualMachines.get('web')!.status).toMatchObject({
-    node: to,
-    phase: 'Running',
-  })
-  expect(cluster.state.volumes.get('web-root')!.status.attachments).toMatchObject([{ node: to }])
-  expect([await cluster.findings(), cluster.problems]).toEqual([[], []])
-  await move(cluster, 'n2')
-})
+    expect(cluster.state.virtualMachines.get('web')!.status).toMatchObject({
+      node: to,
+      phase: 'Running',
+    })
+    expect(cluster.state.volumes.get('web-root')!.status.attachments).toMatchObject([{ node: to }])
+    expect([await cluster.findings(), cluster.problems]).toEqual([[], []])
+    await move(cluster, 'n2')
+  },
+)
 
-it('waits for an unreachable node, even after a restart, and then leaves the start to the user', async () => {
+it('a restored coordinator waits for an unreachable node that may run a VM, and leaves the VM stopped once the node is confirmed off', async () => {
   await using cluster = await startCluster()
   const backup = await backUp(cluster)
   await move(cluster, 'n3')
@@ -82,7 +85,7 @@ it('waits for an unreachable node, even after a restart, and then leaves the sta
   expect(cluster.state.virtualMachines.get('web')!.status.phase).toBe('Running')
 })
 
-it('keeps a VM running that was started and readdressed after the backup', async () => {
+it('a cluster restore keeps a VM running that was started and given a new address after the backup', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateNetwork', network('lan', '10.1.0'))
   await cluster.call(
@@ -104,7 +107,7 @@ it('keeps a VM running that was started and readdressed after the backup', async
   })
 })
 
-it('reserves the addresses and segments of what was created after the backup', async () => {
+it('a cluster restore reserves the addresses and network segments of resources created after the backup', async () => {
   await using cluster = await startCluster()
   const { call } = cluster
   const backup = await backUp(cluster)
@@ -132,7 +135,7 @@ it('reserves the addresses and segments of what was created after the backup', a
   await call('CreateVirtualMachine', next)
 })
 
-it('holds the deletion of a replica that has moved back, until it is confirmed', async () => {
+it('after a cluster restore, asks for confirmation before deleting a replica that has moved away and back since the backup', async () => {
   await using cluster = await startCluster()
   const { agents, call, wait } = cluster
   const intentsOnN0 = () => agents[0]!.desired()!.replicas.map(({ intent }) => intent)
@@ -175,7 +178,7 @@ it('holds the deletion of a replica that has moved back, until it is confirmed',
   ])
 })
 
-it('completes a reinstall that had ended after the backup, although the nodes report late', async () => {
+it('after a cluster restore, completes a VM reinstall that had ended since the backup, although the nodes report late', async () => {
   await using cluster = await startCluster()
   const { agents, call, wait } = cluster
   const status = () => cluster.state.virtualMachines.get('web')!.status
@@ -209,7 +212,7 @@ it('completes a reinstall that had ended after the backup, although the nodes re
   expect(cluster.state.volumes.get(volume)!.status.phase).toBe('Ready')
 })
 
-it('leaves a guest the interface that it got after the backup, until it restarts', async () => {
+it('after a cluster restore, a guest keeps an interface that was added since the backup until the guest restarts', async () => {
   await using cluster = await startCluster()
   const agent = cluster.agents[0]!
   const spec = () => agent.desired()!.items!.find(({ kind }) => kind === 'machine')!.spec
@@ -236,7 +239,7 @@ it('leaves a guest the interface that it got after the backup, until it restarts
   expect(spec()).not.toMatchObject({ keepsDevices: true })
 })
 
-it('does not hold a deletion that a user requests before all nodes have reported', async () => {
+it('after a cluster restore, does not hold back a deletion that a user requests before all nodes have reported', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateVolume', { name: 'data', spec: DISK.newVolume.spec })
   await restore(cluster, await cluster.records())

@@ -61,7 +61,7 @@ describe.each([
     expect(contentUid()).toBe(second)
   })
 
-  it('refuses an ID that is malformed, reused, or could not be remembered', async () => {
+  it('refuses a request ID that is malformed or reused for another snapshot, and a new ID during a running rollback', async () => {
     await expect(rollBack('a b')).rejects.toThrow('request_id: use up to 63')
     await rollBack('a')
     await expect(rollBack('a', 'tuesday')).rejects.toThrow('another snapshot')

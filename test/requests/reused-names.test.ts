@@ -127,7 +127,7 @@ function referencesIn(
   })
 }
 
-describe('the cluster', () => {
+describe('the cluster of these tests', () => {
   it('has every kind of record, and every kind that a tenant can own', () => {
     const isMissing = (kind: RecordKind): boolean =>
       cluster.state.table(kind).size === 0 && !NOT_CREATED[kind]
@@ -201,7 +201,7 @@ it('a new tenant inherits nothing from a deleted tenant of the same name', async
   expect(recovered.status('own')?.phase).toBe('Ready')
 })
 
-it('a new VM and volume have no snapshots, backups, floating IP or request IDs', async () => {
+it('a new VM and volume inherit no snapshots, backups, floating IP or request IDs from deleted ones of the same name', async () => {
   const { call, run, state } = cluster
   await run('DeleteVirtualMachine', { name: 'erp', keepVolumes: true })
   await run('DeleteSnapshot', { name: 'first' })
@@ -230,7 +230,7 @@ it('a new VM and volume have no snapshots, backups, floating IP or request IDs',
   expect(state.volumes.get('books')!.status.contentUid).toBeDefined()
 })
 
-it('a new node is sent nothing of the deleted one', async () => {
+it('a new node gets none of the desired state of a deleted node of the same name', async () => {
   const { agents, call, state } = cluster
   agents[3]!.disconnect()
   for (const agent of agents) agent.losePeer('n3')

@@ -44,7 +44,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-it("gives a tenant's existing VM an address, and has the speakers announce its prefix", async () => {
+it("gives a tenant's existing VM a routed address, and has the BGP speakers announce its prefix", async () => {
   await shop('UpdateNetwork', { ...LAN, expectedGeneration: 1 })
   await cluster.wait(5)
 
@@ -63,14 +63,14 @@ it("gives a tenant's existing VM an address, and has the speakers announce its p
   }
 })
 
-it('finds no difference between a manifest without the prefix and the network', async () => {
+it('a manifest that omits the allocated prefix still matches its network', async () => {
   const { spec } = (await shop('CheckSpec', { kind: 'network', ...LAN })) as { spec: object }
   const { network: stored } = (await shop('GetNetwork', { name: 'lan' })) as GetNetworkResponse
   expect(spec).toEqual(NetworkSpec.toJSON(stored!.spec!))
   expect(JSON.stringify(spec)).toContain(PREFIX)
 })
 
-it('holds a tenant to its quota', () =>
+it("enforces a tenant's quota for routed networks", () =>
   expect(shop('CreateNetwork', network('more', '10.2.0', { ipv6From: 'out' }))).rejects.toThrow(
     'has a quota of 1 for routed prefixes',
   ))
@@ -100,7 +100,7 @@ it.each([
   expect(cluster.call(method, request, 'rival')).rejects.toThrow(message),
 )
 
-it('keeps the external network shared while a tenant has a prefix', () =>
+it('refuses to stop sharing an external network while a tenant has a prefix from it', () =>
   expect(
     cluster.call('UpdateNetwork', {
       name: 'out',
@@ -109,7 +109,7 @@ it('keeps the external network shared while a tenant has a prefix', () =>
     }),
   ).rejects.toThrow('must stay shared'))
 
-it('sends the BGP password only to the speakers', async () => {
+it('sends the BGP password only to the nodes that are BGP speakers', async () => {
   const api = auditedApi(cluster)
   const response = await api.call('SetNetworkSecrets', { name: 'out', bgpPassword: 'sesame' })
   await cluster.wait(3)
@@ -152,7 +152,7 @@ it.each([
   )
 })
 
-it('is set up by the step of cluster init, which can be repeated', async () => {
+it('a step of "cluster init" sets up routed networking, and can be repeated', async () => {
   await using site = await startBackupCluster()
   await site.call('CreateNetwork', network('uplink', '192.0.2', EXTERNAL))
   await site.call('CreateNetwork', network('default', '10.100.0'))

@@ -88,7 +88,7 @@ async function drainNodeOf(volume: string): Promise<void> {
 }
 
 describe('a backup schedule', () => {
-  it('backs up VMs whole, and expires only its own backups', async () => {
+  it('backs up each VM as a whole, and expires only the backups that it created', async () => {
     await cluster.run('CreateVirtualMachine', WEB)
     await cluster.backUp('manual')
     await create(BACKUP)
@@ -115,7 +115,7 @@ describe('a backup schedule', () => {
     expect(points()).toEqual(kept)
   })
 
-  it('runs once after missed due times, although the leader keeps changing', async () => {
+  it('runs only once after missing several due times, although the leader keeps changing', async () => {
     await cluster.run('CreateVirtualMachine', WEB)
     await create({ ...BACKUP, keepLast: 99 })
     cluster.clock.set(5 * HOUR_MS)
@@ -207,7 +207,7 @@ describe('a backup schedule', () => {
     expect(points()).toEqual(['data@0400'])
   })
 
-  it('accepts an update that was read before a run, but not before another update', async () => {
+  it("accepts an update although a run has happened since the client's read, but not if another update has", async () => {
     await create(BACKUP)
     const expectedResourceVersion = cluster.state.table('schedule').get('plan')!
       .meta.resourceVersion
@@ -297,27 +297,30 @@ describe.each(['snapshot', 'upload'])('a scheduled backup with a slow %s', (step
 it.each([
   ['backup', BACKUP],
   ['snapshot', SNAPSHOT],
-])('a slow scheduled %s gives way for longer than its retries would last', async (_, spec) => {
-  await create(spec)
-  for (const agent of cluster.agents) agent.setPools({ isSlow: true })
-  await cluster.run('RunSchedule', { name: 'plan' })
+])(
+  'a slow scheduled %s waits for a long node drain without using up its retries, and then succeeds',
+  async (_, spec) => {
+    await create(spec)
+    for (const agent of cluster.agents) agent.setPools({ isSlow: true })
+    await cluster.run('RunSchedule', { name: 'plan' })
 
-  const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
-  await cluster.run('DrainNode', { name: node })
+    const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
+    await cluster.run('DrainNode', { name: node })
 
-  // No node reports meanwhile, so the move cannot finish.
-  for (const minutes of [1, 2, 2, 11]) {
-    cluster.clock.set(minutes * 60_000)
-    await cluster.clock.advance(1_500)
-  }
+    // No node reports meanwhile, so the move cannot finish.
+    for (const minutes of [1, 2, 2, 11]) {
+      cluster.clock.set(minutes * 60_000)
+      await cluster.clock.advance(1_500)
+    }
 
-  expect(cluster.state.volumes.get('data')!.status.move?.fromNode).toBe(node)
-  for (const agent of cluster.agents) agent.setPools({ isSlow: false })
-  await cluster.settle()
-  await finishRun()
-  expect(statusOf().lastRun).toMatchObject({ sequence: 1, succeeded: 1, failed: 0 })
-  expect([...cluster.state.nodeIndex.volumesOn(node)]).toEqual([])
-})
+    expect(cluster.state.volumes.get('data')!.status.move?.fromNode).toBe(node)
+    for (const agent of cluster.agents) agent.setPools({ isSlow: false })
+    await cluster.settle()
+    await finishRun()
+    expect(statusOf().lastRun).toMatchObject({ sequence: 1, succeeded: 1, failed: 0 })
+    expect([...cluster.state.nodeIndex.volumesOn(node)]).toEqual([])
+  },
+)
 
 it('scheduled snapshots expire, and block neither a drain nor a deletion', async () => {
   await cluster.run('CreateVirtualMachine', WEB)
@@ -398,7 +401,7 @@ describe('a restore test', () => {
     expect(ids('volume')).toEqual(['data'])
   })
 
-  it('gives way to a drain, and ends with its schedule', async () => {
+  it('yields to a node drain, and is cleaned up when its schedule is deleted', async () => {
     await cluster.backUp('manual')
     cluster.store.faults.set('Restore', 'Hang')
     await cluster.run('RunSchedule', { name: 'proof' })
@@ -460,7 +463,7 @@ describe('with tenants', () => {
     ])
   })
 
-  it('a schedule selects Kubernetes claims by namespace, and the rest is reported', async () => {
+  it('a schedule selects Kubernetes claims by namespace, and the remaining volumes are reported as lacking a backup', async () => {
     const kubernetes = { kind: 'PersistentVolumeClaim', namespace: 'prod', name: 'pg', uid: '1' }
     const labels = { 'csi.keelson.io/claim-namespace': 'prod' }
     await cluster.call('CreateVolume', { name: 'pvc-1', labels, kubernetes, spec: VOLUME })

@@ -39,7 +39,7 @@ it('refuses a create, migration or hotplug that would separate VMs sharing a vol
   )
 })
 
-it('keeps the attachment until the last VM has stopped', async () => {
+it('keeps a shared volume attached until the last VM that uses it has stopped', async () => {
   for (const [name, expected] of [
     ['one', attachments()],
     ['two', undefined],

@@ -17,7 +17,7 @@ async function startWithVms(): Promise<TestCluster> {
   return cluster
 }
 
-it('brings back exactly the running VMs, on their nodes, however late a node returns', async () => {
+it('a cluster start restarts exactly the VMs that ran before the shutdown, on their nodes, however late a node returns', async () => {
   await using cluster = await startWithVms()
   const { call, wait } = cluster
   const home = cluster.state.virtualMachines.get('web')!.status.node
@@ -53,7 +53,7 @@ it('brings back exactly the running VMs, on their nodes, however late a node ret
   expect(cluster.state.virtualMachines.get('web')!.status.node).toBe(home)
 })
 
-it('starts without a dead node, whose VM then fails over', async () => {
+it('the cluster can start without a dead node, whose VM then fails over', async () => {
   await using cluster = await startWithVms()
   const { call, state, wait } = cluster
   const home = state.virtualMachines.get('web')!.status.node
@@ -75,7 +75,7 @@ it('starts without a dead node, whose VM then fails over', async () => {
   expect(phases(cluster)[0]).toBe('Running')
 })
 
-it('refuses while another client has a volume attached', async () => {
+it('refuses a cluster shutdown while a client other than a VM has a volume attached', async () => {
   await using cluster = await startCluster()
   const { call } = cluster
   await call('CreateVolume', {

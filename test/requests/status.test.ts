@@ -28,7 +28,7 @@ async function powerOff({ agents, wait }: TestCluster, index: number): Promise<v
   await wait(20)
 }
 
-it('reports a VM that keeps starting after a minute, also under the next leader', async () => {
+it('reports a VM that is still starting after a minute, also after a leader change', async () => {
   await using cluster = await startCluster()
   cluster.agents[0]!.setStatus('machine', { state: 'Starting' })
   await createVm(cluster, volumeOn('n0'))
@@ -45,7 +45,7 @@ it('reports a VM that keeps starting after a minute, also under the next leader'
   expect(await problems(cluster)).toEqual([])
 })
 
-it('traces the loss of the only replica to its node, and does not call it survived', async () => {
+it("names the offline node as the cause when a volume's only replica is lost, and does not report the failure as tolerated", async () => {
   await using cluster = await startCluster()
   await createVm(cluster, volumeOn('n0'))
   await powerOff(cluster, 0)
@@ -74,7 +74,7 @@ it.each([
   [8, ['n0', 'n1'], true],
   [9, ['n0', 'n1', 'n2'], false],
 ] as const)(
-  'warns of the cost of manual fencing only without quorum: DRBD %i',
+  'warns that manual fencing can discard writes only if the volume has no quorum: DRBD %i',
   async (drbd, nodes, warns) => {
     await using cluster = await startCluster({ drbd })
     await createVm(cluster, volumeOn(...nodes))
@@ -85,7 +85,7 @@ it.each([
   },
 )
 
-it('takes Ready from a VM while its disk is frozen', async () => {
+it('reports a VM as not Ready while I/O on its disk is frozen', async () => {
   await using cluster = await startCluster()
   await createVm(cluster, volumeOn('n0', 'n1', 'n2'))
 
@@ -105,7 +105,7 @@ it('takes Ready from a VM while its disk is frozen', async () => {
   expect([ready()?.status, await problems(cluster)]).toEqual(['True', []])
 })
 
-it('treats a node in maintenance mode as urgent only when that is overdue', async () => {
+it('reports a node in maintenance mode as urgent only when its maintenance is overdue', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateVolume', { name: 'db', spec: volumeOn('n0', 'n1', 'n2') })
   await cluster.call('DrainNode', { name: 'n0', keepReplicas: true, maintenanceSeconds: 60 })
@@ -119,7 +119,7 @@ it('treats a node in maintenance mode as urgent only when that is overdue', asyn
   expect(await problems(cluster)).toContain('Now: n0 is offline')
 })
 
-it('does not let maintenance mode excuse an outage', async () => {
+it('still reports an outage if the affected node is in maintenance mode', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateVolume', { name: 'db', spec: volumeOn('n0') })
   await cluster.call('DrainNode', { name: 'n0', keepReplicas: true })
@@ -151,7 +151,7 @@ it.each([
   [21, 'has nearly used', 'storage: 20 MiB of 21 MiB'],
   [20, 'has used up', 'storage: 20 MiB of 20 MiB'],
   [10, 'is over', 'storage: 20 MiB of 10 MiB'],
-])('words 20 MiB of a %i MiB quota as "%s"', async (mib, verdict, effect) => {
+])('describes a usage of 20 MiB under a %i MiB quota as "%s"', async (mib, verdict, effect) => {
   await using cluster = await startCluster()
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
   await cluster.call('CreateVolume', { name: 'db', spec: { sizeBytes: 20 * 2 ** 20 } }, 'shop')
@@ -164,7 +164,7 @@ it.each([
   expect(await cluster.findings()).toMatchObject([{ summary, effect }])
 })
 
-it('does not call the pool of an offline node ready', async () => {
+it('does not report the pool of an offline node as ready', async () => {
   await using cluster = await startCluster()
   await powerOff(cluster, 0)
 

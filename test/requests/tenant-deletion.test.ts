@@ -54,7 +54,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster[Symbol.asyncDispose]())
 
-it('lists every resource in a dry run', async () => {
+it('the dry run of a cascading tenant deletion lists every resource of the tenant', async () => {
   const { revision } = cluster.state
   const { resources } = (await cascade({ dryRun: true, deleteBackups: true })).deletionPlan!
   expect(resources.toSorted()).toEqual([...owned(), 'tenant/acme', 'tenant/acme-dev'].sort())
@@ -63,7 +63,7 @@ it('lists every resource in a dry run', async () => {
   expect(cluster.state.revision).toBe(revision)
 })
 
-it('is only for cluster administrators, and never for the root', async () => {
+it('only cluster administrators may delete a tenant with its resources, and never the root tenant', async () => {
   const child = { ...CASCADE, name: 'acme-dev' }
   await expect(call('DeleteTenant', child, 'acme')).rejects.toThrow('cluster administrator')
   await expect(call('DeleteTenant', child, '', { role: 'kubernetes' })).rejects.toThrow(
@@ -72,7 +72,7 @@ it('is only for cluster administrators, and never for the root', async () => {
   await expect(cascade({ name: 'root' })).rejects.toThrow('root tenant')
 })
 
-it('does not start while a resource is protected, or used by another owner', async () => {
+it('a tenant deletion does not start while one of its resources is protected, or used by another owner', async () => {
   await protect(true)
   await expect(cascade({ force: true })).rejects.toMatchObject({ reason: 'protected' })
   await protect(false)
@@ -81,7 +81,7 @@ it('does not start while a resource is protected, or used by another owner', asy
   await cluster.run('DeleteVirtualMachine', { name: 'monitor' })
 })
 
-it('pauses for a later protection, refuses changes, and can be cancelled', async () => {
+it('a tenant deletion pauses at a resource that was protected after it began, refuses changes, and can be cancelled', async () => {
   const before = owned()
   const { operation } = await cascade()
   await protect(true)
@@ -106,7 +106,7 @@ it('pauses for a later protection, refuses changes, and can be cancelled', async
   expect(owned()).toEqual(before)
 })
 
-it('waits for an offline node, survives a leader change, and keeps backups and usage', async () => {
+it('a tenant deletion waits for an offline node, survives a leader change, and keeps backups and usage records', async () => {
   const others = [...cluster.state.volumes.values()].flatMap(({ meta }) =>
     meta.tenant ? [] : meta.name,
   )
@@ -137,7 +137,7 @@ it('waits for an offline node, survives a leader change, and keeps backups and u
   expect(await after(5, restore.operation)).toMatchObject({ phase: 'Succeeded' })
 })
 
-it('deletes the backups from their target on request, and replays its idempotency key', async () => {
+it('a tenant deletion removes backups from their target on request, and can be retried with its idempotency key', async () => {
   const before = [...cluster.store.manifests.keys()]
   await cluster.run('CreateBackup', { name: 'last', virtualMachine: 'own' }, 'acme')
   expect(cluster.store.manifests.size).toBe(before.length + 1)

@@ -36,7 +36,7 @@ async function runningVms(): Promise<string[]> {
     )
 }
 
-it('closes an open console, and leaves VMs running', async () => {
+it('suspending a tenant closes its open VM console, and leaves its VMs running', async () => {
   const session = (await call(
     'OpenConsole',
     { virtualMachine: 'web' },
@@ -51,7 +51,7 @@ it('closes an open console, and leaves VMs running', async () => {
   expect(await runningVms()).toHaveLength(3)
 })
 
-it("refuses every method of a descendant's token that is not a read", async () => {
+it("allows only read methods for a token of a suspended tenant's descendant", async () => {
   const methods = Object.keys(RULES).filter((one) => typeof RULES[one] !== 'string' && !isRead(one))
   expect(methods).toContain('DeleteVolume')
 
@@ -76,7 +76,7 @@ it("refuses every method of a descendant's token that is not a read", async () =
   await call('CreateVolume', { name: 'data', spec: SIZE }, 'bank')
 })
 
-it("pauses the tenant's schedules, but not the administrator's", async () => {
+it("suspending a tenant pauses its schedules, but not the administrator's", async () => {
   const spec = { action: 'SCHEDULE_ACTION_SNAPSHOT', keepLast: 1, cron: '* * * * *' }
   await call('CreateSchedule', { name: 'own', tenant: 'shop', spec })
   await call('CreateSchedule', { name: 'all', spec: { ...spec, sourceTenants: ['shop'] } })
@@ -88,7 +88,7 @@ it("pauses the tenant's schedules, but not the administrator's", async () => {
   for (const name of ['own', 'all']) await call('DeleteSchedule', { name })
 })
 
-it('keeps VMs stopped through a leader change and a move, and resumes those that ran', async () => {
+it("keeps a suspended tenant's VMs stopped through a leader change and a move, and on resume starts those that were running", async () => {
   const before = await runningVms()
   const { spec } = cluster.state.virtualMachines.get('shop/web')!
   await call('SuspendTenant', { ...SHOP, stopVms: true })
@@ -109,7 +109,7 @@ it('keeps VMs stopped through a leader change and a move, and resumes those that
   expect(cluster.problems).toEqual([])
 })
 
-it('leaves a finished run-once VM on its node, which would otherwise run it again', async () => {
+it("keeps a suspended tenant's finished run-once VM assigned to its node, so that the VM does not run again", async () => {
   const agent = cluster.agents[0]!
   const job = vm('job', { runPolicy: 'RUN_POLICY_ONCE', rules: { nodes: [agent.node] } })
   await call('CreateVirtualMachine', { ...job, tenant: 'shop' })

@@ -60,7 +60,7 @@ async function report(node: number, ...ports: PortReading[]): Promise<number[]> 
   return [Number(sentBytes) / GIB, Number(externalSentBytes) / GIB]
 }
 
-it('does not bill the counters that an old VM had before traffic was counted', () => {
+it('does not bill the traffic that a VM had before traffic accounting began', () => {
   const { clock, state } = cluster
   const stamp = { now: clock.now() + 86_400_000, actor: 'controller/tenants', uid: '' }
   const samples = dueTrafficSamples(state, () => [port('lan', 500)], stamp.now)
@@ -68,7 +68,7 @@ it('does not bill the counters that an old VM had before traffic was counted', (
   expect(writes.map(({ kind }) => kind)).toEqual(['trafficCounters'])
 })
 
-it('counts each byte once across a leader change, a restart and a migration', async () => {
+it('counts each byte of traffic once across a leader change, a restart and a migration', async () => {
   expect(await report(0, port('lan', 10), port('out', 2), port('gateway', 3))).toEqual([12, 5])
   await cluster.failOver()
   expect(await report(0, port('lan', 11), port('out', 0), port('gateway', 3))).toEqual([13, 5])

@@ -36,7 +36,7 @@ function verdicts({ state }: TestCluster, plane = planeOn(NODES)): readonly stri
   )
 }
 
-it('needs quorum, capacity and a control plane on other nodes', async () => {
+it("reports that the cluster survives a node's loss only if the other nodes have quorum, capacity and a control plane", async () => {
   await using cluster = await startCluster({ capabilities: ['machine-watchdog'], nodeCount: 3 })
   const home = await createVm(cluster, NODES)
   const others = NODES.filter((node) => node !== home)
@@ -68,7 +68,7 @@ it.each([
   [['n0', 'n1'], ['Survives', 'Manual NoFencing'], { manualFailoverCount: 1 }],
   [['n0'], ['Stops SingleReplica', 'Stops NotReplicated'], { unprotectedCount: 1 }],
 ])(
-  'agrees with the placement check on DRBD 8.4 with replicas on %s',
+  'the reported failure tolerance agrees with VerifyGuarantees on DRBD 8.4 with replicas on %s',
   async (nodes, expected, counts) => {
     await using cluster = await startCluster({ drbd: 8 })
     const home = await createVm(cluster, nodes)
@@ -79,7 +79,7 @@ it.each([
   },
 )
 
-it('locates the control plane by boot ID, address and host name', async () => {
+it('finds the nodes that run the control plane by boot ID, address and host name', async () => {
   await using cluster = await startCluster()
   const { admission, pipeline } = cluster.term()
   const hello = { ...helloOf('n0'), bootId: readBootId() }

@@ -51,7 +51,7 @@ function sayHello(changes: Partial<Hello>): Promise<unknown> {
   return pipeline.submit(admission.plain('RecordHello', 'node/n2', { hello, address: '' }))
 }
 
-it('switches one node at a time, once all tunnels work, across a leader change', async () => {
+it('turns encryption on one node at a time once all WireGuard tunnels work, also across a leader change', async () => {
   await set(true)
   await confirm(3, { unreached: ['n0'] })
   expect(specOn(0)?.peers.map(({ node }) => node)).toEqual(['n1', 'n2'])
@@ -79,7 +79,7 @@ it('switches one node at a time, once all tunnels work, across a leader change',
   expect([phase(), cluster.state.table('wireguard').size]).toEqual(['Disabled', 0])
 })
 
-it('keeps the tunnels while an offline node still encrypts, until it is deleted', async () => {
+it('keeps the WireGuard tunnels while an offline node still encrypts, until that node is deleted', async () => {
   await set(true)
   await confirm(5)
   cluster.agents[0]!.disconnect()
@@ -141,13 +141,16 @@ it('pauses the rollout while a key is revoked', async () => {
 it.each<[string, Partial<Hello>]>([
   ['agent is too old', { capabilities: [] }],
   ['not a routable IPv4', { replication: { ...drbdOf('n2', 9), address: '2001:db8::2' } }],
-])('refuses to enable, and later refuses the session: %s', async (why, hello) => {
-  await sayHello(hello)
-  await expect(set(true)).rejects.toMatchObject({ details: [expect.stringContaining(why)] })
-  await sayHello({ simulated: true })
-  await set(true)
-  await expect(sayHello(hello)).rejects.toThrow(why)
-})
+])(
+  'an unsuitable node blocks enabling encryption, and cannot connect once it is enabled: %s',
+  async (why, hello) => {
+    await sayHello(hello)
+    await expect(set(true)).rejects.toMatchObject({ details: [expect.stringContaining(why)] })
+    await sayHello({ simulated: true })
+    await set(true)
+    await expect(sayHello(hello)).rejects.toThrow(why)
+  },
+)
 
 it('keeps the address of a node that reconnects with a loopback address', async () => {
   await sayHello({ replication: { ...drbdOf('n2', 9), address: '127.0.0.1' } })
@@ -155,7 +158,7 @@ it('keeps the address of a node that reconnects with a loopback address', async 
   expect(cluster.state.nodes.get('n2')?.status.replication?.address).toBe('198.51.100.12')
 })
 
-it('checks the MTU of overlays, and lowers the default', async () => {
+it('enabling encryption checks the MTU of overlay networks, and lowers their default MTU', async () => {
   await cluster.call('CreateNetwork', { name: 'old', spec: {} })
   const details = [expect.stringContaining('MTU 1442 exceeds the 1382 that eth0 carries')]
   await expect(set(true)).rejects.toMatchObject({ details })

@@ -20,7 +20,7 @@ async function update(spec: object): Promise<object> {
   return cluster.state.virtualMachines.get('web')!.spec
 }
 
-it('keeps texts that a request omits, and removes empty ones', async () => {
+it("keeps a VM's display name and description if an update omits them, and removes them if they are empty", async () => {
   await cluster.call('CreateVirtualMachine', vm('web', {}))
   expect(await update({ priority: 1 })).toMatchObject(TEXTS)
 
@@ -29,7 +29,7 @@ it('keeps texts that a request omits, and removes empty ones', async () => {
   expect(spec).toHaveProperty('description', TEXTS.description)
 })
 
-it('refuses control characters', async () => {
+it("refuses control characters in a VM's display name or description", async () => {
   await expect(update({ displayName: 'a\nb' })).rejects.toThrow('must be one line')
   await expect(update({ description: '\x1b[2J' })).rejects.toThrow('control characters')
 })

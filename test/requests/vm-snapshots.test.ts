@@ -115,7 +115,7 @@ describe.each([
     expect([...ids('snapshot'), ...ids('vmSnapshot')]).toEqual([])
   })
 
-  it('is rolled back with its compute and disk list, and keeps its addresses', async () => {
+  it('gets its CPU, memory and disk list back in a rollback, and keeps its addresses', async () => {
     await run('CreateVmSnapshot', SNAPSHOT)
     const before = getVm()
     const { compute, disks } = before.spec
@@ -206,7 +206,7 @@ describe('faults', () => {
     expect(ids('volume')).toEqual(volumes)
   })
 
-  it('changes no disk while the guest may still run, and can be cancelled then', async () => {
+  it('a rollback changes no disk while the guest may still be running, and can be cancelled at that stage', async () => {
     await run('CreateVmSnapshot', SNAPSHOT)
     const agent = agentOfVm()
     agent.disconnect()
@@ -221,7 +221,7 @@ describe('faults', () => {
     expect(getVm().status.phase).toBe('Running')
   })
 
-  it('rolls back no disk if one of them cannot be', async () => {
+  it('a rollback changes no disk if any one of the disks cannot be rolled back', async () => {
     await run('CreateVmSnapshot', SNAPSHOT)
     const name = await begin('RollbackVirtualMachine', ROLLBACK)
     const disks = [{ name: 'shared', volume: 'web-data', readOnly: true }]
@@ -241,7 +241,7 @@ describe('faults', () => {
     await run('UpdateVirtualMachine', START)
   })
 
-  it('clones the snapshot of a deleted VM, but does not roll its namesake back', async () => {
+  it("a deleted VM's snapshot can be cloned, but a new VM of the same name cannot be rolled back to it", async () => {
     await run('CreateVmSnapshot', SNAPSHOT)
     await expect(run('DeleteVirtualMachine', { name: 'web' })).rejects.toThrow(
       'has 1 VM snapshot: monday',
@@ -379,14 +379,14 @@ describe('a read-only disk of a VM snapshot', () => {
   })
 })
 
-describe('an expendable VM snapshot', () => {
+describe('a VM snapshot that is labelled as expendable', () => {
   beforeEach(async () => {
     await createVm()
     await run('CreateVmSnapshot', { ...SNAPSHOT, labels: { [EXPENDABLE_LABEL]: 'true' } })
     await run('DeleteVirtualMachine', { name: 'web', keepVolumes: true })
   })
 
-  it('keeps its other disks until the last of its volumes is deleted', async () => {
+  it('keeps the snapshots of the remaining disks when one volume is deleted, and is deleted with the last volume', async () => {
     await run('DeleteVolume', { name: 'web-data' })
     await cluster.wait(10)
     expect(ids('snapshot')).toHaveLength(2)
@@ -412,7 +412,7 @@ describe('tenants', () => {
     ['CloneVirtualMachine', { storageBytes: 38 * MIB }, CLONE],
     ['CloneVirtualMachine', { memoryBytes: 200 * MIB }, CLONE],
     ['CreateVmSnapshot', { snapshots: 2 }, SNAPSHOT],
-  ])('%s past the quota %j writes nothing', async (method, quota, request) => {
+  ])('%s changes nothing if it would exceed the quota %j', async (method, quota, request) => {
     await cluster.call('CreateTenant', { name: 'shop', spec: { quota } })
     await createVm([1, 1], 'shop')
     const { revision } = cluster.state
@@ -420,7 +420,7 @@ describe('tenants', () => {
     expect(cluster.state.revision).toBe(revision)
   })
 
-  it("use their own names, and cannot clone an administrator's grant", async () => {
+  it('can use the same snapshot names, and cannot clone a VM with a priority that only an administrator may grant', async () => {
     for (const name of ['shop', 'blog']) {
       await cluster.call('CreateTenant', { name, spec: { quota: {} } })
       await createVm([1, 1], name, { priority: name === 'blog' ? 1_000_000 : 0 })

@@ -8,7 +8,7 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-it('prints the latest output of a running part every minute, and stops with it', async () => {
+it('prints the latest output of a running suite every minute, until the suite ends', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-parts-'))
   const done = join(directory.path, 'done')

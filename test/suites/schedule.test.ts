@@ -14,7 +14,7 @@ const at = (progress: Partial<Record<keyof Progress, readonly string[]>>): Progr
   failed: new Set(progress.failed),
 })
 
-describe('the next part', () => {
+describe('the next suite to start', () => {
   it.each([
     { when: 'nothing runs', now: {}, next: 'image' },
     { when: 'the next one is too large', now: { running: ['image'] }, next: 'simulation' },
@@ -37,16 +37,16 @@ describe('the next part', () => {
     expect(nextPart(PARTS, at(now), 2)?.name).toBe(next)
   })
 
-  it('runs alone when it is larger than the machine', () => {
+  it('runs alone if it needs more capacity than the test machine has', () => {
     expect(nextPart(PARTS, at({ passed: ['image'] }), 1)?.name).toBe('units')
   })
 
-  it('does not wait for a part that was not asked for', () => {
+  it('does not wait for a suite that was not selected', () => {
     expect(nextPart([PARTS[2]!], at({}), 2)?.name).toBe('lab')
   })
 })
 
-it('gives up a part whose dependency has failed', () => {
+it('does not run a suite whose dependency has failed', () => {
   expect(lostPart(PARTS, at({ failed: ['image'] }))?.name).toBe('lab')
   expect(lostPart(PARTS, at({ failed: ['image', 'lab'] }))).toBeUndefined()
 })

@@ -4,7 +4,7 @@ import { selectParts, shortParts } from './select.ts'
 
 const namesOf = (word: string) => selectParts(PARTS, word).map(({ name }) => name)
 
-it('selects all parts without a keyword', () => {
+it('selects all suites when no keyword is given', () => {
   expect(selectParts(PARTS, undefined)).toBe(PARTS)
 })
 
@@ -18,23 +18,23 @@ it("selects a topic's suites, their dependencies, and the tests with the keyword
   expect(units?.tests?.every((path) => path.includes('storage'))).toBe(true)
 })
 
-it('selects only unit tests for a module without suites, and all tests of a named part', () => {
+it('selects only unit tests for a module without suites, and all tests of a suite that the keyword names', () => {
   expect(namesOf('coordinator/src/kinds')).toEqual(['units'])
   expect(selectParts(PARTS, 'units')).toEqual([PARTS.find(({ name }) => name === 'units')])
 })
 
-it('has no part in CI that depends on a long one', () => {
+it('no suite that runs in CI depends on a long-running suite', () => {
   const short = shortParts(PARTS)
   const dependencies = short.flatMap(({ after = [] }) => after)
   expect(short.map(({ name }) => name)).toEqual(expect.arrayContaining(dependencies))
 })
 
-it('runs all of the first tier in CI', () => {
+it('CI runs every suite of the first test tier', () => {
   const first = PARTS.filter(({ tier }) => tier === 'test')
   expect(shortParts(first)).toEqual(first)
 })
 
-it.each(PARTS.filter(({ coreTests }) => coreTests))('runs the core of $name in CI', (part) => {
+it.each(PARTS.filter(({ coreTests }) => coreTests))('CI runs the core tests of $name', (part) => {
   expect(shortParts([part])).toMatchObject([{ name: `${part.name} (core)`, tests: part.coreTests }])
 
   // Vitest would silently ignore a file that has been renamed.

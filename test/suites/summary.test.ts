@@ -12,7 +12,7 @@ const OUTCOME = {
   tests: [],
 }
 
-it('ends with the failures and their causes, followed by the totals', () => {
+it('the summary of a test run ends with the failures and their causes, followed by the totals', () => {
   const tests = [
     { name: 'adds', durationMs: 2000, failure: '' },
     { name: 'divides', durationMs: 1000, failure: 'Error: 1\n  2\n  3\n  4\n  at file.ts' },

@@ -9,7 +9,7 @@ import { runTiers } from './tiers.ts'
 
 const FIRST_TIER = PARTS.filter(({ tier }) => tier === 'test')
 
-it('puts every test file in exactly one part', () => {
+it('assigns every test file to exactly one suite', () => {
   const files = globSync(['*/src/**/*.test.ts', 'test/**/*.test.ts'])
   expect(PARTS.flatMap(({ tests = [] }) => tests).sort()).toEqual(files.sort())
 })
@@ -47,7 +47,7 @@ it.each([
   expect(outcomes.map(({ name }) => name)).toEqual(expected.map(({ name }) => name))
 })
 
-it('names a missing prerequisite of make integration before it installs anything', () => {
+it('"make integration" names a missing prerequisite before it installs anything', () => {
   using tools = mkdtempDisposableSync(join(tmpdir(), 'keelson-tools-'))
 
   for (const tool of ['id', 'uname', 'find', 'make']) {

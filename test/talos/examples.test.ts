@@ -13,7 +13,7 @@ import { startFakeTalos } from './machine-api.ts'
 const DRBD = 'e048aaf4461ff9f9576c9a42f760f2fef566559bd4933f322853ac291e46f238'
 const SYSROOT = join(import.meta.dirname, '../../agent/src/hardware/fixtures/r660-2s')
 
-it('runs every example without changing a node', async () => {
+it('runs every documented "keelson talos" example without changing a node', async () => {
   const nodes = [5, 6, 7].map((number) =>
     createFakeNode(`127.0.0.${number}`, {
       version: 'v1.13.6',

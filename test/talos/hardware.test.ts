@@ -104,7 +104,7 @@ describe('the hardware report from Talos', () => {
   })
 })
 
-describe('talos hardware', () => {
+describe('the "talos hardware" command', () => {
   it.each([
     ['v1.10.9', ['BootIDs', 'LoadedKernelModules']],
     ['v1.11.6', ['BootIDs']],

@@ -63,7 +63,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     expect((await keelson.run(`${init} ${flags}`)).stderr).toContain(message)
   })
 
-  it('is configured and bootstrapped by talos init, which can be repeated', async () => {
+  it('is configured and bootstrapped by "talos init", which can be repeated', async () => {
     const first = keelson.run(init)
     await expect.poll(() => existsSync(keelson.path('talos/talos/kubeconfig')), POLLING).toBe(true)
     keelson.interrupt()
@@ -85,7 +85,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     expect(await guest.talosctl('read /proc/modules')).toContain('openvswitch')
   })
 
-  it('answers each role as recorded', async () => {
+  it('gives each API role the same answers as in the stored recordings', async () => {
     const answers = await probeApi(login)
     if (process.env.UPDATE_GOLDEN) {
       await recordAnswers(answers)
@@ -95,7 +95,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     expect(answers).toEqual(await readRecordedAnswers())
   })
 
-  it('reports its hardware to a reader, and does not offer the system disk', async () => {
+  it('reports its hardware to a client with the reader role, and does not offer the system disk', async () => {
     const report = JSON.parse(await keelson.ok('talos hardware --talosconfig os:reader -o json'))
     expect(report.node).toBe('guest')
     expect(diskUsages(report)).toEqual({ vda: 'OS', vdb: undefined })
@@ -113,7 +113,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     expect(await guest.readConsole()).not.toMatch(/apply config request|(reboot|upgrade) sequence/)
   })
 
-  it('boots with the settings of talos apply, which changes nothing when repeated', async () => {
+  it('boots with the settings from "talos apply", which changes nothing when repeated', async () => {
     const bootId = await readBootId()
     await keelson.ok(`${APPLY} --no-reboot`)
     expect(await guest.talosctl('read /etc/cri/conf.d/cri.toml')).not.toContain('device_ownership')
@@ -133,7 +133,7 @@ describe.skipIf(lacksParts('the real Talos API', ...TALOS_PARTS))('real Talos', 
     expect(stderr).toContain(`guest has booted without ${INSTALLER}`)
   })
 
-  it('logs its shutdown for the agent before it stops the pods', async () => {
+  it('logs a shutdown message that the agent recognizes before it stops the pods', async () => {
     const boots = (await guest.readConsole()).split('Linux version').slice(1)
     const logs = boots.map((log) => log.split('task stopAllPods')[0]!)
     expect(logs.map(announcesShutdown)).toEqual([true, true, false])

@@ -12,7 +12,7 @@ import { createWorkstation } from './workstation.ts'
 
 const GUEST = { hostname: 'guest', version: GUEST_VERSION, schematic: schematicOf([]).id }
 
-it('answers each role as the real API did', async () => {
+it('the fake Talos API gives each role the answers that were recorded from the real API', async () => {
   const node = createFakeNode(GUEST_ADDRESS, GUEST)
   using talos = await startFakeTalos([node])
   talos.images.set(INSTALLER, node)
@@ -24,7 +24,7 @@ it('answers each role as the real API did', async () => {
   expect(answers).toEqual(await readRecordedAnswers())
 })
 
-it("knows every field of the real node's resources, and serves a hardware report from them", async () => {
+it("the fake Talos API supports every field of a real node's recorded resources, and they yield a hardware report", async () => {
   const resources = await readRecordedResources()
   expect(resources.flatMap(({ metadata, spec }) => unpublishedFields(metadata.type, spec))).toEqual(
     [],

@@ -31,7 +31,7 @@ afterEach(async () => {
   await keelson[Symbol.asyncDispose]()
 })
 
-it('takes stock nodes to DRBD one at a time, and changes nothing when repeated', async () => {
+it('adds DRBD to stock Talos nodes one at a time, and changes nothing when repeated', async () => {
   for (const node of talos.nodes) Object.assign(node, { extensions: [], schematic: undefined })
   expect(await keelson.ok('talos schematic --kind LVM_THIN --replicated -o name')).toBe(`${DRBD}\n`)
 
@@ -49,7 +49,7 @@ it('takes stock nodes to DRBD one at a time, and changes nothing when repeated',
   ])
 })
 
-it('keeps what is already staged, and reboots for it later', async () => {
+it('"talos apply --no-reboot" keeps an already staged configuration, and a later run reboots the nodes to activate it', async () => {
   const node = talos.nodes[0]!
   node.stagedConfig = `${node.config}debug: true\n`
   await keelson.ok(`${APPLY} --no-reboot`)
@@ -75,7 +75,7 @@ it.each<[string, Partial<FakeNode>, string]>([
   [`${UPGRADE} --schematic ${DEFAULT}`, {}, "lacks the node's extension drbd"],
   ['talos upgrade --image ghcr.io/siderolabs/installer:v1.13.9', {}, "lacks the node's extension"],
   ['talos upgrade --to v1.15.0', {}, 'use 1.10 to 1.14'],
-])('%s changes no node if the last has %j', async (command, fault, message) => {
+])('%s changes no node if the last node has the fault %j', async (command, fault, message) => {
   Object.assign(talos.nodes[2]!, fault)
   const { code, stderr } = await keelson.run(command)
   expect(stderr).toContain(message)
@@ -89,7 +89,7 @@ it('refuses to upgrade a control plane of two nodes, as Talos would', async () =
   expect(stderr).toContain('a control plane of two nodes; add a third')
 })
 
-it.each([APPLY, UPGRADE])('%s names the missing role', async (command) => {
+it.each([APPLY, UPGRADE])('%s names the Talos API role that the client lacks', async (command) => {
   talos.role = 'os:operator'
   expect((await keelson.run(command)).stderr).toContain('os:admin to change or reboot it')
   expect(talos.log).toEqual([])

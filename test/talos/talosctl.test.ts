@@ -43,7 +43,7 @@ it.each([
   ['v1.11.6', '--kind ZFS,ZFS_THIN --replicated --bundle distro-full'],
   ['v1.12.6', '--kind LVM_THIN --replicated --bundle paas-full'],
 ])(
-  'accepts the patch for %s %s once and twice, and talos apply removes the duplicates',
+  'talosctl accepts the patch for %s %s even if applied twice, and "talos apply" removes the duplicates',
   async (version, flags) => {
     await writeFile(
       keelson.path('patch.yaml'),
@@ -70,7 +70,7 @@ it.each([
   },
 )
 
-it('gets the same result as talos apply', async () => {
+it('patching a machine configuration with talosctl gives the same result as "keelson talos apply"', async () => {
   const flags = '--kind LVM_THIN,ZFS --replicated --bundle paas-full'
   const { machine } = JSON.parse(await keelson.ok(`talos patch ${flags} -o json`))
   await writeFile(keelson.path('patch.yaml'), JSON.stringify({ machine }))
@@ -87,7 +87,7 @@ it('gets the same result as talos apply', async () => {
   )
 })
 
-it('agrees with our definition of the API', async () => {
+it("the real talosctl is compatible with Keelson's definition of the Talos API", async () => {
   const image = 'registry.example/installer:v1.12.7'
   const call = (line: string): Promise<string> =>
     talosctl(`--talosconfig talosconfig --endpoints ${talos.address} ${line}`)

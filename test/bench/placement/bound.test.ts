@@ -63,7 +63,7 @@ describe('the upper bound on placeable instances', () => {
     expect((await upperBound(over, STD)).count).toBe(count)
   })
 
-  it('counts only groups that take such instances, and no offline nodes', async () => {
+  it('counts only node groups that accept the requested instances, and no offline nodes', async () => {
     const cluster = generators.groups(20, 1)
     const { count } = await upperBound(cluster, STD)
     expect(count).toBeGreaterThanOrEqual(greedyContender.fill(cluster, STD).length)

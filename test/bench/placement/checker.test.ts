@@ -174,14 +174,14 @@ describe('the checker reports a violation for', () => {
   })
 })
 
-describe('memory', () => {
-  it('of a stopped instance is free, but is reserved for its start elsewhere', () => {
+describe("the checker's memory accounting", () => {
+  it("counts a stopped instance's memory as free on its primary, but reserves it for N+1 on its secondary", () => {
     const stopped = vm('x', A, B, { status: 'ADMIN_down', memMib: 9000, vcpus: 1 })
     expect(rulesOf(EMPTY, [stopped])).toEqual([])
     expect(rulesOf(EMPTY, [stopped, vm('y', B, C)])).toEqual(['n+1'])
   })
 
-  it('is not reserved for an instance that Ganeti does not balance, nor for one offline', () => {
+  it('reserves no N+1 memory for an instance that is offline or has auto-balance turned off', () => {
     const alone = { ...vm('x', A, B, { memMib: 9000, vcpus: 1 }), autoBalance: false }
     expect(rulesOf(EMPTY, [alone, vm('y', B, C)])).toEqual([])
     const offline = vm('x', A, B, { status: 'ADMIN_offline', memMib: 9000, vcpus: 99 })

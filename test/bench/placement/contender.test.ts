@@ -31,7 +31,7 @@ describe("the reimplementation of Ganeti's allocator", () => {
     expect(ganetiScore(result).toFixed(8)).toBe(score)
   })
 
-  it('keeps the rules for different instances and after the loss of a node', () => {
+  it('violates no placement rule when it places instances of mixed sizes or evacuates a lost node', () => {
     const cluster = generators.dense(12, 6, 1)
     const wanted = generators.flavours(7, 60)
     const result = withNew(cluster, wanted, greedyContender.batch(cluster, wanted))
@@ -94,7 +94,7 @@ describe('steps of a rebalancing', () => {
     expect([9, 5, 4.5, 3].map((score) => gibToReach(path, score))).toEqual([0, 10, 30, undefined])
   })
 
-  it('of the simple engine keep the rules and lower the score', () => {
+  it('violate no placement rule and lower the Ganeti score when the greedy allocator plans them', () => {
     const start = generators.lopsided(10, 1)
     const found = greedyContender.rebalance!(start, {})
     const states = statesOf(start, found).flat()

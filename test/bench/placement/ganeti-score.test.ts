@@ -42,7 +42,7 @@ describe('the score equals the one that Ganeti prints', () => {
     expect(ganetiScore({ ...cluster, instances }).toFixed(8)).toBe(printed)
   })
 
-  it('when a node is offline, reports less than it should have, or more', () => {
+  it('when a node is offline, or reports less or more free memory and disk than expected', () => {
     const cluster = generators.hetero(20, 1)
     const node = cluster.nodes[12]!
     const changed = (changes: Partial<typeof node>) =>

@@ -38,33 +38,36 @@ const CLUSTERS: readonly [string, () => GanetiCluster][] = [
   ['no node', () => ({ ...generators.homogeneous('mem', 0), instances: [] })],
 ]
 
-describe.each(CLUSTERS)('the engine keeps the rules of Ganeti: %s', (_, make) => {
-  const start = make()
-  const wanted = standardRequest(start)
+describe.each(CLUSTERS)(
+  "Keelson's placement engine violates none of Ganeti's rules: %s",
+  (_, make) => {
+    const start = make()
+    const wanted = standardRequest(start)
 
-  it('when it fills the cluster', async () => {
-    const pairs = keelsonContender.fill(start, wanted)
-    const verdict = checkResult(start, withNew(start, wanted, pairs))
-    expect(verdict.violations).toEqual([])
-    expect(pairs.length).toBeLessThanOrEqual((await upperBound(start, wanted)).count)
-  })
+    it('when it fills the cluster', async () => {
+      const pairs = keelsonContender.fill(start, wanted)
+      const verdict = checkResult(start, withNew(start, wanted, pairs))
+      expect(verdict.violations).toEqual([])
+      expect(pairs.length).toBeLessThanOrEqual((await upperBound(start, wanted)).count)
+    })
 
-  it('when it places instances one by one or as a batch', () => {
-    const sequence = generators.flavours(7, 200)
-    const placer = keelsonContender.place(start)
-    const online = sequence.map((one) => placer.allocate(one))
-    expect(checkResult(start, withNew(start, sequence, online)).violations).toEqual([])
+    it('when it places instances one by one or as a batch', () => {
+      const sequence = generators.flavours(7, 200)
+      const placer = keelsonContender.place(start)
+      const online = sequence.map((one) => placer.allocate(one))
+      expect(checkResult(start, withNew(start, sequence, online)).violations).toEqual([])
 
-    const few = sequence.slice(0, 40)
-    const together = withNew(start, few, keelsonContender.batch(start, few))
-    expect(checkResult(start, together).violations).toEqual([])
-  })
+      const few = sequence.slice(0, 40)
+      const together = withNew(start, few, keelsonContender.batch(start, few))
+      expect(checkResult(start, together).violations).toEqual([])
+    })
 
-  it('when it balances, after every move', () => {
-    const states = statesOf(start, keelsonContender.rebalance!(start, { budgetGib: 500 })).flat()
-    for (const state of states) expect(checkResult(start, state).violations).toEqual([])
-    const end = states.at(-1) ?? start
-    expect(ganetiScore(end)).toBeLessThanOrEqual(ganetiScore(start))
-    expect(checkResult(start, end).copiedGib).toBeLessThanOrEqual(500)
-  })
-})
+    it('when it balances, after every move', () => {
+      const states = statesOf(start, keelsonContender.rebalance!(start, { budgetGib: 500 })).flat()
+      for (const state of states) expect(checkResult(start, state).violations).toEqual([])
+      const end = states.at(-1) ?? start
+      expect(ganetiScore(end)).toBeLessThanOrEqual(ganetiScore(start))
+      expect(checkResult(start, end).copiedGib).toBeLessThanOrEqual(500)
+    })
+  },
+)

@@ -6,7 +6,7 @@ import { hailJson, parseHailJson } from './hail-request.ts'
 import { parseFacts, parseHail, parseHbal, parseHinfo } from './peers.ts'
 
 describe("parsing the output of Ganeti's htools", () => {
-  it('hspace: values by key', () => {
+  it('reads the values that hspace prints by their keys', () => {
     const facts = parseFacts('HTS_INI_SCORE=17.8\nHTS_ALLOC_INSTANCES=271\nHTS_TSPEC=\nHTS_OK=1\n')
     expect(Object.fromEntries(facts)).toEqual({
       INI_SCORE: '17.8',
@@ -16,7 +16,7 @@ describe("parsing the output of Ganeti's htools", () => {
     })
   })
 
-  it('hbal: steps with their moves and scores', () => {
+  it('reads the steps that hbal prints, with their moves and scores', () => {
     const { steps, scores } = parseHbal(
       [
         'Trying to minimize the CV...',
@@ -35,18 +35,18 @@ describe("parsing the output of Ganeti's htools", () => {
     ])
   })
 
-  it('hbal: nothing to do', () => {
+  it('reads the output of an hbal run that had nothing to do', () => {
     expect(parseHbal('Cluster is empty, exiting.\n')).toEqual({ steps: [], scores: [] })
   })
 
-  it('hinfo: the verdict and the score', () => {
+  it('reads the verdict and the score that hinfo prints', () => {
     const good = 'Cluster is N+1 happy\nCluster coefficients:\nCluster score: 17.79592085\n'
     expect(parseHinfo(good)).toEqual({ happy: true, score: 17.79592085 })
     expect(parseHinfo('Cluster is not N+1 happy\nCluster score: 1\n').happy).toBe(false)
     expect(() => parseHinfo('Error: failed to load data\n')).toThrow('failed to load data')
   })
 
-  it('hail: a JSON answer, and an error for other output', () => {
+  it('reads a JSON answer of hail, and reports any other output as an error', () => {
     const answer = '{"success":true,"info":"Request successful","result":["n1","n2"]}\n'
     expect(parseHail(answer)).toEqual({
       success: true,
@@ -57,11 +57,11 @@ describe("parsing the output of Ganeti's htools", () => {
   })
 })
 
-describe('a request for hail', () => {
+describe("a request for Ganeti's allocator hail", () => {
   const cluster = dense(20, 5, 1)
   const wanted = standardRequest(cluster)
 
-  it('holds the whole cluster', () => {
+  it('describes the whole cluster', () => {
     const read = parseHailJson(hailJson(cluster, { type: 'allocate', name: 'new', wanted }))
     expect(read.wanted).toEqual(wanted)
     expect(read.cluster.instances).toEqual(cluster.instances)
@@ -80,7 +80,7 @@ describe('a request for hail', () => {
     expect(names('all')).toHaveLength(names('primary-only').length + names('secondary-only').length)
   })
 
-  it('for many instances names each', () => {
+  it('names each instance when it asks to place several', () => {
     const { request } = JSON.parse(
       hailJson(cluster, { type: 'multi-allocate', wanted: [wanted, wanted] }),
     )

@@ -11,8 +11,8 @@ const row = (task: string, more: Partial<Row>): Row => ({
   ...more,
 })
 
-describe('the report cases for cluster files', () => {
-  it('are one per file, with fill counts and rebalancing moves and scores', () => {
+describe('the placement benchmark report', () => {
+  it('has one case per cluster file, with fill counts and rebalancing moves and scores', () => {
     const filled = row('capacity', { ours: { placed: 9, score: 1 }, peer: { placed: 8, score: 2 } })
     const balanced = row('rebalance', {
       ours: { score: 0.5, moves: 3, copiedGib: 10 },
@@ -36,7 +36,7 @@ describe('the report cases for cluster files', () => {
     ])
   })
 
-  it('keep the fill scores if there was nothing to rebalance', () => {
+  it('keeps the scores from filling a cluster if there was nothing to rebalance', () => {
     const filled = row('capacity', { ours: { placed: 9, score: 1 }, peer: { placed: 8, score: 2 } })
     const [one] = byFile([filled, row('rebalance', {})].map(toJson))
     expect(one).toMatchObject({ score: 1, peerScore: 2, moves: null })

@@ -55,7 +55,7 @@ describe('an htools cluster file', () => {
     expect(policies[0]!.std.spindleUse).toBe(1)
   })
 
-  it('has a node as offline if it is marked so or did not answer', () => {
+  it('yields an offline node if the node is marked offline or did not answer', () => {
     for (const node of [NODE.replace('|M|', '|Y|'), NODE.replace('1000', '?')]) {
       expect(parseCluster(file({ node })).nodes[0]!.role).toBe('offline')
     }

@@ -119,9 +119,10 @@ afterEach(() => {
   expect([...new Set(unanswered)], 'scripts that debian-server.ts lacks').toEqual([])
 })
 
-it('runs the examples while all nodes are online', () => expectSuccess(surroundings, others!))
+it('the documented example commands that connect to servers succeed while all nodes are online', () =>
+  expectSuccess(surroundings, others!))
 
-it('runs the examples for a reinstalled node', async () => {
+it('the documented example commands for a reinstalled node succeed', async () => {
   await agents.get('n2')!.stop()
   await cluster.untilOnline(NODES.length - 1)
 

@@ -133,7 +133,7 @@ function tenantObjects(): void {
   const objects = made.map(({ object }) => object as KubeObject)
   const releases = objects.filter(({ kind }) => kind === 'HelmRelease')
 
-  it('are valid for the CRDs that the bundle installs', async () => {
+  it('the objects of tenant clusters and VPCs are valid for the CRDs that the bundle installs', async () => {
     const files = globSync(join(CHARTS, 'packages/system/capi-providers-*/files/*-components.yaml'))
     const definitions = files
       .flatMap((file) => documentsOf(readFileSync(file, 'utf8')))

@@ -100,14 +100,14 @@ describe.skipIf(lacksCharts('bundles') || lacksParts('bundles', ...BUNDLE_PARTS)
 })
 
 function installation(): void {
-  it('installs from a mirror without reporting a failure', async () => {
+  it('installs the bundle from a mirror without reporting a failure', async () => {
     const { stderr } = await apply('distro-hosted', `--mirror=${MIRROR}`)
     expect(stderr).not.toMatch(/(fluxcd|operator|cert-manager): /)
     expect((await bundle('status')).stdout).toContain('3 of 3 components are ready')
     await expectIssuedCertificate('first')
   })
 
-  it('changes nothing the second time', async () => {
+  it('a second installation of the bundle changes nothing', async () => {
     const revisions = async () =>
       (await list(RELEASES)).map((one) => [one.metadata.generation, one.status.history[0].version])
 
@@ -116,7 +116,7 @@ function installation(): void {
     expect(await revisions()).toEqual(before)
   })
 
-  it('returns when a changed value has taken effect', async () => {
+  it('the install command returns only once a changed value has taken effect', async () => {
     const { stdout } = await apply(await valuesFlag('cert-manager', { replicaCount: 2 }))
     expect(stdout).toMatch(/^cert-manager +\S+ +change +values$/m)
     const path = '/apis/apps/v1/namespaces/cozy-cert-manager/deployments/cert-manager'
@@ -125,7 +125,7 @@ function installation(): void {
 }
 
 function failures(): void {
-  it('names an invalid value, keeps serving and recovers', async () => {
+  it('names an invalid value of a component, which keeps serving and later recovers', async () => {
     await apply('--no-wait', await valuesFlag('cert-manager', { replicaCount: 'two' }))
     await expect.poll(() => statusOf('cert-manager'), POLL).toMatch(/^failed: .*replicaCount/)
     await expectIssuedCertificate('second')

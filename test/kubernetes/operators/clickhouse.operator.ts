@@ -33,12 +33,12 @@ const SPEC = {
   clickhouseKeeper: { size: '64Mi' },
 }
 
-it('is ready when the operator has made servers and keepers', async () => {
+it('the app is ready once the operator has created its servers and Keepers', async () => {
   await tenant.order({ ...SPEC, shards: 2 })
   await tenant.shows(/^events +True +2 of 2 servers are ready +24\.\S+ +2 × 64Mi/)
 })
 
-it('goes on running while it gets a user', async () => {
+it('the app keeps running while a user is added', async () => {
   const shown = (what: string, path: string) =>
     tenant.kubectl('get', what, '-o', `jsonpath={.items[*].${path}}`)
 
@@ -54,7 +54,7 @@ it('goes on running while it gets a user', async () => {
   expect(await shown('pods', 'metadata.uid')).toBe(servers)
 })
 
-it('is not ready while a server is down', async () => {
+it('the app is not ready while one of its servers is down', async () => {
   const pod = 'chi-clickhouse-events-clickhouse-1-0-0'
   const path = `/api/v1/namespaces/${SPACE}/pods/${pod}/status`
   const say = (status: 'False' | 'True') =>
@@ -66,7 +66,7 @@ it('is not ready while a server is down', async () => {
   await tenant.shows(/^events +True +2 of 2 servers are ready/)
 })
 
-it('keeps the data of a shard that goes, as long as the app', async () => {
+it('keeps the data volume of a removed shard until the app is deleted', async () => {
   const data = 'data-volume-template-chi-clickhouse-events-clickhouse-1-0-0'
   await tenant.order({ ...SPEC, shards: 1 })
 

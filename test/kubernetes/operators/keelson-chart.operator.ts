@@ -108,7 +108,7 @@ it('attaches a volume after the leading pod dies without releasing its Leases', 
   }
 })
 
-it('moves the controllers off a layer that hangs, and restarts it', async () => {
+it('moves the controllers off a hung pod of the Kubernetes layer, and restarts that pod', async () => {
   const pod = await signalLeader(LAYER_LEASE, 'SIGSTOP', 'keelson')
   const restarts = () =>
     node.kubectl(
@@ -141,7 +141,7 @@ it('keeps certificates, tokens and the state volumes in an upgrade', async () =>
   )
 })
 
-it("replaces the layer's token after it is revoked", async () => {
+it("replaces the Kubernetes layer's token after it is revoked", async () => {
   const tokenId = async () =>
     atob((await secret('keelson-csi', 'keelson-access')).token).split('.')[1]!
 

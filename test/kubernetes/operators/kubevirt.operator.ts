@@ -238,7 +238,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await reaches(`${APPS}/vmdisks/extra`, /^True/)
   })
 
-  it("shows a webhook's refusal", async () => {
+  it('shows why an admission webhook refuses a VM', async () => {
     await keelson('node', 'cordon', 'node-1')
     await order('VMInstance', 'web', { instanceType: 'u1.nano', disks: disks('root') })
     await reaches(WEB, /^False .*KubeVirt refuses the VM/)
@@ -248,7 +248,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await record('vm-refusal', /the VM: (.*); change instanceType/.exec(message)![1])
   })
 
-  it('boots the corrected VM', async () => {
+  it('boots a refused VM once its spec is corrected', async () => {
     await order('VMInstance', 'web', { instanceProfile: 'alpine' })
     await runsOn('node-2')
     expect(await inGuest('disk root')).toBe('/dev/vda')
@@ -279,7 +279,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     })
   })
 
-  it('migrates with that disk when its node enters maintenance mode', async () => {
+  it('migrates a VM with a hotplugged disk when its node enters maintenance mode', async () => {
     await migrates('node-1', () =>
       keelson('node', 'drain', 'node-2', '--keep-replicas', '--timeout=15m'),
     )
@@ -326,7 +326,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await writeAndVerify('second')
   })
 
-  it('unplugs the disks', async () => {
+  it('unplugs the hotplugged disks', async () => {
     await order('VMInstance', 'web', { disks: disks('root') })
     await eventually(async () => (await get(INSTANCE)).status.volumeStatus.length).toEqual(1)
     await eventually(() => attachmentsOf('extra')).toEqual([])
@@ -334,26 +334,26 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await reaches(WEB, /^True Running: $/)
   })
 
-  it('follows virtctl migrate while a restart is pending', async () => {
+  it('migrates a VM on "virtctl migrate" while a restart is pending', async () => {
     await order('VMInstance', 'web', { cloudInitSeed: 'again' })
     await reaches(WEB, /pending changes take effect at the next start/)
     await record('restart-required', await conditionOf(VM, 'RestartRequired'))
     await migrates('node-2', () => platform.virtctl('admin', 'migrate', NAME))
   })
 
-  it('migrates in kubectl drain', async () => {
+  it('migrates a VM when "kubectl drain" empties its node', async () => {
     await migrates('node-1', () =>
       kubectl('drain', 'node-2', '--ignore-daemonsets', '--delete-emptydir-data'),
     )
     await kubectl('uncordon', 'node-2')
   })
 
-  it('stays off after virtctl stop', async () => {
+  it('keeps a VM off after "virtctl stop"', async () => {
     await stop()
     for (const path of [WEB, VM]) expect((await get(path)).spec.runStrategy).toBe('Halted')
   })
 
-  it('starts with virtctl start, but not while a pod has its disk', async () => {
+  it('starts a VM on "virtctl start", but not while a pod uses its disk', async () => {
     await keelson('node', 'cordon', 'node-1')
 
     {
@@ -386,7 +386,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     expect(await kubectl('get', 'datavolumes')).not.toContain('copy')
   })
 
-  it("gives no pod a writing guest's disk", async () => {
+  it('refuses to give a pod a disk that a guest still writes to', async () => {
     await order('VMInstance', 'web', { disks: disks('root', 'extra') })
     await eventually(() => inGuest('disk extra')).toMatch(/^\/dev\/vd/)
     await startInGuest(`while sleep 1; do ${writing('$(date +%s)')}; done 2>/dev/null`)
@@ -395,7 +395,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await eventually(() => kubectl('events', '--for=pod/rival')).toMatch('still writes to the')
   })
 
-  it("gives a force-deleted guest's disks to no other guest on its node", async () => {
+  it('does not give the disks of a force-deleted guest to another guest on the same node', async () => {
     const { second } = platform
     const pidOf = async (program: string) =>
       (await second.exec('pgrep', '-f', `^/usr/bin/${program} .*--name ${NAME}`)).trim()
@@ -432,7 +432,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     expect(await guestCount(second)).toBe(1)
   })
 
-  it('starts no second guest after a force-deletion during a migration', async () => {
+  it('starts no second guest when the launcher pod is force-deleted during a migration', async () => {
     const { node, second } = platform
     await reserveFailoverNode()
 
@@ -453,7 +453,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     expect([await guestCount(node), await guestCount(second)]).toEqual([0, 1])
   })
 
-  it('kills that guest when its volume has no quorum', async () => {
+  it('kills a guest that outlived its force-deleted pod when its volume has no quorum', async () => {
     const device = await deviceOf('root')
     const clock = createFakeClock({ now: 0 })
     const standing = { peerVerdict: 'Refused', isUsable: true, sizeBytes: DISK_BYTES } as const
@@ -474,7 +474,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await eventually(() => guestCount(platform.second)).toEqual(0)
   })
 
-  it('fails over when its node loses quorum', async () => {
+  it('fails a VM over when its node loses quorum', async () => {
     await runCommand(CTL, [platform.second.root, 'stop'])
     await platform.keelson.agents.get('node-2')!.stop()
 
@@ -487,7 +487,7 @@ describe.skipIf(isSkipped)('KubeVirt and CDI', () => {
     await platform.keelson.agents.get('node-2')!.start()
   })
 
-  it('leaves nothing after deletion', async () => {
+  it('leaves nothing behind after the VM is deleted', async () => {
     for (const path of [
       WEB,
       ...['root', 'extra', 'restored'].map((name) => `${APPS}/vmdisks/${name}`),

@@ -46,7 +46,7 @@ beforeAll(async () => {
 })
 afterAll(() => node?.[Symbol.asyncDispose]())
 
-it("serves the CLI at the node's address", async () => {
+it("the CLI reaches the API at the node's address", async () => {
   const pod = ['-n', 'keelson', 'keelson-coordinator-0', '-c', 'coordinator']
   const context = await node.kubectl(
     'exec',
@@ -77,7 +77,7 @@ it('forwards packets through a bridge with a bond, also after one link fails', a
   await eventually(ping).toMatch('1 packets received')
 })
 
-it("keeps the bridge when the agent's or the switch's pod is replaced", async () => {
+it('keeps a bridge when the pod of the agent or of Open vSwitch is replaced', async () => {
   await deletePod('keelson-agent')
   expect(await ping()).toMatch('1 packets received')
 
@@ -90,7 +90,7 @@ it('starts no second Open vSwitch on a node', async () => {
   await eventually(second).toMatch('already runs Open vSwitch')
 })
 
-it('deletes only its own bridge', async () => {
+it('the agent deletes only the bridge that it created', async () => {
   await keelson('bridge delete node-1/br0 --timeout 5m')
 
   expect(await inSwitchPod('ovs-vsctl', 'list-br')).toBe('br-int\n')

@@ -156,7 +156,7 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
     await eventually(write).toMatch(/^(OK)?$/)
   })
 
-  it('changes no password and no volume', async () => {
+  it("the upgrade from 0.4.0 changes no app's password or volume", async () => {
     const before = await credentialsAndVolumes()
     await addKeelsonImages(node)
     await upgradeChart(node, '--wait')
@@ -176,9 +176,11 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
     expect(await credentialsAndVolumes()).toMatchObject(before)
   })
 
-  it.each(APPS)('reads back from $kind', ({ read }) => eventually(read).toEqual('apple'))
+  it.each(APPS)('$kind still has its data after the upgrade', ({ read }) =>
+    eventually(read).toEqual('apple'),
+  )
 
-  it('says in app list what should replace ZooKeeper and ingress-nginx', async () => {
+  it('"keelson app list" says what should replace ZooKeeper and ingress-nginx', async () => {
     const listing = (): Promise<string> => keelson(node, 'app', 'list')
 
     await eventually(listing).toMatch(/Kafka.* copy the topics to a new Kafka app/)

@@ -129,7 +129,7 @@ it.each(PLAIN_POOLS)('snapshots, clones, rolls back and resizes a %s volume', as
   await expectContents()
 })
 
-it('activates nothing of a new pool at boot, and the agent brings the volumes back', async () => {
+it('LVM activates no volume of a new pool at boot, and the agent then activates them', async () => {
   await rebootWithoutRules()
   expect(await n1.ok(AUTOACTIVATE)).toBe('')
   expect(await n1.ok('ls /dev/mapper')).toBe('control')
@@ -137,7 +137,7 @@ it('activates nothing of a new pool at boot, and the agent brings the volumes ba
   await expectContents()
 })
 
-it('converts the pools of an earlier release while their volumes are open', async () => {
+it('turns autoactivation off in the pools of an earlier release while their volumes are open', async () => {
   await cluster.stopAgent('n1')
   await n1.ok("vgchange -q -an && lvchange -q --setactivationskip n --select 'lv_tags=keelson'")
   expect((await n1.ok(AUTOACTIVATE)).split('\n')).toEqual(
@@ -149,18 +149,21 @@ it('converts the pools of an earlier release while their volumes are open', asyn
   await expectContents()
 })
 
-it.each(PLAIN_POOLS)('adds a disk to the converted %s pool', async (pool) => {
-  const device = await n1.ok(`basename $(realpath ${n1.disk(`${pool}2`)})`)
-  await keelson(`disk adopt n1/${device} --pool ${pool}`)
-  await expect
-    .poll(
-      async () => Number((await keelson(`pool show n1/${pool}`)).storagePool.status.totalBytes),
-      { interval: 10_000 },
-    )
-    .toBeGreaterThan(2 ** 28)
-  await keelson(`volume create ${pool}-later --size 8MiB --replicas 1 --pool ${pool}`)
-  await write(`${pool}-later`, 'gpt')
-})
+it.each(PLAIN_POOLS)(
+  'adds a disk to an older %s pool after autoactivation was turned off',
+  async (pool) => {
+    const device = await n1.ok(`basename $(realpath ${n1.disk(`${pool}2`)})`)
+    await keelson(`disk adopt n1/${device} --pool ${pool}`)
+    await expect
+      .poll(
+        async () => Number((await keelson(`pool show n1/${pool}`)).storagePool.status.totalBytes),
+        { interval: 10_000 },
+      )
+      .toBeGreaterThan(2 ** 28)
+    await keelson(`volume create ${pool}-later --size 8MiB --replicas 1 --pool ${pool}`)
+    await write(`${pool}-later`, 'gpt')
+  },
+)
 
 it('creates an encrypted pool', async () => {
   const { thumbprint, url } = stack.use(await startTang(join(cluster.lab.directory, 'tang')))
@@ -173,7 +176,7 @@ it('creates an encrypted pool', async () => {
   expect(await n1.ok(`blkid -p -o value -s TYPE ${n1.disk('vault')}`)).toBe('crypto_LUKS')
 })
 
-it("activates nothing of a converted pool, and returns after the agent's state is wiped", async () => {
+it("LVM autoactivates nothing in an upgraded pool, and its volumes return even after the agent's state is wiped", async () => {
   await rebootWithoutRules()
   await n1.ok(`rm -r ${AGENT_DATA}`)
   expect(await n1.ok(AUTOACTIVATE)).toBe('')
@@ -184,7 +187,7 @@ it("activates nothing of a converted pool, and returns after the agent's state i
   await expectContents()
 })
 
-it('removes a pool, and gives an adopted thin pool back to the host', async () => {
+it('deletes a pool, and clears the activation skip flag of an adopted thin pool when Keelson releases it', async () => {
   await keelson('volume delete secret')
   await keelson('pool delete n1/vault')
   await n1.ok(

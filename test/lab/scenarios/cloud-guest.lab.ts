@@ -81,13 +81,13 @@ beforeAll(async () => {
 })
 afterAll(() => node?.[Symbol.asyncDispose]())
 
-it('accepts the SSH key at its floating IP', async () => {
+it("a Debian guest accepts a login with the tenant's SSH key at its floating IP", async () => {
   await waitForBoot(WEB)
   expect(await ssh(WEB, 'hostname')).toBe('web')
   expect(Number(await ssh(WEB, 'findmnt -bno SIZE /'))).toBeGreaterThan(2 ** 30)
 })
 
-it('keeps its data and its host key over a stop and a start', async () => {
+it('a Debian guest keeps its data and SSH host key when it is stopped and started', async () => {
   await ssh(WEB, 'sudo mkfs.ext4 -q /dev/vdb && sudo mount /dev/vdb /mnt')
   await write('one')
   await stop()

@@ -18,7 +18,9 @@ while read -r line; do
 done </dev/tty1
 `
 
-it('keeps the guest running, and the display reconnects', { timeout: 2_400_000 }, async () => {
+it('a guest keeps running through a live migration, and its display reconnects', {
+  timeout: 2_400_000,
+}, async () => {
   installTools(['test/console', 'test/machines'])
   const image = cloudGuestImage()
   await using cluster = await startGuestHosts(2, { isEmulatorSound: true })

@@ -43,10 +43,12 @@ describe('the tutorial', SLOW, () => {
     await checkCluster(cluster)
   })
 
-  it('ends with a command in the guest', () => createFirstVm(cluster))
+  it('ends by running a command in the first VM', () => createFirstVm(cluster))
   it('gives the guest outside access', () => checkNat(cluster))
 
-  it('keeps the guest from its node while a firewall is applied', async ({ annotate }) => {
+  it("blocks the guest's access to its node even while firewall rules are being applied", async ({
+    annotate,
+  }) => {
     const outageSeconds = await applyFirewall(cluster)
     await annotate(`outside access returned after ${outageSeconds.toFixed(1)} s`)
   })
@@ -54,7 +56,7 @@ describe('the tutorial', SLOW, () => {
   it('changes nothing when repeated', () => checkRepeat(cluster))
 })
 
-describe('no acknowledged write is lost in', SLOW, () => {
+describe('no acknowledged write is lost during', SLOW, () => {
   let writer: GuestWriter
   let failed: LabServer
 
@@ -74,10 +76,10 @@ describe('no acknowledged write is lost in', SLOW, () => {
     failed = await cutLeaderWithVm(cluster, writer)
   })
 
-  it('the reinstallation of that node', () =>
+  it('the reinstallation of the node that lost power', () =>
     writer.keepsRunning(() => reinstallNode(cluster, failed)))
 
-  it('the replacement of its coordinator', async () => {
+  it("the replacement of the reinstalled node's coordinator", async () => {
     await writer.keepsRunning(() => replaceCoordinator(cluster, failed))
     await untilRedundant(cluster)
   })

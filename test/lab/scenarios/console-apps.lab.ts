@@ -7,7 +7,7 @@ import { signIn } from '../../console/user.ts'
 import { startDriver } from '../../kubernetes/driver.ts'
 import { kubernetesProgram } from '../../kubernetes/programs.ts'
 
-it('creates, changes and deletes an app by its forms, and by their copied commands', async () => {
+it("creates, changes and deletes an app with the web console's forms, and with the kubectl commands copied from them", async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using driver = await startDriver()
   await using browser = await startBrowser()

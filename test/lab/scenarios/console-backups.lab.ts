@@ -61,7 +61,7 @@ async function useSchedule(user: User, submit: () => Promise<void>): Promise<voi
   await shows(user, /There are no schedules yet/)
 }
 
-it('an administrator adds a target, and a tenant backs up, schedules and restores', async () => {
+it('an administrator adds a backup target, and a tenant creates, schedules and restores backups', async () => {
   execFileSync(process.execPath, ['console/build.ts'])
   await using cluster = await startCluster()
   await using browser = await startBrowser()

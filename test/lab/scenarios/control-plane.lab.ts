@@ -129,7 +129,7 @@ async function copyContext(name: string): Promise<void> {
 describe('two servers and a witness', () => {
   withServers('a', 'b', 'c', 'w')
 
-  it('are set up although the command is killed at each step and a learner dies', async () => {
+  it('are set up although the setup command is killed at each step and an etcd learner dies', async () => {
     for (const step of [/installing/, /creating/, /b: joining/, /b: promoting/]) {
       expect((await setUp('abw', step)).stderr).toMatch(step)
     }
@@ -144,7 +144,7 @@ describe('two servers and a witness', () => {
     await expectControlPlane('abw')
   })
 
-  it('take a reinstalled server back only through a replacement', async () => {
+  it('readmit a reinstalled server only as the replacement of its former member', async () => {
     await lab.server('a').reinstall()
     await untilDown('a')
     expect((await setUp('abw')).stderr).toMatch(/a: has lost its etcd data/)
@@ -187,7 +187,7 @@ describe('two servers and a witness', () => {
     await expectControlPlane('acw')
   })
 
-  it('recover from a loss of quorum, after which the lost members cannot form one', async () => {
+  it('recover from a loss of quorum, after which the lost members cannot form a quorum of their own', async () => {
     await refused('cluster recover @a --yes', /etcd has a quorum/)
     for (const name of 'cw') await lab.server(name).kill()
     await keelson('cluster recover @a --yes', /marking the state/)

@@ -43,7 +43,7 @@ it('starts a VM with a tenant network and a cloud-init seed', async () => {
   await untilCounting(n1)
 })
 
-it('starts it as libvirt-qemu after a reboot of the node', async () => {
+it('starts a VM as the user libvirt-qemu after a reboot of the node', async () => {
   await n1.reboot()
   await n1.ok(`test ! -e /run/keelson && ${START_SWITCH}`)
   await cluster.startAgent('n1')

@@ -129,7 +129,7 @@ describe('the setup', { timeout: 3_600_000 }, () => {
     expect(await server.ok(`dkms status -k ${kernel}`)).toMatch(/^drbd\/9.*: installed/)
   })
 
-  it("gives Debian's kernel a module that it loads", async () => {
+  it("builds a DRBD module that Debian's kernel can load", async () => {
     const output = await loadOnRealKernel(server, kernel)
 
     expect(output).toContain('/sys/module/drbd/version:9.')
@@ -137,7 +137,7 @@ describe('the setup', { timeout: 3_600_000 }, () => {
   })
 })
 
-it("repairs an older node in an upgrade, without running LINBIT's disconnect", async () => {
+it('"cluster upgrade" repairs an older node\'s DRBD shutdown units without running drbd-graceful-disconnect', async () => {
   await server.ok(`rm -r /etc/systemd/system/drbd-graceful-*
     systemctl daemon-reload
     systemctl start drbd-graceful-disconnect drbd-graceful-down

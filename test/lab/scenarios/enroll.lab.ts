@@ -174,37 +174,40 @@ describe('a freshly installed server', () => {
     expect(await host.ok('blockdev --getsize64 /run/keelson/volumes/data')).toBe(`${64 * 2 ** 20}`)
   })
 
-  itInFull('keeps its volumes over an upgrade, and its agent if the new one fails', async () => {
-    // The same program with another checksum.
-    await promisify(execFile)(join(import.meta.dirname, '../../../deploy/pack-agent'), [
-      file('agent'),
-    ])
-    await appendFile(file('agent'), '\n')
+  itInFull(
+    'keeps its volumes through an upgrade, and keeps the old agent if the new one fails',
+    async () => {
+      // The same program with another checksum.
+      await promisify(execFile)(join(import.meta.dirname, '../../../deploy/pack-agent'), [
+        file('agent'),
+      ])
+      await appendFile(file('agent'), '\n')
 
-    const good = await cluster.run('node', 'upgrade', 'n1', '--agent', file('agent'), ...login)
-    expect([good.code, good.stderr]).toEqual([0, expect.stringContaining('1 volumes ready')])
+      const good = await cluster.run('node', 'upgrade', 'n1', '--agent', file('agent'), ...login)
+      expect([good.code, good.stderr]).toEqual([0, expect.stringContaining('1 volumes ready')])
 
-    const digest = await host.ok(`sha256sum ${AGENT}`)
+      const digest = await host.ok(`sha256sum ${AGENT}`)
 
-    await writeFile(file('broken'), '#!/bin/sh\n[ "$1" = --version ]\n')
+      await writeFile(file('broken'), '#!/bin/sh\n[ "$1" = --version ]\n')
 
-    const bad = await cluster.run(
-      'node',
-      'upgrade',
-      'n1',
-      '--agent',
-      file('broken'),
-      '--timeout',
-      '30s',
-      ...login,
-    )
+      const bad = await cluster.run(
+        'node',
+        'upgrade',
+        'n1',
+        '--agent',
+        file('broken'),
+        '--timeout',
+        '30s',
+        ...login,
+      )
 
-    expect([bad.code, bad.stderr]).toEqual([
-      6,
-      expect.stringContaining('node/n1 failed, and was rolled back'),
-    ])
-    expect(await host.ok(`sha256sum ${AGENT}`)).toBe(digest)
-  })
+      expect([bad.code, bad.stderr]).toEqual([
+        6,
+        expect.stringContaining('node/n1 failed, and was rolled back'),
+      ])
+      expect(await host.ok(`sha256sum ${AGENT}`)).toBe(digest)
+    },
+  )
 
   it('refuses new volumes in a pool within 20 seconds after its disk is pulled', async () => {
     const serial = 'S5G0NE0R400001'
@@ -312,7 +315,7 @@ describe('a freshly installed server', () => {
       .toMatch(/Conformant +False.*Blocked/)
   })
 
-  it('cannot be unenrolled while it has volumes, and keeps no Keelson files afterwards', async () => {
+  it('cannot be unenrolled while it has volumes, and has no Keelson files left once it is unenrolled', async () => {
     const refused = await cluster.run('node', 'unenroll', 'n1', ...login)
     expect([refused.code, refused.stderr]).toEqual([
       6,

@@ -39,7 +39,7 @@ async function expectLiveMigration(from: LabHost, to: LabHost): Promise<void> {
   await from.waitFor('drbdadm role root | grep -x Secondary')
 }
 
-it('live-migrates a guest that writes', async () => {
+it('live-migrates a VM while its guest writes to disk', async () => {
   const first = lab.host((await untilPhase(ask, 'web', 'RUNNING')).node)
   partitioned = othersThan(first)[0]!
   await expectLiveMigration(first, partitioned)
@@ -76,7 +76,7 @@ async function untilRejoined(host: LabHost): Promise<void> {
   await cluster.untilVolume('root', isEqual)
 }
 
-it('restarts it elsewhere with every acknowledged write when its node is partitioned', async () => {
+it('restarts a VM on another node with every acknowledged write when its node is partitioned', async () => {
   await recordAcknowledgements(partitioned)
   await setConnected(partitioned, false)
   successor = await expectFailover(partitioned)
@@ -113,7 +113,7 @@ it('reports the VM as not ready and restarts it when only replication fails', as
   await untilRejoined(partitioned)
 })
 
-it('leaves three identical replicas', async () => {
+it('all three replicas are identical after the failovers', async () => {
   await ask('vm update web --run-policy halted')
 
   // The guest ignores the power button.

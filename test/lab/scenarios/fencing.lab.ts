@@ -90,7 +90,7 @@ async function expectFailover(from: LabHost, to: LabHost): Promise<number> {
   return startedAt
 }
 
-it('predicts a failover only once a fencer runs', async () => {
+it('reports that a VM can fail over only once a fencer daemon is running', async () => {
   await untilShown('vm show web', /Failover: +no: no fencer is configured/)
   await runFencer()
   await untilShown('vm show web', /Failover: +automatic/)

@@ -47,7 +47,7 @@ beforeAll(async () => {
 })
 afterAll(() => site?.stop())
 
-it("starts the agent, beside the user's own packages, commands and accounts", async () => {
+it("cloud-init starts the guest agent, and still applies the user's own packages, commands and accounts", async () => {
   await firstBoot(MIRROR, 'packages: [hello]\nruncmd: [hello >/root/ran]\nusers: [{name: deploy}]')
 
   await expect.poll(agentState).toBe('active')
@@ -57,7 +57,9 @@ it("starts the agent, beside the user's own packages, commands and accounts", as
   expect(await guest.ok('ls /home')).toBe('deploy')
 })
 
-it('boots without a mirror, and installs the agent once there is one', async ({ annotate }) => {
+it('a guest boots without an APT mirror, and installs the guest agent once a mirror is available', async ({
+  annotate,
+}) => {
   await guest.reinstall()
   await firstBoot(SILENT_MIRROR, 'runcmd: [echo yes >/root/ran]')
 

@@ -87,7 +87,7 @@ it("still probes the node's own zvols", async () => {
   expect(await n1.waitFor('realpath -e /dev/disk/by-label/own')).toMatch(/^\/dev\/zd/)
 })
 
-it("would probe every volume and assemble the RAID without the agent's rules", async () => {
+it("without the agent's udev rules, the node probes every volume and assembles a guest's RAID", async () => {
   await n1.ok(`
     rm /{etc,run}/udev/rules.d/59-keelson.rules && udevadm control --reload
     lvchange -q --refresh --devices ${n1.disk('d1')} main

@@ -107,7 +107,7 @@ it('imports a Linux guest, which answers from its MAC address', async () => {
   await node.ask('vm stop web')
 })
 
-it('keeps the TPM and the UEFI variables, also of the 2 MiB firmware', async () => {
+it('an import keeps the TPM state and UEFI variables, also for a guest with the 2 MiB firmware', async () => {
   onSource(
     `mformat -C -i efi.img -t 4 -h 64 -s 32 ::; printf %s "$1" | mcopy -i efi.img - ::startup.nsh`,
     STARTUP.replaceAll('\n', '\r\n'),

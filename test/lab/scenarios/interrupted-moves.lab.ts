@@ -112,7 +112,7 @@ it('keeps every write when the source, the target or a third replica loses power
 }, 2_400_000)
 
 // The other peers reject such a target as unrelated, until its agent restarts the sync.
-it('finishes a move whose target first meets the node that skipped the initial sync', async () => {
+it("finishes a replica move whose target at first reaches only the source, which had skipped DRBD's initial sync", async () => {
   const { cluster, keelson, lab } = storage
   await keelson('node cordon n4')
   await keelson('volume create refused --size 8MiB --class slow')

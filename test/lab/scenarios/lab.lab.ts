@@ -60,7 +60,7 @@ describe('three lab nodes', () => {
     await n1.ok('dd if=/dev/urandom of=/dev/drbd1000 bs=1M count=8 oflag=direct status=none')
   })
 
-  it('keep the data when the first loses power, and bring it back up to date', async () => {
+  it("keep a volume's data when the first node loses power, and resync that node afterwards", async () => {
     const written = await n1.ok(SUM)
     await n1.powerCut()
     await n2.waitFor('drbdadm cstate r0 | grep -x WFConnection')

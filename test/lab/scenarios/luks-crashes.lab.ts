@@ -12,7 +12,7 @@ const STATE = '/var/lib/luks-test'
 const RECORDED = 'encryption recorded'
 const FOR_EACH_DISK = [RECORDED, 'disk formatted', 'token written', 'disk opened', RECORDED]
 
-it('survives a crash at every step, and never formats a disk of the pool again', async () => {
+it('the LUKS driver recovers from a crash at every step, and never reformats a disk of the pool', async () => {
   installTools(['test/lab/scenarios/luks'])
   await using lab = await startLab({ name: 'luks-crashes', hosts: 1, image: 'encryption' })
   await using tang = await startTang(join(lab.directory, 'tang'))

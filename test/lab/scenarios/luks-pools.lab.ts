@@ -71,7 +71,7 @@ beforeAll(async () => {
 })
 afterAll(() => stack.disposeAsync())
 
-it('leaves a marker on the raw disk only without encryption', async () => {
+it('data written to a volume is readable on the raw disk only if the pool is not encrypted', async () => {
   const create = (name: string, flags: string) =>
     keelson(`pool create ${name} --node n1 --disks ${n1.disk(name)} ${flags}`)
 
@@ -104,7 +104,7 @@ it('encrypts an added disk with the same recovery key', async () => {
   await n1.ok(`cryptsetup open --test-passphrase ${n1.disk('added')}`, { input: recoveryKey })
 })
 
-it('boots unattended without a coordinator, and waits for Tang', async () => {
+it('a node boots unattended without a coordinator, and waits for the Tang server to unlock its pool', async () => {
   await cluster.coordinator.stop()
   tang.isUp = false
   await powerCycle()
@@ -136,7 +136,7 @@ it('reports a pool as locked while Tang is away, and unlocks it with the recover
   expect(await readMarker('vault')).toBe(MARKER)
 })
 
-it('keeps the recovery key out of the store, the ledger and the logs', async () => {
+it("keeps the recovery key out of the coordinator's store, the agent's local state and the logs", async () => {
   const input = recoveryKey
   const directory = join(lab.directory, 'coordinator')
   expect(spawnSync('grep', ['-rqFf', '-', directory], { input }).status).toBe(1)

@@ -11,7 +11,7 @@ import { PATIENT } from './storage-cluster.ts'
 
 const DISKS = ['plain', 'vault'].map((name) => ({ name, sizeBytes: 2 ** 28 }))
 
-it('hides a marker on both disks and on the link, also after an unattended reboot', async () => {
+it('written data is not readable on either raw disk or on the replication link, also after an unattended reboot', async () => {
   installTools(['test/lab/scenarios/luks'])
   await using lab = await startLab({
     name: 'luks-drbd',

@@ -155,7 +155,7 @@ describe('a thick volume', () => {
 describe('the backing volume of a replicated device', () => {
   withPool('LVM_THIN', 'adopted')
 
-  it('has no path for consumers until it is no longer replicated', async () => {
+  it('exposes no device path to consumers while it is replicated', async () => {
     await driver.preparePool(pool)
     const plain = await driver.ensureVolume(pool, DATA)
     const backing = await driver.ensureVolume(pool, { ...DATA, backing: true })
@@ -258,7 +258,7 @@ for (const kind of ['LVM', 'LVM_THIN'] as const) {
 function testCrashes(kind: 'LVM' | 'LVM_THIN'): void {
   withPool(kind, 'made')
 
-  it('is recovered from by repeating the call', async () => {
+  it('repeating the interrupted driver call recovers from the crash', async () => {
     const larger = { ...DATA, sizeBytes: 24 * MIB }
     const life: ((driver: StorageDriver) => Promise<unknown>)[] = [
       (driver) => driver.preparePool(pool),
@@ -296,7 +296,7 @@ const OTHER_FROM_SNAP = { uid: OTHER.uid, name: OTHER.name, sourceSnapshotUid: S
 describe('a mounted volume', () => {
   withPool('LVM_THIN', 'adopted')
 
-  it('has its files in a snapshot', () => expectFilesInSnapshot(h.run, driver, pool))
+  it('can be snapshotted with all its files', () => expectFilesInSnapshot(h.run, driver, pool))
 })
 
 describeInFull('the driver conformance suite', () => {

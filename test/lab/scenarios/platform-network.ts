@@ -16,7 +16,7 @@ import {
 
 /** Needs the nodes a and b, and the database of the tenant shop. */
 export function networkTests(): void {
-  it("admits only the tenant's own router to its database, through either node", async () => {
+  it("lets only the tenant's own router reach the tenant's database, through either node", async () => {
     await keelson('tenant create bank')
     await keelson(
       'network create nat --physical nat --bridge br-nat --subnet 198.19.255.0/24 --share',
@@ -51,7 +51,7 @@ export function networkTests(): void {
     }
   })
 
-  it('answers the workstation only at the address of `external`', async () => {
+  it('an outside workstation reaches an app only at the address that its `external` field provides', async () => {
     const connects = async (address: string) =>
       (await site.exec(['timeout', '3', 'bash', '-c', `</dev/tcp/${address}/5432`])).code === 0
 

@@ -92,7 +92,7 @@ it('runs PostgreSQL on a DRBD volume beside a VM', async () => {
   await untilCounting(await untilVmRuns([lost]))
 })
 
-it('cuts the power of their server while both write', async () => {
+it('cuts the power of the server that runs the database and the VM while both are writing', async () => {
   const lastCount = await followCounter(lost, CONSOLE_PORT)
   confirmedRows = writeRows(lost)
   await expect.poll(async () => (await readRows(lost)).length, SLOWLY).toBeGreaterThan(100)

@@ -84,7 +84,7 @@ describe.skipIf(lacksParts('platform', ...PLATFORM_PARTS) || lacksCharts('platfo
 )
 
 function installation(): void {
-  it('starts from one server with a VM that writes', async () => {
+  it('sets up one server with a VM that writes to disk, before Kubernetes is installed', async () => {
     const a = site.server('a')
     await keelson(`cluster init ${a.url} --uplink none --pool-directory /mnt/a ${SETUP}`)
     await connectNat('a')
@@ -100,7 +100,7 @@ function installation(): void {
     await expectGuestWriting()
   })
 
-  it('reports all obstacles before any change', async () => {
+  it('"platform install" reports all obstacles before it changes anything', async () => {
     const a = site.server('a')
     await a.ok(
       'touch /var/lib/kubelet/other; systemd-run -qu taken systemd-socket-activate -l 6443 true',
@@ -118,7 +118,7 @@ function installation(): void {
     expect(await keelson(`${INSTALL} --dry-run`)).toMatch(/a +192.0.2.11 +control plane +new/)
   })
 
-  it('finishes after being killed at each step', async () => {
+  it('"platform install" finishes after being killed at each step', async () => {
     const steps = [
       'installing packages',
       'starting containerd',
@@ -137,7 +137,7 @@ function installation(): void {
     }
   })
 
-  it('repeats a kubeadm run whose end was not recorded', async () => {
+  it('runs kubeadm again if the completion of its last run was not recorded', async () => {
     const a = site.server('a')
     await a.ok('rm -f /etc/keelson-kubernetes/joined')
     expect(await keelson(INSTALL)).toContain('Kubernetes is ready')
@@ -158,7 +158,9 @@ function installation(): void {
     await expectGuestWriting()
   })
 
-  it('needs under 400 MiB for the layer and the CSI sidecars', async ({ annotate }) => {
+  it('the Kubernetes layer and the CSI sidecars need less than 400 MiB of memory', async ({
+    annotate,
+  }) => {
     const sizes = await site
       .server('a')
       .ok(
@@ -174,13 +176,13 @@ function installation(): void {
 }
 
 function oneServer(): void {
-  it('enables an operator', async () => {
+  it('enables another Kubernetes operator on the installed platform', async () => {
     expect((await attempt('platform enable mongo-operator')).stderr).toContain('is not a component')
     await keelson('platform enable mongodb-operator')
     expect(await kubectl('-n cozy-mongodb-operator get configmaps')).toContain('installed')
   })
 
-  it('renews the certificates', async () => {
+  it('renews the Kubernetes certificates', async () => {
     const a = site.server('a')
     const serial = () =>
       a.ok('openssl s_client -connect 192.0.2.11:6443 </dev/null | openssl x509 -noout -serial')
@@ -194,7 +196,7 @@ function oneServer(): void {
     await expect.poll(() => kubectl('get --raw /readyz'), SLOWLY).toBe('ok')
   })
 
-  it('unmounts volumes as at a shutdown, and reports the outage while the VM runs on', async () => {
+  it('stopping Kubernetes unmounts pod volumes and is reported in the cluster status, while the VM keeps running', async () => {
     const a = site.server('a')
     await a.ok('systemctl start keelson-state-backup keelson-kubernetes-backup')
     expect(await keelson('cluster shutdown --dry-run')).toContain('Power off a')
@@ -217,7 +219,7 @@ function oneServer(): void {
     expect(await keelson('platform remove --yes')).toBe('Nothing to remove.\n')
   })
 
-  it('installs again from the hourly backup, with the same rows and password', async () => {
+  it('reinstalls Kubernetes from the hourly backup, and the database has the same rows and password', async () => {
     const a = site.server('a')
     const backup = await a.ok('ls -t /var/backups/keelson-kubernetes/hour-* | head -n 1')
     await keelson(`${INSTALL} --restore ${a.root}${backup}`)
@@ -227,7 +229,7 @@ function oneServer(): void {
 }
 
 function twoServers(): void {
-  it('joins a node when it is added', async () => {
+  it('joins a node to Kubernetes when it is added to the Keelson cluster', async () => {
     await addNode('b')
     await connectNat('b', `${await site.server('a').ok('cat /etc/keelson/nat.nft')}\n`)
     expect(await kubectl('get node b')).toMatch(/b +Ready +<none>/)
@@ -235,7 +237,7 @@ function twoServers(): void {
 
   describe('the network', networkTests)
 
-  it("resizes the placeholder for the VMs' memory in place", async () => {
+  it("resizes in place the placeholder pod that reserves the VMs' memory", async () => {
     const field = (path: string) =>
       kubectl(`-n keelson-csi get pod vm-memory-b -o 'jsonpath={${path}}'`)
 
@@ -265,7 +267,7 @@ function threeServers(): void {
       .match(/(?<=started, )\w+/g)
       ?.sort()
 
-  it('grows the control plane with the coordinators', async () => {
+  it('grows the Kubernetes control plane when coordinators are added', async () => {
     for (const name of ['b', 'c']) await keelson(`cluster coordinator add ${site.server(name).url}`)
 
     // The first server's layer must find a leader that was added after it.
@@ -278,7 +280,7 @@ function threeServers(): void {
     expect(await status()).toContain('Kubernetes control plane: yes')
   })
 
-  it('upgrades nodes that are recorded as older, without restarting the database', async () => {
+  it('upgrades nodes whose recorded version is older, without restarting the database', async () => {
     const a = site.server('a')
     const pids = async () =>
       (
@@ -334,7 +336,7 @@ function threeServers(): void {
       .toContain('tenant-quota')
   })
 
-  it('forgets the lost server, and takes out another', async () => {
+  it('removes a lost server from Kubernetes\' etcd, and a working server with "platform remove --node"', async () => {
     await keelson('vm delete counter --force')
     await keelson('node delete a --lost --accept-data-loss')
     await keelson(`platform install --skip-bundle ${YES}`)
@@ -346,7 +348,7 @@ function threeServers(): void {
     expect(await kubectl('get nodes -o name')).toBe('node/b')
   })
 
-  it("deletes the pods' volumes only when told to", async () => {
+  it("deletes the pods' volumes only on explicit request", async () => {
     for (const name of [`pvc-${crypto.randomUUID()}`, 'bound-later']) {
       await keelson(`volume create ${name} --size 16MiB --label csi.keelson.io/claim-name=${name}`)
     }

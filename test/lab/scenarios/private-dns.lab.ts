@@ -23,7 +23,7 @@ const VMS = {
   mirror: '10.1.0.14',
 }
 
-it("resolves a tenant's own and the owner's VMs, and no others", async () => {
+it("DNS on a shared network resolves a tenant's own VMs and those of the network's owner, but no others", async () => {
   installTools(['agent/src/networks/ovn'])
   await using cluster = await startCluster({ nodeCount: 1 })
 

@@ -131,7 +131,7 @@ describe('a mounted volume with a writer', () => {
     await storage.expectEqualBytes('files')
   })
 
-  it('is not detached under a read-only mount, and the mount is named', async () => {
+  it('is not detached while it is mounted read-only, and the error names the mount', async () => {
     await host('n2').ok('mount -o ro /run/keelson/volumes/files /mnt/files')
     await keelson('volume detach files --no-wait')
 
@@ -195,7 +195,7 @@ describe('two replicas and a tiebreaker', () => {
 })
 
 describe('a paused resync', () => {
-  it('also holds a replica that is added later', async () => {
+  it('stays paused for a replica that is added later', async () => {
     await keelson('volume create paused --size 16MiB --replicas 2 --no-tie-breaker')
     const [node = ''] = diskfulNodes(await cluster.untilVolume('paused', isEqual))
     await keelson('volume resync paused --pause')

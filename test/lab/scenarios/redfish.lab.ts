@@ -29,7 +29,7 @@ it.each([
   ['rejected the user name or password', FIRST, {}, { password: 'wrong' }],
   ['self-signed certificate; check "caFile"', FIRST, {}, { caFile: '' }],
   ['HTTP 404', 'missing', {}, {}],
-])('refuses to switch and reports "%s"', async (error, system, command, settings) => {
+])('refuses to switch the power, and reports "%s"', async (error, system, command, settings) => {
   const result = await run(system, { ...command, switchTo: 'Off' }, settings)
   expect(result).toMatchObject({ state: 'Unknown', error: expect.stringContaining(error) })
 })

@@ -20,7 +20,7 @@ async function refusalOf(command: string): Promise<string> {
   return stderr
 }
 
-it('refuses a second writer after a detach that the first never acknowledged', async () => {
+it("refuses a second writer if the first writer's node never acknowledged its detach", async () => {
   const { cluster, keelson, lab } = storage
   await keelson('volume create silent --size 16MiB --class pair --no-tie-breaker')
 

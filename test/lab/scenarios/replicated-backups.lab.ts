@@ -11,7 +11,7 @@ import { readSum, write } from './data.ts'
 import { connectedTo, isEqual } from './replicas.ts'
 import { PATIENT } from './storage-cluster.ts'
 
-it('reads the secondary incrementally, or the primary if degraded, and restores both', async () => {
+it('backs up incrementally from the secondary, or from the primary if the volume is degraded, and restores both backups', async () => {
   await using s3 = await startSeaweedFs()
   await using files = await temporaryDirectory()
   await using lab = await startLab({

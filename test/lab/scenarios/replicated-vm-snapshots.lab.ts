@@ -106,17 +106,20 @@ it('clones the running VM', async () => {
   })
 })
 
-it('exports its disk', async () => {
+it('exports the replicated disk of a running VM', async () => {
   await expectCurrent(() => exported('root'))
 })
 
-it.each(['n1', 'n2'])('creates an image of its disk, and exports a copy from %s', async (node) => {
-  await expectCurrent(async () => {
-    await ask(`image create base-${node} --from-volume root`)
-    await ask(`volume create on-${node} --image base-${node} --size 16MiB --node ${node}`)
-    return exported(`on-${node}`)
-  })
-})
+it.each(['n1', 'n2'])(
+  "creates an image of the VM's disk, and exports a copy from %s",
+  async (node) => {
+    await expectCurrent(async () => {
+      await ask(`image create base-${node} --from-volume root`)
+      await ask(`volume create on-${node} --image base-${node} --size 16MiB --node ${node}`)
+      return exported(`on-${node}`)
+    })
+  },
+)
 
 it('rolls both replicas back to a VM snapshot, and boots from it', async () => {
   const saved = await expectCurrent(async () => {

@@ -81,7 +81,7 @@ beforeAll(async () => {
 })
 afterAll(() => Promise.all([site?.stop(), nodes?.stop(), upstream?.stop()]))
 
-it.each(MODES)('gets its address and default route by $name', async ({ name }) => {
+it.each(MODES)('a guest gets its IPv6 address and default route by $name', async ({ name }) => {
   const guest = site.server(name)
   const vm = world.state.virtualMachines.get(name)!
   const { ipAddresses, macAddress } = vm.status.interfaces[0]!

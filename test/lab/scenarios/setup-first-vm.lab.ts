@@ -35,7 +35,9 @@ it('lets the guest reach the outside, but not its node', async () => {
   expect(await keelson(`vm ssh web -- '${probes.join('; ')}'`)).toBe(`${WORKSTATION} 80\n`)
 })
 
-it('keeps the guest from its node while a firewall is applied', async ({ annotate }) => {
+it("blocks the guest's access to its node even while firewall rules are being applied", async ({
+  annotate,
+}) => {
   const server = site.server('a')
   const outageSeconds = await checkNatGuard({
     inGuest: (script) => keelson(`vm ssh web -- '${script}'`),
@@ -47,7 +49,7 @@ it('keeps the guest from its node while a firewall is applied', async ({ annotat
   await annotate(`outside access returned after ${outageSeconds.toFixed(1)} s`)
 })
 
-it('replaces the NAT unit of release 0.4.0, which stopped with nftables', async () => {
+it('replaces the systemd NAT unit of release 0.4.0, which stopped whenever nftables stopped', async () => {
   const server = site.server('a')
   const unit = join(server.root, 'etc/systemd/system/keelson-nat.service')
   await copyFile(join(import.meta.dirname, 'testdata/keelson-nat-0.4.0.service'), unit)

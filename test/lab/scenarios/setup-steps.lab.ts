@@ -54,7 +54,7 @@ beforeAll(async () => {
 })
 afterAll(() => site?.stop())
 
-it('finishes one server after being killed at each step', async () => {
+it('"cluster init" finishes setting up one server after being killed at each step', async () => {
   for (const step of [
     'installing packages',
     'setting up DRBD',
@@ -77,7 +77,7 @@ it('finishes one server after being killed at each step', async () => {
   expect(await keelson('cluster', 'init', url('a'), ...initFlags)).toContain('nothing was changed')
 })
 
-it('resets an unfinished cluster, unless it has a volume', async () => {
+it('"cluster reset" resets a partly set up cluster, unless it has a volume', async () => {
   await initUntil('testing a volume', url('b'))
   const merged = await site.run(['cluster', 'init', url('a'), url('b'), ...initFlags])
   expect(merged.stderr).toContain('b: belongs to another cluster')
@@ -90,7 +90,7 @@ it('resets an unfinished cluster, unless it has a volume', async () => {
   expect(await site.server('b').ok('ls -d /opt/keelson* /etc/keelson/setup.json || true')).toBe('')
 })
 
-it('adds that server once the first cluster reaches it, and shields its subnet from VMs', async () => {
+it('"node add" adds a server only once the cluster can reach it, and blocks VMs from the server\'s subnet', async () => {
   const add = ['--context', 'default', 'node', 'add', url('b'), ...nodeFlags]
   const [a, b] = [site.server('a'), site.server('b')]
   await installHostNat(hostOf('a'), [b.address])
@@ -107,7 +107,7 @@ it('adds that server once the first cluster reaches it, and shields its subnet f
   expect(await keelson(...add)).toBe('node/b is already set up\n')
 })
 
-it('upgrades a fencer, after a rollback', async () => {
+it('"cluster upgrade" rolls back a fencer daemon that fails to start, and upgrades it on the next attempt', async () => {
   const a = site.server('a')
   const words = (line: string): string[] => `--context default ${line}`.split(' ')
   const { token } = JSON.parse(
@@ -144,7 +144,7 @@ it('upgrades a fencer, after a rollback', async () => {
   expect(JSON.parse(await keelson(...upgrade)).skippedFencers).toMatchObject([{ name: 'a' }])
 })
 
-it('grows to two coordinators and a witness', async () => {
+it('grows the cluster to two coordinators and a witness', async () => {
   for (const step of ['learner', 'testing a volume']) {
     await initUntil(step, url('a'), url('b'), '--witness', url('c'))
   }

@@ -115,7 +115,7 @@ beforeAll(async () => {
 })
 afterAll(() => started.disposeAsync())
 
-it('goes from thin LVM to two replicas on ZFS, with the agent killed around the switch', async () => {
+it('migrates a disk from thin LVM to two replicas on ZFS, although the agent is killed around the switchover', async () => {
   const n1 = lab.host('n1')
   await createDisk('web')
   await startGuest('web')
@@ -165,7 +165,7 @@ it('moves the replicated disk of a stopped VM offline', async () => {
   expect(await checksumsOf('web')).toEqual(before)
 })
 
-it('goes from a plain to an encrypted pool, and the next backup has every block', async () => {
+it('migrates a disk from a plain to an encrypted pool, and the next backup has every block', async () => {
   installTools(['test/lab/scenarios/luks'])
   const tang = started.use(await startTang(join(lab.directory, 'tang')))
   const disks = `--disks ${lab.host('n1').disk('d3')} --wipe --yes`

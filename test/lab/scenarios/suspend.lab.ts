@@ -10,7 +10,7 @@ import { newVolume } from '../../../agent/src/storage/drbd/conformance/index.ts'
 import { createLabHarness } from '../drbd/harness.ts'
 import { startLab } from '../index.ts'
 
-it('completes a read and a write that were in flight, and the replicas end up equal', async () => {
+it('a read and a write that are in flight when DRBD suspends I/O both complete, and the replicas end up identical', async () => {
   await using started = new AsyncDisposableStack()
   const lab = started.use(await startLab({ name: 'suspend', hosts: 2 }))
   const h = await createLabHarness(lab)

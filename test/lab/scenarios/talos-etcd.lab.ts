@@ -14,7 +14,7 @@ const MAKE_CERTIFICATE = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curv
   -subj /CN=etcd -addext subjectAltName=IP:127.0.0.1,IP:127.0.0.10,IP:127.0.0.11,IP:127.0.0.12 \\
   -keyout tls.key -out tls.crt && cp tls.crt ca.crt`
 
-it('replaces a wiped member, but not two at once', async () => {
+it('replaces an etcd member whose data was wiped, but not two such members at once', async () => {
   installTools(['test/e2e', 'test/lab/scenarios/talos-etcd'])
   await using stack = new AsyncDisposableStack()
   const { path: cwd } = stack.use(await temporaryDirectory())

@@ -80,7 +80,7 @@ beforeEach(() => {
 })
 afterAll(() => stack.disposeAsync())
 
-it('names a missing role or the wrong server before any change', async () => {
+it('reports a missing Talos API role or a wrong server before it changes anything', async () => {
   talos.role = 'os:reader'
   expect((await keelson.run('node reboot n1 --rolling')).stderr).toContain('os:admin')
   talos.role = 'os:admin'

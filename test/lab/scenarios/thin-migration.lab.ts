@@ -73,7 +73,7 @@ beforeAll(async () => {
 })
 afterAll(() => started.disposeAsync())
 
-it('stays thin on ZFS', async (test) => {
+it('a disk that is live-migrated to ZFS stays thinly provisioned', async (test) => {
   await createPool(cluster, n1, 'd3', 'ZFS_THIN')
   await ask('volume migrate data --pool d3')
 
@@ -107,7 +107,7 @@ itWithDrbd9(
   },
 )
 
-it('returns the running VM to its old disk if the switch fails, also under AppArmor', async () => {
+it('returns the running VM to its old disk if the switchover to the new disk fails, also under AppArmor', async () => {
   const id = await n1.ok(`virsh domid ${domain}`)
   await n1.ok(`echo refuse --pivot >${TRIGGER}`)
 

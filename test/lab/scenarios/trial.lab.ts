@@ -11,7 +11,7 @@ const TIMEOUT = { timeout: 1_200_000 }
 const START_SWITCH = '/usr/share/openvswitch/scripts/ovs-ctl --system-id=random start'
 const WAY = 'ip -o route get 10.0.2.2'
 
-it('a bridged uplink survives a reboot, and a failed trial is rolled back', TIMEOUT, async () => {
+it('a bridged uplink survives a reboot, and a failed change is rolled back', TIMEOUT, async () => {
   await using lab = await startLab({ name: 'trial', hosts: 1 })
   await using cluster = await startLabCluster(lab)
   const n1 = lab.host('n1')

@@ -57,17 +57,17 @@ async function readOnN2(): Promise<string> {
   return pair.h.hosts[1].read(stateOf(pair, 1), 0, TEXT.length)
 }
 
-it('resyncs from the writer before it is demoted', async () => {
+it('resyncs a write that DRBD did not send to the peer before the writing node is demoted', async () => {
   expect(await readOnN2()).toBe(TEXT)
 })
 
-it('resyncs from a writer that was demoted before the agent started', async () => {
+it('resyncs an unsent write from a node that was demoted before the agent started', async () => {
   await lab.host('n1').ok('drbdsetup secondary 1000')
   await pair.h.hosts[0].restartAgent()
   expect(await readOnN2()).toBe(TEXT)
 })
 
-it('keeps the write for a manual repair once the other node is primary', async () => {
+it('keeps an unsent write and asks for a manual repair if the other node has become primary', async () => {
   await lab.host('n1').ok('drbdsetup secondary 1000')
   await lab.host('n2').waitFor('drbdsetup primary 1001')
   await expect.poll(() => warnings.join()).toContain('needs a manual repair')

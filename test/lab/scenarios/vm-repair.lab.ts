@@ -92,7 +92,7 @@ beforeAll(async () => {
 })
 afterAll(() => node?.[Symbol.asyncDispose]())
 
-it('sets a password, and explains why it cannot for an unknown account', async () => {
+it('resets a password in the guest, and explains the failure for an unknown account', async () => {
   writeFileSync(path('password'), `\uFEFF${PASSWORD}\r\n`)
   await node.ask(`vm reset-password web --user root --password-file ${path('password')}`)
 
@@ -106,7 +106,7 @@ it('sets a password, and explains why it cannot for an unknown account', async (
   }
 })
 
-it('boots a rescue system with the disks in place, and then its own system again', async () => {
+it('boots a VM into a rescue system with its disks attached, and then into its own system again', async () => {
   await node.ask(`vm rescue web --image new --user-data ${path('workload')}`)
   const instanceId = expect.not.stringContaining(first.instanceId)
   await reportWith({ ...first, system: 'new', previous: 'old', instanceId })
@@ -115,7 +115,7 @@ it('boots a rescue system with the disks in place, and then its own system again
   expect(await volumes()).toEqual(['web-report', 'web-root'])
 })
 
-it('reinstalls with the same addresses, disk order and data disk', async () => {
+it('reinstalls a VM, and keeps its addresses, disk order and data disk', async () => {
   writeFileSync(path('no-agent'), WORKLOAD.replace('\n', '\nkillall qemu-ga\n'))
   await node.ask(`vm reinstall web --image new --user-data ${path('no-agent')}`)
   await reportWith({ ...first, system: 'new', previous: 'old' })

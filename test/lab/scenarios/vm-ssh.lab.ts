@@ -182,7 +182,7 @@ function relayPorts(): readonly string[] {
   return nodes.flatMap(({ vswitch }) => vswitch.ip('-o', 'link').match(/ssh[\da-f]{12}/g) ?? [])
 }
 
-it('explains a silent guest, and waits for its sshd', async () => {
+it('"vm ssh" reports a guest that does not answer on port 22 in time, and connects if sshd starts while it waits', async () => {
   const { stderr } = await ssh('shop', 'web', 'true', '--timeout', '10s')
   expect(stderr).toContain('did not answer on port 22')
   await expect.poll(relayPorts).toEqual([])
@@ -193,7 +193,7 @@ it('explains a silent guest, and waits for its sshd', async () => {
   expect(await login).toMatchObject({ code: 42, stdout: 'shop-web\n' })
 })
 
-it('keeps tenants and viewers apart, and audits logins', async () => {
+it('"vm ssh" refuses other tenants and viewers, and records logins in the audit log', async () => {
   expect(await ssh('blog', 'web', 'echo $GUEST')).toMatchObject({ code: 0, stdout: 'blog-web\n' })
   await expect(ask(`vm ssh --stdio shop/web --token ${tokens.get('blog')}`)).rejects.toThrow(
     'NOT_FOUND',
@@ -204,7 +204,7 @@ it('keeps tenants and viewers apart, and audits logins', async () => {
   expect(JSON.stringify(await ask('audit list --method OpenSsh --tenant shop'))).toContain('web')
 })
 
-it('passes a closed security group, which still stops other guests', async () => {
+it('"vm ssh" reaches a guest behind a closed security group, which still blocks other guests', async () => {
   await ask('node cordon h2')
   const neighbor = await createVm('shop/other')
   await ask('node uncordon h2')
@@ -218,7 +218,7 @@ it('passes a closed security group, which still stops other guests', async () =>
   expect(await ssh('shop', 'web', 'echo $GUEST')).toMatchObject({ code: 0, stdout: 'shop-web\n' })
 })
 
-it('carries more than the flow control window in both directions', async () => {
+it('"vm ssh" transfers more data than the flow control window holds, in both directions', async () => {
   const data = randomBytes(3 << 20)
   writeFileSync(path('sent'), data)
 
@@ -231,7 +231,7 @@ it('carries more than the flow control window in both directions', async () => {
   expect(hash('sha256', readFileSync(path('received')))).toBe(hash('sha256', data))
 })
 
-it('ends a session at a migration, and connects on the new node', async () => {
+it('an SSH session ends when the VM migrates, and a new session reaches the VM on its new node', async () => {
   const session = ssh('shop', 'web', `touch ${path('connected')}; cat`)
   await expect.poll(() => existsSync(path('connected'))).toBe(true)
   await ask('vm move shop/web --to h2')
@@ -241,7 +241,7 @@ it('ends a session at a migration, and connects on the new node', async () => {
   expect(await ssh('shop', 'web', 'echo $GUEST')).toMatchObject({ code: 0, stdout: 'shop-web\n' })
 })
 
-it('works on an isolated IPv6 network, and leaves nothing behind', async () => {
+it('"vm ssh" works on an isolated IPv6 network, and leaves nothing behind', async () => {
   await ask('network create six --subnet fd00:1::/64 --isolate --tenant shop')
   startSshd(await createVm('shop/six', 'six'))
   expect(await ssh('shop', 'six', 'echo $GUEST')).toMatchObject({ code: 0, stdout: 'shop-six\n' })

@@ -23,7 +23,7 @@ const INSTALL = `set -e
   done
   systemctl daemon-reload`
 
-it('outlives the agent and its own hang, and kills only the VM without quorum', async () => {
+it('the watchdog runs on without the agent, is restarted if it hangs, and kills only the VM that has lost quorum', async () => {
   const containers = await startContainers({ names: ['s1'] })
   onTestFinished(containers.stop)
 

@@ -125,14 +125,14 @@ it('without encryption, volume and guest data are readable on the wire', async (
   expect([...seen].sort()).toEqual(PLAIN)
 })
 
-it('enabling checks the MTU, keeps DRBD connected and ends all plain text', async () => {
+it('enabling encryption checks the MTU, keeps DRBD connected and ends all plaintext traffic', async () => {
   await expect(keelson('cluster transit-encryption enable')).rejects.toThrow('exceeds the 1382')
   await keelson('network update lan --mtu 1382')
   await switchWhileWriting('enable')
   expect([...seen]).toEqual([])
 })
 
-it('traffic stops without the interface, until the agent restores it with a new key', async () => {
+it('traffic stops when the WireGuard interface is gone, until the agent restores it with a new key', async () => {
   const publicKey = await n1.ok('wg show keelson-wg public-key')
   await cluster.stopAgent('n1')
   await n1.ok(`ip link delete keelson-wg && rm ${AGENT_DATA}/wireguard/private.pem`)
@@ -144,7 +144,7 @@ it('traffic stops without the interface, until the agent restores it with a new 
   expect([...seen]).toEqual([])
 })
 
-it('a node boots into encryption without a coordinator', async () => {
+it('a node encrypts its traffic after a reboot, even without a coordinator', async () => {
   await cluster.coordinator.stop()
   await n2.powerCut()
   await writeMarker(n1, 'data')
@@ -158,7 +158,7 @@ it('a node boots into encryption without a coordinator', async () => {
   expect([...seen]).toEqual([])
 })
 
-it('a node that joins without wg replicates only once it is installed', async () => {
+it('a node that joins without wireguard-tools starts replicating only once they are installed', async () => {
   const n3 = lab.host('n3')
   await n3.ok('mv /usr/bin/wg /usr/bin/wg.away')
   await join(n3)
@@ -180,7 +180,7 @@ it('a node that joins without wg replicates only once it is installed', async ()
   expect([...seen]).toEqual([])
 })
 
-it('disabling keeps DRBD connected and leaves nothing behind', async () => {
+it('disabling encryption keeps DRBD connected and leaves nothing behind', async () => {
   await switchWhileWriting('disable')
   expect([...seen].sort()).toEqual(PLAIN)
 

@@ -11,7 +11,7 @@ const SEEDS = Array.from(
   (_, index) => Number(process.env.SEED ?? 1) + index,
 )
 
-it('covers every kind of operation and hold', () => {
+it('the tested situations cover every kind of operation and every kind of hold (lock) on a VM', () => {
   expect(Object.keys(REQUESTS)).toEqual(expect.arrayContaining([...OPERATION_KINDS]))
   expect([...SITUATIONS.keys()]).toEqual(
     expect.arrayContaining(VM_HOLDS.map((kind) => `hold ${kind}`)),
@@ -25,10 +25,13 @@ describe.each(SEEDS)('seed %i', (seed) => {
   })
   afterAll(() => world?.[Symbol.asyncDispose]())
 
-  it.each([...SITUATIONS.keys()])('keeps quotas, rules and data with %s', async (name) => {
-    const accepted = await explore(world, name, seed)
+  it.each([...SITUATIONS.keys()])(
+    'overlapping requests break no quota or rule and lose no data during %s',
+    async (name) => {
+      const accepted = await explore(world, name, seed)
 
-    // Requests that are all refused would prove nothing.
-    expect(accepted.length).toBeGreaterThan(Object.keys(REQUESTS).length / 2)
-  })
+      // Requests that are all refused would prove nothing.
+      expect(accepted.length).toBeGreaterThan(Object.keys(REQUESTS).length / 2)
+    },
+  )
 })

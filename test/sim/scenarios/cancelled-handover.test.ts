@@ -2,31 +2,33 @@
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
 
-it.each([1_500, 10_000])('keeps what the target wrote alone for %i ms before its reboot', (ms) =>
-  runScenario({ drbd: 8 }, async (scenario) => {
-    const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
-    const source = await createVm('web', 2)
-    await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+it.each([1_500, 10_000])(
+  'keeps the writes that only the target of a cancelled migration has, when it reboots after %i ms',
+  (ms) =>
+    runScenario({ drbd: 8 }, async (scenario) => {
+      const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
+      const source = await createVm('web', 2)
+      await run('MoveVirtualMachine', { name: 'web', toNode: '' })
 
-    const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
-    const target = state().virtualMachines.get('web')!.status.targetNode
+      const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+      const target = state().virtualMachines.get('web')!.status.targetNode
 
-    await until(() => host(source).vms.guests.size === 0, 1)
-    await until(() => guestsOf('web').includes(target), 1)
+      await until(() => host(source).vms.guests.size === 0, 1)
+      await until(() => guestsOf('web').includes(target), 1)
 
-    const reconnect = faults.cutLink(source, target)
-    await run('CancelOperation', { name })
-    await wait(ms)
-    expect(state().virtualMachines.get('web')!.status.node).toBe(source)
+      const reconnect = faults.cutLink(source, target)
+      await run('CancelOperation', { name })
+      await wait(ms)
+      expect(state().virtualMachines.get('web')!.status.node).toBe(source)
 
-    faults.powerOff(target)()
-    await wait(30_000)
-    reconnect()
-    await until(() => isWriting('web'))
-  }),
+      faults.powerOff(target)()
+      await wait(30_000)
+      reconnect()
+      await until(() => isWriting('web'))
+    }),
 )
 
-it("does not take a target's release after an earlier attempt for that of the latest", () =>
+it("does not mistake a node's late confirmation that it removed the VM in an earlier migration for one of the latest migration", () =>
   runScenario({}, async ({ createVm, faults, guestsOf, isWriting, run, state, until, wait }) => {
     const vm = () => state().virtualMachines.get('web')!.status
 

@@ -14,7 +14,7 @@ async function isolateWriter({ createVolume, faults, run, wait }: Scenario): Pro
   await wait(12_000)
 }
 
-it('migrates a writing guest, and restarts it after a power cut, the same way each time', async () => {
+it('the simulation migrates a writing guest and restarts it after a power cut, identically in every run', async () => {
   const histories: string[][] = []
 
   async function script({
@@ -44,7 +44,7 @@ it('migrates a writing guest, and restarts it after a power cut, the same way ea
   expect(histories[1]).toEqual(histories[0])
 })
 
-it('notices two guests after a false confirmation that a node is off', async () => {
+it('the safety checks detect a VM that runs twice after a node was falsely confirmed off', async () => {
   const outcome = runScenario({ drbd: 8 }, async ({ createVm, faults, run, wait }) => {
     const node = await createVm('web', 2)
     faults.isolate(node)
@@ -56,7 +56,7 @@ it('notices two guests after a false confirmation that a node is off', async () 
   await expect(outcome).rejects.toThrow(/^two guests: web/)
 })
 
-it('notices two writers, and gives up only the writes from before the consent', async () => {
+it('the safety checks detect two writers after a forced attach, and excuse only the loss of writes from before it', async () => {
   const outcome = runScenario({ drbd: 8 }, async (scenario) => {
     await isolateWriter(scenario)
     await scenario.run('AttachVolume', { ...ATTACH, node: 'n2', force: true })
@@ -67,7 +67,7 @@ it('notices two writers, and gives up only the writes from before the consent', 
   await expect(outcome).rejects.toThrow(/^stale data: n2/m)
 })
 
-it('accepts the loss of writes that an administrator gave up', () =>
+it('the safety checks accept the loss of writes that an administrator agreed to discard', () =>
   runScenario({ drbd: 8 }, async (scenario) => {
     const { faults, run, wait, world } = scenario
     await isolateWriter(scenario)
@@ -80,7 +80,7 @@ it('accepts the loss of writes that an administrator gave up', () =>
     expect(history!.acknowledged.size).toBeLessThan(world.journal.count)
   }))
 
-it('notices when the only disk with a write loses it', async () => {
+it('the safety checks detect the loss of a write from the only disk that had it', async () => {
   const outcome = runScenario({ drbd: 8 }, async (scenario) => {
     await isolateWriter(scenario)
     scenario.faults.powerOff('n1')

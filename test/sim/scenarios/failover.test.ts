@@ -53,7 +53,7 @@ it.each([
   }),
 )
 
-it('kills the old guest first, although its agent died long before the partition', () =>
+it("kills the old guest before the failover, although its node's agent died long before the partition", () =>
   withVm(3, async (scenario, home) => {
     scenario.faults.killAgent(home)
     await scenario.wait(120_000)
@@ -63,7 +63,7 @@ it('kills the old guest first, although its agent died long before the partition
     expect(scenario.guestsOf('web')).not.toContain(home)
   }))
 
-it('kills the old guest first, although its node missed a shorter delay', () =>
+it('kills the old guest before the failover, although its node never learned that the failover delay was shortened', () =>
   withVm(3, async (scenario, home) => {
     await scenario.run('UpdateSettings', { values: { 'vm.failover-after': 120_000 } })
     await scenario.wait(2_000)
@@ -79,25 +79,27 @@ it.each([
   ['self-fenced', 15_000],
   ['self-fenced', 60_000],
   ['rebooted', 60_000],
-])('runs one guest if a %s node replicates for %d ms after the failover', (fate, healedMs) =>
-  withVm(3, async (scenario, home) => {
-    const { faults, state, until, wait } = scenario
-    const node = () => state().virtualMachines.get('web')!.status.node
-    faults.cutControl(home)
+])(
+  'runs only one guest if the %s old node regains replication for %d ms after the failover',
+  (fate, healedMs) =>
+    withVm(3, async (scenario, home) => {
+      const { faults, state, until, wait } = scenario
+      const node = () => state().virtualMachines.get('web')!.status.node
+      faults.cutControl(home)
 
-    const heal = fate === 'rebooted' ? faults.powerOff(home) : faults.cutReplication(home)
+      const heal = fate === 'rebooted' ? faults.powerOff(home) : faults.cutReplication(home)
 
-    await until(() => node() !== home, 1)
+      await until(() => node() !== home, 1)
 
-    const startAgent = faults.killAgent(node())
-    await wait(1_000)
-    heal()
-    await wait(healedMs)
+      const startAgent = faults.killAgent(node())
+      await wait(1_000)
+      heal()
+      await wait(healedMs)
 
-    faults.cutReplication(home)
-    startAgent()
-    await untilMoved(scenario, home)
-  }),
+      faults.cutReplication(home)
+      startAgent()
+      await untilMoved(scenario, home)
+    }),
 )
 
 it('restarts a self-fenced VM without a coordinator once quorum is back', () =>
@@ -127,7 +129,7 @@ it('says why the volume of a starting VM cannot be attached', () =>
     expect(ready()?.message).toMatch(/may be outdated.*keelson volume attach web-root .* --force/)
   }))
 
-it('starts a VM elsewhere if its replica leaves before it is attached', () =>
+it('starts a VM on another node if the replica on its own node was removed during a cluster shutdown', () =>
   runScenario({ drbd: 8 }, async ({ createVm, isWriting, run, state, until }) => {
     const home = await createVm('web', 2)
 
@@ -154,7 +156,7 @@ it('starts no second guest when the agent of the old node restarts', () =>
     expect(guestsOf('web')).not.toContain(home)
   }))
 
-it('restarts a diskless VM that reaches no data, although its volume has no quorum', () =>
+it('restarts a VM whose diskless node reaches no replica, although its volume does not use quorum', () =>
   withVm(2, async (scenario) => {
     const { faults, guestsOf, run, state, until, wait } = scenario
     const replicas = () => state().volumes.get('web-root')!.status.replicas
@@ -179,7 +181,7 @@ it('does not let a pending live migration delay a failover', () =>
     expect(await untilMoved(scenario, home)).toBeLessThan(60_000)
   }))
 
-it('restarts a VM whose diskless node loses the data before its promotion', () =>
+it('restarts a VM whose diskless node loses access to the replicas before it is promoted to primary', () =>
   withVm(2, async (scenario, home) => {
     const { faults, run, state, until } = scenario
     const replicas = () => state().volumes.get('web-root')!.status.replicas

@@ -17,7 +17,7 @@ const CASES = [2, 3].flatMap((replicas) =>
 )
 
 it.each(CASES)(
-  'keeps a replaced primary disconnected: $replicas replicas, $use, $obstacle',
+  'a cluster restore does not reconnect a replaced primary: $replicas replicas, $use, $obstacle',
   ({ replicas, use, obstacle }) =>
     runScenario({ nodes: 5 }, async (scenario) => {
       const { createVolume, faults, host, run, state, until, wait, world } = scenario
@@ -83,7 +83,7 @@ it.each(CASES)(
 )
 
 it.each(['before', 'after'])(
-  'connects the recreated target of a cancelled move that reports %s its peers',
+  'completes a cancelled move that a cluster restore revives, if the target reports %s its peers',
   (order) =>
     runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait, world }) => {
       const status = () => state().volumes.get('v')!.status
@@ -109,7 +109,7 @@ it.each(['before', 'after'])(
     }),
 )
 
-it('reconnects unchanged replicas that report before DRBD is up', () =>
+it('after a cluster restore, reconnects unchanged replicas whose nodes report before DRBD is up', () =>
   runScenario({}, async ({ createVolume, faults, run, state, until, wait, world }) => {
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2 })

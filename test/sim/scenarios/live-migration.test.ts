@@ -55,7 +55,7 @@ it('fails a migration whose source reboots, and restarts the VM', () =>
     expect(state().operations.get(name)?.phase).toBe('Failed')
   }))
 
-it('restarts a VM whose target fails after the source has given up the guest', () =>
+it('restarts a VM whose migration target fails after the source has handed the guest over', () =>
   runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until }) => {
     const source = await createVm('web', 3)
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
@@ -110,7 +110,7 @@ it('keeps the guest on the source if DRBD demotes the target during the copy', (
     expect(isWriting('web')).toBe(true)
   }))
 
-it('does not call a VM Ready while its target fails to take it over', () =>
+it('does not report a VM as Ready while its migration target fails to take it over', () =>
   runScenario({}, async ({ createVm, faults, host, isWriting, run, state, until, wait }) => {
     const source = await createVm('web', 3)
     const vm = () => state().virtualMachines.get('web')!.status
@@ -127,7 +127,7 @@ it('does not call a VM Ready while its target fails to take it over', () =>
     await until(() => isWriting('web') && ready()?.status === 'True')
   }))
 
-it('says why the dead target of a cancelled migration is not outvoted', () =>
+it('explains that the dead target of a cancelled migration may still run the VM while the source lacks a majority', () =>
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVm, faults, host, isWriting, run, state, until } = scenario
     const source = await createVm('web', 2)

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { runScenario } from '../scenario.ts'
 
-it('attaches the disk again after the source has returned while the target was away', () =>
+it("attaches a VM's disk again after the migration source has returned while the target was unavailable", () =>
   runScenario({ drbd: 8 }, async ({ createVm, faults, guestsOf, run, state, until, wait }) => {
     const status = () => state().volumes.get('web-root')!.status
     const source = await createVm('web', 2)

@@ -16,7 +16,7 @@ async function enterRescue({ isWriting, run, state, until, wait }: Scenario): Pr
   await until(() => isWriting('web'))
 }
 
-it('keeps a cancelled clone whose guest has started unreported', () =>
+it('does not delete a cancelled clone whose guest has started before its node could report that', () =>
   runScenario({}, async ({ attempt, createVm, faults, guestsOf, run, state, until }) => {
     const home = await createVm('web', 1)
     faults.delayReports(home, 2_000)
@@ -34,32 +34,37 @@ it.each([
   ['ReplicaAdd', 'secondary'],
   ['VolumeMove', 'primary'],
   ['VolumeMove', 'secondary'],
-] as const)('refuses to cancel a %s that provides quorum without the %s', (kind, failed) =>
-  runScenario({ nodes: 4 }, async (scenario) => {
-    const { attempt, createVm, faults, isWriting, run, state, wait, world } = scenario
-    const volume = 'web-root'
-    const primary = await createVm('web', 2)
-    const { replicas } = state().volumes.get(volume)!.status
-    const secondary = replicas.find(
-      ({ node, role }) => role === 'Diskful' && node !== primary,
-    )!.node
+] as const)(
+  'refuses to cancel a %s whose new replica is needed for quorum while the %s is partitioned',
+  (kind, failed) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { attempt, createVm, faults, isWriting, run, state, wait, world } = scenario
+      const volume = 'web-root'
+      const primary = await createVm('web', 2)
+      const { replicas } = state().volumes.get(volume)!.status
+      const secondary = replicas.find(
+        ({ node, role }) => role === 'Diskful' && node !== primary,
+      )!.node
 
-    const target = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!
+      const target = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!
 
-    if (kind === 'ReplicaAdd') await run('AddReplica', { volume, node: target.name, pool: '' })
-    else await run('MoveReplica', { volume, fromNode: secondary, toNode: target.name, toPool: '' })
+      if (kind === 'ReplicaAdd') {
+        await run('AddReplica', { volume, node: target.name, pool: '' })
+      } else {
+        await run('MoveReplica', { volume, fromNode: secondary, toNode: target.name, toPool: '' })
+      }
 
-    const { name } = state().runningOperation(kind, `volume/${volume}`)!.meta
-    await wait(500)
+      const { name } = state().runningOperation(kind, `volume/${volume}`)!.meta
+      await wait(500)
 
-    faults.cutReplication({ primary, secondary }[failed])
-    await wait(300)
-    expect((await attempt('CancelOperation', { name }))?.message).toMatch(/needs the vote of/)
+      faults.cutReplication({ primary, secondary }[failed])
+      await wait(300)
+      expect((await attempt('CancelOperation', { name }))?.message).toMatch(/needs the vote of/)
 
-    // A failover to the move's source must not undo the move either.
-    await wait(70_000)
-    expect(isWriting('web')).toBe(true)
-  }),
+      // A failover to the move's source must not undo the move either.
+      await wait(70_000)
+      expect(isWriting('web')).toBe(true)
+    }),
 )
 
 it('names the commands that end a move whose source is used by a VM in rescue mode', () =>
@@ -133,7 +138,7 @@ it('rolls back to a snapshot that was taken after a cancelled resize', () =>
     })
   }))
 
-it('finishes a move to a tiebreaker whose peers refuse its disk at first', () =>
+it("finishes a replica move to the tiebreaker's node although the peers at first refuse its new disk", () =>
   runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2 })

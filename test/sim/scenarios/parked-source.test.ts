@@ -33,7 +33,7 @@ async function failPoolDuringMove(scenario: Scenario) {
   return { repair, source, writer }
 }
 
-it('reconnects the source when no other replica is known to be current', () =>
+it('reconnects the disconnected source replica of a move when no other replica is known to be up to date', () =>
   runScenario({ drbd: 8 }, async (scenario) => {
     const { run, until, wait } = scenario
     const { repair, source, writer } = await failPoolDuringMove(scenario)
@@ -50,7 +50,7 @@ it('reconnects the source when no other replica is known to be current', () =>
     await wait(3_000)
   }))
 
-it('does not give up the source when the move is cancelled in that state', () =>
+it("does not discard the source replica's data when a move is cancelled after a pool has failed", () =>
   runScenario({ drbd: 8 }, async (scenario) => {
     const { run, until } = scenario
     const { repair } = await failPoolDuringMove(scenario)
@@ -62,7 +62,7 @@ it('does not give up the source when the move is cancelled in that state', () =>
     await until(() => statusOf(scenario).phase === 'Ready')
   }))
 
-it('waits for the source to report after a restore', () =>
+it('after a cluster restore, does not finish a replica move until the source node has reported', () =>
   runScenario({ drbd: 8 }, async (scenario) => {
     const { createVolume, faults, run, wait, world } = scenario
     await createVolume('v', { replicas: 2 })
@@ -82,44 +82,46 @@ it('waits for the source to report after a restore', () =>
 it.each([
   ['has reported', true],
   ['is silent', false],
-])('keeps the newer writes of a restored source that %s', (_, reports) =>
-  runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
-    const { attempt, createVolume, faults, run, wait, world } = scenario
-    const move = (fromNode: string, toNode: string) =>
-      run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+])(
+  'after a cluster restore, keeps the newer writes on the source node of a move if that node %s',
+  (_, reports) =>
+    runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
+      const { attempt, createVolume, faults, run, wait, world } = scenario
+      const move = (fromNode: string, toNode: string) =>
+        run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
 
-    await createVolume('v', { replicas: 2 })
-    expect(statusOf(scenario).replicas.map(({ node }) => node)).toEqual(['n1', 'n2'])
+      await createVolume('v', { replicas: 2 })
+      expect(statusOf(scenario).replicas.map(({ node }) => node)).toEqual(['n1', 'n2'])
 
-    faults.cutReplication('n3')
-    await move('n1', 'n3')
-    await wait(1_000)
+      faults.cutReplication('n3')
+      await move('n1', 'n3')
+      await wait(1_000)
 
-    const backup = world.disk.clone()
-    const { operation } = statusOf(scenario).move!
-    await run('CancelOperation', { name: operation })
-    await wait(10_000)
+      const backup = world.disk.clone()
+      const { operation } = statusOf(scenario).move!
+      await run('CancelOperation', { name: operation })
+      await wait(10_000)
 
-    // The former source writes while the next move has disconnected the other replica.
-    faults.cutReplication('n4')
-    await run('AttachVolume', { ...ATTACH, node: 'n1' })
-    await move('n2', 'n4')
-    await wait(3_000)
+      // The former source writes while the next move has disconnected the other replica.
+      faults.cutReplication('n4')
+      await run('AttachVolume', { ...ATTACH, node: 'n1' })
+      await move('n2', 'n4')
+      await wait(3_000)
 
-    faults.cutLink('n1', 'n2')
+      faults.cutLink('n1', 'n2')
 
-    const reconnect = reports ? undefined : faults.cutControl('n1')
-    faults.restore(backup)
-    await wait(10_000)
-    await run('CancelOperation', { name: operation })
-    reconnect?.()
-    await wait(10_000)
+      const reconnect = reports ? undefined : faults.cutControl('n1')
+      faults.restore(backup)
+      await wait(10_000)
+      await run('CancelOperation', { name: operation })
+      reconnect?.()
+      await wait(10_000)
 
-    expect(statusOf(scenario).discardingNode).toBeUndefined()
+      expect(statusOf(scenario).discardingNode).toBeUndefined()
 
-    const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
-    expect(refusal?.message).toMatch('outdated')
-  }),
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+      expect(refusal?.message).toMatch('outdated')
+    }),
 )
 
 /** Starts a move from n1 to n3 beside a writer on n2, and waits for some changes of its record. */
@@ -136,7 +138,7 @@ async function advanceMove(scenario: Scenario, changes: number) {
   }
 }
 
-it('has no split brain after the writer is destroyed at any step of a move', async () => {
+it('causes no split brain if the writing node is destroyed at any step of a replica move', async () => {
   for (let step = 0, isMoving = true; isMoving; step++) {
     await runScenario({ drbd: 8, nodes: 4 }, async (scenario) => {
       const { faults, run, until, wait, world } = scenario

@@ -42,7 +42,7 @@ async function createPair(scenario: Scenario): Promise<Pair> {
 }
 
 describe.each([8, 9] as const)('DRBD %i without quorum', (drbd) => {
-  it('keeps a detached node as a writer until it acknowledges the detach', () =>
+  it('assumes that a node may still write to a detached volume until the node acknowledges the detach', () =>
     runScenario({ nodes: 2, drbd }, async (scenario) => {
       const { attempt, faults, run, until, wait } = scenario
       const [a, b] = await createPair(scenario)
@@ -82,7 +82,7 @@ describe('a primary that has written alone and is cut off from replication', () 
     return powerOn
   }
 
-  it('prevents a new voter beside the stale replica', () =>
+  it('cannot have its replica moved, because the new replica would give the stale one quorum', () =>
     runScenario({}, async (scenario) => {
       const [a, b, c] = await createPair(scenario)
       const powerOn = await writeAlone(scenario, [a, b, c])
@@ -100,7 +100,7 @@ describe('a primary that has written alone and is cut off from replication', () 
       )
     }))
 
-  it('keeps its replica when the stale one gains quorum from a new voter', () =>
+  it('keeps its replica, and no other node may attach, when the stale replica gains quorum through a newly added one', () =>
     runScenario({}, async (scenario) => {
       const { attempt, faults, host, run, until, wait } = scenario
       const [a, b, c] = await createPair(scenario)
@@ -220,7 +220,7 @@ it('restarts a VM after a power cut once the node of its other replica is fenced
     await until(() => isWriting('web'))
   }))
 
-it('needs --force for the last of three replicas, because the others could return with quorum', () =>
+it('needs --force to attach the only survivor of three replicas, because the other two could return and form a quorum', () =>
   runScenario({}, async ({ attempt, createVolume, faults, run, wait }) => {
     await createVolume('v', { replicas: 3 })
     for (const node of ['n2', 'n3']) faults.powerOff(node)
@@ -232,7 +232,7 @@ it('needs --force for the last of three replicas, because the others could retur
     expect(refusal?.details.join()).toContain('--force')
   }))
 
-it('does not override quorum based on a restored cluster state', () =>
+it('does not override DRBD quorum on the evidence of a cluster state that was restored from a backup', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, wait, world } = scenario
     const [a, b] = await createPair(scenario)
@@ -379,7 +379,7 @@ it('accepts no replica count that DRBD 8.4 can never reach', () =>
   }))
 
 it.each(['reporting', 'silent'])(
-  'keeps quorum on while a rebooted diskless writer reaches only a %s stale replica',
+  'refuses to remove the tiebreaker while a rebooted diskless writer reaches only a %s stale replica',
   (kind) =>
     runScenario({ nodes: 4 }, async (scenario) => {
       const { attempt, faults, run, wait } = scenario

@@ -7,42 +7,46 @@ const ATTACH = { volume: 'v', sharedMs: 0, force: false }
 it.each([
   { hasMoved: false, problem: 'has not reported since the restore' },
   { hasMoved: true, problem: 'got a replica after the restored backup' },
-])('does not promote the earlier writer beside a node that $problem', ({ hasMoved, problem }) =>
-  runScenario({ drbd: 8 }, async (scenario) => {
-    const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
-    const status = () => state().volumes.get('v')!.status
-    await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
-    await createVolume('v', { replicas: 2 })
+])(
+  'after a cluster restore, does not promote the recorded primary while another node $problem',
+  ({ hasMoved, problem }) =>
+    runScenario({ drbd: 8 }, async (scenario) => {
+      const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
+      const status = () => state().volumes.get('v')!.status
+      await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+      await createVolume('v', { replicas: 2 })
 
-    const [earlier = '', peer = ''] = status().replicas.map(({ node }) => node)
-    await run('AttachVolume', { ...ATTACH, node: earlier })
-    await wait(3_000)
+      const [earlier = '', peer = ''] = status().replicas.map(({ node }) => node)
+      await run('AttachVolume', { ...ATTACH, node: earlier })
+      await wait(3_000)
 
-    const backup = world.disk.clone()
+      const backup = world.disk.clone()
 
-    if (hasMoved) await run('MoveReplica', { volume: 'v', fromNode: peer, toNode: '', toPool: '' })
+      if (hasMoved) {
+        await run('MoveReplica', { volume: 'v', fromNode: peer, toNode: '', toPool: '' })
+      }
 
-    await until(() => !status().move)
-    await run('DetachVolume', { volume: 'v', node: earlier })
-    await wait(3_000)
+      await until(() => !status().move)
+      await run('DetachVolume', { volume: 'v', node: earlier })
+      await wait(3_000)
 
-    const later = status().replicas.at(-1)!.node
-    await run('AttachVolume', { ...ATTACH, node: later })
-    await wait(3_000)
+      const later = status().replicas.at(-1)!.node
+      await run('AttachVolume', { ...ATTACH, node: later })
+      await wait(3_000)
 
-    faults.isolate(later)
-    faults.restore(backup)
-    await wait(60_000)
+      faults.isolate(later)
+      faults.restore(backup)
+      await wait(60_000)
 
-    expect(host(earlier).replicated.list()[0]?.role).toBe('Secondary')
-    expect((await attempt('AttachVolume', { ...ATTACH, node: earlier }))?.message).toContain(
-      problem,
-    )
+      expect(host(earlier).replicated.list()[0]?.role).toBe('Secondary')
+      expect((await attempt('AttachVolume', { ...ATTACH, node: earlier }))?.message).toContain(
+        problem,
+      )
 
-    faults.powerOff(later)
-    await run('AttachVolume', { ...ATTACH, node: earlier, force: true })
-    expect(status().conditions.map(({ type }) => type)).not.toContain(`UnrecordedWriter.${later}`)
-  }),
+      faults.powerOff(later)
+      await run('AttachVolume', { ...ATTACH, node: earlier, force: true })
+      expect(status().conditions.map(({ type }) => type)).not.toContain(`UnrecordedWriter.${later}`)
+    }),
 )
 
 it('does not promote a returning writer whose replica was rebuilt and used elsewhere', () =>
@@ -71,7 +75,7 @@ it('does not promote a returning writer whose replica was rebuilt and used elsew
     expect(status().attachments).toBeUndefined()
   }))
 
-it('attaches a volume while the deletion of its former primary is held', () =>
+it("after a cluster restore, attaches a volume while the deletion of its former primary's replica is on hold", () =>
   runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait, world }) => {
     const replicas = () => state().volumes.get('v')!.status.replicas
     await createVolume('v', { replicas: 3 })
@@ -90,7 +94,7 @@ it('attaches a volume while the deletion of its former primary is held', () =>
     await run('AttachVolume', { ...ATTACH, node: replicas()[1]!.node })
   }))
 
-it('does not heal from a replica without quorum while its peer has not reported', () =>
+it('after a cluster restore, does not rebuild from a replica without quorum while its peer has not reported', () =>
   runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, wait, world }) => {
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2 })
@@ -111,7 +115,7 @@ it('does not heal from a replica without quorum while its peer has not reported'
     expect(blocked?.message).toContain(`${writer} has not reported since the restore`)
   }))
 
-it('puts no replica on a node that has not reported what it has', () =>
+it('after a cluster restore, places no replica on a node that has not yet reported its existing replicas', () =>
   runScenario({ nodes: 4 }, async ({ attempt, createVolume, faults, run, wait, world }) => {
     const add = { volume: 'v', node: 'n4', pool: '' }
     await createVolume('v', { replicas: 3 })
@@ -127,7 +131,7 @@ it('puts no replica on a node that has not reported what it has', () =>
     expect((await attempt('AddReplica', add))?.message).toContain('n4 has not reported')
   }))
 
-it('restarts a VM whose node was unreachable for long after the restore', () =>
+it('restarts a VM whose node stayed unreachable for a long time after a cluster restore', () =>
   runScenario({ nodes: 4 }, async ({ createVm, faults, isWriting, until, wait, world }) => {
     const home = await createVm('web', 3)
     const reconnect = faults.isolate(home)
@@ -138,7 +142,7 @@ it('restarts a VM whose node was unreachable for long after the restore', () =>
     await until(() => isWriting('web'))
   }))
 
-it('does not take a replica that was retired before the backup for a new writer', () =>
+it('after a cluster restore, does not mistake a replica that was already being deleted for a new writer', () =>
   runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, until, wait, world }) => {
     const replicas = () => state().volumes.get('v')!.status.replicas
     await createVolume('v', { replicas: 3 })
@@ -202,7 +206,7 @@ it.each(['reports', 'is silent'])(
     }),
 )
 
-it('restarts a VM that had migrated to its tiebreaker, which was then unreachable for long', () =>
+it("after a cluster restore, restarts a VM that had migrated to its tiebreaker's node, which was then long unreachable", () =>
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVm, faults, guestsOf, isWriting, run, state, until, wait, world } = scenario
     await createVm('web', 2)
@@ -225,7 +229,7 @@ it('restarts a VM that had migrated to its tiebreaker, which was then unreachabl
     await until(() => isWriting('web'))
   }))
 
-it('keeps the replica of an unreachable guest while its deletion would be held', () =>
+it("keeps the replica on a VM's unreachable node while deletions are on hold after a cluster restore", () =>
   runScenario({ nodes: 5 }, async (scenario) => {
     const { createVm, createVolume, faults, isWriting, run, state, until, wait, world } = scenario
     await run('UpdateSettings', { values: { 'vm.failover-after': 90_000 } })
@@ -247,7 +251,7 @@ it('keeps the replica of an unreachable guest while its deletion would be held',
     await until(() => isWriting('web'))
   }))
 
-it("refuses a new volume's replica beside foreign data of the same name", () =>
+it("refuses to create a new volume's replica on a node that has unrelated data under the same name", () =>
   runScenario({}, async ({ admin, complete, createVolume, faults, state, wait, world }) => {
     const backup = world.disk.clone()
     await createVolume('v', { replicas: 3 })

@@ -29,66 +29,72 @@ async function formStaleQuorum(scenario: Scenario): Promise<void> {
   expect(host('n2').replicated.list()[0]?.disk).toBe('UpToDate')
 }
 
-it.each(['with', 'without'])('keeps the only current replica, %s reports of the faults', (kind) =>
-  runScenario({ nodes: 5 }, async (scenario) => {
-    const { attempt, faults, run, wait } = scenario
-    await startDisklessWriter(scenario)
+it.each(['with', 'without'])(
+  'keeps the only up-to-date replica when stale replicas form a quorum, %s reports of the faults',
+  (kind) =>
+    runScenario({ nodes: 5 }, async (scenario) => {
+      const { attempt, faults, run, wait } = scenario
+      await startDisklessWriter(scenario)
 
-    const restart = kind === 'without' ? faults.stopCoordinator() : undefined
-    await formStaleQuorum(scenario)
-    restart?.()
-    await wait(5_000)
-    await run('DetachVolume', { volume: 'v', node: 'n4' })
-    await wait(60_000)
+      const restart = kind === 'without' ? faults.stopCoordinator() : undefined
+      await formStaleQuorum(scenario)
+      restart?.()
+      await wait(5_000)
+      await run('DetachVolume', { volume: 'v', node: 'n4' })
+      await wait(60_000)
 
-    const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
-    expect(refusal?.details.join()).toContain('attach it on n3')
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+      expect(refusal?.details.join()).toContain('attach it on n3')
 
-    faults.repair()
-    await wait(20_000)
-    await run('AttachVolume', { ...ATTACH, node: 'n2' })
-    await untilWritten(scenario)
-  }),
+      faults.repair()
+      await wait(20_000)
+      await run('AttachVolume', { ...ATTACH, node: 'n2' })
+      await untilWritten(scenario)
+    }),
 )
 
-it.each(['with', 'without'])('holds back a diskless writer that reboots %s a coordinator', (kind) =>
-  runScenario({ nodes: 4 }, async (scenario) => {
-    const { attempt, faults, wait } = scenario
-    await startDisklessWriter(scenario)
-    await formStaleQuorum(scenario)
+it.each(['with', 'without'])(
+  'keeps a diskless writer from using a quorum of stale replicas after it reboots %s a coordinator',
+  (kind) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { attempt, faults, wait } = scenario
+      await startDisklessWriter(scenario)
+      await formStaleQuorum(scenario)
 
-    const restart = kind === 'without' ? faults.stopCoordinator() : undefined
-    faults.powerOff('n4')
-    faults.repair((nodes) => nodes.includes('n4') && !nodes.includes('n3'))
-    await wait(20_000)
-    restart?.()
-    await wait(30_000)
-    expect((await attempt('AttachVolume', ATTACH))?.message).toContain('may be outdated')
+      const restart = kind === 'without' ? faults.stopCoordinator() : undefined
+      faults.powerOff('n4')
+      faults.repair((nodes) => nodes.includes('n4') && !nodes.includes('n3'))
+      await wait(20_000)
+      restart?.()
+      await wait(30_000)
+      expect((await attempt('AttachVolume', ATTACH))?.message).toContain('may be outdated')
 
-    faults.repair()
-    await untilWritten(scenario)
-  }),
+      faults.repair()
+      await untilWritten(scenario)
+    }),
 )
 
-it.each(['a replica', 'the coordinator'])('resumes a rebooted diskless writer without %s', (lost) =>
-  runScenario({ nodes: 4 }, async (scenario) => {
-    const { faults, host, run } = scenario
-    await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
-    await startDisklessWriter(scenario)
-    if (lost === 'a replica') faults.powerOff('n1')
-    else faults.stopCoordinator()
+it.each(['a replica', 'the coordinator'])(
+  'promotes a rebooted diskless writer again although %s is down',
+  (lost) =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { faults, host, run } = scenario
+      await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+      await startDisklessWriter(scenario)
+      if (lost === 'a replica') faults.powerOff('n1')
+      else faults.stopCoordinator()
 
-    await untilWritten(scenario)
+      await untilWritten(scenario)
 
-    faults.powerOff('n4')()
-    await scenario.wait(10_000)
+      faults.powerOff('n4')()
+      await scenario.wait(10_000)
 
-    expect(host('n4').replicated.list()[0]?.role).toBe('Primary')
-  }),
+      expect(host('n4').replicated.list()[0]?.role).toBe('Primary')
+    }),
 )
 
 it.each(['reports once', 'is silent'])(
-  'trusts no vote of a restored replica that has moved to a writer that %s',
+  "after a cluster restore, distrusts a stale replica's quorum if its peer has moved to a writer that %s",
   (kind) =>
     runScenario({}, async (scenario) => {
       const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
@@ -147,7 +153,7 @@ it('resends a suspended write of a diskless writer to the replica that missed it
     await untilWritten(scenario)
   }))
 
-it('resyncs a write that a migration target lost with its link to a diskless source', () =>
+it('resyncs a write that a migration target missed when its link to the diskless source node failed', () =>
   runScenario({}, async (scenario) => {
     const { createVm, faults, guestsOf, host, run, state, until, wait, world } = scenario
     const target = await createVm('web', 2)

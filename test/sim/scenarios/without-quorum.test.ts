@@ -4,7 +4,7 @@ import { runScenario } from '../scenario.ts'
 
 const ATTACH = { volume: 'v', sharedMs: 0, force: false }
 
-it('asks for consent before it deletes a lost writer that may have written alone', () =>
+it('asks for consent to data loss before it deletes a lost node that may have unreplicated writes', () =>
   runScenario({ drbd: 8 }, async ({ attempt, createVolume, faults, run, wait }) => {
     await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
     await run('AttachVolume', { ...ATTACH, node: 'n1' })
@@ -18,7 +18,7 @@ it('asks for consent before it deletes a lost writer that may have written alone
     expect(refusal?.details.join()).toContain('--accept-data-loss')
   }))
 
-it('holds back a diskless writer that reboots beside a stale replica', () =>
+it('refuses to attach a rebooted diskless writer while it can reach only a stale replica', () =>
   runScenario({}, async ({ attempt, createVolume, faults, run, wait }) => {
     await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
     await run('AttachVolume', { ...ATTACH, node: 'n3' })
@@ -40,7 +40,7 @@ it('holds back a diskless writer that reboots beside a stale replica', () =>
     await wait(5_000)
   }))
 
-it('records that healing discards what a fenced writer wrote alone', () =>
+it("records that rebuilding a fenced node's replica discards the node's unreplicated writes", () =>
   runScenario({ drbd: 8 }, async ({ createVolume, faults, run, state, until, wait }) => {
     const status = () => state().volumes.get('v')!.status
     await createVolume('v', { replicas: 2, nodes: ['n1', 'n2', 'n3'] })
@@ -61,7 +61,7 @@ it('records that healing discards what a fenced writer wrote alone', () =>
     await until(() => status().replicas.length === 2)
   }))
 
-it('trusts no majority beside a writer that was alone when quorum was turned on', () =>
+it('refuses to attach on the majority side if the last writer was already partitioned when quorum was turned on', () =>
   runScenario({}, async ({ attempt, createVolume, faults, run, state, until, wait }) => {
     const attach = { volume: 'data', sharedMs: 0, force: false }
     const powerOn = faults.powerOff('n3')

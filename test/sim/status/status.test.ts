@@ -23,7 +23,7 @@ it.each(Object.entries(LASTING_FAULTS))('status is accurate during %s', async (_
   expect(await problemsOf(2, (run) => outlastDelays(run, fault))).toEqual([])
 })
 
-it('notices a coordinator that never reports a VM that cannot start', async () => {
+it('the status check detects a faulty coordinator that fails to report a VM that cannot start', async () => {
   const problems = await problemsOf(2, (run) => {
     const { controllers } = run.world.coordinator()!()
     Object.assign(controllers, { divergenceTimes: () => new Map() })

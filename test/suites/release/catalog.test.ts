@@ -13,7 +13,7 @@ function namesFor(only: string): string[] {
   return withBuilds(steps, selectSuites(steps, only)).map(({ name }) => name)
 }
 
-it('runs every lab scenario and operator suite', () => {
+it('the release check includes every lab scenario and operator suite', () => {
   const files = selectSuites(steps, 'lab,operators').flatMap(({ tests = [] }) => tests)
   expect(files.sort()).toEqual(globSync('test/**/*.{lab,operator}.ts').sort())
 })
@@ -21,11 +21,11 @@ it('runs every lab scenario and operator suite', () => {
 it.each([
   ['test', PARTS.filter(({ tier }) => tier === 'test')],
   ['integration', PARTS.filter(({ tier }) => tier === 'integration')],
-])('selects exactly the parts of make %s', (target, parts) => {
+])('selects exactly the suites that "make %s" runs', (target, parts) => {
   expect(namesFor(target)).toEqual(parts.map(({ name }) => name))
 })
 
-it('selects the whole parts of make ci, also where CI runs only their core', () => {
+it('the selector "ci" selects all tests of the suites in "make ci", even where CI runs only a subset', () => {
   const parts = PARTS.filter(({ isLong, topics }) => !isLong && topics.length > 0)
 
   expect(selectSuites(steps, 'ci').map(({ name, tests }) => [name, tests])).toEqual(
@@ -34,7 +34,7 @@ it('selects the whole parts of make ci, also where CI runs only their core', () 
   expect(namesFor('ci')).toContain('kinds of KubeVirt')
 })
 
-it('selects by glob, with the builds that the suites need', () => {
+it('selects suites by glob pattern, together with the builds that they need', () => {
   expect(namesFor('lab/zf?')).toEqual(['images', 'ZFS modules', 'lab/zfs'])
 })
 
@@ -45,7 +45,7 @@ it.each([
   ['suites: [a, b]', '"leavesOut" is missing'],
   ['suites: [a, b], leavesOut: x, result: passed', '"result" is not a field'],
   ['suites: [a, b], leavesOut: x, versions: node', '"versions" must be a list'],
-])('refuses a declaration with %s', (fields, message) => {
+])('refuses a suite declaration with %s', (fields, message) => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-suites-'))
   const file = join(directory.path, 'suites.yaml')
   writeFileSync(file, `- { integration: x, real: x, ${fields} }`)

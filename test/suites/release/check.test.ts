@@ -87,7 +87,7 @@ function check(args: string[] = [], env: NodeJS.ProcessEnv = {}): SpawnSyncRetur
   })
 }
 
-it('continues after a kill, without repeating a passed suite', () => {
+it('the release check resumes after being killed, without repeating a suite that has passed', () => {
   const killer = suite('b', '[ -z "$KILL" ] || kill -9 "$RUNNER_PID"')
   const first = createRepository(suite('a'), killer, suite('c'))
 
@@ -113,7 +113,7 @@ it('stops the running suite on SIGTERM, and records nothing for it', async () =>
   expect(read(RESULTS_FILE)).toBe('')
 })
 
-it('fails, and names a failed, a skipped and an outdated suite', () => {
+it('the release check fails and names the suites that failed, were skipped or have an outdated result', () => {
   write('partial.test.js', "it('runs', () => {})\nit.skip('is skipped', () => {})\n")
   const partial = { ...suite('partial'), command: ['vitest', 'run', '--globals'], isVitest: true }
   const first = createRepository(suite('old'), suite('broken', 'false'), partial, suite('good'))
@@ -136,7 +136,7 @@ it('fails, and names a failed, a skipped and an outdated suite', () => {
   expect(started()).toEqual(['old', 'broken', 'good'])
 })
 
-it('merges the records of two branches, and counts the later run of a suite', () => {
+it('merges the test results of two git branches, and counts the later run of a suite', () => {
   const first = createRepository(suite('a'), suite('b', '[ -z "$FAIL" ]'), suite('c'))
   check(['--only=a,b'], { FAIL: '1' })
   git('restore', STATUS_PAGE)
@@ -172,7 +172,7 @@ it('starts only the suites that fit in the time budget', () => {
   expect(started()).toEqual(['slow', 'quick'])
 })
 
-it('records nothing if the checkout differs from its commit', () => {
+it('records no result if the working tree differs from its commit', () => {
   createRepository(suite('a', 'echo edited >source'), suite('b'))
 
   expect(check().stdout).toContain('a is not recorded, because the checkout has changed: source')
@@ -183,7 +183,7 @@ it('records nothing if the checkout differs from its commit', () => {
   expect(started()).toEqual(['a'])
 })
 
-it('does not start a suite without its build or its variables', () => {
+it('does not start a suite whose build or required environment variables are missing', () => {
   createRepository(
     { ...suite('image', 'false'), isBuild: true },
     { ...suite('a'), after: ['image'] },
@@ -196,7 +196,7 @@ it('does not start a suite without its build or its variables', () => {
   expect(read(RESULTS_FILE)).toBe('')
 })
 
-it('hides the variables that would weaken a suite', () => {
+it('does not pass on environment variables that would make a suite less thorough', () => {
   createRepository(suite('a', '[ -z "$UPDATE_GOLDEN$FAULTS" ]'))
 
   expect(check([], { UPDATE_GOLDEN: '1', FAULTS: '0' }).status).toBe(0)

@@ -21,12 +21,15 @@ it.each([
   ['failed', 'passed', 'passed'],
   ['failed', 'skipped', 'failed'],
   ['passed', 'skipped', 'passed'],
-] as const)('counts %s and then %s as %s, in any order of lines', (earlier, later, expected) => {
-  const records = [record(earlier, 1), record(later, 2)]
+] as const)(
+  "counts a suite's results %s and then %s as %s, whatever their order in the file",
+  (earlier, later, expected) => {
+    const records = [record(earlier, 1), record(later, 2)]
 
-  expect(latestResults(records).get('a')?.result).toBe(expected)
-  expect(latestResults(records.toReversed()).get('a')?.result).toBe(expected)
-})
+    expect(latestResults(records).get('a')?.result).toBe(expected)
+    expect(latestResults(records.toReversed()).get('a')?.result).toBe(expected)
+  },
+)
 
 it('does not count a run without tests as passed', () => {
   expect(resultOf({ passed: 0, failed: 0, skipped: 0 })).toBe('skipped')
@@ -38,7 +41,7 @@ it.each([
     'a result that contradicts its counts',
     JSON.stringify({ ...record('failed', 1), result: 'passed' }),
   ],
-])('names the line with %s', (_, line) => {
+])('reports which line of the results file has %s', (_, line) => {
   const text = `${JSON.stringify(record('passed', 1))}\r\n${line}\r\n`
 
   expect(() => parseRecords(text)).toThrow('results.jsonl:2 is not a valid record')

@@ -48,13 +48,13 @@ beforeAll(async () => {
 })
 afterAll(() => stack.disposeAsync())
 
-it('has at most eight commands up to a VM', () => {
+it('the Talos guide needs at most eight commands to create the first VM', () => {
   expect(BUILD).toBe('make image')
   expect(LATER.at(-1)).toMatch(/^keelson vm create /)
   expect(COMMANDS.length).toBeLessThanOrEqual(8)
 })
 
-it('shows the plan of every example', async () => {
+it('every documented "talos init" example prints its plan', async () => {
   for (const line of await examplesAt('talos-init')) {
     expect(await keelson.ok(`${localize(line)} --dry-run`)).toContain('ERASE /dev/sda (512 GiB)')
   }
@@ -70,7 +70,7 @@ it.each([
   ['--context other', 'creates its own context'],
   ['--patch 10.0.0.7=disk.yaml', '127.0.0.7: a patch selects a disk'],
   ['--patch 10.0.0.7=invalid.yaml', 'not-an-address'],
-])('refuses %s', async (flags, message) => {
+])('"talos init" refuses %s', async (flags, message) => {
   const invalid = { interfaces: [{ interface: 'eth0', addresses: ['not-an-address'] }] }
   await writeFile(keelson.path('invalid.yaml'), JSON.stringify({ machine: { network: invalid } }))
   await writeFile(keelson.path('disk.yaml'), 'machine: { install: { disk: /dev/nvme1n1 } }')
@@ -78,7 +78,7 @@ it.each([
   expect((await keelson.run(init(flags))).stderr).toContain(message)
 })
 
-it('erases no disk unless it is named, and one with data only with its node', async () => {
+it('erases only a disk that --system-disk names, and a disk with data only if the flag also names its node', async () => {
   const node = talos.nodes[1]!
   const blank = node.resources!
   node.resources = [...blank.filter(({ metadata }) => metadata.id !== 'sda'), ...disk('sda', 'xfs')]
@@ -91,12 +91,12 @@ it('erases no disk unless it is named, and one with data only with its node', as
   node.resources = blank
 })
 
-it('has changed nothing so far', () => {
+it('the preceding dry runs and refused commands have changed nothing', () => {
   expect(talos.log).toEqual([])
   expect(existsSync(keelson.path('talos'))).toBe(false)
 })
 
-it('finishes after an interruption at each change, and makes no change twice', async () => {
+it('"talos init" finishes after an interruption at each change, and makes no change twice', async () => {
   talos.onChange = keelson.interrupt
   while (talos.log.length < 4) expect((await keelson.run(init())).code).toBe(130)
   talos.onChange = undefined
@@ -121,7 +121,7 @@ it('finishes after an interruption at each change, and makes no change twice', a
   }
 })
 
-it("has pushed a chart that serves the CLI's addresses, and the images that it names", async () => {
+it('"talos init" has pushed a Helm chart that serves the API at the CLI\'s addresses, and the chart\'s images', async () => {
   const release = ['helmrelease/keelson', '--namespace=keelson', '-ojsonpath={.spec.values}']
   const chart = [`oci://${registry}/keelson/keelson`, `--version=${manifest.version}`]
   const flags = ['--plain-http', '--values=-', '--set=coordinator.nodes={a,b,c}']
@@ -142,7 +142,7 @@ it("has pushed a chart that serves the CLI's addresses, and the images that it n
   }
 })
 
-it('runs the remaining commands, up to a running VM', async () => {
+it('the Talos guide\'s commands after "talos init" lead to a running VM', async () => {
   // Simulated agents download nothing, and this keeps the CLI from asking the image's publisher.
   await keelson.ok(`image create debian-13 --from http://${registry}/ --sha256 ${'0'.repeat(64)}`)
 

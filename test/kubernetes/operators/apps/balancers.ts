@@ -50,7 +50,7 @@ export function tcpBalancerTests(tenant: () => Tenant): void {
   const strangers = Array.from({ length: 99 }, (_, index) => `192.0.2.${index}`)
   beforeAll(() => startOrigin(tenant()))
 
-  it('keeps endpoints with short Service names up', async () => {
+  it('the load balancer keeps endpoints up that are given as short Service names', async () => {
     const endpoints = ['web', `web2.${NAMESPACE}`, `web3.${NAMESPACE}.svc`, 'absent', '::1']
     await app.apply({ replicas: 1, httpAndHttps: { endpoints } })
 
@@ -69,7 +69,7 @@ export function tcpBalancerTests(tenant: () => Tenant): void {
     await expectScrape(tenant(), 'TCPBalancer', 'tcp-balancer-front')
   })
 
-  it('reports a crash loop while the old pod serves', async () => {
+  it('the load balancer reports a crash loop of its new pod while the old pod still serves', async () => {
     const spec = { whitelistHTTP: true, whitelist: ['192.0.2.0/99'] }
     await app.apply(spec, /^CrashLoop: container haproxy .*192\.0\.2\.0/)
     expect(await get()).toMatch(/^page/)
@@ -85,7 +85,7 @@ export function tcpBalancerTests(tenant: () => Tenant): void {
     await eventually(get).toMatch(/^page/)
   })
 
-  it('serves after losing its pod, and leaves nothing behind', async () => {
+  it('the load balancer serves again after losing its pod, and leaves nothing behind when deleted', async () => {
     await app.killPods()
     await eventually(get).toMatch(/^page/)
     await app.remove()
@@ -98,7 +98,7 @@ export function httpCacheTests(tenant: () => Tenant): void {
   let cached: string
   beforeAll(() => startOrigin(tenant()))
 
-  it('caches pages', async () => {
+  it('the HTTP cache serves repeated requests for a page from its cache', async () => {
     const one = { replicas: 1 }
     await app.apply({ size: '64Mi', endpoints: ['web:80'], haproxy: one, nginx: one })
     await eventually(async () => new Set([await get(), await get()]).size).toEqual(1)
@@ -107,11 +107,11 @@ export function httpCacheTests(tenant: () => Tenant): void {
     await expectScrape(tenant(), 'HTTPCache', 'http-cache-pages')
   })
 
-  it('accepts an IPv6 endpoint, and keeps its pages when it loses a pod', async () => {
+  it('the HTTP cache accepts an IPv6 endpoint, and keeps its cached pages when it loses a pod', async () => {
     await app.apply({ endpoints: ['web:80', '[::1]:81'] })
     await app.killPods('app.kubernetes.io/component=cache')
     await eventually(get).toEqual(cached)
   })
 
-  it('leaves nothing behind', () => app.remove())
+  it('deleting the app leaves nothing behind', () => app.remove())
 }

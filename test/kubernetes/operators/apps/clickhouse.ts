@@ -101,7 +101,7 @@ export function clickHouseTests(tenant: () => Tenant): void {
       await eventually(() => read('ann')).toEqual('apple\n')
     })
 
-    it("leaves nothing behind, not even Keeper's volume", async () => {
+    it("deleting the app leaves nothing behind, not even Keeper's volume", async () => {
       const claims = () => list(tenant(), 'persistentvolumeclaims', KEEPERS)
       expect(await claims()).toHaveLength(1)
       await app.remove()

@@ -53,7 +53,7 @@ export function etcdTests(tenant: () => Tenant): void {
       await expectScrape(tenant(), 'Etcd', 'etcd')
     })
 
-    it('applies new resources through the steps in its status', async () => {
+    it("applies a new memory limit to all members once the user follows the steps in the app's status", async () => {
       await app.apply({ resources: { memory: '300Mi' } }, /set replicas to 3/)
       await app.apply({ replicas: 3 }, /1 with an earlier .* kubectl delete etcdmember/)
 
@@ -73,6 +73,6 @@ export function etcdTests(tenant: () => Tenant): void {
       await readBack()
     })
 
-    it('leaves nothing behind', () => app.remove())
+    it('deleting the app leaves nothing behind', () => app.remove())
   })
 }

@@ -53,11 +53,11 @@ export function ferretDbTests(tenant: () => Tenant): void {
       await expect(call('bob', 'find_one()')).rejects.toThrow(/Authentication failed/)
     })
 
-    it('keeps the document when it loses the database pod', async () => {
+    it('keeps a stored document when the database pod is lost', async () => {
       await app.killPods('cnpg.io/instanceRole=primary')
       await eventually(() => call('ann', 'find_one()')).toMatch('apple')
     })
 
-    it('leaves nothing behind', () => app.remove())
+    it('deleting the app leaves nothing behind', () => app.remove())
   })
 }

@@ -149,6 +149,6 @@ export function kafkaTests(tenant: () => Tenant): void {
       await eventually(() => eve.describe().catch(String)).toMatch('invalid credentials')
     })
 
-    it('leaves nothing behind, not even a topic', () => app.remove())
+    it('deleting the app leaves nothing behind, not even a topic', () => app.remove())
   })
 }

@@ -96,7 +96,7 @@ export function kamajiTests(tenant: () => Tenant): void {
         await kubectl('create', 'configmap', 'fruit', '--from-literal=name=apple')
       })
 
-      it('accepts the CSI node plugin and vmagent, whose checks follow their rollout', async () => {
+      it('accepts the CSI node plugin and vmagent, and their check Deployments become available only after their rollout', async () => {
         const { node } = tenant()
         const [csi, vmagent] = [`${NAME}-csi-check`, `${NAME}-vmagent-check`]
         const file = join(node.directory, 'guests.json')
@@ -126,7 +126,7 @@ export function kamajiTests(tenant: () => Tenant): void {
         await eventually(() => kubectl('get', 'configmap/fruit', '-oyaml')).toMatch('apple')
       })
 
-      it('leaves nothing behind', async () => {
+      it('leaves nothing behind when it is deleted', async () => {
         await manage('delete', 'tenantcontrolplane', NAME)
         const remaining = () => manage('get', 'pods,services,secrets', '-oname')
         await eventually(async () => (await remaining()).includes(NAME)).toEqual(false)

@@ -91,7 +91,7 @@ export function mariaDbTests(tenant: () => Tenant): void {
       await eventually(readFromEach).toEqual(['apple', 'apple', 'apple'])
     })
 
-    it('names the claim that keeps a removed replica from returning', async () => {
+    it('names the leftover PersistentVolumeClaim that prevents adding a removed replica again', async () => {
       await app.apply({ replicas: 2 })
       await sql('ann', "INSERT INTO items VALUES ('fig')")
       await app.apply({ replicas: 3 }, /kubectl delete pvc storage-mariadb-db-2/)
@@ -110,7 +110,7 @@ export function mariaDbTests(tenant: () => Tenant): void {
       await eventually(readFromEach).toEqual(Array(3).fill('apple,fig,pear'))
     })
 
-    it('leaves nothing behind', () => app.remove())
+    it('deleting the app leaves nothing behind', () => app.remove())
   })
 }
 
@@ -127,7 +127,7 @@ export function mariaDbBackupTests(tenant: () => Tenant): void {
       await startS3Server(tenant(), 'backups')
     })
 
-    it('backs up a single server, which takes neither replicas nor a restore', async () => {
+    it('backs up a single-server app, and refuses to add replicas to it or to restore into it', async () => {
       const databases = { my_shop: { roles: { admin: ['ann', 'bob'] } } }
       await source.apply({ ...shop, databases, replicas: 1 })
       await mariaDbClient(tenant, 'mysql-source', 'mysql-source')('ann', CREATE)
@@ -152,6 +152,6 @@ export function mariaDbBackupTests(tenant: () => Tenant): void {
       await eventually(() => replica('ann', ITEMS)).toEqual('apple,pear')
     })
 
-    it('leaves nothing behind', () => restored.remove())
+    it('deleting the restored app leaves nothing behind', () => restored.remove())
   })
 }

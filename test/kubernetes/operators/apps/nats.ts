@@ -35,7 +35,7 @@ export function natsTests(tenant: () => Tenant): void {
     })
   })
 
-  it('stores a message, and warns that two servers cannot lose one', async () => {
+  it('stores a message, and warns that a cluster of two servers cannot survive the loss of either', async () => {
     await app.apply({ jetstream: { size: '128Mi' }, users: { ann: {}, bob: {} } })
     expect((await app.status()).conditions[1].message).toContain('set replicas to 3')
     passwords = await readSecret(tenant(), 'nats-bus-credentials')
@@ -56,10 +56,10 @@ export function natsTests(tenant: () => Tenant): void {
     }
   })
 
-  it('keeps the message when it loses all pods', async () => {
+  it('keeps a stored message when all pods are lost', async () => {
     await app.killPods()
     await eventually(() => readBack('ann')).toMatch(btoa('one apple'))
   })
 
-  it('leaves nothing behind', () => app.remove())
+  it('deleting the app leaves nothing behind', () => app.remove())
 }

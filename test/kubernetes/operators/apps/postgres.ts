@@ -98,13 +98,13 @@ export function postgresTests(tenant: () => Tenant): void {
     await expect(sql('eve', ITEMS)).rejects.toThrow(/permission denied/)
   })
 
-  it('runs with new resources as soon as it is ready again', async () => {
+  it('runs with its changed resource limits as soon as the app is ready again', async () => {
     await app.apply({ resources: { cpu: '0.9', memory: '300Mi' } })
     const [pod] = await list(tenant(), 'pods', 'cnpg.io/instanceName=postgres-db-1,role=primary')
     expect(pod.spec.containers[0].resources.limits).toMatchObject({ cpu: '900m', memory: '300Mi' })
   })
 
-  it('names the quota that keeps it from growing, then grows and fails over', async () => {
+  it('names the quota that keeps the app from growing, and afterwards grows and fails over', async () => {
     const { ask } = tenant().node
     const quota = { metadata: { name: 'small' }, spec: { hard: { 'requests.storage': '1Gi' } } }
     await ask('POST', `${CORE}/resourcequotas`, quota)
@@ -115,7 +115,7 @@ export function postgresTests(tenant: () => Tenant): void {
     await eventually(() => sql('ann', ITEMS)).toEqual('apple')
   })
 
-  it('leaves nothing behind', () => app.remove())
+  it('deleting the app leaves nothing behind', () => app.remove())
 }
 
 export function postgresBackupTests(tenant: () => Tenant): void {

@@ -96,6 +96,6 @@ export function rabbitMqTests(tenant: () => Tenant): void {
       await eventually((await clientOf('ann')).get).toEqual('pear')
     })
 
-    it('leaves nothing behind', () => app.remove())
+    it('deleting the app leaves nothing behind', () => app.remove())
   })
 }

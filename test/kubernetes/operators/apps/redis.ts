@@ -110,7 +110,7 @@ export function redisTests(tenant: () => Tenant): void {
         expect(await redis('MGET fruit drink')).toBe('apple\ntea')
       })
 
-      it('leaves nothing behind', () => app.remove())
+      it('deleting the app leaves nothing behind', () => app.remove())
     },
   )
 }

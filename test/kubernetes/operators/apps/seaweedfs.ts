@@ -93,5 +93,5 @@ export function seaweedFsTests(tenant: () => Tenant): void {
     await eventually(readBack).toEqual(content)
   })
 
-  it('leaves nothing behind', () => app.remove())
+  it('deleting the app leaves nothing behind', () => app.remove())
 }

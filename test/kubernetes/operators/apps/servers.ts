@@ -19,7 +19,7 @@ function specsOf(appKind: string, kind: string, spec: Record<string, unknown>): 
 }
 
 export function serverTests(tenant: () => Tenant): void {
-  it('MariaDB limits a grant to its database, and revokes that of an admin', async () => {
+  it("MariaDB limits a grant to its database, and can revoke an admin's grant", async () => {
     const spec = { databases: { my_db: { roles: ROLES } } }
     const grants = specsOf('MariaDB', 'Grant', spec).map(
       ({ database, privileges, username }) =>
@@ -145,7 +145,7 @@ export function serverTests(tenant: () => Tenant): void {
   })
 
   // Debian's version has neither table TTLs nor a Prometheus endpoint.
-  it('ClickHouse accepts the users and keeps a read-only one from writing', async () => {
+  it('ClickHouse accepts the configured users, and refuses writes from a read-only user', async () => {
     const users = { ann: { password: 'a' }, eve: { password: 'e', readonly: true } }
     const [{ configuration }] = specsOf('ClickHouse', 'ClickHouseInstallation', { users })
     const files = ['profiles', 'users'].flatMap((section) =>

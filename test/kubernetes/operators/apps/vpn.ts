@@ -65,6 +65,6 @@ export function vpnTests(tenant: () => Tenant): void {
       expect(await browse((await links()).ann!)).toContain('welcome')
     })
 
-    it('leaves nothing behind', () => app.remove())
+    it('deleting the app leaves nothing behind', () => app.remove())
   })
 }

@@ -46,7 +46,7 @@ export function loadBalancerTests(tenant: () => Tenant): void {
     spec = { external: true, httpAndHttps, replicas: 1, whitelistHTTP: true, whitelist: [CLIENT] }
   })
 
-  it('reports a missing pool', async () => {
+  it('reports that MetalLB has no address pool', async () => {
     await first.apply(spec, NO_ADDRESS)
     expect((await first.status()).conditions[1]).toMatchObject({ type: 'Warning' })
   })
@@ -60,7 +60,7 @@ export function loadBalancerTests(tenant: () => Tenant): void {
     await eventually(() => get(ADDRESS)).toEqual('origin\n')
   })
 
-  it('reports an exhausted pool, and passes on a released address', async () => {
+  it('reports an exhausted address pool, and reassigns an address once it is released', async () => {
     await second.apply({ ...spec, whitelist: ['192.0.2.3'] }, NO_ADDRESS)
     const events = `${CORE}/events?fieldSelector=involvedObject.name=tcp-balancer-second-haproxy`
     await eventually(async () => JSON.stringify(await tenant().ask('GET', events))).toMatch(
@@ -72,7 +72,7 @@ export function loadBalancerTests(tenant: () => Tenant): void {
     await eventually(() => get(ADDRESS)).toMatch(/Empty reply|reset by peer/)
   })
 
-  it('uses a grown pool, and keeps the address when a pod is lost', async () => {
+  it('assigns an address from an enlarged pool, and keeps the address when a pod is lost', async () => {
     await first.apply({ external: true }, NO_ADDRESS)
     await configure('IPAddressPool', { addresses: [`${ADDRESS}-${SECOND_ADDRESS}`] })
     await first.reaches(HAS_ADDRESS)
@@ -80,7 +80,7 @@ export function loadBalancerTests(tenant: () => Tenant): void {
     await eventually(() => get(SECOND_ADDRESS)).toEqual('origin\n')
   })
 
-  it('stops answering for deleted apps', async () => {
+  it('stops answering at the addresses of deleted apps', async () => {
     await Promise.all([first.remove(), second.remove()])
 
     for (const address of [ADDRESS, SECOND_ADDRESS]) {

@@ -49,7 +49,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
   let bankWeb: Host
   let bankVault: Host
 
-  it("carries each tenant's traffic to its own host at the same address", async () => {
+  it('keeps the traffic of two tenants apart although their VPCs use the same address', async () => {
     await shop.apply({ subnets: { web: WEB, data: { cidr: '10.2.0.0/24' } } })
     await ledger.apply({ subnets: { web: WEB, vault: { cidr: '10.3.0.0/24' } } })
     ;[shopWeb, shopData, bankWeb, bankVault] = await Promise.all([
@@ -83,7 +83,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     }
   })
 
-  it("refuses a VPC with the ID of the other tenant's", async () => {
+  it("refuses a VPC that has the same ID as another tenant's VPC", async () => {
     const twin = testApp(bank, KIND, SHOP_TWIN)
     await twin.apply(
       { subnets: { web: { cidr: '10.4.0.0/24' } } },
@@ -98,7 +98,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     expect(body.status.subnets).toHaveLength(2)
   })
 
-  it('reports bad subnets while traffic flows', async () => {
+  it("reports invalid subnets without interrupting the VPC's traffic", async () => {
     await shop.apply({ subnets: { web: { cidr: '10.5.0.0/24' } } }, /^Refused: .*keep its gateway/)
     await shop.apply({ subnets: { web: WEB, bad: { cidr: '10.0.0.0/8' } } }, /^Refused: .*overlaps/)
     await shop.apply({ subnets: { bad: { cidr: '224.0.0.0/24' } } }, /^Progressing: .*multicast/)
@@ -111,7 +111,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     await host.remove()
   })
 
-  it('connects peers only while each lists the other', async () => {
+  it('connects two VPCs only while each lists the other as a peer', async () => {
     await ledger.apply({ peers: toShop })
     const viaShop = await fromProgress(ledger, `next hop to ${SHOP} is`)
     await ledger.apply({ routes: [{ cidr: '10.2.0.0/24', nextHopIP: viaShop }] })
@@ -152,7 +152,7 @@ export function vpcTests(apps: () => Tenant, bank: () => Tenant): void {
     await expectIsolated(bankVault, shopData, '10.2.0.10')
   })
 
-  it('leaves nothing in Kubernetes or OVN', async () => {
+  it('deleting the VPCs leaves nothing behind in Kubernetes or OVN', async () => {
     const inOvn = async (): Promise<boolean> =>
       /(vpc|subnet)-/.test(
         await apps().node.kubectl(

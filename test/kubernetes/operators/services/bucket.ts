@@ -64,7 +64,7 @@ export function bucketTests(tenant: () => Tenant): void {
   const write = (access: Access): Promise<string> =>
     read(access, '-XPUT', '-Hcontent-type: text/plain', '--data-raw', content)
 
-  it('waits until the tenant has a SeaweedFS', async () => {
+  it('a bucket waits until its tenant has a SeaweedFS app', async () => {
     const { node } = tenant()
     await installCosi(tenant())
 
@@ -112,7 +112,7 @@ export function bucketTests(tenant: () => Tenant): void {
     await eventually(async () => read(await accessOf('ann'))).toEqual(content)
   })
 
-  it('starts empty and with new keys under the name of a deleted bucket', async () => {
+  it('a bucket that reuses the name of a deleted bucket starts empty and with new keys', async () => {
     const before = await accessOf('ann')
     await photos.remove()
 
@@ -123,7 +123,7 @@ export function bucketTests(tenant: () => Tenant): void {
     await eventually(() => read(before)).toMatch(DENIED)
   })
 
-  it('leaves nothing behind', async () => {
+  it('deleting the app leaves nothing behind', async () => {
     const { node } = tenant()
     expect(await s3(tenant(), 'seaweedfs', '/')).toContain('bucket-')
     await Promise.all([photos.remove(), letters.remove()])

@@ -89,7 +89,7 @@ export function ingressTests(tenant: () => Tenant, controller: 'nginx' | 'traefi
     }
   }
 
-  it("serves the tenant's hosts, and tells them the client's address", async () => {
+  it("serves the tenant's host names, and passes the client's address to the backends", async () => {
     const { node } = tenant()
     await addImage(node, controller === 'nginx' ? NGINX : TRAEFIK)
     await updateTenant(node, OTHER, {})
@@ -103,7 +103,7 @@ export function ingressTests(tenant: () => Tenant, controller: 'nginx' | 'traefi
     })
   })
 
-  it("does not serve another tenant's host", async () => {
+  it("does not serve another tenant's host name", async () => {
     expect(await get(tenant(), 'http://other.example.org')).toContain('error: 404')
   })
 
@@ -146,7 +146,7 @@ export function ingressTests(tenant: () => Tenant, controller: 'nginx' | 'traefi
     await expectAnswer(CLIENT)
   })
 
-  it('leaves nothing behind', async () => {
+  it('deleting the app leaves nothing behind', async () => {
     await updateTenant(tenant().node, NAMESPACE, { ingress: false })
     await app.remove()
   })

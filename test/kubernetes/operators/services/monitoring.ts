@@ -51,7 +51,7 @@ export function monitoringTests(tenant: () => Tenant): void {
   const logs = (namespace: string, text: string): Promise<string> =>
     query(namespace, 'logs-generic', '/select/logsql/query', text)
 
-  it('starts once the Tenant enables it', async () => {
+  it('the monitoring app starts once the Tenant enables it', async () => {
     const { node } = tenant()
     await installMonitoringStack(node)
     await addImage(node, HAPROXY)
@@ -78,7 +78,7 @@ export function monitoringTests(tenant: () => Tenant): void {
     }
   })
 
-  it('refuses a retention that its servers reject, and a second app with its stores', async () => {
+  it('refuses a retention of less than a day, and a second monitoring app that would use the same stores', async () => {
     const metricsStorages = [{ ...METRICS, retentionPeriod: '12h' }]
     await expect(app.apply({ metricsStorages })).rejects.toThrow('at least one day')
     await testApp(tenant, 'Monitoring', 'copy').apply({}, /^Refused.*belongs to Monitoring/)
@@ -103,7 +103,7 @@ export function monitoringTests(tenant: () => Tenant): void {
     }
   })
 
-  it('answers no log queries at the address that descendants can reach', async () => {
+  it('answers no log queries at the address that descendant tenants can reach', async () => {
     const address = await tenant().node.serviceAddress(NAMESPACE, 'vlinsert-generic')
     const url = `http://${address}:9481/select/logsql/query?query=NOSRV`
     await expect(curl(tenant(), url)).rejects.toThrow('error: 400')
@@ -129,7 +129,7 @@ export function monitoringTests(tenant: () => Tenant): void {
     }
   })
 
-  it('keeps its data when it changes and loses its storage pods', async () => {
+  it('keeps its data when the app is updated and its storage pods are lost', async () => {
     await tenant().node.kubectl('delete', 'tcpbalancer/edge', '-n', NAMESPACE)
     await app.apply({ metricsStorages: [{ ...METRICS, retentionPeriod: '24h' }] })
 
@@ -142,7 +142,7 @@ export function monitoringTests(tenant: () => Tenant): void {
     await eventually(() => logs(NAMESPACE, 'NOSRV')).toMatch('tcp-balancer-edge')
   })
 
-  it('leaves nothing behind', async () => {
+  it('deleting the app leaves nothing behind', async () => {
     await updateTenant(tenant().node, NAMESPACE, { monitoring: false })
     await app.remove()
     const claims = await list(tenant(), 'persistentvolumeclaims', '')
