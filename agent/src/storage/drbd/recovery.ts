@@ -5,7 +5,7 @@ import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
 import { type DrbdContext, SETTLE_MS } from './context.ts'
 import { reconnect } from './handshake.ts'
 import { findHealthProblems, type HealthHistory, type HealthProblem } from './kernel/index.ts'
-import { hasDropped } from './plan.ts'
+import { findPeer, hasDropped } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
 const CHECK_INTERVAL_MS = 30_000
@@ -87,8 +87,11 @@ async function recover(
   problem: HealthProblem,
 ): Promise<void> {
   const { reconnecting, watch } = context
+
+  // Two diskless nodes have no connection to each other, which is not a dropped one.
+  const peers = record.peers.filter(({ nodeId }) => findPeer(watch.find(record.name), nodeId))
   const isDropped = (): boolean =>
-    record.peers.some(({ nodeId }) => hasDropped(watch.find(record.name), nodeId))
+    peers.some(({ nodeId }) => hasDropped(watch.find(record.name), nodeId))
 
   // Events lag. Without a wait for the disconnect event, the old connection would be taken for the
   // restored one.

@@ -131,7 +131,7 @@ export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): st
   const peerCount = replication.peers.filter((peer) => peer.role === 'Diskful').length
   const replicaCount = peerCount + (disk === undefined ? 0 : 1)
   if (replicaCount > maximumReplicas) {
-    return `cannot have ${peerCount + 1} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
+    return `cannot have ${replicaCount} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
   }
 
   if (profile.kind === 'Full') {

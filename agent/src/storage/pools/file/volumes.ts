@@ -264,12 +264,15 @@ async function detachVolume(
   if (claim === 'gone') return
   if (claim === 'in-use') throw await inUseError()
 
+  // A handle that leaked after an error would keep the volume in use.
+  await using heldDevice = claim
+
   // Remove the links first, so that no new user opens the device by its stable path.
   if (volume !== undefined) await removeLinks(context, volume)
 
   context.step('device claimed')
 
-  if (!(await detachLoop(context.runner, context.clock, loop, claim, options.signal))) {
+  if (!(await detachLoop(context.runner, context.clock, loop, heldDevice, options.signal))) {
     throw await inUseError()
   }
 

@@ -71,6 +71,8 @@ function progressOf(
 
 /** The fraction of a replica move that has been copied, from 0 to 1. */
 function copiedShare(draft: Draft, move: Move): number {
+  if (!move.subject.startsWith('volume/')) return 0
+
   const operation = draft.get('volume', moveSubjectName(move))?.status.move?.operation ?? ''
   return (draft.get('operation', operation)?.progressPercent ?? 0) / 100
 }
