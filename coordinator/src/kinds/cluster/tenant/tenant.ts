@@ -228,7 +228,7 @@ export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTena
       status: withoutUsageTotals(),
     })
 
-    const message = name === ROOT_TENANT ? 'the root tenant' : 'for existing resources that name it'
+    const message = name === ROOT_TENANT ? 'the first' : 'for existing resources that name it'
     draft.event('Normal', 'TenantCreated', `tenant/${name}`, message)
   }
 
