@@ -30,7 +30,8 @@ export function chooseWithinGuarantees(
   chooser: Chooser,
   vm: CompiledVm,
 ): GuaranteedChoice {
-  if (vm.contradictions.length > 0) return { choice: null }
+  const hasContradictoryRules = vm.contradictions.length > 0
+  if (hasContradictoryRules) return { choice: null }
 
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
   if (!reservesFailover) return { choice: chooser.choose(vm.request) }
@@ -40,8 +41,9 @@ export function chooseWithinGuarantees(
   let refusal: string | undefined
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const choice = chooser.choose(request)
-    const breaches = choice && findBreaches(choice)
-    if (!choice || !breaches) return { choice: null, ...(refusal !== undefined && { refusal }) }
+    if (!choice) break
+
+    const breaches = findBreaches(choice)
     if (breaches.length === 0) return { choice }
 
     // The placement violates a guarantee. A different failover node may fix that.
@@ -63,9 +65,9 @@ export function chooseWithinGuarantees(
 export type BreachCheck = (choice: PlacementChoice) => readonly string[]
 
 /**
- * Creates a function that lists the N+1 guarantees that a placement of this VM would violate. It
- * checks only guarantees whose failure domains cut across those that the scheduler reserves
- * capacity for, because the chooser handles the rest.
+ * Creates a function that lists the N+1 guarantees that a placement of this VM would violate. The
+ * scheduler itself reserves capacity for one kind of failure domain, say racks. So only guarantees
+ * for domains that span several of those, say power feeds, are checked here.
  */
 export function createBreachCheck(
   view: FleetView,
@@ -100,8 +102,9 @@ export function crossingLabels({ state }: FleetView, fleet: Fleet): string[] {
 }
 
 /**
- * Whether some failure domain of `label` has nodes in several loss domains, which are the domains
- * that the scheduler reserves failover capacity for. The empty label stands for single nodes.
+ * Whether some failure domain of `label` spans several of the domains that failover capacity is
+ * reserved for (`lossDomains`). For example, capacity is reserved per rack, but one power feed
+ * supplies nodes in two racks. The empty label stands for single nodes.
  */
 function cutsAcross(fleet: Fleet, label: string): boolean {
   const { lossDomains, lossLabel } = fleet
@@ -135,16 +138,13 @@ function withOtherFailoverNode(
   ]
 
   for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
-    if (mask.open[candidate] === 0 || !canReserveFailover(fleet, amounts, candidate, domain)) {
-      continue
-    }
+    const isAllowed = mask.open[candidate] !== 0
+    if (!isAllowed || !canReserveFailover(fleet, amounts, candidate, domain)) continue
 
-    if (
+    const lacksRequiredReplica =
       mode === 'Replica' &&
       !replicaNodesByVolume.every((replicaNodes) => replicaNodes.includes(candidate))
-    ) {
-      continue
-    }
+    if (lacksRequiredReplica) continue
 
     const alternative = { ...choice, failoverNode: candidate }
     if (findBreaches(alternative).length === 0) return alternative

@@ -44,8 +44,9 @@ export type VmSubject = { readonly vm: VirtualMachine } | { readonly demand: Vir
 const HYPOTHETICAL_META = { name: 'supposed', uid: 'supposed' }
 
 /**
- * Explains an existing volume's placement as if it were placed last, or where a hypothetical volume
- * would go. Raises NOT_FOUND if `whyNotNode` does not exist.
+ * Explains where a hypothetical volume would go. For an existing volume, explains its current
+ * pools, and whether the scheduler would choose them again today. `whyNotNode` names a node to
+ * explain in detail, or is empty. Raises NOT_FOUND if that node does not exist.
  */
 export function explainVolume(
   state: StateView,
@@ -53,7 +54,7 @@ export function explainVolume(
   { full, whyNotNode }: ExplainOptions,
 ): Explanation {
   const view = fleetView(state)
-  const whyNotRows = candidateRows(view, whyNotNode, (node) => view.fleet.poolsOf(node))
+  const whyNotCandidates = candidateRows(view, whyNotNode, (node) => view.fleet.poolsOf(node))
   const existing = 'volume' in subject ? subject.volume : undefined
   const meta = existing?.meta ?? HYPOTHETICAL_META
   const demand = 'volume' in subject ? demandOfVolume(subject.volume) : subject.demand
@@ -62,45 +63,46 @@ export function explainVolume(
   // Take an existing volume out of the model, so that its own space counts as free.
   return withoutVolume(fleet, existing?.meta.name, () => {
     const volume = compileVolume(view, meta, demand)
-    const bestRowsNow =
+    const bestPoolsNow =
       volume.contradictions.length > 0
         ? null
         : view.chooser(volume.policy.weights).chooseVolume(volume.request, volume.seed)
 
     // Report on the current pools, if any, and remark on pools that would be chosen instead today.
-    const currentRows = existing ? poolRowsOf(view, existing) : []
-    const reportedRows = currentRows.length > 0 ? currentRows : (bestRowsNow ?? [])
-    const betterRows = (bestRowsNow ?? []).filter((row) => !reportedRows.includes(row))
-    const betterPools = betterRows.map((row) => poolName(fleet, row))
-    const tiebreaker = existing
+    const currentPools = existing ? poolRowsOf(view, existing) : []
+    const isPlaced = currentPools.length > 0
+    const fitsNow = bestPoolsNow !== null
+    const reportedPools = isPlaced ? currentPools : (bestPoolsNow ?? [])
+    const betterPoolIndexes = (bestPoolsNow ?? []).filter((row) => !reportedPools.includes(row))
+    const betterPools = betterPoolIndexes.map((row) => poolName(fleet, row))
+    const tiebreakerRemark = existing
       ? describeTiebreaker(existing)
-      : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, reportedRows))
+      : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, reportedPools))
           .remark
 
-    const changeRemark =
-      existing && describeIfPlacedNow(bestRowsNow !== null, betterPools, currentRows.length > 0)
+    const changeRemark = existing && describeIfPlacedNow(fitsNow, betterPools, isPlaced)
 
-    const remark = [reportedRows.length > 0 ? tiebreaker : '', changeRemark ?? '']
+    const remark = [reportedPools.length > 0 ? tiebreakerRemark : '', changeRemark ?? '']
       .filter(Boolean)
       .join('; ')
 
     const options = { explain: true, full }
-    const report = volumeReport(view, fleet, volume, reportedRows, options, {
-      also: whyNotRows,
+    const report = volumeReport(view, fleet, volume, reportedPools, options, {
+      also: whyNotCandidates,
       remark,
     })
     if (whyNotNode === '') return { report }
     return {
       report,
-      whyNot: whyNot(createPoolEvaluator(fleet, volume), report, whyNotNode, whyNotRows),
+      whyNot: whyNot(createPoolEvaluator(fleet, volume), report, whyNotNode, whyNotCandidates),
     }
   })
 }
 
 /**
- * Explains an existing VM's placement as if it were placed last, or where a hypothetical VM and its
- * new volumes would go. Raises NOT_FOUND if `whyNotNode`, the node to explain in detail, does not
- * exist.
+ * Explains where a hypothetical VM and its new volumes would go. For an existing VM, explains its
+ * current node, and whether the scheduler would choose that node again today. `whyNotNode` names a
+ * node to explain in detail, or is empty. Raises NOT_FOUND if that node does not exist.
  */
 export function explainVm(
   state: StateView,
@@ -108,7 +110,7 @@ export function explainVm(
   { full, whyNotNode }: ExplainOptions,
 ): Explanation {
   const view = fleetView(state)
-  const whyNotRows = candidateRows(view, whyNotNode, (node) => [node])
+  const whyNotCandidates = candidateRows(view, whyNotNode, (node) => [node])
   const existing = 'vm' in subject ? subject.vm : undefined
   const meta = existing?.meta ?? HYPOTHETICAL_META
   const demand = 'vm' in subject ? demandOfVm(subject.vm) : subject.demand
@@ -121,28 +123,43 @@ export function explainVm(
     const chooser = view.chooser(vm.policy.weights)
     const { choice: best } = chooseWithinGuarantees(view, fleet, chooser, vm)
 
-    // Report on the VM's current node or, if it has none (-1), on the best placement.
-    const node = fleet.nodeRow(existing?.status.node ?? '')
-    const reportedChoice: PlacementChoice | null =
-      node < 0 ? best : { node, failoverNode: -1, pools: [], cost: 0 }
-
-    const betterNodes = best && best.node !== node ? [fleet.nodes[best.node]!.name] : []
-    const isPlaced = node >= 0
-    const remark =
-      existing &&
-      (isPlaced
-        ? describeIfPlacedNow(best !== null, betterNodes, isPlaced)
-        : 'it is not placed yet')
+    // Report on the VM's current node if it has one, and otherwise on the best placement.
+    const currentNode = fleet.nodeRow(existing?.status.node ?? '')
+    const isPlaced = currentNode >= 0
+    const reportedChoice = isPlaced ? nodeOnlyChoice(currentNode) : best
+    const remark = existing && compareWithBestNode(fleet, currentNode, best)
 
     const options = { explain: true, full }
-    const extra = { also: whyNotRows, remark }
+    const extra = { also: whyNotCandidates, remark }
     const report = vmReport(view, fleet, vm, demand.compute, reportedChoice, options, extra)
     if (whyNotNode === '') return { report }
     return {
       report,
-      whyNot: whyNot(createNodeEvaluator(fleet, vm), report, whyNotNode, whyNotRows),
+      whyNot: whyNot(createNodeEvaluator(fleet, vm), report, whyNotNode, whyNotCandidates),
     }
   })
+}
+
+/** A placement on `node` with no failover node, new volumes or cost. */
+function nodeOnlyChoice(node: number): PlacementChoice {
+  return { node, failoverNode: -1, pools: [], cost: 0 }
+}
+
+/**
+ * Remarks on how the `best` placement today differs from a VM's current node, such as "if placed
+ * now it would go to n2". Undefined if they agree.
+ */
+function compareWithBestNode(
+  fleet: Fleet,
+  currentNode: number,
+  best: PlacementChoice | null,
+): string | undefined {
+  const isPlaced = currentNode >= 0
+  if (!isPlaced) return 'it is not placed yet'
+
+  const fitsNow = best !== null
+  const betterNodes = best && best.node !== currentNode ? [fleet.nodes[best.node]!.name] : []
+  return describeIfPlacedNow(fitsNow, betterNodes, isPlaced)
 }
 
 /** Describes how the placement would differ if it were made now. */

@@ -99,9 +99,14 @@ export function revalidateFailoverNodes(
     if (rules.vm(name).failoverMode === 'None') return { vm: name, standbyNode: '' }
 
     const failoverNode = confirmOrReplace(fleet, rules, vm, fleet.nodeRow(standbyNode))
-    if (failoverNode < 0) unprotected.push(vm)
-    else fleet.putVm({ ...vm, failoverNode })
-    return { vm: name, standbyNode: failoverNode < 0 ? '' : fleet.nodes[failoverNode]!.name }
+    const isProtected = failoverNode >= 0
+    if (!isProtected) {
+      unprotected.push(vm)
+      return { vm: name, standbyNode: '' }
+    }
+
+    fleet.putVm({ ...vm, failoverNode })
+    return { vm: name, standbyNode: fleet.nodes[failoverNode]!.name }
   })
 
   return { failoverNodes, shortages: describeShortages(fleet, rules, unprotected) }
@@ -129,8 +134,8 @@ export function enforcedRules(view: FleetView, onlyLabel?: string): PlacedRules 
         return { ...vmRules, failoverMode: 'None' }
       }
 
-      // The assignment itself separates a VM from its failover node under only one label, such as
-      // racks. For labels that cut across that one, exclude the nodes in the VM's own domain here.
+      // Failover nodes are chosen outside the VM's domain of one label only, say its rack. A node
+      // in another rack may still share, say, the VM's power feed, so exclude such nodes here.
       const separatingLabels = crossing.filter((label) => labels.includes(label))
       if (separatingLabels.length === 0) return vmRules
 

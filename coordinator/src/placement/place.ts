@@ -69,8 +69,10 @@ export function findVolumePlaces(
   const volume = compileVolume(view, subject, demand, { copyBytes, replicated })
   const chooser = view.chooser(volume.policy.weights)
   const { fleet } = view
-  const rows = isSatisfiable(volume) ? chooser.chooseVolume(volume.request, volume.seed) : null
-  if (!rows) {
+  const chosenPools = isSatisfiable(volume)
+    ? chooser.chooseVolume(volume.request, volume.seed)
+    : null
+  if (!chosenPools) {
     return {
       places: [],
       tieBreaker: '',
@@ -78,16 +80,19 @@ export function findVolumePlaces(
     }
   }
 
-  const nodes = rows.map((row) => fleet.poolNode[row]!)
+  const nodes = chosenPools.map((pool) => fleet.poolNode[pool]!)
   const { node, remark } = createTiebreakerChooser(view).choose(demand, volume.seed, nodes)
   return {
-    places: rows.map((row) => poolLocationOf(fleet, row)),
+    places: chosenPools.map((pool) => poolLocationOf(fleet, pool)),
     tieBreaker: node,
-    buildReport: () => volumeReport(view, fleet, volume, rows, options, { remark }),
+    buildReport: () => volumeReport(view, fleet, volume, chosenPools, options, { remark }),
   }
 }
 
-/** Places a VM with its new volumes, all or nothing. Raises the errors of `compileVm`. */
+/**
+ * Chooses a node for a VM and pools for its new volumes, all or nothing. If they do not fit, the
+ * result has an empty `node` and a report that says why. Raises the errors of `compileVm`.
+ */
 export function placeVm(
   state: StateView,
   subject: PlacementSubject,
@@ -98,6 +103,9 @@ export function placeVm(
   const view = fleetView(state)
   const vm = compileVm(view, subject, demand, newVolumes)
   const chooser = view.chooser(vm.policy.weights)
+
+  // The callback tells where a candidate placement would put the VM and each new volume, so that
+  // affinity rules between them can be checked.
   const result = chooseWithMutualAffinity(view, view.fleet, chooser, vm, (choice) =>
     affinitySubjectsOf(view, subject, demand, vm, choice, undefined),
   )
@@ -177,27 +185,34 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
     if (!choices[position]) recordPlacement(index, vm, { choice: null })
   }
 
-  // Then place the remaining VMs one by one. VMs with equal weights share a chooser and its cache.
-  const choosers = new Map<string, Chooser>()
+  // Then place the remaining VMs one by one.
+  const chooserFor = createChooserCache(fleet)
   for (const [index, request] of requests.entries()) {
-    if (isSequential(request)) {
-      rejectOnError(index, () => {
-        const vm = compile(request)
+    if (!isSequential(request)) continue
 
-        const { weights } = vm.policy
-        const key = JSON.stringify(weights)
-        const chooser = choosers.get(key) ?? createChooser(fleet, weights)
-        choosers.set(key, chooser)
+    rejectOnError(index, () => {
+      const vm = compile(request)
+      const chooser = chooserFor(vm)
+      const subjectsOf = (choice: PlacementChoice) =>
+        affinitySubjectsOf(view, request.subject, request.demand, vm, choice, undefined)
 
-        const subjectsOf = (choice: PlacementChoice) =>
-          affinitySubjectsOf(view, request.subject, request.demand, vm, choice, undefined)
-
-        recordPlacement(index, vm, chooseWithMutualAffinity(view, fleet, chooser, vm, subjectsOf))
-      })
-    }
+      recordPlacement(index, vm, chooseWithMutualAffinity(view, fleet, chooser, vm, subjectsOf))
+    })
   }
 
   return placements.map((placement) => placement!)
+}
+
+/** Returns a lookup that gives VMs with equal score weights the same chooser and cost cache. */
+function createChooserCache(fleet: Fleet): (vm: CompiledVm) => Chooser {
+  const choosers = new Map<string, Chooser>()
+
+  return ({ policy: { weights } }) => {
+    const key = JSON.stringify(weights)
+    const chooser = choosers.get(key) ?? createChooser(fleet, weights)
+    choosers.set(key, chooser)
+    return chooser
+  }
 }
 
 /**
@@ -283,8 +298,8 @@ export function decisionToPlacement(
   // `demand` may have been narrowed to the replica nodes. Tiebreakers need other nodes, so use the
   // original request (`asked`) if there is one.
   const { newVolumes } = options.asked ?? demand
-  const tiebreakerChoices = choice.pools.map((rows, index) => {
-    const nodes = rows.map((row) => fleet.poolNode[row]!)
+  const tiebreakerChoices = choice.pools.map((poolIndexes, index) => {
+    const nodes = poolIndexes.map((pool) => fleet.poolNode[pool]!)
     return tiebreakers.choose(newVolumes[index]!, vm.request.seed, nodes)
   })
 
@@ -293,7 +308,9 @@ export function decisionToPlacement(
     node: fleet.nodes[choice.node]!.name,
     standbyNode: choice.failoverNode < 0 ? '' : fleet.nodes[choice.failoverNode]!.name,
     reserved: reservationOf(decision, choice.node),
-    volumes: choice.pools.map((rows) => rows.map((row) => poolLocationOf(fleet, row))),
+    volumes: choice.pools.map((poolIndexes) =>
+      poolIndexes.map((pool) => poolLocationOf(fleet, pool)),
+    ),
     tiebreakers: tiebreakerChoices.map(({ node }) => node),
     report: vmReport(view, fleet, vm, compute, choice, options, { ofVolumes: volumeRemarks }),
   }
@@ -310,7 +327,8 @@ function reservationOf(
   const { cpuOvercommitPercent } = vm.policy
   const { cpuPolicy, devices, numaPolicy } = compute
   const base = reservationFor(compute, cpuOvercommitPercent)
-  if (numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0) return base
+  const needsNoPinning = numaPolicy === 'Any' && cpuPolicy === 'Shared' && devices.length === 0
+  if (needsNoPinning) return base
 
   // Choose from the CPUs and devices that other VMs, existing or planned, have not taken.
   const { name } = vm.request
@@ -320,6 +338,7 @@ function reservationOf(
       ? { cells: assignCpus(view, node, compute, assigned) }
       : fitNuma(view, node, compute, cpuOvercommitPercent, name, others)
 
+  // The result has no `cells` if the VM does not fit the node's NUMA layout.
   const numaNodes = 'cells' in fit ? fit.cells : []
   return { ...base, numaNodes, devices: assignDevices(view, node, compute, assigned) }
 }
@@ -354,6 +373,10 @@ function affinitySubjectsOf(
   ]
 }
 
+/**
+ * The result for a VM that is rejected with an error, such as an invalid rule. Its report has the
+ * `summary` but no details on nodes or filters.
+ */
 function refusal({ state }: FleetView, { name }: PlacementSubject, summary: string): VmPlacement {
   const report: PlacementReport = {
     subject: `vm/${name}`,

@@ -131,16 +131,27 @@ function improve(
 
   if (feasible.length > SMALL_BATCH || workspace.count === feasible.length) return
 
-  // The batch is small and still incomplete: start over with a backtracking search.
+  backtrackAndKeepIfBetter(workspace, feasible, effort)
+}
+
+/**
+ * Places the requests at the `feasible` indexes again from scratch, with a backtracking search.
+ * Keeps the result only if it places more requests than before.
+ */
+function backtrackAndKeepIfBetter(
+  workspace: BatchWorkspace,
+  feasible: readonly number[],
+  effort: number,
+): void {
   const previousChoices = [...workspace.choices]
-  const { count } = workspace
+  const { count: previousCount } = workspace
   removePlacements(workspace, feasible)
   placeByBranching(workspace, feasible, {
     nodes: Math.ceil(effort * BACKTRACKING_STEPS),
     branches: BRANCHES_PER_REQUEST,
   })
 
-  if (workspace.count > count) return
+  if (workspace.count > previousCount) return
 
   // Backtracking placed no more requests, so restore the previous placements.
   removePlacements(workspace, feasible)

@@ -26,12 +26,12 @@ export function createFailoverFlow(problem: PairProblem): FailoverFlow {
  * group or node is used up before the others get a turn.
  */
 function assignGreedily(problem: PairProblem, plan: PairPlan): void {
-  const { covered, runningByGroup } = plan
+  const { covered: slotsByGroup, runningByGroup } = plan
   for (let madeProgress = true; madeProgress; ) {
     madeProgress = false
 
     for (let group = 0; group < problem.groupCount; group++) {
-      if (covered[group]! >= runningByGroup[group]!) continue
+      if (slotsByGroup[group]! >= runningByGroup[group]!) continue
 
       const node = emptiestNode(problem, plan, group)
       if (node < 0) continue
@@ -47,19 +47,19 @@ function assignGreedily(problem: PairProblem, plan: PairPlan): void {
  * with space for the most additional replicas. Returns -1 if no node can take the VM.
  */
 function emptiestNode(problem: PairProblem, plan: PairPlan, group: number): number {
-  const { groupCount, nodeCount, replicas, vmSlots } = problem
-  const { backups, slotsByNode, running } = plan
+  const { groupCount, nodeCount, replicas: replicaCapacity, vmSlots: vmCapacityAfterLoss } = problem
+  const { backups: slotsByNodeAndGroup, slotsByNode, running } = plan
 
   let best = -1
   let mostSpare = 0
   for (let node = 0; node < nodeCount; node++) {
     // Each running VM and each failover slot on the node takes the space of one replica.
-    const spareReplicas = replicas[node]! - running[node]! - slotsByNode[node]!
+    const spareReplicas = replicaCapacity[node]! - running[node]! - slotsByNode[node]!
     if (spareReplicas <= mostSpare) continue
 
     // If the group fails, the node must run its own VMs and those that it takes over.
     const cell = node * groupCount + group
-    if (backups[cell]! + running[node]! >= vmSlots[cell]!) continue
+    if (slotsByNodeAndGroup[cell]! + running[node]! >= vmCapacityAfterLoss[cell]!) continue
 
     best = node
     mostSpare = spareReplicas
@@ -77,7 +77,12 @@ const START = -1
  * restart it, and moves the slots of other groups if needed. It returns false if that is
  * impossible.
  */
-function createAugmenter({ groupCount, nodeCount, replicas, vmSlots }: PairProblem): Augmenter {
+function createAugmenter({
+  groupCount,
+  nodeCount,
+  replicas: replicaCapacity,
+  vmSlots: vmCapacityAfterLoss,
+}: PairProblem): Augmenter {
   // The search tree: the group from which each node was reached, and the node from which each group
   // was reached.
   const nodeFrom = new Int32Array(nodeCount)
@@ -89,14 +94,20 @@ function createAugmenter({ groupCount, nodeCount, replicas, vmSlots }: PairProbl
    * nodes and is recorded in `nodeFrom` and `groupFrom`. Returns the end of the path, a node with
    * space for one more replica, or -1 if there is no path.
    */
-  function search({ backups, covered, slotsByNode, running, runningByGroup }: PairPlan): number {
+  function search({
+    backups: slotsByNodeAndGroup,
+    covered: slotsByGroup,
+    slotsByNode,
+    running,
+    runningByGroup,
+  }: PairPlan): number {
     nodeFrom.fill(UNSEEN)
     groupFrom.fill(UNSEEN)
 
     // Start from every group that runs more VMs than it has failover slots.
     let queueLength = 0
     for (let group = 0; group < groupCount; group++) {
-      if (covered[group]! >= runningByGroup[group]!) continue
+      if (slotsByGroup[group]! >= runningByGroup[group]!) continue
 
       groupFrom[group] = START
       queue[queueLength++] = group
@@ -105,18 +116,25 @@ function createAugmenter({ groupCount, nodeCount, replicas, vmSlots }: PairProbl
     for (let next = 0; next < queueLength; next++) {
       const group = queue[next]!
       for (let node = 0; node < nodeCount; node++) {
-        const row = node * groupCount
+        const nodeOffset = node * groupCount
         if (nodeFrom[node]! !== UNSEEN) continue
 
         // Skip the node if it could not run one more VM when this group fails.
-        if (backups[row + group]! + running[node]! >= vmSlots[row + group]!) continue
+        if (
+          slotsByNodeAndGroup[nodeOffset + group]! + running[node]! >=
+          vmCapacityAfterLoss[nodeOffset + group]!
+        ) {
+          continue
+        }
 
         nodeFrom[node] = group
-        if (slotsByNode[node]! + running[node]! < replicas[node]!) return node
+        if (slotsByNode[node]! + running[node]! < replicaCapacity[node]!) return node
 
         // The node has no space left, but a group with a slot here might move that slot elsewhere.
         for (let other = 0; other < groupCount; other++) {
-          if (groupFrom[other]! !== UNSEEN || backups[row + other] === 0) continue
+          if (groupFrom[other]! !== UNSEEN || slotsByNodeAndGroup[nodeOffset + other] === 0) {
+            continue
+          }
 
           groupFrom[other] = node
           queue[queueLength++] = other

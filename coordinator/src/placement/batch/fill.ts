@@ -66,34 +66,61 @@ export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOpt
 
   const random = createSeededRandom(seed).next
   // Undefined if the pair search does not apply.
-  const problem = toPairProblem(fleet, request, within, effort * MAX_CELLS)
+  const pairProblem = toPairProblem(fleet, request, within, effort * MAX_CELLS)
 
   // Without a limit, try the pair search first: a plan that reaches the bound is optimal.
   let pairResult =
-    problem && options.limit === undefined ? searchPairs(problem, random, { effort }) : undefined
-  if (problem && pairResult && pairResult.plan.total >= pairResult.bound) {
-    return toFillResult(problem, pairResult)
+    pairProblem && options.limit === undefined
+      ? searchPairs(pairProblem, random, { effort })
+      : undefined
+  if (pairProblem && pairResult && pairResult.plan.total >= pairResult.bound) {
+    return toFillResult(pairProblem, pairResult)
   }
 
-  // Place copies one by one, until the limit is reached or a copy does not fit.
-  const workspace = createBatchWorkspace(fleet, [], options)
-  while (workspace.count < limit && workspace.place(workspace.add(request)));
+  const placed = placeOneByOne(fleet, request, options, {
+    limit,
+    effort,
+    random,
+    rearranges: !pairProblem,
+  })
+  if (!pairProblem || placed.length >= limit) return { choices: placed, bound: undefined }
 
-  if (!problem && workspace.count < limit) {
-    fillByRepair(workspace, request, { limit, effort, random })
-  }
-
-  const placed = workspace.choices.filter((choice) => choice !== null)
-  if (!problem || placed.length >= limit) return { choices: placed, bound: undefined }
-
-  pairResult ??= searchPairs(problem, random, { effort })
+  pairResult ??= searchPairs(pairProblem, random, { effort })
 
   // If one-by-one placement did better, repeat the pair search with that result as its baseline.
   if (pairResult.plan.total < placed.length) {
-    pairResult = searchPairs(problem, random, { effort, start: vmCountsByNode(fleet, placed) })
+    pairResult = searchPairs(pairProblem, random, { effort, start: vmCountsByNode(fleet, placed) })
   }
 
-  return toFillResult(problem, pairResult)
+  return toFillResult(pairProblem, pairResult)
+}
+
+/**
+ * Places copies of a VM until `limit` is reached or a copy does not fit, and returns their
+ * placements. With `rearranges`, then moves placed copies around to fit more.
+ */
+function placeOneByOne(
+  fleet: Fleet,
+  request: VmRequest,
+  options: FillOptions,
+  {
+    limit,
+    effort,
+    random,
+    rearranges,
+  }: { limit: number; effort: number; random: () => number; rearranges: boolean },
+): PlacementChoice[] {
+  const workspace = createBatchWorkspace(fleet, [], options)
+  while (workspace.count < limit) {
+    const copyFits = workspace.place(workspace.add(request))
+    if (!copyFits) break
+  }
+
+  if (rearranges && workspace.count < limit) {
+    fillByRepair(workspace, request, { limit, effort, random })
+  }
+
+  return workspace.choices.filter((choice) => choice !== null)
 }
 
 function vmCountsByNode(fleet: Fleet, choices: readonly PlacementChoice[]): Int32Array {
@@ -182,13 +209,15 @@ function fillByRepair(
   { effort, limit, random }: { limit: number; effort: number; random: () => number },
 ): void {
   const maxAttempts = effort * Math.min(MAX_ATTEMPTS, MAX_WORK / workspace.fleet.nodeCount)
-  for (let previousCount = -1; previousCount < workspace.count && workspace.count < limit; ) {
-    previousCount = workspace.count
+  let madeProgress = true
+  while (madeProgress && workspace.count < limit) {
+    const previousCount = workspace.count
 
     // The repair needs an unplaced copy to work on. The first round has the copy that did not fit.
     if (workspace.choices.every((choice) => choice !== null)) workspace.add(request)
 
     const attempts = Math.ceil(Math.min(maxAttempts, ATTEMPTS_PER_COPY * (previousCount + 1)))
     repairBatch(workspace, { attempts, random, identical: true })
+    madeProgress = workspace.count > previousCount
   }
 }

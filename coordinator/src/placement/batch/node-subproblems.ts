@@ -31,9 +31,9 @@ export function createNodeSubproblems({
   groupCount,
   groupOf,
   nodeCount,
-  primaries,
-  replicas,
-  vmSlots,
+  primaries: maxVmsByNode,
+  replicas: replicaCapacity,
+  vmSlots: vmCapacityAfterLoss,
 }: PairProblem): NodeSubproblems {
   const prices = new Float64Array(groupCount)
   const running = new Int32Array(nodeCount)
@@ -42,8 +42,8 @@ export function createNodeSubproblems({
   const maxVmsByGroup = new Float64Array(groupCount)
 
   /** For each VM, a node may have forgone earnings below the tolerance. */
-  const toleranceMargin = TOLERANCE * primaries.reduce((sum, count) => sum + count, 0)
-  for (let node = 0; node < nodeCount; node++) maxVmsByGroup[groupOf[node]!]! += primaries[node]!
+  const toleranceMargin = TOLERANCE * maxVmsByNode.reduce((sum, count) => sum + count, 0)
+  for (let node = 0; node < nodeCount; node++) maxVmsByGroup[groupOf[node]!]! += maxVmsByNode[node]!
 
   /**
    * A node's value in the Lagrangian bound if it runs `count` VMs. Each running VM earns 1 minus
@@ -52,15 +52,19 @@ export function createNodeSubproblems({
    * VMs are also added to `excess`.
    */
   function earnings(node: number, count: number, tally: 0 | 1): number {
-    let spareReplicas = replicas[node]! - count
+    let spareReplicas = replicaCapacity[node]! - count
     let sum = (1 - prices[groupOf[node]!]!) * count
-    const row = node * groupCount
+    const nodeOffset = node * groupCount
     for (let next = 0; next < groupCount && spareReplicas > 0; next++) {
       const group = groupsByPrice[next]!
       if (prices[group]! <= 0) break
 
       // Limited by the node's storage, the VMs that the group can run, and the node's compute.
-      const covered = Math.min(spareReplicas, maxVmsByGroup[group]!, vmSlots[row + group]! - count)
+      const covered = Math.min(
+        spareReplicas,
+        maxVmsByGroup[group]!,
+        vmCapacityAfterLoss[nodeOffset + group]! - count,
+      )
       if (covered <= 0) continue
 
       sum += prices[group]! * covered
@@ -77,7 +81,7 @@ export function createNodeSubproblems({
    */
   function bestVmCount(node: number): number {
     let low = 0
-    let high = primaries[node]!
+    let high = maxVmsByNode[node]!
     while (low < high) {
       const middle = (low + high) >> 1
       const oneMoreEarnsMore =

@@ -38,36 +38,44 @@ export function toPairProblem(
 
   // For each node: the VMs that it can run, the replicas that it can store, and the VMs that it can
   // run in total after the loss of each group.
-  const primaries = new Int32Array(nodeCount)
-  const replicas = new Int32Array(nodeCount)
-  const vmSlots = new Int32Array(nodeCount * groupCount)
+  const maxVmsByNode = new Int32Array(nodeCount)
+  const replicaCapacity = new Int32Array(nodeCount)
+  const vmCapacityAfterLoss = new Int32Array(nodeCount * groupCount)
   const representatives = representativesOf(groupOf, groupCount)
   for (let node = 0; node < nodeCount; node++) {
     const replicaSlots = volume ? replicaSlotsOnNode(fleet, volume, node) : UNLIMITED
-    if (request.nodes?.[node] !== 0 && within?.[node] !== 0) {
-      primaries[node] = maxRunningVms(fleet, request.amounts, node, replicaSlots)
+    const mayRunVms = request.nodes?.[node] !== 0 && within?.[node] !== 0
+    if (mayRunVms) {
+      maxVmsByNode[node] = maxRunningVms(fleet, request.amounts, node, replicaSlots)
     }
 
     if (!pairChecks.keep(node)) {
       // The node cannot be the second node of a pair, so it stores only its own VMs' replicas.
-      replicas[node] = primaries[node]!
+      replicaCapacity[node] = maxVmsByNode[node]!
       continue
     }
 
-    replicas[node] = replicaSlots
+    replicaCapacity[node] = replicaSlots
 
     for (let group = 0; group < groupCount; group++) {
       const representative = representatives[group]!
       if (!pairChecks.pair(representative, node)) continue
 
-      vmSlots[node * groupCount + group] =
+      vmCapacityAfterLoss[node * groupCount + group] =
         request.failoverMode === 'None'
           ? UNLIMITED
           : maxVmsAfterFailover(fleet, request, node, representative)
     }
   }
 
-  return { nodeCount, groupCount, groupOf, primaries, replicas, vmSlots }
+  return {
+    nodeCount,
+    groupCount,
+    groupOf,
+    primaries: maxVmsByNode,
+    replicas: replicaCapacity,
+    vmSlots: vmCapacityAfterLoss,
+  }
 }
 
 /**
@@ -149,17 +157,13 @@ function createPairChecks(
 ): { keep(node: number): boolean; pair(node: number, other: number): boolean } {
   const rules = strictRules(volume)
 
-  // A failover node must be allowed to run the VM, and must not be overcommitted already. Without
-  // failover, the second node only stores a replica, so every node is eligible.
+  // Without failover, the second node only stores a replica, so every node is eligible.
   const eligible = new Uint8Array(nodeCount)
   for (let node = 0; node < nodeCount; node++) {
-    if (failoverMode !== 'None' && allowedNodes?.[node] === 0) continue
-
-    const overfull = amounts.some(({ column }) => {
-      const { capacity, reserve, used } = columns[column]!
-      return reserve && used[node]! + reserve.byNode[node]! > capacity[node]!
-    })
-    if (failoverMode === 'None' || !overfull) eligible[node] = 1
+    const isAllowed = allowedNodes?.[node] !== 0
+    if (failoverMode === 'None' || (isAllowed && !isOvercommitted(columns, amounts, node))) {
+      eligible[node] = 1
+    }
   }
 
   return {
@@ -180,6 +184,18 @@ function createPairChecks(
   }
 }
 
+/** Whether usage plus failover reserve exceeds the node's capacity in any requested resource. */
+function isOvercommitted(
+  columns: Fleet['columns'],
+  amounts: readonly Amount[],
+  node: number,
+): boolean {
+  return amounts.some(({ column }) => {
+    const { capacity, reserve, used } = columns[column]!
+    return reserve && used[node]! + reserve.byNode[node]! > capacity[node]!
+  })
+}
+
 /** The number of replicas that a node's pools can hold. */
 function replicaSlotsOnNode(fleet: Fleet, volume: VolumeRequest, node: number): number {
   let count = 0
@@ -190,10 +206,10 @@ function replicaSlotsOnNode(fleet: Fleet, volume: VolumeRequest, node: number): 
 /** How many replicas of the volume's size fit in a pool; 0 if the volume may not use the pool. */
 function replicaSlotsInPool(
   fleet: Fleet,
-  { pools, sizeBytes }: VolumeRequest,
+  { pools: allowedPools, sizeBytes }: VolumeRequest,
   pool: number,
 ): number {
-  if (pools?.[pool] === 0) return 0
+  if (allowedPools?.[pool] === 0) return 0
 
   const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
   if (free < 0) return 0

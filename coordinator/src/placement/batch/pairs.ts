@@ -56,27 +56,26 @@ export interface PairPlan {
 export function createPairPlan(problem: PairProblem): PairPlan {
   const { groupCount, groupOf, nodeCount } = problem
   const running = new Int32Array(nodeCount)
-  const backups = new Int32Array(nodeCount * groupCount)
+  const slotsByNodeAndGroup = new Int32Array(nodeCount * groupCount)
 
-  // Sums of the two arrays above, which the methods keep up to date. `covered` counts the failover
-  // slots of each group, and `total` all of them.
-  const covered = new Int32Array(groupCount)
+  // Sums of the two arrays above, which the methods keep up to date. `total` counts all slots.
+  const slotsByGroup = new Int32Array(groupCount)
   const slotsByNode = new Int32Array(nodeCount)
   const runningByGroup = new Int32Array(groupCount)
   let total = 0
 
   const plan: PairPlan = {
     running,
-    backups,
-    covered,
+    backups: slotsByNodeAndGroup,
+    covered: slotsByGroup,
     slotsByNode,
     runningByGroup,
     get total() {
       return total
     },
     addFailoverSlots(node, group, delta) {
-      backups[node * groupCount + group]! += delta
-      covered[group]! += delta
+      slotsByNodeAndGroup[node * groupCount + group]! += delta
+      slotsByGroup[group]! += delta
       slotsByNode[node]! += delta
       total += delta
     },
@@ -91,15 +90,15 @@ export function createPairPlan(problem: PairProblem): PairPlan {
         const group = groupOf[node]!
 
         // Remove VMs until the node's group runs no more VMs than it has failover slots.
-        const surplus = Math.min(running[node]!, runningByGroup[group]! - covered[group]!)
+        const surplus = Math.min(running[node]!, runningByGroup[group]! - slotsByGroup[group]!)
         running[node]! -= surplus
         runningByGroup[group]! -= surplus
       }
     },
     copyFrom(other) {
       running.set(other.running)
-      backups.set(other.backups)
-      covered.set(other.covered)
+      slotsByNodeAndGroup.set(other.backups)
+      slotsByGroup.set(other.covered)
       slotsByNode.set(other.slotsByNode)
       runningByGroup.set(other.runningByGroup)
       total = other.total
@@ -114,25 +113,27 @@ export function createPairPlan(problem: PairProblem): PairPlan {
  * to the VMs that it runs.
  */
 function dropSlotsOverCapacity(
-  { groupCount, replicas, vmSlots }: PairProblem,
+  { groupCount, replicas: replicaCapacity, vmSlots: vmCapacityAfterLoss }: PairProblem,
   plan: PairPlan,
   node: number,
 ): void {
-  const { backups, slotsByNode, running } = plan
+  const { backups: slotsByNodeAndGroup, slotsByNode, running } = plan
 
   // Compute: only one failure group is lost at a time, so each group's slots must fit separately.
-  const row = node * groupCount
+  const nodeOffset = node * groupCount
   for (let group = 0; group < groupCount; group++) {
-    const excess = backups[row + group]! - Math.max(0, vmSlots[row + group]! - running[node]!)
+    const excess =
+      slotsByNodeAndGroup[nodeOffset + group]! -
+      Math.max(0, vmCapacityAfterLoss[nodeOffset + group]! - running[node]!)
     if (excess > 0) plan.addFailoverSlots(node, group, -excess)
   }
 
   // Storage: every slot and every running VM has a replica here, so all must fit together.
   for (let group = 0; group < groupCount; group++) {
-    const excess = slotsByNode[node]! + running[node]! - replicas[node]!
+    const excess = slotsByNode[node]! + running[node]! - replicaCapacity[node]!
     if (excess <= 0) return
 
-    plan.addFailoverSlots(node, group, -Math.min(excess, backups[row + group]!))
+    plan.addFailoverSlots(node, group, -Math.min(excess, slotsByNodeAndGroup[nodeOffset + group]!))
   }
 }
 
@@ -145,11 +146,15 @@ function dropUnneededSlots(
   plan: PairPlan,
   group: number,
 ): void {
-  const { backups, covered: slotsByGroup, runningByGroup } = plan
+  const { backups: slotsByNodeAndGroup, covered: slotsByGroup, runningByGroup } = plan
   for (let node = 0; node < nodeCount; node++) {
     const excess = slotsByGroup[group]! - runningByGroup[group]!
     if (excess <= 0) return
 
-    plan.addFailoverSlots(node, group, -Math.min(excess, backups[node * groupCount + group]!))
+    plan.addFailoverSlots(
+      node,
+      group,
+      -Math.min(excess, slotsByNodeAndGroup[node * groupCount + group]!),
+    )
   }
 }

@@ -51,14 +51,17 @@ interface Variant {
   readonly relieved: VmRequest
 }
 
-/**
- * Builds what-if versions of a request, to find out which resource or constraint limits it most.
- * For a resource, `only` needs nothing but that resource and `relieved` needs half as much of it.
- * For a constraint (failover, replica spread, node and pool filters), `relieved` drops the
- * constraint and there is no `only`.
- */
+/** Builds what-if versions of a request, to find the resource or constraint that limits it most. */
 function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
-  const { amounts, nodes, failoverMode, volumes } = request
+  return [...resourceVariants(fleet, request), ...constraintVariants(request)]
+}
+
+/**
+ * Builds two what-if requests for each resource that a VM needs, including storage: `only` needs
+ * nothing but that resource, and `relieved` needs half as much of it.
+ */
+function resourceVariants(fleet: Fleet, request: VmRequest): Variant[] {
+  const { amounts, failoverMode, volumes } = request
   const variants: Variant[] = amounts.map((amount) => ({
     name: fleet.columns[amount.column]!.name,
     only: {
@@ -76,10 +79,6 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
     },
   }))
 
-  const withVolumes = (change: Partial<VolumeRequest>): VmRequest => ({
-    ...request,
-    volumes: volumes.map((volume) => ({ ...volume, ...change })),
-  })
   if (volumes.length > 0) {
     variants.push({
       name: 'storage',
@@ -91,6 +90,21 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
     })
   }
 
+  return variants
+}
+
+/**
+ * Builds a what-if request (`relieved`) without each constraint that a VM has: failover capacity
+ * ('standby'), replica spread ('domains'), and node and pool filters ('rules').
+ */
+function constraintVariants(request: VmRequest): Variant[] {
+  const { nodes, failoverMode, volumes } = request
+  const withVolumes = (change: Partial<VolumeRequest>): VmRequest => ({
+    ...request,
+    volumes: volumes.map((volume) => ({ ...volume, ...change })),
+  })
+
+  const variants: Variant[] = []
   if (failoverMode !== 'None') {
     variants.push({
       name: 'standby',

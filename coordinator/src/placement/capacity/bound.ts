@@ -66,9 +66,9 @@ function nodeBound(
   for (let node = 0; node < fleet.nodeCount; node++) {
     if (allowedNodes?.[node] === 0 || within?.[node] === 0) continue
 
-    if (locality === 'Required' && attached.some((replicaNodes) => !replicaNodes.includes(node))) {
-      continue
-    }
+    const lacksRequiredReplica =
+      locality === 'Required' && attached.some((replicaNodes) => !replicaNodes.includes(node))
+    if (lacksRequiredReplica) continue
 
     let maxVms = Infinity
     for (const { amount, column } of amounts) {
@@ -243,10 +243,11 @@ function pairBound(
   const prices = createLagrangianPrices(problem, createSeededRandom(1).next)
   prices.findUniformPrice()
 
-  // Tighten the bound for as long as the budget allows: no bound falls below a target of 0.
+  // Tighten the bound until the budget is spent. `refine` would stop early below the target.
+  const unreachableTarget = 0
   const cells = problem.nodeCount * problem.groupCount
   const evaluations = Math.min(MAX_REFINEMENTS, Math.floor((effort * MAX_CELLS) / cells))
-  prices.refine(evaluations, 0)
+  prices.refine(evaluations, unreachableTarget)
   return prices.bound < UNLIMITED ? prices.bound : Infinity
 }
 

@@ -54,12 +54,13 @@ export function createChooser(
       return choice && { ...choice, cost: costFromSteps(choice.cost) }
     },
     chooseVolume(request, seed) {
-      const [view] = volumeOnlyCache.get(volumeOnlyRequest(request, seed)).volumes
-      view!.begin(seed)
+      // The cache takes only VM requests, so wrap the volume in an otherwise empty VM.
+      const replicaSearch = volumeOnlyCache.get(volumeOnlyRequest(request, seed)).volumes[0]!
+      replicaSearch.begin(seed)
 
       // Search for the cheapest replica set, with no required nodes and no cost limit.
-      if (view!.complete([], Infinity) === Infinity) return null
-      return poolsFound(view!)
+      const cost = replicaSearch.complete([], Infinity)
+      return cost === Infinity ? null : poolsFound(replicaSearch)
     },
   }
 }

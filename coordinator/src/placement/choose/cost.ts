@@ -64,8 +64,8 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
 
   return {
     vm(request, node) {
-      const { amounts, nodes, preference } = request
-      if (nodes?.[node] === 0 || firstShortage(fleet, amounts, node) >= 0) return Infinity
+      const { amounts, nodes: allowedNodes, preference } = request
+      if (allowedNodes?.[node] === 0 || firstShortage(fleet, amounts, node) >= 0) return Infinity
 
       const cost =
         weights.headroom * headroomCost(scales, amounts, node) +
@@ -76,8 +76,8 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
 
       return toSteps(cost + preferenceCost(preference, node))
     },
-    replica({ pools: usable, preference, sizeBytes }, pool) {
-      if (usable?.[pool] === 0) return Infinity
+    replica({ pools: allowedPools, preference, sizeBytes }, pool) {
+      if (allowedPools?.[pool] === 0) return Infinity
       if (poolProvisioned[pool]! + sizeBytes > poolCapacity[pool]!) return Infinity
 
       const cost =

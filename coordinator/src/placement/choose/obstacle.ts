@@ -130,7 +130,8 @@ function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
   const { amounts } = request
   const largestRemaining = amounts.map(() => 0)
   for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
-    if (request.nodes?.[candidate] === 0 || fleet.lossDomains[candidate] === domain) continue
+    const isForbidden = request.nodes?.[candidate] === 0
+    if (isForbidden || fleet.lossDomains[candidate] === domain) continue
     if (canReserveFailover(fleet, amounts, candidate, domain)) return null
 
     for (let i = 0; i < amounts.length; i++) {
@@ -141,6 +142,18 @@ function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
     }
   }
 
+  return failoverShortage(fleet, amounts, largestRemaining)
+}
+
+/**
+ * Builds the failover ('standby') obstacle for the first of a VM's `amounts` that no candidate node
+ * can cover. `largestRemaining` has, for each amount, the most that any candidate has left.
+ */
+function failoverShortage(
+  fleet: Fleet,
+  amounts: readonly Amount[],
+  largestRemaining: readonly number[],
+): CapacityObstacle {
   // If each resource is available on some node, but no node has them all, report memory.
   const shortIndex = amounts.findIndex(({ amount }, index) => largestRemaining[index]! < amount)
   const reportedIndex = Math.max(0, shortIndex) // Memory is the first of a VM's amounts.

@@ -85,7 +85,7 @@ interface Partners {
  * cached by class.
  */
 function viewOf(contents: ViewContents): VolumeView {
-  const { nodes, pools, request, soft, spread } = contents
+  const { nodes, pools, request, soft: penalties, spread } = contents
   const { replicas } = request
   const { rules, classCount, classOf } = spread
   const shortlist = createShortlist(nodes, spread, replicas)
@@ -116,7 +116,7 @@ function viewOf(contents: ViewContents): VolumeView {
       const isForced = chosen.lastIndexOf(row, forcedCount - 1) >= 0 && forcedCount > 0
       if (isForced) continue
 
-      const added = nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, soft.spread)
+      const added = nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, penalties.spread)
       if (cost + added >= bestCost) continue
 
       chosen[count] = row
@@ -180,7 +180,7 @@ function viewOf(contents: ViewContents): VolumeView {
         // Reject a node that lacks a required label, or that is forced twice.
         if (classOf[row]! < 0 || (count > 0 && row === forced[0])) return Infinity
 
-        cost += nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, soft.spread)
+        cost += nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, penalties.spread)
         key = key * (classCount + 1) + classOf[row]! + 1
         chosen[count] = row
       }
@@ -252,11 +252,11 @@ function spreadPenalty(
  */
 function createShortlist(
   nodes: Ranking,
-  { quota, classCount, classOf }: SpreadRules,
+  { quota: spreadLimitPerClass, classCount, classOf }: SpreadRules,
   replicas: number,
 ): { begin(): void; at(nextRank: number): number } {
   const listed: number[] = []
-  const maxPerClass = Math.min(quota, replicas)
+  const maxPerClass = Math.min(spreadLimitPerClass, replicas)
   const countByClass = new Uint8Array(classCount)
   let nextRank = 0
   let unfilledClasses = classCount

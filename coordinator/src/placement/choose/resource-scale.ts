@@ -77,7 +77,7 @@ function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boole
     .map((node) => node.capacity[name] ?? 0)
     .filter((capacity) => capacity > 0 && capacity < UNLIMITED)
 
-  // Every node has a link: an unreported speed does not change the node's value.
+  // Link bandwidth is never rare: every node has a network link, even if it reports no speed.
   const canBeRare = nodes.length > 0 && !name.startsWith(LINK_COLUMN)
   return {
     typical: meanOf(capacities),

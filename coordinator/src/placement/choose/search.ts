@@ -57,6 +57,7 @@ export function searchCheapestChoice(
   request: VmRequest,
   shape: PricedShape,
 ): PlacementChoice | null {
+  // Restart each new volume's replica search. The seed breaks ties between equal costs.
   for (const view of shape.volumes) view.begin(request.seed)
 
   // Each new volume may need one replica on the VM's node, and one on the failover node.
@@ -67,18 +68,20 @@ export function searchCheapestChoice(
   }
 
   // A lower bound on the cost of all other replicas; Infinity if too few nodes can hold them.
-  let floor = 0
+  let minOtherReplicaCost = 0
   for (const view of shape.volumes) {
-    floor += view.floor(view.request.replicas - localReplicas - failoverReplicas)
+    minOtherReplicaCost += view.floor(view.request.replicas - localReplicas - failoverReplicas)
   }
 
-  if (floor === Infinity) return null
+  if (minOtherReplicaCost === Infinity) return null
 
   const nodes = nodeOrder(context, request, shape)
   const failoverNodes = failoverNodeOrder(context, request, shape)
   nodes.begin(request.seed)
   failoverNodes.begin(request.seed)
 
+  // `splits` limits the retries after several new volumes chose a pool that cannot hold them all.
+  // `hopeless` will collect the groups of nodes for which no failover node exists.
   const budget = { splits: MAX_SPLITS }
   return bestChoice({
     context,
@@ -86,7 +89,7 @@ export function searchCheapestChoice(
     shape,
     nodes,
     failoverNodes,
-    floor,
+    floor: minOtherReplicaCost,
     budget,
     hopeless: new Set(),
   })
@@ -107,10 +110,11 @@ function nodeOrder(
   // For each new volume, lower bounds on the cost of its replicas outside the failover node: `all`
   // of them, and the `others` that remain if one is on the VM's node.
   const failoverReplicas = Number(failoverMode === 'Replica')
-  const replicaBounds = volumes.map(({ floor, request: { replicas } }) => ({
-    all: floor(Math.max(0, replicas - failoverReplicas)),
+  const replicaBounds = volumes.map(({ floor: minCostOfReplicas, request: { replicas } }) => ({
+    all: minCostOfReplicas(Math.max(0, replicas - failoverReplicas)),
     // The failover node's replica may be the only one, leaving none for the VM's node.
-    others: replicas > failoverReplicas ? floor(replicas - failoverReplicas - 1) : Infinity,
+    others:
+      replicas > failoverReplicas ? minCostOfReplicas(replicas - failoverReplicas - 1) : Infinity,
   }))
 
   scratch.nodes.fill((node) => {
@@ -165,12 +169,15 @@ function failoverNodeOrder(
  * their cost, and stops when no remaining node can beat the best placement so far.
  */
 function bestChoice(search: Search): PlacementChoice | null {
-  const { floor, nodes, request, failoverNodes } = search
-  const cheapestFailover = request.failoverMode === 'None' ? -1 : failoverNodes.at(0)
-  if (request.failoverMode !== 'None' && cheapestFailover < 0) return null
+  const { floor: minOtherReplicaCost, nodes, request, failoverNodes } = search
+  const needsFailover = request.failoverMode !== 'None'
+  const cheapestFailover = needsFailover ? failoverNodes.at(0) : NO_FAILOVER_NODE
+  if (needsFailover && cheapestFailover < 0) return null
 
   // On any node, the remote replicas and the failover node add at least this much.
-  const minOtherCosts = floor + (cheapestFailover < 0 ? 0 : failoverNodes.costs[cheapestFailover]!)
+  const minOtherCosts =
+    minOtherReplicaCost + (cheapestFailover < 0 ? 0 : failoverNodes.costs[cheapestFailover]!)
+
   let best: PlacementChoice | null = null
   for (let rank = 0; ; rank++) {
     const node = nodes.at(rank)
@@ -229,7 +236,7 @@ function bestChoiceWithReplicaFailover(
   baseCost: number,
   limit: number,
 ): PlacementChoice | null {
-  const { context, floor, nodes, request, shape, failoverNodes } = search
+  const { context, floor: minOtherReplicaCost, nodes, request, shape, failoverNodes } = search
   const { costs, fleet } = context
   const minCost = minCostOnNode(search, node, baseCost)
   if (minCost === Infinity) return null
@@ -240,29 +247,36 @@ function bestChoiceWithReplicaFailover(
   const equivalenceKey = `${domain},${shape.volumes.map(({ spread }) => spread.classOf[node])}`
   if (search.hopeless.has(equivalenceKey)) return null
 
-  const { splits: splitsBefore } = search.budget
+  const { splits: conflictRetriesBefore } = search.budget
   let best: PlacementChoice | null = null
   for (let rank = 0; ; rank++) {
     const failoverNode = failoverNodes.at(rank)
-    const bound: number = best?.cost ?? limit
-    if (failoverNode < 0) {
-      // All candidates were tried. If none worked, equivalent nodes will fail too, unless the cause
-      // was a cost limit or volumes competing for a pool (which uses up `splits`).
-      if (bound === Infinity && search.budget.splits === splitsBefore) {
-        search.hopeless.add(equivalenceKey)
-      }
+    const costToBeat: number = best?.cost ?? limit
+    const hasTriedAll = failoverNode < 0
+    if (hasTriedAll) {
+      // Equivalent nodes will fail too, unless this node failed only because of a cost limit, or
+      // because its volumes competed for one pool.
+      const failedAtAnyCost = costToBeat === Infinity
+      const hadPoolConflict = search.budget.splits !== conflictRetriesBefore
+      if (failedAtAnyCost && !hadPoolConflict) search.hopeless.add(equivalenceKey)
 
       return best
     }
 
     // Stop if even the lower bound is too expensive: later candidates only cost more.
-    if (nodes.costs[node]! + floor + failoverNodes.costs[failoverNode]! >= bound) return best
+    if (
+      nodes.costs[node]! + minOtherReplicaCost + failoverNodes.costs[failoverNode]! >=
+      costToBeat
+    ) {
+      return best
+    }
+
     if (fleet.lossDomains[failoverNode] === domain) continue
 
     const failoverCost = costs.failoverCost(request.amounts, failoverNode, domain)
-    if (minCost + failoverCost >= bound) continue
+    if (minCost + failoverCost >= costToBeat) continue
 
-    best = withReplicas(search, node, failoverNode, baseCost + failoverCost, bound) ?? best
+    best = withReplicas(search, node, failoverNode, baseCost + failoverCost, costToBeat) ?? best
   }
 }
 
@@ -362,6 +376,7 @@ function placeVolume(
   failoverNode: number,
   limit: number,
 ): number {
+  // `view.complete` finds the cheapest replica set that includes the given nodes.
   const requiredNodes = request.failoverMode === 'Replica' ? [failoverNode] : []
   if (request.locality === 'Ignored') return view.complete(requiredNodes, limit)
 

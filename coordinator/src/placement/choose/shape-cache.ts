@@ -57,10 +57,13 @@ function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
       runningCosts[node] = costs.vm(request, node)
 
       if (needsFailover) {
-        // The VM's failure domain is not chosen yet. Domain -1 has no load, and gives a lower
-        // bound.
-        failoverCosts[node] =
-          allowedNodes?.[node] === 0 ? Infinity : costs.failoverCost(amounts, node, -1)
+        // The VM's node is not chosen yet, so assume the best case: no other VM of its failure
+        // domain fails over to this node. The cost is therefore a lower bound.
+        const domainWithoutLoad = -1
+        const isForbidden = allowedNodes?.[node] === 0
+        failoverCosts[node] = isForbidden
+          ? Infinity
+          : costs.failoverCost(amounts, node, domainWithoutLoad)
       }
     }
   })
@@ -75,6 +78,8 @@ function createVmPart(fleet: Fleet, costs: Costs, request: VmRequest): VmPart {
 function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): VolumePart {
   const nodes = createRanking(fleet.nodeCount)
   const pools = new Int32Array(fleet.nodeCount)
+
+  // `priceReplica` writes each node's cheapest pool to `pools`. No pool is banned (`without`).
   const view = { pools, request, without: undefined }
   const refresh = createIncrementalUpdater(fleet, (changed) => {
     for (let i = 0; i < changed.length; i++) {
@@ -112,8 +117,8 @@ function priceReplica(
 }
 
 /**
- * Copies a volume's replica search with one more pool excluded, and reprices that pool's node. The
- * copy is ready for a new search.
+ * Copies the state of a volume's replica search (`view`) and bans `pool` in the copy. The cost of a
+ * node is that of its cheapest allowed pool, so it is computed again for the banned pool's node.
  */
 export function viewWithout(
   fleet: Fleet,
@@ -123,7 +128,8 @@ export function viewWithout(
   seed: number,
 ): VolumeView {
   const node = fleet.poolNode[pool]!
-  const copy = view.copy(new Set([...(view.without ?? []), pool]))
+  const bannedPools = new Set([...(view.without ?? []), pool])
+  const copy = view.copy(bannedPools)
   copy.nodes.set(node, priceReplica(fleet, costs, copy, node))
   copy.begin(seed)
   return copy

@@ -36,21 +36,21 @@ export function createSpreadRules(
 
   const rules = applicable.filter((rule, index) => !isImplied(applicable, rule, index, classOf))
 
-  // The most replicas that one class may hold. The search counts them in a byte.
-  let quota = 255
+  // 255 stands for no limit, because the search counts the replicas of a class in one byte.
+  let maxReplicasPerClass = 255
   for (const { maximumPerDomain, mode } of rules) {
-    if (mode === 'Different') quota = Math.min(quota, maximumPerDomain)
+    if (mode === 'Different') maxReplicasPerClass = Math.min(maxReplicasPerClass, maximumPerDomain)
   }
 
   if (rules.length === applicable.length) {
-    return { rules, classOf, classCount, quota }
+    return { rules, classOf, classCount, quota: maxReplicasPerClass }
   }
 
   // Fewer rules give coarser classes, so split again from class 0. Nodes in class -1 stay there,
   // even if the rule that excluded them was dropped.
   const coarse = classOf.map((nodeClass) => Math.min(nodeClass, 0))
   for (const rule of rules) classCount = splitClasses(coarse, rule)
-  return { rules, classOf: coarse, classCount, quota }
+  return { rules, classOf: coarse, classCount, quota: maxReplicasPerClass }
 }
 
 /**

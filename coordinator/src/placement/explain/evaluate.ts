@@ -58,7 +58,7 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
   const { poolCapacity, poolNode, poolProvisioned } = fleet
 
   // Without the filter of allowed pools, so that space and cost are judged apart from the rules.
-  const unmasked = { ...request, pools: undefined }
+  const requestForAnyPool = { ...request, pools: undefined }
   let costs: Costs | undefined
   const steps = [...rules.map(({ name }) => name), 'space']
 
@@ -74,28 +74,28 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
       const { sizeBytes } = request
       for (let row = 0; row < failedStepByRow.length; row++) {
         // `mask.failed` numbers the rules from 1, so this is -1 if the pool passes them all.
-        const rule = mask.failed[row]! - 1
-        const full = rule < 0 && poolProvisioned[row]! + sizeBytes > poolCapacity[row]!
-        failedStepByRow[row] = full ? rules.length : rule
+        const failedRule = mask.failed[row]! - 1
+        const lacksSpace = failedRule < 0 && poolProvisioned[row]! + sizeBytes > poolCapacity[row]!
+        failedStepByRow[row] = lacksSpace ? rules.length : failedRule
       }
 
       return failedStepByRow
     },
-    obstacle: (row) => volumeObstacle(fleet, unmasked, row),
+    obstacle: (row) => volumeObstacle(fleet, requestForAnyPool, row),
     missing: (row) => request.sizeBytes - (poolCapacity[row]! - poolProvisioned[row]!),
     reason(row, step) {
       if (step < rules.length) return rules[step]!.check(row)
 
-      const obstacle = volumeObstacle(fleet, unmasked, row)
+      const obstacle = volumeObstacle(fleet, requestForAnyPool, row)
       return obstacle && spaceReason(obstacle)
     },
     cost(row) {
       costs ??= createCosts(fleet, standaloneVolumeWeights(policy.weights))
-      return costs.replica(unmasked, row)
+      return costs.replica(requestForAnyPool, row)
     },
     scores: (row) => ({
       costs: withoutPreference(
-        volumeScoreParts(fleet, unmasked, row, standaloneVolumeWeights(policy.weights)),
+        volumeScoreParts(fleet, requestForAnyPool, row, standaloneVolumeWeights(policy.weights)),
       ),
       merits: preferencePart(preferences, policy.weights.preference ?? 1, poolNode[row]!),
     }),
@@ -196,20 +196,22 @@ function capacityCheckNames({ columns }: Fleet, request: VmRequest): string[] {
  * failover node are filtered out in advance.
  */
 function createFailoverCheck(fleet: Fleet, request: VmRequest): (node: number) => boolean {
-  const { amounts, nodes, failoverMode } = request
+  const { amounts, nodes: allowedNodes, failoverMode } = request
   if (failoverMode === 'None') return () => true
 
   const { lossDomains } = fleet
   const candidates: number[] = []
-  for (let row = 0; row < fleet.nodeCount; row++) {
-    if (nodes?.[row] !== 0 && canReserveFailover(fleet, amounts, row, NO_DOMAIN)) {
-      candidates.push(row)
+  for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
+    // NO_DOMAIN tests the best case, in which no other VM fails over to the node at the same time.
+    const isAllowed = allowedNodes?.[candidate] !== 0
+    if (isAllowed && canReserveFailover(fleet, amounts, candidate, NO_DOMAIN)) {
+      candidates.push(candidate)
     }
   }
 
   return (node) => {
     const domain = lossDomains[node]!
-    return candidates.some((row) => canReserveFailover(fleet, amounts, row, domain))
+    return candidates.some((candidate) => canReserveFailover(fleet, amounts, candidate, domain))
   }
 }
 
@@ -274,16 +276,16 @@ function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObsta
 function linkReason(
   fleet: Fleet,
   node: number,
-  { has, needs, rule }: CapacityObstacle,
+  { has: available, needs, rule: resourceName }: CapacityObstacle,
 ): string | undefined {
   const { links, name } = fleet.nodes[node]!
-  const link = links?.[rule]
+  const link = links?.[resourceName]
   if (link === undefined) return undefined
 
-  const capacity = fleet.columns[fleet.columnRow(rule)]!.capacity[node]!
+  const capacity = fleet.columns[fleet.columnRow(resourceName)]!.capacity[node]!
   if (capacity === 0) return `link ${link} of ${name} is down`
 
-  const { numbers, unit } = inOneUnit(Math.max(0, has), capacity, needs)
+  const { numbers, unit } = inOneUnit(Math.max(0, available), capacity, needs)
   const [left, total, requested] = numbers
   const demand = `${requested} ${requested === 1 ? 'is' : 'are'} requested`
   return `link ${link} of ${name} has ${left} of ${total} ${unit} left, ${demand}`

@@ -57,34 +57,32 @@ export function buildPlacementReport(
   frame: ReportFrame,
   options: PlaceOptions,
 ): PlacementReport {
-  const { chosen, parts } = frame
+  const { chosen, parts: nestedReports } = frame
   const placeable = chosen.length > 0
   const detailed = options.explain || !placeable
   const failedSteps = evaluator.failedSteps()
   const closest = detailed ? closestRejected(evaluator, failedSteps) : -1
+  const summary = [summaryOf(evaluator, failedSteps, frame), frame.remark ?? '']
+    .filter(Boolean)
+    .join('; ')
+
+  const listedCandidates = shownRows(evaluator, failedSteps, frame, options)
+  const verdicts = verdictsOf(evaluator, failedSteps, chosen, listedCandidates)
+  const remainingAfterEachFilter = funnelOf(evaluator, failedSteps)
+  const groupsRejections = detailed && maxVerdictsOf(frame) >= MIN_VERDICTS_FOR_GROUPS
 
   return {
     subject: frame.subject,
     placeable,
-    summary: [summaryOf(evaluator, failedSteps, frame), frame.remark ?? '']
-      .filter(Boolean)
-      .join('; '),
+    summary,
     replicasRequested: frame.replicasRequested,
-    nodes: verdictsOf(
-      evaluator,
-      failedSteps,
-      chosen,
-      shownRows(evaluator, failedSteps, frame, options),
-    ),
-    funnel: funnelOf(evaluator, failedSteps),
+    nodes: verdicts,
+    funnel: remainingAfterEachFilter,
     closestMiss: closest >= 0 ? describeClosestMiss(evaluator, closest, failedSteps[closest]!) : '',
     suggestedFix: placeable ? '' : frame.suggestedFix,
     resourceVersion: frame.resourceVersion,
-    ...(parts && parts.length > 0 && { parts }),
-    ...(detailed &&
-      maxVerdictsOf(frame) >= MIN_VERDICTS_FOR_GROUPS && {
-        groups: groupsOf(evaluator, failedSteps),
-      }),
+    ...(nestedReports && nestedReports.length > 0 && { parts: nestedReports }),
+    ...(groupsRejections && { groups: groupsOf(evaluator, failedSteps) }),
   }
 }
 
@@ -141,7 +139,8 @@ export function closestRejected(evaluator: CandidateEvaluator, failedSteps: Int3
 
     const lacksCapacity = isCapacityStep(evaluator, failedStep)
     const shortfall = lacksCapacity ? relativeShortfall(evaluator, row, failedStep) : 0
-    if (best >= 0 && failedStep === failedSteps[best]! && shortfall >= bestShortfall) continue
+    const isNoCloser = best >= 0 && failedStep === failedSteps[best]! && shortfall >= bestShortfall
+    if (isNoCloser) continue
 
     best = row
     bestShortfall = shortfall
@@ -249,19 +248,6 @@ function shownRows(
 
   const shown = new Set([...chosen, ...(extraRows ?? [])])
 
-  const rowsWithFailedStep = (failedStep: number) => {
-    const rows: number[] = []
-    for (
-      let row = failedSteps.indexOf(failedStep);
-      row >= 0;
-      row = failedSteps.indexOf(failedStep, row + 1)
-    ) {
-      rows.push(row)
-    }
-
-    return rows
-  }
-
   const showUpToLimit = (rows: readonly number[]) => {
     for (let index = 0; index < rows.length && shown.size < maxVerdicts; index++) {
       shown.add(rows[index]!)
@@ -269,7 +255,11 @@ function shownRows(
   }
 
   // First the candidates that failed no step (-1), cheapest first.
-  const passed = rowsWithFailedStep(-1).map((row) => ({ row, cost: evaluator.cost(row) }))
+  const passed = rowsWithFailedStep(failedSteps, -1).map((row) => ({
+    row,
+    cost: evaluator.cost(row),
+  }))
+
   showUpToLimit(passed.sort((a, b) => a.cost - b.cost || a.row - b.row).map(({ row }) => row))
 
   // Then the rejected candidates, starting with those that passed the most steps.
@@ -278,10 +268,22 @@ function shownRows(
     failedStep >= 0 && shown.size < maxVerdicts;
     failedStep--
   ) {
-    showUpToLimit(rowsWithFailedStep(failedStep))
+    showUpToLimit(rowsWithFailedStep(failedSteps, failedStep))
   }
 
   return [...shown]
+}
+
+/** The indexes of the candidates whose first failed check is `failedStep`. */
+function rowsWithFailedStep(failedSteps: Int32Array, failedStep: number): number[] {
+  const rows: number[] = []
+  let row = failedSteps.indexOf(failedStep)
+  while (row >= 0) {
+    rows.push(row)
+    row = failedSteps.indexOf(failedStep, row + 1)
+  }
+
+  return rows
 }
 
 /** Groups the rejected candidates by the step that they fail, largest group first. */
@@ -336,8 +338,8 @@ function rowWithLeastShortfall(
 }
 
 /**
- * The one-line summary of a placement report: where the VM or volume goes, or why it cannot be
- * placed.
+ * The one-line summary of a placement report, such as "2 × 1 GiB on n1/fast, n2/fast" or
+ * "4 vCPUs, 16 GiB cannot be placed: 0 of 5 nodes fit".
  */
 function summaryOf(
   evaluator: CandidateEvaluator,

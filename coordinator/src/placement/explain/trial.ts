@@ -198,9 +198,9 @@ function fitsAfterDisplacement(
 
     // Look for a place for the displaced VM, excluding its previous node.
     const displaced = compileVm(view, record.meta, demandOfVm(record), [])
-    const nodes = displaced.mask.open.slice()
-    nodes[existingVm.node] = 0
-    fitsElsewhere = chooser.choose({ ...displaced.request, nodes }) !== null
+    const allowedNodes = displaced.mask.open.slice()
+    allowedNodes[existingVm.node] = 0
+    fitsElsewhere = chooser.choose({ ...displaced.request, nodes: allowedNodes }) !== null
 
     trial.removeVm(name)
     for (const volume of volumes) trial.removeVolume(volume.name)

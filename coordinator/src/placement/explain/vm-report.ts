@@ -43,7 +43,7 @@ export function vmReport(
 
   // Each new volume gets a nested report, with a share of the limit on listed candidates.
   const maxVerdicts = Math.floor(MAX_VERDICTS / (1 + volumes.length))
-  const parts = volumes.map((volume, index) => {
+  const volumeReports = volumes.map((volume, index) => {
     // For an unplaced VM, report where each volume would go on its own.
     const chosenPools = choice
       ? choice.pools[index]!
@@ -56,7 +56,13 @@ export function vmReport(
     })
   })
 
-  const frame: ReportFrame = {
+  // Shown if some nodes pass all checks but the VM is not placed: "2 of 5 nodes fit, but not …".
+  const shortage =
+    volumes.length > 0
+      ? 'but not together with its volumes'
+      : 'but none with failover capacity elsewhere'
+
+  const reportContents: ReportFrame = {
     ...extra,
     subject,
     want: `${vcpus} vCPU${vcpus > 1 ? 's' : ''}, ${formatSize(memoryBytes)}`,
@@ -64,17 +70,14 @@ export function vmReport(
     replicasRequested: 0,
     resourceVersion: view.state.revision,
     chosen: choice ? [choice.node] : [],
-    contradictions: [...contradictions, ...describeUnplaceableVolumes(parts)],
+    contradictions: [...contradictions, ...describeUnplaceableVolumes(volumeReports)],
     warnings,
-    shortage:
-      volumes.length > 0
-        ? 'but not together with its volumes'
-        : 'but none with failover capacity elsewhere',
+    shortage,
     suggestedFix: choice || contradictions.length > 0 ? '' : suggestFix(view, fleet, vm, evaluator),
-    parts,
+    parts: volumeReports,
   }
 
-  return buildPlacementReport(evaluator, frame, options)
+  return buildPlacementReport(evaluator, reportContents, options)
 }
 
 /** Describes up to three new volumes that do not fit even on their own, and counts the rest. */
@@ -101,7 +104,6 @@ function suggestFix(
   if (row < 0) return ''
 
   const step = evaluator.steps[failedSteps[row]!]!
-  const node = evaluator.node(row)
   const rejectedByRule = failedSteps[row]! < evaluator.ruleCount
   const obstacle = rejectedByRule ? null : evaluator.obstacle(row)
   const shortResource = obstacle ? fleet.columnRow(obstacle.rule) : -1
@@ -115,7 +117,21 @@ function suggestFix(
     return ''
   }
 
-  // Otherwise, suggest lifting the rule that rejected the node, if the VM would then fit.
+  return suggestLiftingRule(fleet, vm, evaluator, row, step)
+}
+
+/**
+ * Suggests how to lift the rule named `step`, which rejected the node at index `row`. Empty if the
+ * VM still would not fit, or if the rule has no simple fix.
+ */
+function suggestLiftingRule(
+  fleet: Fleet,
+  vm: CompiledVm,
+  evaluator: CandidateEvaluator,
+  row: number,
+  step: string,
+): string {
+  const node = evaluator.node(row)
   const relaxedMask = maskWithRowAllowed(vm.mask.open, evaluator, row, step)
   if (!relaxedMask || !vmFits(fleet, vm, relaxedMask)) return ''
   if (step === 'node-schedulable') return `keelson node uncordon ${node}`

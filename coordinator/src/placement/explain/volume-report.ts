@@ -30,8 +30,9 @@ export function volumeReport(
   const refused = chosen.length === 0
   const impossible = refused ? volumeContradictions(view, volume) : []
   const contradictions = [...volume.contradictions, ...impossible]
+  const mayHaveFix = refused && volume.contradictions.length === 0
 
-  const frame: ReportFrame = {
+  const reportContents: ReportFrame = {
     ...extra,
     subject,
     want: `${replicas} × ${formatSize(request.sizeBytes)}`,
@@ -42,14 +43,11 @@ export function volumeReport(
     contradictions,
     warnings,
     shortage: refused ? describeShortage(view, fleet, volume) : '',
-    suggestedFix:
-      refused && volume.contradictions.length === 0
-        ? suggestFix(view, fleet, volume, evaluator)
-        : '',
+    suggestedFix: mayHaveFix ? suggestFix(view, fleet, volume, evaluator) : '',
     ...(refused && volume.guaranteed.length > 0 && { remark: guaranteeText(volume) }),
   }
 
-  return buildPlacementReport(evaluator, frame, options)
+  return buildPlacementReport(evaluator, reportContents, options)
 }
 
 /**
@@ -64,14 +62,7 @@ function describeShortage(
 ): string {
   if (replicas < 2) return ''
 
-  const fittingNodes = new Set<number>()
-  for (let pool = 0; pool < fleet.poolCount; pool++) {
-    const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
-    if (request.pools?.[pool] !== 0 && free >= request.sizeBytes) {
-      fittingNodes.add(fleet.poolNode[pool]!)
-    }
-  }
-
+  const fittingNodes = nodesWithSpaceFor(fleet, request)
   for (const { domains, mode } of request.spread) {
     if (mode === 'PreferDifferent') continue
 
@@ -85,15 +76,29 @@ function describeShortage(
       return `in ${nodeCountByDomain.size} of the ${replicas} domains of ${label} that are needed`
     }
 
+    // The mode is 'Same': all replicas must be in one domain.
     return `at most ${Math.max(0, ...nodeCountByDomain.values())} of them in one domain of ${label}`
   }
 
   return fittingNodes.size < replicas ? `${replicas} are needed` : ''
 }
 
+/** The nodes with an allowed pool that has space for one replica of the volume. */
+function nodesWithSpaceFor(fleet: Fleet, request: VolumeRequest): Set<number> {
+  const nodes = new Set<number>()
+  for (let pool = 0; pool < fleet.poolCount; pool++) {
+    const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
+    const isAllowed = request.pools?.[pool] !== 0
+    if (isAllowed && free >= request.sizeBytes) nodes.add(fleet.poolNode[pool]!)
+  }
+
+  return nodes
+}
+
 /**
- * Recovers, for a message, the node label from which a node-to-domain array was built. The view
- * caches these arrays, so they can be recognized by identity.
+ * Finds the name of a spread rule's node label, such as "rack", for a message. A compiled rule has
+ * only `domains`, the failure domain number of each node. The view caches these arrays by label, so
+ * the label is the one for which the view returns this very array.
  */
 function labelOf(view: FleetView, domains: Int32Array): string {
   // One array groups the nodes by DRBD version instead of by a label.

@@ -82,9 +82,10 @@ function withoutPools(node: string): WhyNot {
  * but lost is compared with the lowest-scoring chosen candidate.
  */
 function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict): string {
-  const { chosen, node, pool, reason, rejectedBy, totalScore } = verdict
-  const where = pool === '' ? node : `${node}/${pool}`
-  if (rejectedBy !== '') return `${where} ${chosen ? 'is in use, but' : 'is rejected'}: ${reason}`
+  const { chosen, reason, rejectedBy } = verdict
+  const where = candidateName(verdict)
+  const isRejected = rejectedBy !== ''
+  if (isRejected) return `${where} ${chosen ? 'is in use, but' : 'is rejected'}: ${reason}`
   if (chosen) return `${where} was chosen`
   if (!placeable) return `${where} fits by itself`
 
@@ -93,9 +94,20 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
     .sort((a, b) => a.totalScore - b.totalScore)[0]
   if (!worstChosen) return `${where} fits`
 
+  return compareWithChosen(verdict, worstChosen)
+}
+
+/** "n1" for a candidate node, "n1/fast" for a candidate pool. */
+function candidateName({ node, pool }: NodeVerdict): string {
+  return pool === '' ? node : `${node}/${pool}`
+}
+
+/** Says how a candidate that fits but was not chosen scores against the worst chosen candidate. */
+function compareWithChosen(verdict: NodeVerdict, worstChosen: NodeVerdict): string {
+  const { pool, totalScore } = verdict
+  const where = candidateName(verdict)
+  const other = candidateName(worstChosen)
   const gap = worstChosen.totalScore - totalScore
-  const other =
-    worstChosen.pool === '' ? worstChosen.node : `${worstChosen.node}/${worstChosen.pool}`
   if (gap > 0) {
     const breakdown = describeScoreGap(worstChosen.scores, verdict.scores)
     const score = formatScore(totalScore)
@@ -109,7 +121,8 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
   const scoresHigher = `${where} fits and scores ${formatScore(-gap)} more than ${other}`
 
   // Pools are chosen as a set; a node may have become the better choice since the placement.
-  return pool === ''
+  const isNodeCandidate = pool === ''
+  return isNodeCandidate
     ? `${scoresHigher} on its own, in the current cluster state`
     : `${scoresHigher}, but not together with the other chosen nodes`
 }

@@ -294,11 +294,7 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
       if (options.failoverColumns.length === 0) return
 
       // Rebuild the failover reserves from the VMs, because the failure domains may have changed.
-      for (const { amounts, node, failoverNode } of vms.values()) {
-        for (const { amount, column } of failoverNode < 0 ? [] : amounts) {
-          columns[column]!.reserve?.add(failoverNode, lossDomains[node]!, amount)
-        }
-      }
+      reserveFailoverCapacity(columns, vms.values(), lossDomains)
     },
     describedAs: (rows) =>
       fleetOf({ ...contents, vms, volumes, options: { ...options, ...rows } }, layout),
@@ -323,6 +319,21 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
   }
 
   return fleet
+}
+
+/** Adds the demand of each VM to the reserve of its failover node, if it has one. */
+function reserveFailoverCapacity(
+  columns: readonly Column[],
+  vms: Iterable<PlacedVm>,
+  lossDomains: Fleet['lossDomains'],
+): void {
+  for (const { amounts, node, failoverNode } of vms) {
+    if (failoverNode < 0) continue
+
+    for (const { amount, column } of amounts) {
+      columns[column]!.reserve?.add(failoverNode, lossDomains[node]!, amount)
+    }
+  }
 }
 
 /**

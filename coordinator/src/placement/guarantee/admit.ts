@@ -101,18 +101,14 @@ function describeFailoverOverload(
   for (const [column, { capacity, name, reserve, used }] of fleet.columns.entries()) {
     if (!reserve) continue
 
-    const loadByDomain = new Map<number, number>()
+    const loadByDomain = failoverLoadByDomain(
+      [...fleet.vms.values(), added],
+      checkedNode,
+      domains,
+      column,
+    )
+
     let free = capacity[checkedNode]! - used[checkedNode]!
-
-    const addFailoverLoad = (vm: typeof added) => {
-      if (vm.failoverNode !== checkedNode) return
-
-      const domain = domains[vm.node]!
-      loadByDomain.set(domain, (loadByDomain.get(domain) ?? 0) + amountIn(vm, column))
-    }
-
-    for (const vm of fleet.vms.values()) addFailoverLoad(vm)
-    addFailoverLoad(added)
     if (added.node === checkedNode) free -= amountIn(added, column)
 
     for (const [domain, amount] of loadByDomain) {
@@ -126,6 +122,27 @@ function describeFailoverOverload(
   }
 
   return null
+}
+
+/**
+ * Sums how much of a resource (`column`) `failoverNode` must take over if a failure domain is lost,
+ * for each domain. `domains` has the domain of each node.
+ */
+function failoverLoadByDomain(
+  vms: readonly (Pick<VmRequest, 'amounts'> & Pick<PlacementChoice, 'node' | 'failoverNode'>)[],
+  failoverNode: number,
+  domains: Int32Array,
+  column: number,
+): Map<number, number> {
+  const loadByDomain = new Map<number, number>()
+  for (const vm of vms) {
+    if (vm.failoverNode !== failoverNode) continue
+
+    const domain = domains[vm.node]!
+    loadByDomain.set(domain, (loadByDomain.get(domain) ?? 0) + amountIn(vm, column))
+  }
+
+  return loadByDomain
 }
 
 function amountIn({ amounts }: Pick<VmRequest, 'amounts'>, targetColumn: number): number {
@@ -152,7 +169,7 @@ export function volumeBreach(
   const domains = fleet.domainsOf(label)
   for (const node of nodes) {
     const lostReplicas = nodes.filter((other) => domains[other] === domains[node]).length
-    // The tiebreaker, which is placed elsewhere, decides a tie.
+    // Losing exactly half is survivable: the tiebreaker, placed elsewhere, preserves quorum.
     if (!isMajority(lostReplicas, nodes.length)) continue
 
     const domain = domainNameOf(fleet, label, node)

@@ -131,11 +131,14 @@ function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void 
     (vm) => lossDomains[vm.node] === domain && guaranteeCovers(rules, vm),
   )
 
+  // `restarts` maps each VM that would find capacity to the node on which it would restart.
   const { restarts } = evaluateLoss(trial, rules, { name: '', nodes, vms, volumes: [] })
   const assignedBefore = vms.filter(
     ({ name, failoverNode }) => failoverNode >= 0 && restarts.has(name),
   ).length
-  if (restarts.size <= assignedBefore) return
+
+  const protectsMoreVms = restarts.size > assignedBefore
+  if (!protectsMoreVms) return
 
   // Release all old reservations first, so that they do not block the new ones.
   const restartable = vms.filter(({ name }) => restarts.has(name))
@@ -174,27 +177,34 @@ export function bestFailoverNode(
   lost: Uint8Array,
 ): number {
   const { nodeCount, lossDomains } = fleet
-  const { nodes: mask, failoverMode } = rules.vm(vm.name)
-  const domain = lossDomains[vm.node]!
+  const { nodes: allowedNodes, failoverMode } = rules.vm(vm.name)
+  const vmDomain = lossDomains[vm.node]!
 
-  // If the VM needs local replicas, only the nodes with its data are candidates. Otherwise
-  // `dataNodes` is undefined, and all nodes are.
-  const findDataNodes = failoverMode === 'Replica' ? nodesWithAllData : survivingDataNodes
-  const dataNodes = findDataNodes(fleet, rules, vm, lost)
-  const count = dataNodes ? dataNodes.length : nodeCount
+  // If the VM must restart next to its replicas, only the nodes that hold them are candidates. The
+  // failover mode 'Replica' always demands that; `survivingDataNodes` checks whether the VM's
+  // locality rule does. Undefined means that all nodes are candidates.
+  const dataNodes =
+    failoverMode === 'Replica'
+      ? nodesWithAllData(fleet, rules, vm, lost)
+      : survivingDataNodes(fleet, rules, vm, lost)
+
+  const candidateCount = dataNodes ? dataNodes.length : nodeCount
 
   let best = -1
   let leastGrowth = Infinity
   let compared = 0
-  for (let offset = 0; offset < count && compared < MAX_CANDIDATES; offset++) {
+  for (let offset = 0; offset < candidateCount && compared < MAX_CANDIDATES; offset++) {
     // Starting after the VM's own node spreads the failover nodes.
     const node = dataNodes ? dataNodes[offset]! : (vm.node + 1 + offset) % nodeCount
-    if (lossDomains[node] === domain || lost[node] === 1 || !maskAllows(mask, node)) continue
-    if (!canReserveFailover(fleet, vm.amounts, node, domain)) continue
+    if (lossDomains[node] === vmDomain || lost[node] === 1 || !maskAllows(allowedNodes, node)) {
+      continue
+    }
+
+    if (!canReserveFailover(fleet, vm.amounts, node, vmDomain)) continue
 
     compared++
 
-    const growth = reserveGrowth(fleet, vm, node, domain)
+    const growth = reserveGrowth(fleet, vm, node, vmDomain)
     if (growth >= leastGrowth) continue
 
     best = node

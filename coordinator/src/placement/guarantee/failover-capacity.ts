@@ -58,6 +58,10 @@ export function findFailoverCapacity(
     : toFailoverPlacement(freeCapacity, incremental, finalProof)
 }
 
+/**
+ * Bundles the result of packing displaced VMs with the capacity that is left afterward. `proof`
+ * says why the VMs cannot all fit; null if they fit or that is not proven.
+ */
 function toFailoverPlacement(
   freeCapacity: FreeCapacity,
   result: RepackResult,

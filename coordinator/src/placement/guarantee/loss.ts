@@ -75,7 +75,7 @@ export function evaluateLoss(
   }
 }
 
-/** A mask of these nodes and those that are already offline. */
+/** An array by node index with 1 for the given `nodes` and for all nodes that are offline. */
 export function lostNodeMask(
   { nodeCount }: Fleet,
   { offline }: PlacedRules,

@@ -64,7 +64,7 @@ export function capacityAfterLoss(
   return { columns: counted, free, closed: lost }
 }
 
-/** A VM's demand in each of these columns. */
+/** A VM's total demand for each of the resources, such as memory and CPU, that `columns` lists. */
 export function vmResourceNeeds({ amounts }: PlacedVm, columns: readonly number[]): number[] {
   return columns.map((column) => {
     let sum = 0
@@ -88,14 +88,14 @@ export function takeCapacity(
 
 /** Whether a node accepts VMs and has enough free capacity for the demand. */
 export function hasCapacity(
-  { closed, free }: FreeCapacity,
+  { closed: unavailableNodes, free: freeByResource }: FreeCapacity,
   node: number,
   needs: readonly number[],
 ): boolean {
-  if (closed[node] === 1) return false
+  if (unavailableNodes[node] === 1) return false
 
   for (let i = 0; i < needs.length; i++) {
-    if (needs[i]! > 0 && free[i]![node]! < needs[i]!) return false
+    if (needs[i]! > 0 && freeByResource[i]![node]! < needs[i]!) return false
   }
 
   return true
@@ -215,7 +215,8 @@ function bestFitNode(
   let leastSpare = Infinity
 
   const consider = (node: number) => {
-    if (displaced.mask && displaced.mask[node] !== 1) return
+    const isForbidden = displaced.mask && displaced.mask[node] !== 1
+    if (isForbidden) return
     if (!hasCapacity(freeCapacity, node, displaced.needs)) return
 
     let spare = 0
@@ -231,7 +232,8 @@ function bestFitNode(
   if (candidates) {
     for (const node of candidates) consider(node)
   } else {
-    for (let node = 0; node < freeCapacity.closed.length; node++) consider(node)
+    const nodeCount = freeCapacity.closed.length
+    for (let node = 0; node < nodeCount; node++) consider(node)
   }
 
   return best
@@ -248,7 +250,7 @@ function searchExhaustively(
 ): { nodes: Map<string, number> | undefined; exhausted: boolean } {
   const nodes = new Map<string, number>()
   const constrained = vms.filter(
-    ({ mask, dataNodes }) => mask !== undefined || dataNodes !== undefined,
+    ({ mask: allowedNodes, dataNodes }) => allowedNodes !== undefined || dataNodes !== undefined,
   )
 
   const unconstrained = constrained.length === 0
@@ -264,13 +266,16 @@ function searchExhaustively(
   function placeFrom(index: number): boolean {
     if (index === vms.length) return true
 
-    const { vm, mask, dataNodes, needs } = vms[index]!
+    const { vm, mask: allowedNodes, dataNodes, needs } = vms[index]!
     const tried = new Set<string>()
     // The nodes with the VM's data if it needs them, or else all nodes that its rules allow.
-    const candidates = dataNodes ?? (mask && allowedRows(mask)) ?? allNodes
+    const candidates = dataNodes ?? (allowedNodes && allowedRows(allowedNodes)) ?? allNodes
     for (const node of candidates) {
       if (--stepsLeft < 0) return false
-      if ((mask && mask[node] !== 1) || !hasCapacity(freeCapacity, node, needs)) continue
+
+      if ((allowedNodes && allowedNodes[node] !== 1) || !hasCapacity(freeCapacity, node, needs)) {
+        continue
+      }
 
       // If every VM may go anywhere, nodes with equal free capacity are interchangeable.
       const equivalenceKey = unconstrained

@@ -28,11 +28,13 @@ export function whyCannotRestart(
   const rule = forbiddenNode === undefined ? null : rules.vm(vm.name).whyNot?.(forbiddenNode)
   const because = rule ? `: ${rule}` : ''
 
-  if (allowedCount === 0 && forbiddenNode !== undefined) {
+  const rulesForbidAllSurvivors = allowedCount === 0 && forbiddenNode !== undefined
+  if (rulesForbidAllSurvivors) {
     return `its rules allow none of the ${plural(survivorCount, 'node')} left${because}`
   }
 
-  if (allowedWithDataCount < allowedCount) {
+  const isLimitedByLocality = allowedWithDataCount < allowedCount
+  if (isLimitedByLocality) {
     return `it requires local replicas, and no remaining node with them has capacity for its ${need}`
   }
 
@@ -47,11 +49,11 @@ export function whyCannotRestart(
 function firstForbidden(
   fleet: Fleet,
   vm: PlacedVm,
-  mask: Uint8Array,
+  allowedNodes: Uint8Array,
   lost: Uint8Array,
 ): number | undefined {
   for (let node = 0; node < fleet.nodeCount; node++) {
-    if (lost[node] !== 1 && mask[node] !== 1 && hasCapacity(fleet, vm, node)) return node
+    if (lost[node] !== 1 && allowedNodes[node] !== 1 && hasCapacity(fleet, vm, node)) return node
   }
 
   return undefined

@@ -28,14 +28,28 @@ export function whyImpossible(
     return `no remaining node ${verb} take ${unplaceable.vm.name}`
   }
 
+  return proveResourceShortage(fleet, freeCapacity, vms)
+}
+
+/**
+ * Looks for a single resource that cannot suffice for all the VMs, in total or because its free
+ * capacity is too fragmented. Returns the reason, or null.
+ */
+function proveResourceShortage(
+  fleet: Fleet,
+  freeCapacity: FreeCapacity,
+  vms: readonly DisplacedVm[],
+): string | null {
   for (const [index, column] of freeCapacity.columns.entries()) {
     const { name } = fleet.columns[column]!
     const needs = vms.map((displaced) => displaced.needs[index]!).filter((need) => need > 0)
     const totalNeed = needs.reduce((sum, need) => sum + need, 0)
-    if (totalNeed > totalFree(freeCapacity, index, 0)) {
+    const totalAvailable = totalFree(freeCapacity, index, 0)
+    if (totalNeed > totalAvailable) {
       return `the remaining nodes have too little ${name}`
     }
 
+    // For example, two nodes with 12 GiB free each have only two slots for three VMs of 8 GiB.
     for (const size of new Set(needs)) {
       const vmCount = needs.filter((need) => need >= size).length
       const slots = totalFree(freeCapacity, index, size)
@@ -56,10 +70,14 @@ function times(count: number): string {
  * Sums the free capacity of the resource at `index` over the nodes that accept VMs. If `size` is
  * above 0, counts instead how many VMs of that size fit on those nodes.
  */
-function totalFree({ closed, free }: FreeCapacity, index: number, size: number): number {
+function totalFree(
+  { closed: unavailableNodes, free }: FreeCapacity,
+  index: number,
+  size: number,
+): number {
   let sum = 0
-  for (let node = 0; node < closed.length; node++) {
-    const available = closed[node] === 1 ? 0 : Math.max(0, free[index]![node]!)
+  for (let node = 0; node < unavailableNodes.length; node++) {
+    const available = unavailableNodes[node] === 1 ? 0 : Math.max(0, free[index]![node]!)
     sum += size > 0 ? Math.floor(available / size) : available
   }
 
@@ -72,16 +90,16 @@ function totalFree({ closed, free }: FreeCapacity, index: number, size: number):
  * since there may be very many.
  */
 function someCandidate(
-  { closed }: FreeCapacity,
+  { closed: unavailableNodes }: FreeCapacity,
   { mask, dataNodes }: DisplacedVm,
   matches: (node: number) => boolean,
 ): boolean {
   // Undefined if the VM is unrestricted, in which case all nodes are scanned.
   const rows = dataNodes ?? (mask && allowedRows(mask))
-  const count = rows?.length ?? closed.length
+  const count = rows?.length ?? unavailableNodes.length
   for (let index = 0; index < count; index++) {
     const node = rows?.[index] ?? index
-    if (closed[node] !== 1 && maskAllows(mask, node) && matches(node)) return true
+    if (unavailableNodes[node] !== 1 && maskAllows(mask, node) && matches(node)) return true
   }
 
   return false

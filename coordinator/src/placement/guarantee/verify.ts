@@ -39,37 +39,41 @@ export function verifyLoss(
   rules: PlacedRules,
   lossLabel: string,
   losses = 1,
-  { mostSets, share = 1 }: VerifyOptions = {},
+  { mostSets, share: budgetShare = 1 }: VerifyOptions = {},
 ): LossProof {
   const domains = createDomains(fleet, rules, lossLabel)
-  const { list } = domains
-  const domainsPerSet = Math.min(losses, list.length)
-  const maxSets = mostSets ?? affordableSets(domains, domainsPerSet, share)
-  const sets = binomial(list.length, domainsPerSet)
+  const { list: allDomains } = domains
+  const domainsPerSet = Math.min(losses, allDomains.length)
+  const maxSets = mostSets ?? affordableSets(domains, domainsPerSet, budgetShare)
+  const possibleSetCount = binomial(allDomains.length, domainsPerSet)
 
   // If there are too many sets to evaluate, combine only the domains with the most VMs.
-  let candidateCount = list.length
+  let candidateCount = allDomains.length
   while (candidateCount > domainsPerSet && binomial(candidateCount, domainsPerSet) > maxSets) {
     candidateCount--
   }
 
-  const heaviest =
-    candidateCount < list.length ? heaviestOf(list, candidateCount) : [...list.keys()]
+  const candidateDomains =
+    candidateCount < allDomains.length
+      ? heaviestOf(allDomains, candidateCount)
+      : [...allDomains.keys()]
 
   // One mask of lost nodes serves all sets: each marks its nodes, and resets them afterward.
-  const mask = lostNodeMask(fleet, rules, [])
-  const checks = (domainsPerSet > 0 ? combinations(heaviest, domainsPerSet) : []).map((set) => {
-    const lost = set.map((index) => list[index]!)
-    const loss = combinedDomainLoss(domains, lost)
+  const lostNodes = lostNodeMask(fleet, rules, [])
+  const checks = (domainsPerSet > 0 ? combinations(candidateDomains, domainsPerSet) : []).map(
+    (set) => {
+      const lost = set.map((index) => allDomains[index]!)
+      const loss = combinedDomainLoss(domains, lost)
 
-    for (const node of loss.nodes) mask[node] = 1
-    const verdict = evaluateLoss(fleet, rules, loss, mask)
-    for (const node of loss.nodes) mask[node] = rules.offline?.[node] ?? 0
+      for (const node of loss.nodes) lostNodes[node] = 1
+      const verdict = evaluateLoss(fleet, rules, loss, lostNodes)
+      for (const node of loss.nodes) lostNodes[node] = rules.offline?.[node] ?? 0
 
-    return { ...verdict, domains: lost.map(({ value }) => value) }
-  })
+      return { ...verdict, domains: lost.map(({ value }) => value) }
+    },
+  )
 
-  return { checks, sets }
+  return { checks, sets: possibleSetCount }
 }
 
 /** Limits on the number of sets, and on the total work of evaluating them: about a second. */

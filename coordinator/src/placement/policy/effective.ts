@@ -79,6 +79,7 @@ export function mergePolicies(
     guarantees: strictest(policies.flatMap(({ guarantees }) => guarantees)),
     cpuOvercommitPercent: narrowestValue('cpuOvercommitPercent') ?? DEFAULT_CPU_OVERCOMMIT_PERCENT,
     minFreeDataPercent: narrowestValue('minFreeDataPercent') ?? DEFAULT_MIN_FREE_DATA_PERCENT,
+    // Thick pools follow the same setting, but default to 0, as they are never overprovisioned.
     minFreeThickPercent: narrowestValue('minFreeDataPercent') ?? 0,
     minFreeMetadataPercent:
       narrowestValue('minFreeMetadataPercent') ?? DEFAULT_MIN_FREE_METADATA_PERCENT,

@@ -103,10 +103,10 @@ function canMoveVolume(state: StateView, volume: Volume): boolean {
     status.move === undefined &&
     ![...state.nodeIndex.snapshotsOf(volume.meta.name)].some(isSnapshotPending) &&
     status.actualSizeBytes === spec.sizeBytes &&
-    diskful.every(
-      ({ drbdNodeId, node, phase }) =>
-        phase === 'Ready' && (drbdNodeId !== undefined || canMoveOffline(state, volume, node)),
-    )
+    diskful.every(({ drbdNodeId, node, phase }) => {
+      const usesDrbd = drbdNodeId !== undefined
+      return phase === 'Ready' && (usesDrbd || canMoveOffline(state, volume, node))
+    })
   )
 }
 

@@ -57,6 +57,8 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const initialFleet = withImmovablePinned(view)
   const fleet = initialFleet.clone()
   const nodes = participatingNodes(view, request.labelSelector)
+
+  // A budget of 0 means that any amount of data may be copied.
   const budgetBytes = request.budgetBytes || Number.POSITIVE_INFINITY
   const { maximumMoves, migrationTargets: targets, objective, seed } = request
   const loads = new Map(Object.entries(request.loads ?? {}))
@@ -68,6 +70,7 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   // migration targets allows only VM migrations, so it gets no repairs.
   const repairs = targets ? [] : planRepairs(view, fleet, { budgetBytes, maximumMoves, nodes })
   const repairBytes = repairs.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0)
+  const hasMovesLeft = repairs.length < maximumMoves
 
   // Improve the objective with the moves and bytes that the repairs have left over.
   const { after, before, moves } = planRebalance(fleet, rules, {
@@ -75,8 +78,7 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
     nodes,
     seed,
     maximumMoves: maximumMoves - repairs.length,
-    evaluations:
-      repairs.length < maximumMoves ? evaluationsFor(fleet.vms.size + fleet.volumes.size) : 0,
+    evaluations: hasMovesLeft ? evaluationsFor(fleet.vms.size + fleet.volumes.size) : 0,
     ...(targets && searchOptionsFor(targets)),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - repairBytes }),
   })
@@ -96,9 +98,8 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
     copiedBytes,
     imbalanceBefore: before.score,
     imbalanceAfter: after.score,
-    summary: [...(repairs.length > 0 ? [repairsText(repairs.length)] : []), searchSummary].join(
-      '; ',
-    ),
+    summary:
+      repairs.length > 0 ? `${repairsText(repairs.length)}; ${searchSummary}` : searchSummary,
     resourceVersion: state.revision,
   }
 }
@@ -248,8 +249,9 @@ function memoryShare({ columns }: Fleet): (node: number) => number {
 }
 
 /**
- * Numbers of the earlier moves that must finish first: those that free capacity on the target node,
- * and those of the same resource, or of a VM and its data.
+ * The sequence numbers of the earlier moves that must finish before this move starts: moves away
+ * from its target node, which free capacity there, and moves of a related subject. Subjects are
+ * related if they are the same, or if one is a VM and the other is a volume of that VM.
  */
 function prerequisiteMoves(
   state: StateView,

@@ -24,8 +24,10 @@ export function decideUpdateRequest(
   const after = written.find(({ id }) => id === name)?.value ?? before
 
   const notes = cloudInitWarnings(before, after)
-  const { hold } = vmRunState(state, after)
-  if (hold && (runPolicy || spec)) notes.push(`the VM cannot run yet: ${hold.message}`)
+  const { hold: startBlocker } = vmRunState(state, after)
+  if (startBlocker && (runPolicy || spec)) {
+    notes.push(`the VM cannot run yet: ${startBlocker.message}`)
+  }
 
   return { writes, outcome: notes.length > 0 ? { ...outcome, notes } : outcome }
 }

@@ -58,10 +58,7 @@ export function decideUpdateVirtualMachine(
   }
 
   const kubernetes = kubernetesOwnerAfterUpdate(before, command)
-  const labels: Record<string, string> = { ...before.meta.labels, ...command.setLabels }
-  for (const key of command.removeLabels) delete labels[key]
-  checkLabels(labels)
-
+  const labels = labelsAfterUpdate(before, command)
   const spec = changedSpec(state, before, command)
   const needsNewNode = before.status.node === '' && needsPlacement(spec)
   if (needsNewNode) requireStartableVolumes(state, name, spec)
@@ -84,6 +81,7 @@ export function decideUpdateVirtualMachine(
     spec,
     status: {
       ...statusForRunPolicy(before, spec),
+      // A resized VM keeps its reservation of the resources that its running guest still uses.
       ...heldAfterResize(before, spec.compute),
       disks: diskStatuses(spec, before.status),
       interfaces: withGuestAddresses(
@@ -95,19 +93,11 @@ export function decideUpdateVirtualMachine(
 
   checkRules(state, vm.meta, demandOfVm(vm))
 
+  // Undefined if the update needs no new placement. An empty node means that the VM does not fit.
   const placement = placementFor(state, before, vm, command.dryRun === true)
   if (placement?.node === '') throw notPlaceable(placement.report)
 
-  const reserved = reservationWithGuest(before, placement?.reserved)
-  let next: VirtualMachine
-  if (placement) {
-    next = withPlacement(state, vm, { ...placement, reserved }, stamp.now)
-  } else if (keepsCurrentNode(vm, command)) {
-    next = withDerivedStatus(state, vm, stamp.now)
-  } else {
-    next = withoutPlacement(state, vm, stamp.now)
-  }
-
+  const next = withNodeAfterUpdate(state, before, vm, placement, command)
   draft.put('virtualMachine', name, next)
 
   if (command.spec) {
@@ -122,6 +112,40 @@ export function decideUpdateVirtualMachine(
     name,
     ...(placement && { report: recordVmPlacementWarnings(draft, next, placement) }),
   })
+}
+
+/** The VM's labels with the command's additions and removals. Raises if they are invalid. */
+function labelsAfterUpdate(
+  before: VirtualMachine,
+  command: CommandOf<'UpdateVirtualMachine'>,
+): Record<string, string> {
+  const labels: Record<string, string> = { ...before.meta.labels, ...command.setLabels }
+  for (const key of command.removeLabels) delete labels[key]
+  checkLabels(labels)
+  return labels
+}
+
+/**
+ * Gives the updated `vm` its new `placement`, if there is one. Otherwise the VM either keeps its
+ * node or, once halted, releases it.
+ */
+function withNodeAfterUpdate(
+  state: StateView,
+  before: VirtualMachine,
+  vm: VirtualMachine,
+  placement: VmPlacement | undefined,
+  command: CommandOf<'UpdateVirtualMachine'>,
+): VirtualMachine {
+  const { now } = command.stamp
+  if (placement) {
+    // The reservation must also cover the resources that a running guest still uses.
+    const reserved = reservationWithGuest(before, placement.reserved)
+    return withPlacement(state, vm, { ...placement, reserved }, now)
+  }
+
+  return keepsCurrentNode(vm, command)
+    ? withDerivedStatus(state, vm, now)
+    : withoutPlacement(state, vm, now)
 }
 
 /** Raises if a running operation on one of the VM's volumes does not allow the VM to start. */
@@ -159,13 +183,16 @@ function kubernetesOwnerAfterUpdate(
   { meta }: VirtualMachine,
   { kubernetes, runPolicy, spec, stamp }: CommandOf<'UpdateVirtualMachine'>,
 ): KubernetesObject | undefined {
-  if (!spec && !runPolicy && !kubernetes) return meta.kubernetes
+  const changesOnlyLabels = !spec && !runPolicy && !kubernetes
+  if (changesOnlyLabels) return meta.kubernetes
 
   refuseKubernetesOwned('VM', meta, stamp, 'edit')
   if (meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', meta.name)
 
   if (!kubernetes) return meta.kubernetes
-  return kubernetes.name === '' ? undefined : kubernetes
+
+  const removesOwner = kubernetes.name === ''
+  return removesOwner ? undefined : kubernetes
 }
 
 function checkResourceVersion({ meta }: VirtualMachine, expected: number): void {
@@ -203,12 +230,7 @@ function changedSpec(
       : completeDisks(state, { ...spec, disks: [disk] }).disks,
   )
 
-  // Keep `installGuestAgent` if the request omits it, so that older clients do not undo an opt-out.
-  const installGuestAgent = before.spec.cloudInit?.installGuestAgent
-  const cloudInit = spec.cloudInit &&
-    installGuestAgent !== undefined && { installGuestAgent, ...spec.cloudInit }
-
-  const completed = { ...spec, disks, ...(cloudInit && { cloudInit }) }
+  const completed = withGuestAgentChoiceKept({ ...spec, disks }, before.spec)
   const currentVolumes = new Set(before.spec.disks.map(volumeOf))
   for (const disk of completed.disks) refuseNewVolume(state, before, disk)
 
@@ -221,10 +243,26 @@ function changedSpec(
   return completed
 }
 
+/**
+ * Copies `installGuestAgent` from the `stored` spec if the `requested` cloud-init data omits it, so
+ * that an older client, which does not know the field, does not undo an opt-out.
+ */
+function withGuestAgentChoiceKept(
+  requested: VirtualMachineSpec,
+  stored: VirtualMachineSpec,
+): VirtualMachineSpec {
+  const installGuestAgent = stored.cloudInit?.installGuestAgent
+  if (!requested.cloudInit || installGuestAgent === undefined) return requested
+
+  return { ...requested, cloudInit: { installGuestAgent, ...requested.cloudInit } }
+}
+
 /** Whether a disk names an existing volume, or one that was created with the VM. */
 function usesExistingVolume({ spec }: VirtualMachine, disk: VirtualMachineDisk): boolean {
   if (disk.source.type === 'Volume') return true
 
+  // The stored spec still lists a volume that was created with the VM as 'NewVolume'. Look for an
+  // identical entry, ignoring the `keep` flag, which an update may change.
   const requested = disk.source.newVolume
   return spec.disks.some(
     ({ source }) =>
@@ -282,11 +320,11 @@ function placementFor(
   vm: VmRecord,
   explain: boolean,
 ): VmPlacement | undefined {
-  // A clone whose disks are still moving is placed when they arrive. Only check that it would fit.
+  // Only a clone whose disks are still moving to its node has a `relocation`. The clone is placed
+  // when they arrive, so for now only check that it would fit there.
   if (vm.relocation) {
-    if (needsPlacement(vm.spec) && !needsPlacement(before.spec)) {
-      requireCapacityOn(state, vm, vm.relocation.node)
-    }
+    const isStarting = needsPlacement(vm.spec) && !needsPlacement(before.spec)
+    if (isStarting) requireCapacityOn(state, vm, vm.relocation.node)
 
     return undefined
   }
@@ -294,17 +332,31 @@ function placementFor(
   const { lastNode = '', node } = before.status
   if (!needsPlacement(vm.spec) || vm.meta.deletionRequestedAt !== undefined) return undefined
 
-  if (node !== '') {
-    if (sameData(vm.spec.compute, before.spec.compute)) return undefined
+  const isPlaced = node !== ''
+  if (isPlaced) {
+    const isResized = !sameData(vm.spec.compute, before.spec.compute)
+    if (!isResized) return undefined
 
     requireNoConflict(state, `vm/${before.meta.name}`, 'resize', 'cannot be resized')
     return placeExistingVm(state, vm, { nodes: [node] }, explain)
   }
 
-  const { nodes } = vm.spec.rules
-  if (state.nodes.has(lastNode) && (nodes.length === 0 || nodes.includes(lastNode))) {
+  return placePreferringLastNode(state, vm, lastNode, explain)
+}
+
+/** Places a starting VM on its last node if it is allowed and fits there, or else on any node. */
+function placePreferringLastNode(
+  state: StateView,
+  vm: VmRecord,
+  lastNode: string,
+  explain: boolean,
+): VmPlacement {
+  const { nodes: allowedNodes } = vm.spec.rules
+  const isLastNodeAllowed = allowedNodes.length === 0 || allowedNodes.includes(lastNode)
+  if (state.nodes.has(lastNode) && isLastNodeAllowed) {
     const onLastNode = placeExistingVm(state, vm, { nodes: [lastNode] }, explain)
-    if (onLastNode.node !== '') return onLastNode
+    const fits = onLastNode.node !== ''
+    if (fits) return onLastNode
   }
 
   return placeExistingVm(state, vm, {}, explain)
@@ -321,14 +373,17 @@ function requireCapacityOn(state: StateView, vm: VmRecord, node: string): void {
   if (placement.node === '') throw notPlaceable(placement.report)
 }
 
+/** Records one event for an update: the VM was placed, halted, is stopping, or just changed. */
 function emitUpdateEvent(draft: Draft, before: VirtualMachine, after: VirtualMachine): void {
   const subject = `vm/${after.meta.name}`
   const { node } = after.status
-  if (before.status.node === '' && node !== '') {
+  const wasPlaced = before.status.node !== ''
+  const isPlaced = node !== ''
+  if (!wasPlaced && isPlaced) {
     return draft.event('Normal', 'VirtualMachinePlaced', subject, `placed on ${node}`)
   }
 
-  if (before.status.node !== '' && node === '') {
+  if (wasPlaced && !isPlaced) {
     return emitHaltedEvent(draft, subject, before.status.node)
   }
 

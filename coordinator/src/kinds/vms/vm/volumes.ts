@@ -80,25 +80,29 @@ export function checkAttachable(
       }
     }
 
-    if (!state.nodeIndex.vmsOf(name).has(vmName)) {
+    const isAlreadyAttached = state.nodeIndex.vmsOf(name).has(vmName)
+    if (!isAlreadyAttached) {
       requireNoConflict(state, `volume/${name}`, 'add-disk', `cannot be attached to VM "${vmName}"`)
     }
 
-    if (disk.readOnly) continue
+    if (!disk.readOnly) refuseOtherWriter(state, name, vmName)
+  }
+}
 
-    const writer = [...state.nodeIndex.vmsOf(name)].sort().find((other) => {
-      if (other === vmName) return false
+/** Raises FAILED_PRECONDITION if a VM other than `vmName` has the named volume read-write. */
+function refuseOtherWriter(state: StateView, name: string, vmName: string): void {
+  const writer = [...state.nodeIndex.vmsOf(name)].sort().find((other) => {
+    if (other === vmName) return false
 
-      const otherDisks = state.virtualMachines.get(other)!.spec.disks
-      return otherDisks.some((otherDisk) => volumeOf(otherDisk) === name && !otherDisk.readOnly)
-    })
-    if (writer !== undefined) {
-      throw new KeelsonError(
-        'FAILED_PRECONDITION',
-        `volume "${name}" is attached read-write to VM "${writer}"`,
-        { reason: 'in-use', details: ['only one VM can write to a volume'] },
-      )
-    }
+    const otherDisks = state.virtualMachines.get(other)!.spec.disks
+    return otherDisks.some((otherDisk) => volumeOf(otherDisk) === name && !otherDisk.readOnly)
+  })
+  if (writer !== undefined) {
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `volume "${name}" is attached read-write to VM "${writer}"`,
+      { reason: 'in-use', details: ['only one VM can write to a volume'] },
+    )
   }
 }
 
