@@ -284,7 +284,7 @@ it('refuses changes to an app that its Kubernetes operator cannot carry out', as
   }
 })
 
-it('deletes the topics of a Kafka app without their operator', async () => {
+it('deleting a Kafka app deletes its topics, even if no topic operator runs to remove their finalizers', async () => {
   const topic = `${collections.get('kafka.strimzi.io/v1beta2 KafkaTopic')}/kafka-fixed-t`
   await untilExists(topic)
   await ask('PATCH', topic, { metadata: { finalizers: ['strimzi.io/topic-operator'] } })

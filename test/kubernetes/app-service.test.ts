@@ -94,7 +94,7 @@ it("reports an app's status and objects", async () => {
   })
 })
 
-it('updates an app only at the expected generation', async () => {
+it('refuses to update an app that was modified after the client read its generation', async () => {
   const { app } = await admin('GetApp', { ...DB, withSpec: true })
 
   const change = (replicas: number) => {

@@ -237,7 +237,7 @@ it('evicts the pods of a drained node, and admits new pods after its return', as
   await shows(/^$/, ...isClosed)
 })
 
-it('releases the pods of a lost node as soon as it is confirmed off', async () => {
+it('taints a lost node as out of service, which releases its pods, as soon as "node confirm-off" is run', async () => {
   const taints = ['get', 'node', NODE, '--output', 'jsonpath={.spec.taints}']
   const { spec, ...pod } = podWith('web', 'again')
   await kubernetes.apply({ ...pod, spec: { ...spec, nodeName: NODE } })

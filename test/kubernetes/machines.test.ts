@@ -273,7 +273,7 @@ it("shows KubeVirt's refusals and a paused guest in the VMInstance", async () =>
   await shows(/^$/, 'get', 'nodes', '-l', `vm.keelson.io/${record}`, '-o', 'name')
 })
 
-it('explains a lack of capacity with figures', async () => {
+it('a VMInstance that is too large for every node reports its size and how many nodes were checked', async () => {
   const resources = { cpu: 64, sockets: 8, memory: '8Ti' }
   await applied('VMInstance', 'huge', { resources })
   await shows(
@@ -313,7 +313,7 @@ it('reserves capacity for VMs that are created directly in KubeVirt', async () =
 
 tenantVmTests(() => driver)
 
-it('copies a disk, and says which image is missing', async () => {
+it('a VMDisk can be copied from another disk, and a VMDisk whose source image is missing reports that image', async () => {
   await applied('VMDisk', 'copy', { source: { disk: { name: 'data' } }, storage: '2Gi' })
   await shows(/^copy +2Gi +replicated +True /m, 'get', 'vmdisks', ...IN)
   await applied('VMDisk', 'lost', { source: { image: { name: 'nothing' } } })
@@ -377,7 +377,7 @@ it("runs VMs that were created through Keelson's own API", async () => {
   await shows(/^((?!plain).)*$/s, 'get', 'persistentvolumeclaims,persistentvolumes', ...IN)
 })
 
-it('leaves a VM to libvirt if the cluster setting chose libvirt for it, even after the setting changes', async () => {
+it("a VM created while the cluster's VM engine was libvirt stays on libvirt after the setting switches to KubeVirt", async () => {
   const engine = async (...args: string[]) =>
     (await keelson('cluster', 'vm-engine', ...args, '-o', 'json')).json().status
 

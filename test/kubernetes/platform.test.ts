@@ -65,7 +65,7 @@ beforeAll(async () => {
 })
 afterAll(() => driver?.[Symbol.asyncDispose]())
 
-it('follows the settings for the root domain and the default StorageClass', async () => {
+it("updates the root tenant's domain and the default StorageClass when the keelson-apps ConfigMap changes", async () => {
   for (const [rootHost, defaultStorageClass] of [
     ['example.org', 'replicated'],
     ['example.net', 'local'],

@@ -51,7 +51,7 @@ it('attaches a terminal to the serial console, and restores its mode on detach',
   await expect.poll(shown).toMatch(/ended with 0\r\n icanon/)
 })
 
-it('lets a later client take over the console, even from a pipe', async () => {
+it('a second "vm console" takes the console over from the first, even if its input is a pipe', async () => {
   const { shown } = sitDown('vm console web')
   await expect.poll(shown).toContain('Connected')
 
@@ -66,7 +66,7 @@ it('lets a later client take over the console, even from a pipe', async () => {
   await expect.poll(shown).toMatch(/another client has taken over .*ended with 6\r\n icanon/s)
 })
 
-it('serves the display to a VNC viewer on a private socket, also while a second command starts', async () => {
+it('"vm vnc" serves the display on a private socket, and starting a second "vm vnc" does not disconnect the viewer', async () => {
   const path = join(cluster.directory, 'web.vnc')
   const { shown, type } = sitDown(`vm vnc web --socket ${path}`)
   await expect.poll(shown).toContain(`is available at ${path}`)

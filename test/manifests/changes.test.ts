@@ -89,7 +89,7 @@ tenant: {meta: {name: lab}, spec: {nodeSelector: topology.kubernetes.io/rack=rac
     expect(await cluster.run('apply', manifest, token)).toEqual(tried)
   })
 
-  it('keeps the MAC and IPv6 address when an IPv4 address passes to another VM', async () => {
+  it("keeps a VM's MAC and IPv6 address when the VM takes over the IPv4 address of another VM", async () => {
     await cluster.ok(`vm create new ${SMALL} --network lan=10.1.0.50`)
     await cluster.ok(`vm create old ${SMALL} --network lan=10.1.0.51,52:54:00:00:00:01`)
     const [before] = (await cluster.show('vm', 'new')).status.interfaces
@@ -208,7 +208,7 @@ virtualMachine:
 })
 
 describe('a repeated create request', () => {
-  it('returns the same object for the same tenant only', async () => {
+  it('creates no duplicate within one tenant, but creates a separate object for another tenant', async () => {
     for (const line of [
       'security-group create twice --in tcp:22',
       'network create twice --subnet 10.7.0.0/24',

@@ -58,7 +58,7 @@ it('lets a viewer of a tenant export and diff its own resources', async () => {
   )
 })
 
-it('refuses to change an image', async () => {
+it('"keelson apply" refuses to change the URL of an existing image', async () => {
   const refused = await source.run('apply', MANIFEST.replace('os.qcow2', 'other.qcow2'))
   expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('spec.url') })
 })

@@ -52,7 +52,7 @@ it('prints the routes for the upstream router, until BGP announces them', async 
     .toMatch(/BGP speakers:\n.*\n(.* yes.*\n){3}/)
 })
 
-it('"floating-ip list" omits floating IPs that are defined in a router from its name and JSON output', async () => {
+it('"floating-ip list" with -o name or -o json omits floating IPs that are defined inside a router', async () => {
   expect(await cluster.ok('floating-ip list -o name')).toBe('')
   expect(JSON.parse(await cluster.ok('floating-ip list -o json')).floatingIps).toEqual([])
 })

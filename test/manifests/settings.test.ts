@@ -61,7 +61,7 @@ it("applies a manifest's settings before its resources, and resets a setting who
   expect(await exported()).toBeUndefined()
 })
 
-it('applying an export restores settings that are stored together in one record', async () => {
+it('applying exported settings restores every value after a reset, also values that share one stored record', async () => {
   const values = {
     'node.offline-after': '20s',
     'replication.heal': 'off',

@@ -59,7 +59,7 @@ it('applies one manifest in which two tenants use the same resource names', asyn
   expect((await cluster.run('apply --tenant red', file)).stderr).toContain('both "blue" and "red"')
 })
 
-it("creates resources of the same names with the CLI, both with a tenant's token and with --tenant", async () => {
+it('two tenants can create resources of the same names with the CLI, one with its token and the other through --tenant', async () => {
   const token = await tokenOf('shop')
   for (const line of [
     'network create lan --subnet 10.1.0.0/24',

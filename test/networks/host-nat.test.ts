@@ -190,12 +190,12 @@ it('restores a deleted tc filter', async () => {
   await expect.poll(() => onNode('tc filter show dev keelson-nat ingress')).toContain('bytecode')
 })
 
-it('lets the administrator save and load the whole ruleset', async () => {
+it('NAT still forwards after an administrator saves, flushes and reloads the whole nftables ruleset', async () => {
   await onNode('saved=$(nft list ruleset); echo "flush ruleset; $saved" | nft -f -')
   await untilForwarding()
 })
 
-it('applies an exception from the rules file', async () => {
+it("lets a guest reach the node once the firewall rules file has an exception for the node's address", async () => {
   const exceptions = `insert rule netdev keelson-nat from_vms ip daddr ${NODE} accept
     insert rule inet keelson-nat input ip daddr ${NODE} accept\n`
 

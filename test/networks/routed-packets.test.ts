@@ -252,7 +252,7 @@ it('tells outside senders the MTU of the network', async () => {
   await expect.poll(largestPacket).toContain('mtu 1442')
 })
 
-it('forwards a routed floating IP, and load balancers of both families', async () => {
+it('forwards outside traffic to a routed floating IP, and to IPv4 and IPv6 load balancers', async () => {
   const spec = { network: 'public', address: '', virtualMachine: 'web' }
   world.run('CreateFloatingIp', 'www', { name: 'www', labels: {}, spec })
 
@@ -396,7 +396,7 @@ it('carries traffic after the gateway node, its BGP speaker and all coordinators
   startSpeaker(survivor)
 })
 
-it('finds an upstream router that was replaced', async () => {
+it("a guest still reaches the outside after the upstream router's MAC address changes", async () => {
   await upstream.router.run(
     'sh',
     '-ec',

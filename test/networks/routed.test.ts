@@ -197,7 +197,7 @@ describe('a routed prefix', () => {
     expect(() => world.network('lan', LAN)).toThrow('until the agents of all nodes are upgraded')
   })
 
-  it('keeps VMs off a node whose agent was downgraded', () => {
+  it('prevents VMs of its network from being placed on a node whose agent was downgraded', () => {
     world.network('lan', LAN)
     world.hello(SECOND, [])
     expect(() => world.vm('web', SECOND, ['lan'])).toThrow('cannot be placed')
@@ -242,7 +242,7 @@ describe('static routes', () => {
     )
   })
 
-  it('let their address ranges send out through the gateway only if SNAT hides those addresses', () => {
+  it("allow outbound traffic from a route's destination range only if the gateway applies SNAT to it", () => {
     const routes = ['10.9.0.0/16', 'fd00:9::/64'].map((destination) => ({
       destination,
       virtualMachine: 'vpn',

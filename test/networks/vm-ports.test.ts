@@ -6,7 +6,7 @@ import { createTestSwitch } from '../../agent/src/networks/bridges/switch-fixtur
 import { tapDeviceName } from '../../agent/src/vms/libvirt/index.ts'
 import { openVmSwitchPorts } from '../../agent/src/vms/ports.ts'
 
-it("forwards a VM's packets after a restart has replaced its link", async () => {
+it("Open vSwitch forwards a VM's packets after a restart has recreated the VM's network device", async () => {
   const ovs = await createTestSwitch()
   onTestFinished(() => ovs.stop())
   await ovs.start('server')

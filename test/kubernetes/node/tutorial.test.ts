@@ -59,7 +59,7 @@ it('deploys three coordinators, each with a working CLI context', async () => {
   }
 })
 
-it("enrolls the node, and creates pools only outside the agent's container", async () => {
+it("enrolls the node, and refuses a file pool whose directory is inside the agent's container", async () => {
   await sh(tutorial.next('join-token create'))
   await waitForAgent(node)
 

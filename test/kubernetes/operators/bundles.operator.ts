@@ -125,14 +125,14 @@ function installation(): void {
 }
 
 function failures(): void {
-  it('names an invalid value of a component, which keeps serving and later recovers', async () => {
+  it('a bundle component with an invalid Helm value reports that value, and keeps serving until it is corrected', async () => {
     await apply('--no-wait', await valuesFlag('cert-manager', { replicaCount: 'two' }))
     await expect.poll(() => statusOf('cert-manager'), POLL).toMatch(/^failed: .*replicaCount/)
     await expectIssuedCertificate('second')
     await apply(await valuesFlag('cert-manager', {}))
   })
 
-  it('names a chart that the mirror lacks, and ignores it once it is disabled', async () => {
+  it('a component whose chart is missing from the mirror fails "bundle apply" until the component is disabled', async () => {
     await apply('--no-wait', '--enable=metrics-server')
     await expect.poll(() => statusOf('metrics-server'), POLL).toMatch(/^failed: .*no chart name/)
 
@@ -144,14 +144,14 @@ function failures(): void {
     expect(stdout).toMatch(/^metrics-server +\S+ +left over/m)
   })
 
-  it('names a missing image, and installs the component with the corrected value', async () => {
+  it('a bundle component reports a container image that does not exist, and becomes ready once the tag is corrected', async () => {
     await apply('--no-wait', '--enable=redis-operator', await redisImage('typo'))
     await expect.poll(() => statusOf('redis-operator'), POLL).toMatch(/^failed: pod .*:typo/)
     await apply(await redisImage('v3.3.5'))
     expect(await statusOf('redis-operator')).toBe('ready: ')
   })
 
-  it('keeps a disabled component until the printed command removes it', async () => {
+  it('a disabled bundle component keeps running until the user runs the kubectl command that "bundle apply" prints', async () => {
     const deployments = () => list('/apis/apps/v1/namespaces/cozy-redis-operator/deployments')
     const { stdout } = await apply('--disable=redis-operator')
     expect(await deployments()).toMatchObject([{ status: { readyReplicas: 1 } }])

@@ -188,7 +188,7 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
   })
 
   // The node has no image of ingress-nginx, so no request is in flight.
-  it('moves the Ingress to Traefik, and keeps its Service', async () => {
+  it('an Ingress app answers at the same Service address after its controller is switched to Traefik', async () => {
     const address = await node.serviceAddress(NAMESPACE, 'ingress-controller')
     await addImage(node, TRAEFIK)
 

@@ -57,7 +57,7 @@ it('restores a full backup of thick LVM to thick LVM and ZFS', async () => {
   }
 })
 
-it("releases the thin pool's metadata snapshot only if a crashed agent reserved it", async () => {
+it("a backup releases a thin pool's metadata snapshot if a crashed agent left it, but not if another program holds it", async () => {
   const node = await createNode('LVM_THIN')
   const client = createClient(node, await createTarget('reserved'))
   const device = node.paths.pool.path.replaceAll('-', '--').replace('/', '-')

@@ -94,7 +94,7 @@ it('lets the old node rejoin without a reboot, and run the guest again', async (
   expect((await cluster.run('event', 'list')).stdout).not.toMatch(/SplitBrain|NodeRebooted/)
 })
 
-it('reports the VM as not ready and restarts it when only replication fails', async () => {
+it('reports a VM as not ready and fails it over when its node loses only its replication links', async () => {
   await recordAcknowledgements(partitioned)
   isolate(lab, partitioned.name)
 

@@ -71,7 +71,7 @@ it('activates no guest LVM or RAID after a reboot, before or after the agent sta
   expect(await n1.ok(ACTIVATED)).toBe('')
 })
 
-it("does not import a guest's zpool for a new pool of that name", async () => {
+it('creating a ZFS pool does not import a zpool of the same name that a guest has created inside a volume', async () => {
   await cluster.untilNode('n1', 'ONLINE')
   await ask('volume create inner --size 128MiB --replicas 1 --pool lvm')
   await n1.ok(
@@ -81,7 +81,7 @@ it("does not import a guest's zpool for a new pool of that name", async () => {
   await ask('volume delete inner')
 })
 
-it("still probes the node's own zvols", async () => {
+it('udev still probes zvols that belong to the node and not to Keelson', async () => {
   await n1.ok('zfs create -V 16M tank/own')
   await n1.waitFor('test -b /dev/zvol/tank/own && mkswap -L own /dev/zvol/tank/own')
   expect(await n1.waitFor('realpath -e /dev/disk/by-label/own')).toMatch(/^\/dev\/zd/)

@@ -59,13 +59,16 @@ describe('a volume group created from disks', () => {
     expect(await groups()).not.toContain(h.group)
     await driver.preparePool({ ...pool, wipe: true })
   })
-  itInFull('keeps its disks, also an idle one that may be wiped', async () => {
-    await driver.preparePool(pool)
-    const disks = h.disks.slice(1, 2)
-    const other = { ...pool, uid: 'pool-b', path: 'other', disks, wipe: true }
-    const refused = await expectError(driver.preparePool(other), { code: 'FAILED_PRECONDITION' })
-    expect(refused.details).toContain(`volume group ${h.group} is a pool of Keelson`)
-  })
+  itInFull(
+    'does not give up a disk to a second pool, even if the disk is idle and wiping is requested',
+    async () => {
+      await driver.preparePool(pool)
+      const disks = h.disks.slice(1, 2)
+      const other = { ...pool, uid: 'pool-b', path: 'other', disks, wipe: true }
+      const refused = await expectError(driver.preparePool(other), { code: 'FAILED_PRECONDITION' })
+      expect(refused.details).toContain(`volume group ${h.group} is a pool of Keelson`)
+    },
+  )
   itInFull('is refused if another of that name already exists', async () => {
     await driver.preparePool(pool)
     const message = `volume group ${h.group} already exists`
@@ -173,7 +176,7 @@ describe('the backing volume of a replicated device', () => {
 describeInFull('a thin pool', () => {
   withPool('LVM_THIN', 'made')
 
-  it('warns before it is full, fails writes when full, and recovers with more space', async () => {
+  it('a full thin pool fails writes and warns, and has free space again after a volume is removed', async () => {
     const { warnings } = await driver.preparePool(pool)
     expect(warnings.filter((text) => text.includes('thin pool'))).toEqual([])
 
@@ -197,7 +200,7 @@ describeInFull('a thin pool', () => {
 describeInFull('a pool that gets one more disk', () => {
   withPool('LVM_THIN', 'made')
 
-  it('grows its data and metadata space despite crashes, and frees the disk on removal', async () => {
+  it('grows in data and metadata space although the driver crashes, and releases the added disk when the pool is removed', async () => {
     const before = await driver.preparePool(pool)
     const volume = await driver.ensureVolume(pool, DATA)
     await h.write(volume, 0, TEXT)
@@ -232,7 +235,7 @@ describeInFull('a pool that gets one more disk', () => {
 describeInFull('volumes created concurrently', () => {
   withPool('LVM_THIN', 'made')
 
-  it('need one lvcreate each, and at most two other commands in total', async () => {
+  it('creating ten volumes at once runs one lvcreate for each, and at most two other commands in total', async () => {
     await driver.preparePool(pool)
     await h.toolsRun()
 
@@ -258,7 +261,7 @@ for (const kind of ['LVM', 'LVM_THIN'] as const) {
 function testCrashes(kind: 'LVM' | 'LVM_THIN'): void {
   withPool(kind, 'made')
 
-  it('repeating the interrupted driver call recovers from the crash', async () => {
+  it('a storage driver call that crashes after any step succeeds when it is repeated', async () => {
     const larger = { ...DATA, sizeBytes: 24 * MIB }
     const life: ((driver: StorageDriver) => Promise<unknown>)[] = [
       (driver) => driver.preparePool(pool),

@@ -69,13 +69,13 @@ describe('moves between thin LVM on n1 and ZFS on n2', () => {
     await keelson(`node restore ${from}`)
   })
 
-  it('rolls back a replica that lacks the snapshot from one that has it', async () => {
+  it('a snapshot rollback also restores the data of a replica that was added after the snapshot', async () => {
     await keelson('volume replica add mirrored --node n2')
     await keelson('snapshot rollback mirrored-old')
     expect(await checksum('n2', 'mirrored')).toBe(sums['mirrored-old'])
   })
 
-  it('moves to thick ZFS, thick LVM and back', async () => {
+  it('a volume keeps its data and snapshot through moves to thick ZFS, thick LVM and back', async () => {
     await createPool('n2', 'thick', 'ZFS', 'd2')
     await createPool('n1', 'thick', 'LVM', 'd2')
     await keelson('volume move plain --from n1 --pool thick')

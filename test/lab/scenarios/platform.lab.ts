@@ -280,7 +280,7 @@ function threeServers(): void {
     expect(await status()).toContain('Kubernetes control plane: yes')
   })
 
-  it('upgrades nodes whose recorded version is older, without restarting the database', async () => {
+  it('"platform upgrade" upgrades Kubernetes on outdated nodes without restarting the running database', async () => {
     const a = site.server('a')
     const pids = async () =>
       (
@@ -348,7 +348,7 @@ function threeServers(): void {
     expect(await kubectl('get nodes -o name')).toBe('node/b')
   })
 
-  it("deletes the pods' volumes only on explicit request", async () => {
+  it('"platform remove --delete-volumes" deletes the volumes provisioned for pods, but not a volume that was only bound later', async () => {
     for (const name of [`pvc-${crypto.randomUUID()}`, 'bound-later']) {
       await keelson(`volume create ${name} --size 16MiB --label csi.keelson.io/claim-name=${name}`)
     }

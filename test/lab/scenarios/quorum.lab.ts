@@ -172,7 +172,7 @@ describe('two replicas and a tiebreaker', () => {
     await cluster.untilVolume('pair', isEqual)
   })
 
-  it('need --force when the survivor rebooted and the primary is confirmed off', async () => {
+  it('need --force to attach on a replica that rebooted without quorum, even after the primary is confirmed off', async () => {
     const [user = '', survivor = ''] = diskfulNodes(await cluster.untilVolume('pair', isEqual))
     const sum = await readSum(host(user), 'pair')
     await host(survivor).powerCut()

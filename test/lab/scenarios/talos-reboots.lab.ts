@@ -98,7 +98,7 @@ it("moves the VM away before it reboots the VM's node", async () => {
   expect(shutdowns).toEqual(safely(node))
 })
 
-it('stops at an upgrade that Talos reverts, and upgrades all nodes in turn when repeated', async () => {
+it('"talos upgrade" stops if a node boots the old version again, and a second run upgrades all nodes in turn', async () => {
   const upgrade = `talos upgrade --image ${IMAGE} --yes`
   await expect.poll(() => keelson.ok(`${upgrade} --dry-run`)).toContain(IMAGE)
   talos.images.set(IMAGE, INSTALLED)

@@ -67,7 +67,7 @@ it('resyncs an unsent write from a node that was demoted before the agent starte
   expect(await readOnN2()).toBe(TEXT)
 })
 
-it('keeps an unsent write and asks for a manual repair if the other node has become primary', async () => {
+it('a write that DRBD never sent to the peer is kept for manual repair if the peer has since become primary', async () => {
   await lab.host('n1').ok('drbdsetup secondary 1000')
   await lab.host('n2').waitFor('drbdsetup primary 1001')
   await expect.poll(() => warnings.join()).toContain('needs a manual repair')
