@@ -63,12 +63,17 @@ function isCrowded({ state }: Draft, volume: Volume, group: GroupRule): boolean 
   return violatesConstraints(state, volume, { rules: { ...NO_RULES, groups: [group] } })
 }
 
-/** Whether a storage migration left the snapshot in pools that its volume's class rules out. */
+/**
+ * Whether the snapshot is stored in pools that the storage class of its volume (`source`) does not
+ * allow. That happens when the volume migrates to another class and leaves its snapshots behind.
+ */
 export function isLeftOutsideClass(state: StateView, snapshot: Snapshot, source: Volume): boolean {
   const current = dataReplicas(source)
   const [template] = current
   const { pool, storageClass } = source.spec
   if (!template || storageClass === '') return false
+
+  // A snapshot that is stored with a current replica was not left behind.
   if (current.some((replica) => hasSnapshotCopy(snapshot, replica))) return false
 
   // Check the class against an imaginary volume with a replica wherever the snapshot has a copy.

@@ -25,19 +25,22 @@ export function copiedSpec(
   snapshot: string,
   protection: VolumeSource['protection'] = protectionOf(state, source),
 ): { readonly spec: Volume['spec']; readonly notes: string[] } {
+  const namesClass = storageClass !== ''
+  const requestedSpec = namesClass
+    ? completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' })
+    : { ...source.spec, replicas: replicas || source.spec.replicas }
+
   const template: VolumeSource = {
-    spec:
-      storageClass === ''
-        ? { ...source.spec, replicas: replicas || source.spec.replicas }
-        : completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' }),
+    spec: requestedSpec,
     protection,
     // Naming the source's own class is no deliberate choice: the CSI driver always names a class.
-    isClassChosen: storageClass !== '' && storageClass !== source.spec.storageClass,
+    isClassChosen: namesClass && storageClass !== source.spec.storageClass,
   }
 
   const notes = new Set<string>()
   const { rules, ...spec } = copiedVolumeSpec(state, 'clone', template, notes, snapshot)
-  return { spec: rules && !isUnconstrained(rules) ? { ...spec, rules } : spec, notes: [...notes] }
+  const hasRules = rules !== undefined && !isUnconstrained(rules)
+  return { spec: hasRules ? { ...spec, rules } : spec, notes: [...notes] }
 }
 
 /**
@@ -64,9 +67,8 @@ export function specWithoutClass(
 }
 
 /**
- * Runs after the copy `name` has been placed. Drops an encryption requirement that served only for
- * its placement, and records `notes`, the protections that it has lost, as a warning event. The
- * event is for the users of clients that show no warnings, such as the CSI driver.
+ * Finishes the clone or restored volume `name` after its placement. `notes` lists the protections
+ * of `source` that the copy lacks, such as encryption or I/O limits.
  */
 export function recordProtection(
   draft: Draft,
@@ -74,8 +76,10 @@ export function recordProtection(
   source: Volume,
   notes: readonly string[],
 ): void {
+  // `spec.encrypted` may have been set only to steer the placement to encrypted pools.
   endEncryptionRequirement(draft, name, source.spec)
 
+  // Some clients, such as the CSI driver, do not show notes, so record them as an event too.
   if (notes.length > 0) {
     draft.event('Warning', 'CopyLessProtected', `volume/${name}`, notes.join('; '))
   }
@@ -112,7 +116,8 @@ export function resolveCopySize(
   source: string,
   copy: string,
 ): number {
-  if (requestedBytes === 0 || requestedBytes >= sourceBytes) return requestedBytes || sourceBytes
+  if (requestedBytes === 0) return sourceBytes
+  if (requestedBytes >= sourceBytes) return requestedBytes
 
   const problem = `${source} has ${formatSize(sourceBytes)}, ${copy} of ${formatSize(requestedBytes)} is too small`
   throw new KeelsonError('INVALID_ARGUMENT', problem)

@@ -27,6 +27,7 @@ export function releaseVolume(
   const message = whyDetachDeferred(draft.state, name, node, reason)
   if (message === undefined) return detachFrom(draft, name, node)
 
+  // Remember the pending detach as a condition, which `decideFinishDetaches` acts on later.
   const condition = { type: DETACHING_FROM + node, status: 'True', reason, message } as const
   const conditions = setCondition(volume.status.conditions, condition, draft.stamp.now)
   if (conditions !== volume.status.conditions) putVolume(draft, withStatus(volume, { conditions }))
@@ -65,6 +66,7 @@ export function decideFinishDetaches(
 ): Decision {
   const draft = createDraft(state, stamp)
   for (const name of volumes) {
+    // A pending detach is stored as a condition whose type is DETACHING_FROM plus the node's name.
     for (const { reason, type } of state.volumes.get(name)?.status.conditions ?? []) {
       if (!type.startsWith(DETACHING_FROM)) continue
 

@@ -20,21 +20,9 @@ export function requireUnused(
   volume: Volume,
   { force, node }: Pick<CommandOf<'AttachVolume'>, 'force' | 'node'>,
 ): readonly string[] {
-  const { attachments = [], discardingNode, replicas } = volume.status
+  const { attachments = [], discardingNode: splitBrainVictim } = volume.status
   const attachedNodes = attachments.map((attachment) => attachment.node)
-
-  // A replica that was removed while its node was offline can still show the role Primary from its
-  // last report. Ignore that, unless the node is still listed as a writer.
-  const isRetired = (replica: Replica): boolean =>
-    replica.phase === 'Deleting' &&
-    !isOnline(state, replica.node) &&
-    !findWriter(volume, replica.node)
-
-  const usedReplicas = replicas.filter(
-    (replica) => isUsedOn(volume, replica.node) && !isRetired(replica),
-  )
-
-  const writers = new Set([...attachedNodes, ...usedReplicas.map((replica) => replica.node)])
+  const writers = new Set([...attachedNodes, ...nodesUsingReplicas(state, volume)])
   writers.delete(node)
 
   const fencedWriters: string[] = []
@@ -43,11 +31,11 @@ export function requireUnused(
       refuseUsed(volume, writer, attachedNodes.includes(writer))
     }
 
-    // The writer is offline. It is harmless if its changes are already being discarded, or if it
-    // has lost quorum and a peer has all of its writes.
-    if (writer === discardingNode || (!force && areWritesReplicated(state, volume, writer))) {
-      continue
-    }
+    // An offline writer needs no fencing if its changes are already being discarded.
+    if (writer === splitBrainVictim) continue
+
+    // Nor does it if it has lost quorum and a peer has all of its writes.
+    if (!force && areWritesReplicated(state, volume, writer)) continue
 
     if (!force && !isConfirmedOff(state, volume, writer)) {
       refuseUnreachableWriter(state, volume, writer, 'was last used')
@@ -57,6 +45,20 @@ export function requireUnused(
   }
 
   return fencedWriters
+}
+
+/** The nodes that use their replica of the volume, or may still use it. */
+function nodesUsingReplicas(state: StateView, volume: Volume): readonly string[] {
+  // A replica that was removed while its node was offline can still show the role Primary from its
+  // last report. Ignore that, unless the node is still listed as a writer.
+  const isRetired = (replica: Replica): boolean =>
+    replica.phase === 'Deleting' &&
+    !isOnline(state, replica.node) &&
+    !findWriter(volume, replica.node)
+
+  return volume.status.replicas
+    .filter((replica) => isUsedOn(volume, replica.node) && !isRetired(replica))
+    .map((replica) => replica.node)
 }
 
 /** Raises FAILED_PRECONDITION because the node `writer` is attached, or is still detaching. */
@@ -98,7 +100,10 @@ export function areWritesReplicated(state: StateView, original: Volume, node: st
   return isOutvoted(state, volume, writer)
 }
 
-/** Raises FAILED_PRECONDITION with the reason `in-use` for an unreachable node that may write. */
+/**
+ * Raises FAILED_PRECONDITION with the reason `in-use` for an unreachable node that may write.
+ * `problem` is a phrase such as "was last used", which the message continues with "on NODE".
+ */
 export function refuseUnreachableWriter(
   state: StateView,
   volume: Volume,

@@ -219,12 +219,9 @@ function hasWrongParity(volume: Volume): boolean {
   )
 
   const diskful = dataReplicas(volume)
-  const isEven = diskful.length % 2 === 0
-  return (
-    diskful.length > 0 &&
-    hasTiebreaker !== isEven &&
-    diskful.every(({ phase }) => phase === 'Ready')
-  )
+  const needsTiebreaker = diskful.length % 2 === 0
+  const areAllReady = diskful.length > 0 && diskful.every(({ phase }) => phase === 'Ready')
+  return areAllReady && hasTiebreaker !== needsTiebreaker
 }
 
 /**
@@ -240,17 +237,19 @@ export function decideHealVolume(
   const volume = state.volumes.get(name)
   if (!volume || !isHealingDue(state, name, node, stamp.now)) return draft.decision({ name })
 
-  if (node === '' && !lacksReplica(volume)) {
+  const replacesLostReplica = node !== ''
+  if (!replacesLostReplica && !lacksReplica(volume)) {
+    // Make one repair at a time: first the tiebreaker, then replicas that share a failure domain.
     const hasChanged = hasWrongParity(volume) && restoreParity(draft, volume)
     if (!hasChanged && isCrowded(volume)) restoreSpread(draft, volume)
     return draft.decision({ name })
   }
 
   try {
-    const operation =
-      node === ''
-        ? addReplica(draft, { stamp, volume: name, node: '', pool: '' }, 'heal').operation
-        : replaceReplica(draft, volume, node)
+    const anyLocation = { node: '', pool: '' }
+    const operation = replacesLostReplica
+      ? replaceReplica(draft, volume, node)
+      : addReplica(draft, { stamp, volume: name, ...anyLocation }, 'heal').operation
 
     // Healing has started, so remove the condition that said why it was blocked.
     const healing = requireFound(draft.get('volume', name), 'volume', name)
@@ -269,9 +268,9 @@ export function decideHealVolume(
  */
 function restoreParity(draft: Draft, volume: Volume): boolean {
   const { name } = volume.meta
-  const next = findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')
-    ? volume
-    : reconcileTiebreaker(draft, volume)
+  if (findConflict(draft.state, volumeSubject(volume), 'add-tiebreaker')) return false
+
+  const next = reconcileTiebreaker(draft, volume)
   if (next === volume) return false
 
   putVolume(draft, next)
@@ -342,6 +341,8 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
 function replaceReplica(draft: Draft, volume: Volume, node: string): string {
   const { state, stamp } = draft
   const replica = findReplaceable(state, volume, node)
+
+  // An empty target node and pool leave the choice to the scheduler.
   const request = { stamp, volume: volume.meta.name, fromNode: node, toNode: '', toPool: '' }
 
   // A fenced node no longer needs its attachment. On DRBD 8.4 it could not keep it anyway, because

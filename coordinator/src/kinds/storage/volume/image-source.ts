@@ -9,8 +9,11 @@ import { putVolume } from '../replica/volume-record.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 
 /**
- * Takes the next step toward the snapshot that a volume is cloned from: creates the image's cache
- * volume, waits for the image to be written, or snapshots it. Returns a progress message.
+ * A volume with an image is cloned from a snapshot of that image's cache volume in the same pool.
+ * Each call takes one step toward that snapshot, and returns a progress message:
+ * 1. create the cache volume,
+ * 2. wait until the node has written the image to it,
+ * 3. take the snapshot.
  */
 export function prepareImageSource(draft: Draft, volume: Volume, imageName: string): string {
   const { state } = draft

@@ -33,10 +33,11 @@ export function decideRefreshVolumes(
       continue
     }
 
-    const next = withComplianceCondition(
-      draft,
-      applySafetyRule(state, withOfflineReplicasUnknown(state, volume)),
-    )
+    const withPhases = withOfflineReplicasUnknown(state, volume)
+
+    // Reassess which nodes may be writing, and which replicas have every write.
+    const reassessed = applySafetyRule(state, withPhases)
+    const next = withComplianceCondition(draft, reassessed)
     if (next !== volume) putVolume(draft, next)
   }
 
@@ -81,17 +82,27 @@ function withComplianceCondition(draft: Draft, volume: Volume): Volume {
   )
 
   const diskful = replicas.filter(isDiskful)
+  const isMovingOrRollingBack = (status.move ?? status.rollback) !== undefined
+  const isMigrationHelper = status.temporaryFor !== undefined
   const isChanging =
-    (status.move ?? status.rollback ?? status.temporaryFor) !== undefined ||
-    diskful.some(({ phase }) => phase === 'Deleting')
+    isMovingOrRollingBack || isMigrationHelper || diskful.some(({ phase }) => phase === 'Deleting')
   if (meta.deletionRequestedAt !== undefined || isChanging) return volume
 
-  const before = status.conditions.find(({ type }) => type === COMPLIANT)
   const violations = brokenVolumeRules(draft.state, {
     ...volume,
     status: { ...status, replicas },
   }).map(({ why }) => why)
 
+  return withViolations(draft, volume, violations)
+}
+
+/**
+ * Sets the volume's Compliant condition from its violations of placement rules. Emits an event if
+ * the violations have changed or ended. Returns the same object if the condition is unchanged.
+ */
+function withViolations(draft: Draft, volume: Volume, violations: readonly string[]): Volume {
+  const { meta, status } = volume
+  const before = status.conditions.find(({ type }) => type === COMPLIANT)
   const message = violations.join('; ')
   const compliance =
     message === ''

@@ -9,7 +9,7 @@ import {
   type Volume,
   wasProvisioned,
 } from '@keelson/shared/model'
-import { failOperations, type OperationType } from '../../../operations/index.ts'
+import { failOperations } from '../../../operations/index.ts'
 import type { Draft } from '../../../state/index.ts'
 import { isImageCopy, removeImageCacheEntry } from '../image-copy/index.ts'
 import { replicaAdd } from '../replica/add.ts'
@@ -48,19 +48,14 @@ export function recordReplica(
   // Ignore a report on other data than the node should have, such as data from before a rollback.
   if (report.volumeUid !== (replica.staleContentUid ?? contentUidOf(volume))) return
 
+  // For the target of an offline move, record the progress, and keep a partial copy from looking
+  // Ready. Other reports pass through unchanged.
   const [withCopyProgress, adjustedReport] = withTransferReport(volume, node, report)
   if (replica.phase === 'Deleting') {
-    if (adjustedReport.phase !== 'Absent') {
-      return recordDeletionDelay(draft, volume, replica, adjustedReport)
-    }
-
-    // The node has deleted the replica. A rollback recreates it, unless it was excluded from that.
-    const recordDeleted =
-      isClearingForRollback(volume) && !replica.staleContentUid ? recordReplicaCleared : dropReplica
-
-    return recordDeleted(draft, volume, node)
+    return recordDeletingReplica(draft, volume, replica, adjustedReport)
   }
 
+  // A rollback is deleting the replicas in order to recreate them, so their state is irrelevant.
   if (isClearingForRollback(volume)) return
 
   // Another program on the node uses the replica's DRBD port.
@@ -68,37 +63,73 @@ export function recordReplica(
     return changePort(draft, volume, replica)
   }
 
-  // Apply the report to the replica, then to the parts of the volume's status that depend on it.
   const nextReplica = replicaWithReport(replica, adjustedReport, draft.stamp.now)
-  let updated = applyReportToVolume(draft, withCopyProgress, nextReplica, adjustedReport)
-  updated = readmitEmptyReplica(draft, updated, nextReplica)
-  updated = updateSplitBrainCondition(draft, updated, nextReplica)
-  updated = advanceVolumeOperation(
-    draft,
-    volumeVerify,
-    withVerifyResult(updated, node, adjustedReport),
-  )
-
-  // Reassess which replicas have every write, even if the report is unchanged: the first report of
-  // a session shows that earlier ones may be missing.
+  const updated = withReportEffects(draft, withCopyProgress, nextReplica, adjustedReport)
   const isUnchanged = updated === volume && sameReport(nextReplica, replica)
   const replicas = volume.status.replicas.map((other) => (other === replica ? nextReplica : other))
   const reported = isUnchanged ? volume : withStatus(updated, { replicas })
-  const reassessed = applySafetyRule(draft.state, reported, isFirst ? node : undefined)
+
+  // Reassess which replicas have every write, even if the report is unchanged: the first report of
+  // a session shows that earlier ones may be missing.
+  const reconnectedNode = isFirst ? node : undefined
+  const reassessed = applySafetyRule(draft.state, reported, reconnectedNode)
   if (reassessed === volume) return
 
   putReportedVolume(draft, reassessed, reassessed.status.replicas)
   if (wasProvisioned(nextReplica) && !wasProvisioned(replica)) draft.touchNode(node)
 
-  const subject = `volume/${volume.meta.name}`
-  if (nextReplica.phase === replica.phase) return
+  if (nextReplica.phase !== replica.phase) {
+    emitPhaseEvent(draft, volume, nextReplica, adjustedReport)
+  }
+}
 
-  if (nextReplica.phase === 'Failed') {
-    draft.event('Warning', 'ReplicaFailed', subject, `on ${node}: ${adjustedReport.message}`)
+/** Records a report on a replica that its node was told to delete. */
+function recordDeletingReplica(
+  draft: Draft,
+  volume: Volume,
+  replica: Replica,
+  report: ObservedReplica,
+): void {
+  const isDeleted = report.phase === 'Absent'
+  if (!isDeleted) return recordDeletionDelay(draft, volume, replica, report)
+
+  // A rollback recreates its replicas, except those that missed it (`staleContentUid`).
+  const willBeRecreated = isClearingForRollback(volume) && !replica.staleContentUid
+  if (willBeRecreated) recordReplicaCleared(draft, volume, replica.node)
+  else dropReplica(draft, volume, replica.node)
+}
+
+/**
+ * Updates the volume-wide status that depends on a replica's report, such as the split-brain
+ * condition and the progress of an online verify. `replica` already contains the report.
+ */
+function withReportEffects(
+  draft: Draft,
+  volume: Volume,
+  replica: Replica,
+  report: ObservedReplica,
+): Volume {
+  let updated = applyReportToVolume(draft, volume, replica, report)
+  updated = readmitEmptyReplica(draft, updated, replica)
+  updated = updateSplitBrainCondition(draft, updated, replica)
+  updated = withVerifyResult(updated, replica.node, report)
+  return advanceVolumeOperation(draft, volumeVerify, updated)
+}
+
+/** Emits an event if the phase that the replica has just entered is Failed or Ready. */
+function emitPhaseEvent(
+  draft: Draft,
+  volume: Volume,
+  replica: Replica,
+  report: ObservedReplica,
+): void {
+  const subject = `volume/${volume.meta.name}`
+  if (replica.phase === 'Failed') {
+    draft.event('Warning', 'ReplicaFailed', subject, `on ${replica.node}: ${report.message}`)
   }
 
-  if (nextReplica.phase === 'Ready') {
-    draft.event('Normal', 'ReplicaReady', subject, describeReadyReplica(nextReplica))
+  if (replica.phase === 'Ready') {
+    draft.event('Normal', 'ReplicaReady', subject, describeReadyReplica(replica))
   }
 }
 
@@ -146,14 +177,15 @@ export function putReportedVolume(
   // A cancelled resize may have reached a node first, and a grown replica does not shrink.
   const sizeBytes = Math.max(volume.spec.sizeBytes, ...replicas.map((replica) => replica.sizeBytes))
   const reported = withStatus({ ...volume, spec: { ...volume.spec, sizeBytes } }, { replicas })
-  const advance = (current: Volume, type: OperationType<Volume>) =>
-    advanceVolumeOperation(draft, type, withActualSize(current))
 
-  putVolume(
-    draft,
-    REPORT_DRIVEN_OPERATIONS.reduce(advance, updateOutOfSyncCondition(draft, reported)),
-  )
+  let updated: Volume = updateOutOfSyncCondition(draft, reported)
+  for (const operationType of REPORT_DRIVEN_OPERATIONS) {
+    updated = advanceVolumeOperation(draft, operationType, withActualSize(updated))
+  }
 
+  putVolume(draft, updated)
+
+  // If the size was raised above, tell the other nodes to grow their replicas too.
   if (sizeBytes > volume.spec.sizeBytes) touchNodes(draft, reported)
 }
 
@@ -176,13 +208,13 @@ function dropReplica(draft: Draft, volume: Volume, node: string): void {
   }
 
   if (replicas.length > 0) {
-    return putVolume(
-      draft,
-      advanceVolumeOperation(draft, volumeMove, withStatus(volume, { replicas })),
-    )
+    // A running replica move may have been waiting for this deletion.
+    const remaining = withStatus(volume, { replicas })
+    return putVolume(draft, advanceVolumeOperation(draft, volumeMove, remaining))
   }
 
-  // Nodes learn of a snapshot's deletion only while its volume has a record.
+  // That was the last replica. Keep an empty record while snapshots remain, because nodes learn of
+  // a snapshot's deletion only through its volume. An image's cache volume is removed regardless.
   const hasSnapshots = [...draft.state.nodeIndex.snapshotsOf(name)].some((id) =>
     draft.get('snapshot', id),
   )

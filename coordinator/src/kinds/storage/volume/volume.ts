@@ -28,15 +28,15 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   const spec = completeVolumeSpec(state, { ...command.spec, storageClass: classOf(state, command) })
   const meta = newMeta(name, labels, stamp, command)
   const existing = state.volumes.get(name)
-  if (
-    isRepeatedCreate('volume', existing && comparable(existing), comparable({ meta, spec }).spec)
-  ) {
+  const requestedSpec = comparable({ meta, spec }).spec
+  if (isRepeatedCreate('volume', existing && comparable(existing), requestedSpec)) {
     return createDraft(state, stamp).decision({ name })
   }
 
   checkVolumeNames(state, spec)
   if (spec.image !== undefined) requireImage(state, spec.image, spec.sizeBytes)
 
+  // Choose a node and pool for each replica.
   const demand = demandOfVolume({ meta, spec })
   const explain = command.dryRun === true
   const { places, buildReport, tieBreaker } = findVolumePlaces(state, meta, demand, { explain })
@@ -62,7 +62,9 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
 
   const nodes = places.map(({ node }) => node)
   const warnings = volumeWarnings(state, name, demand, nodes)
-  if (command.isUnreported && warnings.length === 0) return draft.decision({ name })
+  const needsReport = !command.isUnreported || warnings.length > 0
+  if (!needsReport) return draft.decision({ name })
+
   return draft.decision({
     name,
     report: recordPlacementWarnings(draft, `volume/${name}`, buildReport(), warnings),

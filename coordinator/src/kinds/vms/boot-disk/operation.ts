@@ -7,7 +7,7 @@
  * One transaction then switches the disks, deletes the volume that is left over and starts the VM.
  * Until then, a failure or cancellation leaves the VM's disks as they were.
  */
-import { type Operation, subjectName } from '@keelson/shared/model'
+import { type Operation, subjectName, type Volume } from '@keelson/shared/model'
 import {
   type Claim,
   type NodeLoss,
@@ -23,6 +23,7 @@ import {
   createDraft,
   type Draft,
   type OperationRecord,
+  type Reinstall,
   type StateView,
   type VmRecord,
 } from '../../../state/index.ts'
@@ -139,9 +140,19 @@ function findObstacle(state: StateView, vm: VmRecord): string | undefined {
   const isUsable = dataReplicas(newVolume).some(
     ({ node, phase }) => phase === 'Ready' && isOnline(state, node),
   )
+  // Having no usable replica is normal while the image is still being copied.
   if (!isUsable && !imageCopyOf(state, bootChange!)) return `volume ${name} has no usable replica`
-  if (goal.type === 'Rescue') return undefined
+  return goal.type === 'Rescue' ? undefined : whyOldVolumeBlocks(state, vm, goal, newVolume)
+}
 
+/** Why a change to the old boot volume keeps a reinstall from finishing; undefined if none does. */
+function whyOldVolumeBlocks(
+  state: StateView,
+  vm: VmRecord,
+  goal: Reinstall,
+  newVolume: Volume,
+): string | undefined {
+  const { meta } = vm
   const { oldVolume } = goal
   const isOldVolumeAttached =
     findByIdentity(state, oldVolume) && state.nodeIndex.vmsOf(oldVolume.name).has(meta.name)

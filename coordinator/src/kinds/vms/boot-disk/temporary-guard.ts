@@ -13,9 +13,9 @@ import { refuseVolumeInUse } from '../../common/refuse.ts'
 const vmsByTemporaryVolume = createGrouping((vm: VmRecord) => temporaryVolumeOf(vm) ?? '')
 
 /**
- * Refuses writes that snapshot, attach or protect a temporary volume (a rescue disk, or the new
- * disk of a running reinstall) while it exceeds its tenant's quota. The volume could then no longer
- * be deleted, and the tenant would stay above its quota.
+ * Keeps temporary volumes deletable. A rescue disk, or the new disk of a running reinstall, may
+ * exceed its tenant's quota because the excess ends with a deletion. While such a volume is over
+ * quota, this refuses `writes` that would block its deletion: snapshots, attachments or protection.
  */
 export function protectTemporaryVolumes(state: StateView, writes: readonly Write[]): void {
   for (const name of writes.flatMap((write) => volumesPinnedBy(state, write))) {

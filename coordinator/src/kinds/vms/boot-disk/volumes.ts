@@ -132,6 +132,7 @@ function createVolume(
       name,
       labels: NO_BACKUP,
       tenant: meta.tenant ?? '',
+      // No placement report is needed.
       spec,
       isUnreported: true,
     }),
@@ -139,9 +140,9 @@ function createVolume(
 }
 
 /**
- * Updates and returns the newly placed volume `name`. To place it like `source`, the VM's current
- * boot volume, it was restricted to certain nodes and possibly to encrypted pools. This resets both
- * restrictions to those in the spec of `source`.
+ * Lifts the temporary restrictions (certain nodes, encrypted pools) that served to place the new
+ * volume `name` next to `source`, the VM's current boot volume. Only the restrictions in the spec
+ * of `source` remain. Stores and returns the volume.
  */
 function withoutPlacementLimits(draft: Draft, name: string, source: Volume): Volume {
   endEncryptionRequirement(draft, name, source.spec)

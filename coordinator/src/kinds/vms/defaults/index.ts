@@ -104,33 +104,50 @@ export function withVmDefaults(
     return defaultValue
   }
 
-  // Only a VM that is created from an image gets default CPUs and memory.
-  const imageName = newVolumesOf(requested).find(({ spec }) => spec.image)?.spec.image
-  const compute = { ...requested.compute }
-  if (imageName) {
-    compute.vcpus ||=
-      fill('vcpus', defaults.vcpus, stored?.compute.vcpus) ?? SETTINGS.vmCpus.default
-    compute.memoryBytes ||=
-      fill('memory', defaults.memoryBytes, stored?.compute.memoryBytes) ??
-      SETTINGS.vmMemoryBytes.default
-  }
-
-  const network =
-    requested.interfaces.length === 0 &&
-    !request.noDefaultNetwork &&
-    fill('network', defaults.network, stored?.interfaces[0]?.network)
-
-  const interfaces = network
-    ? [{ name: 'eth0', network, macAddress: '', ipAddresses: [] }]
-    : requested.interfaces
-
   const context = { state, defaults, fill, stored }
+  const imageName = newVolumesOf(requested).find(({ spec }) => spec.image)?.spec.image
+
+  // Only a VM that is created from an image gets default CPUs and memory.
+  const compute = imageName ? completeCompute(context, requested.compute) : { ...requested.compute }
+  const interfaces = completeInterfaces(context, request, requested.interfaces)
   const disks = requested.disks.map((disk) => completeDisk(context, disk))
   const cloudInit = completeCloudInit(context, request, requested.cloudInit, imageName)
   return {
     spec: { ...requested, compute, disks, interfaces, ...(cloudInit && { cloudInit }) },
     defaulted,
   }
+}
+
+/**
+ * Fills in omitted vCPUs and memory. `fill` returns the cluster's default for a new VM, or the
+ * default that an existing VM once got. If it has neither, the built-in default applies.
+ */
+function completeCompute(
+  { defaults, fill, stored }: Context,
+  requested: VirtualMachineSpec['compute'],
+): VirtualMachineSpec['compute'] {
+  const compute = { ...requested }
+  compute.vcpus ||= fill('vcpus', defaults.vcpus, stored?.compute.vcpus) ?? SETTINGS.vmCpus.default
+  compute.memoryBytes ||=
+    fill('memory', defaults.memoryBytes, stored?.compute.memoryBytes) ??
+    SETTINGS.vmMemoryBytes.default
+
+  return compute
+}
+
+/**
+ * Gives a VM without interfaces one on the default network, unless the request declines that.
+ * `fill` returns the current default for a new VM, or the default that an existing VM once got.
+ */
+function completeInterfaces(
+  { defaults, fill, stored }: Context,
+  { noDefaultNetwork }: DefaultsRequest,
+  requested: VirtualMachineSpec['interfaces'],
+): VirtualMachineSpec['interfaces'] {
+  if (requested.length > 0 || noDefaultNetwork) return requested
+
+  const network = fill('network', defaults.network, stored?.interfaces[0]?.network)
+  return network ? [{ name: 'eth0', network, macAddress: '', ipAddresses: [] }] : requested
 }
 
 interface Context {
@@ -142,8 +159,8 @@ interface Context {
 
 /**
  * Fills in the omitted size and storage class of a disk's new volume. Only a volume from an image
- * has a default size. `fill` picks the default for a new VM, or the stored value for a repeated
- * request.
+ * has a default size. `fill(field, defaultValue, storedValue)` returns the default for a new VM.
+ * For an existing VM it returns the stored value if that came from a default, or else undefined.
  */
 function completeDisk(
   { defaults, fill, state, stored }: Context,
@@ -157,8 +174,10 @@ function completeDisk(
   const spec = { ...source.newVolume.spec }
   if (spec.image) {
     const imageBytes = findImage(state, spec.image)?.status.sizeBytes || UNKNOWN_IMAGE_BYTES
-    const sizeBytes = Math.max(imageBytes, defaults.diskBytes)
-    spec.sizeBytes ||= fill(`${name}/size`, sizeBytes, storedSpec?.sizeBytes) ?? imageBytes
+    const defaultBytes = Math.max(imageBytes, defaults.diskBytes)
+    if (!spec.sizeBytes) {
+      spec.sizeBytes = fill(`${name}/size`, defaultBytes, storedSpec?.sizeBytes) ?? imageBytes
+    }
   }
 
   if (!choosesStorage(spec)) {
@@ -197,21 +216,21 @@ function completeCloudInit(
   if (!requested) {
     if (noDefaultCloudInit) return undefined
 
-    // If an existing VM got this default, then its stored value can only be `true`.
-    const isEnabled = fill('cloudInit', isEnabledByDefault, true)
+    // An existing VM that got cloud-init by default can only have got it turned on.
+    const storedValue = true
+    const isEnabled = fill('cloudInit', isEnabledByDefault, storedValue)
     if (!isEnabled) return undefined
   }
 
   const { sshKeys = [], userData = '' } = requested ?? {}
   const savedKeys = defaults.sshKeys.length > 0 ? defaults.sshKeys : undefined
-  const keys =
-    sshKeys.length > 0 || noSavedKeys
-      ? sshKeys
-      : fill('sshKeys', savedKeys, storedCloudInit?.sshKeys)
+  const usesSavedKeys = sshKeys.length === 0 && !noSavedKeys
+  const keys = usesSavedKeys ? fill('sshKeys', savedKeys, storedCloudInit?.sshKeys) : sshKeys
 
   const loginUser =
     requested?.loginUser ?? fill('loginUser', catalogEntry?.loginUser, storedCloudInit?.loginUser)
 
+  // The default is true or undefined, so that a VM without the guest agent stores no such field.
   const isLibvirt = vmEngineStatus(state).engine === 'libvirt'
   const installGuestAgent =
     requested?.installGuestAgent ??

@@ -194,6 +194,7 @@ function tryAttach(draft: Draft, { node, volume: name }: ImportedDisk): string |
   if (isAttached(volume, node)) return undefined
   if (!isReady(volume)) return `waiting for the replicas of volume "${name}"`
 
+  // `sharedMs: 0` requests an exclusive attachment, without dual-primary mode.
   const request = { stamp: draft.stamp, volume: name, node, sharedMs: 0, force: false }
   try {
     includeDecision(draft, (trial) =>

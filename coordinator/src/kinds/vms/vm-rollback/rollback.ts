@@ -118,20 +118,19 @@ export function requireStopped({ meta, spec, status }: VirtualMachine, restart: 
   )
 }
 
-/**
- * The power state that the VM gets back when the rollback ends. A guest that has run to completion
- * stays halted. A powered-on Manual VM stays powered on only with `restart`, or if it is down
- * merely because of a hold such as a tenant suspension.
- */
+/** The power state that the VM gets back when the rollback ends. */
 export function powerAfterRollback(
   state: StateView,
   vm: VirtualMachine,
   restart: boolean,
 ): PowerState {
-  return {
-    runPolicy: hasFinished(vm) ? 'Halted' : vm.spec.runPolicy,
-    poweredOn: (restart || isWithheld(state, vm)) && vm.status.poweredOn === true,
-  }
+  // Restoring the run policy of a guest that has run to completion would run it a second time.
+  const runPolicy = hasFinished(vm) ? 'Halted' : vm.spec.runPolicy
+
+  // `poweredOn` is the power switch of the run policy Manual. It stays on if the user asked for a
+  // restart, or if the VM is only being kept stopped, as by a tenant suspension.
+  const keepsPowerSwitch = restart || isWithheld(state, vm)
+  return { runPolicy, poweredOn: keepsPowerSwitch && vm.status.poweredOn === true }
 }
 
 /**
@@ -218,10 +217,13 @@ export function rollDisksBack(draft: Draft, vm: VirtualMachine): StepResult<Virt
 
   const updated = updateVm(draft, vm, restoredSpec(vm, vmSnapshot))
 
-  // The VM is halted now; `rollback` has the run policy that it gets back afterward.
-  const willRun = needsPlacement(rollback) && vm.status.node !== ''
+  // If the VM will restart on its node with other CPUs or memory, place it for that size. Its spec
+  // says Halted for now, so the run policy is taken from the rollback record.
+  const hasNode = vm.status.node !== ''
+  const willRun = needsPlacement(rollback) && hasNode
   if (willRun && !sameData(updated.spec.compute, vm.spec.compute)) placeRestored(draft, updated)
 
+  // Start one volume rollback per disk, each with its own UID.
   for (const { snapshot } of vmSnapshot.status.disks) {
     const stamp: Stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, snapshot) }
     includeDecision(draft, (state) =>

@@ -114,16 +114,19 @@ function startSnapshot(draft: Draft, virtualMachine: string, name: string): stri
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, name) }
   const command = { type: 'CreateVmSnapshot', stamp, name, labels: {}, virtualMachine } as const
 
-  return includeDecision(draft, (state) => {
+  const outcome = includeDecision(draft, (state) => {
     // Decide as if the VM were simply halted, or its own rollback would block the snapshot.
-    const decision = decideWithCopySpace(withVmAtRest(state, virtualMachine), (trial) =>
+    const stateWithVmHalted = withVmAtRest(state, virtualMachine)
+    const decision = decideWithCopySpace(stateWithVmHalted, (trial) =>
       decideCreateVmSnapshot(trial, command),
     )
 
     enforceQuotas(state, decision.writes)
     checkDesiredStateSize(state, decision.writes)
     return decision
-  }).operation!
+  })
+
+  return outcome.operation!
 }
 
 /** The snapshot or restore that the rollback started last. */

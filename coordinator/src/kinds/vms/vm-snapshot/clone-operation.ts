@@ -145,10 +145,11 @@ function waitingFor(state: StateView, vm: VmRecord): readonly Wait[] {
  */
 function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
   const { stamp, state } = draft
+
+  // `relocation` is the plan of where the clone's disks go, with the moves started so far.
   const { relocation } = vm
-  const volume = unfinishedVolumes(state, vm).find(
-    (candidate) => !childOperationOf(state, candidate),
-  )
+  const isIdle = (candidate: Volume): boolean => !childOperationOf(state, candidate)
+  const volume = unfinishedVolumes(state, vm).find(isIdle)
   if (!relocation || !volume) return
 
   const updateRelocation = (change: Partial<Relocation>): void =>
@@ -164,6 +165,7 @@ function startNextMove(draft: Draft, vm: VmRecord, { meta }: Operation): void {
     const released: VmRecord = { ...vm, relocation: { ...relocation, reservedSpace } }
 
     try {
+      // Start the move in a separate draft, whose writes are kept only if the move is accepted.
       const attempt = createDraft(stateWithVm(state, released), stamp)
       const { operation } = moveReplica(attempt, { ...move, stamp })
       includeDecision(draft, () => attempt.decision({ name: move.volume }))
@@ -198,12 +200,13 @@ function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (unfinishedVolumes(state, vm).length > 0) return undefined
 
   const message = `copied ${plural(volumesOf(state, vm).length, 'disk')}`
-  if (!vm.relocation) return [vm, message]
+  const { relocation: diskMovePlan } = vm
+  if (!diskMovePlan) return [vm, message]
 
   const arrived = withoutRelocation(draft, vm)
   if (!needsPlacement(vm.spec)) return [arrived, message]
 
-  const placement = tryPlaceVmOnNode(state, arrived, vm.relocation.node)
+  const placement = tryPlaceVmOnNode(state, arrived, diskMovePlan.node)
   if (!placement) return undefined
 
   draft.event('Normal', 'VirtualMachinePlaced', `vm/${vm.meta.name}`, `placed on ${placement.node}`)
@@ -226,13 +229,12 @@ function fallBack(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
 }
 
 /**
- * Fails the operation if the finished clone cannot be placed, or if a copy or move has failed. In
- * the second case the clone is abandoned, which is safe only if its guest cannot have written any
- * data. Otherwise returns undefined.
+ * The step that fails a clone operation. Returns the VM and the failure message, or undefined if
+ * the operation can continue.
  */
 function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
-  // `finish` is tried before this step. With all volumes done, it can only have failed to place the
-  // VM.
+  // All volumes are done, yet the `finish` step, which runs first, did not end the operation. So
+  // the VM could not be placed.
   if (unfinishedVolumes(draft.state, vm).length === 0) {
     return [
       withoutRelocation(draft, vm),
@@ -241,9 +243,10 @@ function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   }
 
   const failure = failureOf(draft.state, vm)
-  return failure !== undefined && cannotHaveRun(draft.state, vm)
-    ? abandon(draft, vm, failure)
-    : undefined
+  if (failure === undefined) return undefined
+
+  // A copy or move has failed. Abandoning deletes the clone, so its guest must never have run.
+  return cannotHaveRun(draft.state, vm) ? abandon(draft, vm, failure) : undefined
 }
 
 /** Why the clone's volumes can no longer be copied or moved; undefined if nothing has failed. */
@@ -289,10 +292,14 @@ function cannotHaveRun(state: StateView, vm: VmRecord): boolean {
   // A clone gets no node until its disks have moved.
   if (vm.relocation) return true
 
-  // A guest cannot start while one of its disks is empty. But once an engine has the VM, a disk
-  // that is recorded as empty may already be copied and in use, with the node's report outstanding.
+  // A guest cannot start while one of its disks is still empty.
   const emptyVolumes = unfinishedVolumes(state, vm).filter(isEmpty)
-  return emptyVolumes.some((volume) => !vm.status.engine || !mayBeUsedBeforeReport(state, volume))
+  const wasSentToEngine = vm.status.engine !== undefined
+  if (!wasSentToEngine) return emptyVolumes.length > 0
+
+  // The records may lag: a node can fill a disk and start the guest before it reports the copy.
+  // Only a disk for which that is impossible proves that the guest has not run.
+  return emptyVolumes.some((volume) => !mayBeUsedBeforeReport(state, volume))
 }
 
 /**
@@ -319,11 +326,14 @@ function abandon(draft: Draft, vm: VmRecord, cause: string): readonly [VmRecord,
  * run. In all other cases the operation keeps waiting.
  */
 function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmRecord> {
-  // A replica move fails by itself when it loses its target node; `fallBack` or `fail` then reacts.
+  // If the lost node is the target of a replica move, that move fails, which is handled separately.
   const isMoveTarget = volumesOf(draft.state, vm).some(
     ({ status }) => status.move?.toNode === loss.node,
   )
-  if (!vm.relocation || isMoveTarget || !cannotHaveRun(draft.state, vm)) return { action: 'wait' }
+
+  const hasDisksToMove = vm.relocation !== undefined
+  const shouldAbandon = hasDisksToMove && !isMoveTarget && cannotHaveRun(draft.state, vm)
+  if (!shouldAbandon) return { action: 'wait' }
 
   const [record, message] = abandon(draft, vm, loss.message)
   return { action: 'fail', record, message }

@@ -8,7 +8,7 @@ import {
   type VirtualMachineSpec,
   type Volume,
 } from '@keelson/shared/model'
-import { brokenVolumeRules } from '../../../placement/index.ts'
+import { brokenVolumeRules, type VmPlacement } from '../../../placement/index.ts'
 import {
   type Draft,
   dataBytesOf,
@@ -58,16 +58,13 @@ export function planRelocation(
   const inPlace = placeNewVm(stateAfter(draft), request, spec)
   const fitsInPlace = inPlace.node !== ''
 
-  // A replicated volume does not tie the VM to a single node, so moving it would gain little.
-  const canStay = (volume: Volume): boolean =>
-    isReplicated(volume) &&
-    isCompliant(volume) &&
-    (nodes.length === 0 || nodes.some((node) => hasDataReplicaOn(volume, node)))
-  if (fitsInPlace && volumes.every(canStay)) return undefined
+  if (fitsInPlace && volumes.every((volume) => canStayInPlace(state, volume, nodes))) {
+    return undefined
+  }
 
   // Second option: place the VM and its volumes from scratch. No reservation means no fit.
   const placement = placeNewVm(state, request, withNewVolumes(state, spec, volumes))
-  const { node, reserved, standbyNode } = placement
+  const { node, reserved } = placement
   if (!reserved) {
     const needsNode = !fitsInPlace && (needsPlacement(spec) || nodes.length > 0)
     if (needsNode || (isClassChosen && !volumes.every(isCompliant))) {
@@ -77,14 +74,7 @@ export function planRelocation(
     return undefined
   }
 
-  // A compliant volume that is already on the chosen node stays, unless the plan also has to serve
-  // a failover node.
-  const replicas = volumes.flatMap((volume, index) =>
-    hasDataReplicaOn(volume, node) && isCompliant(volume) && standbyNode === ''
-      ? []
-      : placement.volumes[index]!.map((location) => ({ volume: volume.meta.name, ...location })),
-  )
-
+  const replicas = plannedReplicas(state, volumes, placement)
   const reservedSpace = replicas.flatMap((location) => spaceFor(draft, location))
   const relocation: Relocation = { node, reserved, replicas, reservedSpace, moves: [] }
   if (!inPlace.reserved || !volumes.every(isCompliant)) return relocation
@@ -98,6 +88,43 @@ export function planRelocation(
   }
 
   return replicas.length === 0 ? undefined : { ...relocation, fallback }
+}
+
+/**
+ * Whether a clone's volume can stay in its source's pools. It must be replicated, so that it does
+ * not tie the VM to one node, meet its placement rules, and have a replica on a node that the VM
+ * may use. An empty `allowedNodes` allows every node.
+ */
+function canStayInPlace(
+  state: StateView,
+  volume: Volume,
+  allowedNodes: readonly string[],
+): boolean {
+  return (
+    isReplicated(volume) &&
+    brokenVolumeRules(state, volume).length === 0 &&
+    (allowedNodes.length === 0 || allowedNodes.some((node) => hasDataReplicaOn(volume, node)))
+  )
+}
+
+/**
+ * The planned node and pool of each replica of the clone's volumes. A volume is left out if it is
+ * already on the VM's node and meets its rules, unless it also has to serve a failover node.
+ */
+function plannedReplicas(
+  state: StateView,
+  volumes: readonly Volume[],
+  placement: VmPlacement,
+): Relocation['replicas'] {
+  const hasFailoverNode = placement.standbyNode !== ''
+
+  return volumes.flatMap((volume, index) => {
+    const isWellPlaced =
+      hasDataReplicaOn(volume, placement.node) && brokenVolumeRules(state, volume).length === 0
+    if (isWellPlaced && !hasFailoverNode) return []
+
+    return placement.volumes[index]!.map((location) => ({ volume: volume.meta.name, ...location }))
+  })
 }
 
 function currentLocations(volume: Volume): Relocation['replicas'] {

@@ -178,7 +178,8 @@ function createClone(
  */
 function createVm({ command, draft, notes, source }: CloneContext, request: VmFromVolumes): void {
   const { name, spec } = request
-  const relocation = planRelocation(draft, request, !!command.storageClass)
+  const isClassChosen = !!command.storageClass
+  const relocation = planRelocation(draft, request, isClassChosen)
   if (!relocation) {
     // The copies stay next to their sources, so they leave anti-affinity groups that forbid this.
     for (const volume of request.ownedVolumes) {
@@ -278,6 +279,7 @@ function copyDisk(
   const volume = volumeOf(disk)
   requireTransactionSpace(draft, replicas || findVolume(draft.state, volume).spec.replicas)
 
+  // A size or replica count of 0, and an empty class, mean that the request does not override them.
   const stamp = { ...draft.stamp, uid: derivedUid(draft.stamp.uid, `volume/${name}`) }
   const request = { stamp, tenant, storageClass, replicas, labels: {}, sizeBytes: 0 }
   const options = { isPlacedLater: true }
@@ -288,15 +290,17 @@ function copyDisk(
     : decideCloneFromHidden
 
   const snapshotUid = derivedUid(stamp.uid, 'snapshot')
-  const outcome = includeDecision(draft, (state) =>
-    snapshot === undefined
-      ? decideCloneVolume(
-          state,
-          { ...request, type: 'CloneVolume', volume, name, snapshotUid },
-          options,
-        )
-      : restore(state, { ...request, type: 'RestoreSnapshot', snapshot, volume: name }, options),
-  )
+  const outcome = includeDecision(draft, (state) => {
+    if (snapshot === undefined) {
+      return decideCloneVolume(
+        state,
+        { ...request, type: 'CloneVolume', volume, name, snapshotUid },
+        options,
+      )
+    }
+
+    return restore(state, { ...request, type: 'RestoreSnapshot', snapshot, volume: name }, options)
+  })
 
   for (const note of outcome.notes ?? []) notes.add(note)
   return name

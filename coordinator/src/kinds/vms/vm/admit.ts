@@ -288,6 +288,8 @@ export function createVirtualMachineCommand(
   const admitted = admitVmSpec(request.name, spec)
   const newDisks = admitted.disks.filter(({ source }) => source.type === 'NewVolume')
 
+  // `admitNamed` and `admitOwner` return the request's validated metadata. `admission.plain` wraps
+  // the fields in a command without checking them further.
   return admission.plain('CreateVirtualMachine', actor, {
     ...admitNamed(request),
     ...admitOwner(request),
@@ -319,5 +321,7 @@ export function updateVirtualMachineCommand(
 
   const admitted = spec && { spec: admitVmSpec(name, spec) }
   if (request.kubernetes) admitKubernetesObject(request.kubernetes)
+
+  // `admission.plain` wraps the fields in a command without checking them further.
   return admission.plain('UpdateVirtualMachine', actor, { ...request, ...admitted })
 }

@@ -90,6 +90,7 @@ function whyAttachRefused(
       stamp,
       volume,
       node,
+      // An exclusive attachment, without dual-primary mode.
       sharedMs: 0,
       force: false,
     })

@@ -70,6 +70,7 @@ export function resolveCpuModel(
   const model = compute.cpuModel || fallback
   if (model !== BASELINE) return model
 
+  // An existing VM keeps a concrete model such as EPYC-Milan, but not "host-model" or similar.
   const hasNamedModel = stored !== undefined && !stored.startsWith('host-')
   return hasNamedModel ? stored : baselineOf(state, rules)
 }
@@ -108,6 +109,8 @@ function eligibleNodeCpus(
     const accelerator = isLibvirt ? status.hypervisor?.accelerator : undefined
     if (accelerator === 'qemu' && labels[EMULATION_LABEL] !== 'true') return []
 
+    // Use a node if it lists its usable CPU models, or has known CPU flags and is not known to lack
+    // a hypervisor.
     const cpu = nodeCpuInfo(view, view.fleet.nodeRow(name), isLibvirt)
     const lacksHypervisor = accelerator === ''
     const hasUsableCpuInfo = cpu.usableModels || (cpu.flags && !lacksHypervisor)

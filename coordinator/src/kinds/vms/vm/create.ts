@@ -47,7 +47,7 @@ export function decideCreateVirtualMachine(
   state: StateView,
   command: CommandOf<'CreateVirtualMachine'>,
 ): Decision {
-  const { name, stamp, tenant = '', volumeUids } = command
+  const { name, stamp, tenant = '', volumeUids: newVolumeUids } = command
   const spec = completeDisks(state, command.spec)
   const draft = createDraft(state, stamp)
 
@@ -68,12 +68,29 @@ export function decideCreateVirtualMachine(
   refuseUnsupported(state, vm)
 
   // A halted VM without new volumes has nothing to place.
-  if (isHalted && volumeUids.length === 0) {
+  if (isHalted && newVolumeUids.length === 0) {
     checkRules(state, vm.meta, newVmDemand(spec, tenant))
     draft.put('virtualMachine', name, withPlacement(state, vm, NO_PLACEMENT, stamp.now))
     draft.event('Normal', 'VirtualMachineCreated', `vm/${name}`, 'the VM is not running')
     return draft.decision({ name })
   }
+
+  return placeAndStoreVm(draft, command, vm)
+}
+
+/**
+ * Chooses a node for the new VM and pools for its new volumes, and stores them all. For a halted
+ * VM, the chosen node only guides the placement of the volumes, and is not stored.
+ */
+function placeAndStoreVm(
+  draft: Draft,
+  command: CommandOf<'CreateVirtualMachine'>,
+  vm: VmRecord,
+): Decision {
+  const { name, stamp, tenant = '', volumeUids } = command
+  const { state } = draft
+  const { spec } = vm
+  const isHalted = !needsPlacement(spec)
 
   const placement = placeNewVm(state, command, spec)
   if (placement.node === '') throw placementRefusal(state, spec, placement)
@@ -84,6 +101,7 @@ export function decideCreateVirtualMachine(
   const storedPlacement = isHalted ? NO_PLACEMENT : placement
   if (!isHalted) refuseAttachedElsewhere(state, placement.node, spec)
 
+  // Add warnings about the chosen locations to the placement report.
   const volumeNames = newVolumesOf(spec).map((volume) => volume.name)
   const demand = newVmDemand(spec, tenant)
   const placed = { ...placement, ...storedPlacement }

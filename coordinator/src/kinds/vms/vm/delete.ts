@@ -58,9 +58,10 @@ export function decideDeleteVirtualMachine(
     return draft.decision({ name, volumes })
   }
 
-  // The volumes of an unfinished clone would stay in their sources' pools, violating their class
-  // and rules. That is harmless during a tenant's deletion, which deletes the volumes next.
-  if (keepVolumes && vm.relocation && !force && !deletingTenantOf(state, vm.meta.tenant)) {
+  // Kept volumes of an unfinished clone would stay in the source's pools, against their placement
+  // rules. That is allowed only with force, or if their tenant's deletion removes them next.
+  const isUnfinishedClone = vm.relocation !== undefined
+  if (keepVolumes && isUnfinishedClone && !force && !deletingTenantOf(state, vm.meta.tenant)) {
     refusePrecondition(
       `the volumes of VM "${name}" cannot be kept: it is still being cloned`,
       'wait for the clone, or delete the VM with its volumes',
@@ -70,18 +71,7 @@ export function decideDeleteVirtualMachine(
   // While libvirt or KubeVirt has the VM, only mark it. The deletion finishes after its removal.
   const { engine } = vm.status
   if (engine && !force) {
-    const deleting = asDeleting(vm, keepVolumes, stamp.now)
-    draft.put('virtualMachine', name, withDerivedStatus(state, deleting, stamp.now))
-
-    if (vm.meta.deletionRequestedAt === undefined) {
-      draft.event(
-        'Normal',
-        'VirtualMachineDeleting',
-        `vm/${name}`,
-        `waiting for ${engine.name} to stop it`,
-      )
-    }
-
+    markVmDeleting(draft, vm, engine.name, keepVolumes)
     return draft.decision({ name, volumes })
   }
 
@@ -92,6 +82,28 @@ export function decideDeleteVirtualMachine(
   for (const volume of volumes) refuseAttached(state, findVolume(state, volume))
   removeVm(draft, vm, volumes)
   return draft.decision({ name, volumes })
+}
+
+/** Marks the VM for deletion, so that its engine stops it. Only the first call emits an event. */
+function markVmDeleting(
+  draft: Draft,
+  vm: VmRecord,
+  engineName: string,
+  keepVolumes: boolean,
+): void {
+  const { stamp, state } = draft
+  const { name } = vm.meta
+  const deleting = asDeleting(vm, keepVolumes, stamp.now)
+  draft.put('virtualMachine', name, withDerivedStatus(state, deleting, stamp.now))
+
+  if (vm.meta.deletionRequestedAt === undefined) {
+    draft.event(
+      'Normal',
+      'VirtualMachineDeleting',
+      `vm/${name}`,
+      `waiting for ${engineName} to stop it`,
+    )
+  }
 }
 
 /**
@@ -208,16 +220,20 @@ function isRetained(state: StateView, volume: string): boolean {
 function unusedBootVolumes(state: StateView, { bootChange, meta }: VmRecord): string[] {
   if (!bootChange || bootChange.goal.type === 'Unrescue') return []
 
-  // If the operation comes from a restored backup of the cluster state, it may have finished since
-  // that backup. The volume could then hold the guest's data, so it is not listed.
+  // The running reinstall or rescue is the operation that conflicts with a deletion of the VM.
   const operation: OperationRecord | undefined = findConflict(
     state,
     `vm/${meta.name}`,
     'delete',
   )?.operation
 
+  // If the operation comes from a restored backup of the cluster state, it may have finished since
+  // that backup. The volume could then hold the guest's data, so it is not listed.
+  if (operation?.isRestored) return []
+
   const { name, uid } = bootChange.goal.volume
-  return state.volumes.get(name)?.meta.uid === uid && !operation?.isRestored ? [name] : []
+  const stillExists = state.volumes.get(name)?.meta.uid === uid
+  return stillExists ? [name] : []
 }
 
 /** The volumes that are deleted with the VM. */

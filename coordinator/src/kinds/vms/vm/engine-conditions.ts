@@ -33,7 +33,8 @@ export function engineConditions(
   const { engine, node } = vm.status
   if (!engine) return []
 
-  const obstacle = node === '' ? undefined : whyNotLiveMigratable(state, vm)
+  const isPlaced = node !== ''
+  const obstacle = isPlaced ? whyNotLiveMigratable(state, vm) : undefined
   const migratable: DerivedCondition = {
     type: 'LiveMigratable',
     status: obstacle ? 'False' : 'True',
@@ -48,7 +49,7 @@ export function engineConditions(
         diskUnavailableCondition(state, vm, phase) ??
         readyCondition(engine, node, phase))
 
-  return [ready, ...(node === '' ? [] : [migratable])]
+  return isPlaced ? [ready, migratable] : [ready]
 }
 
 const READY_PHASES: ReadonlySet<VirtualMachinePhase> = new Set(['Running', 'Migrating'])
@@ -61,14 +62,18 @@ const PAUSED_MESSAGE = /(^|: )paused /
  */
 function nodeOfflineCondition(state: StateView, vm: VirtualMachine): DerivedCondition {
   const { node } = vm.status
-  const mayBePoweredOn = currentOffConfirmation(state.nodes.get(node)) === undefined
-  const obstacle = mayBePoweredOn ? whyNoQuorumFailover(state, vm) : undefined
-  const outlook = obstacle
+  const isConfirmedOff = currentOffConfirmation(state.nodes.get(node)) !== undefined
+  const message = `${node} is offline${isConfirmedOff ? '' : failoverOutlook(state, vm)}`
+  return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
+}
+
+/** Continues the message "NODE is offline" with when the VM can fail over, or why it cannot. */
+function failoverOutlook(state: StateView, vm: VirtualMachine): string {
+  const { node } = vm.status
+  const obstacle = whyNoQuorumFailover(state, vm)
+  return obstacle
     ? ` and may still run it: ${obstacle}; if it is off: keelson node confirm-off ${node}`
     : ` and has lost quorum: the VM can fail over after ${failoverDelayMs(state, vm) / 1_000} s`
-
-  const message = `${node} is offline${mayBePoweredOn ? outlook : ''}`
-  return { type: 'Ready', status: 'Unknown', reason: 'NodeOffline', message }
 }
 
 /**

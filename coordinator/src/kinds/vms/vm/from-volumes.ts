@@ -40,6 +40,7 @@ export function createVmFromVolumes(draft: Draft, request: VmFromVolumes): Decis
   )
 
   // Record the owned volumes as if they had been created with the VM, so they are deleted with it.
+  // A spec may list at most MAX_NEW_VOLUMES such volumes; any others outlive the VM.
   const vm = draft.get('virtualMachine', name)!
   const owned = new Set(ownedVolumes.slice(0, MAX_NEW_VOLUMES))
   const disks = vm.spec.disks.map((disk) =>

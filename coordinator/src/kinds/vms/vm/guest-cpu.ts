@@ -14,12 +14,16 @@ const CPU_ERROR =
 export function recordGuestCpu(draft: Draft, name: string, { status }: Report<'machine'>): void {
   const vm: VmRecord | undefined = draft.get('virtualMachine', name)
   const { cpuFeatures, startedAt } = status
+  if (!vm || !cpuFeatures || startedAt === undefined) return
+
   // Record nothing during a migration. New features could make the chosen target look incompatible,
   // which would turn the live migration into a restart.
-  if (vm?.status.targetNode !== '' || !cpuFeatures || startedAt === undefined) return
+  const isMigrating = vm.status.targetNode !== ''
+  if (isMigrating) return
 
   const nodeFeatures = featuresOf(draft.state, vm.status.node)
-  if (!nodeFeatures || vm.guestCpu?.startedAt === startedAt) return
+  const isAlreadyRecorded = vm.guestCpu?.startedAt === startedAt
+  if (!nodeFeatures || isAlreadyRecorded) return
 
   // Keep only features that the node lists too, because QEMU adds some that no node ever lists. A
   // host-passthrough guest reports an empty list, and has all features of its node.
@@ -41,7 +45,10 @@ export function recordCpuRefusal(draft: Draft, name: string, node: string, error
   const cpu = vm && currentCpu(vm)
   const message = CPU_ERROR.exec(error)?.[0]
   const bootId = draft.state.nodes.get(node)?.status.bootId
-  if (!vm || !cpu || !message || bootId === undefined || vm.status.targetNode !== '') return
+  if (!vm || !cpu || !message || bootId === undefined) return
+
+  const isMigrating = vm.status.targetNode !== ''
+  if (isMigrating) return
 
   const refusals = [
     ...cpu.refusals.filter((refusal) => refusal.node !== node),

@@ -56,5 +56,6 @@ function withSectorSize(
   )
 
   const sectorSizeBytes = requested || before?.sectorSizeBytes || 512
-  return sectorSizeBytes === 512 && !before?.sectorSizeBytes ? disk : { ...disk, sectorSizeBytes }
+  const isImplicitDefault = sectorSizeBytes === 512 && !before?.sectorSizeBytes
+  return isImplicitDefault ? disk : { ...disk, sectorSizeBytes }
 }

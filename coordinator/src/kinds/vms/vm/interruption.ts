@@ -82,7 +82,8 @@ export function resumeVm(draft: Draft, name: string, power: PowerState): void {
   const state = stateAfter(draft)
   const vm = draft.get('virtualMachine', name)!
   const { node } = vm.status
-  if (node === '' || isActiveOnNode(vm)) return setPower(draft, vm, power)
+  const hasIdleReservation = node !== '' && !isActiveOnNode(vm)
+  if (!hasIdleReservation) return setPower(draft, vm, power)
 
   // Give up the node if the VM stays halted, or must be placed again in order to reach its disks.
   const vmWithoutNode = withoutPlacement(state, vm, draft.stamp.now)
@@ -90,10 +91,11 @@ export function resumeVm(draft: Draft, name: string, power: PowerState): void {
     return setPower(draft, vmWithoutNode, power)
   }
 
-  // The guest is known to have stopped, so it can safely start elsewhere if its node is offline.
+  // If the node is offline, try another node first. That is safe, because the guest is known to
+  // have stopped. If no other node accepts the VM, it keeps its reservation and waits.
   if (!isOnline(state, node)) {
-    const refusal = refusalOf(() => setPower(draft, vmWithoutNode, power))
-    if (!refusal) return
+    const startedElsewhere = !refusalOf(() => setPower(draft, vmWithoutNode, power))
+    if (startedElsewhere) return
   }
 
   setPower(draft, vm, power)
@@ -118,13 +120,17 @@ export function endInterruption(
   // If the VM's node cannot reach its disks, restore the run policy on that node anyway. The VM
   // then starts by itself once the disks are reachable.
   const isStranded = hasVmHold(stateAfter(draft), vm, 'DisksElsewhere')
-  if (isStranded && !refusalOf(() => setPower(draft, vm, power))) {
-    return [draft.get('virtualMachine', name)!, failureMessage]
+  if (isStranded) {
+    const isPowerRestored = !refusalOf(() => setPower(draft, vm, power))
+    if (isPowerRestored) return [draft.get('virtualMachine', name)!, failureMessage]
   }
 
   // Otherwise the VM stays halted, and gives up its node unless a guest is still active there.
-  const updateStatus = isActiveOnNode(vm) ? withDerivedStatus : withoutPlacement
-  return [updateStatus(draft.state, vm, draft.stamp.now), failureMessage]
+  const halted = isActiveOnNode(vm)
+    ? withDerivedStatus(draft.state, vm, draft.stamp.now)
+    : withoutPlacement(draft.state, vm, draft.stamp.now)
+
+  return [halted, failureMessage]
 }
 
 /**
@@ -134,6 +140,7 @@ export function endInterruption(
 function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerState): void {
   const { name } = vm.meta
 
+  // Work in a separate draft, whose writes are kept only if every check passes.
   includeDecision(draft, (state) => {
     const attempt = createDraft(state, draft.stamp)
     attempt.put('virtualMachine', name, vm)

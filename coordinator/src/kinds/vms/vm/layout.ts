@@ -87,7 +87,10 @@ export function whyQemuTooOld(
     : undefined
 }
 
-/** Stores the machine type, device addresses and host binding that the VM's own node reports. */
+/**
+ * Stores the virtual hardware that the VM's node reports: its QEMU machine type and device
+ * addresses (`layout`), and the host CPUs, NUMA nodes or devices that it is tied to (`binding`).
+ */
 export function recordLayout(
   draft: Draft,
   name: string,
@@ -96,7 +99,8 @@ export function recordLayout(
   const before: VmRecord | undefined = draft.get('virtualMachine', name)
   if (!before || !layout) return
 
-  // Nodes key a disk by the name of its storage, whereas the VM's record uses the volume name.
+  // The report identifies each disk as "disk/STORAGE_NAME". Translate that to the key that the VM's
+  // record uses, "disk/VOLUME_NAME".
   const storedKeys = new Map(
     diskKeys(draft.state, before).map(([stored, onNode]) => [onNode, stored]),
   )

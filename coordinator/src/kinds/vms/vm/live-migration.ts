@@ -78,8 +78,8 @@ function dualPrimaryExpiry(
 }
 
 /**
- * Another node that may still run the VM, and that `node` therefore has to wait for. This is the
- * node recorded as `heldBy` in the VM's assignment to `node`; undefined if none is recorded.
+ * Another node that may still run the VM `name`, so that `node` must not start it yet. Undefined if
+ * `node` has no node to wait for.
  */
 function holderOf(
   state: StateView,
@@ -87,9 +87,10 @@ function holderOf(
 ): string | undefined {
   const id = assignmentRecordId(node, { kind: 'machine', name })
   const assignment = state.table('hostItem').get(id)
-  if (assignment?.heldBy === undefined || mayHoldVm(state, name, assignment.heldBy)) {
-    return assignment?.heldBy
-  }
+  if (assignment?.heldBy === undefined) return undefined
+
+  const { heldBy: recordedNode } = assignment
+  if (mayHoldVm(state, name, recordedNode)) return recordedNode
 
   // The recorded node has removed the VM or is fenced, but a third node may still have the VM.
   return findHolder(state, assignment)
@@ -117,9 +118,9 @@ function mayHoldVm(state: StateView, name: string, node: string): boolean {
 }
 
 /**
- * The time and delay of the VM's latest automatic failover away from a node other than `node`. A
- * former node no longer counts once it has confirmed the VM's removal, or is confirmed to be
- * powered off. Undefined if no such failover remains.
+ * The time and delay of the VM's latest automatic failover ("takeover"), if any. Considers only
+ * failovers whose old node is not `node`, has not confirmed the VM's removal, and is not confirmed
+ * to be powered off.
  */
 export function takeoverOf(
   state: StateView,
@@ -131,7 +132,8 @@ export function takeoverOf(
       assignment.node !== node && !currentOffConfirmation(state.nodes.get(assignment.node)),
   )
 
-  return unfenced.map(({ takeover }) => takeover!).sort((a, b) => b.at - a.at)[0]
+  const newestFirst = unfenced.map(({ takeover }) => takeover!).sort((a, b) => b.at - a.at)
+  return newestFirst[0]
 }
 
 const takeoversByVm = createGrouping(({ name, takeover }: AssignmentRecord) =>
@@ -150,14 +152,14 @@ export function recordPreviousHolder(draft: Draft, { kind, name, node }: Assignm
   if (!vm || !assignment) return
 
   // This node has the VM again, so drop the marks left by an earlier failover away from it.
-  const { heldBy: previousHolder, isOutvoted, takeover: _, ...rest } = assignment
+  const { heldBy: previousHolder, isOutvoted: wasFenced, takeover: _, ...unmarked } = assignment
   const target = liveMigrationTarget(state, vm)
 
   // The source of a live migration records the target, to which it is about to send the guest.
   const isMigrationSource = target !== undefined && target !== node
   const heldBy = isMigrationSource ? target : findHolder(state, assignment)
-  if (heldBy !== previousHolder || isOutvoted) {
-    draft.put('hostItem', id, { ...rest, ...(heldBy && { heldBy }) })
+  if (heldBy !== previousHolder || wasFenced) {
+    draft.put('hostItem', id, { ...unmarked, ...(heldBy && { heldBy }) })
   }
 }
 
@@ -175,20 +177,21 @@ export function migrationArrivalNode(
   if (!vm) return undefined
 
   const { node: source, targetNode } = vm.status
-  if (source === node) {
+  const isReportFromSource = source === node
+  if (isReportFromSource) {
     const hasArrived =
       movedTo !== undefined && movedTo !== node && mayHoldVm(draft.state, name, movedTo)
 
     return hasArrived ? movedTo : undefined
   }
 
-  // A report of a running guest is not enough, because a node that returns from an outage may
-  // report a VM that has since moved on. The node must be the current target, or the node that the
-  // source may have sent the guest to, while the source is offline and cannot report the result.
-  const wasSentHere =
+  // A node that returns from an outage may report a stale guest. So a running guest counts only on
+  // the current target, or on the node to which a source that is now offline may have sent it.
+  const isCurrentTarget = targetNode === node
+  const isTargetOfOfflineSource =
     holderOf(draft.state, { name, node: source }) === node && !isOnline(draft.state, source)
 
-  return state === 'Running' && (targetNode === node || wasSentHere) ? node : undefined
+  return state === 'Running' && (isCurrentTarget || isTargetOfOfflineSource) ? node : undefined
 }
 
 /**
@@ -218,15 +221,17 @@ export function vmsAwaitingRelease(state: StateView): readonly string[] {
 export const DUAL_PRIMARY_MS = 600_000
 
 /**
- * The volumes to attach on a migration's target. An attached volume is listed again for renewal
- * when half of the attachment's lifetime has passed.
+ * If the assignment's node is the target of a VM's live migration, the volumes to attach there in
+ * dual-primary mode. Such an attachment expires, so its volume is listed again for renewal when
+ * half of its lifetime has passed.
  */
 export function volumesNeedingDualPrimary(
   state: StateView,
   { isLeaving, kind, name, node }: AssignmentRecord,
   now: number,
 ): readonly string[] {
-  const vm = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
+  const isAssignedVm = kind === 'machine' && !isLeaving
+  const vm = isAssignedVm ? state.virtualMachines.get(name) : undefined
   if (!vm || liveMigrationTarget(state, vm) !== node) return []
 
   return vm.status.disks.flatMap(({ volume }) => {
@@ -236,11 +241,10 @@ export function volumesNeedingDualPrimary(
     const targetAttachment = record.status.attachments?.find(
       (attachment) => attachment.node === node,
     )
+    if (!targetAttachment) return [volume]
 
-    const isFresh =
-      targetAttachment &&
-      (targetAttachment.expiresAt ?? Number.POSITIVE_INFINITY) > now + DUAL_PRIMARY_MS / 2
-
-    return isFresh ? [] : volume
+    const expiresAt = targetAttachment.expiresAt ?? Number.POSITIVE_INFINITY
+    const isFresh = expiresAt > now + DUAL_PRIMARY_MS / 2
+    return isFresh ? [] : [volume]
   })
 }

@@ -67,6 +67,7 @@ export function needsDiskMoves(state: StateView, vm: VirtualMachine): boolean {
   return whyNotLiveMigratable(state, vm)?.reason === 'Volumes' && !whyDisksCannotFollow(state, vm)
 }
 
+/** Plans a storage migration that moves the volume to `toNode` with its current settings. */
 function planDiskMove(
   state: StateView,
   stamp: Stamp,
@@ -93,10 +94,12 @@ export function planDiskMoves(
   vm: VirtualMachine,
   toNode: string,
 ): readonly DiskMove[] {
-  const reserved: ReservedSpace[] = []
+  const reservedSoFar: ReservedSpace[] = []
 
   return localVolumesOf(state, vm).map((volume) => {
-    const diskMoves = { bandwidthBytesPerSecond: 0, reservedSpace: [...reserved] }
+    // Plan against a trial state in which the earlier disks have already reserved their pool space.
+    // The bandwidth is only a placeholder here.
+    const diskMoves = { bandwidthBytesPerSecond: 0, reservedSpace: [...reservedSoFar] }
     const trial = stateWithVm(state, { ...vm, diskMoves })
     const { migrated, space } = planDiskMove(trial, stamp, volume, toNode)
     const write: Write = { kind: 'volume', id: volume.meta.name, value: migrated }
@@ -109,8 +112,7 @@ export function planDiskMoves(
       pool,
     }))
 
-    // The plan for the next disk must account for this disk's space.
-    reserved.push(...reservedSpace)
+    reservedSoFar.push(...reservedSpace)
     return { ...write, warning: space.warning, reservedSpace }
   })
 }
@@ -146,8 +148,8 @@ export function whyDiskMoveFailed(state: StateView, vm: VmRecord): string | unde
 
 /** Shows the progress of the disk that is moving, or else starts to move the next one. */
 export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): void {
-  const { stamp, state } = draft
-  const [volume] = localVolumesOf(state, vm)
+  const { state } = draft
+  const [nextVolume] = localVolumesOf(state, vm)
   const { message, phase, progressPercent, subject } = currentDiskMove(state, vm) ?? {}
   if (phase === 'Running') {
     return recordProgress(draft, meta.name, {
@@ -155,7 +157,15 @@ export function advanceDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation
     })
   }
 
-  if (!volume) return
+  if (nextVolume) startDiskMove(draft, vm, nextVolume)
+}
+
+/**
+ * Starts to migrate one local volume to the VM's target node. Records in `vm.diskMoves` either the
+ * new operation, or the error if the migration is refused.
+ */
+function startDiskMove(draft: Draft, vm: VmRecord, volume: Volume): void {
+  const { stamp, state } = draft
 
   // Release the pool space reserved for this disk, so that its storage migration can use the space.
   const reservedSpace = reservedSpaceOf(vm).filter(

@@ -23,14 +23,18 @@ export function applyMigrationReport(
   previousReport: EngineReport | undefined,
 ): VirtualMachine {
   const { engine, targetNode } = vm.status
-  if (targetNode === '') return vm
+  const isMigrating = targetNode !== ''
+  if (!isMigrating) return vm
 
+  // The local disks move first. During that stage, the guest only has to keep running.
   if (vm.diskMoves) {
     return engine?.phase === 'Running' ? vm : endMigration(draft, vm, 'Failed', 'it has stopped')
   }
 
   const runsOnTarget = engine?.phase === 'Running' && engine.node === targetNode
   const hasStopped = !hasGuest(vm) && engine?.phase !== 'Failed'
+
+  // A live migration should have kept the guest running, so it fails. The VM still changes nodes.
   if (hasStopped && wasLiveMigration(draft.state, vm)) {
     const message = `the guest stopped on ${vm.status.node} during its live migration; the VM is now on ${targetNode}`
     endMigration(draft, vm, 'Failed', message)
@@ -60,7 +64,7 @@ function wasLiveMigration(state: StateView, { meta }: VirtualMachine): boolean {
 function whyMigrationFailed(
   state: StateView,
   { status }: VirtualMachine,
-  { message, name, node, phase }: EngineReport,
+  { message, name: engineName, node, phase }: EngineReport,
   previousReport: EngineReport | undefined,
 ): string | undefined {
   if (phase === 'Failed') return message || 'its guest has shut down'
@@ -69,15 +73,18 @@ function whyMigrationFailed(
   // The guest runs on a third node. That is believed only if the node is online.
   if (node !== status.node) return isOnline(state, node) ? `it runs on ${node}` : undefined
 
-  // The guest still runs on the source. If it was migrating before, a message explains the abort.
-  if (previousReport?.phase === 'Migrating') return message || undefined
+  // The guest still runs on the source, so only the engine's message can indicate a failure.
+  if (!message) return undefined
+
+  const wasAborted = previousReport?.phase === 'Migrating'
+  if (wasAborted) return message
 
   // For libvirt, only a paused or suspended guest counts here. Other messages can predate the
   // migration, and agents report real failures by migration ID; see `recordMigrationFailure`.
-  if (name === LIBVIRT && !PAUSED_OR_SUSPENDED.test(message)) return undefined
+  if (engineName === LIBVIRT && !PAUSED_OR_SUSPENDED.test(message)) return undefined
 
-  // An unchanged message is from before the migration, so it does not indicate a failure.
-  return previousReport?.message === message ? undefined : message || undefined
+  const isNewMessage = previousReport?.message !== message
+  return isNewMessage ? message : undefined
 }
 
 /** Ends the operation as Succeeded, and returns the VM placed on its target. */

@@ -63,6 +63,7 @@ function whyNoTarget(
     ({ name }) => !TEMPORARY_RULES.has(name),
   )
 
+  // Without DRBD quorum, or with required locality, the VM cannot run as a diskless client.
   const alwaysNeedsLocalReplicas =
     spec.volumeLocality === 'Required' ||
     replicationProfileOf(state.nodes.get(status.node))?.quorum === false

@@ -37,7 +37,11 @@ import {
   withoutLocalDisks,
 } from './local-disks.ts'
 import { canRestartOnQuorateNode, nodesWithoutQuorum, volumesWithoutQuorum } from './lost-quorum.ts'
-import { incompatibleMigrationTargets, whyNotLiveMigratable } from './migratability.ts'
+import {
+  incompatibleMigrationTargets,
+  type MigrationObstacle,
+  whyNotLiveMigratable,
+} from './migratability.ts'
 import { needsPlacement, runsOnAssignedNode } from './phase.ts'
 import { placeExistingVm, refuseVm, withDerivedStatus, withPlacement } from './place.ts'
 import { asOnHolderWithoutQuorum, whyNoQuorumFailover } from './quorum-failover.ts'
@@ -46,25 +50,26 @@ import { nodesForStrandedVm } from './stranded.ts'
 
 /**
  * Migrates or fails over a VM. A repeated request returns the running migration.
- * `command.isOutvoted` marks an automatic failover, requested after a node has been without DRBD
- * quorum for the whole failover delay.
+ * An automatic failover is requested after a node has been without DRBD quorum for the whole
+ * failover delay.
  */
 export function decideMoveVirtualMachine(
   state: StateView,
   command: CommandOf<'MoveVirtualMachine'>,
 ): Decision {
-  const { name, stamp, toNode } = command
+  const { isOutvoted: isAutomaticFailover, name, stamp, toNode } = command
   const vm = findVm(state, name)
   const { node, targetNode } = vm.status
-  if (toNode !== '') findNode(state, toNode)
+  const allowsAnyTarget = toNode === ''
+  if (!allowsAnyTarget) findNode(state, toNode)
 
   const draft = createDraft(state, stamp)
 
-  // The node without quorum may be a former node of the VM, which only blocks the start on the
-  // current node. Marking the former node as fenced ends that wait, so the VM need not move.
-  const vmOnHolder = command.isOutvoted && asOnHolderWithoutQuorum(state, vm)
-  if (vmOnHolder) {
-    recordQuorumLoss(draft, vmOnHolder)
+  // If the VM is only waiting to start because a former node may still run it, and that node has
+  // lost quorum, mark that node as fenced. The VM can then start without moving.
+  const vmOnFormerNode = isAutomaticFailover && asOnHolderWithoutQuorum(state, vm)
+  if (vmOnFormerNode) {
+    recordQuorumLoss(draft, vmOnFormerNode)
     return draft.decision({ name })
   }
 
@@ -72,17 +77,18 @@ export function decideMoveVirtualMachine(
 
   // Without quorum the guest cannot flush its writes, so its running migration cannot finish. End
   // the migration now; the next failover request then restarts the VM elsewhere.
-  if (migration && command.isOutvoted && canRestartOnQuorateNode(state, vm)) {
+  if (migration && isAutomaticFailover && canRestartOnQuorateNode(state, vm)) {
     const staying = endMigration(draft, vm, 'Failed', `${node} has no quorum`)
     draft.put('virtualMachine', name, withDerivedStatus(state, staying, stamp.now))
     return draft.decision({ name })
   }
 
-  if (migration && (toNode === '' || toNode === targetNode)) {
+  if (migration && (allowsAnyTarget || toNode === targetNode)) {
     return draft.decision({ name, operation: migration.meta.name })
   }
 
-  if (!migration && node !== '' && node === toNode) return draft.decision({ name })
+  const isAlreadyOnTarget = node !== '' && node === toNode
+  if (!migration && isAlreadyOnTarget) return draft.decision({ name })
 
   // A dry run lists the snapshots that would be left behind, instead of being refused over them.
   const leaveSnapshots = command.leaveSnapshots || command.dryRun
@@ -93,8 +99,8 @@ type MigrationRequest = Omit<CommandOf<'MoveVirtualMachine'>, 'type'>
 
 /**
  * Migrates or fails over a VM within a larger decision. Any refusal precedes the first write.
- * `request.isOutvoted` marks an automatic failover, requested after the VM's node has been without
- * quorum or usable data for the whole failover delay.
+ * An automatic failover is requested after the VM's node has been without quorum or usable data for
+ * the whole failover delay.
  */
 export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigration {
   const { allowRestart = false, name, toNode } = request
@@ -102,25 +108,17 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
   const vm = findVm(state, name)
   const { node } = vm.status
 
-  const hasLostQuorum = request.isOutvoted === true && !whyNoQuorumFailover(state, vm)
+  const isAutomaticFailover = request.isOutvoted === true
+  const hasLostQuorum = isAutomaticFailover && !whyNoQuorumFailover(state, vm)
   const isFenced = hasLostQuorum || currentOffConfirmation(state.nodes.get(node)) !== undefined
 
   requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
   requireMovable(vm, toNode, isFenced)
-
-  // A VM that is kept stopped, as by a suspension, changes nodes when its unreplicated disks do.
-  if (followsItsDisks(state, vm)) {
-    const fixes = localVolumesOf(state, vm).map(
-      ({ meta }) =>
-        `fix: keelson volume replica migrate ${meta.name} --node ${node}${toNode && ` --to ${toNode}`}`,
-    )
-
-    refuseVm(name, 'is held, and moves only with its unreplicated disks', ...fixes)
-  }
+  refuseIfTiedToDisks(state, vm, request)
 
   // The node is online but has lost quorum, so only a restart can move the VM.
   if (canRestartOnQuorateNode(state, vm)) {
-    if (!allowRestart && !request.isOutvoted) {
+    if (!allowRestart && !isAutomaticFailover) {
       refuseLiveMigration(name, `: it has no quorum on ${node}`)
     }
 
@@ -129,7 +127,7 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
 
   // The VM cannot start on its node, because only other nodes have usable replicas.
   const usableNodes = nodesForStrandedVm(state, vm)
-  if (request.isOutvoted && usableNodes.length > 0) {
+  if (isAutomaticFailover && usableNodes.length > 0) {
     const unusableNodes = state.nodes
       .sortedIds()
       .filter((candidate) => !usableNodes.includes(candidate))
@@ -138,9 +136,30 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
   }
 
   // A failover that is no longer needed must not turn into a live migration.
-  if (request.isOutvoted && !isFenced) refuseVm(name, `does not need to fail over from ${node}`)
+  if (isAutomaticFailover && !isFenced) refuseVm(name, `does not need to fail over from ${node}`)
 
   return moveToBestNode(draft, vm, request, { hasLostQuorum, isFenced })
+}
+
+/**
+ * Refuses to migrate a VM that is kept stopped, as by a suspension, and has unreplicated disks.
+ * Such a VM changes nodes when its disks do, so the error lists the commands that move them.
+ */
+function refuseIfTiedToDisks(
+  state: StateView,
+  vm: VirtualMachine,
+  request: MigrationRequest,
+): void {
+  if (!followsItsDisks(state, vm)) return
+
+  const { name, toNode } = request
+  const { node } = vm.status
+  const fixes = localVolumesOf(state, vm).map(
+    ({ meta }) =>
+      `fix: keelson volume replica migrate ${meta.name} --node ${node}${toNode && ` --to ${toNode}`}`,
+  )
+
+  refuseVm(name, 'is held, and moves only with its unreplicated disks', ...fixes)
 }
 
 /**
@@ -167,15 +186,7 @@ function moveToBestNode(
   }
 
   const obstacle = isRunning ? whyNotLiveMigratable(state, vm) : undefined
-  if (obstacle?.reason === 'Volumes' && !allowRestart && !whyDisksCannotFollow(state, vm)) {
-    refuseVm(
-      name,
-      `is running and cannot be migrated live: ${obstacle.message}`,
-      `to take its disks along: keelson vm migrate ${name} --with-local-disks`,
-    )
-  }
-
-  if (obstacle && !allowRestart) refuseLiveMigration(name, `: ${obstacle.message}`)
+  if (obstacle && !allowRestart) refuseNotMigratable(state, vm, name, obstacle)
 
   // `unfit` has the nodes that cannot receive the guest live. They are chosen only as a last
   // resort.
@@ -192,6 +203,24 @@ function moveToBestNode(
 
   if (hasLostQuorum) recordQuorumLoss(draft, vm)
   return reassignNode(draft, vm, placement, request)
+}
+
+/** Refuses a live migration, and suggests --with-local-disks if local volumes are the obstacle. */
+function refuseNotMigratable(
+  state: StateView,
+  vm: VirtualMachine,
+  name: string,
+  obstacle: MigrationObstacle,
+): void {
+  if (obstacle.reason === 'Volumes' && !whyDisksCannotFollow(state, vm)) {
+    refuseVm(
+      name,
+      `is running and cannot be migrated live: ${obstacle.message}`,
+      `to take its disks along: keelson vm migrate ${name} --with-local-disks`,
+    )
+  }
+
+  refuseLiveMigration(name, `: ${obstacle.message}`)
 }
 
 /** Moves a VM whose guest is stopped or fenced. Only the record changes, without an operation. */
@@ -262,27 +291,46 @@ function restartElsewhere(
 /** How many targets are checked for pool space before a migration with disks is refused. */
 const MAX_TARGET_ATTEMPTS = 16
 
-/**
- * Starts a live migration that takes the VM's single-replica disks along. The scheduler picks a
- * target for the VM alone. If the disks cannot move there, the next best node is tried, unless the
- * request names the target.
- */
+/** Starts a live migration that takes the VM's single-replica disks along. */
 function migrateWithDisks(
   draft: Draft,
   vm: VirtualMachine,
   request: MigrationRequest,
 ): StartedMigration {
-  const {
-    diskBandwidthBytesPerSecond: bandwidthBytesPerSecond = 0,
-    dryRun = false,
-    toNode,
-  } = request
-
-  const { stamp, state } = draft
+  const { diskBandwidthBytesPerSecond: bandwidthBytesPerSecond = 0 } = request
+  const { state } = draft
   const vmWithoutDisks = withoutLocalDisks(state, vm)
   const reason =
     whyNotLiveMigratable(state, vmWithoutDisks)?.message ?? whyDisksCannotFollow(state, vm)
   if (reason !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${reason}`)
+
+  const { moves, placement } = findTargetWithDisks(draft, vm, vmWithoutDisks, request)
+  const notes = describeSnapshotsLeftBy(state, moves)
+  if (notes.length > 0 && !request.leaveSnapshots) {
+    refuseVm(
+      request.name,
+      `has snapshots that cannot move with its disks (${notes.join('; ')})`,
+      `fix: keelson vm migrate ${request.name} --with-local-disks --leave-snapshots`,
+    )
+  }
+
+  const reservedSpace = moves.flatMap((move) => move.reservedSpace)
+  const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond, reservedSpace } }
+  const warnings = moves.flatMap(({ warning }) => warning ?? [])
+  return { ...startMigration(draft, withDisks, placement), notes: [...notes, ...warnings] }
+}
+
+/**
+ * Chooses a target node for the VM alone, and plans the moves of its local disks there. If the
+ * disks cannot move there, the next best node is tried, unless the request names the target.
+ */
+function findTargetWithDisks(
+  { stamp, state }: Draft,
+  vm: VirtualMachine,
+  vmWithoutDisks: VirtualMachine,
+  request: MigrationRequest,
+): { readonly moves: readonly DiskMove[]; readonly placement: VmPlacement } {
+  const { dryRun = false, toNode } = request
 
   // The nodes to avoid, each with its reason. Every failed attempt adds one node.
   const unfit = new Map(incompatibleMigrationTargets(state, vm))
@@ -295,31 +343,14 @@ function migrateWithDisks(
       refuseVm(request.name, `cannot be migrated live to ${placement.node}: ${problem}`)
     }
 
-    let moves: readonly DiskMove[]
     try {
-      moves = planDiskMoves(state, stamp, vm, placement.node)
+      return { moves: planDiskMoves(state, stamp, vm, placement.node), placement }
     } catch (error) {
-      if (!(error instanceof KeelsonError) || toNode !== '' || attempt === MAX_TARGET_ATTEMPTS) {
-        throw error
-      }
+      const isLastAttempt = toNode !== '' || attempt === MAX_TARGET_ATTEMPTS
+      if (!(error instanceof KeelsonError) || isLastAttempt) throw error
 
       unfit.set(placement.node, error.message)
-      continue
     }
-
-    const notes = describeSnapshotsLeftBy(state, moves)
-    if (notes.length > 0 && !request.leaveSnapshots) {
-      refuseVm(
-        request.name,
-        `has snapshots that cannot move with its disks (${notes.join('; ')})`,
-        `fix: keelson vm migrate ${request.name} --with-local-disks --leave-snapshots`,
-      )
-    }
-
-    const reservedSpace = moves.flatMap((move) => move.reservedSpace)
-    const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond, reservedSpace } }
-    const warnings = moves.flatMap(({ warning }) => warning ?? [])
-    return { ...startMigration(draft, withDisks, placement), notes: [...notes, ...warnings] }
   }
 }
 
@@ -397,20 +428,19 @@ function placeElsewhere(
 ): VmPlacement {
   const { node } = vm.status
 
-  const place = (excluded: Iterable<string>) => {
+  const placeAvoiding = (excluded: Iterable<string>) => {
     const excludedNodes = [...(node === '' ? [] : [node]), ...excluded]
     const limits = { excludedNodes, isFailover, ...(toNode !== '' && { nodes: [toNode] }) }
     return placeExistingVm(state, vm, limits, dryRun)
   }
 
-  const livePlacement = place(unfit.keys())
-  if (unfit.size === 0 || (livePlacement.node !== '' && !unfit.has(livePlacement.node))) {
-    return livePlacement
-  }
+  const livePlacement = placeAvoiding(unfit.keys())
+  const hasLiveTarget = livePlacement.node !== '' && !unfit.has(livePlacement.node)
+  if (hasLiveTarget || unfit.size === 0) return livePlacement
 
   // Retry with the unfit nodes allowed. The first attempt may have failed only because one of them
   // is needed as the VM's failover node. The caller checks whether the chosen target is unfit.
-  return place([])
+  return placeAvoiding([])
 }
 
 /** Records a warning for each guarantee that the placement weakens, and returns its report. */
@@ -474,6 +504,7 @@ function withTarget(
   const reserved = reservationWithGuest(vm, planned)
   const { node, standbyNode: currentFailoverNode } = vm.status
 
+  // The scheduler's choice is the replacement, or none ("") if it chose the migration's source.
   const replacement = plannedFailoverNode === node ? '' : plannedFailoverNode
   const standbyNode = currentFailoverNode === targetNode ? replacement : currentFailoverNode
 
@@ -502,8 +533,10 @@ export function withoutTarget({ diskMoves: _moves, ...vm }: VmRecord): VirtualMa
 /** The VM as it will be once its migration has succeeded; unchanged if it is not migrating. */
 export function asMigrated(vm: VirtualMachine): VirtualMachine {
   const { targetNode, targetReserved, ...status } = vm.status
-  if (targetNode === '' || !targetReserved) return vm
+  const isMigrating = targetNode !== ''
+  if (!isMigrating || !targetReserved) return vm
 
+  // A VM that moves to its failover node (`standbyNode`) is left without one.
   const standbyNode = status.standbyNode === targetNode ? '' : status.standbyNode
   return {
     ...vm,

@@ -1,5 +1,6 @@
 /** Sends libvirt VMs to the agents of their nodes, and records the agents' status reports. */
 
+import type { VirtualMachinePhase } from '@keelson/shared/model'
 import type { ItemPart } from '@keelson/shared/node-items'
 import {
   type Draft,
@@ -138,25 +139,18 @@ function recordAgentReport(
   report: Report<'machine'>,
 ): void {
   const { name, node } = assignment
-  const {
-    addresses = [],
-    gaveUp: failedMigrationId,
-    generation,
-    relayReason,
-    startedAt,
-    state,
-  } = report.status
+  const { gaveUp: failedMigrationId, relayReason, startedAt, state } = report.status
 
   recordFailoverRevision(draft, assignment, report.status.failoverRevision)
   if (report.status.diskCopy) recordCopyStatus(draft, node, report.status.diskCopy)
 
-  // Ignore the relay reason of a failed migration: its report can be repeated after the next
-  // migration has begun, and would be attributed to that one.
+  // `relayReason` says why migration traffic goes through the agents instead of directly. Ignore it
+  // for a failed migration, or a repeated report could attribute it to the next migration.
   if (relayReason !== undefined && failedMigrationId === undefined) {
     recordRelay(draft, name, relayReason)
   }
 
-  const startTime = startedAt === undefined ? {} : { startedAt }
+  // If a live migration has completed, record the guest as running on its new node.
   const arrivalNode = migrationArrivalNode(draft, assignment, report)
   if (arrivalNode !== undefined) {
     return recordEngineReport(draft, name, {
@@ -165,7 +159,7 @@ function recordAgentReport(
       node: arrivalNode,
       message: '',
       addresses: [],
-      ...startTime,
+      ...(startedAt !== undefined && { startedAt }),
     })
   }
 
@@ -180,17 +174,33 @@ function recordAgentReport(
   // The target's report is outdated: the source has already reported the finished migration.
   if (state === 'Arriving') return
 
+  recordGuestStatus(draft, assignment, report, state ?? phaseWithoutGuestState(report))
+}
+
+/** The VM's phase if its agent reports no state for the guest. */
+function phaseWithoutGuestState(report: Report<'machine'>): VirtualMachinePhase {
+  return report.phase === 'Failed' ? 'Failed' : 'Starting'
+}
+
+/** Records the device layout, CPU, phase and addresses that the VM's current node reports. */
+function recordGuestStatus(
+  draft: Draft,
+  { name, node }: AssignmentRecord,
+  report: Report<'machine'>,
+  phase: VirtualMachinePhase,
+): void {
+  const { addresses = [], generation, startedAt } = report.status
   recordLayout(draft, name, report.status)
   recordGuestCpu(draft, name, report)
 
-  const phase = state ?? (report.phase === 'Failed' ? 'Failed' : 'Starting')
+  const hasGuestEnded = phase === 'Stopped' || phase === 'Failed'
   recordEngineReport(draft, name, {
     name: LIBVIRT,
     phase,
-    node: phase === 'Stopped' || phase === 'Failed' ? '' : node,
+    node: hasGuestEnded ? '' : node,
     message: report.message,
     addresses,
-    ...startTime,
+    ...(startedAt !== undefined && { startedAt }),
     ...(generation !== undefined && { observedGeneration: generation }),
   })
 }

@@ -17,8 +17,8 @@ const IS_PLANNED: Readonly<Record<VmHoldKind, boolean>> = {
 }
 
 /**
- * Whether the VM has an unplanned outage: it should run, but is not Ready. If a hold keeps the VM
- * stopped, the kind of hold decides: a reinstall is planned, for example, and a failed restore is
+ * Whether the VM has an unplanned outage: it should run, but is not Ready. A "hold" is a cause that
+ * keeps the VM stopped. Some holds are planned, such as a reinstall, whereas a failed restore is
  * not.
  */
 export function isVmDown(state: StateView, vm: VmRecord): boolean {

@@ -69,19 +69,22 @@ export function vmPhase(state: StateView, vm: VirtualMachine): VirtualMachinePha
   const { meta, spec, status } = vm
   const { engine, node } = status
   if (meta.deletionRequestedAt !== undefined) return 'Deleting'
-  if (node === '') return needsPlacement(spec) ? 'Pending' : 'Stopped'
+
+  const isPlaced = node !== ''
+  if (!isPlaced) return needsPlacement(spec) ? 'Pending' : 'Stopped'
 
   // A withheld VM keeps its node but may not run, as during a tenant suspension. Once its guest has
   // stopped, an agent no longer reports the VM, whereas KubeVirt reports it as Stopped.
-  const isHalted = !engine || (engine.name === 'KubeVirt' && engine.phase === 'Stopped')
-  if (isHalted && isWithheld(state, vm)) return 'Stopped'
+  const hasNoGuest = !engine || (engine.name === 'KubeVirt' && engine.phase === 'Stopped')
+  if (hasNoGuest && isWithheld(state, vm)) return 'Stopped'
 
   // An operation has halted the VM, and keeps its reservation.
-  if (!needsPlacement(spec) && !isActiveOnNode(vm)) return 'Stopped'
+  const isHalted = !needsPlacement(spec)
+  if (isHalted && !isActiveOnNode(vm)) return 'Stopped'
   if (!isOnline(state, node)) return 'Unknown'
 
   // A halted VM keeps its node until the guest has stopped.
-  if (!needsPlacement(spec)) return 'Stopping'
+  if (isHalted) return 'Stopping'
   if (!engine) return spec.runPolicy === 'Manual' ? 'Stopped' : 'Starting'
   return enginePhase(vm, engine)
 }

@@ -158,13 +158,13 @@ export function placeExistingVm(
   if (onlyNode !== undefined) return rescheduleVmOn(state, meta, demand, onlyNode, { explain })
 
   const reschedule = limits.isFailover ? rescheduleFailedVm : rescheduleVm
-  return preferSuitableNode(
-    demand,
-    (node) =>
-      seedFitsOnNode(state, node, meta.name, spec) &&
-      !whyAgentTooOld(state, spec, demand.tenant, node) &&
-      !whyQemuTooOld(state, vm, node),
-    (narrowed) => reschedule(state, meta, narrowed, { explain }),
+  const isSuitable = (node: string): boolean =>
+    seedFitsOnNode(state, node, meta.name, spec) &&
+    !whyAgentTooOld(state, spec, demand.tenant, node) &&
+    !whyQemuTooOld(state, vm, node)
+
+  return preferSuitableNode(demand, isSuitable, (narrowed) =>
+    reschedule(state, meta, narrowed, { explain }),
   )
 }
 
@@ -226,19 +226,27 @@ export function withDerivedStatus(
     ...fromEngine.concat(held ?? []),
   ]
 
-  // Merge into the stored conditions. Held and the engine's conditions exist only while they apply.
+  const conditions = mergeConditions(conditionsWithGuarantee(state, vm, now), derived, now)
+  return { ...vm, status: { ...vm.status, phase, conditions } }
+}
+
+/**
+ * Updates the stored conditions with the newly derived ones. The Held condition and the engine's
+ * conditions exist only while they apply, so they are removed if they were not derived again.
+ */
+function mergeConditions(
+  stored: readonly Condition[],
+  derived: readonly Omit<Condition, 'lastTransitionAt'>[],
+  now: number,
+): readonly Condition[] {
+  let conditions = stored
+  for (const condition of derived) conditions = setCondition(conditions, condition, now)
+
   const derivedTypes = new Set(derived.map(({ type }) => type))
   const isObsolete = (type: string): boolean =>
     !derivedTypes.has(type) && (type === HELD || ENGINE_CONDITION_TYPES.includes(type))
 
-  const conditions = derived
-    .reduce(
-      (all, condition) => setCondition(all, condition, now),
-      conditionsWithGuarantee(state, vm, now),
-    )
-    .filter(({ type }) => !isObsolete(type))
-
-  return { ...vm, status: { ...vm.status, phase, conditions } }
+  return conditions.filter(({ type }) => !isObsolete(type))
 }
 
 /** The condition of VMs under an enforced N+1 guarantee: whether failover capacity is reserved. */

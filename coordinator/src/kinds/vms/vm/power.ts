@@ -28,20 +28,20 @@ export function decidePowerVirtualMachine(state: StateView, command: PowerComman
 
   const draft = createDraft(state, stamp)
   const { poweredOn = false, starts = 0 } = vm.status
-  const isDone = {
-    Start: poweredOn && hasGuest(vm),
-    Stop: !poweredOn,
-    // `seenStarts` is the start count that the client last saw. A higher count indicates a retry.
-    Restart: starts > (seenStarts ?? starts),
-  }
 
+  // `seenStarts` is the start count that the client last saw, so a higher count indicates a retry.
   // Return before storing the grace period, or a retried restart would apply it to the new guest.
-  if (action === 'Restart' && isDone.Restart) return draft.decision({ name })
+  const hasRestarted = starts > (seenStarts ?? starts)
+  if (action === 'Restart' && hasRestarted) return draft.decision({ name })
 
   const stopsGuest = action !== 'Start'
   const vmWithGrace = setStopGrace(draft, vm, command.graceSeconds, stopsGuest)
-  if (isDone[action]) return draft.decision({ name })
 
+  const isAlreadyStarted = action === 'Start' && poweredOn && hasGuest(vm)
+  const isAlreadyStopped = action === 'Stop' && !poweredOn
+  if (isAlreadyStarted || isAlreadyStopped) return draft.decision({ name })
+
+  // The engine starts or restarts the guest when the start count rises.
   const status = {
     ...vm.status,
     ...(vm.spec.runPolicy === 'Manual' && { poweredOn: action !== 'Stop' }),
@@ -93,7 +93,8 @@ export function statusForRunPolicy(
   const { poweredOn: _, ...status } = before.status
   if (status.engine?.name !== LIBVIRT) return status
 
-  if (needsPlacement(before.spec)) {
+  const wasHalted = !needsPlacement(before.spec)
+  if (!wasHalted) {
     // A running guest keeps running when its run policy changes to Manual.
     return runPolicy === 'Manual' && hasGuest(before) ? { ...status, poweredOn: true } : status
   }

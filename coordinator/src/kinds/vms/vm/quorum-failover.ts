@@ -45,10 +45,11 @@ export function whyNoQuorumFailover(state: StateView, vm: VirtualMachine): strin
 }
 
 /**
- * A starting VM may be waiting for a "holder": another node that may still run it, such as the
- * target of a failed migration. If the holder is offline and has lost quorum, this returns a copy
- * of the VM with the holder as its node, so that callers can fence it as in a failover. Otherwise
- * returns undefined.
+ * Checks whether a starting VM is waiting for a "holder" that can be fenced. A holder is another
+ * node that may still run the VM, such as the target of a failed migration. It can be fenced if it
+ * is offline and has lost quorum.
+ *
+ * If so, returns a copy of the VM with the holder as its node, for use with the failover functions.
  */
 export function asOnHolderWithoutQuorum(
   state: StateView,
@@ -94,6 +95,7 @@ function describeUnprotected(state: StateView, name: string, node: string): stri
       replica.node !== node && isOnline(state, replica.node) && replica.replication?.quorum,
   )
 
+  // The check that guards changes of the replica set also says why no replica is provably current.
   const obstacle = volume && hasQuorum && whyMembershipFrozen(state, volume)
 
   return obstacle

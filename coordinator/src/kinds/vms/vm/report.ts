@@ -81,14 +81,9 @@ function reconcilePlacement(
 ): VirtualMachine {
   const { stamp, state } = draft
   const { engine } = reported.status
-  const needsNode =
-    needsPlacement(reported.spec) && (engine || reported.meta.deletionRequestedAt === undefined)
-  if (!needsNode && !isActiveOnNode(reported)) {
-    // The guest of a halted or deleted VM has stopped. Release its node, unless an operation halted
-    // the VM and is going to start it again.
-    const updateStatus = interruptedPower(reported) ? withDerivedStatus : withoutPlacement
-    return updateStatus(state, endMigration(draft, reported, 'Failed', 'it has stopped'), stamp.now)
-  }
+  const isDeletedAndGone = !engine && reported.meta.deletionRequestedAt !== undefined
+  const needsNode = needsPlacement(reported.spec) && !isDeletedAndGone
+  if (!needsNode && !isActiveOnNode(reported)) return withGuestStopped(draft, reported)
 
   const vm = applyMigrationReport(draft, reported, previousReport)
   const { node } = vm.status
@@ -106,6 +101,20 @@ function reconcilePlacement(
   return hasPreviousGuestEnded
     ? withSpecReservation(state, vm, stamp.now)
     : withDerivedStatus(state, vm, stamp.now)
+}
+
+/**
+ * Updates a halted or deleted VM whose guest has stopped: fails any running migration, and releases
+ * the VM's node. A VM that an operation such as a rollback has halted keeps its node.
+ */
+function withGuestStopped(draft: Draft, vm: VirtualMachine): VirtualMachine {
+  const { stamp, state } = draft
+  const isHaltedByOperation = interruptedPower(vm) !== undefined
+  const stopped = endMigration(draft, vm, 'Failed', 'it has stopped')
+
+  return isHaltedByOperation
+    ? withDerivedStatus(state, stopped, stamp.now)
+    : withoutPlacement(state, stopped, stamp.now)
 }
 
 /**

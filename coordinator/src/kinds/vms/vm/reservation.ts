@@ -27,6 +27,7 @@ export function reservationWithGuest(
   const hasMoreHugepages = current.hugepageBytes > planned.hugepageBytes
   return {
     ...planned,
+    // The larger of the spec and of the running guest's size, resource by resource.
     heldCompute: heldCompute(before),
     cpuMillis: Math.max(current.cpuMillis, planned.cpuMillis),
     memoryBytes: Math.max(current.memoryBytes, planned.memoryBytes),
@@ -80,7 +81,11 @@ export function withSpecReservation(
     (key) => reserved?.[key] === needed[key],
   )
 
-  const placement = matchesSpec || node === '' ? undefined : tryPlaceVmOnNode(state, vm, node)
+  const isPlaced = node !== ''
+  if (matchesSpec || !isPlaced) return withDerivedStatus(state, vm, now)
+
+  // Placing the VM on its own node again yields a reservation of the right size.
+  const placement = tryPlaceVmOnNode(state, vm, node)
   if (!placement) return withDerivedStatus(state, vm, now)
   return withPlacement(state, vm, { ...placement, standbyNode }, now)
 }

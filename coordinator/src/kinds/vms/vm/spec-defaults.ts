@@ -1,5 +1,10 @@
 /** Fills in the defaults of a VM's spec that depend on the cluster. */
-import type { VirtualMachineDisk, VirtualMachineSpec, VolumeSpec } from '@keelson/shared/model'
+import type {
+  VirtualMachine,
+  VirtualMachineDisk,
+  VirtualMachineSpec,
+  VolumeSpec,
+} from '@keelson/shared/model'
 import { defaultClassOf, type StateView } from '../../../state/index.ts'
 import { findVolume, type ResourceOrigin } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
@@ -42,15 +47,23 @@ export function completeVmSpec(
   const hasFirmwareState = compute.tpm || (compute.firmware !== undefined && disks.length > 0)
   if (!hasFirmwareState || disks.some(isFirmware)) return completed
 
-  // Only a new libvirt VM gets a new firmware disk. An existing VM keeps the disk that it has.
-  if (!existing) {
-    return !origin.kubernetes && isAgentEngine(state)
-      ? withDisk(completed, firmwareDisk(state, name, spec))
-      : completed
-  }
+  if (existing) return withStoredFirmwareDisk(name, completed, existing)
 
+  const willRunOnLibvirt = !origin.kubernetes && isAgentEngine(state)
+  return willRunOnLibvirt ? withDisk(completed, firmwareDisk(state, name, spec)) : completed
+}
+
+/**
+ * Adds the existing VM's firmware disk, if it has one, to a spec that omits it. An existing VM gets
+ * no new firmware disk, so adding a TPM to a libvirt VM without one is refused.
+ */
+function withStoredFirmwareDisk(
+  name: string,
+  spec: VirtualMachineSpec,
+  existing: VirtualMachine,
+): VirtualMachineSpec {
   const existingFirmwareDisk = existing.spec.disks.find(isFirmware)
-  const addsTpm = compute.tpm && !existing.spec.compute.tpm
+  const addsTpm = spec.compute.tpm && !existing.spec.compute.tpm
   if (!existingFirmwareDisk && addsTpm && existing.status.engine?.name === LIBVIRT) {
     refusePrecondition(
       `VM "${name}" has no disk for its TPM state`,
@@ -58,7 +71,7 @@ export function completeVmSpec(
     )
   }
 
-  return existingFirmwareDisk ? withDisk(completed, existingFirmwareDisk) : completed
+  return existingFirmwareDisk ? withDisk(spec, existingFirmwareDisk) : spec
 }
 
 /**
@@ -132,9 +145,11 @@ function firmwareDisk(
   }
 
   // If the first disk outlives the VM, so must the TPM state: it may hold the disk's keys.
-  const keep = tpm && source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
+  const keepsFirstDisk = source !== undefined && (source.type === 'Volume' || source.newVolume.keep)
+  const keep = tpm && keepsFirstDisk
 
-  // An empty name is later replaced by the default, "VM-DISK".
+  // With a TPM, the name is left empty, and later becomes the fixed default "VM-DISK". Without a
+  // TPM, the volume gets a name that is still free.
   const newVolume = { name: tpm ? '' : freeVolumeName(state, vmName, 'firmware'), keep, spec }
   return {
     name: disks.some(({ name }) => name === 'firmware') ? 'firmware-state' : 'firmware',

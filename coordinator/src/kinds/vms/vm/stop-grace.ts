@@ -59,6 +59,7 @@ export function setStopGrace(
 
   if (!isActiveOnNode(vm) || stopSecondsOf(vm) === seconds) return vm
 
+  // The start count and time tie the grace period to the current guest, so it ends with that guest.
   const changed = { ...vm, stopGrace: { seconds, starts, startedAt } }
   draft.put('virtualMachine', name, changed)
 

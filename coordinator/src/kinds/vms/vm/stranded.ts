@@ -11,8 +11,9 @@ import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
 import { showsAttachRefusal, unattachedVolumes } from './attach-refusal.ts'
 
 /**
- * For a VM that cannot start because its online node cannot attach or open some volumes, the other
- * nodes that have a usable replica of all those volumes. Empty for any other VM.
+ * The nodes to which a stranded VM could move. A VM is stranded if its node is online, but cannot
+ * attach or open some of its volumes. Each returned node has a usable replica of all those volumes.
+ * Empty if the VM is not stranded.
  */
 export function nodesForStrandedVm(state: StateView, vm: VirtualMachine): readonly string[] {
   if (!isOnline(state, vm.status.node)) return []

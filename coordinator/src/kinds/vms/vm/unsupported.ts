@@ -164,10 +164,11 @@ export function whyAgentTooOld(
     effectiveInterfaceLimit(state, tenant, nic.limitBitsPerSecond),
   )
 
-  const unsupportedFeature =
-    hasBandwidthLimit && capabilities.includes('network')
-      ? 'bandwidth limits'
-      : runsVms && firstTuningFeature(state, spec)
+  // An agent is outdated only for work that it does at all: managing networks, or running VMs.
+  const ignoresBandwidthLimit = hasBandwidthLimit && capabilities.includes('network')
+  const unsupportedFeature = ignoresBandwidthLimit
+    ? 'bandwidth limits'
+    : runsVms && firstTuningFeature(state, spec)
 
   return unsupportedFeature
     ? `its agent does not support ${unsupportedFeature}; run keelson node upgrade`
