@@ -59,7 +59,7 @@ function damagesOf(location: string, olderCopy: string): [string, () => Promise<
   })
 }
 
-it('restores every Ready backup after damage to the target, whether a scan or a new backup finds it first', {
+it('every backup that is still Ready can be restored after a scan or a new backup has found damage in the target', {
   timeout: ROUNDS * 600_000,
 }, async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'keelson-damage-'))

@@ -93,7 +93,7 @@ describe('a backup target', () => {
     expect(files('data/*/*')).toEqual([])
   })
 
-  it('uses its reserved space to delete a backup when completely full, but only for the cluster that writes to it', async () => {
+  it('that is completely full can still delete a backup, but only at the request of the cluster that writes to it', async () => {
     const writer = createClient(node, { location, writer: 'one' })
     await writer.ok(tasks.check())
     await expect(writeFile(join(location, 'other'), Buffer.alloc(16 * MiB))).rejects.toThrow(
@@ -250,7 +250,7 @@ describe('in a damaged backup repository', () => {
 })
 
 describe('an upload', () => {
-  it('skips preallocated space, and is a full backup after a long incremental chain or after the volume shrinks', async () => {
+  it('skips preallocated space, and falls back to a full backup if the incremental chain is too long or the volume has shrunk', async () => {
     expect(first.layers[0]!.lengthBytes).toBeLessThan(1.5 * MiB)
     const long = { ...first, layers: Array(MAX_LAYERS).fill(first.layers[0]) }
     for (const task of [
@@ -289,7 +289,7 @@ describe('an upload', () => {
     expect(files('snapshots/*')).toHaveLength(2)
   })
 
-  it('with a bandwidth limit holds up the queue until it is cancelled', async () => {
+  it('that is slowed by a bandwidth limit makes a queued backup job wait until the upload is cancelled', async () => {
     await node.write(0, SIZE, 'slow')
     await node.snapshot('slow')
 

@@ -41,7 +41,7 @@ it('restores every listed backup after random changes, deletions and kills', asy
   expect((await node.history()).warnings).toEqual([])
 })
 
-it('initializes a target after an interrupted initialization', async () => {
+it('an S3 backup target can be initialized again after its initialization was interrupted', async () => {
   const target = s3.target('new')
   const leftover = 'a'.repeat(64)
   await s3.put(`new/keelson/keys/${leftover}`, Buffer.from('{}'))
@@ -49,7 +49,7 @@ it('initializes a target after an interrupted initialization', async () => {
   expect(await listTarget(target, 'keelson/keys')).not.toContain(leftover)
 })
 
-it('records in the S3 target which cluster writes to it, and sets a corrupt pack file aside before the next backup', async () => {
+it('an S3 target records which cluster writes to it, and a corrupt pack file is set aside before the next backup', async () => {
   const target = { ...s3.target('repair'), writer: 'one' }
   await seedTarget((path, data) => s3.put(`repair/${path}`, data))
 
@@ -87,7 +87,7 @@ it.each(['accessKeyId', 'secretAccessKey'])(
   },
 )
 
-it('reports a server that is down', async () => {
+it('an S3 backup target reports that its server is down', async () => {
   const target = { ...s3.target(''), location: `http://127.0.0.1:${await freePort()}/backups` }
   expect(await node.run({ target, task: tasks.verify('any') })).toMatchObject({
     message: expect.stringContaining('ECONNREFUSED'),

@@ -38,7 +38,7 @@ it('lists and restores the backups of manifest version 1', async () => {
   )
 })
 
-it("restores a grown and trimmed volume with the manual's restic and qemu-img commands", async () => {
+it("the manual's restic and qemu-img commands restore the backup of a volume that was grown and trimmed", async () => {
   const location = join(directory, 'my target')
   await seedDirectory(location)
 

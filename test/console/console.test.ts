@@ -282,7 +282,7 @@ describe("a VM's serial console", () => {
     await dialog().waitFor({ state: 'detached' })
   })
 
-  it('reconnects after a takeover, follows a migration, and reports a stop', async () => {
+  it("can reconnect after another client takes it over, follows the VM's migration, and reports when the VM stops", async () => {
     await page.getByRole('button', { name: 'Open console' }).click()
     await reads('Press Enter for a login prompt', dialog())
     await demo.keelson(`vm console ${name} --timeout 1s`)
@@ -329,7 +329,7 @@ describe('with only a keyboard, a user', () => {
   })
 })
 
-it('shows markup as plain text', async () => {
+it('the web console shows markup as plain text instead of rendering it', async () => {
   const reason = '<img src=x onerror=document.title=1> & "off"'
   await demo.keelson('node confirm-off sim-b-02 --reason', reason)
   await page.keyboard.press('t')
@@ -377,7 +377,7 @@ describe('a restricted user', () => {
     expect(await theirs.getByRole('button', { name: 'Open console' }).count()).toBe(0)
   })
 
-  it('of a tenant sees what the tenant owns', async () => {
+  it("who belongs to a tenant sees that tenant's resources", async () => {
     const token = await tokenFor('--user lee --role admin --tenant atlas')
     const theirs = await enter(await newVisitor(browser), token)
     const pages = theirs.getByRole('navigation', { name: 'Pages' })

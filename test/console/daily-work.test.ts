@@ -94,7 +94,7 @@ it("shows a VM's common actions first, and edits the VM's description and memory
   await shows(MARKUP)
 })
 
-it('restores a backup over its VM, and lists the task with its user', async () => {
+it('a user restores a backup over its VM, and the task list shows who started the restore', async () => {
   await user.visit('machines/web')
   await user.open('Restore over VM', { 'Shut the VM down first, and start it afterward': true })
   await user.command()

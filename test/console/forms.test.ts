@@ -286,7 +286,7 @@ it('creates a router, a security group, and a VM that uses them', async () => {
   await shows(MARKUP)
 })
 
-it('changes a VM on its page', async () => {
+it("a user edits a VM from the VM's page in the web console", async () => {
   await shows('Running', user.page.locator('main header.title'))
   await user.showMore()
   await act('Reset')
@@ -333,7 +333,7 @@ it('snapshots, rolls back, clones and protects a VM', async () => {
   await user.audit('vm')
 })
 
-it('reaches the actions behind the More button', async () => {
+it('a user can reach the actions in the More menu', async () => {
   await user.visit('volumes/web-disk1')
   await user.showMore()
   await user.audit('volume-actions')
@@ -353,7 +353,7 @@ it('creates a VM that installs from an ISO', async () => {
   })
 })
 
-it('shows on the topology page where traffic is blocked, and shows it as reachable once the security group is removed', async () => {
+it('the topology page shows where a security group blocks traffic, until that group is removed', async () => {
   await user.visit('load-balancers')
   await act('New load balancer', { Name: 'www', Router: 'edge' })
   await user.visit('topology')

@@ -40,7 +40,7 @@ afterAll(async () => {
 const shows = (text: string): Promise<void> =>
   expect.poll(() => visibleText(admin.page.locator('main'))).toContain(text)
 
-it('adds a routed range with BGP and a password', async () => {
+it('a user adds a routed address range that uses BGP with a password', async () => {
   await admin.visit('networks/public')
   await admin.open('Edit', {
     'Routed ranges': '2001:db8:100::/48',
@@ -64,7 +64,7 @@ it('adds a routed range with BGP and a password', async () => {
   )
 })
 
-it('gives a network a prefix, and its router a static route', async () => {
+it("a user adds a prefix to a network, and a static route to the network's router", async () => {
   await admin.visit('networks/lan')
   await admin.open('Edit', { 'Routed IPv6 prefix from': 'public' })
   await admin.submit()

@@ -38,7 +38,7 @@ it('a backup survives a killed coordinator, and can be restored with only the ba
   expect(data.equals(await readFile(volume.status.replicas[0].devicePath))).toBe(true)
 })
 
-it('a restore overwrites the grown disk of a stopped VM, and can be undone with the snapshot that it takes', async () => {
+it("a restore overwrites a stopped VM's disk that has grown since the backup, and takes a snapshot that can undo it", async () => {
   await using cluster = await startEndToEnd()
   const ask = askerOf((...args) => cluster.keelson(...args, '--timeout', '4m'))
   const path = (name: string): string => join(cluster.directory, name)

@@ -92,7 +92,7 @@ it('announces new coordinators to connected clients', async () => {
   expect(await keelson(`cluster coordinator forget ${addresses[1]}`)).toMatchObject({ code: 6 })
 })
 
-it('after the first server fails, still serves agents and the CLI, and refuses a reboot that would cost etcd its quorum', async () => {
+it("after the first server fails, the cluster still serves agents and the CLI, and refuses a reboot that would break etcd's quorum", async () => {
   await Promise.all([first.stop('SIGKILL'), agents.stop('SIGKILL')])
   etcd[0]!.signal('SIGKILL')
   startAgents()

@@ -36,7 +36,7 @@ function openDisplay(directory: string) {
   }
 }
 
-it('loses no byte of a large frame when the client is slow', async () => {
+it('the display relay loses no byte of a large frame when the client is slow', async () => {
   await using directory = await temporaryDirectory()
   const frame = randomBytes(4 << 20)
   await using qemu = createServer((socket) => socket.write(frame))
@@ -59,12 +59,12 @@ it('loses no byte of a large frame when the client is slow', async () => {
   expect(hash('sha256', Buffer.concat(chunks))).toBe(hash('sha256', frame))
 })
 
-it('tells the user to restart a VM without a VNC socket', async () => {
+it('the display relay tells the user to restart a VM that has no VNC socket', async () => {
   await using directory = await temporaryDirectory()
   await expect(buffer(openDisplay(directory.path).output)).rejects.toThrow('restart it')
 })
 
-it('does not follow a link that QEMU has put in place of its socket', async () => {
+it('the display relay does not follow a link that QEMU has put in place of its socket', async () => {
   await using directory = await temporaryDirectory()
   const path = (name: string) => join(directory.path, name)
   await using other = createServer((socket) => socket.end('secret'))
@@ -74,7 +74,7 @@ it('does not follow a link that QEMU has put in place of its socket', async () =
   await expect(buffer(openDisplay(directory.path).output)).rejects.toThrow('no VNC display')
 })
 
-it('ends a session whose input the VM does not read', async () => {
+it("the display relay ends a session if the VM does not read the client's input", async () => {
   await using directory = await temporaryDirectory()
   await using qemu = createServer((socket) => socket.destroy())
   await once(qemu.listen(join(directory.path, 'vm1.vnc')), 'listening')

@@ -98,7 +98,7 @@ it.each<[string, () => unknown]>([
   expect(globSync(path('agent/images/*')).filter((file) => !file.endsWith('.json'))).toEqual([])
 })
 
-it('imports an OVA, also when the command is repeated, and exports the same disk', async () => {
+it('importing an OVA can be repeated, and exporting the VM yields the same disk', async () => {
   const line = 'vm import erp --from erp.ova --disk-bus sata -o json'
   const { meta, spec } = JSON.parse(await ok(line)).virtualMachine
   expect(spec).toMatchObject({
@@ -117,7 +117,7 @@ it('imports an OVA, also when the command is repeated, and exports the same disk
   await expectDisk('erp-root')
 })
 
-it('keeps an existing file when an export is refused', async () => {
+it('a refused export does not overwrite an existing file', async () => {
   writeFileSync(path('kept'), 'old')
   expect((await run('volume export erp-root --to kept')).stderr).toContain('already exists')
   expect((await run('volume export none --to kept --force')).stderr).toContain('does not exist')
@@ -141,7 +141,7 @@ it('creates an image from a volume, and keeps the image when the volume is delet
   expect(uploadedFiles()).toEqual([])
 })
 
-it('names the missing package when libvirt is to run a VM', async () => {
+it('creating a VM on a node without libvirt fails, and names the package to install', async () => {
   await ok('cluster vm-engine set libvirt', ADMIN)
   await expect.poll(() => ok(`node show ${cluster.node}`, ADMIN)).toContain('Hypervisor problem')
   const { code, stderr } = await run('vm create web --cpu 1 --memory 64MiB', ADMIN)
@@ -149,7 +149,7 @@ it('names the missing package when libvirt is to run a VM', async () => {
   expect(code).toBe(3)
 })
 
-it('tells a tenant what a dry run would do, and imports a CD read-only', async () => {
+it('a tenant can dry-run the import of an OVA with a CD, and the real import attaches the CD read-only', async () => {
   const iso = Buffer.alloc(2 ** 16)
   iso.write('\x01CD001\x01', 2 ** 15)
 

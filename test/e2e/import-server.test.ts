@@ -136,7 +136,7 @@ it('an import transfers only allocated data, needs no extra quota, and does not 
   await ok('tenant quota shop --storage 1GiB', ADMIN)
 })
 
-it('keeps a partly imported VM from starting, and resumes the import after coordinator and agent were killed', async () => {
+it('an import resumes after the coordinator and agent are killed, and the partly imported VM cannot start meanwhile', async () => {
   await importHalf('resumed')
   expect((await run('vm start resumed')).stderr).toContain('it is being imported')
   await Promise.all([cluster.agent.stop('SIGKILL'), cluster.coordinator.stop('SIGKILL')])
@@ -172,7 +172,7 @@ it('an import fails if the source disk changes during the copy, and the retry er
   await expectCopy('changed-virtio0', 'local/data.raw')
 })
 
-it('an import does not finish if the source VM was started, and deletes the partly imported VM on request', async () => {
+it('an import does not finish if the source VM was started meanwhile, and the partly imported VM can then be deleted', async () => {
   defineSource('touch "$PVE/200.running"')
   expect((await run('vm import started --source 200')).stderr).toContain('source VM was started')
   await ok('vm delete started')

@@ -85,7 +85,7 @@ describe.each(KINDS)('%s', (kind, name, make) => {
   })
 })
 
-it('"keelson apply" recreates a VM with its own volumes, even if the volumes are listed first', async () => {
+it('"keelson apply" creates a VM\'s volumes together with the VM, even if their manifests come before the VM\'s', async () => {
   await answer('vm create box --cpu 1 --memory 1GiB --disk 1GiB')
   await writeFile(path('box.yaml'), await answer('vm show box -o yaml'))
   await writeFile(path('volumes.yaml'), await answer('volume list -o yaml'))

@@ -120,7 +120,7 @@ describe('an unreplicated volume with snapshots', () => {
     expect(move.code).not.toBe(0)
   })
 
-  it("is copied to the node of its VM's clone", async () => {
+  it("is copied to the new VM's node when its VM is cloned", async () => {
     // These agents have no libvirt, and the VMs never start.
     await keelson('cluster vm-engine set kubevirt')
 

@@ -156,7 +156,7 @@ async function rotate(pending: readonly string[] = []): Promise<void> {
   })
 }
 
-it('lets a node rejoin after a month without a token, unless it was revoked', async () => {
+it('a node that was away for a month rejoins without a join token, unless it was revoked', async () => {
   for (const node of ['n1', 'n2']) await enrollAMonthAgo(node)
   await cluster.revokeNodeCertificate({ node: 'n2' })
   await rotate(['n1'])

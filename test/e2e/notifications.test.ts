@@ -100,7 +100,7 @@ it('delivers a test message, and never shows a secret', async () => {
   }
 })
 
-it('sends each receiver one message for a lost rack, and one when it is back', async () => {
+it('each notification receiver gets one message when a rack is lost, and one when the rack is back', async () => {
   // The interval is shortened only once the cluster has settled, so no timing decides the grouping.
   async function afterBurst(action: 'start' | 'stop', problems: string[]) {
     const group = async (interval: string) => {

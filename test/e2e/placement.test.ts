@@ -116,7 +116,7 @@ describe('placement explanations', () => {
     expect((await keelson('placement', 'explain', 'vm', 'web', '--why-not', 'nope')).code).toBe(7)
   })
 
-  it('count the VMs that fit, and never more after a node or failure domain is lost', async () => {
+  it('count how many VMs fit, and the count never rises if a node or failure domain is assumed lost', async () => {
     const { flavors } = await answer('placement capacity --vm 4cpu,16GiB,100GiB,r2')
     const [{ now, withDomainLoss, withNodeLoss }] = flavors
     const count = (of: { count?: string }) => Number(of.count ?? 0)
@@ -128,7 +128,7 @@ describe('placement explanations', () => {
 })
 
 describe('placement guarantees', () => {
-  it('are upheld by an enforced policy, and confirmed by the verify command', async () => {
+  it('hold while a placement policy is enforced, as the verify command confirms', async () => {
     await writeFile(
       path('policy.yaml'),
       'scope: cluster\nguarantees:\n  - {failureDomain: rack, mode: enforce}\n',

@@ -8,7 +8,7 @@ async function run(program: string, ...args: string[]): Promise<void> {
   expect(await execute(program, args, {})).toMatchObject({ code: 0 })
 }
 
-it("a reinstalled node rejoins under its name, leaves its pool's empty mount point alone, and serves the same data once it is mounted", async () => {
+it('a reinstalled node rejoins under its name, does not write to its unmounted pool, and serves the old data once the pool is mounted', async () => {
   await using cluster = await startEndToEnd()
   const { directory, keelson, node } = cluster
   const pool = await poolDirectory(cluster, 'pool')

@@ -190,7 +190,7 @@ function appliedWith(options: typeof baseOptions, status: object): BundleCluster
 
 const ADOPTED = { lastAttemptedRevision: '1' }
 
-it("a bundle plan detects the removal of a release's last value, of its last dependency, and of plain HTTP for the mirror", () => {
+it("a bundle plan detects removed settings: a release's only value, its only dependency, or the mirror's http:// prefix", () => {
   const before = { ...baseOptions, mirror: 'http://m.example', values: { net: { debug: true } } }
   const after = { ...baseOptions, mirror: 'm.example', disable: ['db'] }
   const { releases, steps } = planBundle(bundle, after, appliedWith(before, ADOPTED))

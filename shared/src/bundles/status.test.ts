@@ -49,7 +49,7 @@ const rows = (...objects: KubeObject[]): string[] =>
     `${one.component} ${one.state} ${one.message}`.trim(),
   )
 
-it('the bundle status lists a component whose Helm repository fails first, and shows which components wait for it', () => {
+it('the bundle status puts a component with a failing Helm repository at the top, and shows the components that wait for it', () => {
   const source = {
     apiVersion: 'source.toolkit.fluxcd.io/v1',
     kind: 'HelmRepository',

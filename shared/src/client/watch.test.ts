@@ -39,7 +39,7 @@ it('after a compaction, a watch reports the resources deleted meanwhile, and the
   expect(await play(0n, 'a b 5 !', 'b c 9')).toBe('a b 5 -a b c 9')
 })
 
-it('after a compaction, a watch reports the deletion of a resource that the caller had listed before watching', async () => {
+it('a watch that resumes after a compaction reports the deletion of a resource that was listed before the watch began', async () => {
   expect(await play(4n, 'a b 5', '4 5 !', 'b 9')).toBe('4 5 -a b 9')
 })
 

@@ -25,7 +25,7 @@ describe('the activity of a process', () => {
     expect(after).not.toBe(before)
     expect(after).toMatch(/^\d+ \d+\nrchar: \d+/)
   })
-  it('is blank for a process that does not exist', async () => {
+  it('is read as blank text if the process does not exist', async () => {
     expect((await readProcessActivity(2 ** 30)).trim()).toBe('')
   })
 })

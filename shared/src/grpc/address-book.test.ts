@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, vi } from 'vitest'
 import { openAddressBook } from './address-book.ts'
 
-it('the address book keeps the last learned coordinator addresses across restarts, except invalid or already configured ones', () => {
+it('the address book remembers learned coordinator addresses after a restart, unless they are invalid or already configured', () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'keelson-addresses-'))
   const path = join(directory.path, 'coordinators')
   writeFileSync(path, '\uFEFFb:1\r\nunix:/x:1\r\nc:0\r\nc:65536\r\n[::1]:1\r\n')

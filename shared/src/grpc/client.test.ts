@@ -236,7 +236,7 @@ describe('cancelling a call', () => {
     )
   })
 
-  it('a closed channel makes no calls', async () => {
+  it('a call on an already closed channel is not sent', async () => {
     const { address } = await cluster.start(echo)
     const channel = cluster.channel({ servers: [address] })
     channel.close()
@@ -478,7 +478,7 @@ describe('bidirectional streams (sessions)', () => {
     }
   })
 
-  it('can be refused on opening, and reopen on the next server after UNAVAILABLE', async () => {
+  it('fail to open if the server refuses them, but move to the next server after UNAVAILABLE', async () => {
     const refusing = await cluster.start(
       {},
       {

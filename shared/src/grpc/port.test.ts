@@ -93,7 +93,7 @@ describe('the TLS listener', () => {
     }
   })
 
-  it('leaves the reporting of transport errors to the Keelson log', () => {
+  it("redirects the gRPC library's transport errors to the Keelson log", () => {
     const complaints: unknown[] = []
     adoptTransportLog({ debug: (...entry: unknown[]) => void complaints.push(entry) })
     grpc.Metadata.fromHttp2Headers({ 'no name': 'x' })

@@ -152,7 +152,7 @@ describe('connection errors', () => {
     expect(isSafeToRetryElsewhere(toServiceError(new KeelsonError('ABORTED', 'x')))).toBe(false)
   })
 
-  it('a trailer that cannot be read does not hide the error', () => {
+  it('keep their code and message if the gRPC trailer with their details is malformed', () => {
     const error = local(status.NOT_FOUND, 'gone')
     error.metadata.set('grpc-status-details-bin', Buffer.from([0xff, 0xff, 0xff]))
     expect(fromServiceError(error, 'host:1')).toMatchObject({ code: 'NOT_FOUND', message: 'gone' })

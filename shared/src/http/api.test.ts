@@ -310,7 +310,7 @@ describe('a streaming HTTP response', () => {
     expect(await callUnary(channel, TestService.say, 'hi')).toBe('hi')
   })
 
-  it('fails like an ordinary call if it is refused at the start, and otherwise ends with the error', async () => {
+  it('reports an error as its HTTP status before the first message, and as its last line after that', async () => {
     const { ask } = await serve({
       async *watchVolumes({ name }) {
         if (name !== '') yield { type: 1, volume: volume(name), resourceVersion: 1n }

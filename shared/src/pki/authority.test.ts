@@ -134,7 +134,7 @@ describe('the certificate authority', () => {
 })
 
 describe('agent certificates', () => {
-  it('have the requested key, one name and one key usage, and last a day', async () => {
+  it("contain the requested public key and the node's name, allow only client authentication, and last a day", async () => {
     const ca = await authority()
     const request = createSigningRequest('n1')
     const pem = await signAgentCertificate(ca, request.csrPem, { nodeName: 'n1', clusterId: 'c1' })
@@ -241,7 +241,7 @@ describe('identityOf', () => {
     expect(joined(START + 2_000)).toThrow(/earlier node called n1/)
   })
 
-  it('detects an earlier node with the same name regardless of clock skew', async () => {
+  it('refuses the certificate of an earlier node with the same name by its UID, so clock skew does not matter', async () => {
     const { csrPem } = createSigningRequest('n1')
     const request = { nodeName: 'n1', nodeUid: 'u1', clusterId: 'c1' }
     const certificate = der(await signAgentCertificate(await authority(), csrPem, request))

@@ -94,7 +94,7 @@ describe('fetchPinnedAuthority', () => {
     })
   })
 
-  it('refuses the pinned key in a certificate that its owner did not sign', async () => {
+  it("refuses a chain with the pinned CA's key if the CA or leaf certificate has a forged signature", async () => {
     const ours = await authority()
     const forgedLeaf = await coordinator(ours, ours.certificatePem, withForgedSignature)
     const forgedAuthority = await coordinator(ours, withForgedSignature(ours.certificatePem))

@@ -80,7 +80,7 @@ describe('the upper bound on placeable instances', () => {
     })
   })
 
-  it('for large instances falls as the number of small ones grows', async () => {
+  it('allows fewer large instances as more small instances must also fit', async () => {
     const cluster = generators.hetero(20, 1, 0)
     const [small, large] = [request(4096, 40960, 2), request(49152, 491520, 8)]
     expect(await boundBeside(cluster, small, 308, large)).toBe(47)

@@ -105,7 +105,7 @@ describe('the checker reports a violation for', () => {
     expect(rulesOf(start, instances)).toContain(rule)
   })
 
-  it('completely full memory or disk, but not with 1 MiB free', () => {
+  it('a node with no free memory or disk space, but not for a node with 1 MiB free', () => {
     expect(rulesOf(start, [old, vm('x', C, B, size(9999, 7999, 8))])).toEqual([])
     expect(rulesOf(start, [old, vm('x', C, B, size(10_000, 7999, 8))])).toEqual(['n+1', 'n+1'])
     expect(rulesOf(start, [old, vm('x', C, B, size(5999, 8000, 8))])).toEqual(['disk'])
@@ -121,7 +121,7 @@ describe('the checker reports a violation for', () => {
     expect(rulesOf(dead, [vm('x', B, A)])).toEqual([`offline ${A}`])
   })
 
-  it('an instance that spans two groups or is added to an unallocable group', () => {
+  it('an instance whose nodes are in two node groups, or that is added to a group closed to allocation', () => {
     const two: GanetiCluster = {
       ...EMPTY,
       groups: [
@@ -155,14 +155,14 @@ describe('the checker reports a violation for', () => {
     expect(rulesOf(cluster, [web('x', A, B), web('y', B, A)])).toEqual([])
   })
 
-  it('a wrong free-memory column or changed cluster tags', () => {
+  it("a result that misstates a node's free memory, or changes the cluster's tags", () => {
     expect(
       rulesOf(start, [old], { nodes: start.nodes.map((node) => ({ ...node, freeMemMib: 1 })) }),
     ).toContain('column')
     expect(rulesOf(start, [old], { tags: ['new'] })).toEqual(['cluster'])
   })
 
-  it('exhausted exclusive spindles', () => {
+  it('instances that need more spindles than a node with exclusive storage has free', () => {
     const exclusive: GanetiCluster = {
       ...EMPTY,
       nodes: nodes.map((node) => ({ ...node, exclusiveStorage: true, freeSpindles: 3 })),

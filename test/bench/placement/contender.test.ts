@@ -74,12 +74,12 @@ describe('steps of a rebalancing', () => {
     expect(() => statesOf(cluster, [{ instance: 'nobody', moves: ['f'] }])).toThrow('nobody')
   })
 
-  it('copy a disk for each new mirror', () => {
+  it('count a disk as copied only if a step puts its DRBD replica on a new node', () => {
     expect(copiedGibOf(cluster, steps)).toEqual([0, one!.diskMib / 1024])
     expect(swapsOf(steps)).toBe(2)
   })
 
-  it('are compared by the score reached for the amount of data copied', () => {
+  it('yield the Ganeti score that is reached after each amount of copied data', () => {
     const points = trajectory(cluster, steps)
     expect(points.map(({ copiedGib }) => copiedGib)).toEqual([0, 0, one!.diskMib / 1024])
     expect(points[0]!.score).toBe(ganetiScore(cluster))

@@ -68,7 +68,7 @@ describe("a request for Ganeti's allocator hail", () => {
     expect(ganetiScore(read.cluster)).toBe(ganetiScore(cluster))
   })
 
-  it('for an evacuation names the instances of the node by their role', () => {
+  it("lists the node's primary instances, secondary instances or both, depending on the evacuation mode", () => {
     const node = 'node-0007'
     const names = (mode: 'primary-only' | 'secondary-only' | 'all') =>
       JSON.parse(hailJson(cluster, { type: 'node-evacuate', node, mode })).request.instances

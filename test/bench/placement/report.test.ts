@@ -36,7 +36,7 @@ describe('the placement benchmark report', () => {
     ])
   })
 
-  it('keeps the scores from filling a cluster if there was nothing to rebalance', () => {
+  it('shows the scores of the capacity benchmark if the rebalancing benchmark had nothing to do', () => {
     const filled = row('capacity', { ours: { placed: 9, score: 1 }, peer: { placed: 8, score: 2 } })
     const [one] = byFile([filled, row('rebalance', {})].map(toJson))
     expect(one).toMatchObject({ score: 1, peerScore: 2, moves: null })

@@ -44,7 +44,7 @@ describe('an htools cluster file', () => {
     expect(parseCluster(withoutPolicies!).policies).toEqual([])
   })
 
-  it('may have specs of five values, several bounds, and a policy for each group', () => {
+  it('may have a per-group instance policy with several size ranges, and specs that omit the spindle use', () => {
     const five = '128,1,1024,1,1'
     const { policies } = parseCluster(
       file({ policy: `default|${five}|${five};${SPEC};${SPEC};${SPEC}|drbd|2|8.5` }),
@@ -55,13 +55,13 @@ describe('an htools cluster file', () => {
     expect(policies[0]!.std.spindleUse).toBe(1)
   })
 
-  it('yields an offline node if the node is marked offline or did not answer', () => {
+  it('is parsed with a node as offline if the node is marked offline or did not answer', () => {
     for (const node of [NODE.replace('|M|', '|Y|'), NODE.replace('1000', '?')]) {
       expect(parseCluster(file({ node })).nodes[0]!.role).toBe('offline')
     }
   })
 
-  it('may have an instance without a second node', () => {
+  it('may list an instance without a secondary node', () => {
     const instance = INSTANCE.replace('n2|drbd', '|plain')
     expect(parseCluster(file({ instance })).instances[0]!.secondary).toBe('')
   })
@@ -106,7 +106,7 @@ describe('the standard request of a cluster file', () => {
     expect(standardRequest(cluster)).toEqual({ memMib: 128, vcpus: 1, diskMib: 1024 })
   })
 
-  it("is refused by an unallocable group, and outside the policy's bounds", () => {
+  it("is refused by a node group that is closed to allocation, or if it exceeds the instance policy's size limits", () => {
     const std = { memMib: 128, vcpus: 1, diskMib: 1024 }
     const open = parseCluster(file({}))
     const closed = parseCluster(file({ group: 'default|u-1|unallocable||' }))

@@ -66,7 +66,7 @@ describe('memory slots', () => {
     expect(partsOfMemory([module('BANK 0'), module('BANK 1')], [])).toEqual(both)
     expect(partsOfMemory([module('BANK 0')], ['DIMM 0'])).toEqual(both.slice(0, 1))
   })
-  it('omit the bank if slot names are unique', () => {
+  it('are named without their memory bank if the slot names are unique', () => {
     expect(partsOfMemory([module('BANK 0')], ['DIMM 1'])).toEqual(['memory slot DIMM 0'])
   })
 })
