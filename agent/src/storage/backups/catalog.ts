@@ -42,19 +42,15 @@ export function defectsOfBackups(
 ): Map<string, Defect | undefined> {
   const storedIds = new Set(snapshots.map(({ id }) => id))
 
-  /**
-   * The defect of a manifest or of any layer that it needs; undefined if all are intact. A layer
-   * that the repository does not list is "Missing". Of several defects, the first in the list below
-   * wins.
-   */
+  /** The defect of a backup's manifest or of any disk image that it needs; undefined if intact. */
   function defectOf(manifest: ResticSnapshot): Defect | undefined {
-    const chainDefects = [...withDependencies(snapshots, new Set([manifest]))]
-      .flatMap((snapshot) => [snapshot.id, ...tagValues(snapshot, 'needs=')])
-      .map((id) => (storedIds.has(id) ? defects.get(id) : 'Missing'))
+    // The `needs=` tags also name snapshots that are gone from the repository.
+    const chain = [...withDependencies(snapshots, new Set([manifest]))]
+    const neededIds = chain.flatMap((snapshot) => [snapshot.id, ...tagValues(snapshot, 'needs=')])
+    const chainDefects = neededIds.map((id) => (storedIds.has(id) ? defects.get(id) : 'Missing'))
 
-    return (['Invalid', 'Corrupt', 'Missing'] as const).find((defect) =>
-      chainDefects.includes(defect),
-    )
+    const defectsByPriority = ['Invalid', 'Corrupt', 'Missing'] as const
+    return defectsByPriority.find((defect) => chainDefects.includes(defect))
   }
 
   // A backup can have several manifests, because an interrupted commit leaves a truncated one. The
@@ -71,14 +67,13 @@ export function planDeletion(
   snapshots: readonly ResticSnapshot[],
   backups: readonly string[],
 ): string[][] {
-  // Candidates are the backups' own snapshots and the older layers below them. A candidate stays if
-  // any snapshot outside that set depends on it.
+  // Candidates for deletion are the backups' own snapshots and the older layers that they build on.
   const ownSnapshots = new Set(snapshots.filter((snapshot) => backups.includes(backupOf(snapshot))))
   const candidates = withDependencies(snapshots, ownSnapshots)
-  const stillNeeded = withDependencies(
-    snapshots,
-    new Set(snapshots.filter((snapshot) => !candidates.has(snapshot))),
-  )
+
+  // Keep the candidates that any other snapshot depends on.
+  const otherSnapshots = new Set(snapshots.filter((snapshot) => !candidates.has(snapshot)))
+  const stillNeeded = withDependencies(snapshots, otherSnapshots)
 
   const unused = [...candidates].filter((snapshot) => !stillNeeded.has(snapshot))
 

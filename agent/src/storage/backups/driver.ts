@@ -32,6 +32,25 @@ const BULK_TASKS: ReadonlySet<JobSpec['task']['type']> = new Set([
 ])
 
 /**
+ * Whether a job must wait for the running jobs on its backup target: their number has reached the
+ * limit for long-running (bulk) jobs, or one of them cannot share a repository with this job.
+ */
+function mustWaitForOtherJobs(
+  { target, task }: JobSpec,
+  runningJobs: Iterable<RunningJob>,
+): boolean {
+  const sameTargetJobs = [...runningJobs]
+    .map(({ spec }) => spec)
+    .filter((spec) => spec.target.location === target.location)
+
+  const bulkJobs = sameTargetJobs.filter((spec) => BULK_TASKS.has(spec.task.type))
+  const isAtJobLimit =
+    BULK_TASKS.has(task.type) && bulkJobs.length >= (target.maxJobs || DEFAULT_MAX_JOBS)
+
+  return isAtJobLimit || sameTargetJobs.some((spec) => conflicts(spec.task, task))
+}
+
+/**
  * Creates the driver that queues, runs and cancels this node's backup jobs. Results are stored on
  * disk, so a finished job does not run again after an agent restart. `directory` holds them and
  * restic's temporary files.
@@ -44,26 +63,24 @@ export function createBackupDriver(
   const results = openResultStore(directory)
   const reports = new Map<string, JobReport>()
   const running = new Map<string, RunningJob>()
-  let wanted: ReadonlyMap<string, DesiredItem> | undefined
   let hasRestic = false
-  let poll: Timer | undefined
+
+  // The jobs of the desired state by UID; undefined until the first desired state arrives.
+  let desiredJobs: ReadonlyMap<string, DesiredItem> | undefined
+
+  // Set while a job is waiting. `wake` makes the reconciler call `apply`, which tries to start it.
+  let queueTimer: Timer | undefined
 
   /** Names what a job must wait for, for its status message; undefined if it can start now. */
-  function waitingFor({ target, task }: JobSpec): string | undefined {
+  function waitingFor(spec: JobSpec): string | undefined {
+    const { task } = spec
+
     // Without a coordinator, the stored desired state may name a job that has since been cancelled.
     if (cluster?.isCoordinatorConnected() === false) return 'the coordinator'
     if (task.type === 'Upload' && !storage?.snapshot(task.snapshotUid)) return 'the snapshot'
     if (task.type === 'Restore' && !storage?.writableDevice(task.volumeUid)) return 'the volume'
 
-    const sameTargetJobs = [...running.values()]
-      .map(({ spec }) => spec)
-      .filter((spec) => spec.target.location === target.location)
-
-    const bulkJobs = sameTargetJobs.filter((spec) => BULK_TASKS.has(spec.task.type))
-    const isAtJobLimit =
-      BULK_TASKS.has(task.type) && bulkJobs.length >= (target.maxJobs || DEFAULT_MAX_JOBS)
-
-    const mustWait = isAtJobLimit || sameTargetJobs.some((spec) => conflicts(spec.task, task))
+    const mustWait = mustWaitForOtherJobs(spec, running.values())
     return mustWait ? 'other backup jobs on the node' : undefined
   }
 
@@ -119,9 +136,9 @@ export function createBackupDriver(
     const spec = decodeItem('backupJob', 'spec', encoded)
 
     // The job may have been cancelled while its stored result was being read.
-    const obstacle = wanted?.has(uid) ? waitingFor(spec) : 'cancellation'
+    const obstacle = desiredJobs?.has(uid) ? waitingFor(spec) : 'cancellation'
     if (obstacle) {
-      poll ??= clock.after(QUEUE_POLL_MS, () => wake())
+      queueTimer ??= clock.after(QUEUE_POLL_MS, () => wake())
       return { phase: 'Pending', message: `waiting for ${obstacle}`, status: {} }
     }
 
@@ -144,28 +161,30 @@ export function createBackupDriver(
     capabilities: () => (hasRestic ? ['backupJob'] : []),
     accept(items) {
       const present = items.filter(({ intent }) => intent === 'Present')
-      wanted = new Map(present.map((item) => [item.uid, item]))
+      desiredJobs = new Map(present.map((item) => [item.uid, item]))
 
       for (const [uid, { abort }] of running) {
-        if (!wanted.has(uid)) abort.abort(new KeelsonError('CANCELLED', 'the job was cancelled'))
+        if (!desiredJobs.has(uid)) {
+          abort.abort(new KeelsonError('CANCELLED', 'the job was cancelled'))
+        }
       }
     },
     volumesChanged() {
-      if (poll) wake()
+      if (queueTimer) wake()
     },
     async apply() {
-      poll?.cancel()
-      poll = undefined
+      queueTimer?.cancel()
+      queueTimer = undefined
       hasRestic ||= (await findTool('restic')) !== undefined
-      if (!wanted) return
+      if (!desiredJobs) return
 
       for (const uid of reports.keys()) {
-        if (!wanted.has(uid)) reports.delete(uid)
+        if (!desiredJobs.has(uid)) reports.delete(uid)
       }
 
-      await results.retain([...wanted.keys()])
+      await results.retain([...desiredJobs.keys()])
 
-      for (const [uid, item] of wanted) {
+      for (const [uid, item] of desiredJobs) {
         if (!running.has(uid)) reports.set(uid, await startIfReady(item).catch(failureReport))
       }
     },
@@ -174,7 +193,7 @@ export function createBackupDriver(
       return { phase: running.has(uid) ? 'Pending' : 'Absent', message: '', status: {} }
     },
     async close() {
-      poll?.cancel()
+      queueTimer?.cancel()
       await Promise.all([...running.values()].map(({ ended }) => ended))
     },
   }

@@ -23,6 +23,8 @@ export type Survey = Pick<Damage, 'snapshots' | 'defects' | 'hasIndexGaps' | 'sa
  */
 export async function surveyRepository(repository: Repository, depth: ReadDepth): Promise<Survey> {
   const isEmpty = (await repository.snapshotIds()).size === 0
+
+  // The inspection returns undefined for an intact repository, and otherwise a complete survey.
   const damage = isEmpty ? undefined : await inspectRepository(repository, depth)
   const snapshots = damage?.snapshots ?? (await listSnapshots(repository))
 

@@ -27,6 +27,8 @@ export async function commitBackup(
   await requireLayers(repository, manifest.disks)
   await repository.ensure()
 
+  // Each disk is a chain of qcow2 layers. Tag the manifest as needing the newest layer of each, so
+  // that deleting other backups keeps those chains.
   const topLayers = manifest.disks.flatMap(({ layers }) => layers.slice(-1))
   const tags = [
     `name=${manifest.name}`,

@@ -59,7 +59,10 @@ export async function setMarkers(
   }
 }
 
-/** Throws if another cluster writes to the target. */
+/**
+ * Throws if the backup target's marker files name another cluster as its writer. `target.writer` is
+ * this cluster's ID, and is unset for a read-only target, which needs no check.
+ */
 export async function requireWriter(
   target: BackupTargetAccess,
   context: JobContext,
@@ -88,11 +91,12 @@ export async function claimTarget(
   if (!takeOver) await requireWriter(target, context)
 
   const previousWriters = takeOver ? await readMarkers(target, 'writer-', context) : []
-  const removals = previousWriters
-    .filter((clusterId) => clusterId !== writer)
-    .map((clusterId) => [clusterId, false] as const)
+  const otherWriters = previousWriters.filter((clusterId) => clusterId !== writer)
 
-  await setMarkers(target, 'writer-', [[writer, true], ...removals], context)
+  // Each entry is a cluster ID, and whether its marker file should exist.
+  const addition = [writer, true] as const
+  const removals = otherWriters.map((clusterId) => [clusterId, false] as const)
+  await setMarkers(target, 'writer-', [addition, ...removals], context)
 }
 
 /** Throws for a directory that would be lost with the agent's container. */
@@ -152,6 +156,7 @@ export async function withReserve(
     )
   }
 
+  // The write test also recreates the reserve file.
   await testWrite(target, context).catch((err) =>
     context.log.debug({ err }, 'cannot refill the reserve'),
   )

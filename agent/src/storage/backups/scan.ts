@@ -46,6 +46,7 @@ export async function checkTarget(
   task: BackupTask<'Check'>,
   context: JobContext,
 ): Promise<JobResult> {
+  // A directory or bucket counts as an initialized target once it has this restic repository.
   const markerRepository = openRepository(target, task.repository, context)
   if (task.create && !(await isTarget(target, context.signal))) {
     await requireDurable(target, context)
@@ -57,20 +58,25 @@ export async function checkTarget(
   // The listing fails if the recovery key is wrong.
   await markerRepository.snapshots()
 
-  const repositories = (await listRepositories(target, context)).length
-  if (!target.writer) return { repositories }
+  const repositoryCount = (await listRepositories(target, context)).length
+
+  // A read-only target has no writer.
+  const { writer: clusterId } = target
+  if (!clusterId) return { repositories: repositoryCount }
 
   try {
     await requireDurable(target, context)
-    await claimTarget(target, target.writer, task.takeOver ?? false, context)
+    await claimTarget(target, clusterId, task.takeOver ?? false, context)
+
+    // Note on the target which repositories hold backups of a source that has been deleted.
     await setMarkers(target, 'deleted-', Object.entries(task.deletedSources ?? {}), context)
     await testWrite(target, context)
-    return { repositories }
+    return { repositories: repositoryCount }
   } catch (error) {
     if (!isFailure(error, 'Denied', 'Full', 'Other')) throw error
 
     const result = error instanceof JobError ? error.result : {}
-    return { ...result, repositories, writeError: describeError(error) }
+    return { ...result, repositories: repositoryCount, writeError: describeError(error) }
   }
 }
 
@@ -84,6 +90,7 @@ export async function scanTarget(
   task: BackupTask<'Scan'>,
   context: JobContext,
 ): Promise<JobResult> {
+  // The first page has no cursor, and '' sorts before every name.
   const [lastRepository = '', lastBackup = ''] = task.after?.split('/') ?? []
   const knownBackups = new Set(task.known)
   const found: { repository: string; manifest: BackupManifest }[] = []
@@ -116,11 +123,11 @@ export async function scanTarget(
     }
   }
 
-  for (const name of await listRepositories(target, context)) {
-    // Skip the repositories that earlier pages have covered completely.
-    if (name < lastRepository || task.after === `${name}/${REPOSITORY_END}`) continue
-
-    const repository = openRepository(target, sourceAccess(task.dataKey, name), context)
+  /** Checks a repository for damage, and adds its health to the page. Undefined if unreadable. */
+  async function surveyAndAddHealth(
+    name: string,
+    repository: Repository,
+  ): Promise<Survey | undefined> {
     const survey = await readOrRecordProblem(name, () =>
       surveyAndReindex(repository, task, context),
     )
@@ -128,9 +135,19 @@ export async function scanTarget(
     const unreadable = { repository: name, intact: [], damaged: [], error: lastError }
     const state = survey ? healthOf(repository, survey) : unreadable
     health.push({ ...state, isSourceDeleted: deletedSources.has(name) })
+    return survey
+  }
+
+  for (const name of await listRepositories(target, context)) {
+    const wasFinishedEarlier = name < lastRepository || task.after === `${name}/${REPOSITORY_END}`
+    if (wasFinishedEarlier) continue
+
+    const repository = openRepository(target, sourceAccess(task.dataKey, name), context)
+    const survey = await surveyAndAddHealth(name, repository)
 
     const intactSnapshots = survey?.snapshots.filter(({ id }) => !survey.defects.has(id)) ?? []
-    for (const backup of [...committedBackups(survey?.snapshots ?? [])].sort()) {
+    const completeBackups = [...committedBackups(survey?.snapshots ?? [])].sort()
+    for (const backup of completeBackups) {
       const isOnEarlierPage = name === lastRepository && backup <= lastBackup
       if (knownBackups.has(backup) || isOnEarlierPage) continue
 
@@ -148,6 +165,7 @@ export async function scanTarget(
     }
   }
 
+  // A share that was unmounted during the scan must fail it, or its backups would appear lost.
   await requireTarget(target, context.signal)
   return { found, health, problems }
 }
@@ -162,6 +180,7 @@ async function surveyAndReindex(
   { readData = false }: BackupTask<'Scan'>,
   context: JobContext,
 ): Promise<Survey> {
+  // `readData` asks to read all data, either of every repository or of those that it lists.
   const readsAll = typeof readData === 'boolean' ? readData : readData.includes(repository.name)
   const depth = readsAll ? 'All' : 'Sample'
 
@@ -170,11 +189,14 @@ async function surveyAndReindex(
     if (!isFailure(error, 'Other')) throw error
     return surveyRepository(repository, depth)
   })
-  if (!survey.hasIndexGaps || !repository.target.writer) return survey
+
+  const isReadOnly = !repository.target.writer
+  if (!survey.hasIndexGaps || isReadOnly) return survey
 
   try {
     await requireWriter(repository.target, context)
-    if (!(await indexStrayPacks(repository, survey))) return survey
+    const wasReindexed = await indexStrayPacks(repository, survey)
+    if (!wasReindexed) return survey
   } catch (err) {
     context.log.debug({ err }, 'cannot rebuild the index')
     return survey

@@ -37,6 +37,7 @@ export async function uploadLayer(
   await repository.ensure()
   context.onProgress('checking the target', 0, 0)
 
+  // Find the stored layers that are intact, because an incremental layer may build only on those.
   const hasDamage = await repairRepository(repository, task.readData ? 'All' : 'Sample')
   const storedIds = hasDamage ? await intactSnapshots(repository) : await repository.snapshotIds()
 
@@ -50,16 +51,18 @@ export async function uploadLayer(
     result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
   })
 
-  // A routine incremental upload has learned nothing new about the earlier backups.
-  const isRoutineIncremental = !hasDamage && !task.readData && result.layers!.length > 1
-  if (isRoutineIncremental) return result
+  // An incremental upload that found no damage and read only a sample has no health to report.
+  const isIncremental = result.layers!.length > 1
+  if (isIncremental && !hasDamage && !task.readData) return result
 
   // Report the health of earlier backups: they may be lost, or repaired by the chunks just stored.
-  const survey = hasDamage
-    ? await surveyRepository(repository, 'Sample')
-    : { snapshots: storedIds.size > 0 ? await listSnapshots(repository) : [], defects: new Map() }
+  if (hasDamage) {
+    const survey = await surveyRepository(repository, 'Sample')
+    return { ...result, health: [healthOf(repository, survey)] }
+  }
 
-  return { ...result, health: [healthOf(repository, survey)] }
+  const snapshots = storedIds.size > 0 ? await listSnapshots(repository) : []
+  return { ...result, health: [healthOf(repository, { snapshots, defects: new Map() })] }
 }
 
 async function intactSnapshots(repository: Repository): Promise<ReadonlySet<string>> {
@@ -82,7 +85,8 @@ async function planIncremental(
   if (!base.layers.every(({ id }) => storedIds.has(id))) return undefined
 
   const { signal } = context
-  const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, 4096))
+  const preferredClusterBytes = 4096
+  const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, preferredClusterBytes))
 
   /** Marks only the part of a range that lies beyond the size of the base backup. */
   const markGrowth: RangeSink = (kind, offsetBytes, lengthBytes) => {
@@ -131,24 +135,25 @@ function logFallback(error: unknown, message: string, { log, signal }: JobContex
 }
 
 /**
- * Streams the planned clusters of the snapshot device at `path` to restic as a qcow2 image, whose
- * backing file is the top layer of `below`. Returns the new layer's ID, length and checksum.
+ * Streams the planned clusters of the snapshot device at `path` to restic as a qcow2 image (a
+ * layer), and returns its ID, length and checksum. Layers are named by their position in the chain:
+ * a full layer is `0.qcow2`, and the incremental `1.qcow2` has that as its backing file.
  */
 async function storeLayer(
   repository: Repository,
   backup: string,
   path: string,
-  { below, map }: LayerPlan,
+  { below: earlierLayers, map: clustersToStore }: LayerPlan,
   context: JobContext,
 ): Promise<BackupLayer> {
   await using device = await openBlockDevice(path, 'read')
 
-  if ((await device.sizeBytes()) < map.sizeBytes) {
+  if ((await device.sizeBytes()) < clustersToStore.sizeBytes) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the snapshot is smaller than its volume')
   }
 
-  const backingFile = below.length === 0 ? undefined : layerFile(below.length - 1)
-  const { chunks, lengthBytes } = writeQcow2(map, device, backingFile)
+  const backingFile = earlierLayers.length === 0 ? undefined : layerFile(earlierLayers.length - 1)
+  const { chunks, lengthBytes } = writeQcow2(clustersToStore, device, backingFile)
   const addProgress = startProgress(context, 'uploading', lengthBytes)
   const hash = createHash('sha256')
 
@@ -160,6 +165,11 @@ async function storeLayer(
     }
   }
 
-  const id = await repository.store(layerFile(below.length), hashed(), tagsFor(backup, below))
+  const id = await repository.store(
+    layerFile(earlierLayers.length),
+    hashed(),
+    tagsFor(backup, earlierLayers),
+  )
+
   return { id, lengthBytes, sha256: hash.digest('hex') }
 }

@@ -53,6 +53,7 @@ export async function copyDevice(
 
     const writtenBytes = await writer.write(chunk, offset)
 
+    // Pause to keep to the write rate limit. A rate of 0 means no limit.
     const minimumMs = bytesPerSecond > 0 ? (1_000 * writtenBytes) / bytesPerSecond : 0
     const pauseMs = minimumMs - Math.max(0, clock.now() - startedAt)
     if (pauseMs > 0) await sleep(clock, pauseMs, signal)

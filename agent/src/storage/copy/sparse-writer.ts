@@ -29,29 +29,18 @@ const BLOCK_BYTES = 64 * 1024
 const REGION_BYTES = 2 ** 20
 
 /**
- * Creates a writer that compares data with the device's content, and writes only the blocks that
- * differ, so that zeros take no space on a thin device. Nothing else may write to the device while
- * the writer is in use.
+ * Returns a function that counts the block at a device offset as allocated, and throws
+ * RESOURCE_EXHAUSTED if the total would exceed `limitBytes`. A rewritten block counts only once.
  */
-export function createSparseWriter(
-  device: Pick<BlockDevice, 'read' | 'write'>,
-  { isBlank, limitBytes = Number.POSITIVE_INFINITY, sizeBytes }: SparseWriterOptions,
-): SparseWriter {
-  const zeros = Buffer.alloc(REGION_BYTES)
-
-  // One flag per region. 0 means that the region is known to be zeros, and need not be read.
-  const mayHoldData = new Uint8Array(Math.ceil(sizeBytes / REGION_BYTES)).fill(isBlank ? 0 : 1)
-
+function createAllocationCounter(
+  sizeBytes: number,
+  limitBytes: number,
+): (offsetBytes: number) => void {
   // One bit per block, set once the block has been counted toward `limitBytes`.
   const allocatedBlocks = new Uint8Array(Math.ceil(sizeBytes / BLOCK_BYTES / 8))
-  const spareBuffers: Buffer[] = []
   let allocatedBytes = 0
 
-  /**
-   * Counts the block at this offset toward the allocation limit, and throws if it exceeds it. A
-   * bitmap ensures that a rewritten block is counted only once.
-   */
-  function allocate(offsetBytes: number): void {
+  return (offsetBytes) => {
     const block = Math.floor(offsetBytes / BLOCK_BYTES)
     const index = Math.floor(block / 8)
     const bit = 1 << (block % 8)
@@ -67,6 +56,24 @@ export function createSparseWriter(
     allocatedBlocks[index]! |= bit
     allocatedBytes += BLOCK_BYTES
   }
+}
+
+/**
+ * Creates a writer that compares data with the device's content, and writes only the blocks that
+ * differ, so that zeros take no space on a thin device. Nothing else may write to the device while
+ * the writer is in use.
+ */
+export function createSparseWriter(
+  device: Pick<BlockDevice, 'read' | 'write'>,
+  { isBlank, limitBytes = Number.POSITIVE_INFINITY, sizeBytes }: SparseWriterOptions,
+): SparseWriter {
+  const zeros = Buffer.alloc(REGION_BYTES)
+
+  // The device is read in large regions, and compared and written in smaller blocks. This has one
+  // flag per region: 0 means that the region is known to be zeros, and need not be read.
+  const mayHoldData = new Uint8Array(Math.ceil(sizeBytes / REGION_BYTES)).fill(isBlank ? 0 : 1)
+  const countAllocation = createAllocationCounter(sizeBytes, limitBytes)
+  const spareBuffers: Buffer[] = []
 
   /**
    * Compares `wanted` with `current`, the device's content at `offsetBytes`, block by block. Counts
@@ -80,7 +87,7 @@ export function createSparseWriter(
       const end = block.end - offsetBytes
       if (wanted.compare(current, start, end, start, end) === 0) continue
 
-      allocate(block.start)
+      countAllocation(block.start)
       const last = changes.at(-1)
       if (last?.end === start) last.end = end
       else changes.push({ start, end })

@@ -77,18 +77,18 @@ async function requireSoleWriter(
   pod: string,
   otherPods: readonly string[],
 ): Promise<void> {
-  // No running VM may have the device open, with one exception: KubeVirt replaces the helper pod of
-  // a VM's hotplugged disks by starting the new pod while the old one still exists. If there is no
-  // old helper pod, the VM that has the disk open is a different, force-deleted VM.
-  const isHandover =
-    isHotplugPod(pod) && otherPods.some((other) => other === UNKNOWN_POD || isHotplugPod(other))
+  // Normally no running VM may have the device open. The exception is a handover: KubeVirt attaches
+  // hotplugged disks through a helper pod, and starts a new helper while the old one still exists.
+  // Without an old helper, the VM that has the disk open is a different, force-deleted VM.
+  const mayHaveOldHelper = otherPods.some((other) => other === UNKNOWN_POD || isHotplugPod(other))
+  const isHandover = isHotplugPod(pod) && mayHaveOldHelper
   if (!isHandover) await requireNoGuest(device)
 
   // Refuse only a mix of VM pods and ordinary pods. VMs can share a CD-ROM or a shareable disk with
   // each other, and ordinary pods can share any volume.
-  const writer = otherPods.find(
-    (other) => other !== UNKNOWN_POD && isGuestPod(other) !== isGuestPod(pod),
-  )
+  const isVmPod = isGuestPod(pod)
+  const knownPods = otherPods.filter((other) => other !== UNKNOWN_POD)
+  const writer = knownPods.find((other) => isGuestPod(other) !== isVmPod)
   if (writer) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',

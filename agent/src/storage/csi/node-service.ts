@@ -53,6 +53,49 @@ export interface NodeServiceOptions {
 const MAX_CONCURRENT_VOLUMES = 8
 
 /**
+ * Mounts a volume's file system at its staging path. If it is mounted there already, only grows it
+ * to the size of the device.
+ */
+async function ensureStaged(
+  runner: CommandRunner,
+  name: string,
+  volume: LocalVolume,
+  path: string,
+  access: Extract<CsiVolumeAccess, { readonly as: 'Directory' }>,
+): Promise<void> {
+  await requireSharedMounts(await requireMountPath(path))
+
+  const isStaged = await isMounted(requireKnownDevice(name, volume), await requireMountPath(path))
+  if (!isStaged) {
+    await stage(runner, requireReadyDevice(name, volume), await requireMountPath(path), access)
+  } else if (volume.phase === 'Ready' && !access.options.includes('ro')) {
+    // The agent may have crashed between mounting and growing.
+    await growFilesystem(runner, volume.devicePath, await requireMountPath(path))
+  }
+}
+
+/** Returns the canonical staging path. Throws unless the volume's device is mounted there. */
+async function requireStaged(name: string, device: string, path: string): Promise<string> {
+  const stagingPath = await requireMountPath(path)
+  if (!(await isMounted(device, stagingPath))) {
+    throw new KeelsonError(
+      'FAILED_PRECONDITION',
+      `volume "${name}" is not staged at ${stagingPath} yet`,
+    )
+  }
+
+  return stagingPath
+}
+
+/** The byte and inode usage of the file system at a mount point. */
+async function readFilesystemUsage(mountPoint: string): Promise<VolumeUsage[]> {
+  const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(mountPoint)
+  const bytes = { total: blocks, used: blocks - bfree, available: bavail }
+  const inodes = { total: files, used: files - ffree, available: ffree }
+  return [usageOf(Unit.BYTES, bytes, bsize), usageOf(Unit.INODES, inodes)]
+}
+
+/**
  * Creates the handlers of the CSI Node service. Calls that change a volume's mounts run one at a
  * time per volume, and are safe for the kubelet to repeat.
  */
@@ -82,23 +125,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
           return
         }
 
-        await requireSharedMounts(await requireMountPath(path))
-
-        const isStaged = await isMounted(
-          requireKnownDevice(name, volume),
-          await requireMountPath(path),
-        )
-        if (!isStaged) {
-          await stage(
-            runner,
-            requireReadyDevice(name, volume),
-            await requireMountPath(path),
-            access,
-          )
-        } else if (volume.phase === 'Ready' && !access.options.includes('ro')) {
-          // The agent may have crashed between mounting and growing.
-          await growFilesystem(runner, volume.devicePath, await requireMountPath(path))
-        }
+        await ensureStaged(runner, name, volume, path, access)
       })
 
       return {}
@@ -133,21 +160,15 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
           const mountPoint = await requireMountPath(target)
           if (await findMountAt(mountPoint)) return
 
+          // Record the pod as a user of the device, or refuse it as a second writer of a VM's disk.
           const pod = request.volumeContext['csi.storage.k8s.io/pod.name'] ?? ''
           await writers.admit(device, mountPoint, pod, readonly)
           return publishDevice(runner, device, mountPoint)
         }
 
         const device = requireKnownDevice(name, volume)
-        const stagingPath = await requireMountPath(
-          required('staging_target_path', stagingTargetPath),
-        )
-        if (!(await isMounted(device, stagingPath))) {
-          throw new KeelsonError(
-            'FAILED_PRECONDITION',
-            `volume "${name}" is not staged at ${stagingPath} yet`,
-          )
-        }
+        const requestedPath = required('staging_target_path', stagingTargetPath)
+        const stagingPath = await requireStaged(name, device, requestedPath)
 
         await publishDirectory(
           runner,
@@ -186,10 +207,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         return { usage: [usageOf(Unit.BYTES, { total: sizeBytes, used: 0, available: 0 })] }
       }
 
-      const { bavail, bfree, blocks, bsize, ffree, files } = await statfs(mountPoint)
-      const bytes = { total: blocks, used: blocks - bfree, available: bavail }
-      const inodes = { total: files, used: files - ffree, available: ffree }
-      return { usage: [usageOf(Unit.BYTES, bytes, bsize), usageOf(Unit.INODES, inodes)] }
+      return { usage: await readFilesystemUsage(mountPoint) }
     },
 
     async nodeExpandVolume({ capacityRange, volumeId, volumePath }) {

@@ -59,11 +59,10 @@ function propagates(target: string, ownTable: string, otherTable: string): boole
 
   // The other process sees the new mount if it is in the same namespace (it has the parent's mount
   // ID), or if one of its mounts is in the parent's shared peer group.
-  const [id] = parent.line.split(' ')
+  const [mountId] = parent.line.split(' ')
   const peerGroup = / shared:(\d+) /.exec(parent.line)?.[1]
-  return otherTable
-    .split('\n')
-    .some(
-      (line) => line.startsWith(`${id} `) || (peerGroup && line.includes(` shared:${peerGroup} `)),
-    )
+  return otherTable.split('\n').some((line) => {
+    const isSameMount = line.startsWith(`${mountId} `)
+    return isSameMount || (peerGroup && line.includes(` shared:${peerGroup} `))
+  })
 }

@@ -10,12 +10,17 @@ export function createBringUp(
   tools: DrbdTools,
   files: ConfigFiles,
 ): (name: string) => Promise<void> {
+  // Only one drbdadm runs at a time. Resources keep joining a batch until its turn comes.
   const queue = createKeyedQueue(1)
+  const runInTurn = (task: () => Promise<void>) => queue.run('tools', task)
+
   return batchCalls({
     clock,
     runBatch: (takeBatch) =>
-      queue.run('tools', async () => {
+      runInTurn(async () => {
         const names = takeBatch()
+
+        // A single resource uses its own configuration file. Several need a file that includes all.
         const [first = ''] = names
         const path = names.length === 1 ? files.pathOf(first) : await files.writeBatch(names)
 
@@ -24,6 +29,8 @@ export function createBringUp(
       }),
     // A failed batch may have brought the resource partly up, so the retry uses `adjust`.
     runSingle: (name) =>
-      queue.run('tools', async () => void (await tools.adm(files.pathOf(name), ['adjust', name]))),
+      runInTurn(async () => {
+        await tools.adm(files.pathOf(name), ['adjust', name])
+      }),
   })
 }

@@ -18,6 +18,37 @@ import { hashResourceConfig, peersToConnect, withoutTwoPrimaries } from './rende
 const PEER_WAIT_MS = 15_000
 
 /**
+ * Prepares a resource's metadata and disk for drbdadm, and checks that its TCP port is free.
+ * `isPlainUp` says that `drbdadm up` will follow, and not `drbdadm adjust`.
+ */
+async function prepareDiskAndPort(resource: ResourceContext, isPlainUp: boolean): Promise<void> {
+  const { config, record, kernel } = resource
+  if (config.disk !== undefined) {
+    // The disk may have grown while the resource was down, and the metadata must be at its end.
+    if (isPlainUp && record().hasMetadata) await relocateMetadata(resource)
+
+    // `up` fails by itself if the metadata is gone, so only `adjust` needs a check in advance.
+    if (!isPlainUp && !isAttached(resource)) await checkMetadata(resource)
+  }
+
+  if (kernel() === undefined && !config.replication.parked) await checkPort(config)
+  if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
+}
+
+/** Saves the configuration that the kernel now runs with in the resource's record. */
+function recordAppliedConfig(resource: ResourceContext, configHash: string): Promise<void> {
+  const { config, record } = resource
+  const { twoPrimariesUntil = 0 } = config.replication
+  return resource.remember({
+    configHash,
+    minor: config.minor,
+    sizeBytes: Math.max(config.sizeBytes, record().sizeBytes),
+    peers: config.replication.peers.map(({ node, nodeId }) => ({ node, nodeId })),
+    twoPrimariesUntil,
+  })
+}
+
+/**
  * Brings a DRBD resource up, or adjusts a running one, with its desired configuration. Then links
  * its device path and records what was applied. If drbdadm fails, the previous configuration file
  * is restored so that the file matches the kernel.
@@ -29,16 +60,9 @@ export async function configureResource(resource: ResourceContext): Promise<void
   const isRejoining = kernel() === undefined && record().wasUpToDate
   const removedPeers = formerPeers(record(), config)
 
-  // A resource that is down and has no peers to remove needs only `drbdadm up`. That command fails
-  // if the metadata is gone, so only the `adjust` path has to check the metadata in advance.
+  // A resource that is down and has no peers to remove needs only `drbdadm up`, not `adjust`.
   const isPlainUp = kernel() === undefined && removedPeers.length === 0
-  if (config.disk !== undefined) {
-    if (isPlainUp && record().hasMetadata) await relocateMetadata(resource)
-    if (!isPlainUp && !isAttached(resource)) await checkMetadata(resource)
-  }
-
-  if (kernel() === undefined && !config.replication.parked) await checkPort(config)
-  if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
+  await prepareDiskAndPort(resource, isPlainUp)
 
   const previousText = await files.read(config.name)
 
@@ -60,19 +84,13 @@ export async function configureResource(resource: ResourceContext): Promise<void
 
   await repairConfigLinks(files, config)
   await resource.settle((state) => state?.device !== undefined)
-  // The volume may have failed over while this node was down, which only the peers may know.
+
+  // The volume may have failed over while this node was down. Let the peers connect and reveal that
+  // before this node is promoted.
   if (isRejoining && config.replication.primary) await awaitPeers(resource)
 
   await ensureDeviceLink(context.deviceDirectory, config, `/dev/drbd${config.minor}`)
-
-  const { twoPrimariesUntil = 0 } = config.replication
-  await resource.remember({
-    configHash: hash,
-    minor: config.minor,
-    sizeBytes: Math.max(config.sizeBytes, record().sizeBytes),
-    peers: config.replication.peers.map(({ node, nodeId }) => ({ node, nodeId })),
-    twoPrimariesUntil,
-  })
+  await recordAppliedConfig(resource, hash)
 }
 
 /**
@@ -117,31 +135,40 @@ function formerPeers(record: ResourceRecord, config: ResourceConfig): FormerPeer
  * Disconnects the peers that were removed from the configuration, and makes sure that DRBD treats
  * their data as outdated if they ever return.
  */
-async function removeFormerPeers(
+function removeFormerPeers(resource: ResourceContext, removedPeers: FormerPeers): Promise<void> {
+  const isDrbd9 = resource.context.profile.kind === 'Full'
+  return isDrbd9 ? removeDrbd9Peers(resource, removedPeers) : removeDrbd84Peer(resource)
+}
+
+/** Deletes each peer from the kernel, and from the DRBD 9 metadata if this node has a disk. */
+async function removeDrbd9Peers(
   resource: ResourceContext,
   removedPeers: FormerPeers,
 ): Promise<void> {
   const { context, config, kernel, signal } = resource
-  const { tools, files, profile } = context
-  const isDrbd9 = profile.kind === 'Full'
+  const { tools } = context
 
-  // DRBD 9 tracks each peer separately, so delete the peer from the kernel and the metadata.
-  if (isDrbd9) {
-    for (const { nodeId } of removedPeers) {
-      const id = String(nodeId)
-      const isInKernel = kernel()?.peers.some((peer) => peer.nodeId === nodeId)
-      if (isInKernel) {
-        await tools.setup(['disconnect', config.name, id], { signal })
-        await tools.setup(['del-peer', config.name, id], { signal })
-      }
-
-      if (config.disk !== undefined) await forgetPeer(resource, id)
+  for (const { nodeId } of removedPeers) {
+    const id = String(nodeId)
+    const isInKernel = kernel()?.peers.some((peer) => peer.nodeId === nodeId)
+    if (isInKernel) {
+      await tools.setup(['disconnect', config.name, id], { signal })
+      await tools.setup(['del-peer', config.name, id], { signal })
     }
 
-    return
+    if (config.disk !== undefined) await forgetPeer(resource, id)
   }
+}
 
-  // DRBD 8.4 tracks a single, anonymous peer. First run the resource without any peer.
+/**
+ * Disconnects the single peer of a DRBD 8.4 resource for good. 8.4 has no node IDs, and tells the
+ * removed peer from its successor only by their data generation UUIDs.
+ */
+async function removeDrbd84Peer(resource: ResourceContext): Promise<void> {
+  const { context, config, kernel, signal } = resource
+  const { tools, files } = context
+
+  // First run the resource without any peer, and wait until it is StandAlone with a settled disk.
   const withoutPeers = { ...config, replication: { ...config.replication, peers: [] } }
   await files.write(config.name, renderDesiredConfig(context, withoutPeers).text)
   await adjustResource(context, config.name, signal)
@@ -184,10 +211,11 @@ export async function takeDown(resource: ResourceContext): Promise<void> {
   await resource.settle((kernel) => kernel === undefined)
 
   await removeLink(context, resource.record())
-  await resource.remember({
-    // A parked replica stays down while another replaces it, so no configuration counts as applied.
-    configHash: config.replication.parked ? '' : resource.record().configHash,
-  })
+
+  // A "parked" replica stays down while another replica replaces it. Clear the hash of its applied
+  // configuration, because it no longer runs with any.
+  const configHash = config.replication.parked ? '' : resource.record().configHash
+  await resource.remember({ configHash })
 }
 
 /** Takes a resource down, and deletes its device link, configuration files and record. */

@@ -131,6 +131,7 @@ export function renderDesiredConfig(context: DrbdContext, config: ResourceConfig
     { profile, hostName, twoPrimaries, linkSpeedMbps },
   ] as const
 
+  // A cache entry's `of` holds the inputs that it was rendered from.
   const cached = lastRendered.get(config.replication)
   if (cached && sameData(cached.of, inputs)) return cached
 

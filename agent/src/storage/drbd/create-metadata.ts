@@ -27,7 +27,10 @@ export async function makeMetadata(resource: ResourceContext): Promise<void> {
   } else {
     // A disk that is not blank may hold metadata copied from a source volume. Remove that first, or
     // DRBD would take the disk for an old replica of that volume.
-    if (config.blankBytes === undefined) await wipeMetadata(resource, disk)
+    const isBlank = config.blankBytes !== undefined
+    if (!isBlank) await wipeMetadata(resource, disk)
+
+    // A disk that was restored from a snapshot also has old metadata where that snapshot ended.
     if (config.snapshotBytes !== undefined) await zeroMetadata(resource, disk, config.snapshotBytes)
 
     await createMetadata(resource, disk)
@@ -100,8 +103,11 @@ async function zeroMetadata(
   const format = /^VERSION=(v0[89])$/m.exec(probe.stdout)?.[1]
   if (format === undefined) return
 
-  const start = dataBytes(format === 'v09' ? 'Full' : 'TwoReplicas', snapshotBytes)
-  const range = ['--offset', String(start), '--length', String(snapshotBytes - start)]
+  // The metadata starts where the snapshot's data ends, which depends on the DRBD version.
+  const drbdKind = format === 'v09' ? 'Full' : 'TwoReplicas'
+  const metadataStart = dataBytes(drbdKind, snapshotBytes)
+  const metadataBytes = snapshotBytes - metadataStart
+  const range = ['--offset', String(metadataStart), '--length', String(metadataBytes)]
   await runner.run({ file: 'blkdiscard', args: ['--zeroout', ...range, disk], ...limits })
 }
 
@@ -190,6 +196,8 @@ async function checkSize(
   disk: string,
 ): Promise<void> {
   const command = { file: 'blockdev', args: ['--getsize64', disk], timeoutMs: 10_000, signal }
+
+  // The size of a newly created, blank disk is already known (`blankBytes`).
   const grossBytes = config.blankBytes ?? Number((await context.runner.run(command)).stdout)
   const usableBytes = dataBytes(context.profile.kind, grossBytes)
   if (usableBytes >= config.sizeBytes) return

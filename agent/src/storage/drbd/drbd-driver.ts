@@ -58,6 +58,27 @@ const KERNEL_STATE_TIMEOUT_MS = 10_000
 const RETRY_MS = 5_000
 
 /**
+ * Returns the DRBD tools with which to run `suspend-io` on a minor, so that a file system mounted
+ * on it is flushed and frozen when I/O stops.
+ */
+async function prepareToolsForSuspend(
+  { profile, runner, tools }: Pick<DrbdContext, 'profile' | 'runner' | 'tools'>,
+  minor: number,
+): Promise<DrbdContext['tools']> {
+  const devices = [`/dev/drbd${minor}`]
+  if (profile.freezesOnSuspend) {
+    // `suspend-io` freezes the file system itself and cannot be interrupted meanwhile, so flush
+    // first to keep that short.
+    await syncFilesystems(runner, devices)
+    return tools
+  }
+
+  // Older modules do not freeze, so run the tools with any mounted file system frozen.
+  const freezingRunner = await createFreezingRunner(runner, devices)
+  return freezingRunner ? createDrbdTools(freezingRunner) : tools
+}
+
+/**
  * Creates the DRBD driver: loads the kernel module, reads the stored resource records, and starts
  * following kernel events. Throws FAILED_PRECONDITION, naming the missing requirement, if the node
  * has no usable DRBD.
@@ -75,6 +96,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     await repairConfigLinks(files, record).catch((error) => warn(errorChain(error)))
   }
 
+  // Let the host's own drbdadm find the agent's resource files.
   const problem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
   if (problem) warn(problem)
 
@@ -105,19 +127,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     linkSpeeds: links.speeds,
     deviceDirectory,
     tools,
-    async toolsForSuspend(minor) {
-      const devices = [`/dev/drbd${minor}`]
-      if (profile.freezesOnSuspend) {
-        // `suspend-io` freezes the file system itself and cannot be interrupted meanwhile, so flush
-        // first to keep that short.
-        await syncFilesystems(runner, devices)
-        return tools
-      }
-
-      // Older modules do not freeze, so run the tools with any mounted file system frozen.
-      const freezingRunner = await createFreezingRunner(runner, devices)
-      return freezingRunner ? createDrbdTools(freezingRunner) : tools
-    },
+    toolsForSuspend: (minor) => prepareToolsForSuspend({ profile, runner, tools }, minor),
     findHolders: node.findHolders,
     files,
     records,
@@ -189,6 +199,7 @@ function assembleDriver(
   }
 }
 
+/** Gathers a resource's desired and actual state, and returns its next step, if it needs any. */
 function planNextStep(
   context: DrbdContext,
   config: ResourceConfig,
@@ -208,6 +219,8 @@ function planNextStep(
 function checkName({ records, watch }: DrbdContext, { uid, name, provisioned }: ResourceConfig) {
   requireFreeName(records.all(), { name, uid })
 
+  // A running resource without a record belongs to another program, unless this replica is known to
+  // have been in use on this node before (`provisioned`).
   const isUpWithoutRecord = records.get(uid) === undefined && watch.find(name) !== undefined
   if (isUpWithoutRecord && !provisioned) {
     throw new KeelsonError(

@@ -74,6 +74,7 @@ export async function isUnwritten({ config, context, signal }: ResourceContext):
 /** Reconnects to a peer so that both compare their data again, and waits for the connection. */
 async function repeatHandshake(resource: ResourceContext, nodeId: number): Promise<void> {
   await reconnect(resource.context, resource.config.name, nodeId, async () => {
+    // While disconnected, make sure that the handshake will notice writes that the peer lacks.
     await protectUnsentWrites(resource)
 
     // Wait for the disconnect event, or `awaitPeers` would take the old connection for the new one.

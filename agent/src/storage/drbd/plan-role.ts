@@ -56,6 +56,7 @@ export function dropsWriter({ config, kernel, record }: RoleInput): boolean {
   const removedPeers = record?.peers.filter(({ node }) => !desiredNodes.includes(node)) ?? []
 
   return removedPeers.some(({ nodeId }) => {
+    // The single peer of DRBD 8.4 has no node ID, and is listed under the name `ONLY_PEER`.
     const peer = kernel?.peers.find(
       (candidate) => candidate.name === ONLY_PEER || candidate.nodeId === nodeId,
     )

@@ -75,9 +75,11 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
   }
 
-  // Only a demotion is allowed while two primaries remain after dual-primary mode has expired, or
-  // while the new configuration would disconnect a peer that is still writing.
+  // Two primaries remain after dual-primary mode has expired, so one must step down first. Even if
+  // this node should be Primary, it yields that role if its device is closed.
   if (isDualPrimaryOverdue(input)) return planDemotion(input) ?? planYield(input)
+
+  // The new configuration would disconnect a peer that is still writing, so do not apply it yet.
   if (dropsWriter(input)) return planDemotion(input)
 
   // A forced demotion goes first: reconfiguring waits for pending I/O, which a primary without
@@ -95,7 +97,8 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     planFirstSync(input) ??
     planResize(input) ??
     planPromotion(input) ??
-    planResyncOrVerify(input)
+    planResyncPause(input) ??
+    planVerify(input)
   )
 }
 
@@ -151,8 +154,22 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   const { config, record, kernel } = input
   if (record === undefined || kernel === undefined) return undefined
 
-  const { discardChanges, quorumOverride, twoPrimariesUntil } = config.replication
-  const { twoPrimariesUntil: recordedUntil } = record
+  const {
+    discardChanges,
+    quorumOverride,
+    twoPrimariesUntil: requestedDeadline,
+  } = config.replication
+
+  const { twoPrimariesUntil: recordedDeadline } = record
+
+  // While dual-primary mode is on, its deadline follows the request. A deadline of 0 means off, and
+  // only a reconfiguration turns the mode on or off.
+  const isDualPrimaryOn = recordedDeadline > 0
+  const dualPrimaryDeadline = isDualPrimaryOn ? (requestedDeadline ?? recordedDeadline) : 0
+
+  // After the mode ends, remember it until all peers are connected, which rules out a split brain.
+  const wasRecentlyDualPrimary =
+    isDualPrimaryOn || (record.wasShared === true && !areAllPeersConnected(input))
 
   // A request to discard split-brain changes is complete once all peers have reconnected.
   const discarded = discardChanges && (record.discarded || areAllPeersConnected(input))
@@ -160,10 +177,8 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     discarded,
     verifyToken: startedVerifyToken(input, record),
-    // A new deadline only updates the record. Ending dual-primary mode needs a reconfiguration.
-    twoPrimariesUntil: recordedUntil > 0 ? (twoPrimariesUntil ?? recordedUntil) : 0,
-    // True from the start of dual-primary mode until it has ended and all peers are connected.
-    wasShared: recordedUntil > 0 || (record.wasShared === true && !areAllPeersConnected(input)),
+    twoPrimariesUntil: dualPrimaryDeadline,
+    wasShared: wasRecentlyDualPrimary,
     // A request to promote without quorum is used up once this node is Primary.
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
@@ -178,8 +193,9 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
 }
 
 /**
- * The token to record as that of the online verify request that has been started. It is empty if no
- * verify is requested or a peer is disconnected, so that an interrupted verify starts again.
+ * Returns the token of the online verify request that counts as started. Each request has its own
+ * token, and the planner starts a verify while the recorded token differs from the requested one.
+ * The result is '' without a request, or after a disconnect, so that the verify then starts again.
  */
 function startedVerifyToken(
   { config, kernel, profile }: ResourcePlanInput,
@@ -187,10 +203,15 @@ function startedVerifyToken(
 ): string {
   const { verifyToken } = config.replication
   const peers = peersToVerify(config, profile, kernel)
-  if (verifyToken === '' || !peers.every((peer) => peer && isLinked(peer))) return ''
+  const isRequested = verifyToken !== ''
+  if (!isRequested) return ''
+
+  const areAllConnected = peers.every((peer) => peer && isLinked(peer))
+  if (!areAllConnected) return ''
 
   // On DRBD 8.4 either node may start the verify, so any running verify fulfills the request.
-  const isStartedByPeer = profile.kind !== 'Full' && kernel?.peers.some(isVerifying)
+  const isDrbd84 = profile.kind !== 'Full'
+  const isStartedByPeer = isDrbd84 && kernel?.peers.some(isVerifying)
   return isStartedByPeer ? verifyToken : record.verifyToken
 }
 
@@ -200,8 +221,7 @@ function planRecordUpdate(input: ResourcePlanInput): PendingResourceStep | undef
 }
 
 /**
- * Plans a reconnect that makes two peers compare their states again. That is needed after a skipped
- * initial sync, and for a disputed peer: one that is Inconsistent but gets no resync. It is planned
+ * Plans a reconnect, which makes two DRBD nodes compare their disk states again. Callers plan this
  * before a demotion, so that unsent writes are resynced before the peer can be promoted.
  */
 function planHandshake({
@@ -211,16 +231,19 @@ function planHandshake({
   kernel,
   isDue,
 }: ResourcePlanInput): PendingResourceStep | undefined {
+  // Case 1: the initial sync was skipped on DRBD 8.4, and the nodes have not reconnected since.
   if (record?.needsHandshake && kernel?.device?.disk === 'UpToDate') {
     return { step: 'confirmFirstSync', text: 'has not confirmed its initial sync' }
   }
 
+  // Case 2: a peer's state is "disputed": this node sees it as Inconsistent, but no resync runs.
   const peer = findDisputedPeer(kernel)
   if (peer === undefined || !isDue('resolveDispute')) return undefined
 
   // DRBD 9 still replicates to such a peer, so only a promotion needs the dispute resolved.
   const awaitsPromotion = config.replication.primary && kernel?.role === 'Secondary'
-  if (profile.kind === 'Full' && !awaitsPromotion) return undefined
+  const isDrbd9 = profile.kind === 'Full'
+  if (isDrbd9 && !awaitsPromotion) return undefined
 
   // Disconnecting two primaries would cause a split brain.
   if (kernel?.role === 'Primary' && peer.role === 'Primary') return undefined
@@ -289,20 +312,24 @@ function planConnections(input: ResourcePlanInput): PendingResourceStep | undefi
 function planSyncRestart(input: ResourcePlanInput): PendingResourceStep | undefined {
   const { config, isDue, kernel, profile, record } = input
 
-  // `origin` is set only if this record has tracked the metadata since its creation.
+  // `origin` says how the agent last wrote empty metadata: 'Created', or 'Reset' by such a restart.
+  // If it is unset, the metadata is older than the record, and the disk may hold real data.
   const isNewReplica = record?.origin && !record.wasUpToDate
-  if (profile.kind !== 'Full' || !isNewReplica) return undefined
+  const isDrbd9 = profile.kind === 'Full'
+  if (!isDrbd9 || !isNewReplica) return undefined
   if (kernel?.role !== 'Secondary' || kernel.device?.disk !== 'Inconsistent') return undefined
 
   // A running sync is abandoned only once, so that it can eventually finish.
-  if (record?.origin === 'Reset' && kernel.peers.some(isSyncTarget)) return undefined
+  const wasRestartedBefore = record?.origin === 'Reset'
+  if (wasRestartedBefore && kernel.peers.some(isSyncTarget)) return undefined
 
   // The restart detaches the disk, which would fail a replica move whose target is not yet recorded
   // as provisioned.
   if (!config.provisioned) return undefined
 
-  // A plain reconnect must have failed first, which leaves that step in backoff.
-  if (isDue('connect') || !isDue('restartSync')) return undefined
+  // Try a plain reconnect first. A step is not due while it is in backoff after a failure.
+  const hasReconnectFailed = !isDue('connect')
+  if (!hasReconnectFailed || !isDue('restartSync')) return undefined
 
   const names = findRefusingPeers(config, kernel).map(({ node }) => node)
   if (names.length === 0) return undefined
@@ -404,17 +431,17 @@ function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefine
   return { step: 'promote', text: 'is not primary' }
 }
 
-/** Plans pausing or resuming the resync, or else a requested online verify. */
-function planResyncOrVerify({
-  config,
-  profile,
-  record,
-  kernel,
-  isDue,
-}: ResourcePlanInput): PendingResourceStep | undefined {
-  const { syncPaused, verifyToken } = config.replication
+/** The peers that are connected, or to which DRBD is trying to connect. */
+function activePeersOf(kernel: KernelResource | undefined): readonly KernelPeer[] {
+  return kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
+}
+
+/** Plans pausing or resuming the resync, if any peer is not in the requested state. */
+function planResyncPause({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
+  const { syncPaused } = config.replication
+
   // Includes disconnected peers, so that no resync starts when they reconnect.
-  const activePeers = kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
+  const activePeers = activePeersOf(kernel)
   const paused = activePeers.filter(isSyncPaused)
   if (syncPaused && paused.length < activePeers.length) {
     return { step: 'pauseSync', text: 'needs its resync paused' }
@@ -424,17 +451,28 @@ function planResyncOrVerify({
     return { step: 'resumeSync', text: 'needs its resync resumed' }
   }
 
+  return undefined
+}
+
+/** Plans a requested online verify, once the replicas to compare are connected and UpToDate. */
+function planVerify({
+  config,
+  profile,
+  record,
+  kernel,
+  isDue,
+}: ResourcePlanInput): PendingResourceStep | undefined {
   // Each verify request has its own token, which is recorded once that verify has started.
-  if (verifyToken === '' || verifyToken === record?.verifyToken || !isDue('verify')) {
-    return undefined
-  }
+  const { verifyToken } = config.replication
+  const hasNewRequest = verifyToken !== '' && verifyToken !== record?.verifyToken
+  if (!hasNewRequest || !isDue('verify')) return undefined
 
   const isReady = (peer: KernelPeer | undefined) =>
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
   // Leftover out-of-sync blocks would count as differences, so wait until a reconnect clears them.
-  if (activePeers.some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
+  if (activePeersOf(kernel).some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
 }

@@ -88,27 +88,28 @@ async function recover(
 ): Promise<void> {
   const { reconnecting, watch } = context
 
-  // Two diskless nodes have no connection to each other, which is not a dropped one.
+  // Watch only the peers that the kernel lists: two diskless nodes never connect to each other.
   const peers = record.peers.filter(({ nodeId }) => findPeer(watch.find(record.name), nodeId))
-  const isDropped = (): boolean =>
+  const isAnyPeerDropped = (): boolean =>
     peers.some(({ nodeId }) => hasDropped(watch.find(record.name), nodeId))
 
-  // Events lag. Without a wait for the disconnect event, the old connection would be taken for the
-  // restored one.
-  const awaitDrop = async (): Promise<void> => void (await watch.until(isDropped, SETTLE_MS))
+  // Runs between the disconnect and the reconnect. Kernel events lag, so without this wait the old
+  // connection would be taken for the restored one.
+  const awaitDisconnectEvent = async (): Promise<void> =>
+    void (await watch.until(isAnyPeerDropped, SETTLE_MS))
 
   reconnecting.add(record.uid)
 
   try {
-    await applyRemedy(context, record, problem, awaitDrop)
-    await watch.until(() => !isDropped(), SETTLE_MS)
+    await applyRemedy(context, record, problem, awaitDisconnectEvent)
+    await watch.until(() => !isAnyPeerDropped(), SETTLE_MS)
   } finally {
     reconnecting.delete(record.uid)
   }
 
   // If DRBD has refused the new connection, no further event follows. A refresh triggers the status
   // report that shows the connection as dropped.
-  if (isDropped()) await watch.refresh()
+  if (isAnyPeerDropped()) await watch.refresh()
 }
 
 /**

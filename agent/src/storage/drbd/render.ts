@@ -40,6 +40,8 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
   const sections = optionsOf(config, context)
   const peers = sortedPeers(config)
   const isDrbd9 = context.profile.kind === 'Full'
+
+  // The DRBD 8.4 tools reject a resource without a second node, so add an unreachable dummy.
   const renderedPeers = isDrbd9 || peers.length > 0 ? peers : [PLACEHOLDER_PEER]
 
   const lines = [

@@ -14,9 +14,11 @@ import { findPeer, isSyncTarget } from './plan.ts'
 const SYNC_START_MS = 45_000
 
 /**
- * Restarts the initial sync of a new replica that some peers refuse as "unrelated data", because
- * they do not know the UUID that it adopted from its sync source. Resets the metadata, starts a
- * sync from the refusing (disconnected) peers, and only then reconnects to the other peers.
+ * Restarts the initial sync of a new replica from empty metadata.
+ *
+ * The replica adopted a data UUID from its sync source. Peers that do not know this UUID refuse the
+ * connection as "unrelated data". After the reset, the replica therefore syncs from those refusing
+ * (disconnected) peers first, and only then reconnects to the peers that had accepted it.
  */
 export async function restartInitialSync(resource: ResourceContext): Promise<void> {
   const { config, context, kernel, signal } = resource

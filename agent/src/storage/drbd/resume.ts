@@ -25,8 +25,9 @@ export interface IoResumer {
 
 /**
  * Creates the resumer, which runs `drbdsetup resume-io` on resources that were suspended for a
- * snapshot, and retries until that works. `isLeased` says whether a snapshot still needs a volume
- * to stay suspended.
+ * snapshot. Its `resume` handles one resource. Its `sweep` handles all that were left suspended,
+ * and runs shortly after each attempt, which retries failures. `isLeased` says whether a snapshot
+ * still needs a volume to stay suspended.
  */
 export function createIoResumer(
   context: DrbdContext,
@@ -47,6 +48,14 @@ export function createIoResumer(
       .catch((error) => warn(`cannot ${verb} volume ${name}: ${errorChain(error)}`))
   }
 
+  /** Runs `resume-io`, while disconnected from the peer if DRBD 8.4 needs that. */
+  async function resumeIo(name: string, minor: number, needsReconnect: boolean): Promise<void> {
+    if (needsReconnect) await changeConnection('disconnect', name)
+
+    await tools.setup(['resume-io', String(minor)])
+    if (needsReconnect) await changeConnection('connect', name)
+  }
+
   /**
    * Resumes a resource's I/O, unless it must stay suspended. Returns true if I/O was still
    * suspended at the call, whether or not it is resumed now; false if it was not, or on an error.
@@ -64,10 +73,7 @@ export function createIoResumer(
       // disconnected. A crash after the disconnect is safe: the next agent still finds I/O
       // suspended.
       const needsReconnect = hasStuckRequests(profile, kernel) && !isDualPrimary(kernel)
-      if (needsReconnect) await changeConnection('disconnect', name)
-
-      await tools.setup(['resume-io', String(minor)])
-      if (needsReconnect) await changeConnection('connect', name)
+      await resumeIo(name, minor, needsReconnect)
       return true
     } catch (error) {
       warn(`cannot resume I/O of volume ${name} yet: ${errorChain(error)}`)
@@ -80,16 +86,17 @@ export function createIoResumer(
    * if I/O is still suspended. Resolves to whether I/O was suspended until now.
    */
   function resume(record: ResourceRecord): Promise<boolean> {
-    const result =
-      running.get(record.uid) ??
-      tryResume(record).finally(() => {
-        running.delete(record.uid)
-        retryTimer?.cancel()
-        if (!isStopped) retryTimer = clock.after(RETRY_MS, sweep)
-      })
+    const runningAttempt = running.get(record.uid)
+    if (runningAttempt) return runningAttempt
 
-    running.set(record.uid, result)
-    return result
+    const attempt = tryResume(record).finally(() => {
+      running.delete(record.uid)
+      retryTimer?.cancel()
+      if (!isStopped) retryTimer = clock.after(RETRY_MS, sweep)
+    })
+
+    running.set(record.uid, attempt)
+    return attempt
   }
 
   /** Resumes every suspended resource that no snapshot needs, except for isolated primaries. */

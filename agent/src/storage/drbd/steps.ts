@@ -77,10 +77,12 @@ async function withBackoff(
   const { attempts } = resource.context
   const key = stepRetryKey(resource.config.uid, step)
   const isInUse = resource.config.replication.primary
+
+  // Start the backoff in advance, and cancel it below unless the action turns out ineffective.
   attempts.recordAttempt(key, isInUse ? MAX_BACKOFF_IN_USE_MS : undefined)
 
-  // An error clears the backoff too. The caller has its own retries for errors, and reports an
-  // error only while the step is still planned.
+  // A step that throws must stay planned: the caller retries errors itself, and would stop
+  // reporting the error if the planner skipped the step.
   const hadEffect = await action().catch((error) => {
     attempts.forget(key)
     throw error
@@ -239,8 +241,9 @@ async function resize(resource: ResourceContext): Promise<boolean> {
 }
 
 /**
- * Builds a planner input, so that a running step can reuse the planner's checks on roles and record
- * updates. Those do not read `configHash`, `twoPrimaries` or `isDue`, which are only placeholders.
+ * Converts a running step's context into the planner's input, so that the step can call planner
+ * checks such as `needsForcedDemotion`. Those checks ignore `configHash`, `twoPrimaries` and
+ * `isDue`, so these three have dummy values.
  */
 function planInputOf({ context, config, record, kernel }: ResourceContext): ResourcePlanInput {
   return {

@@ -25,68 +25,85 @@ export interface Suspensions {
 }
 
 /**
+ * Suspends I/O on each resource, and waits until all earlier writes are on every replica. `signal`
+ * aborts when the snapshot's time limit (its lease) ends.
+ */
+async function suspendAll(
+  context: DrbdContext,
+  resumer: ReturnType<typeof createIoResumer>,
+  records: readonly ResourceRecord[],
+  signal: AbortSignal,
+): Promise<void> {
+  // A `resume-io` that is still running could undo the new suspension.
+  await resumer.idle()
+
+  for (const { minor } of records) {
+    const tools = await context.toolsForSuspend(minor)
+    signal.throwIfAborted()
+
+    // `suspend-io` waits for unreachable peers while holding a lock that `resume-io` needs, so
+    // the signal kills it when the lease expires.
+    await tools.setup(['suspend-io', String(minor)], { signal })
+  }
+
+  await Promise.all(records.map((record) => confirmSuspended(context, record, signal)))
+}
+
+/**
  * Manages time-limited I/O suspensions (leases) for snapshots. `begin` suspends several volumes and
  * returns a lease. I/O resumes when the caller ends the lease, when it expires, or if suspending
  * fails.
  */
 export function createSuspensions(context: DrbdContext): Suspensions {
+  // The UIDs of the volumes that each active lease keeps suspended.
   const leases = new Map<SuspendLease, readonly string[]>()
-  const resumer = createIoResumer(context, (uid) =>
-    [...leases.values()].some((uids) => uids.includes(uid)),
-  )
+  const isLeased = (uid: string) => [...leases.values()].some((uids) => uids.includes(uid))
+  const resumer = createIoResumer(context, isLeased)
 
-  /** Suspends I/O on each resource, and waits until all earlier writes are on every replica. */
-  async function suspendAll(records: readonly ResourceRecord[], signal: AbortSignal) {
-    // A `resume-io` that is still running could undo the new suspension.
-    await resumer.idle()
+  /**
+   * Registers a lease that ends by itself after `leaseMs`. Also returns `expired`, which rejects at
+   * that time, and `ended`, which aborts when the lease ends for any reason.
+   */
+  function startLease(
+    uids: readonly string[],
+    records: readonly ResourceRecord[],
+    leaseMs: number,
+  ) {
+    const abortController = new AbortController()
+    const expiry = Promise.withResolvers<never>()
+    let isExpired = false
+    let released: Promise<boolean> | undefined
 
-    for (const { minor } of records) {
-      const tools = await context.toolsForSuspend(minor)
-      signal.throwIfAborted()
-
-      // `suspend-io` waits for unreachable peers while holding a lock that `resume-io` needs, so
-      // the signal kills it when the lease expires.
-      await tools.setup(['suspend-io', String(minor)], { signal })
+    /** Resumes I/O. Returns true if the lease had not expired and all volumes stayed suspended. */
+    const release = async (): Promise<boolean> => {
+      leases.delete(lease)
+      timer.cancel()
+      abortController.abort()
+      const wereSuspended = await Promise.all(records.map(resumer.resume))
+      return !isExpired && wereSuspended.every(Boolean)
     }
 
-    await Promise.all(records.map((record) => confirmSuspended(context, record, signal)))
+    // The caller, the timer and the error path can all end the lease, but it is released only once.
+    const lease: SuspendLease = { resume: () => (released ??= release()) }
+    const timer = context.clock.after(leaseMs, () => {
+      isExpired = true
+      const problem = `writes were still in flight after ${leaseMs / 1_000} s`
+      expiry.reject(new KeelsonError('DEADLINE_EXCEEDED', problem))
+      context.warn(`resuming I/O of ${uids.length} volume(s): the snapshot took too long`)
+      void lease.resume()
+    })
+
+    leases.set(lease, uids)
+    return { lease, expired: expiry.promise, ended: abortController.signal }
   }
 
   return {
     async begin(uids, leaseMs) {
       const records = uids.map((uid) => requireSuspendable(context, uid))
-      const abortController = new AbortController()
-      // Rejects when the lease expires, which fails this call if it is still suspending.
-      const expiry = Promise.withResolvers<never>()
-      let isExpired = false
-      let released: Promise<boolean> | undefined
-
-      /**
-       * Ends the lease. Returns whether all volumes stayed suspended until now, within its time.
-       */
-      const release = async (): Promise<boolean> => {
-        leases.delete(lease)
-        timer.cancel()
-        abortController.abort()
-        const wereSuspended = await Promise.all(records.map(resumer.resume))
-        return !isExpired && wereSuspended.every(Boolean)
-      }
-
-      // The caller, the timer and the error path can all end the lease, but it is released only
-      // once.
-      const lease: SuspendLease = { resume: () => (released ??= release()) }
-      const timer = context.clock.after(leaseMs, () => {
-        isExpired = true
-        const problem = `writes were still in flight after ${leaseMs / 1_000} s`
-        expiry.reject(new KeelsonError('DEADLINE_EXCEEDED', problem))
-        context.warn(`resuming I/O of ${uids.length} volume(s): the snapshot took too long`)
-        void lease.resume()
-      })
-
-      leases.set(lease, uids)
+      const { lease, expired, ended } = startLease(uids, records, leaseMs)
 
       try {
-        await Promise.race([expiry.promise, suspendAll(records, abortController.signal)])
+        await Promise.race([expired, suspendAll(context, resumer, records, ended)])
         return lease
       } catch (error) {
         void lease.resume()

@@ -42,6 +42,7 @@ export function createExportDriver(
     async plan(item) {
       const { intent, spec, uid } = item
       if (intent === 'Absent' || runs.get(uid)?.isDone) {
+        // No step is left, so only report the export as finished or removed.
         return stepOrReport<'volumeExport', SendStep>(item, { status: {} }, undefined)
       }
 

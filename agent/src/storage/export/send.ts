@@ -73,12 +73,12 @@ async function withoutZeros(
   const { clusterBytes, sizeBytes } = allocated
   const map = createClusterMap(sizeBytes, clusterBytes)
   const zeros = Buffer.alloc(clusterBytes)
-  for (const { data, offsetBytes } of extentsOf(allocated)) {
+  for (const { data: buffer, offsetBytes } of extentsOf(allocated)) {
     reportProgress(context, 'scanning', offsetBytes / sizeBytes)
-    await device.read(data, offsetBytes)
+    await device.read(buffer, offsetBytes)
 
-    for (let start = 0; start < data.length; start += clusterBytes) {
-      const cluster = data.subarray(start, start + clusterBytes)
+    for (let start = 0; start < buffer.length; start += clusterBytes) {
+      const cluster = buffer.subarray(start, start + clusterBytes)
       if (!cluster.equals(zeros.subarray(0, cluster.length))) {
         map.mark('Data', offsetBytes + start, cluster.length)
       }

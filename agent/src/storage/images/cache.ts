@@ -34,9 +34,14 @@ export interface ImageFileCache {
 
 const RECORD_SUFFIX = '.json'
 
-/** Opens the cache in a directory, which is created with the first image. */
+/**
+ * Opens the image cache in a directory, which is created with the first image. An image has up to
+ * four files: `UID` (the verified image), `UID.json` (its record), `UID.part` (being written) and
+ * `UID.original` (downloaded, but not yet verified).
+ */
 export function openImageFileCache(directory: string): ImageFileCache {
   const pathOf = (uid: string) => join(directory, uid)
+  const uidOf = (fileName: string) => fileName.split('.')[0]!
   const listFiles = () => readdir(directory).catch((): string[] => [])
   const removeIfExists = (path: string) =>
     unlink(path).catch((error) => {
@@ -77,15 +82,14 @@ export function openImageFileCache(directory: string): ImageFileCache {
     },
     async evict(keepUids) {
       for (const name of await listFiles()) {
-        if (!name.includes(RECORD_SUFFIX) && !keepUids.has(name.split('.')[0]!)) {
-          await removeIfExists(join(directory, name))
-        }
+        const isRecord = name.includes(RECORD_SUFFIX)
+        if (!isRecord && !keepUids.has(uidOf(name))) await removeIfExists(join(directory, name))
       }
     },
     async sweep(cutoff, keepUids) {
       for (const name of await listFiles()) {
         const path = join(directory, name)
-        if (keepUids.has(name.split('.')[0]!)) continue
+        if (keepUids.has(uidOf(name))) continue
         if ((await stat(path)).mtimeMs < cutoff) await removeIfExists(path)
       }
     },

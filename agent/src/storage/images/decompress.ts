@@ -42,6 +42,8 @@ export async function decompress(
   )
 
   const exited = describeProcessExit(child)
+
+  // Keep the end of the tool's error output for the error message.
   let stderr = ''
   child.stderr.on('data', (text) => (stderr = `${stderr}${text}`.slice(-300)))
 
@@ -55,6 +57,7 @@ export async function decompress(
 
   const progressTimer = setInterval(reportProgress, PROGRESS_MS)
 
+  // Kill the tool on cancellation, or after a time limit based on the estimated output size.
   const timeoutMs = timeLimitMs(size * ASSUMED_RATIO)
   const timeout = AbortSignal.timeout(timeoutMs)
   const stop = AbortSignal.any([signal, timeout])

@@ -37,6 +37,7 @@ export async function download(request: Download): Promise<void> {
   const { checksum, onProgress, path, signal } = request
   const url = request.url ? displayUrl(request.url) : 'the uploaded file'
 
+  // Abort the transfer if no data arrives for `STALL_MS`. Each received chunk restarts the timer.
   const stall = new AbortController()
   const stallTimer = setTimeout(() => stall.abort(), STALL_MS)
   const abortOrStall = AbortSignal.any([signal, stall.signal])
@@ -47,7 +48,7 @@ export async function download(request: Download): Promise<void> {
   let reportedPercent = 0
 
   try {
-    const { parts, totalBytes } = await openSource(request, abortOrStall)
+    const { parts: chunks, totalBytes } = await openSource(request, abortOrStall)
     requireFreeSpace(totalBytes, freeBytes)
 
     // Report progress only now, so that the image's status keeps showing the previous attempt's
@@ -56,11 +57,11 @@ export async function download(request: Download): Promise<void> {
 
     await using file = await open(path, 'w', 0o600)
 
-    for await (const part of parts) {
+    for await (const chunk of chunks) {
       stallTimer.refresh()
-      hash.update(part)
-      await file.writeFile(part)
-      receivedBytes += part.length
+      hash.update(chunk)
+      await file.writeFile(chunk)
+      receivedBytes += chunk.length
       requireFreeSpace(receivedBytes, freeBytes)
 
       const percent = totalBytes > 0 ? Math.floor((100 * receivedBytes) / totalBytes) : 0

@@ -73,11 +73,10 @@ export function createImageDriver(
     },
     async plan(item) {
       const cached = await findCached(deps, item.uid)
-      return stepOrReport<'image', ImageStep>(
-        item,
-        cached ?? { status: {} },
-        nextStep(item, cached),
-      )
+      const step = nextStep(item, cached)
+
+      // Return the step if there is one, and otherwise report the image's status.
+      return stepOrReport<'image', ImageStep>(item, cached ?? { status: {} }, step)
     },
     async perform(step, context) {
       if (step.type === 'Remove') return cache.remove(step.uid)
@@ -89,6 +88,7 @@ export function createImageDriver(
         if (step.type === 'Fetch') await fetchImage(deps, step.uid, step.source, stepContext)
         else await writeImage(deps, step.uid, step.volume, stepContext)
       } catch (error) {
+        // If the disk is full, free space for the retry by dropping images that are not desired.
         if (isCode(error, 'RESOURCE_EXHAUSTED')) await cache.evict(desiredUids)
         throw error
       } finally {
@@ -109,13 +109,14 @@ async function findCached(
   const record = (await cache.read()).get(uid)
   if (!record) return undefined
 
-  const { facts, refusal, written } = record
-  const isRefused = refusal && clock.now() < refusal.at + REJECTED_RETRY_MS
+  const { facts: verifiedFormatAndSize, refusal, written: writtenVolumeUids } = record
+  const wasRecentlyRejected = refusal && clock.now() < refusal.at + REJECTED_RETRY_MS
   return {
     record,
     hasFile: await cache.hasFile(uid),
-    status: { format: '', sizeBytes: 0, ...facts, written },
-    ...(isRefused && { finding: { phase: 'Failed', message: refusal.message } }),
+    // The format and size stay empty until the image has been verified.
+    status: { format: '', sizeBytes: 0, ...verifiedFormatAndSize, written: writtenVolumeUids },
+    ...(wasRecentlyRejected && { finding: { phase: 'Failed', message: refusal.message } }),
   }
 }
 
@@ -143,11 +144,10 @@ function nextStep(
   const fetchStep: ImageStep = { type: 'Fetch', uid, source: { url, checksum, limit } }
   if (cached?.record.checksum !== checksum) return fetchStep
 
-  // `facts` exist once the image has been verified. After that, the file is needed again only if it
-  // was evicted from the cache and a volume is still unwritten.
-  const { facts, written } = cached.record
-  const unwrittenVolume = volumes.find((candidate) => !written.includes(candidate.uid))
-  const needsDownload = !facts || (unwrittenVolume && !cached.hasFile)
+  // A verified image is downloaded again only if a volume still needs it and its file was evicted.
+  const { facts: verifiedFormatAndSize, written: writtenUids } = cached.record
+  const unwrittenVolume = volumes.find((candidate) => !writtenUids.includes(candidate.uid))
+  const needsDownload = !verifiedFormatAndSize || (unwrittenVolume && !cached.hasFile)
 
   // A recently rejected file is not fetched, because it would be rejected again.
   const wasRecentlyRejected = cached.finding !== undefined

@@ -10,7 +10,7 @@ import type { ImageVolume } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
 import { describeError, type NodeDriverDeps, type StepContext } from '../../reconcile/index.ts'
 import { findHolders } from '../pools/index.ts'
-import type { ImageFileCache } from './cache.ts'
+import type { CachedImageRecord, ImageFileCache } from './cache.ts'
 import { decompress } from './decompress.ts'
 import { download } from './download.ts'
 import {
@@ -42,6 +42,33 @@ export interface ImageSource {
 const PERMANENT = ['DATA_LOSS', 'INVALID_ARGUMENT'] as const
 
 /**
+ * Validates the download at `originalPath`, after decompressing it into `partPath` if needed.
+ * Returns the path of the uncompressed image, and its format, size and original compression.
+ */
+async function decompressAndValidate(
+  node: ImageStepDeps,
+  { originalPath, partPath }: { readonly originalPath: string; readonly partPath: string },
+  limit: SizeLimit,
+  context: StepContext,
+) {
+  const compression = detectCompression(await readHead(originalPath))
+  if (compression) {
+    await decompress({ compression, from: originalPath, to: partPath, limit }, context)
+  }
+
+  const uncompressedPath = compression ? partPath : originalPath
+  const facts = { ...(await validateImage(node, uncompressedPath, limit, context)), compression }
+  return { uncompressedPath, facts }
+}
+
+/** Whether fetching the same image file again would fail in the same way. */
+function isPermanentFailure(error: unknown, isDownloaded: boolean): boolean {
+  // A timeout after the download means that the file takes too long to decompress or check.
+  const isTooSlow = isDownloaded && isCode(error, 'DEADLINE_EXCEEDED')
+  return isTooSlow || PERMANENT.some((code) => isCode(error, code))
+}
+
+/**
  * Downloads an image, decompresses it if needed, validates it and stores it in the cache. If the
  * file itself is unusable, a refusal is recorded instead. Errors that a retry may fix are thrown.
  */
@@ -60,8 +87,10 @@ export async function fetchImage(
 
   // Continue the existing record if it is for the same file, but drop an earlier refusal.
   const cached = (await cache.read()).get(uid)
-  const { refusal: _, ...record } =
+  const baseRecord: CachedImageRecord =
     cached?.checksum === checksum ? cached : { checksum, written: [] }
+
+  const { refusal: _earlierRefusal, ...record } = baseRecord
 
   await mkdir(dirname(partPath), { recursive: true, mode: 0o700 })
 
@@ -82,19 +111,13 @@ export async function fetchImage(
       isDownloaded = true
     }
 
-    const compression = detectCompression(await readHead(originalPath))
-    if (compression) {
-      await decompress(
-        { compression, from: originalPath, to: partPath, limit: source.limit },
-        context,
-      )
-    }
-
-    const uncompressedPath = compression ? partPath : originalPath
-    const facts = {
-      ...(await validateImage(node, uncompressedPath, source.limit, context)),
-      compression,
-    }
+    const paths = { originalPath, partPath }
+    const { uncompressedPath, facts } = await decompressAndValidate(
+      node,
+      paths,
+      source.limit,
+      context,
+    )
 
     await rename(uncompressedPath, cache.pathOf(uid))
     await rm(originalPath, { force: true })
@@ -102,11 +125,8 @@ export async function fetchImage(
   } catch (error) {
     await rm(partPath, { force: true })
 
-    // A timeout after the download means that the file takes too long to decompress or check.
-    const isTooSlow = isDownloaded && isCode(error, 'DEADLINE_EXCEEDED')
-    const isPermanent = isTooSlow || PERMANENT.some((code) => isCode(error, code))
-    // After a missing tool or a full disk, the retry reuses the download.
-    if (!isPermanent) throw error
+    // After a temporary failure, such as a full disk, keep the download for the retry.
+    if (!isPermanentFailure(error, isDownloaded)) throw error
 
     await rm(originalPath, { force: true })
     await cache.write(uid, {
@@ -141,7 +161,10 @@ async function readHead(path: string): Promise<Buffer> {
   return buffer.subarray(0, bytesRead)
 }
 
-/** Writes a verified image to a cache volume. */
+/**
+ * Writes a downloaded and verified image onto a volume, from which VM disks are later cloned, and
+ * records that volume as written. Throws UNAVAILABLE if the volume is missing or in use.
+ */
 export async function writeImage(
   { deviceDirectory, runner, cache }: ImageStepDeps,
   uid: string,

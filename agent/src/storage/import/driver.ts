@@ -38,6 +38,30 @@ export function createImportDriver(
   let polling: AbortController | undefined
   let workers: Promise<unknown> = Promise.resolve()
 
+  /** Opens a volume's device for a write. Concurrent writes share one open device. */
+  function acquireVolume(volumeUid: string, path: string): OpenVolume {
+    const volume = openVolumes.get(volumeUid) ?? {
+      device: openBlockDevice(path, 'write'),
+      writers: 0,
+    }
+
+    openVolumes.set(volumeUid, volume)
+    volume.writers++
+    return volume
+  }
+
+  /** Ends a write, and closes the volume's device if no other write is using it. */
+  async function releaseVolume(volumeUid: string, volume: OpenVolume): Promise<void> {
+    volume.writers--
+    if (volume.writers !== 0) return
+
+    openVolumes.delete(volumeUid)
+    await volume.device.then((device) => device[Symbol.asyncDispose]()).catch(() => undefined)
+
+    // If the import was removed meanwhile, its removal can now be reported as complete.
+    if (!writableUids.has(volumeUid)) wake(volumeUid)
+  }
+
   /**
    * Writes a chunk to its volume, and returns the result for the coordinator. A chunk is declined
    * without an error if its volume is not being imported or is not writable on this node.
@@ -47,15 +71,7 @@ export function createImportDriver(
     const path = writableUids.has(volumeUid) && storage?.writableDevice(volumeUid)
     if (!path) return { id, written: false, error: '' }
 
-    // Concurrent writes share one open device, and the last of them closes it.
-    const volume = openVolumes.get(volumeUid) ?? {
-      device: openBlockDevice(path, 'write'),
-      writers: 0,
-    }
-
-    openVolumes.set(volumeUid, volume)
-    volume.writers++
-
+    const volume = acquireVolume(volumeUid, path)
     try {
       await writeChunk(await volume.device, chunk, buffer)
       return { id, written: true, error: '' }
@@ -63,13 +79,7 @@ export function createImportDriver(
       log.warn({ path, err: error }, 'cannot write an imported chunk')
       return { id, written: false, error: errorChain(error) }
     } finally {
-      if (--volume.writers === 0) {
-        openVolumes.delete(volumeUid)
-        await volume.device.then((device) => device[Symbol.asyncDispose]()).catch(() => undefined)
-
-        // If the import was removed meanwhile, its removal can now be reported as complete.
-        if (!writableUids.has(volumeUid)) wake(volumeUid)
-      }
+      await releaseVolume(volumeUid, volume)
     }
   }
 
@@ -114,12 +124,13 @@ export function createImportDriver(
       }
     },
     async plan({ intent, uid }) {
+      // A removed import is reported as gone only once its device is closed.
       const removalPhase = openVolumes.has(uid) ? 'Pending' : 'Absent'
       return {
         report: { phase: intent === 'Present' ? 'Ready' : removalPhase, message: '', status: {} },
       }
     },
-    // No plan has a step.
+    // The workers do all the writing, so `plan` never returns a step to perform.
     perform: async () => undefined,
     async close() {
       await workers

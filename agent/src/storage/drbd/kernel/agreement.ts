@@ -57,12 +57,17 @@ export function isOutOfSyncWithoutResync({
  */
 export function canClearOutOfSyncBlocks(kernel: KernelResource, peer: KernelPeer): boolean {
   // If an online verify has run, it may have marked the blocks, and either copy may be the bad one.
-  if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
+  const mayBeMarkedByVerify = !peer.isUnverified
+  if (!isOutOfSyncWithoutResync(peer) || mayBeMarkedByVerify) return false
 
   // A sole primary has the newest data. Disconnecting two primaries would cause a split brain.
   if (kernel.role === 'Primary') return peer.role !== 'Primary'
 
-  // A secondary is safe if the marked blocks cannot be its own unsent writes. So are two
-  // secondaries with a third node: DRBD 9 leaves marks for writes that both got from that node.
-  return !peer.mayLackLocalWrites || (peer.role !== 'Primary' && kernel.peers.length > 1)
+  // This node is Secondary, so its blocks may be overwritten. That is safe if the peer has every
+  // write that this node made while it was Primary.
+  if (!peer.mayLackLocalWrites) return true
+
+  // DRBD 9 also leaves marks between two secondaries for writes that both got from a third node.
+  const hasThirdNode = kernel.peers.length > 1
+  return peer.role !== 'Primary' && hasThirdNode
 }

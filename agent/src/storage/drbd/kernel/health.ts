@@ -98,8 +98,8 @@ function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Sy
 }
 
 /**
- * Returns the first sign that the connection to a peer may be stuck, with how long it may last
- * (`graceMs`). The symptom has a reconnect as its remedy only where that is safe.
+ * Returns the first sign that the connection to a peer may be stuck, or undefined. The symptom
+ * becomes a problem if it lasts for `graceMs` while its `progress` counter, if any, stands still.
  */
 function findPeerSymptom(
   kernel: KernelResource,
@@ -111,17 +111,17 @@ function findPeerSymptom(
 
   // Disconnecting two primaries would cause a split brain.
   const isDualPrimary = kernel.role === 'Primary' && peer.role === 'Primary'
-  const recovery = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
+  const reconnectIfSafe = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
 
   if (TRANSIENT_CONNECTION_STATES.has(connection)) {
     const text = `has a stalled connection to ${name}: ${connection}`
-    return { resource, text, ...recovery, graceMs: MINUTE_MS }
+    return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS }
   }
 
   if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
     const text = `has blocks marked out of sync with ${name}, but no resync is running`
     if (canClearOutOfSyncBlocks(kernel, peer)) {
-      return { resource, text, ...recovery, graceMs: MINUTE_MS, progress: outOfSyncBytes }
+      return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS, progress: outOfSyncBytes }
     }
 
     const advice = 'it needs a manual repair, because a resync could overwrite the only good copy'
@@ -130,26 +130,31 @@ function findPeerSymptom(
 
   if (syncSuspended.includes('dependency') && !isAnyResyncRunning) {
     const text = `has a resync with ${name} queued, but no other resync is running`
-    return { resource, text, ...recovery, graceMs: 2 * MINUTE_MS }
+    return { resource, text, ...reconnectIfSafe, graceMs: 2 * MINUTE_MS }
   }
 
   if (peer === findIdleSyncSource(kernel)) {
     const text = `is Inconsistent, but no resync from ${name} is running`
     // An Inconsistent primary reads its data through this connection, so it must not reconnect.
-    return { resource, text, ...(kernel.role === 'Primary' ? {} : recovery), graceMs: MINUTE_MS }
+    return {
+      resource,
+      text,
+      ...(kernel.role === 'Primary' ? {} : reconnectIfSafe),
+      graceMs: MINUTE_MS,
+    }
   }
 
   if (BEFORE_RESYNC.test(replication)) {
     const text = `is stuck in ${replication} with ${name}`
     // The bitmap that is exchanged grows with the volume.
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
-    return { resource, text, ...recovery, graceMs: (1 + tebibytes) * MINUTE_MS }
+    return { resource, text, ...reconnectIfSafe, graceMs: (1 + tebibytes) * MINUTE_MS }
   }
 
   if (!isResyncing(peer)) return undefined
 
   const text = `has a stalled resync with ${name}`
-  return { resource, text, ...recovery, graceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
+  return { resource, text, ...reconnectIfSafe, graceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
 }
 
 function isResyncing({ replication }: KernelPeer): boolean {

@@ -82,6 +82,10 @@ const COUNTER_FIELDS: ReadonlySet<string> = new Set([
 /** Fields of one resource's objects by key, such as `peer-device 1`. */
 type Objects = Map<string, Fields>
 
+/** The keys of the objects that belong to no peer, so that no node ID follows the space. */
+const RESOURCE_KEY = 'resource '
+const DEVICE_KEY = 'device '
+
 /**
  * Creates an empty model of DRBD's kernel state, to be fed with `drbdsetup events2` events. It
  * keeps the raw fields of each resource's objects, and `find` builds a cached, typed view of them.
@@ -93,6 +97,7 @@ export function createKernelState(): KernelState {
 
   return {
     apply(event) {
+      // This event ends the kernel's initial state dump.
       if (event.kind === 'complete') complete = true
 
       if (event.kind === 'rename') {
@@ -103,6 +108,7 @@ export function createKernelState(): KernelState {
         resourceCache.delete(event.resource)
       }
 
+      // Only events about an object, such as a device or a connection, carry state.
       if (!('object' in event)) return
 
       resourceCache.delete(event.resource)
@@ -126,7 +132,7 @@ export function createKernelState(): KernelState {
     isComplete: () => complete,
     find(name) {
       const objects = resources.get(name)
-      if (objects === undefined || !objects.has('resource ')) return undefined
+      if (objects === undefined || !objects.has(RESOURCE_KEY)) return undefined
 
       const resource = resourceCache.get(name) ?? buildResource(name, objects)
       resourceCache.set(name, resource)
@@ -158,6 +164,9 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
   } else {
     // A `change` event has only some of the fields, so it is merged into the stored ones.
     const before = kind === 'change' ? objects.get(key) : undefined
+
+    // Also derive two facts that the kernel does not report: whether an online verify has run, and
+    // whether a peer may lack this node's writes.
     objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
     trackLocalWrites(objects, event)
   }
@@ -166,50 +175,59 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
 }
 
 /**
- * Derives the synthetic field `unverified` from an event, because the kernel does not report why a
- * block is out of sync. It is `no` once an online verify runs, and `yes` when no out-of-sync block
- * can stem from a verify. An empty result keeps the previous value.
+ * Tracks whether a peer's out-of-sync blocks may have been marked by an online verify, which the
+ * kernel does not report. Returns Keelson's own field `unverified` to store with the event's
+ * fields, or no field if the event does not change the answer.
  */
 function verifyHistory({ kind, fields }: StateEvent): Fields {
-  if (fields.replication?.startsWith('Verify')) return { unverified: 'no' }
+  const mayHaveVerifyMarks = { unverified: 'no' }
+  const hasNoVerifyMarks = { unverified: 'yes' }
+  if (fields.replication?.startsWith('Verify')) return mayHaveVerifyMarks
 
-  const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
-  const isClean = fields['out-of-sync'] === '0'
+  const isInitialDump = kind === 'exists'
+  const isInSync = fields['out-of-sync'] === '0'
+  if (isInitialDump && isInSync) return hasNoVerifyMarks
 
   // A disconnect ends the effect of a verify on DRBD 9, but 8.4 keeps the blocks that it marked.
-  const resetsMarks = fields.replication === 'Off' && (isClean || isDrbd9)
-  return (kind === 'exists' && isClean) || resetsMarks ? { unverified: 'yes' } : {}
+  // Only DRBD 9 gives its connections names of their own.
+  const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
+  const isDisconnected = fields.replication === 'Off'
+  return isDisconnected && (isInSync || isDrbd9) ? hasNoVerifyMarks : {}
 }
 
 /**
- * Updates the synthetic field `local-writes` of each peer, which says whether the peer may lack
- * writes made on this node. It is `yes` while this node is Primary. After a demotion, it becomes
- * `no` when that peer resyncs or is in sync, or when the local data is itself being overwritten.
+ * Tracks whether each peer may lack writes made on this node, which the kernel does not report.
+ * The answer is stored in Keelson's own field `local-writes` of the peer's `peer-device` object.
  */
 function trackLocalWrites(objects: Objects, event: StateEvent): void {
   const { kind, fields } = event
-  const isPrimary = objects.get('resource ')?.role === 'Primary'
-  const isOverwritten = fields.disk === 'Inconsistent'
-  const isCaughtUp =
-    fields.replication?.startsWith('Sync') ||
-    (fields['out-of-sync'] === '0' && (kind === 'exists' || fields.replication === 'Established'))
+  const isPrimary = objects.get(RESOURCE_KEY)?.role === 'Primary'
+  const isLocalDataOverwritten = fields.disk === 'Inconsistent'
+
+  // These describe the peer that the event is about. `exists` events are the initial state dump.
+  const isResyncing = fields.replication?.startsWith('Sync')
+  const isInSync =
+    fields['out-of-sync'] === '0' && (kind === 'exists' || fields.replication === 'Established')
 
   for (const [key, peer] of objects) {
     if (!key.startsWith('peer-device ')) continue
 
-    if (isPrimary || isOverwritten || (isCaughtUp && key === keyOf(event))) {
-      objects.set(key, { ...peer, 'local-writes': isPrimary ? 'yes' : 'no' })
+    const isPeerCaughtUp = (isResyncing || isInSync) && key === keyOf(event)
+    if (isPrimary) {
+      objects.set(key, { ...peer, 'local-writes': 'yes' })
+    } else if (isLocalDataOverwritten || isPeerCaughtUp) {
+      objects.set(key, { ...peer, 'local-writes': 'no' })
     }
   }
 }
 
 /**
- * Builds a typed resource from the raw event fields of its objects. Their keys are the object type,
- * a space and any peer node ID, such as `device ` or `connection 1`.
+ * Builds a typed resource from the raw event fields of its DRBD objects. Each peer has two objects,
+ * whose keys end in its node ID, such as `connection 1` and `peer-device 1`.
  */
 function buildResource(name: string, objects: Objects): KernelResource {
-  const resource = objects.get('resource ') ?? {}
-  const device = objects.get('device ')
+  const resource = objects.get(RESOURCE_KEY) ?? {}
+  const device = objects.get(DEVICE_KEY)
   const connections = [...objects].filter(([key]) => key.startsWith('connection '))
   return {
     name,
@@ -251,6 +269,7 @@ function buildPeer(connection: Fields, peerDevice: Fields): KernelPeer {
       parseCount(peerDevice.unacked) +
       parseCount(connection['ap-in-flight']),
     isClient: peerDevice['peer-client'] === 'yes',
+    // These two fields are not the kernel's: Keelson derives them from the history of events.
     isUnverified: peerDevice.unverified === 'yes',
     mayLackLocalWrites: peerDevice['local-writes'] !== 'no',
   }

@@ -62,6 +62,64 @@ function eventsIn(output: string): readonly DrbdEvent[] {
 }
 
 /**
+ * Throttles `options.onChange`: `schedule` requests a call, and requests made before that call
+ * share it. A booting node has bursts of events, and each call replans all volumes. So each call is
+ * followed by a pause in proportion to how long it took.
+ */
+function throttleOnChange(options: WatchOptions): { schedule(): void; cancel(): void } {
+  const { clock } = options
+  let notifyTimer: Timer | undefined
+  let pauseUntil = 0
+
+  return {
+    schedule() {
+      const pauseMs = Math.min(LONGEST_PAUSE_MS, pauseUntil - clock.now())
+      notifyTimer ??= clock.after(Math.max(NOTIFY_DELAY_MS, pauseMs), () => {
+        notifyTimer = undefined
+        const startedAt = clock.now()
+        options.onChange()
+        pauseUntil = clock.now() + PAUSE_FACTOR * (clock.now() - startedAt)
+      })
+    },
+    cancel: () => notifyTimer?.cancel(),
+  }
+}
+
+/**
+ * Waits until `isTrue` holds, and returns false on timeout. For the duration of the wait, this adds
+ * a check of the condition to `waiters`, which the caller runs whenever the state has changed.
+ */
+function waitForCondition(
+  clock: Clock,
+  waiters: Set<() => void>,
+  isTrue: () => boolean,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    // The wait ends with whichever comes first: the condition, the abort signal or the timeout.
+    const finish = (settle: () => void) => {
+      waiters.delete(checkCondition)
+      timeout.cancel()
+      signal?.removeEventListener('abort', onAbort)
+      settle()
+    }
+
+    const checkCondition = () => {
+      if (isTrue()) finish(() => resolve(true))
+    }
+
+    const onAbort = () => finish(() => reject(signal?.reason))
+    const timeout = clock.after(timeoutMs, () => finish(() => resolve(isTrue())))
+
+    waiters.add(checkCondition)
+    signal?.addEventListener('abort', onAbort, { once: true })
+    if (signal?.aborted) onAbort()
+    else checkCondition()
+  })
+}
+
+/**
  * Keeps a model of DRBD's kernel state current by following `drbdsetup events2`. If the stream
  * ends, loses events or cannot be parsed, the model is rebuilt from a new stream. Counters that
  * have no events, such as resync progress, are polled.
@@ -73,22 +131,11 @@ export function watchKernel(options: WatchOptions): KernelWatch {
   let stream: LineStream | undefined
   let restartTimer: Timer | undefined
   let stopped = false
-
-  let notifyTimer: Timer | undefined
-  let pauseUntil = 0
+  const throttledOnChange = throttleOnChange(options)
 
   /** Schedules a throttled `onChange`, and rechecks the conditions of all `until` calls now. */
   const notify = () => {
-    // A booting node has bursts of events, and each `onChange` replans all volumes. So pause after
-    // each call, in proportion to how long it took.
-    const pauseMs = Math.min(LONGEST_PAUSE_MS, pauseUntil - clock.now())
-    notifyTimer ??= clock.after(Math.max(NOTIFY_DELAY_MS, pauseMs), () => {
-      notifyTimer = undefined
-      const startedAt = clock.now()
-      options.onChange()
-      pauseUntil = clock.now() + PAUSE_FACTOR * (clock.now() - startedAt)
-    })
-
+    throttledOnChange.schedule()
     for (const checkCondition of [...waiters]) checkCondition()
   }
 
@@ -193,34 +240,13 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     find: (name) => state.find(name),
     read: (name) => readResource(tools, name),
     refresh,
-    until(isTrue, timeoutMs, signal) {
-      return new Promise((resolve, reject) => {
-        // The wait ends with whichever comes first: the condition, the abort signal or the timeout.
-        const finish = (settle: () => void) => {
-          waiters.delete(checkCondition)
-          timeout.cancel()
-          signal?.removeEventListener('abort', onAbort)
-          settle()
-        }
-
-        const checkCondition = () => {
-          if (isTrue()) finish(() => resolve(true))
-        }
-
-        const onAbort = () => finish(() => reject(signal?.reason))
-        const timeout = clock.after(timeoutMs, () => finish(() => resolve(isTrue())))
-
-        waiters.add(checkCondition)
-        signal?.addEventListener('abort', onAbort, { once: true })
-        if (signal?.aborted) onAbort()
-        else checkCondition()
-      })
-    },
+    until: (isTrue, timeoutMs, signal) =>
+      waitForCondition(clock, waiters, isTrue, timeoutMs, signal),
     async stop() {
       stopped = true
       restartTimer?.cancel()
       refreshTimer.cancel()
-      notifyTimer?.cancel()
+      throttledOnChange.cancel()
       gapTimer?.cancel()
       stream?.stop()
       await Promise.all([running, refreshing])

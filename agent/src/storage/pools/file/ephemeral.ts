@@ -7,13 +7,15 @@ import { parseMountinfo } from '../mounts.ts'
 /** Whether `path` would be lost with the agent's container. The path need not exist yet. */
 export async function isEphemeral(path: string, stateDirectory: string): Promise<boolean> {
   const isContainer = process.env.KEELSON_CONTAINER === '1'
-  if (!isContainer && !(await hasOwnRoot())) return false
+  const runsOnHostRoot = !isContainer && !(await hasOwnRoot())
+  if (runsOnHostRoot) return false
 
   const mountinfo = await readFile('/proc/self/mountinfo', 'utf8')
-  // The agent may run in a plain chroot. If its state directory looks ephemeral too, the chroot
-  // holds the node's own state, so a pool there lasts as long as the node does.
-  if (!isContainer && isOnEphemeralMount(mountinfo, await nearestExisting(stateDirectory))) {
-    return false
+  if (!isContainer) {
+    // The agent has its own root directory, which may be a plain chroot. If the agent keeps even
+    // its state there, a pool in the same place lasts as long as the node does.
+    const isStateInChroot = isOnEphemeralMount(mountinfo, await nearestExisting(stateDirectory))
+    if (isStateInChroot) return false
   }
 
   return isOnEphemeralMount(mountinfo, await nearestExisting(path))

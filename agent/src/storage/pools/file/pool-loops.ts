@@ -16,8 +16,9 @@ import type { PoolDirectory } from './pool-directory.ts'
 /**
  * Returns the loop devices that are backed by files of this pool, optionally filtered by path.
  *
- * A device that an earlier agent pod attached may show a `kernelPath` relative to a mount that no
- * longer exists. Each result's `backingFile` is therefore translated to a path in this process.
+ * The kernel's path of a file can be incomplete. If an earlier agent pod attached the device, its
+ * mount is gone, and `/pool/volumes/a` may show as `/volumes/a`. So this guesses the full path in
+ * this pool, confirms the guess, and returns it as `backingFile`.
  */
 export async function findPoolLoops(
   runner: CommandRunner,

@@ -31,7 +31,10 @@ export interface PoolContents {
   readonly trashBytes: number
 }
 
-/** Reads the pool's capacity, given the contents that the caller found. */
+/**
+ * Reads a file pool's capacity, features and warnings. `contents` are its volumes, snapshots and
+ * trash, from which the space to hold back for future writes is computed.
+ */
 export async function readPoolState(
   context: FileContext,
   pool: PoolConfig,
@@ -60,6 +63,7 @@ export async function readPoolState(
     trashBytes: contents.trashBytes,
     filesystem,
     supportsReflink: capabilities.supportsReflink,
+    // Pools with the same value are on one file system, and compete for its free space.
     sharedSpace: `device ${dev}`,
     warnings,
   }

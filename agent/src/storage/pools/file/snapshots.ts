@@ -75,8 +75,13 @@ async function createSnapshotFile(
   const { uid, name, volumeUid } = snapshot
   const fileName = snapshotFileName({ uid, name, volumeUid, method })
   const loops = await findVolumeLoops(context, directory, volumeUid)
-  const state = await readPoolCapacity(context, pool, directory)
-  const what = `snapshot ${name}`
+  const poolSpace = await readPoolCapacity(context, pool, directory)
+  const isThickPool = pool.kind === 'FILE'
+  const spaceRequestFor = (neededBytes: number) => ({
+    what: `snapshot ${name}`,
+    neededBytes,
+    state: poolSpace,
+  })
 
   // Lets `fill` write a temporary file, which is then made read-only and moved into place.
   const createImage = (fill: (path: string) => Promise<void>) =>
@@ -92,17 +97,17 @@ async function createSnapshotFile(
       const freezingRunner = await createFreezingRunner(context.runner, pathsOf(loops))
       await reflink(volume.path, path, freezingRunner)
 
-      // Shared blocks use no space until the volume overwrites them. A thick (FILE) pool guarantees
-      // that such writes succeed, so it needs free space for all shared blocks.
-      const sharedBytes = pool.kind === 'FILE' ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
-      await ensureFreeSpace(context, pool, directory, { what, neededBytes: sharedBytes, state })
+      // Shared blocks use no space until the volume overwrites them. A thick pool guarantees that
+      // such writes succeed, so it needs free space for all shared blocks.
+      const sharedBytes = isThickPool ? ((await readImage(path))?.allocatedBytes ?? 0) : 0
+      await ensureFreeSpace(context, pool, directory, spaceRequestFor(sharedBytes))
     })
   }
 
-  // The copy takes only the written data. In a thick (FILE) pool, preallocation hides how much that
-  // is, so no space is checked in advance and the copy itself fails if the pool fills up.
-  const neededBytes = pool.kind === 'FILE' ? 0 : volume.allocatedBytes
-  await withSpace(context, pool, directory, { what, neededBytes, state }, () =>
+  // The copy takes only the written data. In a thick pool, preallocation hides how much that is, so
+  // no space is checked in advance and the copy itself fails if the pool fills up.
+  const neededBytes = isThickPool ? 0 : volume.allocatedBytes
+  await withSpace(context, pool, directory, spaceRequestFor(neededBytes), () =>
     createImage((path) => copyConsistently(context, volume, loops, path, options)),
   )
 }

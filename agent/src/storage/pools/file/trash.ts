@@ -104,7 +104,8 @@ async function listExpiredTrash(
 
 /**
  * The incomplete volume and snapshot files that a crash left in the staging directory `incoming`.
- * Excludes files that this process is still writing.
+ * Excludes files that this process is still writing (`context.busy`), and the temporary files with
+ * which it probes the file system's features.
  */
 async function listAbandonedFiles(
   context: FileContext,
@@ -143,7 +144,10 @@ export async function ensureFreeSpace(
   if (neededBytes > state.freeBytes) await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
 }
 
-/** Runs an action that allocates space, emptying the trash if necessary. See `space.ts`. */
+/**
+ * Runs an action that allocates `request.neededBytes` in a file pool. If the free space in
+ * `request.state` is too small, first empties the pool's trash of deleted volumes and snapshots.
+ */
 export async function withSpace(
   context: FileContext,
   pool: PoolConfig,

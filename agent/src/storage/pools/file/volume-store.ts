@@ -110,7 +110,21 @@ export function linkDirectory({ deviceDirectory }: FileContext, isBacking: boole
   return isBacking ? join(deviceDirectory, '.backing') : deviceDirectory
 }
 
-/** Builds a volume's state from its image, its link and all loop devices over its file. */
+/** Warnings about `loop`, a volume's device, and about any other loop devices over its file. */
+function loopWarnings(loop: LoopDevice | undefined, loops: readonly LoopDevice[]): string[] {
+  const warnings: string[] = []
+  for (const other of loops.filter((other) => other !== loop)) {
+    warnings.push(`${other.path} is attached to the same file: writing through both corrupts it`)
+  }
+
+  if (loop?.directIo === false) warnings.push('attached without direct I/O: data is cached twice')
+  return warnings
+}
+
+/**
+ * Builds a volume's state from its file, its symlink and all loop devices over that file. The
+ * result's `repair` describes a defect that `ensureVolume` would fix, if there is one.
+ */
 export async function describeVolume(
   context: FileContext,
   pool: PoolConfig,
@@ -126,15 +140,10 @@ export async function describeVolume(
   const { devicePath, linked: linkedLoop } = backingLink.linked ? backingLink : consumerLink
   const loop = linkedLoop ?? loops.find(isUsableLoop)
 
-  // Differs from the linked device if another loop device over the same file is the one in use.
+  // If the file has several loop devices, the symlink must point to the device that is in use.
   const preferredLoop = linkedLoop && (await chooseLoop(loops, linkedLoop.path))
+  const isWrongLoopLinked = preferredLoop !== linkedLoop
 
-  const warnings: string[] = []
-  for (const other of loops.filter((other) => other !== loop)) {
-    warnings.push(`${other.path} is attached to the same file: writing through both corrupts it`)
-  }
-
-  if (loop?.directIo === false) warnings.push('attached without direct I/O: data is cached twice')
   return {
     uid: image.uid,
     name: image.name,
@@ -144,10 +153,10 @@ export async function describeVolume(
     kernelDevice: loop?.path,
     ready: linkedLoop?.sizeBytes === image.sizeBytes,
     ...(needsPreallocation(pool, image) && { repair: describeDiscardedSpace(image) }),
-    ...(preferredLoop !== linkedLoop && {
+    ...(isWrongLoopLinked && {
       repair: `${preferredLoop?.path} is in use, but a duplicate is linked`,
     }),
-    warnings,
+    warnings: loopWarnings(loop, loops),
   }
 }
 
@@ -186,7 +195,8 @@ export async function listRecords(pool: PoolConfig, directory: PoolDirectory): P
 export async function recordVolume(directory: PoolDirectory, uid: string): Promise<void> {
   const path = join(directory.records, uid)
   const wasRecordCreated = await wrapSystemErrors(`record volume ${uid}`, async () => {
-    const isAlreadyRecorded = (await readImage(path)) !== undefined
+    const recordStats = await readImage(path)
+    const isAlreadyRecorded = recordStats !== undefined
     if (isAlreadyRecorded) return false
 
     await (await open(path, 'a', 0o600)).close()

@@ -39,7 +39,8 @@ import {
 
 /**
  * Creates or grows a volume's file as needed, attaches it as a loop device, and returns its state.
- * Points the volume's stable symlink at the device, unless the volume is to stay `unlinked`.
+ * Points the volume's stable symlink at the device, except during a transfer (`unlinked`).
+ * `context.step` only marks the points at which tests simulate a crash.
  */
 export async function ensureVolume(
   context: FileContext,
@@ -50,7 +51,8 @@ export async function ensureVolume(
   options.signal?.throwIfAborted()
   const desired = checkVolume(volume)
   const directory = await openPoolDirectory(pool)
-  const linksPath = linkDirectory(context, desired.backing ?? false)
+  const backsDrbdDevice = desired.backing ?? false
+  const linksPath = linkDirectory(context, backsDrbdDevice)
   await checkDeviceLink(linksPath, desired)
 
   let image = await findVolume(pool, directory, desired.uid)
