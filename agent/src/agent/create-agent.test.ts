@@ -116,7 +116,7 @@ describe('an agent', () => {
     expect(await agent.ended).toBeUndefined()
   })
 
-  it('reconciles the items stored in its ledger without a coordinator, and keeps items of unknown kinds', async () => {
+  it('applies its locally stored desired state without a coordinator, and does not drop entries of unknown kinds', async () => {
     const spec = { name: 'br-lan', ports: ['eno2'], datapath: 'System' }
     const items = [
       { kind: 'bridge', uid: 'b1', intent: 'Present' as const, spec },

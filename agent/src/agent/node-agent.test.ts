@@ -138,7 +138,7 @@ describe('the facts that a node reports about itself', () => {
     })
   })
 
-  it('do not include DRBD support merely because the module is loaded', async () => {
+  it('do not list DRBD as a capability just because its kernel module is loaded', async () => {
     for (const name of ['drbd', 'zfs', 'openvswitch', 'dm_thin_pool']) {
       await mkdir(join(root, 'sys/module', name), { recursive: true })
     }

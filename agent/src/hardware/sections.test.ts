@@ -235,7 +235,7 @@ describe('the "os" section of the hardware report', () => {
     })
   })
 
-  it('does not report modules as missing if there is no module index', async () => {
+  it('reports the state of a kernel module as unknown, not as missing, if the node has no module index', async () => {
     const { facts, gaps } = await readSection(fixture('no-dmi-vm'), 'os')
     const states = Object.fromEntries(facts.modules.map((each) => [each.name, each.state]))
     expect(states).toMatchObject({ kvm: 'BUILT_IN', drbd: undefined })

@@ -34,7 +34,7 @@ describe.each([
   ['the file ledger', open],
   ['the memory ledger', async () => createMemoryLedger('n1')],
 ])('%s', (_, create) => {
-  it('stores a desired state of the same or a newer generation, but not an older state or one for another node or cluster', async () => {
+  it('refuses a desired state that is older than the stored state, or is meant for another node or cluster', async () => {
     const ledger = await create()
     expect(ledger.current()).toBeUndefined()
     await ledger.store(documentOf(5))
@@ -184,7 +184,7 @@ describe('the ledger file', () => {
     expect((await open()).current()?.generation).toBe(8)
   })
 
-  it('records which items are provisioned, and is not rewritten for an item that is already recorded', async () => {
+  it('records that a snapshot has been created, and is not written again if the same snapshot is recorded twice', async () => {
     const snapshots = [
       { uid: 's1', name: 's', volumeUid: 'v1', poolUid: 'p1', intent: 'Present' as const },
     ].map((each) => ({ ...each, provisioned: false }))

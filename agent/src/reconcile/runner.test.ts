@@ -106,7 +106,7 @@ describe("the items of a node's desired state", () => {
     await runner.stop()
   })
 
-  it('are repaired at once, but not in a tight loop if the repair keeps being undone', async () => {
+  it('are repaired at once after an outside change, but with a delay if the repair keeps being undone', async () => {
     const { clock, lamps, runner, news, steps } = setup()
     runner.offer([lamp('a', 'red')])
     await clock.advance(10_000)

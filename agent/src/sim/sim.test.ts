@@ -165,7 +165,7 @@ describe('hardware fault injection', () => {
     },
   )
 
-  it('connects a node to one switch instead of two', () => {
+  it('makes a node report one neighboring switch instead of two with the "one-switch" fault', () => {
     const switches = ({ nics }: FactsBySection) =>
       new Set(nics.links.flatMap(({ neighbour }) => neighbour?.systemName ?? []))
 
@@ -313,7 +313,7 @@ describe('simulated nodes', () => {
     })
   })
 
-  it('share their directory with no other simulation, and leave no socket behind', async () => {
+  it('lock their directory against a second simulation, and remove their control socket when stopped', async () => {
     await start(coordinator.token)
     const first = simulation
     await expect(start(coordinator.token)).rejects.toThrow('is locked by process')

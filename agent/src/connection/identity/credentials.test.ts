@@ -98,7 +98,7 @@ describe('the credentials of a node', () => {
     })
   })
 
-  it('are not requested from a coordinator whose CA the join token does not pin, so the token is never sent', async () => {
+  it("are not requested, and the join token is not sent, if the coordinator's CA differs from the CA pinned in the token", async () => {
     const options = { clock: systemClock, rng: systemRng }
     const other = await loadAuthority(await createAuthority({ name: 'other', ...options }), options)
     token = createJoinToken(systemRng, other.fingerprint).text
@@ -146,7 +146,7 @@ describe('the credentials of a node', () => {
     expect(coordinator.renewed).toHaveLength(1)
   })
 
-  it('are renewed after a day if they last a week', async () => {
+  it('are renewed after one day if the certificate is valid for a week', async () => {
     coordinator.validForMs = 7 * 24 * HOUR_MS
     await start().source(signal)
     await clock.advance(23 * HOUR_MS)
@@ -155,7 +155,7 @@ describe('the credentials of a node', () => {
     await expect.poll(() => coordinator.renewed).toContain('n1')
   })
 
-  it('fail with the expiry time once expired, and a new join token gets them reissued for the same machine key', async () => {
+  it('are reported as expired after their lifetime, until a new join token enrolls the node again with the same machine key', async () => {
     await start().source(signal)
     token = undefined
     await clock.advance(2 * HOUR_MS)

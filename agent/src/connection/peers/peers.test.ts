@@ -134,7 +134,7 @@ describe('peer nodes', () => {
     await expect(askAs(proof())).rejects.toMatchObject({ code })
   })
 
-  it('fail a call unless the intended node answers at the address', async () => {
+  it('fail a call if the address is unreachable, or is answered by a node other than the intended peer', async () => {
     const wrong = { code: 'UNAUTHENTICATED', message: 'n2 answers at the address of n4' }
     await expect(askAs(proofOf('n1'), { ...n2, node: 'n4' })).rejects.toMatchObject(wrong)
 

@@ -118,7 +118,7 @@ function setup(options: { clusterId?: string; accept?: (peer: MemoryPeer) => voi
 const kinds = (messages: readonly AgentMessage[]) => messages.map((message) => message.type)
 
 describe("the agent's session with the coordinator", () => {
-  it('sends a hello, the inventory sections that the coordinator lacks, a full status report, and then only changes', async () => {
+  it('first sends a hello, any missing hardware inventory and a full status report, and afterward only changes', async () => {
     const { clock, inside, session, take, welcome } = setup()
     inside.sections = [section('cpu', 'known'), section('disks', 'new')]
     inside.replicas = new Map([
@@ -228,7 +228,7 @@ describe("the agent's session with the coordinator", () => {
     session.stop()
   })
 
-  it('sends no separate acknowledgement for a desired state reported as applied', async () => {
+  it('sends no separate acknowledgement of a desired state if a status report already shows that state as applied', async () => {
     const { clock, inside, session, take, welcome } = setup()
     inside.replicas = new Map()
     await clock.settle()
@@ -271,7 +271,7 @@ describe("the agent's session with the coordinator", () => {
     session.stop()
   })
 
-  it('applies a delta to the previously received desired state, even if the agent refused that state', async () => {
+  it("uses a desired state that it refused to store as the base for the coordinator's next delta", async () => {
     const { clock, inside, session, peers, take, welcome } = setup()
     await clock.settle()
     expect(take()).toMatchObject([{ hello: { takesDeltas: true } }])

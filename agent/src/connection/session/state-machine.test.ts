@@ -156,7 +156,7 @@ describe('the connection state machine', () => {
 `)
   })
 
-  it('keeps reconnecting if each session lasted a long time before another agent displaced it', () => {
+  it('keeps reconnecting when another agent takes over its session, provided that each session lasted a long time', () => {
     const machine = createConnectionStateMachine(longest)
     machine.start(0)
 

@@ -68,7 +68,7 @@ describe('the session over gRPC', () => {
     link.close()
   })
 
-  it('ends on the coordinator’s side when the link is closed, and when its signal is aborted', async () => {
+  it('is ended on the coordinator too when the agent closes the connection or aborts its signal', async () => {
     const first = await transport.connect(signal)
     const abort = new AbortController()
     await transport.connect(abort.signal)
@@ -110,7 +110,7 @@ describe('the session over gRPC', () => {
   })
 })
 
-it('the order in which a node tries three coordinators varies evenly across nodes, regardless of the configured order', () => {
+it('nodes spread evenly over the possible orders of trying three coordinators, whatever order is configured', () => {
   const servers = ['a:7443', 'b:7443', 'c:7443']
   const orders = Array.from({ length: 3_000 }, (_, number) => {
     const node = `n${number}`

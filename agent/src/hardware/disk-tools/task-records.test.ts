@@ -31,7 +31,7 @@ describe('disk task records', () => {
     expect(await notes.list()).toEqual([])
   })
 
-  it('are read as a task in state Begun if their file is damaged', async () => {
+  it('report a task as started (state Begun) if its record file is damaged', async () => {
     const notes = createDiskTaskStore(directory, createFakeClock())
     await notes.write(note)
     await writeFile(join(directory, 'w1.json'), '{"id":')

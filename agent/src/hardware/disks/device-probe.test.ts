@@ -30,7 +30,7 @@ function hangingDevice(tree: TempTree, name: string): () => Promise<void> {
   return async () => (await open(path, 'w')).close()
 }
 
-it("the device probe caches a disk's content until it is asked with a new generation", async () => {
+it("the device probe returns a disk's cached signatures until the caller passes a new cache generation", async () => {
   using tree = tempTree()
   tree.device('sda', SIZE)
 
@@ -74,7 +74,7 @@ it('the device probe refuses a device file that is not the expected block device
   })
 })
 
-it('the device probe times out on a hung disk without reading it again, and skips all disks once two disks hang', async () => {
+it('the device probe does not read a hung disk a second time, and stops reading any disk while two disks hang', async () => {
   using tree = tempTree()
   const clock = createFakeClock()
   const release = ['sda', 'sdb'].map((name) => hangingDevice(tree, name))

@@ -229,7 +229,7 @@ describe('mounts and swap', () => {
 })
 
 describe('disk identification', () => {
-  it('prefers the Keelson label, and skips invalid or duplicate IDs', async () => {
+  it('identifies a disk by its Keelson label if it has one, and never by an invalid or duplicate WWID or serial number', async () => {
     const { disks, reasons } = await disksOf(fixture('doubtful-ids'))
     expect(disks.map((each) => [each.kernelName, each.uid])).toEqual([
       ['sda', 'serial:HGST_HUS726T6TAL:V8G0AAA1'],

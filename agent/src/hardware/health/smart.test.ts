@@ -201,7 +201,7 @@ describe('the disk health verdict from SMART data', () => {
     expect(await verdictOn(errors(1), errors(2))).toEqual(['WARN', 'disk-crc-errors-grow'])
   })
 
-  it('stays OK when an error count differs only because smartctl reports it in another table', async () => {
+  it('stays OK when two smartctl tables give different counts for the same error, and one table comes and goes', async () => {
     const flags = { valid: true }
     const statistic = { name: 'Number of Reported Uncorrectable Errors', value: 2, flags }
     const attributes = ata(row(187, 'Reported_Uncorrect', 95, 5))

@@ -39,7 +39,7 @@ describe('a redactor', () => {
     veil,
   )
 
-  it('finds a serial number in all its forms', () => {
+  it('replaces a serial number even where it is hex-encoded or has underscores for spaces', () => {
     const serial = veil.word('S6NA 001')
     expect(redact('by-id/nvme-X_S6NA_001-part1')).toBe(
       `by-id/nvme-X_${serial.replace(' ', '_')}-part1`,

@@ -12,7 +12,7 @@ const reader = createSysReader(fixture('no-dmi-vm'))
 const options = { reader, clock: systemClock }
 
 describe('a section of the hardware report', () => {
-  it('has a hash that depends only on its facts', async () => {
+  it('has the same hash for the same collected values, even if it also lists missing values', async () => {
     const facts = { nodes: [] }
     const plain = await collectSection('numa', async () => facts, options)
     const gapped = await collectSection(

@@ -121,7 +121,7 @@ describe('a bond', () => {
 })
 
 describe('the VLAN tag of a bridge port', () => {
-  it('is restored or cleared only if Keelson set it, so a manual tag on another port stays', async () => {
+  it('is corrected or cleared on a port that Keelson tagged, but left alone on a port that was only tagged by hand', async () => {
     const runner = agent()
     runner.offer([withPorts({ name: 'eth1', vlanId: 100 }, 'eth2')])
     await seen(runner, { phase: 'Ready' })

@@ -203,7 +203,7 @@ describe('conflicting network configuration that Keelson does not own', () => {
 })
 
 describe("the management link (the node's interface toward the coordinator)", () => {
-  it('is refused as a bridge port without --trial', async () => {
+  it('is refused as a bridge port unless --trial requests a change with automatic rollback', async () => {
     const runner = agent()
     runner.offer([bridge('u1', 'br-lan', ['eth0'])])
 

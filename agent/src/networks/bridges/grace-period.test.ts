@@ -13,7 +13,7 @@ function seen(hasCarrier: boolean) {
   return observeBridges([{ row: 'r', name: 'br-lan', datapathType: 'system', uid: 'u1', ports }])
 }
 
-it('a bond is reported as failed after a minute without carrier, and each outage restarts that minute', async () => {
+it('a bond is reported as failed only after it has had no carrier for a full minute without interruption', async () => {
   const clock = createFakeClock({ now: 0 })
   const settle = createGracePeriod(clock)
   const phase = (hasCarrier: boolean) => settle(seen(hasCarrier)).get('u1')?.finding?.phase

@@ -39,7 +39,7 @@ it('reports a remote port as unreachable if its tunnel address belongs to anothe
   ])
 })
 
-it('keeps a router but drops its gateway if the gateway node is unreachable', () => {
+it('parsing the desired state keeps a router, but without its external gateway, if the gateway node is unreachable', () => {
   const exit = gatewayVia({ ...h1, node: 'h3' }, 81)
   const { routers, unreached } = read(red.network(h1), routerItem(71, [red], h1, exit))
   expect(routers.map(({ interfaces, spec }) => [interfaces.length, spec.exit])).toEqual([

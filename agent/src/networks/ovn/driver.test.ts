@@ -50,7 +50,7 @@ describe('the networks of two tenants that use the same IP addresses on three no
     }
   })
 
-  it('give a guest its complete address configuration', async () => {
+  it('give a guest its address, gateway, MTU, DNS, NTP and routes through DHCP', async () => {
     const guest = await red.plug(31, world.hosts[1]!, true)
     const told = { ip: '10.1.0.31', subnet: '255.255.255.0', router: '10.1.0.1', mtu: '1442' }
     expect(await guest.askDhcp()).toMatchObject({
@@ -145,7 +145,7 @@ describe('the networks of two tenants that use the same IP addresses on three no
     await expect.poll(() => guest.ask('10.1.0.7')).toBe('vlan-7')
     expect(await guest.ask('10.1.0.8')).toBe('')
   })
-  it('keep working when omitted from the desired state, until another network takes their tunnel key', async () => {
+  it('keep working when the desired state omits them, until a new network reuses their tunnel key (VNI)', async () => {
     const node = world.hosts[2]!
     const other = createTenant('other', 55)
     node.want([other.network(node)])

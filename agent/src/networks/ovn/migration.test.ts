@@ -53,7 +53,7 @@ function plugAt(node: TestNode): Promise<Guest> {
 const answers = () =>
   Promise.all(callers.flatMap((caller) => ADDRESSES.map((address) => caller.ask(address))))
 
-it('a migrated guest is reachable before any node gets the new desired state', async () => {
+it("a migrated VM is reachable on its new node even before any node's desired state reflects the migration", async () => {
   const [before, after] = places
   await expect.poll(answers).toEqual(Array(6).fill(before!.name))
   await before!.run('ip', 'link', 'set', 'eth0', 'down')

@@ -142,7 +142,7 @@ describe('routers of two tenants on three nodes', () => {
     await expect.poll(hundredsOfKilobytes, { interval: 500 }).toEqual([['router-71/gateway', 2, 1]])
   })
 
-  it('forget the MAC address of an upstream router that was replaced silently', async () => {
+  it('expire the learned MAC address of an upstream router, so traffic recovers after that router is replaced', async () => {
     const sbctl = async (...args: string[]): Promise<string> =>
       (
         await run('ovn-sbctl', [`--db=unix:${h1!.runDirectory}/sb.sock`, '--bare', ...args])
@@ -202,7 +202,7 @@ describe('routers of two tenants on three nodes', () => {
     await expect.poll(ask).toEqual(['', '', '', second!.name])
   })
 
-  it('leave nothing behind in bridges that they do not own', async () => {
+  it('remove their port from the external bridge when the tenant networks are deleted', async () => {
     await world.want((node) => items(node, h2))
     const portsOutside = () => h2!.vswitch.vsctl('list-ports', 'br-ext').trim().split('\n')
     await expect.poll(portsOutside).toHaveLength(2)

@@ -114,7 +114,7 @@ it('the WireGuard driver restores its deleted routing rules even if the tunnel f
   expect(routing()).toBe(before)
 })
 
-it('the ledger file has a version that older agents refuse, until encryption is explicitly turned off', async () => {
+it('the stored desired state keeps a file version that older agents refuse to load, until WireGuard is explicitly turned off', async () => {
   const path = join(dataDirectory, 'ledger.json')
   const ledger = await openFileLedger({ path, node: 'n1' })
   const version = async (): Promise<number> => JSON.parse(await readFile(path, 'utf8')).version

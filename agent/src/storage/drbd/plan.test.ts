@@ -193,7 +193,7 @@ describe('the DRBD step planner', () => {
   })
 })
 
-it('demotes one of two primaries when dual-primary mode has expired', () => {
+it('the DRBD planner demotes one of two primaries when dual-primary mode has expired', () => {
   const both = 'Primary UpToDate; Connected Established Primary UpToDate'
   const step = (change: Partial<ResourcePlanInput> = {}) =>
     planResourceStep(situation(both, { primary: true }, change))?.step
@@ -221,7 +221,7 @@ it('plans a reconnect for a StandAlone primary after the attempt to demote it ha
   expect(stepWithout('tryDemote', 'connect')).toBe('demote')
 })
 
-it('does not promote in dual-primary mode while no peer is connected', () => {
+it('the DRBD planner does not promote a node in dual-primary mode while no peer is connected', () => {
   const step = (state: string) =>
     planResourceStep(situation(state, { primary: true }, { twoPrimaries: true }))?.step
 
@@ -338,12 +338,12 @@ describe.each(['8.4.11', '9.3.3'])(
   },
 )
 
-it('promotes despite an Inconsistent peer if a third node can resync that peer', () => {
+it('the DRBD planner promotes a node despite an Inconsistent peer if a third node can resync that peer', () => {
   const state = `${HEALTHY}; Connected Established Secondary Inconsistent`
   expect(planResourceStep(situation(state, { primary: true }))?.step).toBe('promote')
 })
 
-it('plans the reconnect that confirms a skipped initial sync before it plans a promotion', () => {
+it('after a skipped initial sync, the DRBD planner reconnects to the peer before it promotes the node', () => {
   const record = { ...RECORD, needsHandshake: true }
   expect(planResourceStep(situation(HEALTHY, { primary: true }, { record }))?.step).toBe(
     'confirmFirstSync',

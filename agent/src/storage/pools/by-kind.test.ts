@@ -28,7 +28,7 @@ function storage(code: Code, reason?: 'in-use') {
   return createStorageByKind(new Map([['FILE', driver]]), directory)
 }
 
-it('removing a pool succeeds despite a permanent driver error only if the pool was never created on the node', async () => {
+it('a permanent driver error during pool removal is ignored only if the pool was never created on the node', async () => {
   const { removePool } = storage('FAILED_PRECONDITION')
   await removePool(pool)
   await removePool({ ...pool, kind: 'ZFS' })

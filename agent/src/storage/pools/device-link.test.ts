@@ -12,7 +12,7 @@ describe("a volume's symlink to a DRBD device", () => {
   })
   afterEach(() => rm(directory, { recursive: true }))
 
-  it('is kept when links to the backing volume or another DRBD device are removed, and is deleted when its own target is named', async () => {
+  it('is removed only by a call that names this DRBD device, not by a call for the backing volume or another device', async () => {
     await removeDeviceLink(directory, { name: 'data', uid: 'volume-a' })
     await removeLinkTo(directory, 'data', '/dev/drbd1001')
     expect(await readlink(join(directory, 'data'))).toBe('/dev/drbd1000')

@@ -38,7 +38,7 @@ beforeAll(async () => {
 })
 afterAll(() => node.stop())
 
-it('a bridge trial moves the management link, with its addresses and routes, into a bridge, and the move can be undone', async () => {
+it('the management link can be moved into a bridge with its addresses and routes, and moved back out', async () => {
   expect(node.reaches()).toBe(true)
   node.startAgent()
   node.want([item('u1', ['eth0'], { trial: false })])
@@ -74,7 +74,7 @@ it('a bridge trial moves the management link, with its addresses and routes, int
   await node.endAgent()
 })
 
-it('a bridge trial moves the management link into a bond only if the other bond members are unused', async () => {
+it('the management link is moved into a bond on a bridge only if the other bond members are unused', async () => {
   const { ip, vsctl } = node.vswitch
   ip('link', 'add', 'eth1', 'type', 'veth', 'peer', 'name', 'eth1-far')
   ip('address', 'add', '203.0.113.7/24', 'dev', 'eth1')
@@ -141,7 +141,7 @@ describe('a rebooted node', () => {
 
   const isIn = () => expect.poll(() => node.carriedBy('br-host')).toEqual(onBridge())
 
-  it('moves the management link into the bridge again once a coordinator answers', async () => {
+  it('waits until a coordinator answers before it moves its management interface back into the bridge', async () => {
     node.startAgent()
     node.want([wanted])
     await seen({ phase: 'Ready' })
@@ -174,7 +174,7 @@ describe('a rebooted node', () => {
     expect(node.reaches()).toBe(true)
   })
 
-  it('is reachable without an agent once the management link, a transient Open vSwitch port, is removed from the bridge', async () => {
+  it('becomes reachable without the agent once its management interface, marked as transient, is removed from the bridge', async () => {
     await boot()
     const transient = ['--bare', '--columns=name', 'find', 'Port', 'other_config:transient=true']
     expect(node.vswitch.vsctl(...transient)).toBe('eth0\n')
@@ -186,7 +186,7 @@ describe('a rebooted node', () => {
     await isIn()
   })
 
-  it('gets its addresses back when the bridge is deleted by hand', async () => {
+  it('stays reachable and keeps its IP addresses when the bridge with its management interface is deleted by hand', async () => {
     node.vswitch.vsctl('del-br', 'br-host')
     await expect.poll(() => node.vswitch.vsctl('list-br')).toBe('br-host\n')
     await seen({ phase: 'Ready', message: '' })
@@ -199,7 +199,7 @@ describe('a rebooted node', () => {
   })
 })
 
-it('moving the management link into a bridge is rolled back if the agent is stopped during the trial', async () => {
+it('moving the management link into a bridge is rolled back if the agent is stopped before the move is confirmed', async () => {
   node.startAgent()
   node.want([item('u4', [])])
   await seen({ phase: 'Ready' })
@@ -213,7 +213,7 @@ it('moving the management link into a bridge is rolled back if the agent is stop
   await seen({ phase: 'Absent' })
 })
 
-it('moving the management link into a bridge is rolled back even if the agent crashes in both the trial and the rollback', async () => {
+it('moving the management link into a bridge is rolled back even if the agent crashes during both the move and the rollback', async () => {
   const empty = item('u5', [])
   node.startAgent()
   node.want([empty])

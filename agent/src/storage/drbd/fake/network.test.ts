@@ -160,7 +160,7 @@ function without({ replication }: ResourceConfig): ResourceConfig['replication']
 }
 
 describe('data written to a simulated volume', () => {
-  it('reaches the backing devices, and an interrupted resync never counts as usable data', async () => {
+  it('is stored on the connected replicas, and reaches a powered-off replica after that node returns', async () => {
     const cluster = await useVolume(3, 0)
     const [first, second, third] = cluster.hosts as [TestNode, TestNode, TestNode]
     third.kernel.powerOff()

@@ -152,7 +152,7 @@ describe('detection of stuck DRBD states', () => {
     const queued = slow.map(([first]) => [first as KernelResource, resource(waiting)])
     expect(remediesAfter(queued)).toEqual([])
   })
-  it('reports lost quorum without a remedy, and ignores I/O suspended on request', () => {
+  it('reports lost quorum without proposing a recovery action, and does not report I/O that was suspended on purpose', () => {
     const state = resource({}, { suspended: ['quorum'] })
     expect(remediesAfter(lasting(state, 1))).toEqual([undefined])
     expect(remediesAfter(lasting(resource({}, { suspended: ['user'] }), 60))).toEqual([])

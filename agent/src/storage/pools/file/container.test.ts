@@ -75,7 +75,7 @@ describe("the file driver, after the agent's pod is replaced,", () => {
     expect(await readFile(join(place, 'fresh'), 'utf8')).toBe('not synced')
   })
 
-  it("points a volume's symlink back at the mounted loop device if it points to a second device over the same file", async () => {
+  it("repoints a volume's symlink from a duplicate loop device to the loop device that is mounted", async () => {
     await runTool('mkfs.ext4', '-q', device)
     await runTool('mount', '--mkdir', device, join(mounted.directory, 'claim'))
 

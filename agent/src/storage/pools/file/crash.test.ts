@@ -199,7 +199,7 @@ for (const [filesystem, kind] of SETTINGS) {
 
     for (const scenario of scenarios(filesystem === 'xfs')) {
       describe(`while ${scenario.name}`, () => {
-        it('an uninterrupted call passes through exactly the steps at which the crash tests kill the driver', async () => {
+        it('the crash points that the crash tests use are exactly the steps that the file driver reports in a normal run', async () => {
           await prepare(scenario)
           const seen: string[] = []
           const driver = h.createDriver({ onStep: (step) => seen.push(step) })
