@@ -21,7 +21,10 @@ export interface Mount {
 export async function findMounts(devicePath: string): Promise<Mount[]> {
   const deviceNumbers = await ifExists(readDiskAndPartitionNumbers(devicePath))
   if (deviceNumbers === undefined) return []
-  return (await readMountTables()).flatMap(({ mountinfo, root }) =>
+
+  // Search every mount namespace. `root`, such as /proc/<pid>/root, leads into that namespace.
+  const mountTables = await readMountTables()
+  return mountTables.flatMap(({ mountinfo, root }) =>
     parseDeviceMounts(mountinfo, deviceNumbers, devicePath).map(({ device, mountPoint }) => ({
       device,
       mountPoint,

@@ -22,7 +22,8 @@ export async function listNodeDevices(): Promise<Set<string>> {
     if (/^(drbd|zd)\d/.test(name)) continue
 
     // Matching only the start of the name also covers partitions, such as `loop3p1`.
-    const isOnVolumeLoop = volumeLoops.includes(`/dev/${/^loop\d+/.exec(name)}`)
+    const loopName = /^loop\d+/.exec(name)?.[0]
+    const isOnVolumeLoop = loopName !== undefined && volumeLoops.includes(`/dev/${loopName}`)
     if (isOnVolumeLoop) continue
 
     const mapperName = await ifExists(readFile(`/sys/class/block/${name}/dm/name`, 'utf8'))

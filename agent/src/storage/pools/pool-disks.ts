@@ -21,12 +21,16 @@ export async function findAddedDisks(
   // it may have been renamed, and its old name in the spec may now be an unrelated disk. In that
   // case, only stable paths (/dev/disk/…) are trusted.
   const areAllMembersInSpec = [...memberDevices].every((device) => specDiskByDevice.has(device))
-  return [...specDiskByDevice].flatMap(([device, disk]) => {
-    if (device === undefined || memberDevices.has(device)) return []
+
+  const addedDisks: string[] = []
+  for (const [device, disk] of specDiskByDevice) {
+    const isNewDevice = device !== undefined && !memberDevices.has(device)
 
     const isNameReliable = areAllMembersInSpec || disk.startsWith(STABLE_PATH_PREFIX)
-    return isNameReliable ? [disk] : []
-  })
+    if (isNewDevice && isNameReliable) addedDisks.push(disk)
+  }
+
+  return addedDisks
 }
 
 /** The `PoolState.repair` message for disks that are yet to be added; undefined for none. */

@@ -41,9 +41,9 @@ export function createClusterMap(
   sizeBytes: number,
   clusterBytes: number = clusterSizeFor(sizeBytes, 65_536),
 ): ClusterMap {
-  const count = Math.ceil(sizeBytes / clusterBytes)
-  const data = createBitmap(count)
-  const zero = createBitmap(count)
+  const clusterCount = Math.ceil(sizeBytes / clusterBytes)
+  const data = createBitmap(clusterCount)
+  const zero = createBitmap(clusterCount)
   return {
     sizeBytes,
     clusterBytes,
@@ -55,13 +55,16 @@ export function createClusterMap(
       // `start` and `end` are in clusters, and fractional if the range is not aligned.
       const start = offsetBytes / clusterBytes
       const endBytes = offsetBytes + lengthBytes
-      const end = endBytes >= sizeBytes ? count : endBytes / clusterBytes
+      const end = endBytes >= sizeBytes ? clusterCount : endBytes / clusterBytes
       if (kind === 'Data') return data.add(Math.floor(start), Math.ceil(end))
 
       // Only whole clusters can be marked as zeros. A partly covered cluster at either edge is
       // stored as data.
       zero.add(Math.ceil(start), Math.floor(end))
-      for (const edge of [start, end]) data.add(Math.floor(edge), Math.ceil(edge))
+
+      // Each of these ranges is empty if its edge is on a cluster boundary.
+      data.add(Math.floor(start), Math.ceil(start))
+      data.add(Math.floor(end), Math.ceil(end))
     },
   }
 }
@@ -87,13 +90,16 @@ export function* batchStoredClusters({
   const buffers = [alignedBuffer(BATCH_BYTES), alignedBuffer(BATCH_BYTES)]
   let extents: Extent[] = []
   let usedBytes = 0
-  for (const [start, end] of data.runs()) {
-    for (let offsetBytes = start * clusterBytes; offsetBytes < end * clusterBytes; ) {
+  for (const [startCluster, endCluster] of data.runs()) {
+    const runEndBytes = endCluster * clusterBytes
+    let offsetBytes = startCluster * clusterBytes
+    while (offsetBytes < runEndBytes) {
       const buffer = buffers[0]!
 
       // Take as much of this run of clusters as fits into the batch.
-      const lengthBytes = Math.min(end * clusterBytes - offsetBytes, BATCH_BYTES - usedBytes)
-      const dataEnd = usedBytes + Math.min(lengthBytes, sizeBytes - offsetBytes)
+      const lengthBytes = Math.min(runEndBytes - offsetBytes, BATCH_BYTES - usedBytes)
+      const bytesWithinDisk = Math.min(lengthBytes, sizeBytes - offsetBytes)
+      const dataEnd = usedBytes + bytesWithinDisk
       extents.push({ offsetBytes, data: buffer.subarray(usedBytes, dataEnd) })
       offsetBytes += lengthBytes
       usedBytes += lengthBytes
@@ -103,6 +109,8 @@ export function* batchStoredClusters({
       if (usedBytes < BATCH_BYTES) continue
 
       yield { buffer, extents }
+
+      // Start the next batch in the other buffer.
       buffers.reverse()
       extents = []
       usedBytes = 0

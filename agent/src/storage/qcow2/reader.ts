@@ -56,13 +56,11 @@ export async function readQcow2(
   return map
 }
 
-/**
- * Reads a qcow2 stream up to its first data cluster, and returns the map of its data and zero
- * clusters. The stream cannot seek, so the L2 tables and then the data must follow the L1 table
- * without gaps and in disk order. Throws DATA_LOSS otherwise.
- */
-async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<ClusterMap> {
-  const header = await input.fill(Buffer.alloc(HEADER_BYTES))
+/** Parses a qcow2 header. Throws DATA_LOSS if the image is invalid, unsupported or too large. */
+function parseHeader(
+  header: Buffer,
+  maxSizeBytes: number,
+): { clusterBytes: number; sizeBytes: number; l1Offset: number } {
   check(header.readUInt32BE(HEADER_OFFSETS.magic) === MAGIC, 'it has no qcow2 header')
   check(header.readUInt32BE(HEADER_OFFSETS.version) === 3, 'its version is not 3')
   check(
@@ -75,35 +73,50 @@ async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<Cl
   check(clusterBytes >= 4096 && clusterBytes <= BATCH_BYTES, 'its cluster size is unsupported')
   check(sizeBytes <= maxSizeBytes, 'it is larger than the disk')
 
+  const l1Offset = Number(header.readBigUInt64BE(HEADER_OFFSETS.l1Offset))
+  return { clusterBytes, sizeBytes, l1Offset }
+}
+
+/**
+ * Reads a qcow2 stream up to its first data cluster, and returns the map of its data and zero
+ * clusters. The stream cannot seek, so the L2 tables and then the data must follow the L1 table
+ * without gaps and in disk order. Throws DATA_LOSS otherwise.
+ */
+async function readMetadata(input: ByteReader, maxSizeBytes: number): Promise<ClusterMap> {
+  const header = await input.fill(Buffer.alloc(HEADER_BYTES))
+  const { clusterBytes, sizeBytes, l1Offset } = parseHeader(header, maxSizeBytes)
+
   // Skip the rest of the header's cluster and the refcounts, which precede the L1 table.
   const cluster = Buffer.alloc(clusterBytes)
-  const l1Offset = Number(header.readBigUInt64BE(HEADER_OFFSETS.l1Offset))
   await input.fill(cluster.subarray(HEADER_BYTES))
   while (input.position() < l1Offset) await input.fill(cluster)
 
   const entriesPerTable = clusterBytes / ENTRY_BYTES
   const l1Entries = Math.ceil(sizeBytes / clusterBytes / entriesPerTable)
-  const l1 = await input.fill(Buffer.alloc(Math.ceil(l1Entries / entriesPerTable) * clusterBytes))
+  const l1Clusters = Math.ceil(l1Entries / entriesPerTable)
+  const l1 = await input.fill(Buffer.alloc(l1Clusters * clusterBytes))
 
   let nextOffset = input.position()
 
   /**
    * Throws unless an L1 or L2 entry points at the next cluster of the file, and advances by one.
    */
-  function expectNext(entry: bigint): void {
+  function checkPointsAtNextCluster(entry: bigint): void {
     check(entry === encodeTableEntry(nextOffset), 'its clusters are not in order')
     nextOffset += clusterBytes
   }
 
-  const l2Tables = [...nonEmptyEntries(l1)]
-  for (const [, entry] of l2Tables) expectNext(entry)
+  const usedL1Entries = [...nonEmptyEntries(l1)]
+  for (const [, entry] of usedL1Entries) checkPointsAtNextCluster(entry)
 
+  // Each used L1 entry has one L2 table, whose entries each describe one cluster of the disk.
   const map = createClusterMap(sizeBytes, clusterBytes)
-  for (const [table] of l2Tables) {
-    for (const [index, entry] of nonEmptyEntries(await input.fill(cluster))) {
-      if (entry !== ZERO_ENTRY) expectNext(entry)
+  for (const [l1Index] of usedL1Entries) {
+    const l2Table = await input.fill(cluster)
+    for (const [l2Index, entry] of nonEmptyEntries(l2Table)) {
+      if (entry !== ZERO_ENTRY) checkPointsAtNextCluster(entry)
 
-      const offsetBytes = (table * entriesPerTable + index) * clusterBytes
+      const offsetBytes = (l1Index * entriesPerTable + l2Index) * clusterBytes
       map.mark(entry === ZERO_ENTRY ? 'Zero' : 'Data', offsetBytes, clusterBytes)
     }
   }

@@ -37,6 +37,8 @@ interface Layout {
 }
 
 const REFCOUNT_ONE = Buffer.from([0, 1])
+const REFCOUNT_BYTES = REFCOUNT_ONE.length
+const HEADER_CLUSTERS = 1
 const BACKING_FORMAT_EXTENSION = 0xe2_79_2a_ca
 const BACKING_FILE_OFFSET = 128
 
@@ -65,40 +67,48 @@ export function writeQcow2(
  * Computes the cluster number at which each section of the qcow2 file starts. The order is: header,
  * refcount table, refcount blocks, L1 table, L2 tables, data.
  */
-function layoutOf({ clusterBytes, data, sizeBytes, zero }: ClusterMap): Layout {
+function layoutOf(map: ClusterMap): Layout {
+  const { clusterBytes, data, sizeBytes } = map
   const entriesPerTable = clusterBytes / ENTRY_BYTES
   const l1Entries = Math.ceil(sizeBytes / clusterBytes / entriesPerTable)
 
-  // An L2 table is needed only if its range of the disk has a data or zero cluster.
-  const needsL2Table = (table: number): boolean =>
-    [data, zero].some(
-      (bits) =>
-        !bits.runs(true, table * entriesPerTable, (table + 1) * entriesPerTable).next().done,
-    )
+  const l1Indexes = Array.from({ length: l1Entries }, (_, index) => index)
+  const usedL1Indexes = l1Indexes.filter((l1Index) => needsL2Table(map, l1Index))
 
-  const tables = Array.from({ length: l1Entries }, (_, table) => table).filter(needsL2Table)
   let dataClusters = 0
   for (const [start, end] of data.runs()) dataClusters += end - start
 
   // The refcount blocks must cover every cluster of the file, including themselves. So try more and
   // more blocks until they are enough.
   for (let blockCount = 1; ; blockCount++) {
-    const refcountBlocksStart = 1 + Math.ceil(blockCount / entriesPerTable)
+    const refcountBlocksStart = HEADER_CLUSTERS + Math.ceil(blockCount / entriesPerTable)
     const l1Start = refcountBlocksStart + blockCount
     const l2Start = l1Start + Math.ceil(l1Entries / entriesPerTable)
-    const end = l2Start + tables.length + dataClusters
-    if (end * REFCOUNT_ONE.length <= blockCount * clusterBytes) {
+    const end = l2Start + usedL1Indexes.length + dataClusters
+    const neededRefcountBytes = end * REFCOUNT_BYTES
+    if (neededRefcountBytes <= blockCount * clusterBytes) {
       return {
         l1Entries,
-        tables,
+        tables: usedL1Indexes,
         refcountBlocks: refcountBlocksStart,
         l1: l1Start,
         l2: l2Start,
-        data: l2Start + tables.length,
+        data: l2Start + usedL1Indexes.length,
         end,
       }
     }
   }
+}
+
+/** Whether the disk range that one L1 entry covers has any cluster marked as data or zeros. */
+function needsL2Table({ clusterBytes, data, zero }: ClusterMap, l1Index: number): boolean {
+  const entriesPerTable = clusterBytes / ENTRY_BYTES
+  const firstCluster = l1Index * entriesPerTable
+
+  return [data, zero].some((bitmap) => {
+    const markedRuns = bitmap.runs(/* value */ true, firstCluster, firstCluster + entriesPerTable)
+    return !markedRuns.next().done
+  })
 }
 
 /** Encodes the first cluster of a qcow2 version 3 file: the header and any backing file's name. */
@@ -107,16 +117,21 @@ function encodeHeader(
   layout: Layout,
   backingFile?: string,
 ): Buffer {
+  // The refcount table fills the clusters between the header and the refcount blocks.
+  const { l1: l1StartCluster, refcountBlocks: refcountBlocksStartCluster } = layout
+  const refcountTableClusters = refcountBlocksStartCluster - HEADER_CLUSTERS
+  const bitsPerRefcount = 8 * REFCOUNT_BYTES
+
   const buffer = Buffer.alloc(clusterBytes)
   buffer.writeUInt32BE(MAGIC, HEADER_OFFSETS.magic)
   buffer.writeUInt32BE(3, HEADER_OFFSETS.version)
   buffer.writeUInt32BE(Math.log2(clusterBytes), HEADER_OFFSETS.clusterBits)
   buffer.writeBigUInt64BE(BigInt(sizeBytes), HEADER_OFFSETS.size)
   buffer.writeUInt32BE(layout.l1Entries, HEADER_OFFSETS.l1Entries)
-  buffer.writeBigUInt64BE(BigInt(layout.l1 * clusterBytes), HEADER_OFFSETS.l1Offset)
+  buffer.writeBigUInt64BE(BigInt(l1StartCluster * clusterBytes), HEADER_OFFSETS.l1Offset)
   buffer.writeBigUInt64BE(BigInt(clusterBytes), HEADER_OFFSETS.refcountTableOffset)
-  buffer.writeUInt32BE(layout.refcountBlocks - 1, HEADER_OFFSETS.refcountTableClusters)
-  buffer.writeUInt32BE(Math.log2(8 * REFCOUNT_ONE.length), HEADER_OFFSETS.refcountOrder)
+  buffer.writeUInt32BE(refcountTableClusters, HEADER_OFFSETS.refcountTableClusters)
+  buffer.writeUInt32BE(Math.log2(bitsPerRefcount), HEADER_OFFSETS.refcountOrder)
   buffer.writeUInt32BE(HEADER_BYTES, HEADER_OFFSETS.headerLength)
   if (backingFile === undefined) return buffer
 
@@ -141,8 +156,8 @@ function* encodeRefcounts(
 ): Generator<Buffer> {
   const blockCount = l1Start - refcountBlocksStart
 
-  // The table lies between the header (one cluster) and the blocks, and points at each block.
-  const table = Buffer.alloc((refcountBlocksStart - 1) * clusterBytes)
+  // The table lies between the header and the blocks, and points at each block.
+  const table = Buffer.alloc((refcountBlocksStart - HEADER_CLUSTERS) * clusterBytes)
   for (let index = 0; index < blockCount; index++) {
     table.writeBigUInt64BE(
       BigInt((refcountBlocksStart + index) * clusterBytes),
@@ -155,8 +170,9 @@ function* encodeRefcounts(
   // All blocks are full of ones, except that entries beyond the end of the file are zero.
   const block = Buffer.alloc(clusterBytes, REFCOUNT_ONE)
   for (let index = 0; index < blockCount; index++) {
-    const remainingBytes = totalClusters * REFCOUNT_ONE.length - index * clusterBytes
-    yield block.fill(0, Math.min(clusterBytes, remainingBytes))
+    const remainingBytes = totalClusters * REFCOUNT_BYTES - index * clusterBytes
+    const unusedEntriesOffset = Math.min(clusterBytes, remainingBytes)
+    yield block.fill(0, unusedEntriesOffset)
   }
 }
 
@@ -166,26 +182,24 @@ function* encodeRefcounts(
  */
 function* encodeMappingTables(
   { clusterBytes, data, zero }: ClusterMap,
-  layout: Layout,
+  { data: dataStartCluster, l1: l1StartCluster, l2: l2StartCluster, tables: usedL1Indexes }: Layout,
 ): Generator<Buffer> {
-  const l1 = Buffer.alloc((layout.l2 - layout.l1) * clusterBytes)
-  for (const [position, table] of layout.tables.entries()) {
-    l1.writeBigUInt64BE(
-      encodeTableEntry((layout.l2 + position) * clusterBytes),
-      table * ENTRY_BYTES,
-    )
+  const l1 = Buffer.alloc((l2StartCluster - l1StartCluster) * clusterBytes)
+  for (const [position, l1Index] of usedL1Indexes.entries()) {
+    const l2TableOffset = (l2StartCluster + position) * clusterBytes
+    l1.writeBigUInt64BE(encodeTableEntry(l2TableOffset), l1Index * ENTRY_BYTES)
   }
 
   yield l1
 
   const entriesPerTable = clusterBytes / ENTRY_BYTES
   const l2 = Buffer.alloc(clusterBytes)
-  let nextDataCluster = layout.data
-  for (const table of layout.tables) {
+  let nextDataCluster = dataStartCluster
+  for (const l1Index of usedL1Indexes) {
     l2.fill(0)
 
     for (let index = 0; index < entriesPerTable; index++) {
-      const cluster = table * entriesPerTable + index
+      const cluster = l1Index * entriesPerTable + index
       if (data.has(cluster)) {
         l2.writeBigUInt64BE(encodeTableEntry(nextDataCluster++ * clusterBytes), index * ENTRY_BYTES)
       } else if (zero.has(cluster)) {

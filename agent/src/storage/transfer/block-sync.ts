@@ -146,7 +146,12 @@ async function* compareSegments(
     await device.read(local, offset)
     frames.send([encodeNumber(offset), ...split(local, BLOCK_BYTES).map(digestOf)])
     inFlight.push({ offset, local })
-    if (inFlight.length === WINDOW) yield { ...inFlight.shift()!, reply: await frames.receive() }
+
+    // Replies arrive in request order, so the next reply belongs to the oldest request.
+    if (inFlight.length === WINDOW) {
+      const oldestSegment = inFlight.shift()!
+      yield { ...oldestSegment, reply: await frames.receive() }
+    }
   }
 
   for (const segment of inFlight) yield { ...segment, reply: await frames.receive() }
@@ -163,12 +168,18 @@ function isSame(reply: Buffer, local: Buffer): boolean {
  * The reply has one tag per block: SAME, ZERO, or DATA followed by the block's content.
  */
 function applyReply(reply: Buffer, local: Buffer, buffer: Buffer): Buffer {
-  const sourceData = buffer.subarray(0, local.copy(buffer))
-  let position = 0
+  const segmentBytes = local.copy(buffer)
+  const sourceData = buffer.subarray(0, segmentBytes)
+
+  let replyOffset = 0
   for (const block of split(sourceData, BLOCK_BYTES)) {
-    const tag = reply.readUInt8(position++)
+    const tag = reply.readUInt8(replyOffset++)
     if (tag === ZERO) block.fill(0)
-    if (tag === DATA) position += reply.copy(block, 0, position, position + block.length)
+
+    if (tag === DATA) {
+      const copiedBytes = reply.copy(block, 0, replyOffset, replyOffset + block.length)
+      replyOffset += copiedBytes
+    }
   }
 
   return sourceData
@@ -187,10 +198,17 @@ async function writeChangedPages(
   const pageDiffersAt = (at: number) =>
     at < local.length && local.compare(sourceData, at, at + PAGE_BYTES, at, at + PAGE_BYTES) !== 0
 
-  for (let end = 0; end < local.length; end += PAGE_BYTES) {
-    const start = end
-    while (pageDiffersAt(end)) end += PAGE_BYTES
-    if (end > start) await device.write(sourceData.subarray(start, end), offset + start)
+  let runStart = 0
+  while (runStart < local.length) {
+    let runEnd = runStart
+    while (pageDiffersAt(runEnd)) runEnd += PAGE_BYTES
+
+    if (runEnd > runStart) {
+      await device.write(sourceData.subarray(runStart, runEnd), offset + runStart)
+    }
+
+    // The page that ended the run is unchanged, so continue after it.
+    runStart = runEnd + PAGE_BYTES
   }
 }
 

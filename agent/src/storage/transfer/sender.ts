@@ -26,7 +26,7 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
   const { replicated, snapshotSizesBytes, snapshotUids, volumeUid } = transfer
   let exclusiveHandle: FileHandle | undefined
   let connection: Duplex | undefined
-  let sending = Promise.resolve()
+  let lastSend = Promise.resolve()
 
   /** Serves the blocks of the volume or snapshot with this UID until the target disconnects. */
   async function send(frames: FrameStream, uid: string): Promise<void> {
@@ -52,20 +52,22 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
         throw new KeelsonError('PERMISSION_DENIED', `${uid} is not part of transfer ${transfer.id}`)
       }
 
+      // A transfer has one connection at a time, so a reconnect replaces the previous connection.
       connection?.destroy()
 
+      // An in-memory pipe: this sender uses one end, and the caller relays the other to the target.
       const [peerEnd, senderEnd] = duplexPair()
       peerEnd.once('close', () => senderEnd.destroy())
       connection = peerEnd
 
       const frames = createFrameStream(senderEnd, transfer.target.node)
       // Start only after the previous connection's send has ended. Errors go to the target.
-      sending = sending.then(() => send(frames, uid)).catch(frames.sendError)
+      lastSend = lastSend.then(() => send(frames, uid)).catch(frames.sendError)
       return peerEnd
     },
     async close() {
       connection?.destroy()
-      await sending
+      await lastSend
       await exclusiveHandle?.close()
     },
   }

@@ -42,7 +42,13 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
   const { address, clock, warn } = options
   const senders = new Map<string, Sender>()
   let listener: PeerListener | undefined
-  let updating = Promise.resolve()
+  let lastListenerUpdate = Promise.resolve()
+
+  /** The UID of a node that is the target of an outgoing transfer; undefined for any other node. */
+  function findTargetNodeUid(node: string): string | undefined {
+    const sender = [...senders.values()].find(({ transfer }) => transfer.target.node === node)
+    return sender?.transfer.target.uid
+  }
 
   /**
    * Listens while this node has outgoing transfers, and closes the listener when it has none. Only
@@ -60,11 +66,10 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
       port: TRANSFER_PORT,
       proof: options.proof,
       clock,
-      uidOf: (node) =>
-        [...senders.values()].find(({ transfer }) => transfer.target.node === node)?.transfer.target
-          .uid,
+      uidOf: findTargetNodeUid,
       answer: () => Promise.reject(new KeelsonError('UNIMPLEMENTED', 'transfers are streams')),
       async connect(node, path) {
+        // The path is /transfers/<transfer ID>/<volume or snapshot UID>.
         const [, id = '', uid = ''] = /^\/transfers\/([^/]+)\/([^/]+)$/.exec(path) ?? []
         const sender = senders.get(id)
         if (sender?.transfer.target.node !== node) {
@@ -91,13 +96,14 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
         if (!senders.has(transfer.id)) senders.set(transfer.id, createSender(transfer, source))
       }
 
-      updating = updating.then(updateListener).catch(warn)
+      // Chain the updates, so that opening and closing the listener never overlap.
+      lastListenerUpdate = lastListenerUpdate.then(updateListener).catch(warn)
     },
     pull: (request, call) => pull(options, request, call),
     async stop() {
       const closed = [...senders.values()].map((sender) => sender.close())
       senders.clear()
-      await Promise.all([...closed, updating.then(updateListener)])
+      await Promise.all([...closed, lastListenerUpdate.then(updateListener)])
     },
   }
 }
@@ -134,6 +140,7 @@ async function pull(
   }
 
   try {
+    // Unlike a snapshot, the volume itself could change during the copy, so all of it is verified.
     const isMutable = uid === transfer.volumeUid
     await receiveBlocks(frames, device, { discard, grow, isMutable, onProgress })
   } finally {

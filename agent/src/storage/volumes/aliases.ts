@@ -14,21 +14,23 @@ import { makePublicDirectory } from '../pools/index.ts'
 export function createAliasLinker(
   directory: string,
 ): (replicas: readonly DesiredReplica[]) => Promise<void> {
-  let appliedKey: string | undefined
+  let appliedLinksJson: string | undefined
 
   return async (replicas) => {
     const linksToCreate = aliasesOf(replicas)
-    const key = JSON.stringify([...linksToCreate])
-    if (key === appliedKey) return
+    const desiredLinksJson = JSON.stringify([...linksToCreate])
+    if (desiredLinksJson === appliedLinksJson) return
 
     // If this update fails halfway, the next call must not be skipped.
-    appliedKey = undefined
+    appliedLinksJson = undefined
     await makePublicDirectory(directory)
 
-    // Keep the links that are correct. Remove outdated aliases, and entries in a new alias's way.
+    // A correct link need not be created again. Any other link to a storage name is an outdated
+    // alias and is removed, as is any entry that occupies the name of a new alias.
     for (const name of await readdir(directory)) {
       const target = await readlink(join(directory, name)).catch(() => '')
-      if (target === linksToCreate.get(name)) {
+      const isCorrectLink = target === linksToCreate.get(name)
+      if (isCorrectLink) {
         linksToCreate.delete(name)
       } else if (isStorageName(target) || linksToCreate.has(name)) {
         await rm(join(directory, name), { force: true })
@@ -36,7 +38,7 @@ export function createAliasLinker(
     }
 
     for (const [name, target] of linksToCreate) await symlink(target, join(directory, name))
-    appliedKey = key
+    appliedLinksJson = desiredLinksJson
   }
 }
 

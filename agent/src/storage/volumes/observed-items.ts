@@ -73,7 +73,7 @@ export function createObservedItemStore(): ObservedItemStore {
 }
 
 /** The input of each stored entry. Most inputs repeat unchanged, and then need no comparison. */
-const lastInputs = new WeakMap<object, object>()
+const inputByStoredStatus = new WeakMap<object, object>()
 
 /**
  * Replaces the contents of `map` with `items`, and returns whether anything changed. `dampen`
@@ -89,13 +89,16 @@ function replaceAll<T extends { readonly message: string }>(
   for (const item of items) {
     const uid = uidOf(item)
     const previous = map.get(uid)
-    // Skip the comparison if the last update passed this very same object.
-    if (previous && lastInputs.get(previous) === item) continue
 
-    const bounded = { ...item, message: truncateMessage(item.message) }
-    const current = previous === undefined ? bounded : dampen(previous, bounded)
+    // Fast path: skip the deep comparison if the stored status was built from this very object.
+    const isSameInput = previous !== undefined && inputByStoredStatus.get(previous) === item
+    if (isSameInput) continue
+
+    const truncated = { ...item, message: truncateMessage(item.message) }
+    const current = previous === undefined ? truncated : dampen(previous, truncated)
     const hasChanged = !sameData(previous, current)
-    lastInputs.set(hasChanged ? current : previous!, item)
+    const storedStatus = hasChanged ? current : previous!
+    inputByStoredStatus.set(storedStatus, item)
     if (!hasChanged) continue
 
     map.set(uid, current)
@@ -151,8 +154,8 @@ function dampenReplica(previous: ObservedReplica, current: ObservedReplica): Obs
   const dampened = dampenAllocation(previous, current)
   const deltaBytes = Math.abs(outOfSyncBytes(previous) - outOfSyncBytes(current))
   const thresholdBytes = current.sizeBytes * MIN_RESYNC_FRACTION
-  const isMinorProgress =
-    deltaBytes !== 0 && deltaBytes < thresholdBytes && outOfSyncBytes(current) !== 0
+  const isResyncFinished = outOfSyncBytes(current) === 0
+  const isMinorProgress = deltaBytes !== 0 && deltaBytes < thresholdBytes && !isResyncFinished
   if (!isMinorProgress) return dampened
 
   const hasStateChanged =

@@ -23,20 +23,14 @@ export function planReplicaCached(
   replica: DesiredReplica,
   cache: ReplicaPlanCache,
 ): StorageItemPlan<ObservedReplica> {
-  const { drbdNodeId, intent, poolUid, replication, volumeUid } = replica
+  if (!isCacheable(context, replica)) return planReplica(context, replica)
+
+  const { poolUid, volumeUid } = replica
   const view = context.view.get(poolUid)
 
-  // The plan of a DRBD replica also depends on kernel state and on time, so it is never cached.
-  const isCacheable =
-    intent === 'Present' &&
-    drbdNodeId === undefined &&
-    !replication &&
-    !volumeTransfer(context.desired, volumeUid) &&
-    context.pool(poolUid) !== undefined
-
   // While a failed step leaves any item of the pool uncertain, the listing may be out of date.
-  const canUseCache = isCacheable && view?.kind === 'Listed' && view.listing.uncertain.size === 0
-  const volume = canUseCache ? view.listing.volumes.get(volumeUid) : undefined
+  const isListingReliable = view?.kind === 'Listed' && view.listing.uncertain.size === 0
+  const volume = isListingReliable ? view.listing.volumes.get(volumeUid) : undefined
   if (!volume) return planReplica(context, replica)
 
   const filesystem = context.filesystems.get(volumeUid)
@@ -47,4 +41,19 @@ export function planReplicaCached(
   // Cache only the plans of idle replicas, which need no step.
   if (!planned.step) cache.set(replica, { volume, filesystem, planned })
   return planned
+}
+
+/**
+ * Whether a replica's plan may be cached: the replica is unreplicated, in a known pool, and neither
+ * being removed nor transferred. A DRBD replica's plan also depends on kernel state and on time.
+ */
+function isCacheable(context: PlanContext, replica: DesiredReplica): boolean {
+  const { drbdNodeId, intent, poolUid, replication, volumeUid } = replica
+  const isUnreplicated = drbdNodeId === undefined && !replication
+  return (
+    intent === 'Present' &&
+    isUnreplicated &&
+    !volumeTransfer(context.desired, volumeUid) &&
+    context.pool(poolUid) !== undefined
+  )
 }

@@ -34,8 +34,10 @@ export function planReplica(
   replica: DesiredReplica,
 ): StorageItemPlan<ObservedReplica> {
   const removing = replica.intent === 'Absent'
-  const refusal = removing ? undefined : whyUnsupported(context, replica)
-  if (refusal !== undefined) return minimalReplicaPlan(replica, 'Failed', refusal)
+  const unsupportedReason = removing ? undefined : whyUnsupported(context, replica)
+  if (unsupportedReason !== undefined) {
+    return minimalReplicaPlan(replica, 'Failed', unsupportedReason)
+  }
 
   // A DRBD resource must be down before its backing volume is removed below.
   if (removing) {
@@ -53,8 +55,8 @@ export function planReplica(
   const lookup = lookUpPool(context, replicaItemKey(replica), replica)
   if ('phase' in lookup) {
     // The pool has no usable listing, so only report the reason.
-    const { phase, message, ...uncertainty } = lookup
-    return { ...minimalReplicaPlan(replica, phase, message), ...uncertainty }
+    const { phase, message, ...rescanFlag } = lookup
+    return { ...minimalReplicaPlan(replica, phase, message), ...rescanFlag }
   }
 
   const { pool, listing } = lookup
@@ -77,34 +79,29 @@ function planReplicated(
 ): StorageItemPlan<ObservedReplica> {
   const { replication } = context
   if (replica.role !== 'Diskful' || replication === undefined) {
-    return planResource(context, replica, undefined)
+    return planResource(context, replica, /* backing */ undefined)
   }
 
   const lookup = lookUpPool(context, replicaItemKey(replica), replica)
   if ('phase' in lookup) {
     // The pool has no usable listing, so the state of the backing device is unknown.
-    const { phase, message, ...uncertainty } = lookup
+    const { phase, message, ...rescanFlag } = lookup
     return planWithoutBacking(context, replica, {
       ...minimalReplicaPlan(replica, phase, message),
-      ...uncertainty,
+      ...rescanFlag,
     })
   }
 
   const { pool, listing } = lookup
   const volume = listing.volumes.get(replica.volumeUid)
+
+  // Plan the backing device like an unreplicated volume, with extra space for DRBD's metadata. An
+  // existing device keeps its size until DRBD has attached it and can move that metadata.
   const sizeLimitedReplica = volume ? withAttainableSize(replica, replication) : replica
-  const backingPlan = planPresence(
-    context,
-    backingOf(sizeLimitedReplica, replication),
-    pool,
-    listing,
-  )
+  const desiredBacking = backingOf(sizeLimitedReplica, replication)
+  const backingPlan = planPresence(context, desiredBacking, pool, listing)
   if (volume?.ready !== true) {
-    // Consumers use the DRBD device, so the backing device's path and size are not reported.
-    const { phase, message } = backingPlan.observed
-    const { item, step } = backingPlan
-    const plan = { ...minimalReplicaPlan(replica, phase, message), item, ...(step && { step }) }
-    return planWithoutBacking(context, replica, plan)
+    return planWithoutBacking(context, replica, withoutDeviceDetails(replica, backingPlan))
   }
 
   // Growing a thick LVM volume can take hours, so a due promotion or demotion goes first.
@@ -116,6 +113,19 @@ function planReplicated(
 }
 
 /**
+ * Reduces the plan of a backing device to its phase, message and step. Consumers use the DRBD
+ * device, so the backing device's path and size must not be reported as the replica's.
+ */
+function withoutDeviceDetails(
+  replica: DesiredReplica,
+  backingPlan: StorageItemPlan<ObservedReplica>,
+): StorageItemPlan<ObservedReplica> {
+  const { phase, message } = backingPlan.observed
+  const { item, step } = backingPlan
+  return { ...minimalReplicaPlan(replica, phase, message), item, ...(step && { step }) }
+}
+
+/**
  * Explains why this agent cannot have a replica that needs DRBD; undefined if it can. Failing such
  * a replica is safer than serving its data unreplicated.
  */
@@ -123,14 +133,17 @@ function whyUnsupported(
   { abilities, replication }: PlanContext,
   replica: DesiredReplica,
 ): string | undefined {
-  // A diskless client needs a DRBD driver. For a tiebreaker, simulated replication is enough.
-  const isRoleSupported =
-    replica.role === 'Diskless' ? replication !== undefined : abilities.replication
+  const hasRealDrbd = replication !== undefined
+  const hasRealOrSimulatedDrbd = abilities.replication
+
+  // A diskless client needs a real DRBD device. For a tiebreaker, a simulation is enough.
+  const isRoleSupported = replica.role === 'Diskless' ? hasRealDrbd : hasRealOrSimulatedDrbd
   if (replica.role !== 'Diskful' && !isRoleSupported) {
     return `this agent cannot serve ${replica.role} replicas: it has no DRBD support`
   }
 
-  if (replica.drbdNodeId !== undefined && !abilities.replication) {
+  const usesDrbd = replica.drbdNodeId !== undefined
+  if (usesDrbd && !hasRealOrSimulatedDrbd) {
     return 'this agent cannot replicate: it has no DRBD support'
   }
 
@@ -192,9 +205,23 @@ function planPresence(
     return minimalReplicaPlan(replica, 'Failed', `its pool ${pool.name} is being removed`)
   }
 
+  return planNewVolume(context, replica, pool, listing)
+}
+
+/**
+ * Plans the creation of a replica's volume, empty or restored from a snapshot. A restore waits for
+ * a snapshot that is yet to be taken, and fails if the snapshot is missing for any other reason.
+ */
+function planNewVolume(
+  context: PlanContext,
+  replica: DesiredReplica,
+  pool: PoolConfig,
+  listing: PoolListing,
+): StorageItemPlan<ObservedReplica> {
   const snapshotUid = replica.sourceSnapshotUid
-  if (snapshotUid !== '' && !listing.snapshots.has(snapshotUid)) {
-    // A snapshot that was already taken but is missing is lost, and is never retaken.
+  const isRestore = snapshotUid !== ''
+  if (isRestore && !listing.snapshots.has(snapshotUid)) {
+    // A `provisioned` snapshot was already taken. If it is missing, it is lost and never retaken.
     const isSnapshotPending = context.desired.snapshots.some(
       ({ uid, intent, provisioned }) => uid === snapshotUid && intent === 'Present' && !provisioned,
     )
@@ -235,23 +262,7 @@ function planExisting(
   const base = { ...minimalReplicaPlan(replica, 'Ready', ''), item: replicaItemKey(replica) }
   const status = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
 
-  if (replica.offline) {
-    // An offline volume keeps its kernel device, but not the stable path that consumers open.
-    const isAlreadyOffline = !volume.ready && kernelDevice !== ''
-    if (isAlreadyOffline) {
-      return {
-        ...base,
-        observed: { ...status, devicePath: '', message: 'offline for a migration' },
-      }
-    }
-
-    const step = ensureReplicaStep(replica, pool, 'it is being migrated')
-    return {
-      ...base,
-      observed: status,
-      step: { ...step, volume: { ...step.volume, unlinked: true } },
-    }
-  }
+  if (replica.offline) return planOffline(replica, pool, volume, { ...base, observed: status })
 
   if (!volume.ready) {
     return {
@@ -275,6 +286,26 @@ function planExisting(
   const observed = { ...status, message: volume.warnings.join('; ') }
   if (volume.repair === undefined) return { ...base, observed }
   return { ...base, observed, step: ensureReplicaStep(replica, pool, volume.repair) }
+}
+
+/**
+ * Amends a replica's `plan` to take its volume offline for a migration. An offline volume keeps its
+ * kernel device, but loses the symlink through which consumers open it.
+ */
+function planOffline(
+  replica: DesiredReplica,
+  pool: PoolConfig,
+  { kernelDevice, ready: isOpenToConsumers }: VolumeState,
+  plan: StorageItemPlan<ObservedReplica>,
+): StorageItemPlan<ObservedReplica> {
+  const isAlreadyOffline = !isOpenToConsumers && Boolean(kernelDevice)
+  if (isAlreadyOffline) {
+    const observed = { ...plan.observed, devicePath: '', message: 'offline for a migration' }
+    return { ...plan, observed }
+  }
+
+  const step = ensureReplicaStep(replica, pool, 'it is being migrated')
+  return { ...plan, step: { ...step, volume: { ...step.volume, unlinked: true } } }
 }
 
 /** Builds the step that updates a replica's existing volume or, with `creates`, creates it. */

@@ -91,8 +91,10 @@ export function planWithoutBacking(
   const untrustedState = { ...stateOf(replica, state), disk: 'DUnknown' }
   const inUsePlan = { ...plan, observed: { ...plan.observed, replication: untrustedState } }
 
-  const isLost = plan.observed.phase === 'Failed' && !plan.step && !plan.uncertain
-  if (!isLost || replica.replication.primary) return inUsePlan
+  const mayRecover = plan.step !== undefined || plan.uncertain
+  const isDiskLost = plan.observed.phase === 'Failed' && !mayRecover
+  const shouldBePrimary = replica.replication.primary
+  if (!isDiskLost || shouldBePrimary) return inUsePlan
 
   const reason = 'its disk is gone, and it should not be primary'
   return {
@@ -120,13 +122,33 @@ export function planResource(
   const needsFormat = lacksFilesystem(context, replica) && state?.disk === 'UpToDate'
   const config = resourceConfig(context, replica, backing, { needsFormat })
   const pendingChange = replication.pendingChange(config)
+  const plan = planConfiguration(replica, state, backing, config, pendingChange)
 
+  const isNewDiskfulReplica = !replica.provisioned && replica.role === 'Diskful'
+  if (isNewDiskfulReplica) return asNewReplica(plan, replica, state)
+
+  // Formatting promotes the device. The configuration without that promotion is applied afterwards.
+  const configAfterFormat = resourceConfig(context, replica, backing, { needsFormat: false })
+  return withFilesystem(context, replica, plan, state?.kernelDevice, configAfterFormat)
+}
+
+/**
+ * Builds a plan that reports a replica's DRBD `state` (undefined until the resource exists).
+ * If the DRBD driver has named a `pendingChange`, the plan also has a step that applies `config`.
+ */
+function planConfiguration(
+  replica: Replicated,
+  state: ResourceState | undefined,
+  backing: VolumeState | undefined,
+  config: ResourceConfig,
+  pendingChange: string | undefined,
+): StorageItemPlan<ObservedReplica> {
   const item = replicaItemKey(replica)
   const basePlan =
     state === undefined ? pendingPlan(replica, 'being set up') : reportResource(replica, state)
 
   const allocatedBytes = backing?.allocatedBytes ?? 0
-  const plan: StorageItemPlan<ObservedReplica> = {
+  return {
     ...basePlan,
     observed: {
       ...basePlan.observed,
@@ -139,14 +161,18 @@ export function planResource(
       step: { type: 'EnsureResource', item, resource: config, reason: pendingChange },
     }),
   }
+}
 
-  if (replica.provisioned || replica.role !== 'Diskful') {
-    const configAfterFormat = resourceConfig(context, replica, backing, { needsFormat: false })
-    return withFilesystem(context, replica, plan, state?.kernelDevice, configAfterFormat)
-  }
-
-  // This is a new diskful replica. Once DRBD has attached its disk, `created` has the node record
-  // it as provisioned. From then on, missing metadata counts as data loss.
+/**
+ * Amends the plan of a new diskful replica to report "being created". Once DRBD has attached the
+ * disk, the plan's `created` field tells the node to record the replica as provisioned. From then
+ * on, missing DRBD metadata counts as data loss.
+ */
+function asNewReplica(
+  plan: StorageItemPlan<ObservedReplica>,
+  replica: Replicated,
+  state: ResourceState | undefined,
+): StorageItemPlan<ObservedReplica> {
   if (state === undefined || !hasDisk(state)) return asUnprovisioned(plan, 'being created')
 
   const created = { kind: 'Replica', uid: replica.volumeUid, poolUid: replica.poolUid } as const
@@ -184,7 +210,8 @@ function resourceConfig(
 ): ResourceConfig {
   const { drbdMinor: minor = 0, drbdNodeId: nodeId = 0, drbdPort: port = 0 } = replica
   const { provisioned, replication, sizeBytes, volume: name, volumeUid: uid } = replica
-  const isBlank = !provisioned && readsAsZeros(context, replica)
+  const isNewReplica = !provisioned
+  const isBlank = isNewReplica && readsAsZeros(context, replica)
 
   // Only a primary can create the file system; no consumer may use the volume before that.
   const primary = (needsFormat || replication.primary) && mayBePrimary(context, replica)
@@ -197,9 +224,12 @@ function resourceConfig(
     port,
     sizeBytes,
     disk: backing?.devicePath,
+    // On thin storage, a resync discards zeros instead of writing them.
     ...(isInThinPool(context, replica) && { discardsZeros: true }),
+    // A disk that was never written needs no check before DRBD metadata is created on it.
     ...(isBlank && { blankBytes: backing?.sizeBytes }),
-    ...(!provisioned && { snapshotBytes: snapshotBytesOf(context, replica) }),
+    // Has a value only if the disk was restored from a snapshot smaller than the disk.
+    ...(isNewReplica && { snapshotBytes: snapshotBytesOf(context, replica) }),
     provisioned,
     replication: primary === replication.primary ? replication : { ...replication, primary },
   }
@@ -211,13 +241,14 @@ function resourceConfig(
  * promotion would then cause a split brain.
  */
 function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Replicated): boolean {
-  // The desired state is trusted if a connected coordinator has confirmed it, or if DRBD's quorum
-  // would stop a stale promotion. A diskless node cannot tell that its quorum has only stale data.
-  const isGuardedByQuorum = replication.quorum && role === 'Diskful'
-  const isDesiredStateTrusted = !context.isUnconfirmed || isGuardedByQuorum
+  const isConfirmedByCoordinator = !context.isUnconfirmed
+  const mayReachOnlyStaleData = replication.unconfirmed
 
-  // The coordinator sets `unconfirmed` if this node may reach only stale data.
-  if (!replication.unconfirmed && isDesiredStateTrusted) return true
+  // DRBD's quorum stops a stale promotion, but only on a diskful node. A diskless node can have
+  // quorum with peers whose data is all stale.
+  const isGuardedByQuorum = replication.quorum && role === 'Diskful'
+  const isDesiredStateTrusted = isConfirmedByCoordinator || isGuardedByQuorum
+  if (isDesiredStateTrusted && !mayReachOnlyStaleData) return true
 
   // A node that is already Primary keeps its role.
   const state = context.replication?.list()?.get(volumeUid)
@@ -298,12 +329,12 @@ function isVerifyFinished(
   state: ResourceState | undefined,
   pendingChange: string | undefined,
 ): boolean {
-  if (replication.verifyToken === '' || pendingChange !== undefined || state === undefined) {
-    return false
-  }
+  const isRequested = replication.verifyToken !== ''
+  const isConfigApplied = pendingChange === undefined
+  if (!isRequested || !isConfigApplied || state === undefined) return false
 
-  if (state.verifyToken !== replication.verifyToken) return false
-  return !state.peers.some((peer) => peer.replication.startsWith('Verify'))
+  const hasStarted = state.verifyToken === replication.verifyToken
+  return hasStarted && !state.peers.some((peer) => peer.replication.startsWith('Verify'))
 }
 
 /** Derives the replica's phase from DRBD's state, with a message that names any problem. */
@@ -317,34 +348,48 @@ function statusOf(
   }
 
   const standAlonePeers = state.peers.filter(({ connection }) => connection === 'StandAlone')
-  const problem =
+  const connectionProblem =
     standAlonePeers.length > 0
       ? `is disconnected from ${standAlonePeers.map(({ node }) => node).join(', ')}`
       : ''
 
-  if (replica.role !== 'Diskful') {
-    const reachesData = state.peers.some(({ disk }) => disk === 'UpToDate')
-    return reachesData
-      ? { phase: 'Ready', message: problem }
-      : { phase: 'Pending', message: problem || 'cannot reach a peer that has the data' }
-  }
+  if (replica.role === 'Diskful') return diskfulStatusOf(replica, state, connectionProblem)
 
+  // A diskless replica is usable only through a peer with current data.
+  const reachesData = state.peers.some(({ disk }) => disk === 'UpToDate')
+  return reachesData
+    ? { phase: 'Ready', message: connectionProblem }
+    : { phase: 'Pending', message: connectionProblem || 'cannot reach a peer that has the data' }
+}
+
+/**
+ * Derives a diskful replica's phase and message from its DRBD disk state. `connectionProblem` is a
+ * text such as "is disconnected from n2", or empty if no peer is StandAlone.
+ */
+function diskfulStatusOf(
+  replica: Replicated,
+  state: ResourceState,
+  connectionProblem: string,
+): Pick<ObservedReplica, 'phase' | 'message'> {
   if (state.disk === 'UpToDate' && state.needsHandshake) {
     return { phase: 'Pending', message: 'confirming the initial sync with its peer' }
   }
 
-  if (state.disk === 'UpToDate') return { phase: 'Ready', message: problem }
+  if (state.disk === 'UpToDate') return { phase: 'Ready', message: connectionProblem }
 
   if (state.disk === 'Failed' || state.disk === 'Diskless') {
     return { phase: 'Failed', message: `its disk is ${state.disk}` }
   }
 
   // DRBD 9 syncs from one peer at a time, and shows the others as paused.
-  const source =
+  const syncSource =
     state.peers.find(({ replication }) => replication === 'SyncTarget') ??
     state.peers.find(({ replication }) => replication === 'PausedSyncT')
-  if (source) return { phase: 'Pending', message: resyncMessage(source, replica.sizeBytes) }
-  return { phase: 'Pending', message: problem || `${state.disk}, ${describeMissingPeers(state)}` }
+  if (syncSource) return { phase: 'Pending', message: resyncMessage(syncSource, replica.sizeBytes) }
+  return {
+    phase: 'Pending',
+    message: connectionProblem || `${state.disk}, ${describeMissingPeers(state)}`,
+  }
 }
 
 function resyncMessage(

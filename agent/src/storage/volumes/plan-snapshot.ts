@@ -22,8 +22,8 @@ export function planSnapshot(
   const lookup = lookUpPool(context, keyOf(snapshot), snapshot)
   if ('phase' in lookup) {
     // The pool has no usable listing, so only report the reason.
-    const { phase, message, ...uncertainty } = lookup
-    return { ...minimalPlan(snapshot, phase, message), ...uncertainty }
+    const { phase, message, ...rescanFlag } = lookup
+    return { ...minimalPlan(snapshot, phase, message), ...rescanFlag }
   }
 
   const { pool, listing } = lookup
@@ -46,6 +46,7 @@ export function planSnapshot(
   }
 }
 
+/** Plans the step that removes a snapshot, or reports Absent if the pool no longer has it. */
 function planRemoval(
   snapshot: DesiredSnapshot,
   pool: PoolConfig,
@@ -70,7 +71,8 @@ function planCreation(
   listing: PoolListing,
 ): StorageItemPlan<ObservedSnapshot> {
   // Retaking a lost snapshot would present current data as that of the original point in time.
-  if (snapshot.provisioned || listing.everSeen.has(snapshot.uid)) {
+  const hasExistedBefore = snapshot.provisioned || listing.everSeen.has(snapshot.uid)
+  if (hasExistedBefore) {
     return minimalPlan(
       snapshot,
       'Failed',

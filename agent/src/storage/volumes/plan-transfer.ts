@@ -44,22 +44,25 @@ export function planMovingReplica(
   const { provisioned, volumeUid: uid } = replica
   const transfer = volumeTransfer(desired, uid)
   const existing = listing.volumes.get(uid)
-  if (!transfer || (provisioned && !existing)) return undefined
+  const isDataLost = provisioned && !existing
+  if (!transfer || isDataLost) return undefined
 
   const isSource = transfer.source.node === desired.node
   const message = isSource ? `offline while it moves to ${transfer.target.node}` : ''
   const plan = minimalReplicaPlan(replica, 'Pending', message)
   const item = replicaItemKey(replica)
   const snapshotIndex = isSource ? NO_SNAPSHOT : nextSnapshotIndex(transfer, listing)
+  const awaitsSnapshot = snapshotIndex !== NO_SNAPSHOT
 
-  // Volumes cannot shrink, so the target gets only the size of the next snapshot to receive.
+  // The target writes each snapshot into this volume in turn. Volumes cannot shrink, so the volume
+  // has the size of the next snapshot, and gets its full size only after the last snapshot.
   const sizeBytes = transfer.snapshotSizesBytes[snapshotIndex] ?? replica.sizeBytes
   const volume: VolumeConfig = { uid, name: replica.volume, sizeBytes, provisioned, unlinked: true }
   const reason = `it moves from ${transfer.source.node} to ${transfer.target.node}`
 
-  // A transfer needs the volume to have a kernel device, but no stable path that a consumer could
-  // open. A `ready` volume still has that path.
-  if (existing?.kernelDevice === undefined || existing.ready) {
+  // First take the volume offline: it needs a kernel device, but no symlink for consumers to open.
+  const isOffline = existing?.kernelDevice !== undefined && !existing.ready
+  if (!existing || !isOffline) {
     return {
       ...plan,
       step: { type: 'EnsureReplica', item, pool, volume, creates: !existing, reason },
@@ -68,9 +71,10 @@ export function planMovingReplica(
 
   // The source only waits to be read. Snapshots are received by steps of their own.
   const observed = { ...plan.observed, allocatedBytes: existing.allocatedBytes }
-  if (isSource || snapshotIndex !== NO_SNAPSHOT) return { item, observed }
+  if (isSource || awaitsSnapshot) return { item, observed }
 
-  if (!provisioned && !received.has(transfer.id)) {
+  const hasReceivedVolume = provisioned || received.has(transfer.id)
+  if (!hasReceivedVolume) {
     return { item, observed, step: { type: 'Receive', item, pool, transfer, volume, reason } }
   }
 
@@ -87,22 +91,17 @@ export function planMovingReplica(
  */
 export function planIncomingSnapshot(
   { desired }: PlanContext,
-  { name, provisioned, uid }: DesiredSnapshot,
+  { name, provisioned: wasAlreadyCreated, uid }: DesiredSnapshot,
   pool: PoolConfig,
   listing: PoolListing,
 ): Pick<StorageItemPlan<ObservedSnapshot>, 'step'> | undefined {
   const transfer = desired.transfers?.find(({ snapshotUids }) => snapshotUids.includes(uid))
-  if (provisioned || transfer?.target.node !== desired.node) return undefined
+  if (wasAlreadyCreated || transfer?.target.node !== desired.node) return undefined
 
   const snapshotIndex = nextSnapshotIndex(transfer, listing)
-  // The data is written to a volume, which is then snapshotted. If only snapshots move, a temporary
-  // (scratch) volume is used.
-  const scratchUid = `${SCRATCH_PREFIX}${transfer.id}`
-  const targetVolume =
-    transfer.volumeUid === undefined
-      ? { uid: scratchUid, name: scratchUid }
-      : listing.volumes.get(transfer.volumeUid)
-  if (transfer.snapshotUids[snapshotIndex] !== uid || !targetVolume) return {}
+  const isNextInOrder = transfer.snapshotUids[snapshotIndex] === uid
+  const targetVolume = findReceivingVolume(transfer, listing)
+  if (!isNextInOrder || !targetVolume) return {}
 
   const sizeBytes = transfer.snapshotSizesBytes[snapshotIndex]!
   const step: Receive = {
@@ -116,6 +115,20 @@ export function planIncomingSnapshot(
   }
 
   return { step }
+}
+
+/**
+ * Returns the volume into which a transfer writes each snapshot's data before snapshotting it.
+ * That is the moving volume (undefined until it exists), or a temporary one if only snapshots move.
+ */
+function findReceivingVolume(
+  transfer: DesiredTransfer,
+  listing: PoolListing,
+): { readonly uid: string; readonly name: string } | undefined {
+  if (transfer.volumeUid !== undefined) return listing.volumes.get(transfer.volumeUid)
+
+  const scratchUid = `${SCRATCH_PREFIX}${transfer.id}`
+  return { uid: scratchUid, name: scratchUid }
 }
 
 /** Index of the first snapshot that the target lacks; -1 if it has all. */

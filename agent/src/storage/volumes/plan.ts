@@ -174,6 +174,9 @@ export function toPoolConfig(desired: DesiredState, pool: DesiredPool): PoolConf
   return { ...config, ...encrypted, clusterId: desired.clusterId }
 }
 
+/** Builds one pool's full status, with capacity and orphans, from a phase and a message. */
+type PoolStatusBuilder = (phase: ObservedPool['phase'], message: string) => ObservedPool
+
 /** Returns a pool's status, and the step, if any, that prepares, repairs or removes it. */
 function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<ObservedPool> {
   const { desired, view, abilities } = context
@@ -181,7 +184,7 @@ function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<Obse
   const config = toPoolConfig(desired, pool)
   const poolView = view.get(pool.uid)
 
-  const report = (phase: ObservedPool['phase'], message: string): ObservedPool => ({
+  const buildStatus = (phase: ObservedPool['phase'], message: string): ObservedPool => ({
     uid: pool.uid,
     phase,
     message,
@@ -193,45 +196,70 @@ function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<Obse
 
   // A pool of a kind that this node does not support can still be removed.
   if (!abilities.poolKinds.has(pool.kind) && pool.intent !== 'Absent') {
-    return { item, observed: report('Failed', unsupportedKindMessage(abilities, pool.kind)) }
+    return { item, observed: buildStatus('Failed', unsupportedKindMessage(abilities, pool.kind)) }
   }
 
-  if (poolView === undefined) return { item, observed: report('Pending', 'not checked yet') }
-  if (pool.intent === 'Absent') return planPoolRemoval(context, pool, poolView, report)
+  if (poolView === undefined) return { item, observed: buildStatus('Pending', 'not checked yet') }
+  if (pool.intent === 'Absent') return planPoolRemoval(context, pool, poolView, buildStatus)
 
-  if (poolView.kind === 'Listed') {
-    const { inactive, repair, warnings } = poolView.listing.state
-    if (inactive) {
-      return {
-        item,
-        observed: report('Pending', 'being activated'),
-        step: { type: 'PreparePool', item, pool: config, reason: 'it is not active' },
-      }
+  if (poolView.kind === 'Listed') return planListedPool(item, config, poolView, buildStatus)
+  return planUnlistedPool(item, config, poolView, buildStatus)
+}
+
+/**
+ * Plans a pool whose last scan succeeded. The pool gets a PreparePool step only if it is inactive,
+ * or if its driver has found a defect to repair.
+ */
+function planListedPool(
+  item: ItemKey,
+  pool: PoolConfig,
+  { listing, warning: slowScanWarning }: Extract<PoolView, { kind: 'Listed' }>,
+  buildStatus: PoolStatusBuilder,
+): StorageItemPlan<ObservedPool> {
+  const { inactive, repair: defect, warnings } = listing.state
+  if (inactive) {
+    return {
+      item,
+      observed: buildStatus('Pending', 'being activated'),
+      step: { type: 'PreparePool', item, pool, reason: 'it is not active' },
     }
-
-    const observed = report('Ready', warnings.concat(poolView.warning ?? []).join('; '))
-    if (repair === undefined) return { item, observed }
-    return { item, observed, step: { type: 'PreparePool', item, pool: config, reason: repair } }
   }
 
-  // The pool could not be listed. Try to prepare it, unless its scan is overdue (Slow) or hung
-  // (Silent), because that step would hang too.
-  const state = poolView.kind === 'Unlisted' ? poolView.state : 'New'
-  const problem = poolView.kind === 'Unlisted' ? poolView.problem : 'it was removed'
-  const reason = state === 'New' ? 'it has not been prepared yet' : problem
-  if (state === 'Slow') return { item, observed: report('Pending', reason) }
-  if (state === 'Silent') return { item, observed: report('Failed', reason) }
+  const observed = buildStatus('Ready', warnings.concat(slowScanWarning ?? []).join('; '))
+  if (defect === undefined) return { item, observed }
+  return { item, observed, step: { type: 'PreparePool', item, pool, reason: defect } }
+}
 
-  const step: Step = { type: 'PreparePool', item, pool: config, reason }
+/**
+ * Plans a pool that should exist, but whose contents could not be listed. A PreparePool step tries
+ * to create, unlock or recover the pool, unless its storage is unresponsive.
+ */
+function planUnlistedPool(
+  item: ItemKey,
+  pool: PoolConfig,
+  poolView: Exclude<PoolView, { kind: 'Listed' }>,
+  buildStatus: PoolStatusBuilder,
+): StorageItemPlan<ObservedPool> {
+  if (poolView.kind === 'Removed' || poolView.state === 'New') {
+    return {
+      item,
+      observed: buildStatus('Pending', 'being prepared'),
+      step: { type: 'PreparePool', item, pool, reason: 'it has not been prepared yet' },
+    }
+  }
+
+  // If the scan is overdue (Slow) or hung (Silent), a step would hang too.
+  const { problem, state } = poolView
+  if (state === 'Slow') return { item, observed: buildStatus('Pending', problem) }
+  if (state === 'Silent') return { item, observed: buildStatus('Failed', problem) }
+
+  const step: Step = { type: 'PreparePool', item, pool, reason: problem }
   if (state === 'Locked') {
-    return { item, observed: { ...report('Pending', reason), locked: true }, step }
+    return { item, observed: { ...buildStatus('Pending', problem), locked: true }, step }
   }
 
-  return {
-    item,
-    observed: state === 'Lost' ? report('Failed', reason) : report('Pending', 'being prepared'),
-    step,
-  }
+  // The pool is lost: an earlier scan could still list it.
+  return { item, observed: buildStatus('Failed', problem), step }
 }
 
 function unsupportedKindMessage({ missing }: StorageCapabilities, kind: string): string {
@@ -239,35 +267,35 @@ function unsupportedKindMessage({ missing }: StorageCapabilities, kind: string):
   return `this node does not support ${kind} pools${requirement ? `: ${requirement}` : ''}`
 }
 
-/**
- * Plans the removal of a pool, which must be responsive and empty first. `report` builds the pool's
- * status from a phase and a message.
- */
+/** Plans the removal of a pool, which gets its RemovePool step once it is responsive and empty. */
 function planPoolRemoval(
   { desired }: PlanContext,
   pool: DesiredPool,
   poolView: PoolView,
-  report: (phase: ObservedPool['phase'], message: string) => ObservedPool,
+  buildStatus: PoolStatusBuilder,
 ): StorageItemPlan<ObservedPool> {
   const item: ItemKey = `pool/${pool.uid}`
-  if (poolView.kind === 'Removed') return { item, observed: report('Absent', '') }
+  if (poolView.kind === 'Removed') return { item, observed: buildStatus('Absent', '') }
 
-  // The coordinator's view: the replicas and snapshots that it still lists in this pool.
-  const desiredCount = [...desired.replicas, ...desired.snapshots].filter(
-    ({ poolUid }) => poolUid === pool.uid,
-  ).length
+  // If the scan is overdue (Slow) or hung (Silent), the removal would hang too.
   if (poolView.kind === 'Unlisted' && (poolView.state === 'Slow' || poolView.state === 'Silent')) {
-    return { item, observed: report('Pending', `cannot be removed: ${poolView.problem}`) }
+    return { item, observed: buildStatus('Pending', `cannot be removed: ${poolView.problem}`) }
   }
 
-  // The node's view: what the scan found. Items that the coordinator does not list are never
-  // removed, so waiting for them would be pointless.
+  // Count the pool's volumes and snapshots twice: in the desired state, and on the node's storage.
+  const desiredItems = [...desired.replicas, ...desired.snapshots]
+  const desiredCount = desiredItems.filter(({ poolUid }) => poolUid === pool.uid).length
   const storedCount = poolView.kind === 'Listed' ? countStoredItems(poolView.listing) : 0
+
   if (storedCount > 0) {
-    const isWaiting = desiredCount > 0
-    const prefix = isWaiting ? 'waiting for' : 'still holds, outside the desired state,'
-    const message = `${prefix} ${storedCount} volume(s) and snapshot(s)`
-    return { item, observed: report(isWaiting ? 'Pending' : 'Failed', message) }
+    const contents = `${storedCount} volume(s) and snapshot(s)`
+    if (desiredCount > 0) {
+      return { item, observed: buildStatus('Pending', `waiting for ${contents}`) }
+    }
+
+    // Items outside the desired state are never removed, so waiting for them would be pointless.
+    const message = `still holds, outside the desired state, ${contents}`
+    return { item, observed: buildStatus('Failed', message) }
   }
 
   // A reinstalled node finds the pool empty, but the coordinator needs the pool's record for as
@@ -275,13 +303,13 @@ function planPoolRemoval(
   if (pool.provisioned && desiredCount > 0) {
     return {
       item,
-      observed: report('Pending', `waiting for ${desiredCount} volume(s) and snapshot(s)`),
+      observed: buildStatus('Pending', `waiting for ${desiredCount} volume(s) and snapshot(s)`),
     }
   }
 
   return {
     item,
-    observed: report('Pending', 'being removed'),
+    observed: buildStatus('Pending', 'being removed'),
     step: {
       type: 'RemovePool',
       item,
@@ -305,34 +333,33 @@ function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListin
   const isInPool = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid
   const poolReplicas = desired.replicas.filter(isInPool)
 
-  // Fast path: if the counts show that every volume is desired, the volumes are not searched.
-  const listedCount = poolReplicas.filter(({ volumeUid }) => listing.volumes.has(volumeUid)).length
-  const areAllVolumesDesired = listedCount === listing.volumes.size && listing.missing.size === 0
-  const replicaUids = new Set(
-    areAllVolumesDesired ? [] : poolReplicas.map(({ volumeUid }) => volumeUid),
-  )
-
   const snapshotUids = new Set(desired.snapshots.filter(isInPool).map(({ uid }) => uid))
+  const orphanSnapshots = describeOrphans('snapshot', listing.snapshots.values(), snapshotUids)
+  const { missing: lostVolumeUids, orphans: unmanagedContent, volumes } = listing
 
-  const describeOrphans = (
-    kind: string,
-    items: Iterable<{ uid: string; name: string }>,
-    desiredUids: Set<string>,
-  ) =>
-    [...items]
-      .filter(({ uid }) => !desiredUids.has(uid) && !uid.startsWith(SCRATCH_PREFIX))
-      .map(({ uid, name }) => `${kind} ${name} (${uid})`)
+  // Fast path: skip the search for orphaned volumes if the counts show that there are none.
+  const desiredVolumeCount = poolReplicas.filter(({ volumeUid }) => volumes.has(volumeUid)).length
+  const areAllVolumesDesired = desiredVolumeCount === volumes.size && lostVolumeUids.size === 0
+  if (areAllVolumesDesired) return [...orphanSnapshots, ...unmanagedContent]
 
-  return [
-    ...(areAllVolumesDesired
-      ? []
-      : describeOrphans('volume', listing.volumes.values(), replicaUids)),
-    ...describeOrphans('snapshot', listing.snapshots.values(), snapshotUids),
-    ...[...listing.missing]
-      .filter((uid) => !replicaUids.has(uid))
-      .map((uid) => `lost volume (${uid})`),
-    ...listing.orphans,
-  ]
+  const replicaUids = new Set(poolReplicas.map(({ volumeUid }) => volumeUid))
+  const orphanVolumes = describeOrphans('volume', volumes.values(), replicaUids)
+  const lostOrphanVolumes = [...lostVolumeUids]
+    .filter((uid) => !replicaUids.has(uid))
+    .map((uid) => `lost volume (${uid})`)
+
+  return [...orphanVolumes, ...orphanSnapshots, ...lostOrphanVolumes, ...unmanagedContent]
+}
+
+/** Returns a line like "volume db (<uid>)" for each item that is neither desired nor temporary. */
+function describeOrphans(
+  kind: string,
+  items: Iterable<{ uid: string; name: string }>,
+  desiredUids: ReadonlySet<string>,
+): string[] {
+  return [...items]
+    .filter(({ uid }) => !desiredUids.has(uid) && !uid.startsWith(SCRATCH_PREFIX))
+    .map(({ uid, name }) => `${kind} ${name} (${uid})`)
 }
 
 /** Plans the cleanup of a pool's trash, if that is due and the pool's last scan was on time. */

@@ -99,17 +99,22 @@ function isLowOnSpace({ view }: PoolRecord): boolean {
  * overdue, the last listing is kept with a warning; after `HUNG_MS`, the pool counts as hung
  * (`Silent`).
  */
-function viewOf({ overdue, view }: PoolRecord, now: number): PoolView | undefined {
-  if (!overdue || view?.kind === 'Removed') return view
+function viewOf(
+  { overdue: overdueScan, view: lastScanResult }: PoolRecord,
+  now: number,
+): PoolView | undefined {
+  if (!overdueScan || lastScanResult?.kind === 'Removed') return lastScanResult
 
-  if (now - overdue.startedAt >= HUNG_MS) {
-    const problem = `pool ${overdue.poolName} has not answered for ${HUNG_MS / 1_000} s`
+  if (now - overdueScan.startedAt >= HUNG_MS) {
+    const problem = `pool ${overdueScan.poolName} has not answered for ${HUNG_MS / 1_000} s`
     return { kind: 'Unlisted', problem, state: 'Silent' }
   }
 
   const warning = `scanning the pool takes more than ${SCAN_WAIT_MS / 1_000} s`
-  if (view?.kind === 'Listed') return { ...view, warning }
-  if (view?.state === 'Lost' || view?.state === 'Locked') return view
+  if (lastScanResult?.kind === 'Listed') return { ...lastScanResult, warning }
+
+  // There is no listing. A known cause from the last scan takes precedence over "Slow".
+  if (lastScanResult?.state === 'Lost' || lastScanResult?.state === 'Locked') return lastScanResult
   return { kind: 'Unlisted', problem: warning, state: 'Slow' }
 }
 
@@ -254,6 +259,7 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   }
 }
 
+/** The scanner's initial state for a pool. It is stale, so the first scan is due at once. */
 function newRecord(): PoolRecord {
   return {
     view: undefined,
@@ -268,6 +274,10 @@ function newRecord(): PoolRecord {
   }
 }
 
+/**
+ * Indexes the result of a pool scan by UID. Two sets outlive a scan and come from `record`: the
+ * snapshots that have ever existed (`everSeen`), and items whose step has failed (`uncertain`).
+ */
 function listingOf(inventory: PoolInventory, record: PoolRecord): MutableListing {
   return {
     state: inventory.state,

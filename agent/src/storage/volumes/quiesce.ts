@@ -39,10 +39,10 @@ export function quiesceAndSuspend(
  */
 export function suspendOrPause(
   replication: Pick<ReplicationDriver, 'suspend'> | undefined,
-  pause: Runner['pause'],
+  pauseVms: Runner['pause'],
   desired: QuiesceOptions['desired'],
 ): Pick<ReplicationDriver, 'suspend'> {
-  const suspend: ReplicationDriver['suspend'] = async (uids, leaseMs) => {
+  const suspendDrbd: ReplicationDriver['suspend'] = async (uids, leaseMs) => {
     if (replication) return replication.suspend(uids, leaseMs)
     throw new KeelsonError('FAILED_PRECONDITION', 'this agent has no DRBD support')
   }
@@ -52,29 +52,30 @@ export function suspendOrPause(
       const unreplicated = (desired()?.replicas ?? []).filter(
         (replica) => uids.includes(replica.volumeUid) && replica.drbdNodeId === undefined,
       )
-      if (unreplicated.length === 0) return suspend(uids, leaseMs)
+      if (unreplicated.length === 0) return suspendDrbd(uids, leaseMs)
 
       const replicatedUids = uids.filter(
         (uid) => !unreplicated.some((replica) => replica.volumeUid === uid),
       )
 
       // Pause first: QEMU flushes its disks when it pauses, which suspended DRBD I/O would block.
-      const pauseLease = await pause(
+      const pauseLease = await pauseVms(
         unreplicated.map(({ volume }) => volume),
         leaseMs,
       )
       if (replicatedUids.length === 0) return pauseLease
 
-      const resumeAndThrow = async (error: unknown): Promise<never> => {
+      const resumeVmsAndRethrow = async (error: unknown): Promise<never> => {
         await pauseLease.resume()
         throw error
       }
 
-      const drbdLease = await suspend(replicatedUids, leaseMs).catch(resumeAndThrow)
+      const drbdLease = await suspendDrbd(replicatedUids, leaseMs).catch(resumeVmsAndRethrow)
       return {
         async resume() {
-          const wasSuspended = await drbdLease.resume().catch(resumeAndThrow)
-          return (await pauseLease.resume()) && wasSuspended
+          const stayedSuspended = await drbdLease.resume().catch(resumeVmsAndRethrow)
+          const stayedPaused = await pauseLease.resume()
+          return stayedPaused && stayedSuspended
         },
       }
     },

@@ -99,22 +99,23 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   // Setting the clock back must not delay retries of earlier failures.
   const clock = createSteadyClock(options.clock)
   const itemStore = createObservedItemStore()
-  const filesystems = new Map<string, string>()
+  const filesystemByVolumeUid = new Map<string, string>()
   const receivedTransfers = new Set<string>()
   const planCache: ReplicaPlanCache = new WeakMap()
-  const reclaimedAt = new Map<string, number>()
+  const lastTrashCleanupAt = new Map<string, number>()
 
   let hasScannedOnce = false
   let isStopped = false
   let isScanning = false
-  // Whether the last replan used a desired state from a connected coordinator.
-  let isOfferCurrent = false
+  // Whether the desired state in the last replan came from a connected coordinator.
+  let wasDesiredStateCurrent = false
   let retryTimer: Timer | undefined
   let replanTimer: Timer | undefined
   let lowSpaceTimer: Timer | undefined
 
+  // The drivers of non-storage items query this, for example before they start or migrate a VM.
   const cluster = {
-    isCoordinatorConnected: () => isOfferCurrent && isCurrent(),
+    isCoordinatorConnected: () => wasDesiredStateCurrent && isCurrent(),
     standings: () => volumeAccessByName(options.desired(), itemStore.replicas),
     findApart: (volumes: readonly string[], node: string) =>
       findDisconnectedVolume(options.desired(), replication, volumes, node),
@@ -178,10 +179,13 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   /** Logs a finished step, stores its result for the planner, and schedules a new plan. */
   function onSettled(step: Step, outcome: StepOutcome): void {
-    if (step.type === 'Reclaim') reclaimedAt.set(step.pool.uid, clock.now())
+    if (step.type === 'Reclaim') lastTrashCleanupAt.set(step.pool.uid, clock.now())
 
     logOutcome(step, outcome)
-    if (step.type === 'MakeFilesystem' && outcome.ok) filesystems.set(step.uid, step.filesystem)
+
+    if (step.type === 'MakeFilesystem' && outcome.ok) {
+      filesystemByVolumeUid.set(step.uid, step.filesystem)
+    }
 
     if (step.type === 'Receive' && !step.snapshot && outcome.ok) {
       receivedTransfers.add(step.transfer.id)
@@ -217,11 +221,11 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
     // Non-storage items, such as networks, do not wait for the first scan of the pools.
     itemRunner.offer(desired?.items ?? [])
-    isOfferCurrent = isCurrent()
+    wasDesiredStateCurrent = isCurrent()
     if (!hasScannedOnce) return
 
     if (desired === undefined) {
-      report(undefined, 0)
+      report(/* plan */ undefined, /* appliedGeneration */ 0)
       return
     }
 
@@ -232,10 +236,10 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     if (!isStopped) options.transfers?.serve(outgoing ?? [], transferSource)
 
     const plan = planStorage(desired, scanner.view(), abilities, {
-      isUnconfirmed: !isOfferCurrent,
+      isUnconfirmed: !wasDesiredStateCurrent,
       reclaimDue: reclaimDue(desired),
       planCache,
-      filesystems,
+      filesystems: filesystemByVolumeUid,
       received: receivedTransfers,
       replication,
     })
@@ -253,7 +257,8 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     scheduleRetry()
 
     // A version (generation) of the desired state is applied once all its steps were attempted.
-    const applied = executor.untried() === 0 ? plan.generation : itemStore.appliedGeneration
+    const wereAllStepsAttempted = executor.untried() === 0
+    const applied = wereAllStepsAttempted ? plan.generation : itemStore.appliedGeneration
     report(plan, applied)
   }
 
@@ -279,7 +284,9 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       diskTasks: plan ? diskTasks.observed() : [],
       items: itemRunner.observed(),
     }
-    if (!itemStore.update(statuses)) return
+
+    const hasChanged = itemStore.update(statuses)
+    if (!hasChanged) return
 
     itemRunner.volumesChanged()
     options.onChange()
@@ -288,7 +295,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
   /** The UIDs of the pools whose trash is due for its periodic cleanup. */
   function reclaimDue(desired: DesiredState): ReadonlySet<string> {
     const isDue = (uid: string) => {
-      const lastReclaimAt = reclaimedAt.get(uid)
+      const lastReclaimAt = lastTrashCleanupAt.get(uid)
       return lastReclaimAt === undefined || clock.now() - lastReclaimAt >= RECLAIM_INTERVAL_MS
     }
 
@@ -358,7 +365,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       replanTimer?.cancel()
       lowSpaceTimer?.cancel()
 
-      const parts = [
+      const components = [
         loop,
         executor,
         recorder,
@@ -368,7 +375,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
         options.transfers,
       ]
 
-      await Promise.all(parts.map((part) => part?.stop()))
+      await Promise.all(components.map((part) => part?.stop()))
     },
   }
 }

@@ -16,20 +16,26 @@ type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
 
 /**
  * Returns the status to report for a pool, replica or snapshot: the planner's status, adjusted for
- * a running or failed step. `unrecorded` is the error, if any, that keeps the node from recording
- * newly `created` items on its disk.
+ * a running or failed step. `recordingError` is set while the node fails to record newly created
+ * items on its disk.
  */
 export function withStepStatus<T extends Reported>(
-  { item, observed, step, uncertain, created }: StorageItemPlan<T>,
-  { executor, unrecorded }: { executor: Executor; unrecorded: KeelsonError | undefined },
+  { item, observed, step, uncertain: awaitsRescan, created: newItem }: StorageItemPlan<T>,
+  {
+    executor,
+    unrecorded: recordingError,
+  }: { executor: Executor; unrecorded: KeelsonError | undefined },
   lastReported: ReadonlyMap<string, T>,
 ): T {
   const running = executor.running(item)
-  if (!(step || uncertain || created || running)) return observed
+  const isIdle = !(step || awaitsRescan || newItem || running)
+  if (isIdle) return observed
 
+  // An item key has the form "replica/<uid>".
   const uid = item.slice(item.indexOf('/') + 1)
+
   // After a failed step, the item's state is unknown until the next scan, so repeat the last one.
-  if (uncertain) return lastReported.get(uid) ?? observed
+  if (awaitsRescan) return lastReported.get(uid) ?? observed
 
   // Never report Absent while a running step may still create the item.
   if (step === undefined && running && observed.phase === 'Absent') {
@@ -49,16 +55,24 @@ export function withStepStatus<T extends Reported>(
     return { ...observed, phase: 'Pending', message: 'being set up' }
   }
 
-  if (failure === undefined) {
-    if (!created || !unrecorded) return observed
-    return { ...observed, message: `created, but not recorded: ${describeError(unrecorded)}` }
+  if (failure !== undefined) return withStepError(observed, failure.step, failure.error)
+
+  if (newItem && recordingError) {
+    return { ...observed, message: `created, but not recorded: ${describeError(recordingError)}` }
   }
 
-  // The step has failed. Report its error, but do not fail a usable item or a locked pool.
-  const message = describeError(failure.error)
+  return observed
+}
+
+/**
+ * Adds the error of a failed step to an item's status. The item becomes Failed, unless it is still
+ * usable (Ready) or is a locked encrypted pool. A conflicting DRBD port is reported too.
+ */
+function withStepError<T extends Reported>(observed: T, step: Step, error: KeelsonError): T {
+  const message = describeError(error)
   const keepsPhase = observed.phase === 'Ready' || 'locked' in observed
   const phase = keepsPhase ? observed.phase : 'Failed'
-  const port = failure.error.reason === 'port-taken' && portOf(failure.step)
+  const port = error.reason === 'port-taken' && portOf(step)
   return { ...observed, phase, message, ...(port && { takenPort: port }) }
 }
 

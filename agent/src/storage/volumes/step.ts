@@ -138,6 +138,7 @@ function lockKeysOf(step: Step): readonly string[] {
   switch (step.type) {
     case 'PreparePool':
     case 'RemovePool':
+      // These steps need no keys, because `locksOf` gives them the whole pool exclusively.
       return []
     case 'EnsureReplica': {
       const source = step.creates ? step.volume.sourceSnapshotUid : undefined

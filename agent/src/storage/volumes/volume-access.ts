@@ -19,33 +19,40 @@ export function volumeAccessByName(
 ): ReadonlyMap<string, LocalVolumeAccess> {
   const present = desired?.replicas.filter(({ intent }) => intent === 'Present') ?? []
   const access = new Map<string, LocalVolumeAccess>(
-    present.map((replica) => {
-      const status = observed.get(replica.volumeUid)
-      const isUsable = replica.replication
-        ? status?.replication?.role === 'Primary'
-        : status?.phase === 'Ready'
-
-      const peerVerdict = peerVerdictOf(replica, status)
-
-      // A replica that is still Primary after the volume was detached from this node may be stale.
-      // It already counts as Secondary, so that no VM starts on it.
-      const awaitsDemotion = isUsable && replica.replication?.primary === false
-      const isSecondary = status?.replication?.role === 'Secondary' || awaitsDemotion
-      const needsQuorum = replica.replication?.quorum === true
-      const sizeBytes = status?.sizeBytes ?? 0
-      return [replica.volume, { peerVerdict, isUsable, isSecondary, needsQuorum, sizeBytes }]
-    }),
+    present.map((replica) => [replica.volume, accessOf(replica, observed.get(replica.volumeUid))]),
   )
 
   // Mark the DRBD replicas that are being removed as unusable. A replica that was replaced while
   // this node was unreachable has stale data, but can still be Primary.
   for (const { drbdNodeId, role, volume } of desired?.replicas ?? []) {
-    if (drbdNodeId === undefined || access.has(volume)) continue
-
-    access.set(volume, { ...BEING_REMOVED, isReplaced: role === 'Diskful' })
+    const usesDrbd = drbdNodeId !== undefined
+    const isBeingRemoved = !access.has(volume)
+    if (usesDrbd && isBeingRemoved) {
+      access.set(volume, { ...BEING_REMOVED, isReplaced: role === 'Diskful' })
+    }
   }
 
   return access
+}
+
+/**
+ * Describes whether one replica can be written on this node. A DRBD replica is usable while it is
+ * Primary, and an unreplicated volume while it is Ready.
+ */
+function accessOf(replica: DesiredReplica, status: ObservedReplica | undefined): LocalVolumeAccess {
+  const drbdRole = status?.replication?.role
+  const isUsable = replica.replication ? drbdRole === 'Primary' : status?.phase === 'Ready'
+
+  // A replica that is still Primary after the volume was detached from this node may be stale.
+  // It already counts as Secondary, so that no VM starts on it.
+  const awaitsDemotion = isUsable && replica.replication?.primary === false
+  return {
+    peerVerdict: peerVerdictOf(replica, status),
+    isUsable,
+    isSecondary: drbdRole === 'Secondary' || awaitsDemotion,
+    needsQuorum: replica.replication?.quorum === true,
+    sizeBytes: status?.sizeBytes ?? 0,
+  }
 }
 
 const BEING_REMOVED: LocalVolumeAccess = {
@@ -56,8 +63,8 @@ const BEING_REMOVED: LocalVolumeAccess = {
 }
 
 /**
- * Whether a volume's DRBD peers permit its use on this node. With quorum, permission is Given or
- * Refused by the quorum state. Without, it is Given if all peers are connected, and else Unknown.
+ * Whether a volume's DRBD peers permit its use on this node. If DRBD quorum is enabled, the quorum
+ * state decides. Otherwise permission is certain only while all peers are connected.
  */
 function peerVerdictOf(
   { replication }: DesiredReplica,
@@ -65,8 +72,9 @@ function peerVerdictOf(
 ): PeerVerdict {
   if (!replication) return 'Given'
 
-  const { peers = [], quorum } = status?.replication ?? {}
-  if (replication.quorum && quorum !== undefined) return quorum ? 'Given' : 'Refused'
+  const isQuorumEnabled = replication.quorum
+  const { peers = [], quorum: hasQuorum } = status?.replication ?? {}
+  if (isQuorumEnabled && hasQuorum !== undefined) return hasQuorum ? 'Given' : 'Refused'
 
   const connectedNodes = new Set(peers.filter(isLinked).map(({ node }) => node))
   return replication.peers.every(({ node }) => connectedNodes.has(node)) ? 'Given' : 'Unknown'

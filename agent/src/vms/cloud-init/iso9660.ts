@@ -30,17 +30,12 @@ export function buildIsoImage(label: string, files: Readonly<Record<string, stri
   const image = Buffer.alloc(nextFreeSector * SECTOR_BYTES)
   const sectorAt = (number: number) => image.subarray(number * SECTOR_BYTES)
 
-  // The root directory lists itself ("\0"), its parent ("\x01") and the files. Each file has an
-  // upper-case ISO 9660 name, and its real name in a Rock Ridge "NM" entry.
+  // The root directory lists itself ("\0"), its parent ("\x01") and the files.
   const rootExtent = { ...DIRECTORY, sector: ROOT_SECTOR, sizeBytes: SECTOR_BYTES }
   const records = [
     directoryRecord('\0', rootExtent, Buffer.from(ROCK_RIDGE, 'latin1')),
     directoryRecord('\x01', rootExtent),
-    ...contents.map((file) => {
-      const extent = { ...FILE, sector: file.sector, sizeBytes: file.content.length }
-      const name = Buffer.from(`NM${String.fromCharCode(5 + file.name.length)}\x01\0${file.name}`)
-      return directoryRecord(`${file.name.toUpperCase().replaceAll('-', '_')}.;1`, extent, name)
-    }),
+    ...contents.map((file) => fileRecord(file.name, file.sector, file.content.length)),
   ]
 
   const root = Buffer.concat(records)
@@ -59,10 +54,25 @@ export function buildIsoImage(label: string, files: Readonly<Record<string, stri
   )
   sectorAt(SYSTEM_SECTORS + 1).write('\xffCD001\x01', 'latin1')
 
-  // Each path table has one entry: the root directory, whose name is a single zero byte.
-  sectorAt(PATHS_SECTOR).set([1, 0, ROOT_SECTOR, 0, 0, 0, 1, 0])
-  sectorAt(PATHS_SECTOR + 1).set([1, 0, 0, 0, 0, ROOT_SECTOR, 0, 1])
+  // The two path tables have one entry each, the root directory. Its fields are: name length,
+  // attribute length, sector (4 bytes) and parent directory number (2 bytes).
+  const littleEndianPathTable = [1, 0, ROOT_SECTOR, 0, 0, 0, 1, 0]
+  const bigEndianPathTable = [1, 0, 0, 0, 0, ROOT_SECTOR, 0, 1]
+  sectorAt(PATHS_SECTOR).set(littleEndianPathTable)
+  sectorAt(PATHS_SECTOR + 1).set(bigEndianPathTable)
   return image
+}
+
+/**
+ * Encodes a file's directory record. A name such as "user-data" becomes the ISO 9660 name
+ * "USER_DATA.;1", and the real name is kept in a Rock Ridge "NM" entry.
+ */
+function fileRecord(name: string, sector: number, sizeBytes: number): Buffer {
+  const isoName = `${name.toUpperCase().replaceAll('-', '_')}.;1`
+
+  // The entry has a 5-byte header: "NM", the entry's length, version 1 and no flags.
+  const nameEntry = Buffer.from(`NM${String.fromCharCode(5 + name.length)}\x01\0${name}`)
+  return directoryRecord(isoName, { ...FILE, sector, sizeBytes }, nameEntry)
 }
 
 /** Fills `sector` with the primary volume descriptor. The byte offsets are fixed by ISO 9660. */
@@ -79,14 +89,18 @@ function writePrimaryDescriptor(
   writeBothEndian16(sector, 124, 1) // sequence number of this volume
   writeBothEndian16(sector, 128, SECTOR_BYTES)
   writeBothEndian32(sector, 132, 10) // size of a path table in bytes
-  sector.writeUInt32LE(PATHS_SECTOR, 140)
-  sector.writeUInt32BE(PATHS_SECTOR + 1, 148)
+  sector.writeUInt32LE(PATHS_SECTOR, 140) // location of the little-endian path table
+  sector.writeUInt32BE(PATHS_SECTOR + 1, 148) // location of the big-endian path table
   rootRecord.copy(sector, 156)
   sector[156] = rootRecord.length // the record's own length field
   sector.fill(' ', 190, 813) // unused identifiers, such as the publisher
 
-  // Four unspecified timestamps.
-  for (let time = 0; time < 4; time++) sector.fill('0', 813 + 17 * time, 829 + 17 * time)
+  // Four timestamps of 17 bytes each. Sixteen "0" digits mean "not specified".
+  for (let index = 0; index < 4; index++) {
+    const offset = 813 + 17 * index
+    sector.fill('0', offset, offset + 16)
+  }
+
   sector[881] = 1 // file structure version
 }
 
@@ -110,10 +124,11 @@ function directoryRecord(
   const headerBytes = padToEven(33 + identifier.length)
 
   const posixAttributes = Buffer.alloc(36)
-  posixAttributes.write('PX\x24\x01')
+  posixAttributes.write('PX\x24\x01') // signature, length (36) and version
   writeBothEndian32(posixAttributes, 4, extent.mode)
   writeBothEndian32(posixAttributes, 12, 1) // link count
 
+  // The byte offsets are fixed by ISO 9660.
   const record = Buffer.alloc(padToEven(headerBytes + rockRidge.length + posixAttributes.length))
   record[0] = record.length
   writeBothEndian32(record, 2, extent.sector)

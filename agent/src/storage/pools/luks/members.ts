@@ -60,17 +60,18 @@ export async function addMember(
   const { runner } = context
   const header = await readHeader(runner, disk)
 
-  // A LUKS header belongs to this pool if its label is the pool's UID. The record names a disk as
-  // `formatting` from just before its format until it has become a member.
+  // Keelson labels each LUKS header with the UID of its pool.
   const existingUuid = header?.label === pool.uid ? header.uuid : undefined
-  const wasFormatInterrupted =
-    existingUuid !== undefined && existingUuid === record.formatting?.uuid
-
+  const hasPoolHeader = existingUuid !== undefined
   const member: LuksMember = { disk, uuid: existingUuid ?? randomUUID() }
 
-  // Never reformat a disk that has a finished header of this pool, because it may hold data. Such a
-  // disk is a member that was absent when a lost record was rebuilt from the disks' headers.
-  if (existingUuid === undefined || wasFormatInterrupted) {
+  // `record.formatting` is saved before a format, and cleared at the end of this function.
+  const wasFormatInterrupted = hasPoolHeader && existingUuid === record.formatting?.uuid
+
+  // A completely formatted disk of this pool may hold data, so it is never formatted again. Such a
+  // disk can be missing from the record if it was unplugged while a lost record was rebuilt.
+  const needsFormat = !hasPoolHeader || wasFormatInterrupted
+  if (needsFormat) {
     await closeDisk(runner, member.uuid)
 
     // The pool's `wipe` option covers only the disks that the pool was created with.

@@ -26,7 +26,7 @@ const RANGE_KINDS: Readonly<Record<string, 'Data' | 'Zero'>> = {
 }
 
 /** A thin pool has at most one metadata snapshot. */
-const reservations = createKeyedQueue(Number.POSITIVE_INFINITY)
+const scanQueue = createKeyedQueue(Number.POSITIVE_INFINITY)
 
 /**
  * Reports to `onRange` the byte ranges of a thin snapshot that differ from the snapshot `baseUid`,
@@ -62,7 +62,7 @@ export async function scanSnapshot(
 
   // Device mapper names an LV `<group>-<lv>`, and doubles the hyphens within each part.
   const mapperName = [group.name, thinPool.name].map((name) => name.replaceAll('-', '--')).join('-')
-  const file = baseUid === undefined ? 'thin_dump' : 'thin_delta'
+  const tool = baseUid === undefined ? 'thin_dump' : 'thin_delta'
   const id = await readThinId(uid)
   const selection =
     baseUid === undefined ? ['--dev-id', id] : ['--snap1', await readThinId(baseUid), '--snap2', id]
@@ -70,9 +70,9 @@ export async function scanSnapshot(
   const args = ['--metadata-snap', ...selection, `/dev/mapper/${mapperName}_tmeta`]
 
   // A thin pool allows only one metadata snapshot at a time, so its scans are queued.
-  await reservations.run(mapperName, () =>
+  await scanQueue.run(mapperName, () =>
     withMetadataSnapshot(context, mapperName, () =>
-      parseThinRanges(streamLines({ file, args, signal }), onRange),
+      parseThinRanges(streamLines({ file: tool, args, signal }), onRange),
     ),
   )
 
@@ -150,8 +150,8 @@ export async function parseThinRanges(
     const startBlock = Number(/ (?:begin|origin_begin|origin_block)="(\d+)"/.exec(line)?.[1])
     const blockCount = element === 'single_mapping' ? 1 : Number(/ length="(\d+)"/.exec(line)?.[1])
 
-    // The sum is NaN if any of the three attributes was missing.
-    if (Number.isNaN(startBlock + blockCount + blockBytes)) {
+    const isAnyAttributeMissing = Number.isNaN(startBlock + blockCount + blockBytes)
+    if (isAnyAttributeMissing) {
       throw new KeelsonError('INTERNAL', `unexpected thin pool mapping: ${line}`)
     }
 

@@ -51,17 +51,19 @@ export function readContents(pool: PoolConfig, group: VolumeGroup): LvmPoolConte
   for (const volume of group.volumes.filter(isInPool)) {
     // An LV is managed only if its tags (`marks`) name this pool. Its name then gives its role.
     const marks = parseLvmTags(volume.tags)
-    const item = marks.pool === pool.uid ? parseItemName(volume.name) : undefined
-    if (item === undefined) orphans.push(volume.name)
-    else if (item.role === 'trash') trash.push({ ...item, volume })
-    else if (item.role === 'unfinished') unfinished.push(volume)
-    else items[item.role].push({ uid: item.uid, marks, volume })
+    const parsedName = marks.pool === pool.uid ? parseItemName(volume.name) : undefined
+    if (parsedName === undefined) orphans.push(volume.name)
+    else if (parsedName.role === 'trash') trash.push({ ...parsedName, volume })
+    else if (parsedName.role === 'unfinished') unfinished.push(volume)
+    else items[parsedName.role].push({ uid: parsedName.uid, marks, volume })
   }
 
+  // A thick pool's ownership tags are on the volume group, and a thin pool's on its thin pool LV.
+  const ownershipTags = thinPoolName === undefined ? group.tags : thinPool?.tags
   return {
     group,
     thinPool,
-    marks: parseLvmTags((thinPoolName === undefined ? group.tags : thinPool?.tags) ?? []),
+    marks: parseLvmTags(ownershipTags ?? []),
     volumes: items.volume,
     snapshots: items.snap,
     trash,

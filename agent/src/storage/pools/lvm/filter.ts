@@ -19,12 +19,12 @@ export interface HostFilter {
   readonly volumeLoops?: readonly string[]
 }
 
-/** Parses the filter settings in the output of `lvmconfig --type full`. */
-export function parseHostFilter(text: string, canReplicate: boolean): HostFilter {
+/** Parses the filter settings from the `name=value` lines that `lvmconfig --type full` prints. */
+export function parseHostFilter(text: string, isDrbdLoaded: boolean): HostFilter {
   const settings = new Map(
     text.split('\n').map((line) => {
-      const end = line.indexOf('=')
-      return [line.slice(0, end), line.slice(end + 1)] as const
+      const separator = line.indexOf('=')
+      return [line.slice(0, separator), line.slice(separator + 1)] as const
     }),
   )
 
@@ -32,7 +32,7 @@ export function parseHostFilter(text: string, canReplicate: boolean): HostFilter
     globalFilter: patternsOf(settings.get('global_filter')),
     filter: patternsOf(settings.get('filter')),
     usesDevicesFile: settings.get('use_devicesfile') === '1',
-    canReplicate,
+    canReplicate: isDrbdLoaded,
   }
 }
 

@@ -23,19 +23,25 @@ export type ItemName =
   | { readonly role: 'trash'; readonly removedAt: number; readonly takenBytes: number }
   | { readonly role: 'unfinished' }
 
-const PLAIN = /^(volume|snap)\.([a-z0-9-]+)$/
+const VOLUME_OR_SNAPSHOT = /^(volume|snap)\.([a-z0-9-]+)$/
 const TRASH = /^trash\.(\d+)\.(\d+)\.(volume|snap)\.[a-z0-9-]+$/
 const UNFINISHED = /^(new\.(volume|snap)|cow|zero)\.[a-z0-9-]+$/
 const KIB = 1024
 
-/** Parses an LV name; undefined for a name that Keelson does not use. */
+/**
+ * Derives an LV's role from its name. Returns undefined for a name that Keelson does not use.
+ *
+ * - `volume.<uid>` or `snap.<uid>`: a volume or snapshot.
+ * - `trash.<removal time>.<allocated KiB>.<former name>`: a deleted volume or snapshot.
+ * - `new.…`, `cow.…` or `zero.…`: a temporary LV of an unfinished operation.
+ */
 export function parseItemName(name: string): ItemName | undefined {
-  const [, role, uid] = PLAIN.exec(name) ?? []
+  const [, role, uid] = VOLUME_OR_SNAPSHOT.exec(name) ?? []
   if (role !== undefined && uid !== undefined) return { role: role as ItemKind, uid }
 
-  const [, removedAt, takenKib] = TRASH.exec(name) ?? []
+  const [, removedAt, allocatedKib] = TRASH.exec(name) ?? []
   if (removedAt !== undefined) {
-    return { role: 'trash', removedAt: Number(removedAt), takenBytes: Number(takenKib) * KIB }
+    return { role: 'trash', removedAt: Number(removedAt), takenBytes: Number(allocatedKib) * KIB }
   }
 
   return UNFINISHED.test(name) ? { role: 'unfinished' } : undefined

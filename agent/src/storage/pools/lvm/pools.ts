@@ -56,7 +56,9 @@ export async function preparePool(
 
   checkPoolTags(pool, contents)
 
-  if (contents.thinPool !== undefined && contents.thinPool.dataShare === undefined) {
+  const { thinPool } = contents
+  const isThinPoolUsageUnknown = thinPool !== undefined && thinPool.dataShare === undefined
+  if (isThinPoolUsageUnknown) {
     // Only an active thin pool reports its usage.
     const path = `${location.group}/${location.thinPool}`
     const command = ['lvchange', '--activate', 'y', '--ignoreactivationskip', path]
@@ -67,7 +69,9 @@ export async function preparePool(
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
 
   context.step('pool recorded')
-  if (await enableZeroing(context, contents, options)) contents = await openPool(context, pool)
+
+  const hasZeroingChanged = await enableZeroing(context, contents, options)
+  if (hasZeroingChanged) contents = await openPool(context, pool)
 
   await disableAutoactivation(context, contents, options)
 
@@ -89,7 +93,7 @@ export async function listPool(
   options.signal?.throwIfAborted()
   const contents = await openPool(context, pool)
   const presentUids = new Set(contents.volumes.map((volume) => volume.uid))
-  const [hostFilter, repair, records, volumes] = await Promise.all([
+  const [hostFilter, repair, recordedVolumeUids, volumes] = await Promise.all([
     context.hostFilter(),
     describeZeroingRepair(contents) ??
       describeAutoactivationRepair(contents) ??
@@ -102,7 +106,7 @@ export async function listPool(
     state: { ...describePool(pool, contents, hostFilter), ...(repair && { repair }) },
     volumes,
     snapshots: contents.snapshots.map((item) => describeSnapshot(contents, item)),
-    missingVolumes: records.filter((uid) => !presentUids.has(uid)),
+    missingVolumes: recordedVolumeUids.filter((uid) => !presentUids.has(uid)),
     orphans: contents.orphans,
   }
 }
@@ -130,8 +134,8 @@ export async function removePool(
 
   checkPoolTags(pool, contents)
 
-  const records = await listRecords(context, pool)
-  const uids = new Set([...contents.volumes.map((volume) => volume.uid), ...records])
+  const recordedVolumeUids = await listRecords(context, pool)
+  const uids = new Set([...contents.volumes.map((volume) => volume.uid), ...recordedVolumeUids])
   checkPoolEmpty(pool, uids.size, contents.snapshots.length)
   await emptyTrash(context, pool, ALL_TRASH_CUTOFF, options.signal)
 
@@ -166,7 +170,8 @@ async function releaseLocation(
 ): Promise<void> {
   const wasCreatedForPool = parseLvmTags(group.tags).made === pool.uid
   if (thinPool === undefined) {
-    // An empty group that Keelson created keeps its tags, so that `finishRemoval` deletes it.
+    // A thick pool's tags are on the volume group. An empty group that Keelson created keeps them,
+    // so that the next step, `finishRemoval`, recognizes the group and deletes it.
     const willBeDeleted = wasCreatedForPool && group.volumes.length === 0
     const untagArgs = willBeDeleted ? [] : deleteTagArgs(group.tags)
     if (untagArgs.length > 0) {
@@ -198,14 +203,19 @@ async function finishRemoval(
   contents: LvmPoolContents | undefined,
 ): Promise<void> {
   const group = contents?.group
-  const groupTags = parseLvmTags(group?.tags ?? [])
-  if (group !== undefined && groupTags.made === pool.uid) {
-    // Another (thick) pool may have adopted the group, and still needs its own tags. Then only the
-    // `made` tag is removed: `slice(1)` leaves out the plain `keelson` tag, which comes first.
-    const isShared = groupTags.pool !== undefined && groupTags.pool !== pool.uid
-    const tagsToDelete = isShared ? tagsOf({ made: groupTags.made }).slice(1) : group.tags
-    if (group.volumes.length === 0 && !isShared) await removeVolumeGroup(context, pool, group)
-    else await context.change(group.name, ['vgchange', ...deleteTagArgs(tagsToDelete), group.name])
+  const { made: createdForPoolUid, pool: ownerPoolUid } = parseLvmTags(group?.tags ?? [])
+
+  if (group !== undefined && createdForPoolUid === pool.uid) {
+    const isAdoptedByOtherPool = ownerPoolUid !== undefined && ownerPoolUid !== pool.uid
+    if (isAdoptedByOtherPool) {
+      // The other pool still needs all tags except `made`, including the plain `keelson` tag.
+      const [_plainKeelsonTag, ...madeTags] = tagsOf({ made: createdForPoolUid })
+      await context.change(group.name, ['vgchange', ...deleteTagArgs(madeTags), group.name])
+    } else if (group.volumes.length > 0) {
+      await context.change(group.name, ['vgchange', ...deleteTagArgs(group.tags), group.name])
+    } else {
+      await removeVolumeGroup(context, pool, group)
+    }
   }
 
   await releasePendingDisks(context, pool)

@@ -26,24 +26,10 @@ export async function preparePoolLocation(
 ): Promise<void> {
   const location = requirePoolLocation(pool)
   const hasDisks = (pool.disks ?? []).length > 0
-
-  // The `made` tag names the pool that Keelson created a group for, here in an interrupted attempt.
-  const wasCreatedForPool =
-    existing !== undefined && parseLvmTags(existing.group.tags).made === pool.uid
-  if (hasDisks && existing !== undefined && !wasCreatedForPool) {
-    throw new KeelsonError('FAILED_PRECONDITION', `volume group ${location.group} already exists`, {
-      details: ['omit the disks to adopt it, or choose another volume group name'],
-    })
-  }
-
-  if (!hasDisks && existing === undefined) {
-    throw new KeelsonError('FAILED_PRECONDITION', `there is no volume group ${location.group}`, {
-      details: ['specify disks to create it on, or name an existing volume group'],
-    })
-  }
+  checkCanCreateOrAdopt(pool, location.group, existing, { hasDisks })
 
   if (location.thinPool === undefined) {
-    // A thick pool's ownership tags go on the volume group.
+    // A thick pool's ownership tags go on the volume group. `made` marks a group as not adopted.
     const tags = { ...poolTags(pool), made: hasDisks ? pool.uid : undefined }
     if (existing === undefined) return createVolumeGroup(context, pool, tags, options)
 
@@ -56,7 +42,7 @@ export async function preparePoolLocation(
     }
 
     if (existing?.thinPool === undefined) {
-      await createThinPool(context, pool, hasDisks, options)
+      await createThinPool(context, pool, /* mayCreate */ hasDisks, options)
     } else {
       const command = ['lvchange', ...addTagArgs(poolTags(pool)), pool.path]
       await context.change(location.group, command, options)
@@ -64,6 +50,33 @@ export async function preparePoolLocation(
   }
 
   context.step('pool marked')
+}
+
+/**
+ * Throws FAILED_PRECONDITION if a new pool's spec does not fit the node. A spec with disks creates
+ * its volume group, so the name must be free. A spec without disks needs a group to adopt.
+ */
+function checkCanCreateOrAdopt(
+  pool: PoolConfig,
+  groupName: string,
+  existing: LvmPoolContents | undefined,
+  { hasDisks }: { readonly hasDisks: boolean },
+): void {
+  if (existing === undefined) {
+    if (hasDisks) return
+
+    throw new KeelsonError('FAILED_PRECONDITION', `there is no volume group ${groupName}`, {
+      details: ['specify disks to create it on, or name an existing volume group'],
+    })
+  }
+
+  const { made: createdForPoolUid } = parseLvmTags(existing.group.tags)
+  const isFromInterruptedAttempt = createdForPoolUid === pool.uid
+  if (hasDisks && !isFromInterruptedAttempt) {
+    throw new KeelsonError('FAILED_PRECONDITION', `volume group ${groupName} already exists`, {
+      details: ['omit the disks to adopt it, or choose another volume group name'],
+    })
+  }
 }
 
 /**

@@ -63,15 +63,18 @@ export function describePool(
 
   // `metadataShare` is the used fraction. Unknown usage, as in an inactive pool, counts as full.
   const metadataFree = Math.floor(metadataBytes * (1 - (thinPool?.metadataShare ?? 1)))
+  const exposesOldData = thinPool && !thinPool.zeroes
+  const needsActivation = thinPool && !thinPool.isActive && thinPool.dataShare === undefined
+
   return {
     totalBytes: thinPool?.sizeBytes ?? group.sizeBytes,
     freeBytes: freeBytes(contents),
     trashBytes: trashBytes(contents),
-    filesystem: '',
+    filesystem: '', // LVs are not stored on a file system.
     supportsReflink: pool.kind === 'LVM_THIN',
     ...(thinPool && { metadata: { totalBytes: metadataBytes, freeBytes: metadataFree } }),
-    ...(thinPool && !thinPool.zeroes && { unzeroed: true }),
-    ...(thinPool && !thinPool.isActive && thinPool.dataShare === undefined && { inactive: true }),
+    ...(exposesOldData && { unzeroed: true }),
+    ...(needsActivation && { inactive: true }),
     warnings: [
       ...groupWarnings(group),
       ...(thinPool ? thinPoolWarnings(group, thinPool) : []),

@@ -66,8 +66,8 @@ export async function createSnapshot(
   const name = snapshotName(snapshot.uid)
   if (isThin) {
     const thinSnapshot = { name, marks, isActive: false }
-    const request = { what: `snapshot ${snapshot.name}`, neededBytes: 0 }
-    await withSpace(context, pool, contents, request, () =>
+    const spaceRequest = { what: `snapshot ${snapshot.name}`, neededBytes: 0 }
+    await withSpace(context, pool, contents, spaceRequest, () =>
       createThinSnapshot(context, contents, source.volume, thinSnapshot, options),
     )
   } else {
@@ -86,6 +86,7 @@ export function describeSnapshot(
   return {
     uid: item.uid,
     name: item.marks.name ?? item.uid,
+    // The `of` tag names the volume that the snapshot was taken of.
     volumeUid: item.marks.of ?? '',
     sizeBytes: requestedSizeOf(group, item),
     allocatedBytes: allocatedBytesOf(item),
@@ -103,22 +104,16 @@ async function copyVolume(
   snapshot: { readonly uid: string; readonly marks: LvmTags },
   options: CallOptions,
 ): Promise<void> {
-  const { name: group, extentBytes } = contents.group
+  const group = contents.group.name
   const deviceBytes = volume.sizeBytes
   const cowName = cowSnapshotName(snapshot.uid)
-
-  // The COW area holds the old content of blocks that are overwritten during the copy. It gets the
-  // space that the copy leaves, between a minimum and enough for overwriting the whole volume.
-  const maxCowBytes = alignUp(deviceBytes * (1 + COW_OVERHEAD), extentBytes) + extentBytes
-  const minCowBytes = Math.min(maxCowBytes, alignUp(deviceBytes * MIN_COW_FRACTION, extentBytes))
-  const availableBytes = freeBytes(contents) + trashBytes(contents) - deviceBytes
-  const cowBytes = Math.max(minCowBytes, Math.min(maxCowBytes, availableBytes))
-  const request = {
+  const cowBytes = chooseCowBytes(contents, deviceBytes)
+  const spaceRequest = {
     what: `snapshot ${snapshot.marks.name}`,
     neededBytes: deviceBytes + cowBytes,
   }
 
-  await withSpace(context, pool, contents, request, () =>
+  await withSpace(context, pool, contents, spaceRequest, () =>
     withTemporaryVolume(context, pool, contents, cowName, async () => {
       if (!volume.isActive) await activateVolume(context, group, volume.name)
 
@@ -133,7 +128,7 @@ async function copyVolume(
 
       const copy = { ...snapshot, name: snapshotName(snapshot.uid), deviceBytes, isActive: false }
 
-      const fill = async (path: string) => {
+      const copyFromCowSnapshot = async (path: string) => {
         try {
           await copyDevice(context, devicePath(group, cowName), path, deviceBytes, options)
         } finally {
@@ -144,10 +139,25 @@ async function copyVolume(
         }
       }
 
-      await createFilledVolume(context, pool, contents, copy, fill, options)
+      await createFilledVolume(context, pool, contents, copy, copyFromCowSnapshot, options)
     }),
   )
+
+  // The copy is complete, so the COW snapshot is no longer needed.
   await destroyLogicalVolumes(context, pool, group, [{ name: cowName, isActive: true }])
+}
+
+/**
+ * Sizes the copy-on-write (COW) area that holds the old data of blocks overwritten while a volume
+ * of `deviceBytes` is copied. The area gets the pool space that the copy leaves, but at least a
+ * minimum, and at most enough for overwriting the whole volume.
+ */
+function chooseCowBytes(contents: LvmPoolContents, deviceBytes: number): number {
+  const { extentBytes } = contents.group
+  const maxCowBytes = alignUp(deviceBytes * (1 + COW_OVERHEAD), extentBytes) + extentBytes
+  const minCowBytes = Math.min(maxCowBytes, alignUp(deviceBytes * MIN_COW_FRACTION, extentBytes))
+  const availableBytes = freeBytes(contents) + trashBytes(contents) - deviceBytes
+  return Math.max(minCowBytes, Math.min(maxCowBytes, availableBytes))
 }
 
 /**

@@ -11,7 +11,7 @@ import type { ZfsContext } from './context.ts'
 import { openPool } from './open-pool.ts'
 
 /** Object 1 holds a volume's data. */
-const DATA_RECORD = /^(WRITE\w*|FREE) object = 1 /
+const DATA_OBJECT_RECORD = /^(WRITE\w*|FREE) object = 1 /
 
 /**
  * Reports to `onRange` the byte ranges of a snapshot that differ from the snapshot `baseUid`, or
@@ -58,9 +58,12 @@ export async function parseSendRecords(
   for await (const line of lines) {
     const summary = /Total DRR_(?:WRITE\w*|FREE) records = (\d+)/.exec(line)
     if (summary) summaryCount = (summaryCount ?? 0) + Number(summary[1])
-    if (/^(WRITE\w*|FREE) object = \d+ /.test(line)) parsedCount++
 
-    const type = DATA_RECORD.exec(line)?.[1]
+    // The totals cover every ZFS object in the stream, but only one object holds the zvol's data.
+    const isRecordOfAnyObject = /^(WRITE\w*|FREE) object = \d+ /.test(line)
+    if (isRecordOfAnyObject) parsedCount++
+
+    const type = DATA_OBJECT_RECORD.exec(line)?.[1]
     if (type === undefined) continue
 
     const range = / offset = (\d+) (?:logical_size|length) = (-1|\d+)\b/.exec(line)

@@ -60,10 +60,13 @@ export function classifyDatasets(
   const husks: Dataset[] = []
   const unmanaged: string[] = []
 
-  const classify = (dataset: Dataset) => {
-    // Report only the topmost unmanaged dataset, not its children and snapshots.
-    if (unmanaged.some((name) => isInside(dataset.name, name))) return
+  for (const dataset of datasets) {
+    if (dataset === base) continue
 
+    // Report only the topmost unmanaged dataset, not its children and snapshots.
+    if (unmanaged.some((name) => isInside(dataset.name, name))) continue
+
+    // A dataset is named "<base>/<volume>" or "<base>/<volume>@<snapshot>".
     const [volumeName = '', snapshotName] = dataset.name.slice(baseName.length + 1).split('@')
     const isSnapshot = snapshotName !== undefined
     const parsed = isSnapshot ? parseSnapshotName(snapshotName) : parseVolumeName(volumeName)
@@ -81,10 +84,7 @@ export function classifyDatasets(
     else volumes.push({ uid: parsed.uid, dataset })
   }
 
-  for (const dataset of datasets) {
-    if (dataset !== base) classify(dataset)
-  }
-
+  // Orphans are named relative to the pool's path.
   const orphans = unmanaged.map((name) => name.slice(pool.path.length + 1)).sort()
   return { base, volumes, snapshots, trash, husks, orphans, datasets }
 }

@@ -17,6 +17,8 @@ export async function readPoolState(
   contents: ZfsPoolContents,
 ): Promise<PoolState> {
   const zpool = await readZpool(context, zpoolOf(pool.path))
+
+  // Disks in the spec that the zpool lacks are reported as a repair for `preparePool` to make.
   const repair = zpool && describeAddedDisks(await findDisksToAdd(context, pool, zpool))
   const freeBytes = contents.base.availableBytes
   return {
@@ -25,6 +27,7 @@ export async function readPoolState(
     trashBytes: trashBytes(contents),
     filesystem: 'zfs',
     supportsReflink: true,
+    // Pools with the same value here draw on the same free space.
     sharedSpace: `zpool ${zpoolOf(pool.path)}`,
     ...(repair && { repair }),
     warnings: zpool === undefined ? [] : zpoolWarnings(zpool.facts, zpool.status),

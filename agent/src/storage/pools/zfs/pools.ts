@@ -83,7 +83,8 @@ async function ensureImported(
   { signal }: CallOptions,
 ): Promise<void> {
   const zpool = zpoolOf(pool.path)
-  if ((await readKernelState(zpool)) !== undefined) return
+  const isImported = (await readKernelState(zpool)) !== undefined
+  if (isImported) return
 
   // Prefer the recorded GUID to the name, which another zpool may share.
   const guid = (await readZpoolRecord(context, pool))?.guid
@@ -102,8 +103,11 @@ async function importIfRecorded(
   pool: PoolConfig,
   options: CallOptions,
 ): Promise<void> {
-  if ((await readKernelState(zpoolOf(pool.path))) !== undefined) return
-  if ((await readZpoolRecord(context, pool))?.guid === undefined) return
+  const isImported = (await readKernelState(zpoolOf(pool.path))) !== undefined
+  if (isImported) return
+
+  const recordedGuid = (await readZpoolRecord(context, pool))?.guid
+  if (recordedGuid === undefined) return
 
   await ensureImported(context, pool, options)
 }
@@ -120,7 +124,8 @@ async function createPool(
 ): Promise<void> {
   const zpool = zpoolOf(pool.path)
   const disks = pool.disks ?? []
-  if ((await readKernelState(zpool)) === undefined) {
+  const isImported = (await readKernelState(zpool)) !== undefined
+  if (!isImported) {
     if (disks.length === 0) {
       throw new KeelsonError('FAILED_PRECONDITION', `there is no zpool ${zpool} on this node`, {
         details: ['specify disks to create it on, or name an existing zpool'],
@@ -130,28 +135,30 @@ async function createPool(
     await createZpool(context, pool, disks, options)
   }
 
-  const [root, parent, base] = await readPathDatasets(context, pool)
-  const wasCreatedForPool = root?.marks.madeFor === pool.uid
+  // For the path "tank/vms", these are "tank", "tank/vms" and "tank/vms/keelson". A dataset's
+  // `marks` are the ZFS user properties that Keelson has set on it.
+  const [zpoolRoot, pathDataset, baseDataset] = await readPathDatasets(context, pool)
+  const wasCreatedForPool = zpoolRoot?.marks.madeFor === pool.uid
   if (disks.length > 0 && !wasCreatedForPool) {
     throw new KeelsonError('FAILED_PRECONDITION', `zpool ${zpool} already exists`, {
       details: ['omit the disks to adopt it, or choose another zpool name'],
     })
   }
 
-  if (parent?.marks.pool !== undefined) {
+  if (pathDataset?.marks.pool !== undefined) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `${pool.path} lies inside pool ${parent.marks.pool}`,
+      `${pool.path} lies inside pool ${pathDataset.marks.pool}`,
     )
   }
 
-  if (parent === undefined && !wasCreatedForPool) {
+  if (pathDataset === undefined && !wasCreatedForPool) {
     throw new KeelsonError('FAILED_PRECONDITION', `there is no dataset ${pool.path}`, {
       details: [`create it with: zfs create ${pool.path}`],
     })
   }
 
-  await createBaseDataset(context, pool, base, options)
+  await createBaseDataset(context, pool, baseDataset, options)
 }
 
 /**
@@ -264,11 +271,11 @@ function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
   const hasUnmanagedSnapshot = (name: string) =>
     contents.orphans.some((orphan) => `${pool.path}/${orphan}`.startsWith(`${name}@`))
 
-  const open = remaining.filter((dataset) => !hasUnmanagedSnapshot(dataset.name))
-  if (open.length === 0) return
+  const blockingDatasets = remaining.filter((dataset) => !hasUnmanagedSnapshot(dataset.name))
+  if (blockingDatasets.length === 0) return
   throw new KeelsonError('FAILED_PRECONDITION', `removed volumes of pool ${pool.name} are in use`, {
     reason: 'in-use',
-    details: open.map((dataset) => `${dataset.name} is open or has clones elsewhere`),
+    details: blockingDatasets.map((dataset) => `${dataset.name} is open or has clones elsewhere`),
   })
 }
 
@@ -287,9 +294,9 @@ async function tearDownPool(
   }
 
   // Destroy the whole zpool if Keelson created it for this pool and it holds nothing else.
-  const [root] = await readPathDatasets(context, pool)
-  if (root?.marks.madeFor === pool.uid) {
-    const zpoolDatasets = await context.listTree(root.name)
+  const [zpoolRoot] = await readPathDatasets(context, pool)
+  if (zpoolRoot?.marks.madeFor === pool.uid) {
+    const zpoolDatasets = await context.listTree(zpoolRoot.name)
     const isBaseOrAncestor = (name: string) =>
       name === base.name || base.name.startsWith(`${name}/`)
     if (zpoolDatasets.every((dataset) => isBaseOrAncestor(dataset.name))) {

@@ -71,7 +71,7 @@ async function emptyTrashOnce(
   const destroyedSnapshots = new Set<Dataset>()
   let removedCount = 0
   let freedBytes = 0
-  let again = false
+  let hasPromotedClone = false
 
   const countRemoved = (dataset: Dataset) => {
     removedCount++
@@ -104,10 +104,10 @@ async function emptyTrashOnce(
 
     const outcome = await reclaimVolume(context, contents, dataset, remainingSnapshots, isHusk)
     if (outcome !== 'kept' && !isHusk) countRemoved(dataset)
-    if (outcome === 'promoted') again = true
+    if (outcome === 'promoted') hasPromotedClone = true
   }
 
-  return { removedCount, freedBytes, again }
+  return { removedCount, freedBytes, again: hasPromotedClone }
 }
 
 /**
@@ -126,12 +126,12 @@ async function reclaimVolume(
   snapshots: readonly Dataset[],
   isHusk: boolean,
 ): Promise<'destroyed' | 'promoted' | 'emptied' | 'kept'> {
-  const latest = snapshots.at(-1)
-  if (latest === undefined) {
+  const latestSnapshot = snapshots.at(-1)
+  if (latestSnapshot === undefined) {
     return (await destroyDataset(context, dataset.name)) ? 'destroyed' : 'kept'
   }
 
-  const [clone] = findSnapshotClones(contents, latest.name)
+  const [clone] = findSnapshotClones(contents, latestSnapshot.name)
   if (clone !== undefined && (await tryZfs(context, ['promote', clone.name]))) {
     context.step('clone promoted')
 
@@ -144,7 +144,7 @@ async function reclaimVolume(
   // Drop the volume's reservation, its device, and all data written since the latest snapshot.
   const releaseArgs = ['set', 'refreservation=none', 'volmode=none', dataset.name]
   if (!(await tryZfs(context, releaseArgs))) return 'kept'
-  if (!(await tryZfs(context, ['rollback', latest.name]))) return 'kept'
+  if (!(await tryZfs(context, ['rollback', latestSnapshot.name]))) return 'kept'
 
   const uid = dataset.marks.volume ?? ''
   const base = contents.base.name

@@ -90,33 +90,34 @@ async function adjustVolume(
   volume: VolumeConfig,
   { signal }: CallOptions,
 ): Promise<boolean> {
-  const changes: string[] = []
-  const sizeBytes = Math.max(deviceBytes(volume.sizeBytes), dataset.volumeBytes)
-  const grows = sizeBytes > dataset.volumeBytes
-  if (grows) changes.push(`volsize=${sizeBytes}`)
+  const propertyChanges: string[] = []
+  const zvolBytes = Math.max(deviceBytes(volume.sizeBytes), dataset.volumeBytes)
+  const grows = zvolBytes > dataset.volumeBytes
+  if (grows) propertyChanges.push(`volsize=${zvolBytes}`)
 
   // A user property stores the exact requested size, which can grow within the zvol's last block.
   if (volume.sizeBytes > Number(dataset.marks.size)) {
-    changes.push(`${PROPERTIES.size}=${volume.sizeBytes}`)
+    propertyChanges.push(`${PROPERTIES.size}=${volume.sizeBytes}`)
   }
 
   if (!isThin(pool.kind) && (grows || lacksReservation(pool, dataset))) {
-    changes.push('refreservation=auto')
+    propertyChanges.push('refreservation=auto')
   }
 
   const backing = volume.backing ? 'yes' : 'no'
-  if (dataset.marks.backing !== backing) changes.push(`${PROPERTIES.backing}=${backing}`)
-  if (changes.length === 0) return false
+  if (dataset.marks.backing !== backing) propertyChanges.push(`${PROPERTIES.backing}=${backing}`)
+  if (propertyChanges.length === 0) return false
 
-  const request = {
-    what: `growing volume ${volume.name} to ${formatSize(sizeBytes)}`,
+  // A thick volume needs free space for the missing part of its reservation.
+  const spaceRequest = {
+    what: `growing volume ${volume.name} to ${formatSize(zvolBytes)}`,
     neededBytes: isThin(pool.kind)
       ? 0
-      : Math.max(0, reservationBytes(sizeBytes) - dataset.reservedBytes),
+      : Math.max(0, reservationBytes(zvolBytes) - dataset.reservedBytes),
   }
 
-  await withSpace(context, pool, contents, request, () =>
-    runZfsTool(context.runner, 'zfs', ['set', ...changes, dataset.name], { signal }),
+  await withSpace(context, pool, contents, spaceRequest, () =>
+    runZfsTool(context.runner, 'zfs', ['set', ...propertyChanges, dataset.name], { signal }),
   )
   context.step('volume adjusted')
   return true

@@ -102,6 +102,8 @@ function parseVdevs(lines: readonly string[]): Vdev[] {
 
   // The first row is the zpool itself, so the second row is a top-level vdev.
   const topLevelIndent = rows[1]?.indent
+
+  // A row's capture groups are its indentation, then the columns NAME, STATE, READ, WRITE, CKSUM.
   return rows.map(({ indent, row, section }, index) => ({
     name: row[2] ?? '',
     state: row[3] ?? '',
@@ -139,8 +141,8 @@ const SLOW_PERCENT = 80
 const FULL_PERCENT = 90
 
 /** Warnings about a zpool's health and usage; empty for a healthy zpool. */
-export function zpoolWarnings(facts: ZpoolSummary, status: ZpoolStatus): string[] {
-  const { name, health, usedPercent } = facts
+export function zpoolWarnings(summary: ZpoolSummary, status: ZpoolStatus): string[] {
+  const { name, health, usedPercent } = summary
   const warnings: string[] = []
   if (health !== 'ONLINE') {
     warnings.push(`zpool ${name} is ${health}${status.explanation && `: ${status.explanation}`}`)

@@ -146,6 +146,8 @@ export async function destroyZpool(context: ZfsContext, pool: PoolConfig): Promi
   const zpool = zpoolOf(pool.path)
   const vdevs = (await readZpool(context, zpool))?.status.vdevs ?? []
   const disks = await disksOfVdevs(vdevs.map((vdev) => vdev.name))
+
+  // Record the disks first, so that their labels can still be erased after a crash.
   await recordDisks(context, pool, disks)
 
   await runZfsTool(context.runner, 'zpool', ['destroy', zpool])
