@@ -43,7 +43,7 @@ async function tear(place: number): Promise<void> {
   await file.write('torn', place * 2 ** 21 + 100)
 }
 
-it("restores a VM's firmware state from its volume, but keeps the local files if this node made the last save", async () => {
+it('a starting VM gets its firmware state from its volume, unless this node saved it last and may have newer local files', async () => {
   const [n1, n2] = [nodeOf('n1'), nodeOf('n2')]
   expect(await n1.start()).toBe('nothing')
   await n1.save('one')

@@ -76,7 +76,7 @@ it('suggests fixing permissions if /dev/kvm exists but libvirt does not use it',
   expect((await probeOf('qemu')()).problem).toContain('group kvm')
 })
 
-it('does not switch to emulation if the test guest fails without a KVM fault', async () => {
+it('keeps using KVM rather than emulation if the KVM test guest fails for an unrelated reason, such as lack of memory', async () => {
   const probe = probeOf('kvm', vi.fn().mockRejectedValueOnce(new Error('ENOMEM')))
   const report = await probe()
   expect([report.accelerator, domainTypeOf(report)]).toEqual(['', 'kvm'])

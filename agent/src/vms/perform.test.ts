@@ -39,11 +39,11 @@ async function notesAfter(step: DomainAction, error = ''): Promise<VmRunRecord> 
   return records.read('web')
 }
 
-it('recording a VM as running keeps the flag that says its file systems are frozen', async () => {
+it("updating a VM's local record to say that the VM has started does not clear the record's frozen-file-systems flag", async () => {
   expect(await notesAfter({ type: 'NoteStart' })).toMatchObject({ isFrozen: true })
 })
 
-it("thawing a guest's file systems fails, so that it is retried, if the guest agent does not answer", async () => {
+it("the step that thaws a guest's file systems fails if the guest agent does not answer, so the thaw is retried", async () => {
   await expect(notesAfter({ type: 'Thaw' }, 'Guest agent is not responding')).rejects.toThrow(
     'not responding',
   )

@@ -110,7 +110,7 @@ describe('a VM that has exited', () => {
     expect(plan(off('ShutDown'), record).step).toEqual(step)
   })
 
-  it('starts at once after a node reboot or a requested stop, even with policy Never', () => {
+  it('is started at once, despite restart policy Never, if a node reboot or a requested stop caused the exit', () => {
     const never = { restarts: 'Never' } as const
     const before = { ...ended('shut down by the guest', false), bootId: 'boot-1' }
     const asked = { bootId: 'boot-2', startedAt: 1, asked: { firstAt: 2, lastAt: 2 } }
@@ -132,7 +132,7 @@ it('repeats the shutdown request, and powers the VM off after the grace period',
 const ON: DomainPowerState = { is: 'Running' }
 const STARTED: VmRunRecord = { bootId: 'boot-2', startedAt: 1, starts: 2 }
 
-it('restarts a VM when its start counter increases, even with restart policy Never', () => {
+it("restarts a VM when the coordinator requests it by raising the spec's start counter, even with restart policy Never", () => {
   const steps = (starts: number) => [
     plan(ON, STARTED, { starts }).step?.type,
     plan(off('Unknown'), { ...ended('why', false), starts: 2 }, { starts, restarts: 'Never' }).step
@@ -196,7 +196,7 @@ describe('the permission to run a VM', () => {
     },
   )
 
-  it('a stopping VM whose volume has no quorum is powered off without a graceful shutdown', () => {
+  it('is refused without volume quorum, so a VM that is asked to stop is powered off without a graceful shutdown', () => {
     const permission = { ...refused, isCoordinatorConnected: true }
     expect(plan(ON, STARTED, { isRunning: false }, { permission }).step?.type).toBe('SwitchOff')
   })
@@ -220,7 +220,7 @@ it('requests a shutdown and powers the VM off at the deadline, even if its file 
   }
 })
 
-it('powers a VM off before its own shutdown grace period ends if its removal request sets a lower maxStopSeconds', () => {
+it('shortens the shutdown grace period of a VM that is being removed to the maxStopSeconds of the removal request', () => {
   const record = { ...STARTED, asked: { firstAt: NOW - 15_000, lastAt: NOW } }
 
   expect(plan(ON, record, {}, { wanted: undefined }).step).toBeUndefined()
@@ -258,7 +258,7 @@ it('a VM paused by a KVM internal error is recorded as crashed and powered off, 
   expect(plan({ is: 'Paused', by: 'Disk' }, STARTED).step).toEqual({ type: 'Resume' })
 })
 
-it("does not unplug a running VM's disk that is missing from its spec if the spec sets keepsDevices", () => {
+it('with keepsDevices set, a running VM keeps a disk that its spec does not list, instead of having it unplugged', () => {
   const disk = { device: '/run/volumes/newer', target: 'vda', bus: 'virtio' } as ObservedVmDisk
   const stepOf = (keepsDevices: boolean) =>
     plan(ON, STARTED, { keepsDevices }, {}, [disk]).step?.type

@@ -56,7 +56,7 @@ function startNode(
   return node
 }
 
-it("kills exactly the VMs whose self-fencing timeout has expired, even if they hang and the agent's work queue is blocked", async () => {
+it("self-fencing kills only the VMs whose timeout has expired, even if the VMs hang and the agent's work queue is blocked", async () => {
   const spared = await Promise.all([
     hungGuest({ afterMs: 60_000 }),
     hungGuest({ volumes: ['healthy'] }),
@@ -73,7 +73,7 @@ it("kills exactly the VMs whose self-fencing timeout has expired, even if they h
   expect(spared.map(signalOf)).toEqual([null, null, null, null])
 })
 
-it('after an agent stall, the coordinator connection renews the watchdog lease only once a dead session would have been detected', async () => {
+it('an agent that was stalled does not tell the watchdog that the coordinator is connected until the keepalive timeout has passed', async () => {
   const node = startNode([await hungGuest({ volumes: ['healthy'] })], true)
 
   node.stalledMs = 15_000

@@ -157,7 +157,7 @@ describe('waiting until a resource is deleted', () => {
     expect(last?.state).toBe('Deleting: n1')
   })
 
-  it('returns when a relist finds the same name with a different UID', async () => {
+  it('returns if the resource was deleted and recreated, so that a new listing shows its name with another UID', async () => {
     const { last, opened } = await outcome(
       'gone',
       thing('Deleting'),
@@ -168,7 +168,7 @@ describe('waiting until a resource is deleted', () => {
     expect([last?.state, opened]).toEqual(['Deleting', [4n, 0n]])
   })
 
-  it('does not treat a bookmark on a resumed watch as a deletion', async () => {
+  it('keeps waiting if a resumed watch sends only a bookmark (a progress marker without a resource)', async () => {
     const { error } = await outcome('gone', thing('Deleting'), [step(WATCH_TYPE_BOOKMARK)])
     expect(error).toMatchObject({ message: 'thing/t is not gone after 30s' })
   })

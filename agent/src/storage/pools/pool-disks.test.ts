@@ -36,7 +36,7 @@ describe('the disks to add to an existing pool', () => {
   ])('%s', async (_, wanted, members, added) => {
     expect(await findAddedDisks(wanted, members, async (disk) => DEVICES[disk])).toEqual(added)
   })
-  it('are named in a message that says they are not in the pool yet', () => {
+  it('are listed in a message such as "/dev/a, /dev/b are not in the pool yet"', () => {
     expect(describeAddedDisks([])).toBeUndefined()
     expect(describeAddedDisks(['/dev/a', '/dev/b'])).toBe('/dev/a, /dev/b are not in the pool yet')
   })

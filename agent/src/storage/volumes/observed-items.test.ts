@@ -53,7 +53,7 @@ describe('the store of observed items', () => {
     },
   )
 
-  it('reports small changes in free space once they add up', () => {
+  it("reports a pool's free space again once several small changes add up to a significant change", () => {
     const itemStore = createObservedItemStore()
     itemStore.update(state([pool()]))
     let reports = 0

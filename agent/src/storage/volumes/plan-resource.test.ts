@@ -116,7 +116,7 @@ describe("the epoch (desired-state version) that a replica's status acknowledges
 })
 
 describe('a DRBD replica', () => {
-  it('gets its backing device first, with extra space for DRBD metadata and without a device path for consumers', () => {
+  it('starts by creating a backing device that has space for DRBD metadata and is hidden from consumers', () => {
     const { observed, step } = planOne(wanted({ provisioned: false }), view(), [])
     expect(observed).toMatchObject({ phase: 'Pending', devicePath: '', sizeBytes: 0 })
     expect(step).toMatchObject({
@@ -151,7 +151,7 @@ describe('a DRBD replica', () => {
     expect(observe('Secondary').replication).toBeUndefined()
   })
 
-  it('grows its backing device only while attached, so that DRBD can move the metadata', () => {
+  it('grows its backing device only while DRBD has that device attached and can move its metadata', () => {
     const larger = wanted({ sizeBytes: 2 * MIB })
     const grown = { type: 'EnsureReplica', volume: { sizeBytes: 2 * MIB + METADATA_BYTES } }
     for (const disk of ['UpToDate', 'Outdated', 'Inconsistent']) {
@@ -210,7 +210,7 @@ describe('a DRBD replica', () => {
     },
   )
 
-  it('is recorded as provisioned before its size is reported', () => {
+  it('reports Pending and a size of 0 until the node has recorded its creation', () => {
     const { observed, one } = planOne(wanted({ provisioned: false }), view(resource()))
     expect(one.created).toEqual({ kind: 'Replica', uid: 'v1', poolUid: 'p1' })
     expect(observed).toMatchObject({ phase: 'Pending', sizeBytes: 0 })

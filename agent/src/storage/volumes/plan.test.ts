@@ -339,7 +339,7 @@ describe('a storage plan', () => {
     ])
   })
 
-  it('has steps for new items whose creation is not yet recorded, but reports none of them as Ready', () => {
+  it('keeps working on new volumes and snapshots, but reports them as Pending until the node has recorded their creation', () => {
     const desired = desiredState({
       replicas: [
         desiredReplica('v1'),
@@ -404,7 +404,7 @@ describe('a storage plan', () => {
     ])
   })
 
-  it('lets the driver forget a vanished pool only if the desired state has no replica or snapshot in it', () => {
+  it('allows a pool whose storage has vanished to be removed only if the desired state lists no replica or snapshot in it', () => {
     const lost = (desired: DesiredState) =>
       stepsOf(planStorage(desired, storageView({ p1: vanished }), abilities)).map((step) =>
         step.type === 'RemovePool' ? step.lost : step.type,
@@ -420,7 +420,7 @@ describe('a storage plan', () => {
     ])
   })
 
-  it('forbids the driver to recreate a volume that a scan has listed', () => {
+  it('marks an existing volume as provisioned in its step, so that the storage driver cannot recreate the volume empty', () => {
     const desired = desiredState({ replicas: [desiredReplica('v1'), desiredReplica('v2')] })
     const view = storageView({ p1: listed({ volumes: [volume('v1', { ready: false })] }) })
     const provisioned = stepsOf(planStorage(desired, view, abilities)).map((step) =>

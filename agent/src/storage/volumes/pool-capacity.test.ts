@@ -44,7 +44,7 @@ it('counts the capacity of a file system once if several pools share it', () => 
   ])
 })
 
-it("includes a pool's metadata space and its `unzeroed` flag in the reported capacity", () => {
+it("a pool's reported capacity includes its metadata space, and says if the pool does not zero new blocks", () => {
   const metadata = { totalBytes: 8, freeBytes: 4 }
   expect(computePoolCapacity(new Map(), listing({ metadata, unzeroed: true }))).toMatchObject({
     metadataTotalBytes: 8,

@@ -26,7 +26,7 @@ it('freezes guests before I/O is suspended, and thaws them after it resumes', as
   expect(story).toEqual(['still root', 'held', 'resumed', 'goes on'])
 })
 
-it('thaws guests when the suspension or the snapshot fails', async () => {
+it("thaws the guests' file systems if suspending I/O or taking the snapshot fails", async () => {
   const { options, story } = begin()
   const fail = () => Promise.reject(new Error('no'))
   await expect(quiesceAndSuspend({ suspend: fail }, options).suspend(['a'], 1)).rejects.toThrow(

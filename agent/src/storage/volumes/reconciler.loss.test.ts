@@ -100,7 +100,7 @@ describe('a newly created replica or snapshot', () => {
     return { ...ledger, recordMade: (items) => recordMade(() => ledger.recordMade(items)) }
   }
 
-  it("is recorded on the node's disk before it is reported, and items created meanwhile share one write", async () => {
+  it('stays Pending until the node has recorded its creation on disk, in a write that several items can share', async () => {
     let writes = 0
     const node = createTestReconciler(wanted, {
       ledger: ledgerWith(async (record) => {
@@ -137,7 +137,7 @@ describe('a newly created replica or snapshot', () => {
     await node.reconciler.stop()
   })
 
-  it('is reported as Failed if its data is lost during a restart, even if no coordinator marked it as provisioned', async () => {
+  it('is reported as Failed if its data is lost during an agent restart, even before the coordinator knows that it was created', async () => {
     const first = createTestReconciler(wanted)
     await first.clock.advance(1)
     expect(first.snapshot('s1')?.phase).toBe('Ready')
@@ -158,7 +158,7 @@ describe('a newly created replica or snapshot', () => {
     await second.reconciler.stop()
   })
 
-  it('is recreated after a loss if the agent was killed before recording or reporting it', async () => {
+  it('is created again if its data is lost after an agent crash, provided that it was never recorded or reported', async () => {
     const ledger = ledgerWith(() => new Promise(() => undefined))
     const first = createTestReconciler(wanted, { ledger })
     await first.clock.advance(HOUR_MS)

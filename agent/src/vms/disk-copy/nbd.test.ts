@@ -44,7 +44,7 @@ it('forwards NBD write, zero and flush requests to the disk, also at large offse
   expect(result).toMatchObject({ serverError: undefined, hasClientFailed: false })
 })
 
-it('does not mix up the data of concurrent writes when it reuses buffers', async () => {
+it('the NBD server does not mix up the data of concurrent writes when it reuses buffers', async () => {
   const values = Array.from({ length: 60 }, (_, index) => index + 1)
   const writes = values.map((value) => `aio_write -P ${value} ${value}M ${1 + (value % 7) * 99}k`)
   const intact = new Set<number>()

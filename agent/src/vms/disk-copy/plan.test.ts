@@ -75,6 +75,6 @@ it.each([
   },
 )
 
-it('does not pause the guest for the disk switch while no coordinator is connected', () => {
+it('a live disk copy does not pause the guest to switch to the new disk while no coordinator is connected', () => {
   expect(outcomeOf('switch', 'mirrored', STARTED, false)).toBe('hold Mirrored')
 })

@@ -235,7 +235,7 @@ describe('a live migration', () => {
     expect(from.state()).toBe(before)
   })
 
-  it('does not resume the VM on a target that may lack its last writes', async () => {
+  it("leaves the VM paused on the target node if a volume disconnected and may lack the VM's last writes there", async () => {
     const [to, from] = two.hosts
     from.tell({ apartOnceGone: ['data'] })
     send(from, to)
@@ -248,7 +248,7 @@ describe('a live migration', () => {
     expect(two.setbacks).toEqual([])
   })
 
-  it('pauses the VM during the transfer if the emulator could miss memory writes', async () => {
+  it("pauses the VM while its memory is copied if QEMU's CPU emulation cannot reliably track memory writes", async () => {
     const [to, from] = two.hosts
     await from.killAgent({ isEmulatorSound: false })
     expect(await stateOnTheWay(from, to)).toMatch(/^paused/)

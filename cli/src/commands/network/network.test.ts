@@ -179,7 +179,7 @@ describe('network wait', () => {
     expect(stdout).toMatch(/^lan +Ready/m)
   })
 
-  it('succeeds for an already deleted network only with --gone', async () => {
+  it('succeeds for a deleted network if --gone is given, and fails otherwise', async () => {
     cluster.services.networks = {
       async getNetwork() {
         throw new KeelsonError('NOT_FOUND', 'network "lan" does not exist')

@@ -227,7 +227,7 @@ describe('node label, taint, cordon, uncordon', () => {
     expect([code, stderr]).toEqual([2, expect.stringContaining(message)])
   })
 
-  it('treats "a=b-" as an invalid label value, not as a removal', () => {
+  it('rejects the label argument "a=b-" as an invalid value, although a trailing "-" normally removes a label', () => {
     expect(() => parseChanges(['a=b-'])).toThrow('value "b-" of label a')
   })
 })

@@ -91,7 +91,7 @@ describe('limits on the CPU count', () => {
       expect(() => parseFlavor(text)).toThrow(': expected 1 to 1024')
     },
   )
-  it('1 and 1024 CPUs are accepted', () => {
+  it('a VM flavor with 1 CPU or with 1024 CPUs is accepted', () => {
     for (const text of ['1cpu,1GiB', '1024cpu,1GiB']) {
       expect(parseFlavor(text).demand?.$case).toBe('virtualMachine')
     }

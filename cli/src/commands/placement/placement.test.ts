@@ -339,7 +339,7 @@ describe('placement what-if', () => {
     },
   )
 
-  it('assigns each flag to the scenario step that uses it, and refuses ambiguous or unused flags', async () => {
+  it('applies a flag such as --count to the scenario step that takes it, and fails if the step is ambiguous or missing', async () => {
     const flags = { profile: ['ax162'], count: ['2'], labels: { rack: 'd' } }
     expect(await actions('fail n1 then add nodes', flags)).toEqual([
       ['failNode', 'n1'],

@@ -116,7 +116,7 @@ it('"tenant usage --csv" puts the network traffic column after all storage class
   expect(first).toBe('gold,,0,0,1,0,,1073741824')
 })
 
-it('"tenant delete --cascade" makes the user type the tenant\'s name, and deletes only the tenant UID that it previewed', async () => {
+it('"tenant delete --cascade" deletes the previewed tenant only after the user has typed its name', async () => {
   const deleted: unknown[] = []
   const deletionPlan = { resources: ['vm/shop/web'], resourceCount: 2, keptBackupCount: 3 }
   cluster.services = {

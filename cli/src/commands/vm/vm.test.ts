@@ -289,7 +289,7 @@ describe('vm update', () => {
     ])
   })
 
-  it('sends a spec change with the resource version that it read as the expected version', async () => {
+  it('sends the resource version that it read along with a spec change, to guard against concurrent updates', async () => {
     const line = 'vm update web --cpu 8 --volume data --detach root --run-policy halted'
     expect((await run(line)).code).toBe(0)
     expect(asked).toMatchObject([{ expectedResourceVersion: 7n, runPolicy: undefined }])

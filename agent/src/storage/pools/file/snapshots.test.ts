@@ -72,7 +72,7 @@ describe('a snapshot of a volume that is being written', () => {
     expect(error.details[2]).toMatch(/^try 3: \d+ writes of 4 KiB and 0 discards to \/dev\/loop/)
     expect(await h.files()).toEqual(['keelson-pool.json', 'volumes/data.volume-a.img'])
   })
-  it('detects concurrent writes even if I/O accounting was disabled', async () => {
+  it("notices writes during its copy even if the kernel's I/O statistics were turned off for the device", async () => {
     const { driver, volume } = await start('ext4', (step) => {
       if (step === 'snapshot copied') writeNow(volume.devicePath, 'again')
     })

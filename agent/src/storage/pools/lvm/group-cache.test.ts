@@ -35,7 +35,7 @@ describe('the cached report of a volume group', () => {
     expect(await recent()).toBe(3)
   })
 
-  it('gains the new LV without a reread when a change only creates that LV, but is discarded if the change fails', async () => {
+  it('is updated without rereading LVM after an LV is created, but is discarded if the creation fails', async () => {
     const { readings, recent } = counted()
     const adds = { name: 'snap' } as LogicalVolume
     await recent()

@@ -8,7 +8,7 @@ import { protectFromVms } from './nat-rules.ts'
 const RULES = 'ip daddr { 10.0.0.0/24 } tcp dport { 2379, 2380 } drop\n'
 const ADDRESSES = { down: '10.0.0.1', far: '10.0.0.2', plain: '10.0.0.3', near: '10.9.0.1' }
 
-it("adds a new coordinator's subnet to the firewall rules that keep VMs away from etcd, on the NAT nodes in other subnets", async () => {
+it('when a coordinator is added, NAT nodes in other subnets get firewall rules that block VMs from etcd in its subnet', async () => {
   const nodes = Object.entries(ADDRESSES).map(([name, address]) =>
     Node.fromPartial({ meta: { name }, status: { address } }),
   )

@@ -132,7 +132,7 @@ describe('a node in a rolling reboot', () => {
     expect([node.spec?.schedulable, duty(), log]).toEqual([false, 'done', []])
   })
 
-  it('stays marked for uncordoning when an interrupted run is repeated', async () => {
+  it('is still due to be uncordoned afterwards if a repeated run finds it cordoned by the interrupted run', async () => {
     await fleetOf().begin('n1')
     await fleetOf().begin('n1')
     expect(duty()).toBe('uncordon')
@@ -175,7 +175,7 @@ describe('a node in a rolling reboot', () => {
     await expect(fleet.look('n1')).rejects.toThrow('node/n1 could not be drained')
   })
 
-  it('is refused if it is offline or a resource blocks its drain', async () => {
+  it('is not rebooted if the node is offline, or if its drain cannot move a resource', async () => {
     blockers = [{ subject: 'volume/log', reason: 'its only copy is here' }]
     await expect(fleetOf({ isDraining: true }).begin('n1')).rejects.toThrow(
       '1 resources cannot be moved off n1',

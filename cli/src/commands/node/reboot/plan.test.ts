@@ -20,7 +20,7 @@ describe('the node label that records the progress of a reboot', () => {
     expect(readRebootMarker({ [REBOOT_LABEL]: 'mine' }, 'b0-01', 0)).toBeUndefined()
   })
 
-  it('expires after a day, so that the node is rebooted again, but still records that the node must be uncordoned', () => {
+  it('stops counting as proof of a reboot after a day, but still says that the node must be uncordoned', () => {
     const later = 1_000_000 + 25 * HOUR_MS
     expect(read(mark, later)).toEqual({ ...mark, bootId: 'b0-02' })
     expect(read({ ...mark, duty: 'done' }, later)).toBeUndefined()

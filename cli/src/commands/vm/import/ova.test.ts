@@ -188,7 +188,7 @@ it.each([0, 1, 200])('says that a text file of %i words is not an OVA', async (c
   await expect(firstDisk(path)).rejects.toThrow('is not an OVA')
 })
 
-it('refuses an archive that is cut off between its first header and the end of its last disk', async () => {
+it('refuses an OVA archive that is truncated anywhere between its first header and the end of its last disk', async () => {
   const path = pack({})
   const { startBytes } = await firstDisk(path)
   for (let cutAt = 512; cutAt <= startBytes; cutAt += 128) {
