@@ -60,9 +60,8 @@ export function decideMigrateVolume(
     return changeInPlace(state, volume, spec, command)
   }
 
-  if (command.busy) {
-    throw new KeelsonError('FAILED_PRECONDITION', command.busy, { reason: 'in-use' })
-  }
+  const { busy: whyBusy } = command
+  if (whyBusy) throw new KeelsonError('FAILED_PRECONDITION', whyBusy, { reason: 'in-use' })
 
   const plan = planMigration(state, volume, spec, command)
   const { migrated, vm } = plan
@@ -144,22 +143,7 @@ function changeInPlace(
     )
   }
 
-  if (spec.replicas > count) {
-    // Let `addReplica` work on a scratch state with the new spec. If one replica is missing, keep
-    // the old count there: `addReplica` raises it, and a cancellation then lowers it again.
-    const replicas = spec.replicas === count + 1 ? count : spec.replicas
-    const trial = createTrialState(state)
-    trial.apply(
-      [{ kind: 'volume', id: name, value: { ...volume, spec: { ...spec, replicas } } }],
-      state.revision,
-    )
-
-    const trialDraft = createDraft(trial, stamp)
-    const { operation } = addReplica(trialDraft, { volume: name, node: '', pool: '', stamp })
-    const notes = [trialDraft.get('operation', operation)!.message]
-    if (replicas > count) notes.push('healing adds the remaining replicas afterwards')
-    return trialDraft.decision({ name, operation, notes })
-  }
+  if (spec.replicas > count) return addReplicaForSpec(state, volume, spec, stamp)
 
   putVolume(draft, { ...volume, meta: { ...volume.meta, generation: generation + 1 }, spec })
   touchNodes(draft, volume)
@@ -167,6 +151,35 @@ function changeInPlace(
   const message = 'its replicas satisfy the new settings, so no data is copied'
   draft.event('Normal', 'VolumeUpdated', volumeSubject(volume), message)
   return draft.decision({ name, notes: [message] })
+}
+
+/** Applies a spec that asks for more replicas, and starts to add the first missing replica. */
+function addReplicaForSpec(
+  state: StateView,
+  volume: Volume,
+  spec: VolumeSpec,
+  stamp: MigrationRequest['stamp'],
+): Decision {
+  const { name } = volume.meta
+  const count = dataReplicas(volume).length
+
+  // If only one replica is missing, leave it to `addReplica` to raise `spec.replicas`. Cancelling
+  // the add then restores the old count.
+  const isOnlyOneMissing = spec.replicas === count + 1
+  const replicas = isOnlyOneMissing ? count : spec.replicas
+
+  // `addReplica` reads the volume from the state, so give it a scratch state with the new spec.
+  const trial = createTrialState(state)
+  trial.apply(
+    [{ kind: 'volume', id: name, value: { ...volume, spec: { ...spec, replicas } } }],
+    state.revision,
+  )
+
+  const trialDraft = createDraft(trial, stamp)
+  const { operation } = addReplica(trialDraft, { volume: name, node: '', pool: '', stamp })
+  const notes = [trialDraft.get('operation', operation)!.message]
+  if (replicas > count) notes.push('healing adds the remaining replicas afterwards')
+  return trialDraft.decision({ name, operation, notes })
 }
 
 /**
@@ -238,6 +251,8 @@ export function beginMigration(
   })
   touchNodes(draft, migrated)
 
+  // Record the migration on the original volume. `vmTargetNode` is empty unless the VM whose disk
+  // is copied is itself migrating to another node.
   const vmTargetNode = state.virtualMachines.get(copier.vm ?? '')?.status.targetNode ?? ''
   putVolume(
     draft,

@@ -37,17 +37,22 @@ export function targetSpec(
     refuseInvalid(`a volume can have at most ${MAXIMUM_REPLICAS} replicas, not ${replicas}`)
   }
 
-  // With a new class, an empty pool and a count of 0 are filled in from that class.
+  // An omitted pool or replica count keeps its value. If the class changes, it is reset instead (to
+  // '' or 0), so that `completeVolumeSpec` fills it in from the new class.
   const isNewClass = !!storageClass && storageClass !== spec.storageClass
+  const areNodesRequested = nodes.length > 0
+  const isRestrictedToNodes = spec.nodes.length > 0
   const next = completeVolumeSpec(state, {
     ...spec,
     storageClass: storageClass || spec.storageClass,
     pool: pool || (isNewClass ? '' : spec.pool),
     replicas: replicas || (isNewClass ? 0 : spec.replicas),
-    nodes: spec.nodes.length > 0 && nodes.length > 0 ? nodes.toSorted() : spec.nodes,
+    nodes: isRestrictedToNodes && areNodesRequested ? nodes.toSorted() : spec.nodes,
     ...(encrypted && { encrypted }),
   })
-  if (nodes.length > 0 && (nodes.length !== next.replicas || new Set(nodes).size < nodes.length)) {
+
+  const hasDuplicateNode = new Set(nodes).size < nodes.length
+  if (areNodesRequested && (nodes.length !== next.replicas || hasDuplicateNode)) {
     refuseInvalid(`name one node for each replica: the volume would have ${next.replicas}`)
   }
 
@@ -71,9 +76,12 @@ export function placeTarget(
   const { dryRun = false, nodes: requestedNodes = [], pool, stamp, storageClass } = request
 
   // The intended node for each replica, with the copying node first.
-  const nodes = (
-    requestedNodes.length > 0 ? requestedNodes : dataReplicas(volume).map(({ node }) => node)
-  ).toSorted((a, b) => Number(b === copyNode) - Number(a === copyNode))
+  const mayUseOtherNodes = requestedNodes.length === 0
+  const intendedNodes = mayUseOtherNodes
+    ? dataReplicas(volume).map(({ node }) => node)
+    : requestedNodes
+
+  const nodes = intendedNodes.toSorted((a, b) => Number(b === copyNode) - Number(a === copyNode))
 
   // An encrypted volume stays encrypted, unless the user has named a pool or class.
   const staysEncrypted = !pool && !storageClass && isEncryptedAtRest(state, volume)
@@ -108,26 +116,17 @@ export function placeTarget(
     copyBytes,
   )
 
-  /**
-   * Places one more replica on `node`, or anywhere if that is empty. If it does not fit there and
-   * the user named no nodes, tries again on any node.
-   */
-  function placeNext(node = ''): PoolLocation {
-    const partial: Volume = { meta, spec: placementSpec, status: { ...volume.status, replicas } }
-    try {
-      return placeAddedReplica(state, partial, { dryRun, node, pool: '', stamp, volume: meta.name })
-        .place
-    } catch (error) {
-      if (node === '' || requestedNodes.length > 0 || !isCode(error, 'RESOURCE_EXHAUSTED')) {
-        throw error
-      }
-
-      return placeNext()
-    }
-  }
-
   while (replicas.length < spec.replicas) {
-    replicas = withNewDataReplica(state, replicas, placeNext(nodes[replicas.length])).replicas
+    const partial: Volume = { meta, spec: placementSpec, status: { ...volume.status, replicas } }
+    const place = placeNextReplica(
+      state,
+      partial,
+      request,
+      nodes[replicas.length],
+      mayUseOtherNodes,
+    )
+
+    replicas = withNewDataReplica(state, replicas, place).replicas
   }
 
   const tiebreaker = placeTiebreaker(
@@ -136,6 +135,30 @@ export function placeTarget(
     demand,
     replicas.map(({ node }) => node),
   )
-  if (tiebreaker === '') return replicas
+  if (tiebreaker === noTiebreaker) return replicas
   return [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
+}
+
+/**
+ * Places one more replica on `intendedNode`, or on any node if none is given. With
+ * `mayUseOtherNodes`, a replica that does not fit on the intended node goes elsewhere.
+ */
+function placeNextReplica(
+  state: StateView,
+  volume: Volume,
+  { dryRun = false, stamp }: MigrationRequest,
+  intendedNode: string | undefined,
+  mayUseOtherNodes: boolean,
+): PoolLocation {
+  const anywhere = { dryRun, node: '', pool: '', stamp, volume: volume.meta.name }
+
+  if (intendedNode) {
+    try {
+      return placeAddedReplica(state, volume, { ...anywhere, node: intendedNode }).place
+    } catch (error) {
+      if (!mayUseOtherNodes || !isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+    }
+  }
+
+  return placeAddedReplica(state, volume, anywhere).place
 }

@@ -132,6 +132,7 @@ export function createPoolCommand(
   spec: StoragePoolSpec,
 ): CommandOf<'CreatePool'> {
   checkName('pool', named.name)
-  const admitted = admitPoolSpec(named.name, spec)
-  return admission.plain('CreatePool', actor, { ...admitNamed(named), spec: admitted })
+  const validatedSpec = admitPoolSpec(named.name, spec)
+  const nameAndLabels = admitNamed(named)
+  return admission.plain('CreatePool', actor, { ...nameAndLabels, spec: validatedSpec })
 }

@@ -41,36 +41,7 @@ export function requirePoolLost(
   { acceptDataLoss, dryRun }: CommandOf<'DeletePool'>,
 ): void {
   const { node } = pool.spec
-  const id = poolId(node, pool.meta.name)
-
-  const refuse = (problem: string, reason: 'in-use' | 'breaks-redundancy', detail: string) => {
-    const details = [detail]
-    throw new KeelsonError('FAILED_PRECONDITION', `pool "${id}" ${problem}`, { reason, details })
-  }
-
-  if (state.nodes.get(node)?.status.phase !== 'Online') {
-    refuse(
-      'is on a node that is offline',
-      'in-use',
-      `if it is gone: keelson node delete ${node} --lost`,
-    )
-  }
-
-  if (isLocked(pool) && !acceptDataLoss) {
-    refuse(
-      'is locked, not lost',
-      'in-use',
-      `use keelson pool unlock ${id}; if its key is gone for good: --accept-data-loss`,
-    )
-  }
-
-  if (pool.status.phase !== 'Failed' && !isLocked(pool)) {
-    refuse(
-      `is ${pool.status.phase}, not lost: node ${node} still reports it`,
-      'in-use',
-      'delete it without --lost',
-    )
-  }
+  requirePoolUnusable(state, pool, acceptDataLoss)
 
   const volumes = volumesIn(state, pool)
   for (const [volume, replica] of volumes) {
@@ -85,6 +56,8 @@ export function requirePoolLost(
       ([volume, replica]) => !isImageCopy(volume.meta.name) && isLastCopy(state, volume, replica),
     )
     .map(([volume]) => volume.meta.name)
+
+  // Accepting the data loss does not override a volume's deletion protection.
   if (acceptDataLoss) {
     for (const name of lost) refuseProtected('volume', state.volumes.get(name))
   }
@@ -92,12 +65,65 @@ export function requirePoolLost(
   lost.push(...snapshotsLostWith(state, lost, node, pool.meta.name))
   if (lost.length === 0 || acceptDataLoss || dryRun) return
 
-  const names = `${lost.slice(0, 10).join(', ')}${lost.length > 10 ? ` and ${lost.length - 10} more` : ''}`
-  refuse(
+  const moreNote = lost.length > 10 ? ` and ${lost.length - 10} more` : ''
+  const names = lost.slice(0, 10).join(', ') + moreNote
+  refusePool(
+    pool,
     `has the only up-to-date replica of ${names}`,
     'breaks-redundancy',
     'to discard that data: --accept-data-loss',
   )
+}
+
+/**
+ * Raises FAILED_PRECONDITION unless the pool's node is online and reports the pool as Failed. A
+ * locked encrypted pool counts only with `acceptDataLoss`.
+ */
+function requirePoolUnusable(
+  state: StateView,
+  pool: StoragePool,
+  acceptDataLoss: boolean | undefined,
+): void {
+  const { node } = pool.spec
+  const id = poolId(node, pool.meta.name)
+
+  if (state.nodes.get(node)?.status.phase !== 'Online') {
+    refusePool(
+      pool,
+      'is on a node that is offline',
+      'in-use',
+      `if it is gone: keelson node delete ${node} --lost`,
+    )
+  }
+
+  if (isLocked(pool) && !acceptDataLoss) {
+    refusePool(
+      pool,
+      'is locked, not lost',
+      'in-use',
+      `use keelson pool unlock ${id}; if its key is gone for good: --accept-data-loss`,
+    )
+  }
+
+  if (pool.status.phase !== 'Failed' && !isLocked(pool)) {
+    refusePool(
+      pool,
+      `is ${pool.status.phase}, not lost: node ${node} still reports it`,
+      'in-use',
+      'delete it without --lost',
+    )
+  }
+}
+
+/** Raises FAILED_PRECONDITION with the message `pool "NODE/NAME" PROBLEM`. */
+function refusePool(
+  { meta, spec }: StoragePool,
+  problem: string,
+  reason: 'in-use' | 'breaks-redundancy',
+  remedy: string,
+): never {
+  const message = `pool "${poolId(spec.node, meta.name)}" ${problem}`
+  throw new KeelsonError('FAILED_PRECONDITION', message, { reason, details: [remedy] })
 }
 
 function volumesIn(state: StateView, { meta, spec }: StoragePool): [Volume, Replica][] {
@@ -160,9 +186,10 @@ export function decideForgetPool(
  */
 function dropReplicaData(draft: Draft, before: Volume, replica: Replica): void {
   const { node, pool } = replica
-  const volume = notifyVolumeOperations(draft, before, node)
 
-  // The notification has just undone the offline move. A later batch handles what remains.
+  // Tell the volume's running operations about the loss. An offline move reacts by undoing itself,
+  // which changes the replicas, so the rest is left to the next cleanup pass over the pool.
+  const volume = notifyVolumeOperations(draft, before, node)
   if (isMovingOffline(before)) return
 
   const diskless: Replica = {
@@ -177,8 +204,9 @@ function dropReplicaData(draft: Draft, before: Volume, replica: Replica): void {
   const others = withoutNode(volume, node)
   const next = withStatus(others, { replicas: [...others.status.replicas, diskless] })
   if (!hasCopyLeft(draft.state, volume, next)) {
-    // The snapshots go first. If there were any, a later batch deletes the volume.
-    if (dropAllSnapshots(draft, volume)) return
+    // Snapshots must be deleted before their volume, which then waits for a later pass.
+    const hadSnapshots = dropAllSnapshots(draft, volume)
+    if (hadSnapshots) return
 
     markDeleting(draft, next)
   } else {

@@ -36,6 +36,7 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
     return
   }
 
+  // If the agent is too old to encrypt the pool, show that problem instead of what it reports.
   const isUnsupported = pool.spec.encryption && !supportsEncryption(draft.state, node)
   const report = isUnsupported ? { ...item, ...AGENT_TOO_OLD } : item
   const next = withSpaceCondition(draft, withReport(pool, report, draft.stamp.now))

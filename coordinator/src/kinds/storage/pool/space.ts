@@ -119,6 +119,7 @@ function evaluateSpace(
   return { status: 'False', reason, message: `${freeSpace}; ${consequence}${consumers}` }
 }
 
+/** The names of the few volumes that have allocated the most space in the pool, largest first. */
 function largestVolumes(state: StateView, { meta, spec }: StoragePool): string[] {
   const sizes = [...state.nodeIndex.volumesOn(spec.node)].flatMap((name) => {
     const replicas = state.volumes.get(name)?.status.replicas ?? []

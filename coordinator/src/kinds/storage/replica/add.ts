@@ -97,12 +97,8 @@ export function addReplica(
   const message = `adding a replica on ${describeReplicaLocations([added])}`
   const operation = startOperation(draft, 'ReplicaAdd', `volume/${name}`, message)
 
-  // The new replica replaces a missing one. The label tells `undoAdd` not to lower `spec.replicas`.
-  if (diskful.length < volume.spec.replicas) {
-    const started = draft.get('operation', operation)!
-    const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
-    draft.put('operation', operation, { ...started, meta })
-  }
+  const replacesMissingReplica = diskful.length < volume.spec.replicas
+  if (replacesMissingReplica) labelAsReplacement(draft, operation)
 
   const withReplica = withStatus(volume, { replicas: nextReplicas })
 
@@ -113,6 +109,7 @@ export function addReplica(
   putWithReplicaCount(draft, next, Math.max(volume.spec.replicas, diskful.length + 1))
   preemptOperations(draft, volumeSubject(volume), intent, `a new replica on ${added.node}`)
 
+  // Add warnings about the resulting placement to the report.
   const nodes = dataReplicas(next).map(({ node }) => node)
   const annotatedReport = warnOfLostEncryption(draft, volume, place, report)
   const warnings = volumeWarnings(state, name, demandOfVolume(volume), nodes)
@@ -120,6 +117,16 @@ export function addReplica(
     operation,
     report: recordPlacementWarnings(draft, `volume/${name}`, annotatedReport, warnings),
   }
+}
+
+/**
+ * Labels an add operation as the replacement of a missing replica. Such an add does not raise
+ * `spec.replicas`, so `undoAdd` must not lower it.
+ */
+function labelAsReplacement(draft: Draft, operation: string): void {
+  const started = draft.get('operation', operation)!
+  const meta = { ...started.meta, labels: { [REPLACEMENT_LABEL]: 'true' } }
+  draft.put('operation', operation, { ...started, meta })
 }
 
 /** Raises FAILED_PRECONDITION unless the volume can get one more data replica now. */

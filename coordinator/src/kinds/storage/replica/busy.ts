@@ -28,8 +28,8 @@ export function blockingSnapshots(state: StateView, name: string): ReadonlySet<s
     const snapshot = state.snapshots.get(id)!
     if (!isExpendable(snapshot)) return true
 
-    const restoreTarget = restoreInProgress(state, snapshot) ?? name
-    return restoreTarget !== name
+    const restoreTarget = restoreInProgress(state, snapshot)
+    return restoreTarget !== undefined && restoreTarget !== name
   })
 
   return new Set(ids)
@@ -42,6 +42,8 @@ export function refuseWithSnapshots(state: StateView, name: string): void {
     (id) => state.snapshots.get(id)!.status.vmSnapshot ?? [],
   )
 
+  // Snapshots that belong to a VM snapshot are deleted through it, so name any VM snapshots first.
+  // The summary of an empty set is empty.
   const summary =
     summarizeNames(new Set(vmSnapshots), 'VM snapshot') || summarizeNames(blocking, 'snapshot')
   if (summary !== '') {

@@ -60,12 +60,12 @@ export function withCurrent(volume: Volume, isSelected: (replica: Replica) => bo
   const replicas = volume.status.replicas.map((replica): Replica => {
     if (!diskful.includes(replica)) return replica
 
-    const { quorumHistory, ...withoutHistory } = replica
-    if (isSelected(replica)) return quorumHistory ? withoutHistory : replica
+    const { quorumHistory: whyNotCurrent, ...markedCurrent } = replica
+    if (isSelected(replica)) return whyNotCurrent ? markedCurrent : replica
     if (!isCurrent(replica)) return replica
 
-    // Record why it is no longer current: it may have missed writes, or it never had the data.
-    return { ...withoutHistory, quorumHistory: wasProvisioned(replica) ? 'Absent' : 'Unsynced' }
+    // Absent means that it may have missed writes, and Unsynced that it never had the data.
+    return { ...markedCurrent, quorumHistory: wasProvisioned(replica) ? 'Absent' : 'Unsynced' }
   })
 
   return { ...volume, status: { ...volume.status, replicas } }
@@ -148,11 +148,7 @@ function hasUsableData(volume: Volume, replica: Replica): boolean {
   return role === 'Primary' ? disk === 'UpToDate' : disk !== 'Outdated'
 }
 
-/**
- * The writers on other nodes whose writes the replica could miss. A writer is left out if its
- * changes are being discarded, if it is fenced, or if its peers hold quorum without it
- * (`wasOutvoted`). A writer that has detached (Released) still counts, because of its last writes.
- */
+/** The other nodes that may write, or may have written, data that this replica lacks. */
 function otherWriters(
   state: StateView,
   volume: Volume,
@@ -161,8 +157,14 @@ function otherWriters(
   const { discardingNode, writers = [] } = volume.status
 
   return writers.filter(({ node, stage, wasOutvoted }) => {
-    if (node === replica.node || node === discardingNode) return false
-    return stage === 'Released' || !(wasOutvoted || isConfirmedOff(state, volume, node))
+    const areWritesDiscarded = node === discardingNode
+    if (node === replica.node || areWritesDiscarded) return false
+
+    // A node that has detached still counts, because the replica may have missed its last writes.
+    if (stage === 'Released') return true
+
+    // A node cannot write if it has provably lost quorum ("outvoted"), or is fenced.
+    return !wasOutvoted && !isConfirmedOff(state, volume, node)
   })
 }
 
@@ -208,12 +210,11 @@ function wasLastSeenBy(volume: Volume, replica: Replica, writer: PossibleWriter)
   const lastState = writerReplica && lastKnownState(writerReplica)
   if (!writerReplica || !lastState) return true
 
-  // For a writer without its disk, `lastState` can be the state from before the disk went missing.
-  // If the writer has detached, use its latest report instead: the disk may be missing only
-  // briefly, and the node will report again.
-  const hasDetached = writer.stage === 'Released'
-  const writerView = hasDetached ? writerReplica : { ...writerReplica, replication: lastState }
-  return isConnected(writerView, replica.node)
+  // A writer that has detached will report again, so use its latest report.
+  if (writer.stage === 'Released') return isConnected(writerReplica, replica.node)
+
+  // Otherwise use `lastState`, which for a writer without its disk can predate the disk's loss.
+  return isConnected({ ...writerReplica, replication: lastState }, replica.node)
 }
 
 /**

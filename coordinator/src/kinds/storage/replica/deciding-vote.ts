@@ -9,9 +9,9 @@ import { isConnected, isQuorate } from './connections.ts'
 import { dataReplicas } from './preconditions.ts'
 
 /**
- * Checks whether an attached volume depends on the quorum vote of the replica that is being added
- * on `newNode`. If so, returns the disconnected nodes that this vote makes up for. An empty list
- * means that the vote is not needed.
+ * The disconnected nodes whose absence makes an attached volume depend on the quorum vote of the
+ * replica being added on `newNode`. Empty if that vote is not needed. For example, with old
+ * replicas on n1 and n2, and n2 disconnected, n1 needs the new vote, so the result is ["n2"].
  */
 export function absencesCoveredBy(state: StateView, volume: Volume, newNode: string): string[] {
   const { attachments = [] } = volume.status
@@ -43,11 +43,15 @@ export function absencesCoveredBy(state: StateView, volume: Volume, newNode: str
   return []
 }
 
-/** Raises FAILED_PRECONDITION if the volume needs the vote of its new replica for quorum. */
+/**
+ * Checks that the replica being added on `newNode` can be removed again. Raises FAILED_PRECONDITION
+ * if other replicas are disconnected, so that quorum depends on the new replica's vote.
+ */
 export function requireSpareVote(state: StateView, volume: Volume, newNode: string): void {
-  const absent = absencesCoveredBy(state, volume, newNode).join(', ')
-  if (absent === '') return
+  const disconnectedNodes = absencesCoveredBy(state, volume, newNode)
+  if (disconnectedNodes.length === 0) return
 
+  const absent = disconnectedNodes.join(', ')
   refuseVolume(
     volume,
     `needs the vote of ${newNode} for quorum without ${absent}`,

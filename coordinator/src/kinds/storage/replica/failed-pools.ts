@@ -20,6 +20,8 @@ export function longFailedPools(state: StateView, now: number): readonly Storage
     const { maintenanceUntil = now, phase } = state.nodes.get(spec.node)?.status ?? {}
     const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt ?? now
 
-    return phase === 'Online' && now >= maintenanceUntil && now - since >= healAfterMs
+    const isInMaintenance = now < maintenanceUntil
+    const failedForMs = now - since
+    return phase === 'Online' && !isInMaintenance && failedForMs >= healAfterMs
   })
 }

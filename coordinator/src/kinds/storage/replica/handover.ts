@@ -19,11 +19,11 @@ export function settleHandover(draft: Draft, volume: Volume): Volume {
   const [remaining] = attachments
   if (!remaining || attachments.length > 1) return volume
 
-  // Only two cases need a decision: the migration target remains, whose attachment is temporary
-  // (`expiresAt`), or the source remains after the guest may have written on the target.
-  if (remaining.expiresAt === undefined && !isHandedBack(draft.state, volume, remaining)) {
-    return volume
-  }
+  // Only a migration target has an attachment that expires. A source that remains needs a check
+  // only if the guest may have written on the target in the meantime.
+  const isMigrationTarget = remaining.expiresAt !== undefined
+  const needsCheck = isMigrationTarget || isHandedBack(draft.state, volume, remaining)
+  if (!needsCheck) return volume
 
   const { attachedAt, node } = remaining
   const { name } = volume.meta
@@ -57,12 +57,12 @@ function isHandedBack(state: StateView, { meta, status }: Volume, remaining: Att
   // An administrator has chosen the source's data.
   if (remaining.overridesQuorum || status.discardingNode === target.node) return false
 
-  // No check is needed if the source is diskless or is known to have every write. Nor is it needed
-  // for an offline source: the VM then moves to the target if that reports a running guest.
+  // A source that is diskless, or is known to have every write, cannot be stale.
   const sourceReplica = dataReplicas(stored).find(({ node }) => node === remaining.node)
-  if (!sourceReplica || isCurrent(sourceReplica) || !isOnline(state, sourceReplica.node)) {
-    return false
-  }
+  if (!sourceReplica || isCurrent(sourceReplica)) return false
+
+  // If the source is offline, a guest that runs on the target stays there.
+  if (!isOnline(state, sourceReplica.node)) return false
 
   // A guest that still runs on the source has never run on the target. So the target can have
   // written only if a VM of this volume is not Running.
@@ -102,11 +102,12 @@ function canContinueFrom(
   target: Replica,
   source: Replica | undefined,
 ): boolean {
-  // Each obstacle is a peer that may have newer data. "Reported" means that DRBD shows a
-  // difference.
-  const obstacles = obstaclesToUse(state, volume, target)
-  if (!source) return obstacles.length === 0
-  if (obstacles.some(({ evidence }) => evidence === 'Reported')) return false
+  const possiblyNewerPeers = obstaclesToUse(state, volume, target)
+  const hasAllWrites = possiblyNewerPeers.length === 0
+  if (!source) return hasAllWrites
+
+  const drbdShowsMissingWrites = possiblyNewerPeers.some(({ evidence }) => evidence === 'Reported')
+  if (drbdShowsMissingWrites) return false
 
   // Only the target has written since the two disconnected, so it had already taken over.
   if (target.replication?.role === 'Primary' && unsentBytes(target, source.node) > 0) return true
@@ -119,5 +120,5 @@ function canContinueFrom(
     if (!isConnected(source, target.node) || !isConnected(target, source.node)) return false
   }
 
-  return obstacles.length === 0
+  return hasAllWrites
 }

@@ -41,9 +41,9 @@ export function whyMembershipFrozen(
 }
 
 /**
- * Why a change of voters could let a waiting node write to stale data; undefined if it could not.
- * A node that is attached but not yet writing may be held back only by its lack of quorum. So each
- * replica that it could start to write to must be known to have every acknowledged write.
+ * Why adding or removing a quorum voter could let a node start writing to stale data; undefined if
+ * it could not. The scenario: a node is attached but blocked by its lack of quorum, and the change
+ * gives it quorum. Every replica that it could then use must have all acknowledged writes.
  */
 function whyPendingWriterUnsafe(state: StateView, volume: Volume): MembershipObstacle | undefined {
   const awaitsPromotion = ({ node, replication }: Replica): boolean =>
@@ -55,15 +55,16 @@ function whyPendingWriterUnsafe(state: StateView, volume: Volume): MembershipObs
     (replica) => !isDiskful(replica) && awaitsPromotion(replica),
   )
 
-  // If the client has lost a replica that still counts as online, that replica may have just
-  // failed. It may have received writes alone, without having had the time to report this.
-  const vanished =
-    waitingClient &&
-    usableReplicas(state, volume).find((replica) => isLostBy(state, replica, waitingClient))
-  if (vanished) {
-    return { problem: `${vanished.node} may have just failed`, remedy: 'try again shortly' }
+  // A replica that the client has just lost may have crashed, although its node still counts as
+  // online. It may have been the only one to receive the last writes.
+  if (waitingClient) {
+    const lost = usableReplicas(state, volume).find((replica) =>
+      isLostBy(state, replica, waitingClient),
+    )
+    if (lost) return { problem: `${lost.node} may have just failed`, remedy: 'try again shortly' }
   }
 
+  // A waiting node uses its own replica or, if it is diskless, any online replica.
   const mayBeWrittenNext = (replica: Replica): boolean =>
     replica.replication?.disk === 'UpToDate' &&
     (awaitsPromotion(replica) || (waitingClient !== undefined && isOnline(state, replica.node)))
@@ -79,17 +80,7 @@ function whyPendingWriterUnsafe(state: StateView, volume: Volume): MembershipObs
  * could give quorum to stale data. In a move, `leaving` is the replica that is being replaced.
  */
 export function requireCurrentReplica(state: StateView, volume: Volume, leaving?: Replica): void {
-  // A stale replica is dangerous if it is disconnected from all peers with newer data: the new
-  // replica could sync from it, and the two could then form a quorum.
-  const isCutOffFromNewerData = (replica: Replica): boolean =>
-    replicasNewerThan(state, volume, replica).every(({ node }) => !isConnected(replica, node))
-
-  const obstacle =
-    whyMembershipFrozen(state, volume) ??
-    usableReplicas(state, volume)
-      .filter((replica) => replica.node !== leaving?.node && isCutOffFromNewerData(replica))
-      .map((replica) => whyStale(state, volume, replica))
-      .find(Boolean)
+  const obstacle = whyMembershipFrozen(state, volume) ?? whySyncSourceStale(state, volume, leaving)
   if (!obstacle) return
 
   throw new KeelsonError(
@@ -97,6 +88,25 @@ export function requireCurrentReplica(state: StateView, volume: Volume, leaving?
     `volume "${volume.meta.name}" cannot get a new replica: ${obstacle.problem}; ${obstacle.remedy}`,
     { reason: 'breaks-redundancy' },
   )
+}
+
+/**
+ * Why a new replica could sync from a stale replica and then form a quorum with it; undefined if it
+ * could not. That takes a stale replica that is disconnected from all peers with newer data. The
+ * `leaving` replica of a move is ignored.
+ */
+function whySyncSourceStale(
+  state: StateView,
+  volume: Volume,
+  leaving: Replica | undefined,
+): MembershipObstacle | undefined {
+  const reachesNewerPeer = (replica: Replica): boolean =>
+    replicasNewerThan(state, volume, replica).some(({ node }) => isConnected(replica, node))
+
+  return usableReplicas(state, volume)
+    .filter((replica) => replica.node !== leaving?.node && !reachesNewerPeer(replica))
+    .map((replica) => whyStale(state, volume, replica))
+    .find(Boolean)
 }
 
 /**
@@ -171,9 +181,11 @@ function whyStale(
     }
   }
 
-  if (usableReplicas(state, volume).some(({ node }) => node === newer.node)) {
-    // Between connected replicas, the proof comes with their next reports.
-    if (newer.evidence === 'Missing' && isConnected(replica, newer.node)) {
+  const isPeerUsable = usableReplicas(state, volume).some(({ node }) => node === newer.node)
+  if (isPeerUsable) {
+    // If the two are connected, their next reports will show whether they differ.
+    const isOnlySuspected = newer.evidence === 'Missing'
+    if (isOnlySuspected && isConnected(replica, newer.node)) {
       return { problem, remedy: 'try again shortly' }
     }
 

@@ -31,7 +31,8 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
   const { cause, message, node } = loss
   const { fromNode, toNode, transfer } = volume.status.move!
   const movesOnlySnapshots = toNode === ''
-  if (movesOnlySnapshots && node !== fromNode && node !== transfer?.target.node) {
+  const isSenderOrReceiver = node === fromNode || node === transfer?.target.node
+  if (movesOnlySnapshots && !isSenderOrReceiver) {
     return { action: 'continue', record: volume }
   }
 
@@ -40,37 +41,58 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
     return { action: 'fail', record: undoMove(draft, volume), message }
   }
 
-  if (cause === 'deleted') {
-    if (node === fromNode || node === toNode) {
-      return { action: 'fail', record: withoutMove(draft, volume), message }
-    }
-
-    // Another peer was deleted. DRBD 8.4 connects only two nodes, so the source was disconnected
-    // for the move and rejoins now. If the target has synced, the source must resync from it.
-    const isSourceBehind = hasSynced(findSourceAndTarget(volume).target)
-    const record = isSourceBehind ? withSourceOutdated(draft.state, volume, volume) : volume
-    return { action: 'continue', record }
-  }
+  if (cause === 'deleted') return onDeletedWhileSyncing(draft, volume, loss)
 
   // The source is offline. `replaceOfflineSource` finishes the move as soon as that is safe.
   if (node === fromNode) return { action: 'wait' }
 
-  // The target or another peer is offline. Wait until its replica can be given up safely.
+  return onOfflineWhileSyncing(draft, volume, loss)
+}
+
+/**
+ * Handles the deletion of a node while DRBD syncs the target of a move. The move fails if the node
+ * was its source or target, and continues otherwise.
+ */
+function onDeletedWhileSyncing(
+  draft: Draft,
+  volume: Volume,
+  { message, node }: NodeLoss,
+): Reaction<Volume> {
+  const { fromNode, toNode } = volume.status.move!
+  if (node === fromNode || node === toNode) {
+    return { action: 'fail', record: withoutMove(draft, volume), message }
+  }
+
+  // Another peer was deleted. DRBD 8.4 connects only two nodes, so the source was disconnected
+  // for the move and rejoins now. If the target has synced, the source must resync from it.
+  const isSourceBehind = hasSynced(findSourceAndTarget(volume).target)
+  const record = isSourceBehind ? withSourceOutdated(draft.state, volume, volume) : volume
+  return { action: 'continue', record }
+}
+
+/**
+ * Handles a node that stays offline while DRBD syncs the target of a move. The node is the target
+ * itself or a bystander, which is a peer that is neither source nor target.
+ */
+function onOfflineWhileSyncing(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
+  const { message, node } = loss
+  const { toNode } = volume.status.move!
   const { source, target } = findSourceAndTarget(volume)
   const lost = findReplica(volume, node)
+
+  // Wait until the offline replica can be given up safely.
   const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
   if (wait) return { action: 'wait', wait }
 
-  if (lost && lost !== target && isDiskful(target)) {
-    return replaceLostPeer(draft, volume, lost, loss)
-  }
+  const isBystanderLost = lost !== undefined && lost !== target
+  if (isBystanderLost && isDiskful(target)) return replaceLostPeer(draft, volume, lost, loss)
 
-  // If the target is online at this point, it is a tiebreaker, which needs no data from the peer.
-  if (isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source)) {
-    return finishTiebreakerMove(draft, volume)
-  }
+  // An online target is a tiebreaker at this point. It needs no data, so the move can finish.
+  const canFinish = isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source)
+  if (canFinish) return finishTiebreakerMove(draft, volume)
 
-  // Undo the move: its target is lost, or it moves a tiebreaker that is in use and blocks healing.
+  // Either the target is lost, or the old tiebreaker is in use. The stuck move would block healing,
+  // so undo it as soon as its target can be removed.
   if (whyNotRemovable(draft.state, volume, target, { isNew: true })) return { action: 'wait' }
   return { action: 'fail', record: undoMove(draft, volume), message }
 }
@@ -126,12 +148,15 @@ export function onLossWhileDropping(
   { cause, message, node }: NodeLoss,
 ): Reaction<Volume> {
   const move = volume.status.move!
-  if (cause === 'deleted' && node === move.toNode) {
-    return { action: 'fail', record: withoutMove(draft, volume), message }
+  if (cause === 'deleted') {
+    const isTargetGone = node === move.toNode
+    return isTargetGone
+      ? { action: 'fail', record: withoutMove(draft, volume), message }
+      : { action: 'continue', record: volume }
   }
 
-  if (cause === 'deleted') return { action: 'continue', record: volume }
-  if (!areCopiesSettled(draft, volume, move)) return { action: 'wait' }
+  const haveSnapshotsMoved = areCopiesSettled(draft, volume, move)
+  if (!haveSnapshotsMoved) return { action: 'wait' }
 
   const cleanup = node === move.fromNode ? `; ${node} removes its replica when it returns` : ''
   return {

@@ -19,16 +19,7 @@ import { isUsedOn } from './unreachable-node.ts'
 export function findMovableReplica(state: StateView, volume: Volume, fromNode: string): Replica {
   const { name } = volume.meta
   const { actualSizeBytes, replicas } = volume.status
-
-  // Earlier deletions must finish first, except those that may never finish: on an offline node, or
-  // in a failed pool of a node that no longer writes to the volume.
-  const stillDeleting = replicas.find(
-    (replica) =>
-      replica.phase === 'Deleting' &&
-      isOnline(state, replica.node) &&
-      (!isInFailedPool(state, replica) || findWriter(volume, replica.node)),
-  )
-  if (stillDeleting) refuseVolume(volume, `is still being removed from ${stillDeleting.node}`)
+  requireDeletionsFinished(state, volume)
 
   const leaving = replicas.find(({ node }) => node === fromNode)
   if (leaving?.phase === 'Deleting') {
@@ -68,6 +59,21 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
   }
 
   return leaving
+}
+
+/**
+ * Raises FAILED_PRECONDITION while a replica of the volume is being deleted. Deletions that may
+ * never finish are ignored: those on an offline node, and those in a failed pool, unless that node
+ * may still be writing.
+ */
+function requireDeletionsFinished(state: StateView, volume: Volume): void {
+  const stillDeleting = volume.status.replicas.find((replica) => {
+    if (replica.phase !== 'Deleting' || !isOnline(state, replica.node)) return false
+
+    const mayBeWriting = findWriter(volume, replica.node) !== undefined
+    return mayBeWriting || !isInFailedPool(state, replica)
+  })
+  if (stillDeleting) refuseVolume(volume, `is still being removed from ${stillDeleting.node}`)
 }
 
 /**

@@ -157,8 +157,8 @@ export function beginMove(
   // Snapshots follow a data replica. A tiebreaker has no pool, so snapshots on its node go to the
   // pool of any data replica.
   const anyNode = ''
-  const transferTarget =
-    hasData || !snapshots[0] ? place : snapshotTarget(state, volume, snapshots, anyNode)
+  const needsOtherPool = !hasData && snapshots.length > 0
+  const transferTarget = needsOtherPool ? snapshotTarget(state, volume, snapshots, anyNode) : place
 
   // Record the move, with the target appended to the replicas.
   const replicas = withTargetReplica(state, volume, leaving, place)
@@ -167,6 +167,8 @@ export function beginMove(
     : `moving the tie-breaker on ${fromNode} to ${place.node}`
 
   const operation = startOperation(draft, 'VolumeMove', subject, message)
+
+  // If the volume is in use on the source node, the move copies now and finishes after the detach.
   const awaitsDetach = isOnline(state, fromNode) && !!describeAttachedUse(state, volume, fromNode)
   const move: ReplicaMove = {
     fromNode,
@@ -178,6 +180,8 @@ export function beginMove(
 
   const moving = withStatus(volume, { replicas })
   putMove(draft, moving, withTransfer(state, volume, move, snapshots, transferTarget))
+
+  // Stopped VMs follow their unreplicated disk to its new node.
   if (offline) moveHeldVms(draft, volume, place.node)
 
   // Warn about weaknesses of the placement that the volume will have after the move.
@@ -203,12 +207,14 @@ export function moveSnapshots(
   const { state } = draft
   const subject = `volume/${volume.meta.name}`
   const snapshots = snapshotsToTransfer(state, volume, fromNode)
-  const target = snapshots[0] && snapshotTarget(state, volume, snapshots, toNode)
+  const target = snapshots.length > 0 ? snapshotTarget(state, volume, snapshots, toNode) : undefined
   const message = target
     ? `moving the snapshots on ${fromNode} to ${target.node}/${target.pool}`
     : `removing the snapshot copies on ${fromNode}, which other replicas have too`
 
   const operation = startOperation(draft, 'VolumeMove', subject, message)
+
+  // In the stored move, an empty `toNode` means that only snapshots move, and no replica.
   const move = { fromNode, toNode: '', operation }
   putMove(draft, volume, target ? withTransfer(state, volume, move, snapshots, target) : move)
   return { operation, report: summaryReport(state, subject, message) }
@@ -309,14 +315,13 @@ function snapshotTarget(
     return shortage ? `in pool ${node}/${pool}, ${shortage}` : targetProblem(state, snapshots, node)
   })
 
+  const firstSuitable = replicas.find((_, index) => problems[index] === undefined)
+  if (firstSuitable) return firstSuitable
+
   const reason = problems.join('; ') || `it has no replica on ${toNode}`
-  const firstSuitable = replicas[problems.indexOf(undefined)]
-  return (
-    firstSuitable ??
-    refuseVolume(
-      volume,
-      `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${reason}`,
-    )
+  return refuseVolume(
+    volume,
+    `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${reason}`,
   )
 }
 

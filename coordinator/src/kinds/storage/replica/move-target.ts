@@ -91,13 +91,15 @@ function placeMovedTiebreaker(
   const { name } = volume.meta
   const { replicas } = volume.status
   if (toPool !== '') refuseInvalid('a tie-breaker is diskless, so it cannot have a pool')
-  if (toNode !== '') findNode(state, toNode)
+
+  const isAnyNode = toNode === ''
+  if (!isAnyNode) findNode(state, toNode) // Raises NOT_FOUND.
 
   const demand = demandOfVolume(volume)
-  const { excludedNodes, nodes } = demand.rules
+  const { excludedNodes, nodes: restrictedTo } = demand.rules
   const rules = {
     ...demand.rules,
-    nodes: toNode === '' ? nodes : [toNode],
+    nodes: isAnyNode ? restrictedTo : [toNode],
     // Diskless nodes are already members of the volume.
     excludedNodes: [
       ...excludedNodes,
@@ -106,10 +108,13 @@ function placeMovedTiebreaker(
   }
 
   const dataNodes = replicas.filter(isDiskful).map(nodeOf)
-  const isTargetAllowed = toNode === '' || nodes.length === 0 || nodes.includes(toNode)
+  const isTargetAllowed = isAnyNode || restrictedTo.length === 0 || restrictedTo.includes(toNode)
   const node = isTargetAllowed ? placeTiebreaker(state, stamp, { ...demand, rules }, dataNodes) : ''
-  const refusal = toNode === '' ? 'no other node can' : `node "${toNode}" cannot`
-  if (node === '') throw placementError(`${refusal} hold the tie-breaker of volume "${name}"`)
+  const isPlaced = node !== ''
+  if (!isPlaced) {
+    const refusal = isAnyNode ? 'no other node can' : `node "${toNode}" cannot`
+    throw placementError(`${refusal} hold the tie-breaker of volume "${name}"`)
+  }
 
   const report = summaryReport(state, `volume/${name}`, `tie-breaker on ${node}`)
   return { place: { node, pool: '' }, report }
@@ -121,6 +126,7 @@ export function summaryReport(state: StateView, subject: string, summary: string
     subject,
     placeable: true,
     summary,
+    // The details of the search for a pool stay empty.
     replicasRequested: 0,
     nodes: [],
     funnel: [],
@@ -188,21 +194,37 @@ function findPlace(
     (replica) => replica !== leaving && replica.phase !== 'Deleting',
   )
 
-  const diskful = remaining.filter(isDiskful)
+  // A volume without DRBD moves offline. It needs no DRBD on the target and, with its single
+  // replica, has no failure domain rules.
   const isOfflineMove = leaving !== undefined && leaving.drbdNodeId === undefined
   const whyUnfit = (node: string) => whyOccupied(state, volume, node) ?? needs?.problemOn(node)
   const problemOn = (node: string) =>
     (isOfflineMove ? undefined : whyReplicationIncompatible(state, remaining, node)) ??
     whyUnfit(node)
 
-  // A volume without DRBD has a single replica, so no failure domain rule applies.
-  if (isOfflineMove) {
-    const nodes = state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
-    const placement = placeAmong(state, volume, request, nodes)
-    if (placement) return placement
-    throw placementError(whyNotPlaceable(state, volume, remaining, toNode, problemOn))
-  }
+  const suitableNodes = () =>
+    state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
 
+  const placement = isOfflineMove
+    ? placeAmong(state, volume, request, suitableNodes())
+    : placeByDomainRules(state, volume, remaining, request, whyUnfit)
+  if (placement) return placement
+  throw placementError(whyNotPlaceable(state, volume, remaining, toNode, problemOn))
+}
+
+/**
+ * Places a new DRBD replica so that it meets the failure domain rules together with the `remaining`
+ * replicas. Nodes for which `whyUnfit` names a problem are skipped. The result has no `places` if
+ * no pool fits, and is undefined if no new node is eligible.
+ */
+function placeByDomainRules(
+  state: StateView,
+  volume: Volume,
+  remaining: readonly Replica[],
+  request: TargetRequest,
+  whyUnfit: (node: string) => string | undefined,
+): VolumePlacement | undefined {
+  const diskful = remaining.filter(isDiskful)
   const rules = domainRules(state, volume)
   const hardRules = rules.filter(({ mode }) => mode !== 'PreferDifferent')
 
@@ -217,8 +239,10 @@ function findPlace(
 
   // Try up to three sets of nodes, strictest first: those that meet all rules, those that meet them
   // if diskless replicas are ignored, and those that meet only the mandatory rules.
-  const preferred =
-    toNode === '' ? [eligibleNodes(remaining, rules), eligibleNodes(diskful, rules)] : []
+  const isAnyNode = request.toNode === ''
+  const preferred = isAnyNode
+    ? [eligibleNodes(remaining, rules), eligibleNodes(diskful, rules)]
+    : []
 
   const allowed = eligibleNodes(diskful, hardRules)
 
@@ -231,15 +255,9 @@ function findPlace(
   // If no other node is left, a tiebreaker or diskless client gets a disk.
   const diskless = remaining.filter((replica) => !isDiskful(replica)).map(nodeOf)
   const allowedDiskless = allowed.filter((node) => diskless.includes(node))
-  const onDisklessNode = placeAmong(
-    state,
-    withStatus(volume, { replicas: diskful }),
-    request,
-    allowedDiskless,
-  )
-  if (onDisklessNode?.places[0]) return onDisklessNode
-  if (placement) return placement
-  throw placementError(whyNotPlaceable(state, volume, remaining, toNode, problemOn))
+  const withoutDiskless = withStatus(volume, { replicas: diskful })
+  const onDisklessNode = placeAmong(state, withoutDiskless, request, allowedDiskless)
+  return onDisklessNode?.places[0] ? onDisklessNode : placement
 }
 
 /**
@@ -268,7 +286,8 @@ function whyOccupied(state: StateView, volume: Volume, node: string): string | u
 }
 
 /**
- * Builds the error message for why `toNode`, or every node if that is empty, cannot hold another
+ * Builds the error message for a replica that cannot be placed on `toNode` (empty for any node),
+ * such as: no node can have a replica of volume "db": n1 has one already; n2 is still removing a
  * replica. `remaining` are the replicas that stay, and `problemOn` says why a node is unsuitable.
  */
 function whyNotPlaceable(
@@ -281,18 +300,20 @@ function whyNotPlaceable(
   const { meta, status } = volume
   const { nodes: restrictedTo } = demandOfVolume(volume).rules
   const allowedNodes = restrictedTo.length > 0 ? restrictedTo : state.nodes.sortedIds()
-  const candidates = toNode === '' ? allowedNodes : [toNode]
+  const isAnyNode = toNode === ''
+  const candidates = isAnyNode ? allowedNodes : [toNode]
   const nodesWithReplica = candidates.filter(
     (node) =>
       !whyOccupied(state, volume, node) &&
       status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
 
-  // One entry for each other candidate. It is undefined if nothing is wrong with the node itself,
-  // which means that a placement rule must have excluded it.
-  const problems = candidates.flatMap((node) => {
+  const otherCandidates = candidates.filter(
+    (node) => !allowedNodes.includes(node) || !nodesWithReplica.includes(node),
+  )
+
+  const problems = otherCandidates.map((node) => {
     if (!allowedNodes.includes(node)) return `only ${restrictedTo.join(', ')} may be used`
-    if (nodesWithReplica.includes(node)) return []
 
     const isLeaving = status.replicas.some(
       (replica) => replica.node === node && replica.phase === 'Deleting',
@@ -301,24 +322,33 @@ function whyNotPlaceable(
     return isLeaving ? `${node} is still removing a replica` : problemOn(node)
   })
 
-  const dataNodes = remaining.filter(isDiskful).map(({ node }) => node)
-  const ruleViolation = `it would violate a placement rule together with ${dataNodes.join(', ')}`
+  const refusal = isAnyNode ? 'no node can' : `node "${toNode}" cannot`
+  const headline = `${refusal} have a replica of volume "${meta.name}"`
+
+  // If nothing is wrong with some candidate itself, a placement rule must have excluded it.
+  if (problems.includes(undefined)) {
+    const dataNodes = remaining.filter(isDiskful).map(({ node }) => node)
+    return `${headline}: it would violate a placement rule together with ${dataNodes.join(', ')}`
+  }
+
   const restriction =
-    toNode === '' && restrictedTo.length > 0 ? `only ${restrictedTo.join(', ')} may be used: ` : ''
+    isAnyNode && restrictedTo.length > 0 ? `only ${restrictedTo.join(', ')} may be used: ` : ''
 
-  const alreadyHave = nodesWithReplica.length > 1 ? 'have one each already' : 'has one already'
-  const reasons = [
-    ...(nodesWithReplica.length > 0 ? [`${nodesWithReplica.join(', ')} ${alreadyHave}`] : []),
-    // Keep the message short: show at most two distinct problems.
-    ...[...new Set(problems)].slice(0, 2),
-  ]
+  return `${headline}: ${restriction}${summarizeNodeProblems(nodesWithReplica, problems)}`
+}
 
-  const reason = problems.includes(undefined)
-    ? ruleViolation
-    : `${restriction}${reasons.join('; ')}`
+/** Lists the nodes that already have a replica, then up to two distinct problems of other nodes. */
+function summarizeNodeProblems(
+  nodesWithReplica: readonly string[],
+  problems: readonly (string | undefined)[],
+): string {
+  const reasons = [...new Set(problems)].slice(0, 2)
+  if (nodesWithReplica.length > 0) {
+    const alreadyHave = nodesWithReplica.length > 1 ? 'have one each already' : 'has one already'
+    reasons.unshift(`${nodesWithReplica.join(', ')} ${alreadyHave}`)
+  }
 
-  const refusal = toNode === '' ? 'no node can' : `node "${toNode}" cannot`
-  return `${refusal} have a replica of volume "${meta.name}": ${reason}`
+  return reasons.join('; ')
 }
 
 /**
@@ -332,18 +362,23 @@ function placeAmong(
   { dryRun = false, needs, stamp, toNode, toPool }: TargetRequest,
   candidates: readonly string[],
 ): VolumePlacement | undefined {
-  if (toNode !== '') findNode(state, toNode)
+  const isNodeRequested = toNode !== ''
+  if (isNodeRequested) findNode(state, toNode) // Raises NOT_FOUND.
 
   const demand = demandOfVolume(volume)
   const { pool, rules } = demand
-  if (pool !== '' && toPool !== '' && pool !== toPool) return undefined
+  const conflictsWithVolumePool = pool !== '' && toPool !== '' && pool !== toPool
+  if (conflictsWithVolumePool) return undefined
 
-  const nodes = candidates.filter(
-    (node) =>
-      (toNode === '' || node === toNode) &&
-      (rules.nodes.length === 0 || rules.nodes.includes(node)) &&
-      volume.status.replicas.every((replica) => replica.node !== node),
-  )
+  const nodes = candidates.filter((node) => {
+    const matchesRequest = !isNodeRequested || node === toNode
+    const isAllowed = rules.nodes.length === 0 || rules.nodes.includes(node)
+    return (
+      matchesRequest &&
+      isAllowed &&
+      volume.status.replicas.every((replica) => replica.node !== node)
+    )
+  })
   if (nodes.length === 0) return undefined
 
   // Place it like a volume with a single replica. The caller has already applied the rules between
@@ -412,6 +447,7 @@ function nodesSatisfyingRules(
   remaining: readonly Replica[],
   rules: readonly ReplicaRule[],
 ): readonly string[] {
+  // A failure domain is the value of a node label. If a rule names none, each node is a domain.
   const domainOf = (node: string, label: string) =>
     label === '' ? node : state.nodes.get(node)?.meta.labels[label]
 
@@ -439,19 +475,20 @@ export function whyReplicationIncompatible(
   remaining: readonly Replica[],
   name: string,
 ): string | undefined {
-  const profiles = remaining.flatMap(
-    ({ node }) => replicationProfileOf(state.nodes.get(node)) ?? [],
-  )
+  const candidate = state.nodes.get(name)
 
-  // Support for quorum tells DRBD 9 from DRBD 8.4, and must be the same on all nodes.
-  const incompatible = profiles.find(
-    ({ quorum }) => quorum !== replicationProfileOf(state.nodes.get(name))?.quorum,
-  )
+  // The node must support the resulting layout: one more data replica, and any diskless replicas,
+  // which need DRBD's quorum feature.
+  const dataReplicaCount = remaining.filter(isDiskful).length + 1
+  const hasDiskless = !remaining.every(isDiskful)
+  const problem = replicationProblem(candidate, { hosts: dataReplicaCount, quorum: hasDiskless })
+  if (problem !== undefined) return problem
 
-  // Count the new replica too. Quorum support is needed if any remaining replica is diskless.
-  const diskfulCount = remaining.filter(isDiskful).length + 1
-  const needs = { hosts: diskfulCount, quorum: remaining.length >= diskfulCount }
-  const problem = replicationProblem(state.nodes.get(name), needs)
-  if (problem !== undefined || !incompatible) return problem
+  // DRBD 9 and DRBD 8.4 cannot be mixed. Only DRBD 9 supports quorum, which tells them apart.
+  const supportsQuorum = replicationProfileOf(candidate)?.quorum
+  const incompatible = remaining
+    .flatMap(({ node }) => replicationProfileOf(state.nodes.get(node)) ?? [])
+    .find(({ quorum }) => quorum !== supportsQuorum)
+  if (!incompatible) return undefined
   return `its DRBD version is incompatible with ${incompatible.moduleVersion} on the peers`
 }

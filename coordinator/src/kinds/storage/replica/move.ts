@@ -112,10 +112,10 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
  */
 function claims(volume: Volume, state: StateView): readonly Claim[] {
   const { fromNode, offline, toNode, transfer } = volume.status.move!
-  const description =
-    toNode === ''
-      ? `its snapshots are moving off ${fromNode}`
-      : `a replica is moving from ${fromNode} to ${toNode}`
+  const movesOnlySnapshots = toNode === ''
+  const description = movesOnlySnapshots
+    ? `its snapshots are moving off ${fromNode}`
+    : `a replica is moving from ${fromNode} to ${toNode}`
 
   const snapshots = (transfer?.snapshotUids ?? []).map(
     (uid): Claim => ({
@@ -134,7 +134,7 @@ function claims(volume: Volume, state: StateView): readonly Claim[] {
 
 /** Lists what a move is waiting for, with the most informative reason first. */
 function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
-  const { fromNode, transfer } = volume.status.move!
+  const { fromNode } = volume.status.move!
   const waits = replicaWaits(state, volume)
   const source = findReplica(volume, fromNode)
 
@@ -144,21 +144,26 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
     return [...waits, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
   }
 
-  // A transfer copies snapshots or an unreplicated volume without DRBD, and needs both its nodes.
-  const transferPeers =
-    transfer && !isTransferred(state, volume) ? [transfer.target, transfer.source] : []
-
-  const transferWaits = transferPeers.map(
-    ({ node }): Wait => ({
-      reason: `the transfer from ${fromNode} to ${transfer?.target.node}`,
-      node,
-      expectedMs: copyTimeMs(volume.spec.sizeBytes),
-    }),
-  )
+  const transferWaits = waitsForTransfer(state, volume)
   if (!movesByReplication(volume)) return transferWaits
 
   const peerWaits = waits.filter(({ node }) => node !== fromNode)
   return [...transferWaits, ...peerWaits, ...sourceWaits(state, volume)]
+}
+
+/**
+ * The waits for a move's transfer, which copies snapshots or an unreplicated volume without DRBD.
+ * The transfer needs both its nodes, so each gets an entry. Empty if nothing is left to transfer.
+ */
+function waitsForTransfer(state: StateView, volume: Volume): readonly Wait[] {
+  const { fromNode, transfer } = volume.status.move!
+  if (!transfer || isTransferred(state, volume)) return []
+
+  return [transfer.target, transfer.source].map(({ node }) => ({
+    reason: `the transfer from ${fromNode} to ${transfer.target.node}`,
+    node,
+    expectedMs: copyTimeMs(volume.spec.sizeBytes),
+  }))
 }
 
 /**
@@ -240,8 +245,11 @@ function failIfImpossible(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
   const { fromNode, toNode } = volume.status.move!
   const target = findReplica(volume, toNode)
+  const movesOnlySnapshots = toNode === ''
+
   // Before 0.4.0, cancelling a concurrent replica add removed the target.
-  if (toNode !== '' && (!target || target.phase === 'Deleting')) {
+  const isTargetRemoved = !target || target.phase === 'Deleting'
+  if (!movesOnlySnapshots && isTargetRemoved) {
     return [withoutMove(draft, volume), `the new replica on ${toNode} was removed`]
   }
 
@@ -290,12 +298,23 @@ function whyMoveMustBeUndone(state: StateView, volume: Volume): string | undefin
   if (vmRequiringLocalReplica(state, volume, target.node) !== undefined) return undefined
   if (absencesCoveredBy(state, volume, target.node).length > 0) return undefined
 
-  // The volume was attached on the source node after the move began. A move that began with such an
-  // attachment (`awaitsDetach`) waits instead.
-  const user = !volume.status.move?.awaitsDetach && blockingUser(state, volume)
-  if (user) return `the volume ${user.problem} now; ${user.remedy}`
+  return whySourceNowInUse(state, volume, source)
+}
 
-  const vm = isSourceRedundant(state, volume) && vmRequiringSource(state, volume)
+/**
+ * Describes an attachment or VM that came to the source node after a move began, and now keeps the
+ * source replica from being deleted. Undefined if there is none.
+ */
+function whySourceNowInUse(state: StateView, volume: Volume, source: Replica): string | undefined {
+  // A move that began with the source attached waits for the detach instead of failing.
+  const wasAttachedAtStart = volume.status.move?.awaitsDetach
+  const use = wasAttachedAtStart ? undefined : blockingUser(state, volume)
+  if (use) return `the volume ${use.problem} now; ${use.remedy}`
+
+  // A VM matters only once nothing else prevents the deletion.
+  if (!isSourceRedundant(state, volume)) return undefined
+
+  const vm = vmRequiringSource(state, volume)
   return vm ? `VM "${vm}" now runs on ${source.node} and requires the local replica` : undefined
 }
 
@@ -350,34 +369,40 @@ function isSourceRedundant(state: StateView, volume: Volume): boolean {
  * the volume and the success message, or undefined if the move cannot finish yet.
  */
 function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> {
-  const { stamp, state } = draft
+  const { state } = draft
   if (!movesByReplication(volume) || !isTransferOver(draft, volume)) return undefined
 
   const { source, target } = findSourceAndTarget(volume)
-  const { discardingNode, replicas } = volume.status
   if (!isNodeLost(state, volume, source.node) || !isComplete(volume, target)) return undefined
 
-  const isLostLonger = ({ node }: Replica): boolean =>
-    isNodeLost(state, volume, node) && offlineMs(draft, node) > offlineMs(draft, source.node)
-
-  // In two cases the source gets the full healing delay to return, unless its data is discarded:
-  // - The volume is in use there. Its I/O is suspended without quorum, and can still resume.
-  // - Another replica has been lost for longer. `onLossWhileCopying` replaces that one instead.
-  const awaitsReturn =
-    (isUsedOn(volume, source.node) || dataReplicas(volume).some(isLostLonger)) &&
-    discardingNode !== source.node &&
-    !isLongOffline(state, source.node, stamp.now)
+  if (shouldAwaitLostSource(draft, volume, source)) return undefined
 
   const isSettled = ({ node, phase }: Replica): boolean =>
     phase === 'Ready' || phase === 'Deleting' || isNodeLost(state, volume, node)
-  if (awaitsReturn || !replicas.every(isSettled) || whyNotRemovable(state, volume, source)) {
-    return undefined
-  }
+  if (!volume.status.replicas.every(isSettled)) return undefined
+  if (whyNotRemovable(state, volume, source)) return undefined
 
   return [
     withoutMove(draft, retireSource(draft, volume)),
     `rebuilt on ${target.node}; ${source.node} removes its replica when it returns`,
   ]
+}
+
+/** Whether a move should give its lost source node more time to return before replacing it. */
+function shouldAwaitLostSource(draft: Draft, volume: Volume, source: Replica): boolean {
+  const { stamp, state } = draft
+  const isDataDiscarded = volume.status.discardingNode === source.node
+  const isHealingDelayOver = isLongOffline(state, source.node, stamp.now)
+  if (isDataDiscarded || isHealingDelayOver) return false
+
+  // I/O on the source is only suspended without quorum, and can resume if the node returns.
+  if (isUsedOn(volume, source.node)) return true
+
+  // If another replica has been lost for longer, `onLossWhileCopying` replaces that one instead.
+  const isLostLonger = ({ node }: Replica): boolean =>
+    isNodeLost(state, volume, node) && offlineMs(draft, node) > offlineMs(draft, source.node)
+
+  return dataReplicas(volume).some(isLostLonger)
 }
 
 /**
@@ -387,11 +412,13 @@ function replaceOfflineSource(draft: Draft, volume: Volume): StepResult<Volume> 
 function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const move = volume.status.move!
   const { source, target } = findSourceAndTarget(volume)
-  if (move.toNode !== '' && source) {
-    // The source replica still exists. Wait for its deletion, unless its pool has failed and may
-    // never confirm it. The move then ends, and the replica stays on record as Deleting.
-    const hasTransfer = move.offline || move.transferPool !== undefined
-    if (hasTransfer || !isInFailedPool(draft.state, source)) return undefined
+  const movesOnlySnapshots = move.toNode === ''
+  const copiedWithoutDrbd = move.offline || move.transferPool !== undefined
+
+  if (!movesOnlySnapshots && source) {
+    // The source replica still exists, so wait for its deletion. A failed pool may never confirm
+    // that. A pure DRBD move then ends anyway, and the replica stays on record as Deleting.
+    if (copiedWithoutDrbd || !isInFailedPool(draft.state, source)) return undefined
 
     return [
       withoutMove(draft, volume),
@@ -399,10 +426,13 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
     ]
   }
 
-  if (move.offline && target.phase === 'Pending') return undefined
-  if (!areCopiesSettled(draft, volume, move)) return undefined
+  const awaitsTargetReady = move.offline && target.phase === 'Pending'
+  if (awaitsTargetReady) return undefined
 
-  // Copies that a failed transfer left unfinished are deleted when the move ends.
+  const haveSnapshotsMoved = areCopiesSettled(draft, volume, move)
+  if (!haveSnapshotsMoved) return undefined
+
+  // Notify the nodes, so that they delete any snapshot copies that were left unfinished.
   if (move.transferPool !== undefined) touchNodes(draft, volume)
   return [withStatus(volume, { move: undefined }), successMessage(move)]
 }

@@ -92,17 +92,21 @@ function describeReportedWrites(
   replica: Replica,
   other: Replica,
 ): string | undefined {
+  // `lastWords` is set while a node cannot read its disk, and holds its last report from before.
+  const { lastWords: lastUsefulReport } = other
+
+  // These are the bytes in the DRBD bitmap that `other` keeps while `replica` is disconnected.
   const bytes = unsentBytes(other, replica.node)
   if (bytes === 0) {
-    // Nothing is marked for a disconnected peer, but on DRBD 8.4 connected replicas can differ too.
-    // `lastWords` holds the previous report of a node that cannot read its disk now.
-    return describeUnsentWrites(state, volume, { ...other, ...other.lastWords }, replica)
+    // On DRBD 8.4, connected replicas can differ too.
+    return describeUnsentWrites(state, volume, { ...other, ...lastUsefulReport }, replica)
   }
 
-  // The marked blocks may come from an old report, or from writes that were never acknowledged.
+  // For a replica that is known to have every write, ignore a bitmap that comes from an old report
+  // or shows only unacknowledged writes.
   if (isCurrent(replica) && !reportsWritesFor(state, other, replica)) return undefined
 
-  const lastSeenAt = new Date((other.lastWords ?? other).reportedAt ?? 0).toISOString()
+  const lastSeenAt = new Date((lastUsefulReport ?? other).reportedAt ?? 0).toISOString()
   return `${other.node} continued without it and was last seen at ${lastSeenAt}: ${formatSize(bytes)} differ`
 }
 
@@ -116,10 +120,11 @@ function missingProof(state: StateView, volume: Volume, replica: Replica): reado
     ({ node }) => !isFresh(state, replica) || !hasComparedWith(replica, node),
   )
 
-  // Take the first group that is not empty: the peers known to have every write, the peers that
-  // DRBD has not compared with this replica, or all peers.
-  const current = others.filter(isCurrent)
-  const holders = [current, uncompared].find((group) => group.length > 0) ?? others
+  // Prefer the peers known to have every write. Failing that, suspect the peers that DRBD has not
+  // compared with this replica, and failing that, all peers.
+  let holders: readonly Replica[] = others.filter(isCurrent)
+  if (holders.length === 0) holders = uncompared
+  if (holders.length === 0) holders = others
 
   return holders.map(({ node }) => ({
     node,

@@ -73,15 +73,17 @@ export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNe
   let followingBytes = 0
 
   for (const vm of vmsOf(state, volume)) {
-    // The operation of a clone has chosen one node for all its disks.
-    if (vm.relocation) continue
+    // The clone operation has already chosen one node for all the VM's disks.
+    const isUnfinishedClone = Boolean(vm.relocation)
+    if (isUnfinishedClone) continue
 
-    // The VM's placement rules must allow the node. `open` has one flag for each node of the fleet.
+    // The VM's placement rules, evaluated without its volumes, must allow the node.
     const { name } = vm.meta
     const demand = { ...demandOfVm(vm), volumes: [] }
-    const { open } = compileVm(view, vm.meta, demand, []).mask
+    const { open: allowedByNodeIndex } = compileVm(view, vm.meta, demand, []).mask
+    const isAllowed = (node: string) => allowedByNodeIndex[view.fleet.nodeRow(node)]
     checks.push((node) =>
-      open[view.fleet.nodeRow(node)] ? undefined : `the rules of VM "${name}" exclude ${node}`,
+      isAllowed(node) ? undefined : `the rules of VM "${name}" exclude ${node}`,
     )
 
     // A stopped VM that moves along with the volume also needs capacity there.
@@ -92,23 +94,37 @@ export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNe
 
     // Another unreplicated disk of the VM dictates the target if it is already on another node. If
     // it is in the source pool, it will follow, and needs space for itself and its snapshots.
-    for (const disk of vm.status.disks) {
-      const otherVolume = state.volumes.get(disk.volume)
-      const replica = otherVolume?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
-      if (disk.volume === volume.meta.name || !otherVolume || !replica) continue
-      if (replica.drbdNodeId !== undefined) continue
-
+    for (const { otherVolume, replica } of otherUnreplicatedDisks(state, vm, volume)) {
       if (replica.node !== source.node) {
-        const problem = `VM "${name}" has its disk "${disk.volume}" on ${replica.node}`
+        const problem = `VM "${name}" has its disk "${otherVolume.meta.name}" on ${replica.node}`
         checks.push((node) => (node === replica.node ? undefined : problem))
       } else if (replica.pool === source.pool) {
-        followingBytes +=
-          otherVolume.spec.sizeBytes * (1 + snapshotsOn(state, otherVolume, source.node).length)
+        const snapshotCount = snapshotsOn(state, otherVolume, source.node).length
+        followingBytes += otherVolume.spec.sizeBytes * (1 + snapshotCount)
       }
     }
   }
 
   return { followingBytes, problemOn: (node) => checks.map((check) => check(node)).find(Boolean) }
+}
+
+/**
+ * The VM's volumes without DRBD, apart from `volume`, each with its replica. For a volume that is
+ * moving, that is the replica on the target node, which is listed last.
+ */
+function otherUnreplicatedDisks(
+  state: StateView,
+  vm: VmRecord,
+  volume: Volume,
+): readonly { readonly otherVolume: Volume; readonly replica: Replica }[] {
+  return vm.status.disks.flatMap((disk) => {
+    const otherVolume = state.volumes.get(disk.volume)
+    const replica = otherVolume?.status.replicas.findLast(({ phase }) => phase !== 'Deleting')
+    if (disk.volume === volume.meta.name || !otherVolume || !replica) return []
+
+    const usesDrbd = replica.drbdNodeId !== undefined
+    return usesDrbd ? [] : [{ otherVolume, replica }]
+  })
 }
 
 /**

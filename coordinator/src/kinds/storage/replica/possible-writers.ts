@@ -134,8 +134,8 @@ export function keptQuorumAlone(volume: Volume, writer: PossibleWriter): boolean
 }
 
 /**
- * Computes a node's updated entry in `status.writers`: how far its detach has got, which sets of
- * voters it may be using, and which marks carry over from its previous entry.
+ * Computes a node's updated entry in `status.writers`, the list of nodes that may be writing: how
+ * far its detach has got (`stage`), and which sets of quorum voters it may use (`memberships`).
  */
 function nextWriter(state: StateView, volume: Volume, node: string): PossibleWriter {
   const previous = volume.status.writers?.find((writer) => writer.node === node)
@@ -149,12 +149,13 @@ function nextWriter(state: StateView, volume: Volume, node: string): PossibleWri
     node,
     stage,
     memberships: nextMemberships(state, volume, previous, replica),
+    // A diskless writer stays unconfirmed until it is known to reach up-to-date data.
     ...(previous?.isUnconfirmed && stage !== 'Released' && { isUnconfirmed: true }),
   }
 
-  // An outvoted writer has lost quorum, and can regain it only by connecting to a peer. So the mark
-  // stays while the node remains unreachable. The report time reveals a brief return during an
-  // upgrade: a 0.4.0 coordinator records the node's reports, but does not clear the mark.
+  // A writer that has provably lost quorum ("outvoted") cannot regain it while it is unreachable.
+  // Also check that it has not reported in between: during an upgrade, a 0.4.0 coordinator may have
+  // seen it return without clearing the mark.
   const hasReportedSince = (replica?.reportedAt ?? 0) > (previous?.lastReportedAt ?? 0)
   const staysOutvoted =
     previous?.wasOutvoted && !hasReportedSince && isNodeLost(state, volume, node)
@@ -178,10 +179,13 @@ function nextStage(
 
   if (isPrimary(replica)) return 'Detaching'
 
-  // The attachment is being removed by this very change, so every report is older than the detach.
-  // Old agents do not date their reports with epochs, so their last report has to do.
-  if (previous?.stage === 'Attached' && !lacksEpochs(replica)) return 'Detaching'
-  return previous?.stage === 'Released' || hasReleased(replica) ? 'Released' : 'Detaching'
+  // Right after the detach, wait for a report that is provably newer. Old agents cannot prove that,
+  // because they do not number their reports (epochs), so their last report has to do.
+  const isJustDetached = previous?.stage === 'Attached'
+  if (isJustDetached && !lacksEpochs(replica)) return 'Detaching'
+
+  const isDemotionConfirmed = previous?.stage === 'Released' || hasReleased(replica)
+  return isDemotionConfirmed ? 'Released' : 'Detaching'
 }
 
 /**
@@ -218,20 +222,22 @@ function nextMemberships(
 }
 
 /**
- * For a node that is not yet recorded as a writer, returns the outdated set of quorum voters that
- * it is using, as a list of at most one. A node has such a set if it is already primary, and its
- * DRBD configuration lacks one of the `latest` voters. A newly attached node has none, because its
- * agent configures DRBD before it promotes.
+ * For a node that is newly recorded as a writer, checks whether it is already primary with an
+ * outdated set of quorum voters. Returns a list with that set, or else an empty list.
  */
 function unannouncedMemberships(
   latest: Membership,
   replica: Replica | undefined,
 ): readonly Membership[] {
+  // An agent updates the DRBD configuration before it promotes, so only a primary can be behind.
   if (!replica || !isPrimary(replica)) return []
 
   const voters = configuredNodes(replica)
-  if (latest.voters.every((node) => voters.includes(node))) return []
-  return [{ voters, hasQuorum: replica.replication?.quorum !== undefined }]
+  const knowsLatestVoters = latest.voters.every((node) => voters.includes(node))
+  if (knowsLatestVoters) return []
+
+  const isQuorumEnabled = replica.replication?.quorum !== undefined
+  return [{ voters, hasQuorum: isQuorumEnabled }]
 }
 
 /**
@@ -252,9 +258,11 @@ function isExpelled(state: StateView, volume: Volume, writer: PossibleWriter): b
   // Keep a writer that its peers still accept.
   if (!replica || connectedReplicas(state, volume).includes(replica)) return false
 
-  // A data replica is removed only after a check that it cannot write. That includes a replica that
-  // missed a rollback (`staleContentUid`). A diskless node must be fenced or have lost quorum.
-  if (isDiskful(replica) || replica.staleContentUid) return true
+  // A data replica is removed, or left out of a rollback, only after a check that it cannot write.
+  const missedRollback = Boolean(replica.staleContentUid)
+  if (isDiskful(replica) || missedRollback) return true
+
+  // A diskless node must be fenced, or have provably lost quorum.
   return isConfirmedOff(state, volume, writer.node) || isOutvoted(state, volume, writer)
 }
 

@@ -77,11 +77,23 @@ export function whyNotRemovable(
     }
   }
 
-  const others = dataReplicas(volume).filter((other) => other.node !== node)
+  return whyDataReplicaNeeded(state, volume, replica, isNew)
+}
+
+/**
+ * Why the volume needs the data or the quorum vote of an unused data replica; undefined if it needs
+ * neither. `isNew` means that the replica is the target of an add or move that is being undone.
+ */
+function whyDataReplicaNeeded(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+  isNew: boolean,
+): RemovalObstacle | undefined {
+  const others = dataReplicas(volume).filter(({ node }) => node !== replica.node)
   if (others.length === 0) return { problem: 'it is the only one' }
 
-  // While an unreplicated volume is copied, the target can always go, and the source once it is
-  // done.
+  // An offline move can drop its target at any time, but its source only after the copy is done.
   if (isMovingOffline(volume)) {
     return isNew || isTransferred(state, volume)
       ? undefined
@@ -91,8 +103,10 @@ export function whyNotRemovable(
   // A new replica that has not synced has no data of its own, so only its quorum vote matters.
   if (isNew && !hasSynced(replica)) return whyVoteNeeded(state, volume)
 
-  // On DRBD 8.4, the target of a move may have to make way for the disconnected source.
+  // DRBD 8.4 connects only two nodes, so a move's target must go if its source has to reconnect.
   if (isNew && shouldReconnectSource(state, volume)) return undefined
+
+  // Nothing is lost if the volume has no data yet, and another replica can still create it.
   if (canStartFromSnapshot(state, volume, others)) return undefined
 
   return (
@@ -152,10 +166,14 @@ export function waitToRetire(
 ): Wait | undefined {
   const { node } = replica
   const obstacle = whyNotRemovable(state, volume, replica, options)
-  const wait = obstacle && offlineWait(node, `has a replica that must stay: ${obstacle.problem}`)
-  const remedy = obstacle?.remedy
-  const waitWithRemedy = wait && remedy ? { ...wait, remedy } : wait
-  return waitForAgent(state, volume, node) ?? waitWithRemedy
+
+  const waitForUnreachableAgent = waitForAgent(state, volume, node)
+  if (waitForUnreachableAgent) return waitForUnreachableAgent
+  if (!obstacle) return undefined
+
+  const { problem, remedy } = obstacle
+  const wait = offlineWait(node, `has a replica that must stay: ${problem}`)
+  return remedy ? { ...wait, remedy } : wait
 }
 
 /**

@@ -13,7 +13,7 @@ import { findReplica, putVolume, withStatus } from './volume-record.ts'
  * space.
  */
 export function restoreSpread(draft: Draft, volume: Volume): void {
-  const { stamp, state } = draft
+  const { state } = draft
   const { name } = volume.meta
   const replicas = dataReplicas(volume)
   const crowded = (volume.status.crowdedNodes ?? []).filter(
@@ -22,28 +22,32 @@ export function restoreSpread(draft: Draft, volume: Volume): void {
       crowdsDomain(state, volume, node, replicas),
   )
 
-  /**
-   * Tries to move the node's replica to a free failure domain. Returns whether the move started.
-   */
-  function tryMove(fromNode: string): boolean {
-    const request = { stamp, volume: name, fromNode, toNode: '', toPool: '', requireDetached: true }
-    const leaving = findReplica(volume, fromNode)!
-    const staying = replicas.filter((replica) => replica !== leaving)
-    try {
-      const { place } = placeMovedReplica(state, volume, leaving, request)
-      if (crowdsDomain(state, volume, place.node, staying)) return false
-
-      moveReplica(draft, { ...request, toNode: place.node })
-      return true
-    } catch (error) {
-      if (error instanceof KeelsonError) return false
-      throw error
-    }
-  }
+  const hasStartedMove = crowded.some((node) => tryMoveToFreeDomain(draft, volume, node))
 
   // Clear the list if the problem is gone, or as soon as one move has started. If an administrator
   // cancels that move, it is then not started again.
-  if (crowded.length === 0 || crowded.some(tryMove)) {
+  if (crowded.length === 0 || hasStartedMove) {
     putVolume(draft, withStatus(draft.get('volume', name)!, { crowdedNodes: undefined }))
+  }
+}
+
+/** Tries to move a node's replica to a free failure domain. Returns whether the move started. */
+function tryMoveToFreeDomain(draft: Draft, volume: Volume, fromNode: string): boolean {
+  const { stamp, state } = draft
+  const { name } = volume.meta
+
+  // An empty `toNode` and `toPool` leave the choice to placement.
+  const request = { stamp, volume: name, fromNode, toNode: '', toPool: '', requireDetached: true }
+  const leaving = findReplica(volume, fromNode)!
+  const staying = dataReplicas(volume).filter((replica) => replica !== leaving)
+  try {
+    const { place } = placeMovedReplica(state, volume, leaving, request)
+    if (crowdsDomain(state, volume, place.node, staying)) return false
+
+    moveReplica(draft, { ...request, toNode: place.node })
+    return true
+  } catch (error) {
+    if (error instanceof KeelsonError) return false
+    throw error
   }
 }

@@ -146,18 +146,27 @@ function recordReconfiguration(state: StateView, volume: Volume): Volume {
     newAttachments.some(({ overridesQuorum }) => overridesQuorum)
   if (!changesQuorum && newAttachments.length === 0) return volume
 
-  // The change may have been allowed because an unreachable writer had provably lost quorum (was
-  // "outvoted"). Save that verdict now. It cannot be derived again afterwards, when all reports
-  // count as old and quorum may be turned off.
-  const before = applySafetyRule(state, stored)
-  const writers = (volume.status.writers ?? before.status.writers ?? []).map((writer) => {
-    const previous = findWriter(before, writer.node)
-    return previous && isOutvoted(state, before, previous) ? asOutvoted(before, writer) : writer
-  })
+  const writers = writersWithQuorumLoss(state, stored, volume)
 
   const everyReplica = () => true
   const changed = withNewEpoch(state, withWriters(volume, writers), everyReplica)
   return changesQuorum ? withQuorumTrust(changed, { isTrusted: false }) : changed
+}
+
+/**
+ * The writers of a reconfigured `volume`, with those marked as outvoted that had provably lost
+ * quorum in the `stored` record from before the change. That proof must be saved now: afterwards,
+ * all reports count as old, and quorum may be turned off.
+ */
+function writersWithQuorumLoss(state: StateView, stored: Volume, volume: Volume): PossibleWriter[] {
+  const before = applySafetyRule(state, stored)
+  const writers = volume.status.writers ?? before.status.writers ?? []
+
+  return writers.map((writer) => {
+    const previous = findWriter(before, writer.node)
+    const hadLostQuorum = previous && isOutvoted(state, before, previous)
+    return hadLostQuorum ? asOutvoted(before, writer) : writer
+  })
 }
 
 /**

@@ -191,11 +191,11 @@ export function areCopiesSettled(draft: Draft, volume: Volume, move: ReplicaMove
     const sourceCopy = snapshot.status.replicas.find(({ node }) => node === fromNode)
     if (!sourceCopy || !isAwaited(fromNode)) return true
 
-    // The source still has a copy. That is final only if no other node has one, so that it must
-    // stay.
-    return (
-      sourceCopy.phase !== 'Deleting' && !otherHolders(volume, snapshot, fromNode).some(isAwaited)
-    )
+    if (sourceCopy.phase === 'Deleting') return false
+
+    // A redundant copy on the source has yet to be deleted, whereas the last copy stays there.
+    const isRedundant = otherHolders(volume, snapshot, fromNode).some(isAwaited)
+    return !isRedundant
   })
 }
 

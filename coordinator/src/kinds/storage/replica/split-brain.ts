@@ -54,16 +54,51 @@ export function decideResolveSplitBrain(
     )
   }
 
-  // The survivors are the replicas that refuse to connect to the victim. Nodes briefly leave
-  // StandAlone whenever they retry, so once a split brain is recorded, any disconnected peer
-  // counts.
-  const isRecorded = hasSplitBrain(volume)
-  const refusesVictim = (replica: Replica): boolean =>
-    haveStoppedConnecting(replica, victim) ||
-    isFormerPeer(volume, replica.node, victim.node) ||
-    (isRecorded && !isConnected(replica, victim.node))
+  const survivors = replicas.filter(
+    (replica) => replica !== victim && isSplitFrom(volume, replica, victim),
+  )
 
-  const survivors = replicas.filter((replica) => replica !== victim && refusesVictim(replica))
+  requireDiscardSafe(state, volume, victim, survivors)
+
+  const message = `${discardNode} discards its changes; ${describeSides([victim, ...survivors])}`
+  const resolving = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
+  putVolume(draft, withStatus(resolving, { discardingNode: discardNode }))
+  touchNodes(draft, volume)
+
+  preemptOperations(
+    draft,
+    volumeSubject(volume),
+    'remove-replica',
+    `discarding the changes on ${discardNode}`,
+  )
+  draft.event('Warning', 'SplitBrainResolved', `volume/${name}`, message)
+
+  return draft.decision({ name })
+}
+
+/** Whether `replica` is on the other side of a split brain from `victim`. */
+function isSplitFrom(volume: Volume, replica: Replica, victim: Replica): boolean {
+  if (haveStoppedConnecting(replica, victim)) return true
+
+  // A removed replica that a cluster restore brought back is kept disconnected on purpose.
+  if (isFormerPeer(volume, replica.node, victim.node)) return true
+
+  // Nodes briefly leave StandAlone whenever they retry. So once a split brain is recorded, any
+  // disconnected peer counts.
+  return hasSplitBrain(volume) && !isConnected(replica, victim.node)
+}
+
+/**
+ * Raises FAILED_PRECONDITION unless the `victim` of a split brain can discard its changes, and
+ * resync from the `survivors`, the replicas on the other side.
+ */
+function requireDiscardSafe(
+  state: StateView,
+  volume: Volume,
+  victim: Replica,
+  survivors: readonly Replica[],
+): void {
+  const discardNode = victim.node
   if (survivors.length === 0) {
     refuseVolume(volume, `has no split brain: ${discardNode} has no known changes to discard`)
   }
@@ -93,21 +128,6 @@ export function decideResolveSplitBrain(
       `the diverged data is on ${survivors.map(({ node }) => node).join(', ')}`,
     )
   }
-
-  const message = `${discardNode} discards its changes; ${describeSides([victim, ...survivors])}`
-  const resolving = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
-  putVolume(draft, withStatus(resolving, { discardingNode: discardNode }))
-  touchNodes(draft, volume)
-
-  preemptOperations(
-    draft,
-    volumeSubject(volume),
-    'remove-replica',
-    `discarding the changes on ${discardNode}`,
-  )
-  draft.event('Warning', 'SplitBrainResolved', `volume/${name}`, message)
-
-  return draft.decision({ name })
 }
 
 function hasSplitBrain({ status }: Volume): boolean {
@@ -175,12 +195,15 @@ export function updateSplitBrainCondition(draft: Draft, volume: Volume, reported
   const others = dataReplicas(volume).filter(({ node }) => node !== reported.node)
   if (!isDiskful(reported) || others.length === 0) return volume
 
-  const diverged = others.filter((other) => haveDiverged(reported, other))
-  if (isRecorded && others.every(({ node }) => isConnected(reported, node))) {
-    return withCondition(volume, 'Connected', '', draft.stamp.now)
+  // A recorded split brain is over once the reporting replica is connected to all others.
+  if (isRecorded) {
+    const isReconnected = others.every(({ node }) => isConnected(reported, node))
+    return isReconnected ? withCondition(volume, 'Connected', '', draft.stamp.now) : volume
   }
 
-  if (isRecorded || diverged.length === 0 || discardingNode !== undefined) return volume
+  // Record a new split brain, unless a node has already been told to discard its changes.
+  const diverged = others.filter((other) => haveDiverged(reported, other))
+  if (diverged.length === 0 || discardingNode !== undefined) return volume
 
   const { name } = volume.meta
   const resolveCommand = `keelson volume resolve ${name} --discard NODE`

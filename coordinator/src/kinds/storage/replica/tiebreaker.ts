@@ -104,7 +104,11 @@ export function misplacedTiebreaker(
   if (!volume || !tiebreaker || volume.status.phase !== 'Ready') return undefined
 
   const toNode = betterTiebreaker(state, volume)
-  // This move is optional, so it preempts no operation.
-  if (toNode === '' || claimsOn(state, volumeSubject(volume)).length > 0) return undefined
+  const hasBetterNode = toNode !== ''
+  if (!hasBetterNode) return undefined
+
+  // This move is optional, so it must not interrupt another operation.
+  const isBusy = claimsOn(state, volumeSubject(volume)).length > 0
+  if (isBusy) return undefined
   return { volume: name, fromNode: tiebreaker.node, toNode }
 }

@@ -89,9 +89,10 @@ export function advanceVolumeOperation(
   volume: Volume,
 ): Volume {
   const operation = runningOperation(draft, type.kind, `volume/${volume.meta.name}`)
-  return operation && type.find(draft, operation)
-    ? takeStep(draft, type, operation, volume)
-    : volume
+  if (!operation) return volume
+
+  const operationSubject = type.find(draft, operation)
+  return operationSubject ? takeStep(draft, type, operation, volume) : volume
 }
 
 /** Merges changes into the volume's status. A field that is set to undefined is removed. */
@@ -160,7 +161,8 @@ export const HEALED = 'Healed'
  * have every write), its phase, and which conditions still apply.
  */
 export function putVolume(draft: Draft, updated: Volume): void {
-  const settled = pruneFormerPeers(settleHandover(draft, updated))
+  const afterLiveMigration = settleHandover(draft, updated)
+  const settled = pruneFormerPeers(afterLiveMigration)
   const { name } = settled.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
 
@@ -176,10 +178,12 @@ export function putVolume(draft: Draft, updated: Volume): void {
     withStatus(settled, { discardingNode: discardingReplica?.node }),
   )
 
+  // Notify the nodes from which the safety records now need a new report.
   announceEpochs(draft, volume)
 
   const phase = phaseOfVolume(volume)
   const relevantConditions = conditions.filter(({ type }) => {
+    // A condition about a pending detach ends with that node's attachment.
     if (type.startsWith(DETACHING_FROM)) {
       return attachments.some(({ node }) => type === DETACHING_FROM + node)
     }

@@ -32,16 +32,22 @@ export function createSnapshotCommand(
   return admission.plain('CreateSnapshot', actor, { ...admitNamed(named), volume })
 }
 
-/** The command for a consistent snapshot of several volumes. */
+/**
+ * Validates a request to snapshot several volumes at the same point in time, and builds its
+ * command, with a new UID for each volume's snapshot.
+ */
 export function createSnapshotGroupCommand(
   admission: Admission,
   actor: string,
   named: NamedRequest,
   volumes: readonly string[],
 ): CommandOf<'CreateSnapshotGroup'> {
-  const uids = checkGroup(named.name, volumes).map(() => admission.uuid())
-  const group = { ...admitNamed(named), volumes, uids }
-  return admission.plain('CreateSnapshotGroup', actor, group)
+  checkGroup(named.name, volumes)
+
+  const snapshotUids = volumes.map(() => admission.uuid())
+  const nameAndLabels = admitNamed(named)
+  const validatedFields = { ...nameAndLabels, volumes, uids: snapshotUids }
+  return admission.plain('CreateSnapshotGroup', actor, validatedFields)
 }
 
 /** Validates a request and builds its RestoreSnapshot command. */
@@ -53,10 +59,14 @@ export function restoreSnapshotCommand(
   refuseImageCacheName(checkScopedName('volume', request.volume))
   checkLabels(request.labels)
 
-  // The request's raw `kubernetes` field is overwritten, even if validation returns none.
+  // `admitOwner` returns the validated tenant and owning Kubernetes object, if any. The default
+  // keeps the request's unvalidated `kubernetes` field out of the command.
   const owner = { kubernetes: undefined, ...admitOwner(request) }
-  const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
-  return admission.plain('RestoreSnapshot', actor, { ...request, ...owner, sizeBytes })
+  const usesSnapshotSize = request.sizeBytes === 0
+  const sizeBytes = usesSnapshotSize ? 0 : checkSize(request.sizeBytes)
+
+  const validatedFields = { ...request, ...owner, sizeBytes }
+  return admission.plain('RestoreSnapshot', actor, validatedFields)
 }
 
 function checkSnapshotName(name: string): void {
@@ -65,7 +75,7 @@ function checkSnapshotName(name: string): void {
 }
 
 /** Validates a group's volumes and their snapshot names, GROUP-VOLUME. Raises INVALID_ARGUMENT. */
-function checkGroup(name: string, volumes: readonly string[]): readonly string[] {
+function checkGroup(name: string, volumes: readonly string[]): void {
   checkName('group', name)
 
   if (volumes.length < 2 || volumes.length > MAX_GROUP_SIZE) {
@@ -78,6 +88,4 @@ function checkGroup(name: string, volumes: readonly string[]): readonly string[]
     checkSnapshotName(`${name}-${localName(volume)}`)
     if (volumes.indexOf(volume) !== index) refuseInvalid(`volumes: "${volume}" is named twice`)
   }
-
-  return volumes
 }

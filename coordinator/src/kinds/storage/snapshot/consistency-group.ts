@@ -107,21 +107,35 @@ function findOpenGroup(draft: Draft, snapshot: Snapshot | undefined): OpenGroup 
  * them (phase Absent). The group fails if the node reports an error, or resumes too early.
  */
 export function recordIoSuspension(draft: Draft, node: string, report: ObservedHold): void {
+  // A group is identified by the UID of its first snapshot.
   const first = draft.state.nodeIndex.snapshotByUid(report.uid)
   const group = findOpenGroup(draft, first === undefined ? undefined : draft.get('snapshot', first))
   if (!group?.writers.includes(node)) return
 
-  // A node's entry in `heldMs` is 0 while its writes are suspended, and positive once they resume.
-  const { confirmedNodes = [], heldMs, stage } = group.moment
-  const hasSuspended = heldMs[node] !== undefined
   if (report.phase === 'Failed') return failGroup(draft, group, `${node}: ${report.message}`)
+  if (report.phase === 'Absent') return recordWritesResumed(draft, group, node, report)
 
-  if (report.phase === 'Ready' && stage === 'Holding' && !hasSuspended) {
-    return updateGroup(draft, group, { heldMs: { ...heldMs, [node]: 0 } })
+  const { heldMs: suspendedMsByNode, stage } = group.moment
+  const isExpected = stage === 'Holding' && !hasSuspendedWrites(group.moment, node)
+  if (report.phase === 'Ready' && isExpected) {
+    // The duration stays 0 until the node resumes writes.
+    updateGroup(draft, group, { heldMs: { ...suspendedMsByNode, [node]: 0 } })
   }
+}
 
-  // The rest handles a node that had suspended its writes, and has now resumed them.
-  if (report.phase !== 'Absent' || heldMs[node] !== 0) return
+/**
+ * Records that a node has resumed writes, and for how long they were suspended. Fails the group
+ * unless its snapshots had all been taken (stage Releasing).
+ */
+function recordWritesResumed(
+  draft: Draft,
+  group: OpenGroup,
+  node: string,
+  report: ObservedHold,
+): void {
+  const { confirmedNodes = [], heldMs: suspendedMsByNode, stage } = group.moment
+  const isRecordedAsSuspended = suspendedMsByNode[node] === 0
+  if (!isRecordedAsSuspended) return
 
   if (stage !== 'Releasing') {
     return failGroup(draft, group, `${node} resumed writes before the snapshot was complete`)
@@ -130,7 +144,8 @@ export function recordIoSuspension(draft: Draft, node: string, report: ObservedH
   // `confirmed` means that the replicas were in sync when the node suspended writes.
   const confirmed = report.confirmed && { confirmedNodes: [...confirmedNodes, node] }
   updateGroup(draft, group, {
-    heldMs: { ...heldMs, [node]: Math.max(1, report.heldMs) },
+    // At least 1 ms, because 0 stands for "still suspended".
+    heldMs: { ...suspendedMsByNode, [node]: Math.max(1, report.heldMs) },
     ...confirmed,
   })
 }
@@ -198,8 +213,8 @@ function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
 
   // Blocking attachments does not protect a volume without DRBD, which a VM opens directly. So also
   // keep VMs from starting, or a guest could write between two snapshots of the group.
-  const mustExcludeGuests =
-    isConsistencyGroupOpen(snapshot) && volume.status.replicas[0]?.drbdNodeId === undefined
+  const usesDrbd = volume.status.replicas[0]?.drbdNodeId !== undefined
+  const mustExcludeGuests = isConsistencyGroupOpen(snapshot) && !usesDrbd
 
   return mustExcludeGuests ? [claim, { ...claim, activity: 'excluding-guests' }] : [claim]
 }
@@ -209,6 +224,7 @@ function claimsOf(state: StateView, snapshot: Snapshot): readonly Claim[] {
  * to suspend writes (Holding), take their snapshot (Taking) or resume writes (Releasing).
  */
 function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
+  // `moment` is the shared progress of the snapshot's consistency group, if it is in one.
   const { moment, sizeBytes } = snapshot.status
   const members = membersOf(state, snapshot)
   if (!moment || moment.stage === 'Taking') {
@@ -217,19 +233,29 @@ function waitingFor(state: StateView, snapshot: Snapshot): readonly Wait[] {
       .map(({ node }) => ({
         reason: `${node} to take the snapshot`,
         node,
+        // The time until the next percent of progress.
         expectedMs: copyTimeMs(sizeBytes / 100),
       }))
   }
 
-  // A node's `heldMs` is absent until it suspends writes, then 0, and positive once it has resumed.
   const verb = moment.stage === 'Holding' ? 'suspend' : 'resume'
   const isPending = (node: string): boolean =>
-    moment.stage === 'Holding' ? moment.heldMs[node] === undefined : !moment.heldMs[node]
+    moment.stage === 'Holding' ? !hasSuspendedWrites(moment, node) : !hasResumedWrites(moment, node)
 
   return members
     .flatMap(({ spec }) => suspendingNodes(state.volumes.get(spec.volume)!, moment))
     .filter(isPending)
     .map((node) => ({ reason: `${node} to ${verb} writes`, node }))
+}
+
+/** Whether the node has suspended writes for the group. Stays true after it has resumed them. */
+function hasSuspendedWrites({ heldMs }: SnapshotMoment, node: string): boolean {
+  return heldMs[node] !== undefined
+}
+
+/** Whether the node has resumed writes. Only then is its suspension time (`heldMs`) above 0. */
+function hasResumedWrites({ heldMs }: SnapshotMoment, node: string): boolean {
+  return Boolean(heldMs[node])
 }
 
 function failOnNodeLoss(
@@ -288,11 +314,13 @@ function releaseWhenTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot
  * Returns the snapshot and the success message, or undefined until then.
  */
 function finishWhenResumed(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
+  // A snapshot outside a consistency group is taken alone, and suspends no writes.
   const group = findOpenGroup(draft, snapshot)
-  const { writers, moment, snapshots } = group ?? { writers: [], snapshots: [snapshot] }
+  const snapshots = group?.snapshots ?? [snapshot]
+  const writers = group?.writers ?? []
 
   // A node reports how long its writes were suspended only when it has resumed them.
-  const suspendedMs = (node: string) => moment?.heldMs[node] ?? 0
+  const suspendedMs = (node: string) => group?.moment.heldMs[node] ?? 0
   if (!areReady(snapshots) || !writers.every((node) => suspendedMs(node) > 0)) return undefined
 
   if (group) {
@@ -350,23 +378,17 @@ function mayDisconnect({ writers, moment }: OpenGroup): boolean {
 function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
   const { writers, moment, snapshots } = group
 
-  // A writing node must stay online until it has resumed writes, which makes its `heldMs` positive.
-  const offlineWriter = writers.find((node) => !moment.heldMs[node] && !isOnline(draft.state, node))
+  // A writing node must stay online until it has resumed writes.
+  const offlineWriter = writers.find(
+    (node) => !hasResumedWrites(moment, node) && !isOnline(draft.state, node),
+  )
   if (offlineWriter !== undefined) {
     return `cannot suspend writes on ${offlineWriter}: the node is offline`
   }
 
   for (const { spec, status } of snapshots) {
     const volume = draft.get('volume', spec.volume)
-    // A snapshot on several nodes needs all replicas connected. A snapshot on a single node needs
-    // only the connection between that node and the writer.
-    const [firstCopy, secondCopy] = status.replicas
-    const disconnected =
-      volume &&
-      disconnectedReplicaPair(volume) &&
-      (secondCopy
-        ? disconnectedReplicaPair(volume)
-        : disconnectedFromWriter(volume, firstCopy!.node))
+    const disconnected = volume && findBrokenLink(volume, status.replicas)
     if (disconnected && !mayDisconnect(group)) {
       return `${disconnected[0]} lost its connection to ${disconnected[1]}: the replicas of ${spec.volume} may differ`
     }
@@ -383,8 +405,22 @@ function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
   const startedAt = snapshots[0]!.meta.createdAt
   if (draft.stamp.now - startedAt <= SUSPENDED_TIMEOUT_MS) return undefined
 
-  const slowNode = writers.find((node) => moment.heldMs[node] === undefined) ?? unfinished[0]?.node
+  const slowNode = writers.find((node) => !hasSuspendedWrites(moment, node)) ?? unfinished[0]?.node
   return `${slowNode ?? writers.join(', ')} has not answered within ${SUSPENDED_TIMEOUT_MS / 1000} s`
+}
+
+/**
+ * The two nodes of a broken DRBD connection that endangers a snapshot with these copies, if any. A
+ * snapshot on several nodes needs all replicas connected. A snapshot on a single node needs only
+ * the connection between that node and the writer.
+ */
+function findBrokenLink(
+  volume: Volume,
+  copies: Snapshot['status']['replicas'],
+): readonly [string, string] | undefined {
+  const disconnected = disconnectedReplicaPair(volume)
+  if (!disconnected) return undefined
+  return copies.length > 1 ? disconnected : disconnectedFromWriter(volume, copies[0]!.node)
 }
 
 /**

@@ -26,6 +26,8 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
   if (name === undefined || !snapshot || !replica) return
 
   const volume = draft.get('volume', snapshot.spec.volume)
+
+  // For a copy that is to be deleted, only the confirmation that it is gone matters.
   if (isUnwantedCopy(volume, replica)) {
     if (report.phase === 'Absent') removeDeletedCopy(draft, name, snapshot, replica)
     return
@@ -74,6 +76,7 @@ function removeDeletedCopy(
   draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')
 }
 
+/** Updates the record of one node's copy of a snapshot from that node's report. */
 function snapshotWithReport(replica: SnapshotReplica, report: ObservedSnapshot): SnapshotReplica {
   const unreadyPhase = report.phase === 'Failed' ? 'Failed' : 'Pending'
 

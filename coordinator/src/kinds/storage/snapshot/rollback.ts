@@ -142,7 +142,9 @@ function onLossWhileEmptying(
 ): Reaction<Volume> {
   if (cause === 'deleted') return { action: 'continue', record: volume }
 
-  if (whyNotRemovable(draft.state, volume, findReplica(volume, node)!)) {
+  const isNeededForSnapshot =
+    whyNotRemovable(draft.state, volume, findReplica(volume, node)!) !== undefined
+  if (isNeededForSnapshot) {
     return { action: 'wait', wait: snapshotWait(draft.state, volume, node) }
   }
 
@@ -153,6 +155,7 @@ function onLossWhileEmptying(
     `from ${node}, which is offline during a rollback`,
   )
 
+  // Exclude the node from the rollback. If no other deletion is pending, the next stage begins.
   const next = leaveBehind(volume, (replica) => replica.node === node)
   return { action: 'continue', record: recreateIfEmptied(draft, next) }
 }
@@ -174,7 +177,8 @@ function onLossWhileRecreating(
   const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
 
   if (cause === 'deleted') {
-    if (isDispensable || !volume.status.initialized) return { action: 'continue', record: volume }
+    const isNoDataLost = isDispensable || !volume.status.initialized
+    if (isNoDataLost) return { action: 'continue', record: volume }
 
     // The deleted node had the only complete replica. Start over if another has the snapshot.
     if (otherSnapshotHolders(state, volume, node).length === 0) {
@@ -186,25 +190,30 @@ function onLossWhileRecreating(
   }
 
   // The node is offline, and may return.
-  if (isDispensable && !waitToRetire(state, volume, lost)) {
+  const canRemoveNow = isDispensable && waitToRetire(state, volume, lost) === undefined
+  if (canRemoveNow) {
     return { action: 'continue', record: retireReplica(draft, volume, lost) }
   }
 
-  const wait =
-    waitForAgent(state, volume, node) ??
-    (holdsLastSnapshot(state, volume, lost) && snapshotWait(state, volume, node))
+  // Wait if only the node's agent is down, or if no online replica has the snapshot.
+  const agentWait = waitForAgent(state, volume, node)
+  if (agentWait) return { action: 'wait', wait: agentWait }
+
+  if (holdsLastSnapshot(state, volume, lost)) {
+    return { action: 'wait', wait: snapshotWait(state, volume, node) }
+  }
 
   // The other replicas may have been syncing from the lost node, so they restart from the snapshot.
-  return wait
-    ? { action: 'wait', wait }
-    : { action: 'continue', record: startEmptying(draft, volume) }
+  return { action: 'continue', record: startEmptying(draft, volume) }
 }
 
-/** Describes the wait for an offline node when no online replica has the snapshot. */
+/** Describes why a rollback waits for an offline node: no online replica has the snapshot. */
 function snapshotWait(state: StateView, volume: Volume, node: string): Wait {
   const name = sourceOf(volume)
   const wait = offlineWait(node, `is needed because no online replica has snapshot "${name}"`)
 
+  // An online node may have the snapshot in a pool that holds no replica. The rollback cannot use
+  // that copy, but a restore to a new volume can.
   const copies = state.snapshots.get(name)?.status.replicas ?? []
   const hasOnlineCopy = copies.some((copy) => copy.phase === 'Ready' && isOnline(state, copy.node))
   if (!hasOnlineCopy) return wait
@@ -219,13 +228,13 @@ function snapshotWait(state: StateView, volume: Volume, node: string): Wait {
 function startEmptying(draft: Draft, volume: Volume): Volume {
   touchNodes(draft, volume)
 
-  // Replicas that were already being deleted are neither waited for nor recreated. The exception is
-  // an online diskless client, which the rollback does wait for.
-  const next = leaveBehind(
-    volume,
-    ({ node, phase, role }) =>
-      phase === 'Deleting' && (role !== 'Diskless' || !isOnline(draft.state, node)),
-  )
+  // Replicas that were already being deleted are excluded: the rollback neither waits for them nor
+  // recreates them. It does wait for an online diskless client.
+  const isOnlineClient = ({ node, role }: Replica) =>
+    role === 'Diskless' && isOnline(draft.state, node)
+
+  const isExcluded = (replica: Replica) => replica.phase === 'Deleting' && !isOnlineClient(replica)
+  const next = leaveBehind(volume, isExcluded)
 
   const everyReplica = () => true
   return withReplicasDeleting(next, everyReplica)
@@ -333,7 +342,10 @@ export function recordReplicaCleared(draft: Draft, volume: Volume, node: string)
   putVolume(draft, recreateIfEmptied(draft, next))
 }
 
-/** Starts to create the replicas from the snapshot, once all nodes have deleted the old ones. */
+/**
+ * Moves a rollback from its first stage (delete the old replicas) to its second (recreate them from
+ * the snapshot). Returns the volume unchanged while a node still has to delete its replica.
+ */
 export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
   const { replicas: oldReplicas, rollback } = volume.status
   if (oldReplicas.some(isEmptying)) return volume
@@ -342,10 +354,8 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
 
   // The new data gets a new UID, so that an old replica cannot pass for a new one. Deriving it from
   // the previous UID makes it differ even if the same rollback starts over.
-  const contentUid = derivedUid(
-    startUidOf(requireFound(draft.get('operation', operationName), 'operation', operationName)),
-    contentUidOf(volume),
-  )
+  const operation = requireFound(draft.get('operation', operationName), 'operation', operationName)
+  const contentUid = derivedUid(startUidOf(operation), contentUidOf(volume))
 
   // Replicas that are still Deleting were excluded from the rollback, and are not recreated.
   const emptied = oldReplicas.filter(({ phase }) => phase !== 'Deleting')
@@ -365,7 +375,7 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
     replicas,
   })
 
-  // The volume counts as partially restored only if the snapshot's data does.
+  // Mark the volume as incompletely restored only if the snapshot holds such incomplete data.
   return withMarkAfterRollback(recreated, draft.get('snapshot', snapshot))
 }
 

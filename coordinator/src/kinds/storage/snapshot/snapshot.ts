@@ -166,7 +166,8 @@ export function needsCoordination(items: readonly SnapshotToTake[]): boolean {
   return items.some(({ sources, volume }) => {
     if (dataReplicas(volume).length <= 1) return false
 
-    const isOnOnlyWriter = writerNodes(volume).join() === sources[0]?.node
+    const writers = writerNodes(volume)
+    const isOnOnlyWriter = writers.length === 1 && writers[0] === sources[0]?.node
     return !isOnOnlyWriter
   })
 }
@@ -180,8 +181,9 @@ function ownerOf({ meta: { tenant } }: Volume) {
 const MAXIMUM_NODES = MAXIMUM_WRITES - 24
 
 /**
- * Stores the snapshots, as a consistency group if `isGroup` is set, starts the operation that takes
- * them, and returns its name. `pausedNode` runs the VM that writes to the unreplicated volumes.
+ * Stores a Pending snapshot for each item, starts the operation that takes them, and returns its
+ * name. With `isGroup`, all are taken at one point in time, while the writing nodes suspend I/O.
+ * Volumes without DRBD cannot be suspended, so their VM is paused instead, on `pausedNode`.
  */
 export function takeSnapshots(
   draft: Draft,

@@ -129,6 +129,7 @@ export function startExport(draft: Draft, volume: Volume, image?: string): Volum
 
   draft.put('volumeExport', uid, record)
 
+  // Coordinators before 0.4.0 reject this kind of operation, so it is omitted during an upgrade.
   if (canStoreTaskOperations(state)) {
     startOperation(
       draft,
@@ -164,8 +165,9 @@ export function decideAdvanceExport(
   if (record.phase === 'Failed') endExport(draft, uid)
   else advanceOperation(draft, operationOf(draft, record), NODE_LOSS_POLICY)
 
-  // The export is still idle only if the step above left its record unchanged.
-  if (idleMs >= MAX_IDLE_HOURS * 3_600_000 && draft.get('volumeExport', uid) === record) {
+  const hasJustProgressed = draft.get('volumeExport', uid) !== record
+  const maxIdleMs = MAX_IDLE_HOURS * 3_600_000
+  if (idleMs >= maxIdleMs && !hasJustProgressed) {
     failExport(draft, record, `no progress for ${MAX_IDLE_HOURS} hours (${record.message})`)
   }
 

@@ -24,8 +24,11 @@ export function createVolumeCommand(
   spec: VolumeSpec,
 ): CommandOf<'CreateVolume'> {
   refuseImageCacheName(checkScopedName('volume', named.name))
-  const fields = { ...admitNamed(named), ...admitOwner(named), spec: admitVolumeSpec(spec) }
-  return admission.plain('CreateVolume', actor, fields)
+
+  const nameAndLabels = admitNamed(named)
+  const owner = admitOwner(named)
+  const validatedFields = { ...nameAndLabels, ...owner, spec: admitVolumeSpec(spec) }
+  return admission.plain('CreateVolume', actor, validatedFields)
 }
 
 /** Validates a request and builds its ResizeVolume command. */
@@ -47,11 +50,16 @@ export function cloneVolumeCommand(
   refuseImageCacheName(checkScopedName('volume', request.name))
   checkLabels(request.labels)
 
-  // The request's raw `kubernetes` field is overwritten, even if validation returns none.
+  // `admitOwner` returns the validated tenant and owning Kubernetes object, if any. The default
+  // keeps the request's unvalidated `kubernetes` field out of the command.
   const owner = { kubernetes: undefined, ...admitOwner(request) }
-  const sizeBytes = request.sizeBytes === 0 ? 0 : checkSize(request.sizeBytes)
+  const usesSourceSize = request.sizeBytes === 0
+  const sizeBytes = usesSourceSize ? 0 : checkSize(request.sizeBytes)
+
+  // A clone is copied from a temporary snapshot, which needs a UID of its own.
   const snapshotUid = admission.uuid()
-  return admission.plain('CloneVolume', actor, { ...request, ...owner, sizeBytes, snapshotUid })
+  const validatedFields = { ...request, ...owner, sizeBytes, snapshotUid }
+  return admission.plain('CloneVolume', actor, validatedFields)
 }
 
 /** Returns the dual-primary period, or raises INVALID_ARGUMENT if it is too long. */

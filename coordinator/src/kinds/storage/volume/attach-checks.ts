@@ -37,7 +37,8 @@ export function withUsableReplica(
 ): Volume {
   const { discardingNode, move, replicas } = volume.status
   const localReplica = replicas.find((replica) => replica.node === node)
-  if (!localReplica || !isDiskful(localReplica)) refuseStaleDataSource(draft.state, volume, node)
+  const hasLocalData = localReplica !== undefined && isDiskful(localReplica)
+  if (!hasLocalData) refuseStaleDataSource(draft.state, volume, node)
 
   // A move that is still removing snapshots would mistake a new diskless client on its source node
   // for the old replica.
@@ -46,14 +47,14 @@ export function withUsableReplica(
     : move?.fromNode === node && move.toNode !== ''
   if (isLeaving) refuseVolume(volume, `is still being removed from ${node}`)
 
-  if (
-    !localReplica ||
-    (!isDiskful(localReplica) && needsLocalReplica(draft.state.nodes.get(node)))
-  ) {
+  if (!localReplica) {
     requireDisklessSupport(draft.state, volume, node)
+    return addDisklessClient(draft.state, volume, node)
   }
 
-  if (!localReplica) return addDisklessClient(draft.state, volume, node)
+  if (!hasLocalData && needsLocalReplica(draft.state.nodes.get(node))) {
+    requireDisklessSupport(draft.state, volume, node)
+  }
 
   // On DRBD 8.4, the source of a move is disconnected ("parked") until the move ends.
   if (parkedNode(draft.state, volume) === node) {
@@ -72,35 +73,47 @@ export function withUsableReplica(
     )
   }
 
-  if (!isDiskful(localReplica)) return volume
+  if (!hasLocalData) return volume
+
+  const newerPeers = requireLocalDataUsable(draft.state, volume, localReplica, force)
+  return withNewerWritesDiscarded(volume, localReplica, newerPeers, fencedWriters)
+}
+
+/**
+ * Raises FAILED_PRECONDITION if the attaching node's own replica is not ready or, without `force`,
+ * may be outdated. Returns the peers that may have newer data, which a forced attach overrules.
+ */
+function requireLocalDataUsable(
+  state: StateView,
+  volume: Volume,
+  localReplica: Replica,
+  force: boolean,
+): readonly NewerReplica[] {
+  const { node } = localReplica
+  const isOutdated = isOutdatedAndDisconnected(localReplica)
 
   // A replica that is not Ready is still usable if it is already open, or if it is merely Outdated
   // and the attach is forced.
-  if (
-    localReplica.phase !== 'Ready' &&
-    !isOutdatedAndDisconnected(localReplica) &&
-    !isInUse(localReplica)
-  ) {
+  if (localReplica.phase !== 'Ready' && !isOutdated && !isInUse(localReplica)) {
     refuseUnready(volume, localReplica)
   }
 
-  const newer = obstaclesToUse(draft.state, volume, localReplica)
-  if ((newer.length > 0 || isOutdatedAndDisconnected(localReplica)) && !force) {
-    throw new KeelsonError(
-      'FAILED_PRECONDITION',
-      `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
-      {
-        reason: 'breaks-redundancy',
-        details: [
-          ...new Set(newer.map(({ description }) => description)),
-          ...newer.slice(0, 1).map((peer) => `attach it on ${peer.node}, or bring that node back`),
-          ...forceHint(draft.state, volume, node, newer),
-        ],
-      },
-    )
-  }
+  const newer = obstaclesToUse(state, volume, localReplica)
+  const mayLackWrites = newer.length > 0 || isOutdated
+  if (!mayLackWrites || force) return newer
 
-  return withNewerWritesDiscarded(volume, localReplica, newer, fencedWriters)
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `the data of volume "${volume.meta.name}" on ${node} may be outdated`,
+    {
+      reason: 'breaks-redundancy',
+      details: [
+        ...new Set(newer.map(({ description }) => description)),
+        ...newer.slice(0, 1).map((peer) => `attach it on ${peer.node}, or bring that node back`),
+        ...forceHint(state, volume, node, newer),
+      ],
+    },
+  )
 }
 
 /**
@@ -117,10 +130,8 @@ function withNewerWritesDiscarded(
 ): Volume {
   const { node } = localReplica
   const { discardingNode, replicas } = volume.status
-  const nodesToDiscard = new Set([
-    ...fencedWriters,
-    ...newer.flatMap((peer) => (peer.evidence === 'Reported' ? peer.node : [])),
-  ])
+  const provenNewer = newer.filter(({ evidence }) => evidence === 'Reported')
+  const nodesToDiscard = new Set([...fencedWriters, ...provenNewer.map((peer) => peer.node)])
 
   const victims = replicas.filter((peer) => isDiskful(peer) && nodesToDiscard.has(peer.node))
   if (victims.length > 1) {
@@ -130,10 +141,10 @@ function withNewerWritesDiscarded(
   // Without a definite victim, choose a disconnected peer that only might have newer data.
   const victim = victims[0] ?? newer.find((peer) => !isConnected(localReplica, peer.node))
   const accepted = newer.length > 0 ? acceptAsCurrent(volume, localReplica) : volume
-  if (!victim && discardingNode !== node) return accepted
+  if (victim) return withStatus(accepted, { discardingNode: victim.node })
 
-  // This also cancels an earlier order for the attaching node to discard its own changes.
-  return withStatus(accepted, { discardingNode: victim?.node })
+  // The attaching node's data now wins, so cancel an earlier order to discard it.
+  return discardingNode === node ? withStatus(accepted, { discardingNode: undefined }) : accepted
 }
 
 /**
@@ -209,7 +220,9 @@ export function requireDisklessSupport(state: StateView, volume: Volume, node: s
   for (const name of [node, ...dataNodes]) {
     // Every node involved needs DRBD 9, which is recognized by its support for quorum.
     const profile = replicationProfileOf(state.nodes.get(name))
-    if (profile?.quorum && (name !== node || !needsLocalReplica(state.nodes.get(node)))) continue
+    const hasDrbd9 = profile?.quorum
+    const cannotBeClient = name === node && needsLocalReplica(state.nodes.get(node))
+    if (hasDrbd9 && !cannotBeClient) continue
 
     const problem = profile
       ? `DRBD ${profile.moduleVersion} on ${name} does not support diskless clients`

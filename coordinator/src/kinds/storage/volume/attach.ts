@@ -53,17 +53,8 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     return draft.decision({ name })
   }
 
-  const { attachments = [] } = volume.status
-  const existing = attachments.find((attachment) => attachment.node === node)
   const overridesQuorum = lacksQuorumOn(state, volume, node)
-
-  // A repeated request keeps the existing attachment, unless it extends a dual-primary period, has
-  // to override quorum, or forces the use of a stale replica.
-  const isRepeated = existing && (existing.expiresAt === undefined || sharedMs === 0)
-  const forcesStaleReplica =
-    command.force &&
-    volume.status.replicas.some((replica) => replica.node === node && !isCurrent(replica))
-  if (isRepeated && !overridesQuorum && !forcesStaleReplica) {
+  if (!overridesQuorum && isRepeatedAttach(volume, command)) {
     // If a diskless node is still waiting for up-to-date data, report that instead of success.
     if (awaitsCurrentReplica(state, volume, node)) refuseStaleDataSource(state, volume, node)
 
@@ -77,7 +68,8 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     refuseVolume(volume, `cannot be attached on ${node}, which is not online`)
   }
 
-  const writer = sharedMs === 0 && writerElsewhere(state, name, node)
+  const isExclusive = sharedMs === 0
+  const writer = isExclusive && writerElsewhere(state, name, node)
   if (writer) {
     refuseVolumeInUse(
       volume,
@@ -86,12 +78,48 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     )
   }
 
+  grantAttachment(draft, volume, command, overridesQuorum)
+  return draft.decision({ name })
+}
+
+/** Whether the node already has an attachment, and the request asks for nothing beyond it. */
+function isRepeatedAttach(
+  { status }: Volume,
+  { force, node, sharedMs }: CommandOf<'AttachVolume'>,
+): boolean {
+  const existing = status.attachments?.find((attachment) => attachment.node === node)
+  if (!existing) return false
+
+  const extendsDualPrimary = existing.expiresAt !== undefined && sharedMs !== 0
+  const forcesStaleReplica =
+    force && status.replicas.some((replica) => replica.node === node && !isCurrent(replica))
+
+  return !extendsDualPrimary && !forcesStaleReplica
+}
+
+/**
+ * Checks that the node can safely become DRBD primary, and stores its attachment. `sharedMs` is how
+ * long it may be a second primary. `overridesQuorum` means that it has to promote without quorum.
+ */
+function grantAttachment(
+  draft: Draft,
+  volume: Volume,
+  command: CommandOf<'AttachVolume'>,
+  overridesQuorum: boolean,
+): void {
+  const { state } = draft
+  const { node, sharedMs, stamp } = command
+  const { name } = volume.meta
+  const { attachments = [] } = volume.status
+  const existing = attachments.find((attachment) => attachment.node === node)
+
   // No other node may be writing, except for the source of a live migration.
   const others = attachments.filter((attachment) => attachment.node !== node)
   const isDualPrimary = sharedMs > 0 && others.length > 0 && !overridesQuorum
   if (isDualPrimary) requireDualPrimarySafe(state, volume, others, node)
   if (!isDualPrimary && !command.force) requireKnownWriters(state, volume, node)
 
+  // `requireUnused` returns the offline nodes whose unreplicated writes this attach gives up.
   const fencedWriters = isDualPrimary ? [] : requireUnused(state, volume, command)
   if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
 
@@ -108,7 +136,6 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   cancelDetach(draft, name, node)
 
   recordAttachEvent(draft, volume, usable, { force: command.force, node, overridesQuorum })
-  return draft.decision({ name })
 }
 
 /** Records the event for an attach. It is a warning if quorum is overridden or writes are lost. */

@@ -84,8 +84,51 @@ export function decideRestoreSnapshot(
 ): Decision {
   const { stamp, volume: name } = command
   const snapshot = findSnapshot(state, command.snapshot)
-  const { sizeBytes: sourceBytes } = snapshot.status
   const source = findVolume(state, snapshot.spec.volume)
+  const { notes, spec } = restoredSpec(state, snapshot, source, command, isPlacedLater)
+  const { sizeBytes } = spec
+
+  const draft = createDraft(state, stamp)
+  const { tenant = '' } = originOf(command, source)
+  if (isRepeatedCopy(state.volumes.get(name), spec, tenant)) return draft.decision({ name })
+
+  if (snapshot.status.phase !== 'Ready') {
+    refusePrecondition(
+      `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
+    )
+  }
+
+  // Start in the pools that have the snapshot. Unless the user chose a replica count or class, the
+  // volume may start with fewer replicas than its source.
+  const meta = newMeta(name, command.labels, stamp, originOf(command, source))
+  const { preferred, spare } = restoreSources(state, snapshot)
+  const isCountImplied = !command.replicas && !command.storageClass
+  createInSourcePools(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
+  requireTenantRules(draft, name, source)
+
+  // Leave the anti-affinity groups that this location violates, and warn of lost protections.
+  if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
+
+  recordProtection(draft, name, source, notes)
+
+  const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
+  const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
+  return draft.decision({ name, operation, notes })
+}
+
+/**
+ * Derives the spec of a volume that is restored from a snapshot of `source`. The notes name the
+ * source's protections that it does not inherit. `isPlacedLater` means that the caller will move
+ * the volume to satisfy its placement rules.
+ */
+function restoredSpec(
+  state: StateView,
+  snapshot: Snapshot,
+  source: Volume,
+  command: CommandOf<'RestoreSnapshot'>,
+  isPlacedLater: boolean | undefined,
+) {
+  const { sizeBytes: sourceBytes } = snapshot.status
   const sizeBytes = resolveCopySize(
     sourceBytes,
     command.sizeBytes,
@@ -102,29 +145,7 @@ export function decideRestoreSnapshot(
   const { notes, spec: base } = deriveSpec(state, source, command, command.snapshot)
   const protection = command.deletionProtection && { deletionProtection: true }
   const spec = { ...base, ...protection, sizeBytes }
-
-  const draft = createDraft(state, stamp)
-  const { tenant = '' } = originOf(command, source)
-  if (isRepeatedCopy(state.volumes.get(name), spec, tenant)) return draft.decision({ name })
-
-  if (snapshot.status.phase !== 'Ready') {
-    refusePrecondition(
-      `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
-    )
-  }
-
-  const meta = newMeta(name, command.labels, stamp, originOf(command, source))
-  const { preferred, spare } = restoreSources(state, snapshot)
-  const isCountImplied = !command.replicas && !command.storageClass
-  createInSourcePools(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
-  requireTenantRules(draft, name, source)
-  if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
-
-  recordProtection(draft, name, source, notes)
-
-  const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
-  const operation = startOperation(draft, 'SnapshotRestore', `volume/${name}`, message)
-  return draft.decision({ name, operation, notes })
+  return { notes, spec }
 }
 
 /**
@@ -160,7 +181,10 @@ export function decideCloneVolume(
   const volume = findVolume(state, command.volume)
   const draft = createDraft(state, stamp)
   const existing = state.volumes.get(name)
-  const snapshot = cloneSnapshotName(volume.meta.uid, existing?.meta.uid ?? stamp.uid)
+
+  // A retry derives the same snapshot name, from the UID of the clone that already exists.
+  const cloneUid = existing?.meta.uid ?? stamp.uid
+  const snapshot = cloneSnapshotName(volume.meta.uid, cloneUid)
   const { sizeBytes: sourceBytes } = volume.spec
   const sizeBytes = resolveCopySize(
     sourceBytes,
@@ -169,6 +193,7 @@ export function decideCloneVolume(
     'a copy',
   )
 
+  // `notes` name the source's protections, such as encryption, that the clone does not inherit.
   const { notes, spec: base } = copiedSpec(state, volume, command, snapshot)
   const spec = { ...base, sizeBytes }
 
@@ -179,6 +204,7 @@ export function decideCloneVolume(
     throw new KeelsonError('ABORTED', `snapshot "${snapshot}" exists; try again`)
   }
 
+  // Snapshot every replica of the source, as a consistency group if there are several.
   const sources = snapshotSourceReplicas(state, volume)
   const requested = { name: snapshot, uid: snapshotUid, volume, sources }
   const snapshotLabels = {}
@@ -189,6 +215,8 @@ export function decideCloneVolume(
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
   createInSourcePools(draft, sources, { meta, spec }, sourceBytes + sizeBytes)
   requireTenantRules(draft, name, volume)
+
+  // Leave the anti-affinity groups that this location violates, and warn of lost protections.
   if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
 
   recordProtection(draft, name, volume, notes)
@@ -414,36 +442,53 @@ function createInSourcePools(
   let replicas: readonly Replica[] = newReplicas(state, sourcePools, noTiebreaker, isReplicated)
   while (replicas.length < spec.replicas) {
     const volume = { meta, spec, status: { ...status, replicas } }
-    try {
-      const request = { node: '', pool: '', stamp: draft.stamp, volume: meta.name }
-      const { place } = placeAddedReplica(state, volume, request)
-      replicas = withNewDataReplica(state, replicas, place).replicas
-    } catch (error) {
-      if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+    const place = placeFurtherReplica(draft, volume, neededBytes, {
+      isCountImplied,
+      spare: spare.filter(isAllowed),
+    })
+    if (!place) break
 
-      // Placement found no node, so fall back to a `spare` pool that has the snapshot. Without one,
-      // start with fewer replicas, unless the user asked for this count.
-      const place = spare
-        .filter(isAllowed)
-        .find(({ node }) => replicas.every((replica) => replica.node !== node))
-      if (!place && isCountImplied) break
-      if (!place) throw error
-
-      requirePoolCapacity(state, place, neededBytes)
-      replicas = withNewDataReplica(state, replicas, place).replicas
-    }
+    replicas = withNewDataReplica(state, replicas, place).replicas
   }
 
+  // The initial sync must start from a replica whose pool has the snapshot.
   replicas = withSnapshotHoldersFirst(replicas, state.snapshots.get(spec.sourceSnapshot))
 
   const nodes = replicas.map(({ node }) => node)
   const tiebreaker = placeTiebreaker(state, meta, demandOfVolume({ meta, spec }), nodes)
-  if (tiebreaker !== '') {
+  if (tiebreaker !== noTiebreaker) {
     replicas = [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
   }
 
   putVolume(draft, { meta, spec, status: { ...status, replicas } })
   for (const { node } of replicas) draft.touchNode(node)
+}
+
+/**
+ * Chooses the pool for one more replica of a cloned or restored volume. If normal placement finds
+ * none, falls back to a `spare` pool that has the snapshot. Without that, raises
+ * RESOURCE_EXHAUSTED, or returns undefined if the user did not ask for a replica count
+ * (`isCountImplied`).
+ */
+function placeFurtherReplica(
+  { stamp, state }: Draft,
+  volume: Volume,
+  neededBytes: number,
+  { isCountImplied, spare = [] }: Fallbacks,
+): PoolLocation | undefined {
+  try {
+    const anywhere = { node: '', pool: '', stamp, volume: volume.meta.name }
+    return placeAddedReplica(state, volume, anywhere).place
+  } catch (error) {
+    if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
+
+    const place = spare.find(({ node }) => !findReplica(volume, node))
+    if (!place && isCountImplied) return undefined
+    if (!place) throw error
+
+    requirePoolCapacity(state, place, neededBytes)
+    return place
+  }
 }
 
 /**
