@@ -88,7 +88,7 @@ describe('looking up the running operation of a resource', () => {
 })
 
 describe('events', () => {
-  it('continue from the newest sequence number, even after older events are removed', () => {
+  it('keep their last sequence number when an older event is removed', () => {
     const state = createClusterState()
     const event = (sequence: number, value = true): Write => ({
       kind: 'event',

@@ -27,12 +27,12 @@ describe('store keys of records', () => {
     },
   )
 
-  it('of an unknown record kind are refused as written by a newer version', () => {
+  it('are refused as coming from a newer version if their record kind is unknown', () => {
     const newer = { code: 'FAILED_PRECONDITION', reason: 'newer-records' }
     expect(() => parseRecordKey('zebra/a')).toThrow(expect.objectContaining(newer))
   })
 
-  it('of events sort by sequence number', () => {
+  it('sort events by their sequence number', () => {
     const numbers = [0, 9, 10, 99, 100, 123_456_789, Number.MAX_SAFE_INTEGER]
     const ids = numbers.map(eventId)
     expect(ids.toSorted()).toEqual(ids)

@@ -170,7 +170,7 @@ describe('a backup of the store', () => {
     expect(await outcomeOf(writeBackup(store, nowhere, systemClock))).toBe('UNAVAILABLE')
   })
 
-  it('that was only partly restored leaves a store that refuses to open', async () => {
+  it('leaves a store that refuses to open if the restore stops partway', async () => {
     await fill()
     await writeBackup(store, path, systemClock)
 

@@ -34,7 +34,7 @@ function setup(concurrency = 2) {
   return { clock, end, failures, looks, queue, stop }
 }
 
-it('reconciles a key only once more, however often it is added during a reconcile', async () => {
+it('a key that is queued several times during its reconcile is reconciled just once more afterwards', async () => {
   const { clock, end, looks, queue } = setup()
   queue.add('a')
   queue.add('a')
@@ -50,7 +50,7 @@ it('reconciles a key only once more, however often it is added during a reconcil
   expect(looks).toEqual(['a', 'a'])
 })
 
-it('limits concurrent reconciles, and starts a waiting key when one finishes', async () => {
+it('the work queue limits concurrent reconciles, and starts the next waiting key when a reconcile finishes', async () => {
   const { end, looks, queue } = setup()
   for (const key of ['a', 'b', 'c']) queue.add(key)
   expect(looks).toEqual(['a', 'b'])
@@ -58,7 +58,7 @@ it('limits concurrent reconciles, and starts a waiting key when one finishes', a
   expect(looks).toEqual(['a', 'b', 'c'])
 })
 
-it('retries a failed key after a backoff, or at once if it is added again', async () => {
+it('the work queue retries a failed reconcile after a backoff, or at once if its key is added again', async () => {
   const { clock, end, failures, looks, queue } = setup()
   queue.add('a')
 
@@ -93,7 +93,7 @@ it('requeues a key after the requested delay, and reconciles nothing once stoppe
   expect(looks).toHaveLength(2)
 })
 
-it('cancels its timers when stopped, so that the process can exit', async () => {
+it('the work queue cancels its timers when it is stopped, so that the process can exit', async () => {
   const { clock, end, queue, stop } = setup()
   queue.add('a')
   await end('a', 60_000)

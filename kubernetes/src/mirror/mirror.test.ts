@@ -79,7 +79,7 @@ it('the watch cache drops deleted items when an expired watch forces a new listi
   expect(opened).toEqual([0n, 7n, 0n])
 })
 
-it('the watch cache notifies listeners once if an item registered with expect() is missing from a new listing', async () => {
+it('the watch cache notifies listeners only once when an item that it was told to expect is missing from repeated listings', async () => {
   const { mirror, tell } = setup()
   const told: string[] = []
   mirror.onChange((key) => told.push(key))

@@ -156,7 +156,7 @@ it('a MariaDB app adopts the PVCs that its operator has created, and creates non
   expect([objects.has('disk-1'), waiting.size]).toEqual([false, 0])
 })
 
-it('a ClickHouse app counts its ready servers even if the operator reports Completed, and adopts their PVCs', () => {
+it('a ClickHouse app is not ready until its servers are, even if the operator reports Completed; it also adopts their PVCs', () => {
   const clickhouse = appOf('clickhouse.yaml')
   const spec = { shards: 2, replicas: 1, clickhouseKeeper: { replicas: 1 } }
   const [first, second] = ['chi-clickhouse-a-clickhouse-0-0', 'chi-clickhouse-a-clickhouse-1-0']

@@ -92,7 +92,7 @@ describe('a Kafka app', () => {
     },
   )
 
-  it('omits the config of a topic without settings', () => {
+  it('renders no config field for a topic whose config is empty', () => {
     const topic = (config: Fields) => text(render({ topics: [{ name: 'a', config }] }), 'topic-a')
     expect(topic({ 'retention.ms': 1 })).toContain('"config":{"retention.ms":1}')
     expect(topic({})).not.toContain('config')
@@ -160,7 +160,7 @@ it.each([
 describe('a MariaDB app', () => {
   const render = renderer('mariadb')
 
-  it("lists explicit privileges in an admin's Grant object only while that Grant is being deleted", () => {
+  it('replaces ALL PRIVILEGES with an explicit list in a Grant that is being deleted, and leaves other Grants alone', () => {
     const spec = { privileges: ['ALL PRIVILEGES'] }
     const items = [
       { metadata: { name: 'kept', uid: '1' }, spec },
@@ -384,7 +384,7 @@ it('ClickHouse backups use the password from the spec if the spec lists a user n
   expect(text(rendered, 's3')).toContain(`"CLICKHOUSE_PASSWORD":"${btoa('own')}"`)
 })
 
-it('a ClickHouse app reports why it is not ready even when all its servers are ready', () => {
+it('a ClickHouse app whose servers are all ready reports that it is still waiting for the operator to finish a change', () => {
   const spec = { replicas: 1, clickhouseKeeper: { enabled: false } }
   const live = { 'chi-clickhouse-a-clickhouse-0-0': { status: { readyReplicas: 1 } } }
   expect(renderer('clickhouse')(spec, live).progress).toBe(

@@ -41,11 +41,11 @@ describe('a Bucket app', () => {
     expect(ids.filter((id) => id.startsWith('user-'))).toEqual(expected)
   })
 
-  it("keeps the storage driver's permission to delete the Secret of a removed user", () => {
+  it("still lets the storage driver delete a user's Secret after that user is removed from the spec", () => {
     expect(text(render({}, [access('ann')]), 'keys')).toContain('bucket-a-ann')
   })
 
-  it('labels each Secret once, so that it is deleted with the app', () => {
+  it('adds the app label to user Secrets that lack it, so that they are deleted with the app', () => {
     const labeledSecrets = { items: [{ metadata: { name: 'bucket-a-ann' } }] }
     expect(render(BOTH, [access('ann'), access('bob')], { labeledSecrets }).patches).toMatchObject([
       { metadata: { name: 'bucket-a-bob', labels: { [APP_NAME]: 'a' } } },

@@ -30,7 +30,7 @@ describe('a bit rate', () => {
     expect(() => parseBitRate(text)).toThrow(/is not a rate; write 2Gbit\/s/),
   )
 
-  it('in a list is formatted in the unit of the largest rate', () => {
+  it('is formatted in the unit of the largest rate when several rates are listed together', () => {
     expect(inOneUnit(3e9, 25e9, 5e8)).toEqual({ numbers: [3, 25, 0.5], unit: 'Gbit/s' })
     expect(inOneUnit(0, 0)).toEqual({ numbers: [0, 0], unit: 'bit/s' })
   })

@@ -120,7 +120,7 @@ describe('the reply to a command', () => {
     expect([reply.outcome(), disk.revision, published.length]).toEqual(['done', 1, 1])
   })
 
-  it('that writes nothing is delayed until the state that the command read is durable', async () => {
+  it('is delayed until the state that the command read is durable, even if the command writes nothing', async () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     await settle()
@@ -132,7 +132,7 @@ describe('the reply to a command', () => {
     expect(again.outcome()).toBe('done')
   })
 
-  it('that is refused is delayed until the write that caused the refusal is durable', async () => {
+  it('is delayed, if it is a refusal, until the write that caused the refusal is durable', async () => {
     const { pipeline, settle, flush } = startPipeline()
     void pipeline.submit(createClass('gold'))
     void pipeline.submit(deleteClass('gold'))
@@ -156,7 +156,7 @@ describe('the reply to a command', () => {
     expect(pipeline.state.classes.has('gold')).toBe(false)
   })
 
-  it('in a dry run shows the would-be result, and the state stays unchanged', async () => {
+  it('shows the would-be result of a dry run, and the state stays unchanged', async () => {
     const { pipeline, disk, published, flush } = startPipeline()
     const { record, revision } = await pipeline.submit(createClass('gold', 3, true))
     await flush()
@@ -166,7 +166,7 @@ describe('the reply to a command', () => {
     ])
   })
 
-  it('that is refused is an error, and the state stays unchanged', async () => {
+  it('is an error if the command is refused, and the state stays unchanged', async () => {
     const { pipeline, disk } = startPipeline()
     await expect(pipeline.submit(deleteClass('gold'))).rejects.toMatchObject({ code: 'NOT_FOUND' })
     expect([pipeline.state.revision, disk.revision]).toEqual([0, 0])
@@ -231,7 +231,7 @@ describe('watchers of the transaction feed', () => {
     ])
   })
 
-  it('never see an uncommitted change, even to a record that is already durable', async () => {
+  it("never see a failed transaction's change to a record, even if an earlier change to that record was committed", async () => {
     let commits = 0
     const { pipeline, published, settle, flush } = startPipeline({
       beforeCommit: () => (++commits > 2 ? new KeelsonError('UNAVAILABLE', 'gone') : undefined),

@@ -57,7 +57,7 @@ describe('two clusters in one etcd', () => {
 })
 
 describe('a cluster that two coordinators write to', () => {
-  it('accepts the newer writer, and the older writer stops', async () => {
+  it('accepts commits from the coordinator that opened the store last, and refuses those of the other', async () => {
     const client = await connect()
     const first = await openEtcdStore(client, parts)
     await first.commit(put('a', 'first'))

@@ -52,7 +52,7 @@ describe('looking up the etcd revision that corresponds to a Keelson store revis
     ).rejects.toMatchObject(gone)
   })
 
-  it('does not return a later revision when a lagging etcd member answers', async () => {
+  it('fails with "compacted" instead of returning a wrong revision when a lagging etcd member answers', async () => {
     let asked = 0
     // The third question goes to a member that has come to 70 only.
     const client = etcd((at) => ++asked !== 3 || at <= 70)

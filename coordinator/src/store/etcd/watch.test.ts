@@ -113,7 +113,7 @@ it('a watch always delivers the changes of one revision together', async () => {
   }
 })
 
-it('a watch reports a key that is deleted repeatedly only once, at the revision of the first deletion', async () => {
+it('when two commits delete the same key, a watch reports only the first deletion', async () => {
   const from = (await store.commit(writes(put('a', '1')))) + 1
   const [first = 0] = await Promise.all([
     store.commit(writes(remove('a'), put('b', '1'))),

@@ -24,7 +24,7 @@ describe('a stored record', () => {
     )
   })
 
-  it('is detected as damaged if any single byte is changed', () => {
+  it('fails verification if any single byte is changed', () => {
     fc.assert(
       fc.property(key, revision, value, fc.nat(), fc.integer({ min: 1, max: 255 }), (...args) => {
         const [key, modRevision, value, at, change] = args
@@ -36,7 +36,7 @@ describe('a stored record', () => {
     )
   })
 
-  it('is detected as damaged if it is read under another key, truncated, or below the minimum size', () => {
+  it('fails verification if it is read under another key, is truncated, or is below the minimum size', () => {
     const bytes = encodeRecord('a', 1, 'value')
     expect(decodeRecord('b', bytes)).toBeUndefined()
 

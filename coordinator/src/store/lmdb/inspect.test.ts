@@ -92,7 +92,7 @@ describe('inspecting an LMDB file', () => {
     expect(freePages).toBeGreaterThan(0)
   })
 
-  it('reports the damage that the per-record callback returns', () => {
+  it("includes in its result the damage that the caller's check of each record finds", () => {
     const { damages } = inspectLmdbFile(file, (key) =>
       key.toString() === 'k33' ? 'k33 is bad' : undefined,
     )

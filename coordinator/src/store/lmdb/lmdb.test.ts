@@ -65,7 +65,7 @@ describe("an lmdb store's directory", () => {
     expect(existsSync(directory)).toBe(false)
   })
 
-  it('without its data file is not mistaken for a new store', async () => {
+  it('is not mistaken for a new store if its data file is missing', async () => {
     const store = await openLmdbStore({ directory })
     await put(store, 'a')
     await store.close()
@@ -78,7 +78,7 @@ describe("an lmdb store's directory", () => {
     })
   })
 
-  it('with an empty data file is not mistaken for a new store', async () => {
+  it('is not mistaken for a new store if its data file is empty', async () => {
     await (await openLmdbStore({ directory })).close()
     truncateSync(join(directory, 'data.mdb'), 0)
     await expect(openLmdbStore({ directory })).rejects.toMatchObject({ code: 'DATA_LOSS' })
@@ -137,7 +137,7 @@ describe("an lmdb store's directory", () => {
 })
 
 describe('an lmdb engine', () => {
-  it('stops writing once another writer has written despite the lock', async () => {
+  it('refuses to commit if another writer has changed the store in the meantime', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'keelson-lmdb-'))
     const options = { directory, mapSizeBytes: 1024 ** 2, pageRecords: 10, pageCharacters: 1000 }
     const one = await openLmdbEngine({ ...options, create: true })

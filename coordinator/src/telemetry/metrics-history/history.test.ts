@@ -234,7 +234,7 @@ describe('the metrics history, when file errors occur,', () => {
     }
   })
 
-  it('fails only one write when its files are deleted', async () => {
+  it('fails the first write after its files are deleted, and then resumes recording', async () => {
     const history = openHistory()
     await tell(history, START_MS, START_MS + 2 * MINUTE_MS)
     for (const name of await readdir(directory)) await rm(join(directory, name))

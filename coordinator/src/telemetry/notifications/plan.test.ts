@@ -45,7 +45,7 @@ it("a notification still lists a tenant's only event when it follows a flood of 
   })
 })
 
-it('routine events trigger no notification, but the event cursor advances past them before they expire', () => {
+it('routine events trigger no notification, and the event cursor skips them once thousands have accumulated', () => {
   expect(planAfterInterval(eventsOf(100, 'VolumeCreated')).action).toBe('wait')
   expect(planAfterInterval(eventsOf(5_000, 'VolumeCreated'))).toMatchObject({
     cursor: { eventSequence: 5_000 },

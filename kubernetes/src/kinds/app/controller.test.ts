@@ -19,7 +19,7 @@ it.each([
   expect(requeueDelayMs(order, BEGAN + waitedMs)).toBe(nextMs)
 })
 
-it('requeues an app without a status after 10 s', () => {
+it('schedules the next reconcile in 10 s for an app that has no status yet', () => {
   expect(requeueDelayMs({ metadata: { name: 'a' } }, BEGAN)).toBe(10_000)
 })
 

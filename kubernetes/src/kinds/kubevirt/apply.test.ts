@@ -8,7 +8,7 @@ const thing = (size: number, generation?: number) => ({
   spec: { size },
 })
 
-it('applies an object again only if it has changed or was last applied long ago, not merely because the controller restarted', async () => {
+it('reapplies an object if it has changed or was last applied long ago, but not merely because the controller restarted', async () => {
   let there = thing(0)
   let applied = 0
   let now = 0

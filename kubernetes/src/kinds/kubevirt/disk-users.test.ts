@@ -67,7 +67,7 @@ it("a migrating VM's disk may attach to a second node only after the dual-attach
   expect(patch.mock.lastCall?.[2].metadata.finalizers).toEqual(['keelson.io/dual-attach'])
 })
 
-it('refuses a second attachment for the disk of a VM that currently has no VMI, but not for a PVC that no VM uses', async () => {
+it("refuses to attach a VM's disk to a second node even while the VM has no VMI, but allows it for a PVC that no VM uses", async () => {
   const vm = { metadata: running.metadata, spec: { template: running } }
   expect(await reasonWith({ VirtualMachine: [vm] })).toBe('VM shop/web is not migrating')
   expect(await reasonWith({})).toBeUndefined()

@@ -47,7 +47,7 @@ const foreign = (phase: string, spec = {}, annotations = {}): Migration => ({
   status: { phase },
 })
 
-it('cancels a pending migration that KubeVirt started only after the coordinator has chosen its own target node', () => {
+it('leaves a pending migration that KubeVirt started alone, but cancels it once the coordinator has chosen a target node', () => {
   const waiting = foreign('Scheduling')
   expect(planMigration(instance, [waiting], undefined, 1_000).end).toEqual([])
   expect(plan(waiting)).toEqual({ end: [waiting], problem: '' })

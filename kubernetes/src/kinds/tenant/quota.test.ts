@@ -43,7 +43,7 @@ function cluster(answers: readonly bigint[], pods: readonly object[] = []) {
   }
 }
 
-it("reports the higher limit to the coordinator as enforced when a ResourceQuota's spec and status differ", async () => {
+it('after a quota is lowered, keeps reporting the old limit to the coordinator while the ResourceQuota status still shows it', async () => {
   const { asked, grant, objects } = cluster([10n, 5n, 5n])
   await grant('tenant-acme')
   expect(objects.get('ResourceQuota')).toMatchObject({

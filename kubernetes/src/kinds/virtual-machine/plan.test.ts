@@ -10,7 +10,7 @@ const vm = (image: string): SimpleVm => ({
   },
 })
 
-it('converts a VirtualMachine into a VMInstance that it owns, with a disk of the same name', () => {
+it('converts a VirtualMachine into a VMInstance that is owned by the VirtualMachine and uses a disk named after it', () => {
   const instance = toVmInstance(vm('ubuntu'))
   expect(instance.spec).toEqual({ instanceType: 'u1.medium', disks: [{ name: 'test' }] })
   expect(instance.metadata.ownerReferences).toMatchObject([{ kind: 'VirtualMachine', uid: 'u' }])

@@ -15,7 +15,7 @@ const user = (name: string, disks: readonly string[], namespace = 'shop'): DiskU
   spec: { disks: disks.map((one) => ({ name: one })) },
 })
 
-it("a disk's volume is created together with the first VM that lists the disk and does not exist yet", () => {
+it("picks the VM that will create a disk's volume: the first VM that lists the disk and has not been created yet", () => {
   const many = Array.from({ length: 9 }, (_, index) => `disk-${index}`)
   const users = [user('far', ['root'], 'other'), user('web', ['root']), user('large', many)]
   const makerFor = (name: string, vms = new Map<string, VirtualMachine>()) =>
