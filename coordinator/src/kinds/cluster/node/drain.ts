@@ -123,22 +123,13 @@ function startDrain(
     requireNoConflict(state, subject, 'plan', 'cannot switch between a drain and maintenance mode')
   }
 
-  const staleReason = approved && whyDrainPlanStale(state, stamp, source, approved, hasPods)
-  if (staleReason !== undefined) {
-    refusePrecondition(
-      `${subject} has changed since this was planned: ${staleReason}`,
-      'plan again',
-    )
-  }
+  if (approved) requirePlanStillValid(draft, source, subject, { approved, hasPods })
 
   const drain = approved ?? planDrain(state, stamp, source, hasPods, busy)
   if (running) return { operation: running.meta.name, drain }
   if (drain.moves.length === 0 && !hasPods) return { drain }
 
-  const { copiedBytes, moves } = drain
-  const name = drainTargetName(source)
-  const summary = `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
-  const operation = startOperation(draft, kind, subject, summary)
+  const operation = startOperation(draft, kind, subject, summarizeDrain(source, drain))
 
   // A drain runs as a rebalance. On a node with pods it begins with their eviction, and the moves
   // are planned afterwards, unless a user has approved them already.
@@ -159,6 +150,24 @@ function startDrain(
   })
 
   return { operation, drain }
+}
+
+/** Throws FAILED_PRECONDITION if the drain plan that a user approved has become outdated. */
+function requirePlanStillValid(
+  { stamp, state }: Draft,
+  source: DrainTarget,
+  subject: string,
+  { approved, hasPods }: { approved: NonNullable<DrainOptions['approved']>; hasPods: boolean },
+): void {
+  const staleReason = whyDrainPlanStale(state, stamp, source, approved, hasPods)
+  if (staleReason === undefined) return
+
+  refusePrecondition(`${subject} has changed since this was planned: ${staleReason}`, 'plan again')
+}
+
+function summarizeDrain(source: DrainTarget, { copiedBytes, moves }: DrainPlan): string {
+  const name = drainTargetName(source)
+  return `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
 }
 
 /** The initial plan of a node with pods. Its moves are planned after the eviction. */
@@ -213,29 +222,34 @@ function toRebalanceMoves(
   source: DrainTarget,
 ): Pick<RebalanceRecord, 'moves' | 'plan'> {
   const blocked = blockers.slice(0, MAXIMUM_MOVES - moves.length)
+  const noBytesToCopy = 0
   const skippedMoves = blocked.map(({ subject }, index) => ({
-    ...moveWithoutTarget(subject, source.node, 0),
+    ...moveWithoutTarget(subject, source.node, noBytesToCopy),
     number: moves.length + index + 1,
   }))
 
-  const status = { copiedBytes: 0, message: '' }
+  const initialStatus = { copiedBytes: 0, message: '' }
+  const waitingStatuses = moves.map(
+    ({ number }): MoveStatus => ({ ...initialStatus, number, phase: 'Waiting' }),
+  )
+
+  const skippedStatuses = skippedMoves.map(({ number }, index): MoveStatus => {
+    return { ...initialStatus, number, phase: 'Skipped', message: blocked[index]!.reason }
+  })
+
   return {
     plan: {
       id: drainPlanId(source),
       objective: 'Spread',
       moves: [...moves, ...skippedMoves],
       copiedBytes,
+      // The remaining fields are placeholders, because a drain is not planned for balance.
       imbalanceBefore: 0,
       imbalanceAfter: 0,
       resourceVersion: 0,
       summary: '',
     },
-    moves: [
-      ...moves.map(({ number }): MoveStatus => ({ ...status, number, phase: 'Waiting' })),
-      ...skippedMoves.map(({ number }, index): MoveStatus => {
-        return { ...status, number, phase: 'Skipped', message: blocked[index]!.reason }
-      }),
-    ],
+    moves: [...waitingStatuses, ...skippedStatuses],
   }
 }
 

@@ -127,7 +127,7 @@ const EMPTY_STEP = { reasons: [], exposedVolumes: [], copiedBytes: 0 } as const
 function* planReboots(
   trial: ClusterState,
   stamp: Stamp,
-  { controlPlane, maximumAway, moveVms, nodes }: MaintenanceRequest,
+  { controlPlane, maximumAway: maxBatchSize, moveVms, nodes }: MaintenanceRequest,
   history: History,
 ): Generator<MaintenanceStep, void> {
   const remaining = new Set(nodes)
@@ -135,7 +135,7 @@ function* planReboots(
     const batch: string[] = []
     let firstBlockedStep: MaintenanceStep | undefined
     for (const node of remaining) {
-      if (batch.length === maximumAway) break
+      if (batch.length === maxBatchSize) break
 
       const reasons = [
         ...(moveVms ? whyNotRebootInMaintenance(trial, stamp, node) : whyNotReboot(trial, node)),
@@ -168,9 +168,8 @@ function setPhase(trial: ClusterState, name: string, phase: 'Online' | 'Offline'
 }
 
 /**
- * Describes the reboot of a batch of nodes, which must already be Offline in `trial`. The step
- * lists the replicated volumes that are down to one available replica (`exposedVolumes`). Its
- * duration is the longest expected downtime, and is omitted if that of any node is unknown.
+ * Describes the reboot of a batch of nodes, which must already be Offline in the scratch state
+ * `trial`. `exposedVolumes` are the replicated volumes that are down to one available replica.
  */
 function rebootStep(
   trial: ClusterState,
@@ -186,6 +185,7 @@ function rebootStep(
     return diskful.length > 1 && diskful.filter(isAvailable).length === 1
   })
 
+  // The step lasts as long as its slowest node. If any downtime is unknown, there is no estimate.
   const downtimes = nodes.map(downtimeMsOf)
   const estimate = downtimes.includes(undefined)
     ? {}

@@ -39,27 +39,14 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   const isRetry = isEnrolled && hasSameKey
   const token = requireUsableToken(state, command, isRetry)
 
-  // `certificateGeneration` is set once a node has been revoked. From then on, the node needs a
-  // token issued for its name, because a token for any node may have leaked with the node key.
-  if (state.hostKeys.get(name)?.certificateGeneration && token.node !== name) {
-    throw certificateRevoked(name)
-  }
+  // A node that was ever revoked needs a token issued for its name, because a token for any node
+  // may have leaked together with the node key.
+  const wasEverRevoked = Boolean(state.hostKeys.get(name)?.certificateGeneration)
+  if (wasEverRevoked && token.node !== name) throw certificateRevoked(name)
 
   if (isRevoked(state, name)) return readmitNode(state, command, token)
 
-  if (isEnrolled && !hasSameKey) {
-    throw new KeelsonError(
-      'ALREADY_EXISTS',
-      `another server has already joined as node "${name}"`,
-      {
-        details: [
-          `if this is that server, reinstalled, it keeps its data with: keelson node enroll ADDRESS --name ${name} --reinstalled`,
-          `without SSH: keelson node revoke ${name}, then join with a new token from keelson cluster join-token create --node ${name}`,
-          `if that server is permanently gone: keelson node delete ${name}`,
-        ],
-      },
-    )
-  }
+  if (isEnrolled && !hasSameKey) throw nodeNameTaken(name)
 
   if (isRetry) return draft.decision({ name })
 
@@ -75,6 +62,17 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   }
 
   return draft.decision({ name })
+}
+
+/** The error for a server that tries to join under the name of a node with a different key. */
+function nodeNameTaken(name: string): KeelsonError {
+  return new KeelsonError('ALREADY_EXISTS', `another server has already joined as node "${name}"`, {
+    details: [
+      `if this is that server, reinstalled, it keeps its data with: keelson node enroll ADDRESS --name ${name} --reinstalled`,
+      `without SSH: keelson node revoke ${name}, then join with a new token from keelson cluster join-token create --node ${name}`,
+      `if that server is permanently gone: keelson node delete ${name}`,
+    ],
+  })
 }
 
 /**

@@ -45,11 +45,12 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
 
   const volumeReasons = harmToVolumes(state, name)
   const transfers = transfersOn(state, name).map(({ id }) => id)
-  const openSnapshots = [...state.nodeIndex.snapshotsOn(name)].filter((id) =>
+  const snapshotsInProgress = [...state.nodeIndex.snapshotsOn(name)].filter((id) =>
     isConsistencyGroupOpen(state.snapshots.get(id)!),
   )
 
   return [
+    // For example: "n1 runs virtual machine web; move it away or stop it".
     ...formatReason([`${name} runs`, 'move it away or stop it'], 'virtual machine', vms),
     ...volumeReasons,
     ...formatReason(
@@ -57,12 +58,17 @@ export function whyNotReboot(state: StateView, name: string): readonly string[] 
       'operation',
       transfers,
     ),
-    ...formatReason([`${name} takes part in`, 'wait until it is taken'], 'snapshot', openSnapshots),
+    ...formatReason(
+      [`${name} takes part in`, 'wait until it is taken'],
+      'snapshot',
+      snapshotsInProgress,
+    ),
   ]
 }
 
 /** Describes how a reboot would harm the node's volumes, in one sentence per distinct problem. */
 function harmToVolumes(state: StateView, node: string): string[] {
+  // Group the volumes by harm, which is a [problem, remedy] pair of texts.
   const harms = new Map<string, { readonly harm: Harm; readonly volumes: string[] }>()
   for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
     // A cached image is downloaded again when it is needed.
@@ -106,8 +112,8 @@ function harmTo(state: StateView, volume: Volume, node: string): Harm | undefine
 }
 
 /**
- * Objects to rebooting the node of the `local` replica if no other online node has the volume's
- * newest data. Returns the problem, to which the caller appends the volume's name, and the remedy.
+ * Returns [problem, remedy] if rebooting the node of the `local` replica would take the volume's
+ * newest data offline. The caller completes the problem by appending, for example, " volume db".
  */
 function harmToData(state: StateView, volume: Volume, local: Replica): Harm | undefined {
   if (!isDiskful(local)) return undefined
@@ -121,7 +127,7 @@ function harmToData(state: StateView, volume: Volume, local: Replica): Harm | un
 
   const isBehind = (other: Replica) =>
     replicasNewerThan(state, volume, other).some((newer) => newer.node === local.node)
-  if (others.some((other) => isUp(state, other) && !isBehind(other))) return undefined
+  if (others.some((other) => isReadyAndOnline(state, other) && !isBehind(other))) return undefined
 
   return [
     `${describeReplicas(state, others)}: no other node has the newest data of`,
@@ -129,7 +135,7 @@ function harmToData(state: StateView, volume: Volume, local: Replica): Harm | un
   ]
 }
 
-function isUp(state: StateView, replica: Replica): boolean {
+function isReadyAndOnline(state: StateView, replica: Replica): boolean {
   return replica.phase === 'Ready' && !isOffline(state, replica)
 }
 
@@ -161,8 +167,8 @@ function remedy(state: StateView, replicas: readonly Replica[]): string {
 }
 
 /**
- * Objects to rebooting the replica's node if the volume is attached or Primary there. Returns the
- * problem, to which the caller appends the volume's name, and the remedy.
+ * Returns [problem, remedy] against rebooting the replica's node if the volume is attached or
+ * Primary there. The caller completes the problem: "n1 uses" + " volume db".
  */
 function harmToWorkload({ status }: Volume, { node, replication }: Replica): Harm | undefined {
   const isAttached = status.attachments?.some((attachment) => attachment.node === node)
@@ -171,8 +177,8 @@ function harmToWorkload({ status }: Volume, { node, replication }: Replica): Har
 }
 
 /**
- * Objects to rebooting the node of the `local` replica if the volume would lose DRBD quorum.
- * Returns the problem, to which the caller appends the volume's name, and the remedy.
+ * Returns [problem, remedy] if rebooting the node of the `local` replica would cost the volume its
+ * DRBD quorum. The caller completes the problem by appending, for example, " volume db".
  */
 function harmToQuorum(state: StateView, volume: Volume, local: Replica): Harm | undefined {
   const voters = votersOf(state, volume)
@@ -183,7 +189,9 @@ function harmToQuorum(state: StateView, volume: Volume, local: Replica): Harm | 
   // Find the votes that are missing already. A replica that is not Ready still votes, as long as
   // its node is online and DRBD is connected to it.
   const missingVoters = others.filter(
-    (other) => !isUp(state, other) && (isOffline(state, other) || !isConnected(local, other.node)),
+    (other) =>
+      !isReadyAndOnline(state, other) &&
+      (isOffline(state, other) || !isConnected(local, other.node)),
   )
 
   const votesAfterReboot = countVotes(
@@ -199,8 +207,8 @@ function harmToQuorum(state: StateView, volume: Volume, local: Replica): Harm | 
 }
 
 /**
- * Objects to rebooting the replica's node while peers resync from it. Returns the problem, to which
- * the caller appends the volume's name, and the remedy.
+ * Returns [problem, remedy] if rebooting the replica's node would interrupt a resync. The caller
+ * completes the problem: "n1 is the resync source of n2 (1 GiB left) for" + " volume db".
  */
 function harmToResyncs({ node, replication }: Replica): Harm | undefined {
   const syncTargets = replication?.peers.filter(isResyncingFromHere) ?? []

@@ -71,14 +71,10 @@ export function nodeLossImpact(
     const volume = state.volumes.get(name)!
     const local = volume.status.replicas.find((replica) => replica.node === node)!
 
-    // A diskless replica has no data to lose. Nor does a replica that is being deleted, unless a
-    // rollback or restore can recreate the volume only on this node.
-    if (
-      !isDiskful(local) ||
-      (local.phase === 'Deleting' && !isLastRestoreSource(state, volume, node))
-    ) {
-      continue
-    }
+    if (!isDiskful(local)) continue
+
+    // A replica that is being deleted matters only if a rollback or restore depends on this node.
+    if (local.phase === 'Deleting' && !isLastRestoreSource(state, volume, node)) continue
 
     const losesData =
       isLastCopy(state, volume, local) || (!isFenced && mayHaveWrittenAlone(state, volume, node))
@@ -125,11 +121,14 @@ export function snapshotsLostWith(
     if (isHidden(name) || lostVolumes.includes(snapshot.spec.volume)) return []
 
     const copies = snapshotCopies(snapshot)
-    const local = copies.find((copy) => copy.node === node && (pool ?? copy.pool) === copy.pool)
-    const hasOther = copies.some((copy) => copy !== local && copy.phase === 'Ready')
+    const lostCopy = copies.find(
+      (copy) => copy.node === node && (pool === undefined || copy.pool === pool),
+    )
 
     // A copy gets its `method` when the node has taken the snapshot. Before that, it has no data.
-    return local?.method !== undefined && !hasOther ? `snapshot/${name}` : []
+    const hadData = lostCopy?.method !== undefined
+    const hasSurvivingCopy = copies.some((copy) => copy !== lostCopy && copy.phase === 'Ready')
+    return hadData && !hasSurvivingCopy ? `snapshot/${name}` : []
   })
 }
 
@@ -312,10 +311,11 @@ function displaceVm(draft: Draft, before: VirtualMachine, lostNode: string): voi
   const explain = false
   const placement = placeExistingVm(state, vm, limits, explain)
 
-  const newPlacement = placement.node === '' ? NO_PLACEMENT : placement
+  const fitsNowhere = placement.node === ''
+  const newPlacement = fitsNowhere ? NO_PLACEMENT : placement
   draft.put('virtualMachine', name, withPlacement(state, vm, newPlacement, stamp.now))
 
-  if (placement.node === '') {
+  if (fitsNowhere) {
     return draft.event('Warning', 'VirtualMachineDisplaced', `vm/${name}`, placement.report.summary)
   }
 
@@ -329,11 +329,7 @@ function displaceVm(draft: Draft, before: VirtualMachine, lostNode: string): voi
  */
 export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: string): void {
   const { name } = before.meta
-
-  // Abort the operation that is still taking the snapshot, if any. For a consistency group, that
-  // operation belongs to the group's first snapshot.
-  const operationOwner = isConsistencyGroupOpen(before) ? before.status.moment?.snapshots[0] : name
-  notifyNodeDeleted(draft, `snapshot/${operationOwner}`, node)
+  abortSnapshotCreation(draft, before, node)
 
   // Copies that a move has finished transferring become regular copies, so that they can replace
   // the lost copy. This is skipped while a volume is being restored from the snapshot.
@@ -354,11 +350,25 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
 
   // Only usable copies keep a snapshot alive. If it is being deleted, every copy keeps the record.
   const remaining = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
-  if (remaining.length > 0) return putSnapshot(draft, next)
+  if (remaining.length > 0) putSnapshot(draft, next)
+  else loseSnapshot(draft, next, node)
+}
 
-  // The snapshot is lost. Its record stays until other nodes have deleted their unusable copies.
+/** Aborts the operation, if any, that is still taking the snapshot on a lost node. */
+function abortSnapshotCreation(draft: Draft, snapshot: Snapshot, lostNode: string): void {
+  // The snapshots of a consistency group share the operation of the group's first snapshot.
+  const { moment: group } = snapshot.status
+  const operationOwner = isConsistencyGroupOpen(snapshot) ? group?.snapshots[0] : snapshot.meta.name
+  notifyNodeDeleted(draft, `snapshot/${operationOwner}`, lostNode)
+}
+
+/** Deletes a snapshot whose last usable copy was on the lost node, and fails its operations. */
+function loseSnapshot(draft: Draft, snapshot: Snapshot, node: string): void {
+  const { name } = snapshot.meta
   failOperations(draft, `snapshot/${name}`, `${node} is lost`)
-  if (replicas.length > 0) markSnapshotDeleting(draft, next)
+
+  // The record stays until other nodes have deleted their unusable copies.
+  if (snapshot.status.replicas.length > 0) markSnapshotDeleting(draft, snapshot)
   else draft.remove('snapshot', name)
 
   draft.event('Warning', 'SnapshotLost', `snapshot/${name}`, `it was on ${node} only`)

@@ -34,17 +34,21 @@ export interface TenantNames {
  * tenant "shop". Returns a list with that one grant, or an empty list.
  */
 function tenantGrants(name: string, { exists, wasDeleted }: TenantNames): OidcGroup[] {
-  const grants = GROUP_SUFFIXES.flatMap(([suffix, role]) => {
-    const tenant = name.endsWith(suffix) ? tenantOfNamespace(name.slice(0, -suffix.length)) : ''
-    return tenant !== '' && (exists(tenant) || wasDeleted(tenant)) ? [{ name, role, tenant }] : []
-  })
-
   // "tenant-shop-super-admin" can mean admin of "shop-super" or super-admin of "shop". Only the
   // first match counts, so that the admins of the child tenant get no access to its parent.
-  const firstMatch = grants.slice(0, 1)
+  for (const [suffix, role] of GROUP_SUFFIXES) {
+    if (!name.endsWith(suffix)) continue
 
-  // If a tenant of this name was ever deleted, the group may still contain that tenant's users.
-  return firstMatch.filter(({ tenant }) => !wasDeleted(tenant))
+    const tenant = tenantOfNamespace(name.slice(0, -suffix.length))
+    const isTenantNamespace = tenant !== ''
+    if (!isTenantNamespace) continue
+
+    // If a tenant of this name was ever deleted, the group may still contain that tenant's users.
+    if (wasDeleted(tenant)) return []
+    if (exists(tenant)) return [{ name, role, tenant }]
+  }
+
+  return []
 }
 
 /** Sorts grants by role, the strongest first. */

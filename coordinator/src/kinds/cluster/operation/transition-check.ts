@@ -26,22 +26,17 @@ export function createTransitionCheck(
     stagesBefore.flatMap(([{ kind, meta, subject }, stageBefore]) => {
       const current = state.operations.get(meta.name)!
       const stageNow = stageOfOperation(state, current)
-      const stageOrFinalPhase = current.phase === 'Running' ? stageNow : current.phase
 
       // An operation may end at any stage if its resource is being deleted, or if the command
       // removes lost hardware, as LoseNode and ForgetNode do.
-      const mayEndAnywhere = stageNow === undefined || /^(Forget|Lose)/.test(type)
-      if (stageBefore === undefined || stageOrFinalPhase === stageBefore || mayEndAnywhere) {
-        return []
-      }
+      const isResourceDeleted = stageNow === undefined
+      const removesLostHardware = /^(Forget|Lose)/.test(type)
+      if (isResourceDeleted || removesLostHardware) return []
 
-      if (
-        stageOrFinalPhase !== undefined &&
-        OPERATION_TYPES[kind].stages[stageBefore]?.[stageOrFinalPhase]
-      ) {
-        return []
-      }
+      const newStage = current.phase === 'Running' ? stageNow : current.phase
+      if (stageBefore === undefined || newStage === stageBefore) return []
 
-      return [`${kind} of ${subject}: ${stageBefore} → ${stageOrFinalPhase}`]
+      const isAllowed = OPERATION_TYPES[kind].stages[stageBefore]?.[newStage]
+      return isAllowed ? [] : [`${kind} of ${subject}: ${stageBefore} → ${newStage}`]
     })
 }

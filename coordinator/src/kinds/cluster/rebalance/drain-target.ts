@@ -43,43 +43,56 @@ export function drainTargetName({ node, pool }: DrainTarget): string {
 }
 
 /**
- * The subjects that a drain has to move. For a node, these are the VMs and volumes on it or moving
- * to it. VMs come first, because a volume may have to stay with its VM. For a pool, they are the
- * volumes with data in it. A volume also counts if only its snapshots are there. Cached images and
- * scratch volumes do not count: they are deleted when their node or pool is cordoned.
+ * The workloads that a drain has to move off a node or pool, such as ["vm/web", "volume/data"]. VMs
+ * come first, because a volume may have to stay with its VM.
  */
 export function workloadsOn(
   state: StateView,
   { node, pool, vmsOnly }: DrainTarget,
 ): readonly string[] {
-  const vms = [...(pool === undefined ? state.nodeIndex.vmsOn(node) : [])]
-    .filter((name) => {
-      const status = state.virtualMachines.get(name)?.status
-      return status?.node === node || status?.targetNode === node
-    })
-    .map((name) => `vm/${name}`)
+  const isWholeNode = pool === undefined
+  const vms = isWholeNode ? vmsOnOrMigratingTo(state, node).map((name) => `vm/${name}`) : []
   if (vmsOnly) return vms.sort()
 
-  const withReplica = [...state.nodeIndex.volumesOn(node)].filter((name) =>
-    state.volumes.get(name)?.status.replicas.some((replica) => {
-      if (replica.node !== node || replica.phase === 'Deleting') return false
-      return pool === undefined || (isDiskful(replica) && replica.pool === pool)
-    }),
-  )
+  const withReplica = volumesWithReplicaOn(state, node, pool)
+  const withSnapshot = volumesWithSnapshotOn(state, node, pool)
 
-  const withSnapshot = [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
-    const snapshot = state.snapshots.get(name)!
-
-    // Internal (hidden) snapshots are not moved, nor are expendable ones, which a move deletes.
-    const copy = isHidden(name) || isExpendable(snapshot) ? undefined : copyOn(snapshot, node)
-    return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
-  })
-
+  // Cached images and scratch volumes do not move: cordoning their node or pool deletes them.
   const volumes = [...new Set([...withReplica, ...withSnapshot])]
     .filter((name) => !isImageCopy(name) && !isScratchVolume(state.volumes.get(name)!.meta))
     .map((name) => `volume/${name}`)
 
   return [...vms.sort(), ...volumes.sort()]
+}
+
+function vmsOnOrMigratingTo(state: StateView, node: string): string[] {
+  return [...state.nodeIndex.vmsOn(node)].filter((name) => {
+    const status = state.virtualMachines.get(name)?.status
+    return status?.node === node || status?.targetNode === node
+  })
+}
+
+/** The volumes with any replica on the node or, if a pool is given, with data in that pool. */
+function volumesWithReplicaOn(state: StateView, node: string, pool?: string): string[] {
+  return [...state.nodeIndex.volumesOn(node)].filter((name) =>
+    state.volumes.get(name)?.status.replicas.some((replica) => {
+      if (replica.node !== node || replica.phase === 'Deleting') return false
+      return pool === undefined || (isDiskful(replica) && replica.pool === pool)
+    }),
+  )
+}
+
+/** The volumes with a snapshot that must be moved off the node or, if given, out of the pool. */
+function volumesWithSnapshotOn(state: StateView, node: string, pool?: string): string[] {
+  return [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
+    const snapshot = state.snapshots.get(name)!
+
+    // Internal (hidden) snapshots are not moved, nor are expendable ones, which a move deletes.
+    if (isHidden(name) || isExpendable(snapshot)) return []
+
+    const copy = copyOn(snapshot, node)
+    return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
+  })
 }
 
 /**
@@ -88,30 +101,40 @@ export function workloadsOn(
  * the node is not online.
  */
 export function unreleasedVm(state: StateView, record: RebalanceRecord): string | undefined {
-  const { node = '', vmsOnly } = drainTargetOf(record) ?? {}
+  const { node = '', vmsOnly: isMaintenanceMode } = drainTargetOf(record) ?? {}
   if (!isOnline(state, node)) return undefined
 
   return record.plan.moves
     .filter(({ subject }) => subject.startsWith('vm/'))
     .map(({ subject }) => subject.slice('vm/'.length))
-    .find((name) => {
-      const status = state.virtualMachines.get(name)?.status
-      if (!status || [status.node, status.targetNode].includes(node)) return false
+    .find((vm) => isStillReleasing(state, vm, node, isMaintenanceMode))
+}
 
-      // `isAssigned` stays true until the node confirms that it has removed the VM. A full drain
-      // waits for that only if the VM still has a diskless DRBD client on the node.
-      if (!vmsOnly) {
-        return (
-          isAssigned(state, name, node) &&
-          status.disks.some(({ volume }) => hasDisklessClientOn(state, volume, node))
-        )
-      }
+/** Whether the VM has left the drained node, but that node has yet to release its volumes. */
+function isStillReleasing(
+  state: StateView,
+  vm: string,
+  node: string,
+  isMaintenanceMode: boolean | undefined,
+): boolean {
+  const status = state.virtualMachines.get(vm)?.status
+  if (!status) return false
 
-      // In maintenance mode the replicas stay on the node, which is safe to reboot only after it
-      // has removed the VM and demoted the VM's volumes.
-      if (isAssigned(state, name, node)) return true
-      return status.disks.some(({ volume }) => awaitsDemotion(state, volume, node))
-    })
+  const hasLeft = status.node !== node && status.targetNode !== node
+  if (!hasLeft) return false
+
+  // A VM stays assigned to its old node until that node confirms that it has removed the VM.
+  const awaitsRemoval = isAssigned(state, vm, node)
+
+  // In maintenance mode the replicas stay on the node, and must be Secondary before it reboots.
+  if (isMaintenanceMode) {
+    return awaitsRemoval || status.disks.some(({ volume }) => awaitsDemotion(state, volume, node))
+  }
+
+  // A full drain waits for the removal only if the VM has a diskless DRBD client on the node.
+  return (
+    awaitsRemoval && status.disks.some(({ volume }) => hasDisklessClientOn(state, volume, node))
+  )
 }
 
 function hasDisklessClientOn(state: StateView, volume: string, node: string): boolean {

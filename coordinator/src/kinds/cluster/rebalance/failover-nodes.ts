@@ -39,7 +39,8 @@ export function moveFailoverNodes(draft: Draft, { fromNode, ...move }: Move): vo
     // Placing the VM on its current node again makes the scheduler choose a new failover node.
     const explain = false
     const placement = placeExistingVm(state, vm, { nodes: [vm.status.node] }, explain)
-    if (placement.node === '' || placement.standbyNode === fromNode) continue
+    const isPlaced = placement.node !== ''
+    if (!isPlaced || placement.standbyNode === fromNode) continue
 
     draft.put('virtualMachine', name, withPlacement(state, vm, placement, stamp.now))
   }
@@ -60,12 +61,13 @@ export function decideAssignFailoverNodes(
   const draft = createDraft(state, stamp)
   const validated = revalidateFailoverNodes(state, failoverNodes)
   const newlyUnprotected: string[] = []
-  for (const { vm: name, standbyNode } of validated.failoverNodes) {
+  for (const { vm: name, standbyNode: failoverNode } of validated.failoverNodes) {
     const before = state.virtualMachines.get(name)
     if (!before) continue
 
-    const reassigned = { ...before, status: { ...before.status, standbyNode } }
-    const breaksGuarantee = standbyNode === '' && isCovered(state, before)
+    const reassigned = { ...before, status: { ...before.status, standbyNode: failoverNode } }
+    const lacksFailoverNode = failoverNode === ''
+    const breaksGuarantee = lacksFailoverNode && isCovered(state, before)
     if (breaksGuarantee && !isReportedUnprotected(before)) newlyUnprotected.push(name)
 
     const withCondition = breaksGuarantee ? withBrokenGuarantee(reassigned, stamp.now) : reassigned
@@ -74,19 +76,19 @@ export function decideAssignFailoverNodes(
   }
 
   if (newlyUnprotected.length > 0) {
-    const listed = newlyUnprotected.slice(0, MAX_LISTED).join(', ')
-    const more =
-      newlyUnprotected.length > MAX_LISTED
-        ? ` and ${newlyUnprotected.length - MAX_LISTED} more`
-        : ''
-
-    const have = newlyUnprotected.length === 1 ? 'VM has' : 'VMs have'
-    const shortages = validated.shortages.join('; ')
-    const message = `${newlyUnprotected.length} ${have} no failover node: ${listed}${more}; ${shortages}`
+    const message = `${describeUnprotected(newlyUnprotected)}; ${validated.shortages.join('; ')}`
     draft.event('Warning', 'GuaranteeBroken', `policy/${policyId('Cluster', '')}`, message)
   }
 
   return draft.decision({ name: '' })
+}
+
+/** Builds a message such as "2 VMs have no failover node: db, web". */
+function describeUnprotected(vms: readonly string[]): string {
+  const listed = vms.slice(0, MAX_LISTED).join(', ')
+  const more = vms.length > MAX_LISTED ? ` and ${vms.length - MAX_LISTED} more` : ''
+  const have = vms.length === 1 ? 'VM has' : 'VMs have'
+  return `${vms.length} ${have} no failover node: ${listed}${more}`
 }
 
 /** Whether the VM was already reported as having no failover node. */
@@ -108,18 +110,19 @@ function withBrokenGuarantee(vm: VirtualMachine, now: number): VirtualMachine {
   return { ...vm, status: { ...vm.status, conditions } }
 }
 
-/**
- * The entries of a failover node plan that still have to be applied. The plan may be based on an
- * earlier state. An entry is dropped if its VM is gone, or if it changes nothing for a VM that has
- * already been reported as having no failover node.
- */
+/** Filters a possibly outdated plan of VM failover nodes down to the entries still to apply. */
 export function pendingFailoverNodes(
   state: StateView,
   plan = planFailoverNodes(state),
 ): readonly FailoverNodeChange[] {
-  return plan.filter(({ vm: name, standbyNode }) => {
+  return plan.filter(({ vm: name, standbyNode: failoverNode }) => {
     const vm = state.virtualMachines.get(name)
     if (!vm) return false
-    return standbyNode !== vm.status.standbyNode || !isReportedUnprotected(vm)
+
+    const changesFailoverNode = failoverNode !== vm.status.standbyNode
+    if (changesFailoverNode) return true
+
+    // The plan also lists VMs that remain without a failover node. Each needs only one warning.
+    return !isReportedUnprotected(vm)
   })
 }

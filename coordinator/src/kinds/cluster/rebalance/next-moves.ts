@@ -77,10 +77,10 @@ const ENDED_PHASES: ReadonlySet<MoveStatus['phase']> = new Set(['Done', 'Skipped
 
 /** Names the unfinished moves that this move must wait for; undefined if all have ended. */
 function whyAwaitingDependencies(
-  { after }: Move,
+  { after: prerequisites }: Move,
   statuses: ReadonlyMap<number, MoveStatus>,
 ): string | undefined {
-  const unfinished = after.filter(
+  const unfinished = prerequisites.filter(
     (number) => !ENDED_PHASES.has(statuses.get(number)?.phase ?? 'Done'),
   )
   if (unfinished.length === 0) return undefined
@@ -92,22 +92,26 @@ function whyAwaitingDependencies(
  * whether or not that work belongs to the plan. Returns undefined if nothing is in the way.
  */
 function whySubjectBusy(state: StateView, move: Move): string | undefined {
-  if (move.kind !== 'Replica') {
-    const conflict = findConflict(state, move.subject, 'migrate')
-    if (conflict) return conflict.description
+  return move.kind === 'Replica' ? whyVolumeBusy(state, move) : whyVmBusy(state, move)
+}
 
-    const disks = state.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
-    const [pendingSnapshot] = disks.flatMap(({ volume }) =>
-      pendingExpendableSnapshots(state, volume),
-    )
+/** Why a planned VM migration must wait: another operation on the VM, or a pending snapshot. */
+function whyVmBusy(state: StateView, move: Move): string | undefined {
+  const conflict = findConflict(state, move.subject, 'migrate')
+  if (conflict) return conflict.description
 
-    return pendingSnapshot && `waits until snapshot ${pendingSnapshot} is taken`
-  }
+  const disks = state.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
+  const [pendingSnapshot] = disks.flatMap(({ volume }) => pendingExpendableSnapshots(state, volume))
+  return pendingSnapshot && `waits until snapshot ${pendingSnapshot} is taken`
+}
 
+/** Why a planned replica move must wait for other work on its volume; undefined if it need not. */
+function whyVolumeBusy(state: StateView, move: Move): string | undefined {
   const volume = state.volumes.get(moveSubjectName(move))
 
   // A replica move that follows a VM's migration waits until the old node stops using the volume.
-  if (volume && move.after.length > 0 && isBeingReleased(state, volume, move.fromNode)) {
+  const followsOtherMove = move.after.length > 0
+  if (volume && followsOtherMove && isBeingReleased(state, volume, move.fromNode)) {
     return `waiting for ${move.fromNode} to release it`
   }
 
@@ -214,42 +218,53 @@ function whyReplicaCannotMove(
  * improve the balance.
  */
 function whyNoGain(state: StateView, { fromNode, kind, toNode }: Move): string | undefined {
-  // The scheduler's model is a table with a row per node (-1 if unknown) and a column per resource.
-  // The first two columns are memory and CPU.
+  // `fleet` is the scheduler's capacity table, with a row per node and a column per resource.
   const { fleet } = fleetView(state)
   const fromRow = fleet.nodeRow(fromNode)
   const toRow = fleet.nodeRow(toNode)
-  if (fromRow < 0 || toRow < 0) return undefined
+  const isNodeUnknown = fromRow < 0 || toRow < 0
+  if (isNodeUnknown) return undefined
 
   // If failover capacity is reserved, even a move to a fuller node may help, so trust the plan.
   if (fleet.columns.some(({ reserve }) => reserve)) return undefined
 
-  // `storage`, `memory` and `cpu` each map a node's row to the allocated fraction of its capacity.
-  const utilizationOf =
-    ({ capacity, used }: (typeof fleet.columns)[number]) =>
-    (row: number) =>
-      used[row]! / capacity[row]!
+  const percent = (fraction: number) => `${(fraction * 100).toFixed(1)} %`
+  const resources: BalancedResource[] = kind === 'Replica' ? ['storage'] : ['memory', 'cpu']
+  const comparisons: string[] = []
+  for (const resource of resources) {
+    const onTarget = allocatedFraction(fleet, toRow, resource)
+    const onSource = allocatedFraction(fleet, fromRow, resource)
+    const isTargetFuller = onTarget > onSource
+    if (!isTargetFuller) return undefined
 
-  const storage = (row: number) => {
-    const sum = (bytesByPool: Float64Array) =>
-      fleet.poolsOf(row).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
-
-    return sum(fleet.poolProvisioned) / sum(fleet.poolCapacity)
+    comparisons.push(
+      `${percent(onTarget)} of its ${resource} allocated, ${fromNode} ${percent(onSource)}`,
+    )
   }
 
-  const memory = utilizationOf(fleet.columns[0]!)
-  const cpu = utilizationOf(fleet.columns[1]!)
-  const shares = kind === 'Replica' ? { storage } : { memory, cpu }
-  const fullerOnTarget = Object.entries(shares).filter(([, share]) => share(toRow) > share(fromRow))
-  if (fullerOnTarget.length < Object.keys(shares).length) return undefined
-
-  const percent = (fraction: number) => `${(fraction * 100).toFixed(1)} %`
-  const comparisons = fullerOnTarget.map(
-    ([resource, share]) =>
-      `${percent(share(toRow))} of its ${resource} allocated, ${fromNode} ${percent(share(fromRow))}`,
-  )
-
+  // For example: "n2 now has 80.0 % of its storage allocated, n1 60.0 %".
   return `${toNode} now has ${comparisons.join(' and ')}`
+}
+
+type BalancedResource = 'storage' | 'memory' | 'cpu'
+
+const COLUMN_OF_RESOURCE = { memory: 0, cpu: 1 } as const
+
+/** The allocated fraction of a node's resource, according to the scheduler's capacity table. */
+function allocatedFraction(
+  fleet: ReturnType<typeof fleetView>['fleet'],
+  nodeRow: number,
+  resource: BalancedResource,
+): number {
+  if (resource === 'storage') {
+    const sumOverNodePools = (bytesByPool: Float64Array) =>
+      fleet.poolsOf(nodeRow).reduce((bytes, pool) => bytes + bytesByPool[pool]!, 0)
+
+    return sumOverNodePools(fleet.poolProvisioned) / sumOverNodePools(fleet.poolCapacity)
+  }
+
+  const { capacity, used } = fleet.columns[COLUMN_OF_RESOURCE[resource]]!
+  return used[nodeRow]! / capacity[nodeRow]!
 }
 
 /** The name in a move's subject: "data" for "volume/data". */
@@ -263,82 +278,122 @@ export function movesAhead(
   { limits }: RebalanceRecord,
   move: Move,
 ): readonly Operation[] {
-  const { fullSlot, holders } = createSlots(state, limits)
-  return holders.get(fullSlot(move)?.key ?? '') ?? []
+  const { fullSlot: findReachedLimit, holders: operationsByLimit } = createMoveCounter(
+    state,
+    limits,
+  )
+
+  const reachedLimit = findReachedLimit(move)
+  if (!reachedLimit) return []
+
+  return operationsByLimit.get(reachedLimit.key) ?? []
+}
+
+/** A limit on the concurrent moves of one node or one failure domain. */
+interface MoveLimit {
+  /** Identifies the limit, as in "node n1" or "domain r1". */
+  readonly key: string
+  /** Shown in messages, as in "n1" or "rack r1". */
+  readonly name: string
+  /** The maximum number of concurrent moves. */
+  readonly most: number
+}
+
+/** The node's own limit on concurrent moves, and that of its failure domain if it has a domain. */
+function limitsOfNode(
+  state: StateView,
+  { failureDomain, movesPerDomain, movesPerNode }: RebalanceRecord['limits'],
+  node: string,
+): MoveLimit[] {
+  const label = failureDomain || RACK_LABEL
+  const domain = state.nodes.get(node)?.meta.labels[label]
+  const nodeLimit = { key: `node ${node}`, name: node, most: movesPerNode }
+  if (domain === undefined) return [nodeLimit]
+
+  const labelWithoutPrefix = label.slice(label.lastIndexOf('/') + 1)
+  const name = `${labelWithoutPrefix} ${domain}`
+  return [nodeLimit, { key: `domain ${domain}`, name, most: movesPerDomain }]
+}
+
+/** The source and destination of a running replica move or VM migration; otherwise undefined. */
+function endpointsOf(
+  state: StateView,
+  { kind, phase, subject }: Operation,
+): Pick<Move, 'fromNode' | 'toNode'> | undefined {
+  if (phase !== 'Running') return undefined
+
+  const name = moveSubjectName({ subject })
+  if (kind === 'VolumeMove') return state.volumes.get(name)?.status.move
+  if (kind !== 'VirtualMachineMove') return undefined
+
+  const vmStatus = state.virtualMachines.get(name)?.status
+  return vmStatus && { fromNode: vmStatus.node, toNode: vmStatus.targetNode }
 }
 
 /**
- * Tracks the limits on concurrent moves. A slot is the counter of one node or one failure domain,
- * with its limit (`most`). A move counts in the slots of both its source and its destination.
- *
- * Returns the number of moves (`counts`) and their operations (`holders`) by slot key, `take` to
- * count another move, and `fullSlot` to find a slot that has no capacity left for a move.
+ * Creates a counter of concurrent moves per node and per failure domain. It starts with all moves
+ * that are running, including those from outside the plan.
  */
-function createSlots(state: StateView, limits: RebalanceRecord['limits']) {
-  const { movesPerDomain, movesPerNode } = limits
-  const label = limits.failureDomain || RACK_LABEL
-  const counts = new Map<string, number>()
+function createMoveCounter(state: StateView, limits: RebalanceRecord['limits']) {
+  const countByLimit = new Map<string, number>()
+  const operationsByLimit = new Map<string, readonly Operation[]>()
 
-  /** The node's own slot, and the slot of its failure domain if the node has the domain label. */
-  const slotsOfNode = (node: string) => {
-    const domain = state.nodes.get(node)?.meta.labels[label]
-    const nodeSlot = { key: `node ${node}`, name: node, most: movesPerNode }
-    if (domain === undefined) return [nodeSlot]
-
-    const name = `${label.slice(label.lastIndexOf('/') + 1)} ${domain}`
-    return [nodeSlot, { key: `domain ${domain}`, name, most: movesPerDomain }]
+  /** The limits of both ends of a move. A domain that contains both ends is listed once. */
+  const limitsOfMove = (fromNode: string, toNode: string) => {
+    const all = [...limitsOfNode(state, limits, fromNode), ...limitsOfNode(state, limits, toNode)]
+    const uniqueByKey = new Map(all.map((limit) => [limit.key, limit]))
+    return [...uniqueByKey.values()]
   }
 
-  /** The slots that a move takes. A move within a failure domain counts once for that domain. */
-  const slotsOfMove = (fromNode: string, toNode: string) => {
-    const slots = [...slotsOfNode(fromNode), ...slotsOfNode(toNode)]
-    return [...new Map(slots.map((slot) => [slot.key, slot])).values()]
-  }
-
-  const holders = new Map<string, readonly Operation[]>()
-
-  const take = (fromNode: string, toNode: string, operation?: Operation) => {
-    for (const { key } of slotsOfMove(fromNode, toNode)) {
-      counts.set(key, (counts.get(key) ?? 0) + 1)
-      if (operation) holders.set(key, [...(holders.get(key) ?? []), operation])
+  const countMove = (fromNode: string, toNode: string, operation?: Operation) => {
+    for (const { key } of limitsOfMove(fromNode, toNode)) {
+      countByLimit.set(key, (countByLimit.get(key) ?? 0) + 1)
+      if (operation) operationsByLimit.set(key, [...(operationsByLimit.get(key) ?? []), operation])
     }
   }
 
-  // Count the moves that are already running, including those from outside the plan.
+  const isReached = ({ key, most: maxMoves }: MoveLimit) => (countByLimit.get(key) ?? 0) >= maxMoves
+  const findReachedLimit = (move: Move) => limitsOfMove(move.fromNode, move.toNode).find(isReached)
+
   for (const operation of state.operations.values()) {
-    const { kind, phase, subject } = operation
-    if (phase !== 'Running') continue
-
-    const name = moveSubjectName({ subject })
-    const move = kind === 'VolumeMove' && state.volumes.get(name)?.status.move
-    if (move) take(move.fromNode, move.toNode, operation)
-
-    const vm = kind === 'VirtualMachineMove' && state.virtualMachines.get(name)?.status
-    if (vm) take(vm.node, vm.targetNode, operation)
+    const runningMove = endpointsOf(state, operation)
+    if (runningMove) countMove(runningMove.fromNode, runningMove.toNode, operation)
   }
 
-  const fullSlot = ({ fromNode, toNode }: Move) =>
-    slotsOfMove(fromNode, toNode).find(({ key, most }) => (counts.get(key) ?? 0) >= most)
-
-  return { counts, fullSlot, holders, take }
+  return {
+    counts: countByLimit,
+    fullSlot: findReachedLimit,
+    holders: operationsByLimit,
+    take: countMove,
+  }
 }
 
 /**
- * Creates a tracker for a rebalance's limits on concurrent moves and on bandwidth. The caller asks
- * `refuse` whether a move has to wait, and calls `take` for each move that it starts.
+ * Creates a tracker for a rebalance's limits on concurrent moves and on bandwidth. Bandwidth is
+ * limited by spacing volume copies out: each copy adds its size to a debt that shrinks at the
+ * allowed rate, and the next copy waits until the debt is zero.
  */
-function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: number) {
-  const { counts, fullSlot, take } = createSlots(state, limits)
+function createLimits(
+  state: StateView,
+  { limits, owed: storedDebt }: RebalanceRecord,
+  now: number,
+) {
+  const {
+    counts: countByLimit,
+    fullSlot: findReachedLimit,
+    take: countMove,
+  } = createMoveCounter(state, limits)
 
-  // The bytes of earlier moves that the bandwidth limit has not yet paid off. The next volume copy
-  // may start only when this is zero.
-  let debtBytes = remainingDebt(owed, limits, now).bytes
+  let debtBytes = remainingDebt(storedDebt, limits, now).bytes
 
   return {
     /** Why a move has to wait; undefined if it may begin. */
     refuse(move: Move): string | undefined {
-      const full = fullSlot(move)
-      if (full) return `${full.name} has ${counts.get(full.key)} of at most ${full.most} moves`
+      const reached = findReachedLimit(move)
+      if (reached) {
+        return `${reached.name} has ${countByLimit.get(reached.key)} of at most ${reached.most} moves`
+      }
+
       if (!copiesVolume(move)) return undefined
 
       const rate = bandwidthAt(limits, now)
@@ -346,8 +401,9 @@ function createLimits(state: StateView, { limits, owed }: RebalanceRecord, now: 
       if (debtBytes === 0 || rate === Number.POSITIVE_INFINITY) return undefined
       return `throttled: ${formatSize(debtBytes)} from earlier moves still counts against the limit of ${formatSize(rate)}/s`
     },
+    /** Counts a move that starts toward the limits. */
     take(move: Move): void {
-      take(move.fromNode, move.toNode)
+      countMove(move.fromNode, move.toNode)
 
       if (copiesVolume(move) && bandwidthAt(limits, now) !== Number.POSITIVE_INFINITY) {
         debtBytes += move.copiedBytes

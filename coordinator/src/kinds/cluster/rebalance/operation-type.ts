@@ -129,22 +129,35 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
   const vm = runningAndNextSubjects.length === 0 && unreleasedVm(state, record)
   if (vm && node) return [{ reason: `${node} to release the volumes of VM "${vm}"`, node }]
 
-  // Otherwise the plan waits for the operations that work on the VMs and volumes of those moves.
-  const childWaits = runningAndNextSubjects.flatMap((subject) =>
-    waitsOfChild(claimsOn(state, subject)[0]?.operation),
-  )
-
-  // If there are none, moves from outside the plan may be using up the concurrency limit.
-  const nextMove = plan.moves.find((_, index) => moves[index]?.phase === 'Waiting')
-  const blockingMoves =
-    nextMove && childWaits.length === 0 ? movesAhead(state, record, nextMove) : []
-
-  const report = nextMove && awaitedReport(state, nextMove)
   return [
-    ...childWaits,
-    ...blockingMoves.flatMap(waitsOfChild),
-    ...(report ? [report] : []),
+    ...waitsOfMoves(state, record, runningAndNextSubjects),
     { reason: 'its limits to allow the next move', expectedMs },
+  ]
+}
+
+/**
+ * Lists the things that hold up a plan's moves. `subjects` names the VMs and volumes of the running
+ * moves and of the next move, such as "volume/data".
+ */
+function waitsOfMoves(
+  state: StateView,
+  record: RebalanceRecord,
+  subjects: readonly string[],
+): readonly Wait[] {
+  // The plan inherits the waits of the operations that work on those VMs and volumes.
+  const operationOn = (subject: string) => claimsOn(state, subject)[0]?.operation
+  const inheritedWaits = subjects.flatMap((subject) => waitsOfChild(operationOn(subject)))
+
+  const nextMove = record.plan.moves.find((_, index) => record.moves[index]?.phase === 'Waiting')
+  if (!nextMove) return inheritedWaits
+
+  // Without such waits, moves from outside the plan may be using up the concurrency limit.
+  const blockingMoves = inheritedWaits.length === 0 ? movesAhead(state, record, nextMove) : []
+  const nodeReportWait = awaitedReport(state, nextMove)
+  return [
+    ...inheritedWaits,
+    ...blockingMoves.flatMap(waitsOfChild),
+    ...(nodeReportWait ? [nodeReportWait] : []),
   ]
 }
 
@@ -179,28 +192,35 @@ function pauseWhenIdle(_: Draft, record: RebalanceRecord): StepResult<RebalanceR
 
 /**
  * Builds the state machine's transition to Succeeded (if `isSuccess`) or to Failed. The transition
- * returns the final record and message once all moves have ended with that outcome, and undefined
- * otherwise. A drain succeeds if its node or pool is empty, and a rebalance if no move has failed.
+ * returns the final record and message once the plan has ended that way, and undefined otherwise.
  */
 function finishStep(isSuccess: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {
     const { moves } = record
     if (moves.some(({ phase }) => phase === 'Running' || phase === 'Waiting')) return undefined
 
-    const drainTarget = drainTargetOf(record)
-
     // A drain does not end until its node has released the volumes of the VMs that have left.
-    // Only a failure to enter maintenance mode (`vmsOnly`) is reported without that wait.
-    const waitsForRelease = isSuccess || !drainTarget?.vmsOnly
-    if (waitsForRelease && unreleasedVm(state, record)) return undefined
+    // Only a failure to enter maintenance mode is reported without that wait.
+    const isMaintenanceMode = drainTargetOf(record)?.vmsOnly
+    const skipsWait = !isSuccess && isMaintenanceMode
+    if (!skipsWait && unreleasedVm(state, record)) return undefined
 
-    if (drainTarget) {
-      const { isEmpty, message } = describeRemaining(state, record, drainTarget)
-      return isEmpty === isSuccess ? [{ ...record, phase: 'Done' }, message] : undefined
-    }
-
-    const hasNoFailure = moves.every(({ phase }) => phase !== 'Failed')
-    const message = summarizeRebalance(record)
-    return hasNoFailure === isSuccess ? [{ ...record, phase: 'Done' }, message] : undefined
+    const { hasSucceeded, message } = finalResult(state, record)
+    return hasSucceeded === isSuccess ? [{ ...record, phase: 'Done' }, message] : undefined
   }
+}
+
+/** A drain has succeeded if its node or pool is empty, and a rebalance if no move has failed. */
+function finalResult(
+  state: StateView,
+  record: RebalanceRecord,
+): { readonly hasSucceeded: boolean; readonly message: string } {
+  const drainTarget = drainTargetOf(record)
+  if (drainTarget) {
+    const { isEmpty, message } = describeRemaining(state, record, drainTarget)
+    return { hasSucceeded: isEmpty, message }
+  }
+
+  const hasSucceeded = record.moves.every(({ phase }) => phase !== 'Failed')
+  return { hasSucceeded, message: summarizeRebalance(record) }
 }

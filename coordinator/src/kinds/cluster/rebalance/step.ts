@@ -46,25 +46,34 @@ export function decideAdvanceRebalance(
   if (!before || !isActive(before)) return draft.decision({ name: operation })
 
   const withResults = recordFinishedMoves(draft, before)
-  const mayBegin = withResults.phase === 'Running' && !withResults.eviction
+  const { eviction: pendingPodEviction, phase } = withResults
+  const mayBegin = phase === 'Running' && !pendingPodEviction
   const withNextMove = mayBegin ? beginNextMove(draft, withResults) : withResults
   const operationRecord = state.operations.get(operation)
 
-  // A stopped VM moves instantly, within this draft. The check that ends a drain reads the stored
-  // state, so it would still see that VM on the node and fail the drain. In that case, the state
-  // machine is not advanced until the next call.
-  const hasMovedVm = draft.decision({}).writes.some(({ kind }) => kind === 'virtualMachine')
-  const defersEnd =
-    hasMovedVm && withNextMove !== withResults && drainTargetOf(withNextMove) !== undefined
+  const hasTriedMove = withNextMove !== withResults
+  const mustAwaitCommit = hasUncommittedDrainMove(draft, withNextMove) && hasTriedMove
 
-  const after =
-    operationRecord && !defersEnd
-      ? takeStep(draft, rebalanceOperation, operationRecord, withNextMove)
-      : withNextMove
+  // Advance the operation's state machine, which ends the operation once all moves have ended.
+  let after = withNextMove
+  if (operationRecord && !mustAwaitCommit) {
+    after = takeStep(draft, rebalanceOperation, operationRecord, withNextMove)
+  }
 
   if (after === before) recordRebalanceProgress(draft, after)
   else putRebalance(draft, after)
   return draft.decision({ name: operation })
+}
+
+/**
+ * Whether a drain has changed a VM in this draft. A stopped VM moves instantly, but the drain's
+ * final check reads only committed state. If that check ran now, it would still find the VM on the
+ * node and fail the drain.
+ */
+function hasUncommittedDrainMove(draft: Draft, record: RebalanceRecord): boolean {
+  const { writes } = draft.decision({})
+  const isDrain = drainTargetOf(record) !== undefined
+  return isDrain && writes.some(({ kind }) => kind === 'virtualMachine')
 }
 
 /** Records the results of finished moves. Returns the same object if no move has finished. */
@@ -133,7 +142,9 @@ function migrationResult(state: StateView, move: Move): MoveResult | undefined {
   const { copiedBytes, fromNode, subject } = move
   const status = state.virtualMachines.get(moveSubjectName(move))?.status
   if (!status) return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
-  if (status.targetNode !== '') return undefined
+
+  const isStillMigrating = status.targetNode !== ''
+  if (isStillMigrating) return undefined
   if (status.node !== fromNode) return { phase: 'Done', copiedBytes, message: '' }
 
   const message = lastOperationMessage(state, 'VirtualMachineMove', subject)
@@ -157,16 +168,20 @@ function lastOperationMessage(state: StateView, kind: OperationKind, subject: st
  */
 function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   const { state, stamp } = draft
-  const { skip, start } = nextMoves(state, record, stamp.now)
-  const changes = new Map<number, Partial<MoveStatus>>(
-    skip.map(({ number, why: refusal }) => [number, { phase: 'Skipped', message: refusal }]),
+  const { skip: obsoleteMoves, start: startableMoves } = nextMoves(state, record, stamp.now)
+  const statusChanges = new Map<number, Partial<MoveStatus>>(
+    obsoleteMoves.map(({ number, why: refusal }) => [
+      number,
+      { phase: 'Skipped', message: refusal },
+    ]),
   )
 
+  // Try the startable moves in order, until the first that is not refused.
   let { owed: bandwidthDebt, plan } = record
-  for (const move of start.slice(0, ATTEMPTS_PER_STEP)) {
+  for (const move of startableMoves.slice(0, ATTEMPTS_PER_STEP)) {
     const refusal = beginPlannedMove(draft, record, move)
     if (refusal !== undefined) {
-      changes.set(move.number, { phase: 'Skipped', message: refusal })
+      statusChanges.set(move.number, { phase: 'Skipped', message: refusal })
       continue
     }
 
@@ -177,21 +192,29 @@ function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
     // No pending destination means that the move is already complete, as for a stopped VM.
     const phase = toNode === undefined ? 'Done' : 'Running'
     const copiedBytes = phase === 'Done' ? move.copiedBytes : 0
-    changes.set(move.number, { phase, copiedBytes })
+    statusChanges.set(move.number, { phase, copiedBytes })
 
-    // Charge the copy to the bandwidth limit. The next copy waits until this debt is paid off.
-    if (move.kind === 'Replica') {
-      bandwidthDebt = remainingDebt(bandwidthDebt, record.limits, stamp.now)
-      bandwidthDebt = { ...bandwidthDebt, bytes: bandwidthDebt.bytes + move.copiedBytes }
-    }
-
+    if (move.kind === 'Replica') bandwidthDebt = debtAfterStarting(record, move, stamp.now)
     break
   }
 
-  if (changes.size === 0) return record
+  if (statusChanges.size === 0) return record
 
-  const moves = record.moves.map((status) => ({ ...status, ...changes.get(status.number) }))
+  const moves = record.moves.map((status) => ({ ...status, ...statusChanges.get(status.number) }))
   return { ...record, plan, moves, owed: bandwidthDebt }
+}
+
+/**
+ * Charges a replica copy to the plan's bandwidth limit. Returns the bytes that must be paid off at
+ * the allowed rate before the next copy may start.
+ */
+function debtAfterStarting(
+  { limits, owed: storedDebt }: RebalanceRecord,
+  move: Move,
+  now: number,
+): RebalanceRecord['owed'] {
+  const debt = remainingDebt(storedDebt, limits, now)
+  return { ...debt, bytes: debt.bytes + move.copiedBytes }
 }
 
 /** The destination of a move that has just started; undefined if the move completed at once. */
@@ -216,9 +239,14 @@ function beginPlannedMove(draft: Draft, record: RebalanceRecord, move: Move): st
   }
 
   const refusal = beginMove(draft, move, options)
-  const isDestinationFixed = !isDrain || record.approved !== undefined || move.toNode === ''
-  if (refusal === undefined || isDestinationFixed) return refusal
-  return beginMove(draft, { ...move, toNode: '', toPool: '' }, options)
+  if (refusal === undefined) return undefined
+
+  const hasPlannedDestination = move.toNode !== ''
+  const mayRetryElsewhere = isDrain && record.approved === undefined && hasPlannedDestination
+  if (!mayRetryElsewhere) return refusal
+
+  const moveToAnyDestination = { ...move, toNode: '', toPool: '' }
+  return beginMove(draft, moveToAnyDestination, options)
 }
 
 function withDestination(plan: RebalancePlan, move: Move, toNode: string): RebalancePlan {
@@ -255,17 +283,18 @@ export function beginMove(
     diskBandwidthBytesPerSecond = 0,
     isDrain = false,
     explain = false,
-    takesDisks,
+    takesDisks: movesLocalDisks,
   }: MoveOptions = {},
 ): string | undefined {
   const { stamp } = draft
   const { fromNode, kind, toNode, toPool } = move
   const name = moveSubjectName(move)
+  // The scheduler computes its hints only in a dry run.
   const request = { stamp, toNode, dryRun: explain }
   try {
     if (kind === 'Replica') {
       moveReplica(draft, { ...request, volume: name, fromNode, toPool, requireDetached: true })
-    } else if (takesDisks && needsDiskMoves(draft.state, findVm(draft.state, name))) {
+    } else if (movesLocalDisks && needsDiskMoves(draft.state, findVm(draft.state, name))) {
       migrateVm(draft, { ...request, name, withLocalDisks: true, diskBandwidthBytesPerSecond })
     } else {
       migrateVm(draft, { ...request, name, allowRestart: isDrain && mayRestartToMove(draft, name) })

@@ -28,9 +28,10 @@ function awaitsVolume(state: StateView, drain: RebalanceRecord, volume: string):
 
   const vms = [...state.nodeIndex.vmsOf(volume)].map((name) => `vm/${name}`)
   const subjects = new Set([`volume/${volume}`, ...vms])
-  return drain.moves.some(
-    ({ phase }, index) =>
-      (phase === 'Waiting' || phase === 'Running') &&
-      subjects.has(drain.plan.moves[index]!.subject),
-  )
+
+  // `drain.moves` holds the status of each planned move, at the same index.
+  return drain.moves.some(({ phase }, index) => {
+    const isUnfinished = phase === 'Waiting' || phase === 'Running'
+    return isUnfinished && subjects.has(drain.plan.moves[index]!.subject)
+  })
 }

@@ -34,16 +34,7 @@ export function relocateVmRecord(
   )
   if (!volumes.every((volume) => volume !== undefined)) return undefined
 
-  for (const volume of volumes.filter(isReplicated)) {
-    // The node may be flagged as having writes that the backup does not know of. If it is a
-    // diskless client, it has no data of its own and is now a recorded replica, so the flag is
-    // cleared.
-    const isClient = found.clients.some(({ volumeUid }) => volumeUid === contentUidOf(volume))
-    const recorded = isClient ? withoutUnrecordedWriter(volume, node) : volume
-
-    putVolume(draft, withStatus(recorded, { attachments: [{ node, attachedAt: stamp.now }] }))
-    for (const replica of volume.status.replicas) draft.touchNode(replica.node)
-  }
+  for (const volume of volumes.filter(isReplicated)) attachWhereFound(draft, volume, node, found)
 
   // End any migration that was running at the time of the backup.
   const migrationResult = before.status.targetNode === node ? 'Succeeded' : 'Failed'
@@ -80,11 +71,20 @@ export function relocateVmRecord(
   return withPlacement(state, vm, placement, stamp.now)
 }
 
+/** Records a volume as attached only on the node where its VM was found after a cluster restore. */
+function attachWhereFound(draft: Draft, volume: Volume, node: string, found: FoundVm): void {
+  // The node may be flagged as having writes that the backup does not know of. A diskless client
+  // has no data of its own and is now a recorded replica, so its flag is cleared.
+  const isDisklessClient = found.clients.some(({ volumeUid }) => volumeUid === contentUidOf(volume))
+  const recorded = isDisklessClient ? withoutUnrecordedWriter(volume, node) : volume
+
+  putVolume(draft, withStatus(recorded, { attachments: [{ node, attachedAt: draft.stamp.now }] }))
+  for (const replica of volume.status.replicas) draft.touchNode(replica.node)
+}
+
 /**
  * Returns the volume's record if a VM that was found on `node` after a cluster restore can use the
- * volume there, and undefined otherwise. If the node became a diskless DRBD client after the
- * backup, the returned record includes that client, provided its node ID, minor and port are still
- * free.
+ * volume there, through a recorded replica or a diskless client. Otherwise returns undefined.
  */
 function usableOn(
   state: StateView,
@@ -98,6 +98,20 @@ function usableOn(
   const local = replicas.find((replica) => replica.node === node)
   if (local) return local.phase === 'Deleting' ? undefined : volume
 
+  return withReportedClient(state, volume, node, clients)
+}
+
+/**
+ * Returns the restored volume with the diskless DRBD client that `node` got after the backup.
+ * Returns undefined if the node reports no such client, or if its node ID, minor or port is taken.
+ */
+function withReportedClient(
+  state: StateView,
+  volume: Volume,
+  node: string,
+  clients: FoundVm['clients'],
+): Volume | undefined {
+  const { replicas } = volume.status
   const { drbdMinor, drbdNodeId, drbdPort } =
     clients.find(({ volumeUid }) => volumeUid === contentUidOf(volume)) ?? {}
   if (drbdMinor === undefined || drbdNodeId === undefined || drbdPort === undefined) {

@@ -25,18 +25,20 @@ export function refuseAllocations(state: StateView, writes: readonly Write[]): v
  * Whether the writes assign a segment ID, as every new network or router does, or an IP address.
  */
 function allocates(state: StateView, writes: readonly Write[]): boolean {
-  const takesSegment = ({ id, kind }: Write) =>
+  const createsNetworkOrRouter = ({ id, kind }: Write) =>
     (kind === 'network' || kind === 'router') && !state.table(kind).has(id)
-  if (writes.some(takesSegment)) return true
+  if (writes.some(createsNetworkOrRouter)) return true
 
   // Apply the writes to a scratch state, and look for an address that was not in use before.
   const trial = createTrialState(state)
   trial.apply(writes, state.revision + 1)
-  return state
-    .table('network')
-    .sortedIds()
-    .some((name) => {
-      const { addresses } = state.plugged.of(name)
-      return [...trial.plugged.of(name).addresses].some((address) => !addresses.has(address))
-    })
+
+  const addressesInUse = (view: StateView, network: string) => view.plugged.of(network).addresses
+
+  const gainsAddress = (network: string): boolean => {
+    const before = addressesInUse(state, network)
+    return [...addressesInUse(trial, network)].some((address) => !before.has(address))
+  }
+
+  return state.table('network').sortedIds().some(gainsAddress)
 }

@@ -24,9 +24,10 @@ export function hasOtherDevices(
   const { disks, interfaces } = desiredVmSpec(state, vm, node)
   const recordedVolumes = disks.map(({ volume }) => volume)
   const recordedMacs = interfaces.map(({ macAddress }) => macAddress)
-  return (
-    !sameData(volumes, recordedVolumes) || !sameData(macAddresses ?? recordedMacs, recordedMacs)
-  )
+  if (!sameData(volumes, recordedVolumes)) return true
+
+  // If the node's spec omits the MAC addresses, the interfaces count as unchanged.
+  return !sameData(macAddresses ?? recordedMacs, recordedMacs)
 }
 
 /**

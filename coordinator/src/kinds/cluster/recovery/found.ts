@@ -42,7 +42,7 @@ export interface FoundOnNode {
   readonly segments: readonly number[]
 }
 
-const CLAIMS: Readonly<Partial<Record<VmState, FoundVm['claim']>>> = {
+const GUEST_STATES: Readonly<Partial<Record<VmState, FoundVm['claim']>>> = {
   Running: 'Running',
   Arriving: 'InTransit',
   Migrating: 'InTransit',
@@ -68,32 +68,13 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
   const vmNames = namesByUid(state.virtualMachines, vmUids, state.nodeIndex.vmsOn(node))
   const ports = stored.flatMap((item) => portOf(item, networks))
 
-  const vms = [...vmUids].map((uid): FoundVm => {
-    const storedItem = stored.find((item) => item.uid === uid)
-    const reportedItem = reported.find((item) => item.uid === uid)
-    const spec = validFields('machine', 'summary', storedItem?.spec)
-    const status = validFields('machine', 'status', reportedItem?.status)
-
-    const record = state.virtualMachines.get(vmNames.get(uid) ?? '')
-    return {
-      uid,
-      hasOtherDevices: record !== undefined && hasOtherDevices(state, record, node, spec),
-      name: vmNames.get(uid) ?? spec.name ?? '',
-      claim: (status.state && CLAIMS[status.state]) ?? 'Assigned',
-      starts: spec.starts ?? 0,
-      ports: ports.filter(({ id }) => id.startsWith(`${uid}-`)),
-      clients:
-        observed.stored?.replicas.filter(({ volume }) => spec.volumes?.includes(volume)) ?? [],
-    }
-  })
+  const vms = [...vmUids].map((uid) =>
+    describeFoundVm(state, node, observed, { uid, recordedName: vmNames.get(uid), ports }),
+  )
 
   return {
     vms,
-    missing: [...state.nodeIndex.vmsOn(node)].filter((name) => {
-      const assignmentId = assignmentRecordId(node, { kind: 'machine', name })
-      const assignment = state.table('hostItem').get(assignmentId)
-      return assignment !== undefined && !vmUids.has(assignment.uid)
-    }),
+    missing: missingVms(state, node, vmUids),
     networkItems: [
       ...[...networks].map(([uid, name]) => ({ kind: 'network' as const, name, uid })),
       ...[...routers].map(([uid, name]) => ({ kind: 'router' as const, name, uid })),
@@ -102,6 +83,53 @@ export function findOnNode(state: StateView, node: string, observed: ObservedSta
       .filter(({ kind, uid }) => kind === 'network' && !networks.has(uid))
       .flatMap(({ spec }) => specField('network', spec, 'key') ?? []),
   }
+}
+
+/** Identifies a VM in a node's report. */
+interface VmLookup {
+  readonly uid: string
+  /** Undefined if no restored record has the UID. */
+  readonly recordedName: string | undefined
+  /** The ports of all VMs on the node. */
+  readonly ports: readonly FoundPort[]
+}
+
+/**
+ * Describes a VM that a node reports after a cluster restore, from the spec that the node has saved
+ * and the guest's current status. Either may be missing, in which case defaults apply.
+ */
+function describeFoundVm(
+  state: StateView,
+  node: string,
+  observed: ObservedState,
+  { ports, recordedName, uid }: VmLookup,
+): FoundVm {
+  const savedItem = observed.stored?.items?.find((item) => item.uid === uid)
+  const reportedItem = observed.items?.find((item) => item.phase !== 'Absent' && item.uid === uid)
+  const spec = validFields('machine', 'summary', savedItem?.spec)
+  const status = validFields('machine', 'status', reportedItem?.status)
+
+  const record = state.virtualMachines.get(recordedName ?? '')
+  const guestState = (status.state && GUEST_STATES[status.state]) ?? 'Assigned'
+  const disklessReplicas = observed.stored?.replicas ?? []
+  return {
+    uid,
+    hasOtherDevices: record !== undefined && hasOtherDevices(state, record, node, spec),
+    name: recordedName ?? spec.name ?? '',
+    claim: guestState,
+    starts: spec.starts ?? 0,
+    ports: ports.filter(({ id }) => id.startsWith(`${uid}-`)),
+    clients: disklessReplicas.filter(({ volume }) => spec.volumes?.includes(volume)),
+  }
+}
+
+/** The names of the VMs that the records assign to the node, but that were not found there. */
+function missingVms(state: StateView, node: string, foundUids: ReadonlySet<string>): string[] {
+  return [...state.nodeIndex.vmsOn(node)].filter((name) => {
+    const assignmentId = assignmentRecordId(node, { kind: 'machine', name })
+    const assignment = state.table('hostItem').get(assignmentId)
+    return assignment !== undefined && !foundUids.has(assignment.uid)
+  })
 }
 
 /**

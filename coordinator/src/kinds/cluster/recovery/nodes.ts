@@ -103,22 +103,25 @@ export function decideRecoverNetworkItem(
   return draft.decision({ name })
 }
 
-/**
- * Ends a node's recovery after a cluster restore, once its first report has been recorded. The IDs
- * in `data`, which was found on the node, become protected from deletion, except those that users
- * have deleted since the restore. `segments` are the segment IDs of the node's networks that the
- * backup does not have, and are stored on the node's record.
- */
+/** Ends a node's recovery after a cluster restore, once its first report has been recorded. */
 export function decideEndNodeRecovery(
   state: StateView,
-  { data, node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,
+  { data: foundDataIds, node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  const { awaitsReport: _, deletedData = [], ...node }: NodeRecord = findNode(state, name)
+  const {
+    awaitsReport: _,
+    deletedData: deletedIds = [],
+    ...node
+  }: NodeRecord = findNode(state, name)
+
   failRestoredMigrations(draft, name)
 
+  // Remember the segment IDs of the node's networks that the backup does not have.
   const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]
-  const protectedIds = data.filter((id) => !deletedData.includes(id))
+
+  // Protect the data found on the node from deletion, unless a user deleted it since the restore.
+  const protectedIds = foundDataIds.filter((id) => !deletedIds.includes(id))
   const recovered = withProtectedData(node, protectedIds)
 
   draft.put('node', name, { ...recovered, ...(segments.length > 0 && { unmanagedSegments }) })

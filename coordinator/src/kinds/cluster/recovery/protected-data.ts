@@ -15,9 +15,9 @@ export function poolWipeId(poolUid: string): string {
 }
 
 /**
- * The IDs to protect on a node after a cluster restore, given the node's first full report. They
- * cover the replicas, snapshots and pools that may exist there, and the disk wipes and other disk
- * tasks that the restored records could run again.
+ * Lists the IDs to protect on a node after a cluster restore, so that outdated records cannot
+ * destroy its data. They identify replicas, snapshots and pools that must not be deleted, and disk
+ * wipes and other disk tasks that must not run again. `observed` is the node's first full report.
  */
 export function findData(
   state: StateView,
@@ -29,44 +29,57 @@ export function findData(
     ({ phase }) => phase !== 'Absent',
   )
 
-  const reported = new Set([
+  const reportedUids = new Set([
     ...replicas.map(({ volumeUid }) => volumeUid),
     ...snapshotsAndPools.map(({ uid }) => uid),
   ])
-
-  /**
-   * Whether a recorded replica or snapshot may still be on the node. It is known to be gone only if
-   * its pool is Ready and lists it neither as known data nor as an orphan.
-   */
-  function mayExist({ pool, uid }: RecordedData): boolean {
-    const poolUid = state.pools.get(poolId(node, pool))?.meta.uid
-    const listing = observed.pools.find((candidate) => candidate.uid === poolUid)
-    if (reported.has(uid) || listing?.phase !== 'Ready') return true
-
-    // A list of orphans that ends in "and N more" is truncated, and so proves nothing.
-    return listing.orphans.some((orphan) => orphan.includes(uid) || /^and \d+ more$/.test(orphan))
-  }
 
   // Protect reported replicas even if they have no record. A restored operation could add a replica
   // that the node already has, and delete its data when rolling back.
   const diskful = replicas.filter(({ replication }) => replication?.disk !== 'Diskless')
   const poolUids = [...state.nodeIndex.poolsOn(node)].map((id) => state.pools.get(id)!.meta.uid)
-  const finishedTasks = new Set(
-    observed.diskTasks?.flatMap(({ id, phase }) => (phase === 'Ready' ? id : [])),
+  const recorded = recordedData(state, node).filter(
+    (data) => reportedUids.has(data.uid) || !isAbsentFromPool(state, node, observed, data),
   )
 
   const ids = [
     ...diskful.map(({ volumeUid }) => volumeUid),
-    ...recordedData(state, node)
-      .filter(mayExist)
-      .map(({ uid }) => uid),
+    ...recorded.map(({ uid }) => uid),
     // A pool that the node does not report may have been deleted after the backup, and its disks
     // reused. Creating the pool again must not wipe them.
-    ...poolUids.map((uid) => (reported.has(uid) ? uid : poolWipeId(uid))),
-    ...tasksOf(state, node).flatMap(({ id }) => (finishedTasks.has(id) ? [] : id)),
+    ...poolUids.map((uid) => (reportedUids.has(uid) ? uid : poolWipeId(uid))),
+    ...unfinishedTaskIds(state, node, observed),
   ]
 
   return [...new Set(ids)]
+}
+
+/**
+ * Whether a replica or snapshot that the node does not report is certainly gone: its pool is Ready,
+ * and does not list it as an orphan either.
+ */
+function isAbsentFromPool(
+  state: StateView,
+  node: string,
+  observed: ObservedState,
+  { pool, uid }: RecordedData,
+): boolean {
+  const poolUid = state.pools.get(poolId(node, pool))?.meta.uid
+  const poolReport = observed.pools.find((candidate) => candidate.uid === poolUid)
+  if (poolReport?.phase !== 'Ready') return false
+
+  const isOrphan = poolReport.orphans.some((orphan) => orphan.includes(uid))
+  const isListTruncated = poolReport.orphans.some((orphan) => /^and \d+ more$/.test(orphan))
+  return !isOrphan && !isListTruncated
+}
+
+/** The IDs of the node's recorded disk tasks that the node does not report as completed. */
+function unfinishedTaskIds(state: StateView, node: string, observed: ObservedState): string[] {
+  const finishedIds = new Set(
+    observed.diskTasks?.flatMap(({ id, phase }) => (phase === 'Ready' ? id : [])),
+  )
+
+  return tasksOf(state, node).flatMap(({ id }) => (finishedIds.has(id) ? [] : id))
 }
 
 interface RecordedData {
@@ -74,10 +87,14 @@ interface RecordedData {
   readonly pool: string
 }
 
-/** The replicas and snapshots that the restored records place on the node. */
+/**
+ * The pool and data UID of each replica and snapshot that the restored records place on the node.
+ */
 function recordedData(state: StateView, node: string): readonly RecordedData[] {
   const replicas = [...state.nodeIndex.volumesOn(node)].flatMap((name) => {
     const volume = state.volumes.get(name)!
+
+    // A replica that missed a rollback still holds the earlier data, under `staleContentUid`.
     return volume.status.replicas
       .filter((replica) => replica.node === node && isDiskful(replica))
       .map(({ pool, staleContentUid }) => ({ pool, uid: staleContentUid ?? contentUidOf(volume) }))

@@ -32,26 +32,24 @@ export function decideRecoverVm(
  * whether the VM is running on the node, only assigned to it, or migrating or stopping (InTransit).
  */
 export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
-  const { claim, name, uid } = found
+  const { claim: guestState, name, uid } = found
   const vm = draft.get('virtualMachine', name)
   if (vm?.meta.uid !== uid) return addUnmanaged(draft, node, found, 'it is not in the backup')
   if (vm.status.node === node) return putFoundVm(draft, vm, found)
 
   // The record does not have the VM on this node. Move the record here if no node has confirmed
-  // running the VM yet (`recovery`), or if the VM runs here and the record has no node at all.
-  const mayRelocate = vm.recovery !== undefined || (vm.status.node === '' && claim === 'Running')
-  if (mayRelocate && claim !== 'InTransit') {
-    const moved = relocateVmRecord(draft, vm, node, found)
-    if (moved) return putFoundVm(draft, moved, found)
-
-    draft.put('virtualMachine', name, { ...vm, recovery: 'Missing' })
-    return addUnmanaged(draft, node, found, 'the backup has its volumes on other nodes')
+  // running the VM yet, or if the VM runs here and the record has no node at all.
+  const isLocationUnconfirmed = vm.recovery !== undefined
+  const isPlaced = vm.status.node !== ''
+  const mayRelocate = isLocationUnconfirmed || (!isPlaced && guestState === 'Running')
+  if (mayRelocate && guestState !== 'InTransit') {
+    return relocateOrLeaveUnmanaged(draft, vm, node, found)
   }
 
   // The destination of a recorded migration is expected to have the VM too.
   if (vm.status.targetNode === node) return
 
-  if (claim === 'Running') {
+  if (guestState === 'Running') {
     return addUnmanaged(draft, node, found, `it is also on ${vm.status.node}`)
   }
 
@@ -61,28 +59,42 @@ export function recoverVm(draft: Draft, node: string, found: FoundVm): void {
 }
 
 /**
+ * Moves a restored VM record to the node on which its guest was found. If the recorded volumes are
+ * not usable there, marks the VM as Missing and records the guest as unmanaged instead.
+ */
+function relocateOrLeaveUnmanaged(draft: Draft, vm: VmRecord, node: string, found: FoundVm): void {
+  const moved = relocateVmRecord(draft, vm, node, found)
+  if (moved) return putFoundVm(draft, moved, found)
+
+  draft.put('virtualMachine', found.name, { ...vm, recovery: 'Missing' })
+  addUnmanaged(draft, node, found, 'the backup has its volumes on other nodes')
+}
+
+/**
  * Stores a restored VM record, updated with the addresses, start count and power state that its
  * node reports. If the guest has other devices than the record, `foundGuest` is set to prevent
  * hotplug.
  */
 function putFoundVm(draft: Draft, before: VmRecord, found: FoundVm): void {
-  const { claim, starts } = found
+  const { claim: guestState, starts } = found
   const { recovery, ...vm } = withFoundAddresses(draft.state, before, found)
-  const isRunning = claim === 'Running'
+  const isRunning = guestState === 'Running'
   const status = {
     ...vm.status,
     ...(starts > (vm.status.starts ?? 0) && { starts }),
     ...(isRunning && vm.spec.runPolicy === 'Manual' && { poweredOn: true }),
   }
 
-  // The `recovery` mark keeps nodes from starting the VM, and is cleared only if the guest runs. A
-  // guest that is migrating or stopping (InTransit) may be leaving, so it counts as Missing.
-  const recoveryState = claim === 'InTransit' ? 'Missing' : 'Unconfirmed'
+  // The `recovery` mark prevents the VM from starting, and stays unless the guest is running.
+  const keepsRecoveryMark = recovery && !isRunning
+
+  // A guest that is migrating or stopping (InTransit) may be leaving, so it counts as Missing.
+  const recoveryState = guestState === 'InTransit' ? 'Missing' : 'Unconfirmed'
   draft.put('virtualMachine', vm.meta.name, {
     ...vm,
     status,
     ...(found.hasOtherDevices && { foundGuest: {} }),
-    ...(recovery && !isRunning && { recovery: recoveryState }),
+    ...(keepsRecoveryMark && { recovery: recoveryState }),
   })
 }
 
@@ -115,14 +127,18 @@ export function decideReleaseVm(
     return draft.decision({ name })
   }
 
-  // Unconfirmed, unlike Missing, means that the VM's node has not reported it gone. A VM whose
-  // guest runs unmanaged on some node keeps its recovery mark, so that it cannot run twice.
+  // The `recovery` mark prevents the VM from starting.
   const { recovery, ...vmWithoutMark } = vmInRecovery
   const unmanagedOn = nodeOfUnmanaged(state.nodes, vmInRecovery.meta.uid)?.meta.name
-  const mayStart = recovery === 'Unconfirmed' && !unmanagedOn
-  if (!mayStart && needsPlacement(vmInRecovery.spec)) {
-    haltMissingVm(draft, unmanagedOn ? vmInRecovery : vmWithoutMark, unmanagedOn)
-  } else if (!unmanagedOn) {
+  const isMeantToRun = needsPlacement(vmInRecovery.spec)
+  const isMissing = recovery !== 'Unconfirmed'
+
+  if (unmanagedOn) {
+    // The guest runs outside the coordinator's control. Keep the mark, so that it cannot run twice.
+    if (isMeantToRun) haltMissingVm(draft, vmInRecovery, unmanagedOn)
+  } else if (isMissing && isMeantToRun) {
+    haltMissingVm(draft, vmWithoutMark, unmanagedOn)
+  } else {
     draft.put('virtualMachine', name, vmWithoutMark)
   }
 

@@ -45,11 +45,12 @@ export function decideRecoverReplica(
   const stored = state.volumes.get(name)
   if (!stored) return draft.decision({ name })
 
-  let volume = withoutBypassedReplicas(withReportedRole(stored, node, report), node, report)
+  let volume = withReportedRole(stored, node, report)
+  volume = markBypassedReplicasOutdated(volume, node, report)
 
   // Flag the nodes that may have writes that the restored record does not know of.
   const writers =
-    report.replication && !isKnownRetired(stored, node, report)
+    report.replication && !wasAlreadyBeingDeleted(stored, node, report)
       ? unrecordedWriters(stored, node, report.replication)
       : []
 
@@ -60,18 +61,27 @@ export function decideRecoverReplica(
   // A peer that this node has dropped since the backup may have missed writes, so it is outdated.
   for (const peer of findFormerPeers(state, stored, node, report)) {
     volume = withFormerPeer(volume, node, peer, stamp.now)
-    volume = withCurrent(volume, (replica) => isCurrent(replica) && replica.node !== peer)
-
-    // The peer's next report shows whether it still has the old data. A new epoch requests that
-    // report, which is unnecessary if the peer's first report is still to come.
-    if (state.table('node').get(peer)?.awaitsReport) continue
-
-    volume = withNewEpoch(state, volume, (replica) => replica.node === peer)
+    volume = withOutdatedPeer(state, volume, peer)
   }
 
   volume = detachObsoleteAttachments(draft, stored, volume, { node, report })
   if (volume !== stored) putVolume(draft, volume)
   return draft.decision({ name })
+}
+
+/**
+ * Marks the replica on `peer` as outdated after a cluster restore, and makes sure that the peer
+ * will report whether it still has the old data.
+ */
+function withOutdatedPeer(state: StateView, volume: Volume, peer: string): Volume {
+  const staysUpToDate = (replica: Replica): boolean => isCurrent(replica) && replica.node !== peer
+  const marked = withCurrent(volume, staysUpToDate)
+
+  const willReportAnyway = state.table('node').get(peer)?.awaitsReport
+  if (willReportAnyway) return marked
+
+  // Raising a replica's epoch, its change counter, makes the node report again.
+  return withNewEpoch(state, marked, (replica) => replica.node === peer)
 }
 
 /**
@@ -87,17 +97,15 @@ function detachObsoleteAttachments(
 ): Volume {
   let volume = reconciled
   for (const { node: attachedNode } of stored.status.attachments ?? []) {
-    // An attachment is obsolete if its node may have stale data, or if the node reports a newer
-    // epoch than the backup has: every detach increments the epoch.
+    const isReportingNode = attachedNode === node
     const mayBeStale = hasUnrecordedWriter(volume) || wasRemovedAfterBackup(volume, attachedNode)
-    const isObsolete = mayBeStale || (attachedNode === node && hasNewerEpoch(stored, node, report))
 
-    // A Primary is using the volume, and stays attached. The exception is a possibly stale Primary
-    // without quorum: it writes nothing now, but would resume on stale data if it regained quorum.
-    const lastKnown = attachedNode === node ? report : findReplica(stored, attachedNode)
-    const { quorum, role } = lastKnown?.replication ?? {}
-    const isInUse = role === 'Primary' && !(quorum === false && mayBeStale)
-    if (!isObsolete || isInUse) continue
+    // Every detach increments the replica's epoch, so a newer epoch than the backup's may mean one.
+    const mayHaveDetached = isReportingNode && hasNewerEpoch(stored, node, report)
+    if (!mayBeStale && !mayHaveDetached) continue
+
+    const lastKnown = isReportingNode ? report : findReplica(stored, attachedNode)
+    if (mustStayAttached(lastKnown?.replication, mayBeStale)) continue
 
     volume = withoutAttachment(volume, attachedNode)
     draft.touchNode(attachedNode)
@@ -113,18 +121,30 @@ function detachObsoleteAttachments(
 }
 
 /**
- * Returns the restored volume with the DRBD state that `node` reports, if the node's role has
- * changed in a way that cannot wait for a regular report. Otherwise returns the volume unchanged.
+ * A DRBD Primary is using its volume, and so stays attached. The exception is a possibly stale
+ * Primary without quorum: it writes nothing now, but would resume on stale data if it regained
+ * quorum.
+ */
+function mustStayAttached(replication: ReplicationState | undefined, mayBeStale: boolean): boolean {
+  const couldResumeOnStaleData = replication?.quorum === false && mayBeStale
+  return replication?.role === 'Primary' && !couldResumeOnStaleData
+}
+
+/**
+ * After a cluster restore, copies the DRBD state that `node` reports into the volume's record if
+ * the node has been promoted, or if a replica that is being deleted has been demoted. All other
+ * changes are left to the node's regular reports.
  */
 function withReportedRole(volume: Volume, node: string, { replication }: ObservedReplica): Volume {
   const local = findReplica(volume, node)
   const isPrimary = replication?.role === 'Primary'
-  if (!local || isPrimary === (local.replication?.role === 'Primary')) return volume
+  const wasPrimary = local?.replication?.role === 'Primary'
+  if (!local || isPrimary === wasPrimary) return volume
 
-  // A promotion must be recorded before the node's recovery ends. A demotion matters only for a
-  // replica that is being deleted: while that deletion awaits confirmation, the replica is not
-  // reported again, and would count as Primary forever.
-  if (!isPrimary && local.phase !== 'Deleting') return volume
+  // While a replica's deletion awaits confirmation, the node does not report on it again. If its
+  // demotion were not recorded now, it would count as Primary forever.
+  const mustRecordNow = isPrimary || local.phase === 'Deleting'
+  if (!mustRecordNow) return volume
 
   const { replication: _, ...rest } = local
   const reported = replication ? { ...rest, replication } : rest
@@ -134,11 +154,11 @@ function withReportedRole(volume: Volume, node: string, { replication }: Observe
 }
 
 /**
- * Returns the restored volume with those replicas marked as outdated that `node`, which is
- * UpToDate, no longer has as DRBD peers. Writes since the backup may have bypassed them. DRBD keeps
- * no bitmap for a removed peer, so no report would show them as out of sync.
+ * After a cluster restore, marks a recorded replica as outdated if the UpToDate `node` no longer
+ * has it as a DRBD peer. Writes since the backup may have bypassed that replica, and no report
+ * would show it, because DRBD keeps no bitmap for a removed peer.
  */
-function withoutBypassedReplicas(
+function markBypassedReplicasOutdated(
   volume: Volume,
   node: string,
   { replication }: ObservedReplica,
@@ -151,7 +171,8 @@ function withoutBypassedReplicas(
     isCurrent(replica) && !configured.includes(replica.node)
   if (!dataReplicas(volume).some(isBypassed)) return volume
 
-  return withCurrent(volume, (replica) => isCurrent(replica) && !isBypassed(replica))
+  const staysUpToDate = (replica: Replica): boolean => isCurrent(replica) && !isBypassed(replica)
+  return withCurrent(volume, staysUpToDate)
 }
 
 /**
@@ -200,7 +221,7 @@ function hasNewerEpoch(
  * Whether the report is about a replica that was already being deleted at the time of the backup,
  * and that cannot write.
  */
-function isKnownRetired(volume: Volume, node: string, report: ObservedReplica): boolean {
+function wasAlreadyBeingDeleted(volume: Volume, node: string, report: ObservedReplica): boolean {
   const { epoch, replication } = report
   const mayWrite = replication?.role === 'Primary' && replication.quorum !== false
   if (mayWrite || epoch === undefined) return false
@@ -219,37 +240,54 @@ function unrecordedWriters(
   node: string,
   replication: ReplicationState,
 ): readonly string[] {
-  const { disk, peers, quorum, role } = replication
+  const hasRecordedData = dataReplicas(volume).some((replica) => replica.node === node)
+  if (hasRecordedData) return unrecordedPeersThatMayWrite(volume, replication)
+
+  // The record has no data replica on the reporting node, so that node is itself a suspect.
+  const reportingNode = mayBeAheadOfRecord(volume, node, replication) ? [node] : []
+  return [...reportingNode, ...unrecordedCopiesInUse(volume, node, replication)]
+}
+
+/**
+ * Whether `node`, which has no data replica in the restored record, may have newer data than the
+ * recorded replicas. It may if it is a Primary that the record does not list, or if it has writes
+ * that a disconnected, recorded replica lacks.
+ */
+function mayBeAheadOfRecord(
+  volume: Volume,
+  node: string,
+  { disk, peers, role }: ReplicationState,
+): boolean {
   const recordedDataNodes = dataReplicas(volume).map((replica) => replica.node)
+  const hasUnsentWrites = peers.some(
+    (peer) => recordedDataNodes.includes(peer.node) && !isLinked(peer) && peer.outOfSyncBytes > 0,
+  )
 
-  // If the record has no data replica on the reporting node, that node is itself suspect: it may be
-  // an unknown Primary, or have writes that a disconnected, recorded replica lacks.
-  if (!recordedDataNodes.includes(node)) {
-    const hasUnsentWrites = peers.some(
-      (peer) => recordedDataNodes.includes(peer.node) && !isLinked(peer) && peer.outOfSyncBytes > 0,
-    )
+  const isUnknownPrimary = role === 'Primary' && !findReplica(volume, node)
+  return isUnknownPrimary || (disk === 'UpToDate' && hasUnsentWrites)
+}
 
-    const isUnknownPrimary = role === 'Primary' && !findReplica(volume, node)
-    const mayBeAhead = isUnknownPrimary || (disk === 'UpToDate' && hasUnsentWrites)
-    return [...(mayBeAhead ? [node] : []), ...unrecordedCopiesInUse(volume, node, replication)]
-  }
+/** The reporting node's DRBD peers that the restored record lacks, and that may be writing. */
+function unrecordedPeersThatMayWrite(
+  volume: Volume,
+  { peers, quorum: hasQuorum, role }: ReplicationState,
+): readonly string[] {
+  // A disconnected peer's role is unknown. It is ruled out as a writer if this node has quorum or,
+  // where DRBD reports no quorum state, if this node is the Primary.
+  const isPrimary = role === 'Primary'
+  const mayDisconnectedPeerWrite = !(hasQuorum ?? isPrimary)
 
-  // Otherwise, check the node's peers that the record does not list. A connected peer is a writer
-  // if it is Primary. A disconnected peer may be writing, unless this node rules that out by having
-  // quorum or, where DRBD reports no quorum state, by being Primary itself.
-  const excludesOtherWriters = quorum ?? role === 'Primary'
   return peers
     .filter((peer) => !findReplica(volume, peer.node))
-    .filter((peer) => (isLinked(peer) ? peer.role === 'Primary' : !excludesOtherWriters))
+    .filter((peer) => (isLinked(peer) ? peer.role === 'Primary' : mayDisconnectedPeerWrite))
     .map((peer) => peer.node)
 }
 
 /**
- * Finds the UpToDate replicas that the restored record does not list, among `node` and its
- * connected peers, and returns their nodes. The record has no data replica on `node`.
- *
- * These replicas matter only while the Primary is also on a node without a recorded data replica.
- * They are in sync now, but that Primary keeps writing, and its writes may later reach only them.
+ * After a cluster restore, detects a Primary on a node that has no data replica in the backup. If
+ * there is one, returns the nodes with UpToDate replicas that the backup lacks, because its writes
+ * may later reach only those. Checks `node`, which has no recorded data replica, and its connected
+ * peers.
  */
 function unrecordedCopiesInUse(
   volume: Volume,
@@ -260,7 +298,10 @@ function unrecordedCopiesInUse(
   const unlistedPeers = peers.filter(
     (peer) => isLinked(peer) && !recordedDataNodes.includes(peer.node),
   )
-  if (role !== 'Primary' && unlistedPeers.every((peer) => peer.role !== 'Primary')) return []
+
+  const hasUnlistedPrimary =
+    role === 'Primary' || unlistedPeers.some((peer) => peer.role === 'Primary')
+  if (!hasUnlistedPrimary) return []
 
   // Skip a peer whose recorded replica was being deleted. Only that peer's own report can show
   // whether it still has the old replica or has been given a new one.

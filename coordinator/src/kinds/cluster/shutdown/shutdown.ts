@@ -124,15 +124,15 @@ export function shutdownStatus(state: StateView): ClusterShutdown | undefined {
     .filter(({ kind, node }) => kind === 'machine' && isOnline(state, node))
     .map(({ name, node }) => `vm/${name} is stopping on ${node}`)
 
+  const staysAttached = (volume: Volume, node: string) =>
+    !isDetaching(volume) &&
+    volume.status.attachments?.some((attachment) => attachment.node === node)
+
   // Wait for the DRBD Primaries that are due to be demoted, not for those that stay attached.
   const volumes = [...state.volumes.values()].flatMap((volume) =>
     volume.status.replicas
       .filter(({ node, replication }) => replication?.role === 'Primary' && isOnline(state, node))
-      .filter(
-        ({ node }) =>
-          isDetaching(volume) ||
-          !volume.status.attachments?.some((attachment) => attachment.node === node),
-      )
+      .filter(({ node }) => !staysAttached(volume, node))
       .map(({ node }) => `volume/${volume.meta.name} is detaching from ${node}`),
   )
 

@@ -208,6 +208,7 @@ function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
     return [{ reason: `an administrator, because ${blocker.problem}`, remedy: blocker.remedy }]
   }
 
+  // Resources are deleted in waves, so that none is deleted before the resources that use it.
   const wave = currentWave(items)
   const deleting = wave.filter(
     (item) => item.kind !== 'tenant' && item.meta.deletionRequestedAt !== undefined,

@@ -46,17 +46,21 @@ export function recordOwner(state: StateView, tenant: string): RecordedOwner {
  */
 export function isOfDeletedTenant(
   state: StateView,
-  { namesakeDeletedAt = 0, tenant, tenantUid = '' }: RecordedOwner,
+  { namesakeDeletedAt: predecessorDeletedAt = 0, tenant, tenantUid = '' }: RecordedOwner,
   createdAt: number,
   deletedElsewhereAt = 0,
 ): boolean {
   const { deletedAt = 0, uid: deletedUid } = state.table('deletedTenant').get(tenant) ?? {}
-  if (tenantUid === state.table('tenant').get(tenant)?.meta.uid) return false
-
+  const currentUid = state.table('tenant').get(tenant)?.meta.uid
+  if (tenantUid === currentUid) return false
   if (tenantUid === deletedUid) return true
 
-  // The UID is missing or unknown, so compare times. If the backup records the last deletion as
-  // that of an earlier tenant of this name (`namesakeDeletedAt`), its owner came after it.
+  // The owner's UID is missing or unknown, so compare times. A time of 0 means "never deleted".
   const lastDeletedAt = Math.max(deletedAt, deletedElsewhereAt)
-  return createdAt <= lastDeletedAt && namesakeDeletedAt < lastDeletedAt
+  const backupPredatesDeletion = createdAt <= lastDeletedAt
+
+  // A backup records when the previous tenant with its owner's name was deleted. Only a later
+  // deletion can be that of the owner itself.
+  const mayBeOwnersDeletion = predecessorDeletedAt < lastDeletedAt
+  return backupPredatesDeletion && mayBeOwnersDeletion
 }

@@ -90,22 +90,29 @@ function computeGrant(
   for (const key of limitedQuotaKeys(state, name)) {
     if (COORDINATOR_ENFORCED_KEYS.has(key)) continue
 
-    // Work out how much quota would be free if the namespace kept only its current usage. `drawn`
-    // is that usage according to the coordinator's own records.
     const quota = nearestQuota(state, name, key)!
-    const drawn = account.drawn.get(key) ?? 0
-    const currentUsage = Math.max(used.get(key) ?? 0, drawn)
-    const previousGrant = Math.max(account.granted.get(key) ?? 0, drawn)
+    const recordedUsage = account.drawn.get(key) ?? 0
+    const currentUsage = Math.max(used.get(key) ?? 0, recordedUsage)
+    const previousGrant = Math.max(account.granted.get(key) ?? 0, recordedUsage)
+
+    // The namespace gets its usage, plus a fair share of the quota that would be free if it
+    // returned the unused part of its previous grant.
     const freeQuota = quota.left + previousGrant - currentUsage
+    const share = fairShareOf(state, {
+      key,
+      left: freeQuota,
+      now,
+      owner: quota.tenant,
+      tenant: name,
+    })
 
-    // The namespace gets its usage plus a fair share of the free quota. Storage is also capped at
-    // the quota: Kubernetes may admit too many volume claims, which must not raise the grant.
-    const share = shareOf(state, { key, left: freeQuota, now, owner: quota.tenant, tenant: name })
-    const ceiling = VOLUME_CLAIM_KEYS.has(splitKey(key)[0])
-      ? previousGrant + Math.max(0, quota.left)
-      : Infinity
+    const headroom = Math.max(0, Math.min(freeQuota, share))
 
-    const limit = Math.min(ceiling, currentUsage + Math.max(0, Math.min(freeQuota, share)))
+    // Kubernetes may admit too many volume claims, which must not raise the grant above the quota.
+    const isStorage = VOLUME_CLAIM_KEYS.has(splitKey(key)[0])
+    const ceiling = isStorage ? previousGrant + Math.max(0, quota.left) : Infinity
+
+    const limit = Math.min(ceiling, currentUsage + headroom)
     limits.set(key, limit)
 
     // Until Kubernetes applies a lowered limit, the namespace can still use the old limit, so the
@@ -128,21 +135,24 @@ interface SharedQuota {
 }
 
 /**
- * The amount of a resource that a tenant's Kubernetes namespace may be granted on top of its usage.
- * The unused part of `owner`'s quota is divided equally among the namespaces that share it. That
- * part is the free quota (`left`) plus the unused grants of the other namespaces, minus the amount
- * set aside for waiting API requests.
+ * Divides the unused part of `owner`'s quota for a resource equally among the Kubernetes namespaces
+ * that share that quota, and returns the share of `tenant`'s namespace.
  */
-function shareOf(state: StateView, { key, left, now, owner, tenant }: SharedQuota): number {
-  const unusedByOthers =
-    unusedGrantsUnder(state, owner, key) - unusedNamespaceGrant(state.tenancy.standing(tenant), key)
+function fairShareOf(
+  state: StateView,
+  { key, left: freeQuota, now, owner, tenant }: SharedQuota,
+): number {
+  const unusedByAll = unusedGrantsUnder(state, owner, key)
+  const unusedByTenant = unusedNamespaceGrant(state.tenancy.standing(tenant), key)
+  const unusedByOthers = unusedByAll - unusedByTenant
+  const reservedForApiRequests = heldBack(state, owner, key, now)
+  const distributable = freeQuota + unusedByOthers - reservedForApiRequests
 
-  const distributable = left + unusedByOthers - heldBack(state, owner, key, now)
-  const sharers = tenantsSharingQuota(state, owner, key).filter(
+  const tenantsWithNamespace = tenantsSharingQuota(state, owner, key).filter(
     (name) => name === tenant || state.table('tenant').get(name)?.status.kubernetesGrant,
   )
 
-  return Math.floor(distributable / sharers.length)
+  return Math.floor(distributable / tenantsWithNamespace.length)
 }
 
 /**

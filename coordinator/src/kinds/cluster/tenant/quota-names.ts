@@ -16,7 +16,7 @@ const MAX_TOTAL_LENGTH = 16_384
  */
 const MAX_SHOWN_LENGTH = 65_536
 
-const nameIn = (key: string): string | undefined => splitKey(key)[1]
+const customNameIn = (key: string): string | undefined => splitKey(key)[1]
 
 /**
  * Limits how many different storage classes, devices and Kubernetes resources the quotas of a
@@ -29,27 +29,20 @@ export function checkQuotaNames(
   before: Amounts,
   after: Amounts,
 ): void {
-  const addsName = [...after.keys()].some((key) => !before.has(key) && nameIn(key) !== undefined)
+  const addsName = [...after.keys()].some(
+    (key) => !before.has(key) && customNameIn(key) !== undefined,
+  )
   if (!addsName || tenant === ROOT_TENANT) return
 
   // The ancestry ends with the root tenant, so the top-level tenant is second to last.
   const topLevelTenant = tenantAncestry(tenant).at(-2)!
-
-  // Collect the quota keys of all other tenants in that tree. `tree` grows as the loop walks it.
-  const keysOfOtherTenants = new Set<string>()
-  const tree = [topLevelTenant]
-  for (const name of tree) {
-    tree.push(...state.tenancy.childrenOf(name))
-    if (name === tenant) continue
-
-    for (const key of state.tenancy.standing(name).quota.keys()) keysOfOtherTenants.add(key)
-  }
+  const keysOfOtherTenants = quotaKeysInTree(state, topLevelTenant, { except: tenant })
 
   // A change that adds no key to the tree is allowed even if the tree is already over the limit.
   if ([...after.keys()].every((key) => before.has(key) || keysOfOtherTenants.has(key))) return
 
   const keys = new Set([...keysOfOtherTenants, ...after.keys()])
-  const names = [...keys].flatMap((key) => nameIn(key) ?? [])
+  const names = [...keys].flatMap((key) => customNameIn(key) ?? [])
   const length = names.reduce((sum, name) => sum + name.length, 0)
   if (names.length <= MAX_NAMES && length <= MAX_TOTAL_LENGTH) return
 
@@ -58,13 +51,33 @@ export function checkQuotaNames(
   )
 }
 
+/** The keys in the quotas of a tenant and all its descendants, leaving out the tenant `except`. */
+function quotaKeysInTree(
+  state: StateView,
+  topTenant: string,
+  { except }: { readonly except: string },
+): ReadonlySet<string> {
+  const keys = new Set<string>()
+
+  // Walk breadth-first: the loop also visits the children that it appends.
+  const queue = [topTenant]
+  for (const name of queue) {
+    queue.push(...state.tenancy.childrenOf(name))
+    if (name === except) continue
+
+    for (const key of state.tenancy.standing(name).quota.keys()) keys.add(key)
+  }
+
+  return keys
+}
+
 /**
  * Trims a map of quota amounts for an API response, if its keys together exceed `MAX_SHOWN_LENGTH`
  * characters. Entries with the longest keys are dropped first.
  */
 export function shownAmounts(amounts: Amounts): Amounts {
   // Built-in keys such as "cpuMillis" name no class or device. They count as 0, and always stay.
-  const lengthOf = (key: string): number => (nameIn(key) === undefined ? 0 : key.length)
+  const lengthOf = (key: string): number => (customNameIn(key) === undefined ? 0 : key.length)
   if ([...amounts.keys()].reduce((sum, key) => sum + key.length, 0) <= MAX_SHOWN_LENGTH) {
     return amounts
   }

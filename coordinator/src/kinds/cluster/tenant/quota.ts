@@ -40,7 +40,10 @@ interface UsageGrowth {
   readonly drawn: Map<string, number>
 }
 
-/** The net change in quota usage that the writes would cause, by tenant. */
+/**
+ * The net change in quota usage that the writes would cause, by tenant. Usage that comes out of the
+ * quota of the tenant's Kubernetes namespace (`drawn`) is summed apart from the rest (`direct`).
+ */
 function usageGrowthByTenant(
   state: StateView,
   writes: readonly Write[],
@@ -80,24 +83,16 @@ export function enforceQuotas(
 
   // Several tenants may share an ancestor's quota, so their increases are summed per quota.
   const increaseByQuota = new Map<string, number>()
-  for (const [tenant, { direct, drawn }] of growthByTenant) {
-    const account = state.tenancy.standing(tenant)
-    for (const key of new Set([...direct.keys(), ...drawn.keys()])) {
-      // The tenant's account after the writes. `drawn` usage comes out of the quota `granted` to
-      // its Kubernetes namespace, and `direct` usage is charged on top of that.
-      const after = {
-        granted: account.granted,
-        direct: sumForKey(account.direct, direct, key),
-        drawn: sumForKey(account.drawn, drawn, key),
-      }
-
+  for (const [tenant, growth] of growthByTenant) {
+    const changedResources = new Set([...growth.direct.keys(), ...growth.drawn.keys()])
+    for (const key of changedResources) {
       // The temporary volume is exempt, unless the tenant or an ancestor is over quota already. So
       // at most one temporary volume at a time can exceed a quota.
       const isTemporaryExempt =
         temporaryUsage?.tenant === tenant && !isOverQuota(state, tenant, key)
 
       const exemptAmount = isTemporaryExempt ? (temporaryUsage.direct.get(key) ?? 0) : 0
-      const increase = ownResourceUsage(after, key) - ownResourceUsage(account, key) - exemptAmount
+      const increase = chargedIncrease(state, tenant, key, growth) - exemptAmount
       if (increase <= 0) continue
 
       refuseDeviceAlias(state, tenant, key)
@@ -107,6 +102,27 @@ export function enforceQuotas(
       refuseOverQuota(state, tenant, key, increaseByQuota.get(quotaId)!)
     }
   }
+}
+
+/**
+ * How much more of a resource is charged to the tenant's quota after a growth in usage. `direct`
+ * usage is charged in full. `drawn` usage first comes out of the amount already `granted` to the
+ * tenant's Kubernetes namespace.
+ */
+function chargedIncrease(
+  state: StateView,
+  tenant: string,
+  key: string,
+  growth: UsageGrowth,
+): number {
+  const accountBefore = state.tenancy.standing(tenant)
+  const accountAfter = {
+    granted: accountBefore.granted,
+    direct: sumForKey(accountBefore.direct, growth.direct, key),
+    drawn: sumForKey(accountBefore.drawn, growth.drawn, key),
+  }
+
+  return ownResourceUsage(accountAfter, key) - ownResourceUsage(accountBefore, key)
 }
 
 /** Whether the tenant or any ancestor already uses more of a resource than its quota allows. */
@@ -185,7 +201,8 @@ export function nearestQuota(state: StateView, tenant: string, key: string) {
   for (const name of tenantAncestry(tenant)) {
     const quota = state.tenancy.standing(name).quota.get(key)
     if (quota !== undefined) {
-      return { tenant: name, quota, left: quota - state.tenancy.load(name, key) }
+      const used = state.tenancy.load(name, key)
+      return { tenant: name, quota, left: quota - used }
     }
   }
 
@@ -224,42 +241,56 @@ export function unusedGrantsUnder(state: StateView, tenant: string, key: string)
 
 const MAX_LISTED = 8
 
-/** Breaks the used part of a quota down by tenant, largest share first, for an error's details. */
+/**
+ * Lists who takes up a quota, largest share first, for an error's details. For example: ["shop uses
+ * 8 GiB", "4 GiB are reserved for shop-test"].
+ */
 function describeQuotaUsage(state: StateView, tenant: string, key: string): readonly string[] {
-  const parts: (readonly [amount: number, description: string])[] = []
-  for (const name of tenantsSharingQuota(state, tenant, key)) {
-    const account = state.tenancy.standing(name)
-    const unusedGrant = unusedNamespaceGrant(account, key)
-    const used = ownResourceUsage(account, key) - unusedGrant
-    if (used > 0) parts.push([used, `${name} uses ${formatQuotaAmount(key, used)}`])
+  const shares = tenantsSharingQuota(state, tenant, key).flatMap((name) =>
+    quotaSharesOf(state, name, key),
+  )
 
-    if (unusedGrant > 0) {
-      parts.push([
-        unusedGrant,
-        `${formatQuotaAmount(key, unusedGrant)} are granted to Kubernetes for ${name}`,
-      ])
-    }
+  shares.sort(([a], [b]) => b - a)
 
-    // A child with a quota of its own takes up that whole quota, or its usage if that is higher.
-    for (const child of state.tenancy.childrenOf(name)) {
-      const quota = state.tenancy.standing(child).quota.get(key)
-      if (quota === undefined) continue
+  const unlisted = shares.slice(MAX_LISTED)
+  const unlistedAmount = unlisted.reduce((sum, [amount]) => sum + amount, 0)
+  return [
+    ...shares.slice(0, MAX_LISTED).map(([, description]) => description),
+    ...(unlisted.length > 0
+      ? [`${unlisted.length} more use ${formatQuotaAmount(key, unlistedAmount)}`]
+      : []),
+  ]
+}
 
-      const charge = Math.max(quota, state.tenancy.load(child, key))
-      if (charge > 0) {
-        parts.push([charge, `${formatQuotaAmount(key, charge)} are reserved for ${child}`])
-      }
-    }
+type QuotaShare = readonly [amount: number, description: string]
+
+/**
+ * The nonzero shares of a quota that one tenant takes up: its own usage, the unused quota of its
+ * Kubernetes namespace, and the quotas of its children.
+ */
+function quotaSharesOf(state: StateView, name: string, key: string): QuotaShare[] {
+  const format = (amount: number) => formatQuotaAmount(key, amount)
+  const account = state.tenancy.standing(name)
+  const unusedGrant = unusedNamespaceGrant(account, key)
+  const used = ownResourceUsage(account, key) - unusedGrant
+
+  const shares: QuotaShare[] = []
+  if (used > 0) shares.push([used, `${name} uses ${format(used)}`])
+
+  if (unusedGrant > 0) {
+    shares.push([unusedGrant, `${format(unusedGrant)} are granted to Kubernetes for ${name}`])
   }
 
-  parts.sort(([a], [b]) => b - a)
+  for (const child of state.tenancy.childrenOf(name)) {
+    const childQuota = state.tenancy.standing(child).quota.get(key)
+    if (childQuota === undefined) continue
 
-  const others = parts.slice(MAX_LISTED)
-  const rest = others.reduce((sum, [amount]) => sum + amount, 0)
-  return [
-    ...parts.slice(0, MAX_LISTED).map(([, description]) => description),
-    ...(others.length > 0 ? [`${others.length} more use ${formatQuotaAmount(key, rest)}`] : []),
-  ]
+    const childUsage = state.tenancy.load(child, key)
+    const charge = Math.max(childQuota, childUsage)
+    if (charge > 0) shares.push([charge, `${format(charge)} are reserved for ${child}`])
+  }
+
+  return shares
 }
 
 const LABELS: Readonly<Record<string, string>> = {

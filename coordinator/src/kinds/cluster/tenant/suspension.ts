@@ -40,20 +40,20 @@ export function decideSuspendTenant(
   return draft.decision({ name })
 }
 
-/** Ends the tenant's own suspension, and leaves those of its descendants. */
+/** Ends the tenant's own suspension. Descendants that were suspended separately stay suspended. */
 export function decideResumeTenant(
   state: StateView,
   { name, stamp }: CommandOf<'ResumeTenant'>,
 ): Decision {
   const tenant = findTenant(state, name)
   const draft = createDraft(state, stamp)
-  const suspended = suspensionOf(state, name)?.tenant
-  if (suspended === undefined) return draft.decision({ name })
+  const suspendedTenant = suspensionOf(state, name)?.tenant
+  if (suspendedTenant === undefined) return draft.decision({ name })
 
-  if (suspended !== name) {
+  if (suspendedTenant !== name) {
     refusePrecondition(
-      `tenant "${name}" is suspended with its ancestor "${suspended}"`,
-      `keelson tenant resume ${suspended}`,
+      `tenant "${name}" is suspended with its ancestor "${suspendedTenant}"`,
+      `keelson tenant resume ${suspendedTenant}`,
     )
   }
 

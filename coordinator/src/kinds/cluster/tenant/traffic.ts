@@ -62,9 +62,9 @@ function* sourcesOf(state: StateView): Generator<Source> {
   for (const { meta, status } of state.virtualMachines.values()) {
     if (meta.tenant === undefined) continue
 
-    const ports = status.interfaces.map(({ name, outside }) => [
+    const ports = status.interfaces.map(({ name, outside: isExternal }) => [
       `${meta.uid}-${name}`,
-      outside ? [TOTAL, EXTERNAL] : [TOTAL],
+      isExternal ? [TOTAL, EXTERNAL] : [TOTAL],
     ])
 
     yield { meta, ports: Object.fromEntries(ports) }
@@ -160,17 +160,9 @@ export function decideRecordTraffic(
 
     const { createdAt, tenant = '' } = source.meta
 
-    // Keep the baseline of ports that still exist but are missing from this sample. Otherwise their
-    // traffic would be billed again when they are next reported.
-    const unreported = (stored?.counters ?? []).filter(
-      (previous) =>
-        previous.id in source.ports &&
-        !counters.some((current) => isSameCounter(previous, current)),
-    )
-
     draft.put('trafficCounters', uid, {
       countedAt: stamp.now,
-      counters: [...unreported, ...counters],
+      counters: nextBaseline(stored?.counters ?? [], counters, source),
     })
 
     // The first counters of an older VM or router only set the baseline, because they may include
@@ -189,14 +181,31 @@ export function decideRecordTraffic(
   return draft.decision({ name: '' })
 }
 
-/** Adds a port's new traffic to `sums`, once under each pair of usage keys in `keys`. */
-function addGrowth(sums: Map<string, number>, keys: readonly UsageKeys[], growth: Bytes): void {
-  const amounts = keys.flatMap(
-    ({ receivedBytes: receivedKey, sentBytes: sentKey }): [string, number][] => [
-      [sentKey, growth.sentBytes],
-      [receivedKey, growth.receivedBytes],
-    ],
-  )
+/**
+ * The port counters to store for a VM or router. A port that still exists but was not reported
+ * keeps its stored counter; otherwise its traffic would be billed again at its next report.
+ */
+function nextBaseline(
+  stored: readonly Counter[],
+  reported: readonly Counter[],
+  { ports: existingPorts }: Source,
+): readonly Counter[] {
+  const isReported = (counter: Counter) => reported.some((other) => isSameCounter(counter, other))
+  const unreported = stored.filter((counter) => counter.id in existingPorts && !isReported(counter))
+  return [...unreported, ...reported]
+}
 
-  addAmounts(sums, new Map(amounts), 1)
+/**
+ * Adds a port's new traffic to a tenant's usage `sums`. Each entry of `keys` names two totals to
+ * add to, such as "externalSentBytes" and "externalReceivedBytes".
+ */
+function addGrowth(sums: Map<string, number>, keys: readonly UsageKeys[], growth: Bytes): void {
+  const bytesByTotal = new Map<string, number>()
+  for (const { receivedBytes: receivedKey, sentBytes: sentKey } of keys) {
+    bytesByTotal.set(sentKey, growth.sentBytes)
+    bytesByTotal.set(receivedKey, growth.receivedBytes)
+  }
+
+  const sign = 1
+  addAmounts(sums, bytesByTotal, sign)
 }

@@ -55,7 +55,7 @@ export function decideRecordUsage(
   { stamp, tenants }: CommandOf<'RecordTenantUsage'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  for (const tenant of tenants) countUntilNow(draft, tenant, { isChanging: false })
+  for (const tenant of tenants) meterUntilNow(draft, tenant, { isChanging: false })
   return draft.decision({ name: '' })
 }
 
@@ -74,18 +74,19 @@ export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decis
 
   const draft = createDraft(state, stamp)
 
-  // A count that spans the end of a month takes two writes. Tenants that do not fit in the
-  // transaction are left to the periodic count.
+  // Metering a tenant writes two monthly records if it spans the end of a month. Tenants that do
+  // not fit in the transaction are left to the periodic metering.
   const maxTenants = Math.max(0, Math.floor((MAXIMUM_WRITES - decision.writes.length) / 2))
   for (const tenant of [...tenants].slice(0, maxTenants)) {
     // Skip a tenant that was metered a moment ago, so that a burst of requests causes few writes.
-    const newest = newestMonth(state, tenant)
-    if (!newest?.isUsing || stamp.now - newest.countedUntil >= RESOLUTION_MS) {
-      countUntilNow(draft, tenant, { isChanging: true })
-    }
+    const lastRecord = newestMonth(state, tenant)
+    const wasJustMetered =
+      lastRecord?.isUsing && stamp.now - lastRecord.countedUntil < RESOLUTION_MS
+    if (!wasJustMetered) meterUntilNow(draft, tenant, { isChanging: true })
   }
 
-  return { ...decision, writes: [...decision.writes, ...draft.decision(decision.outcome).writes] }
+  const { writes: billingWrites } = draft.decision(decision.outcome)
+  return { ...decision, writes: [...decision.writes, ...billingWrites] }
 }
 
 /** The tenant whose billed usage the write may change; undefined if it affects no bill. */
@@ -106,10 +107,12 @@ function billedTenant(state: StateView, write: Write): string | undefined {
 
   const before = quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write)
   const after = quotaUsedByRecord(write)
-  const billed = (usage: RecordUsage | undefined) =>
+  const billedAmounts = (usage: RecordUsage | undefined) =>
     usage ? [...usage.direct, ...usage.drawn].filter(([key]) => isBilled(key)) : []
 
-  return sameData(billed(before), billed(after)) ? undefined : (after ?? before)?.tenant
+  return sameData(billedAmounts(before), billedAmounts(after))
+    ? undefined
+    : (after ?? before)?.tenant
 }
 
 const changingClass = createSelection((volume: Volume) => incomingClassOf(volume) !== undefined)
@@ -121,19 +124,22 @@ const awaitingStart = createSelection(({ pendingStart }: VmRecord) => pendingSta
  */
 function billedUsage(state: StateView, tenant: string): Map<string, number> {
   const used = totalOwnUsage(state.tenancy.standing(tenant))
+  const subtract = (amounts: Amounts) => addAmounts(used, amounts, -1)
 
   // Subtract the space that a storage migration reserves in its destination class.
   for (const volume of changingClass(state.volumes)) {
     if (volume.meta.tenant !== tenant) continue
 
-    addAmounts(used, new Map([[classKey(incomingClassOf(volume)!), volume.spec.sizeBytes]]), -1)
+    const destinationClass = incomingClassOf(volume)!
+    subtract(new Map([[classKey(destinationClass), volume.spec.sizeBytes]]))
   }
 
   // Subtract the resources reserved for VMs that start once their backup is restored.
-  for (const value of awaitingStart(state.table('virtualMachine'))) {
-    if (value.meta.tenant !== tenant) continue
+  for (const vm of awaitingStart(state.table('virtualMachine'))) {
+    if (vm.meta.tenant !== tenant) continue
 
-    addAmounts(used, quotaUsedByRecord({ kind: 'virtualMachine', value })!.drawn, -1)
+    const { drawn: reserved } = quotaUsedByRecord({ kind: 'virtualMachine', value: vm })!
+    subtract(reserved)
   }
 
   return new Map([...used].filter(([key]) => isBilled(key)))
@@ -144,22 +150,24 @@ function billedUsage(state: StateView, tenant: string): Map<string, number> {
  * daily totals. `isChanging` means that the usage is about to change, so the time from now on must
  * be metered even if the tenant uses nothing yet.
  */
-function countUntilNow(
+function meterUntilNow(
   draft: Draft,
   tenant: string,
   { isChanging }: { readonly isChanging: boolean },
 ): void {
   const { stamp, state } = draft
-  const newest = newestMonth(state, tenant)
+  const lastRecord = newestMonth(state, tenant)
   const used = billedUsage(state, tenant)
   const isUsing = used.size > 0
 
   // Continue from the last count. If the tenant has used nothing since, there is no time to bill.
-  let from = isUsing && newest?.isUsing ? Math.min(newest.countedUntil, stamp.now) : stamp.now
+  const hasUnbilledTime = isUsing && lastRecord?.isUsing
+  let from = hasUnbilledTime ? Math.min(lastRecord.countedUntil, stamp.now) : stamp.now
 
   // Split the period at each midnight (UTC). The loop runs at least once, to store `countedUntil`.
   do {
-    const until = Math.min(stamp.now, (Math.floor(from / DAY_MS) + 1) * DAY_MS)
+    const nextMidnight = (Math.floor(from / DAY_MS) + 1) * DAY_MS
+    const until = Math.min(stamp.now, nextMidnight)
     const day = formatIsoDay(from)
     const id = usageId(tenant, day)
     const { days = {} } = draft.get('tenantUsage', id) ?? {}
@@ -178,7 +186,7 @@ export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void
 
   // Meter the time-based usage first. The code below may create the record of a new month with
   // `countedUntil` set to now, which would leave the time since the last count unbilled.
-  countUntilNow(draft, tenant, { isChanging: false })
+  meterUntilNow(draft, tenant, { isChanging: false })
 
   const day = formatIsoDay(now)
   const id = usageId(tenant, day)

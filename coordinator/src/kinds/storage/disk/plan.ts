@@ -128,7 +128,10 @@ export function whyDiskUnusable(disk: PhysicalDisk, wipe: boolean): string {
   return `is not empty: it contains ${signature || usage}, which wipe would destroy`
 }
 
-/** Describes what happens to a disk when it joins the pool. */
+/**
+ * Describes what happens to a disk when it joins the pool, as in "loses ext4, then becomes a
+ * physical volume of vg0". Empty for a file pool.
+ */
 export function plannedDiskAction(
   { signature, usage }: PhysicalDisk,
   { encryption, kind, path }: StoragePoolSpec,

@@ -46,13 +46,14 @@ export function decideStartDiskTask(
     return draft.decision({ name: node, diskTask: activeTask.id })
   }
 
-  if (!activeTask && periodMs === 0) return draft.decision({ name: node })
+  const isStopRequest = periodMs === 0
+  if (!activeTask && isStopRequest) return draft.decision({ name: node })
 
   // The new request replaces the active task, which therefore expires now.
   if (activeTask) draft.put('diskTask', diskTaskId(activeTask), { ...activeTask, until: stamp.now })
 
   draft.touchNode(node)
-  if (periodMs === 0) return draft.decision({ name: node })
+  if (isStopRequest) return draft.decision({ name: node })
 
   const { now, uid: id } = stamp
   const task: DiskTask = {
@@ -67,18 +68,24 @@ export function decideStartDiskTask(
 
   draft.put('diskTask', diskTaskId(task), task)
 
-  if (type === 'Wipe') {
-    const description = `${disk.kernelName} (${describeDisk(disk)})`
-    const content = disk.signature || disk.usage || 'unknown contents'
-    draft.event('Warning', 'DiskWipeAsked', `node/${node}`, `${description} loses ${content}`)
-    advanceWipe(draft, task)
-
-    if (canStoreTaskOperations(state)) {
-      startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${description}`)
-    }
-  }
+  if (type === 'Wipe') startWipeOperation(draft, task, disk)
 
   return draft.decision({ name: node, diskTask: id })
+}
+
+/** Emits a warning about a new wipe task, and starts the operation that tracks it. */
+function startWipeOperation(draft: Draft, task: DiskTask, disk: PhysicalDisk): void {
+  const description = `${disk.kernelName} (${describeDisk(disk)})`
+  const content = disk.signature || disk.usage || 'unknown contents'
+  draft.event('Warning', 'DiskWipeAsked', `node/${task.node}`, `${description} loses ${content}`)
+
+  // End the operation of an earlier wipe of this disk that has finished or expired.
+  advanceWipe(draft, task)
+
+  // Coordinators before 0.4.0 reject this kind of operation.
+  if (canStoreTaskOperations(draft.state)) {
+    startOperation(draft, 'DiskWipe', diskSubject(task), `wiping ${description}`)
+  }
 }
 
 function refuseInUse(state: StateView, node: string, disk: PhysicalDisk): void {
@@ -136,6 +143,7 @@ export function decideForgetDiskTasks(
     const task = state.diskTasks.get(id)
     if (!task) continue
 
+    // End the task's wipe operation, if that is still running.
     advanceWipe(draft, task)
     draft.remove('diskTask', id)
     if (state.nodes.has(task.node)) draft.touchNode(task.node)
@@ -157,7 +165,7 @@ export function decideAdoptDisk(
     throw new KeelsonError('FAILED_PRECONDITION', problem, { details })
   }
 
-  const { disks, path } = pool.spec
+  const { disks: managedDisks, path } = pool.spec
   const draft = createDraft(state, stamp)
   const plan = {
     disk: diskName,
@@ -168,10 +176,10 @@ export function decideAdoptDisk(
     problem: '',
   }
 
-  const owners = poolsOnDisk(state, node, disk)
-  if (owners.includes(id)) return draft.decision({ name: id, diskPlans: [plan] })
+  const poolsUsingDisk = poolsOnDisk(state, node, disk)
+  if (poolsUsingDisk.includes(id)) return draft.decision({ name: id, diskPlans: [plan] })
 
-  if (!disks) {
+  if (!managedDisks) {
     refuse(
       `pool "${id}" uses storage that Keelson did not create`,
       `add the disk to ${path} by hand; the pool grows with it`,
@@ -179,24 +187,30 @@ export function decideAdoptDisk(
   }
 
   if (pool.status.phase === 'Deleting') refuse(`pool "${id}" is being deleted`)
-  if (owners[0]) refuse(`disk ${disk.kernelName} of ${node} is part of pool ${owners[0]}`)
+
+  if (poolsUsingDisk[0]) {
+    refuse(`disk ${disk.kernelName} of ${node} is part of pool ${poolsUsingDisk[0]}`)
+  }
 
   requireNoConflict(state, diskSubject({ node, diskUid: disk.uid }), 'update', 'cannot join a pool')
 
-  const mayWipe = false
-  const problem = whyDiskUnusable(disk, mayWipe)
-  if (problem !== '') {
-    refuse(
-      `disk ${disk.kernelName} of ${node} ${problem}`,
-      ...(describeDiskUse(disk) === ''
-        ? [`to erase it: keelson disk wipe ${node}/${disk.kernelName}`]
-        : []),
-    )
-  }
+  requireUsableWithoutWipe(node, disk)
 
-  const spec = { ...pool.spec, disks: [...(disks ?? []), plan.path] }
+  const spec = { ...pool.spec, disks: [...(managedDisks ?? []), plan.path] }
   draft.put('pool', id, { ...pool, spec })
   draft.touchNode(node)
   draft.event('Normal', 'DiskAdopted', `pool/${id}`, `${plan.description} ${plan.action}`)
   return draft.decision({ name: id, diskPlans: [plan] })
+}
+
+/** Throws FAILED_PRECONDITION unless a pool can use the disk without erasing anything. */
+function requireUsableWithoutWipe(node: string, disk: PhysicalDisk): void {
+  const mayWipe = false
+  const problem = whyDiskUnusable(disk, mayWipe)
+  if (problem === '') return
+
+  const isUnused = describeDiskUse(disk) === ''
+  throw new KeelsonError('FAILED_PRECONDITION', `disk ${disk.kernelName} of ${node} ${problem}`, {
+    details: isUnused ? [`to erase it: keelson disk wipe ${node}/${disk.kernelName}`] : [],
+  })
 }

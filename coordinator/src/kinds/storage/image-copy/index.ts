@@ -165,11 +165,13 @@ export function pendingImageWrites(
 ): readonly Volume[] {
   return status.copies.flatMap(({ volume, written }) => {
     const record = state.volumes.get(volume)
-    const isOnNode = record?.status.replicas.some(
+    if (!record || written || record.meta.deletionRequestedAt) return []
+
+    const isOnNode = record.status.replicas.some(
       (replica) => replica.node === node && isDiskful(replica),
     )
 
-    return record && isOnNode && !written && !record.meta.deletionRequestedAt ? record : []
+    return isOnNode ? [record] : []
   })
 }
 

@@ -49,7 +49,10 @@ export function uploadIdOf({ meta }: Image): string {
   return meta.uid.replaceAll('-', '')
 }
 
-/** Checksums and upload IDs of the files that the images of one owner need. */
+/**
+ * Identifies the files in the coordinator's upload store that one owner's images still need: a
+ * complete file by its SHA-256, and a file that is still arriving by its upload ID.
+ */
 export function checksumsInUse(state: StateView, owner: string): Set<string> {
   const ids = new Set<string>()
   for (const image of state.table('image').values()) {

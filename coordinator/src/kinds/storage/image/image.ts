@@ -27,7 +27,7 @@ const MAX_IMAGE_BYTES = 16 * 2 ** 40
  * nothing, unless the image is not Ready and has no online node: then a node is assigned again.
  */
 export function decideCreateImage(state: StateView, command: CommandOf<'CreateImage'>): Decision {
-  const { labels, name, spec, stamp, fileBytes, tenant = '' } = command
+  const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
   const existing = state.table('image').get(name)
   const previous = isRepeatedCreate('image', existing, spec, tenant) ? existing : undefined
@@ -49,7 +49,22 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     return draft.decision({ name })
   }
 
-  const quota = nearestQuota(state, tenant, 'storageBytes')
+  startVerification(draft, command, node, previous)
+  return draft.decision({ name })
+}
+
+/**
+ * Stores the image as Pending, and assigns `node` to download and verify it. Its size and format
+ * stay empty until the node reports them. `previous` is the record of an earlier attempt, if any.
+ */
+function startVerification(
+  draft: Draft,
+  command: CommandOf<'CreateImage'>,
+  node: string,
+  previous: Image | undefined,
+): void {
+  const { fileBytes, labels, name, spec, stamp, tenant = '' } = command
+  const quota = nearestQuota(draft.state, tenant, 'storageBytes')
   const status: Image['status'] = {
     phase: 'Pending',
     message: '',
@@ -74,8 +89,6 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     `image/${name}`,
     `${node} is downloading it from ${spec.url || 'the coordinator'}`,
   )
-
-  return draft.decision({ name })
 }
 
 /** Stores a catalog image as Pending, which makes the leading coordinator download its file. */
@@ -206,7 +219,9 @@ export function decideDeleteImage(state: StateView, command: CommandOf<'DeleteIm
     }
   }
 
-  if (image.status.node !== '') draft.touchNode(image.status.node)
+  // Stop any verification of the image, and any export of a volume into it.
+  const { node: verifyingNode } = image.status
+  if (verifyingNode !== '') draft.touchNode(verifyingNode)
 
   endExport(draft, image.meta.uid)
 

@@ -78,28 +78,19 @@ function recordImage(
   const { compression, format = '', sizeBytes = 0, written = [] } = reported
   const { name } = image.meta
 
-  // Update the cache volumes that this node had yet to write. The report lists them by content UID.
-  const pendingUids = new Map(
-    pendingImageWrites(draft.state, image, node).map((volume) => [
-      volume.meta.name,
-      contentUidOf(volume),
-    ]),
-  )
-
-  const copies = image.status.copies.map((copy) => {
-    const uid = pendingUids.get(copy.volume)
-    if (uid === undefined) return copy
-
-    const isWritten = written.includes(uid)
-    return { ...copy, written: isWritten, message: isWritten ? '' : message }
+  const copies = cacheEntriesAfterReport(draft.state, image, node, {
+    writtenUids: written,
+    message,
   })
 
   // The verification has succeeded once the assigned node reports the image's virtual size.
   const isVerifyingNode = image.status.node === node
   const isReady = isVerifyingNode && sizeBytes > 0
-  const excess = isReady ? quotaExcess(draft, image, sizeBytes) : undefined
-  if (excess) return failImage(draft, image, excess)
+  const quotaError = isReady ? quotaExcess(draft, image, sizeBytes) : undefined
+  if (quotaError) return failImage(draft, image, quotaError)
 
+  // Only the verifying node sets the phase. On success, Ready overrides Pending, and the node is
+  // unassigned.
   const status: Image['status'] = {
     ...image.status,
     copies,
@@ -124,6 +115,31 @@ function recordImage(
   }
 
   if (status.phase === 'Failed') draft.event('Warning', 'ImageFailed', `image/${name}`, message)
+}
+
+/**
+ * The image's cache entries, updated for the cache volumes to which `node` had yet to write the
+ * image. Those that the node reports in `writtenUids` are marked as written, and the rest get the
+ * node's status message.
+ */
+function cacheEntriesAfterReport(
+  state: StateView,
+  image: Image,
+  node: string,
+  { message, writtenUids }: { readonly message: string; readonly writtenUids: readonly string[] },
+): Image['status']['copies'] {
+  const pendingVolumes = pendingImageWrites(state, image, node)
+  const pendingUidByName = new Map(
+    pendingVolumes.map((volume) => [volume.meta.name, contentUidOf(volume)]),
+  )
+
+  return image.status.copies.map((copy) => {
+    const uid = pendingUidByName.get(copy.volume)
+    if (uid === undefined) return copy
+
+    const isWritten = writtenUids.includes(uid)
+    return { ...copy, written: isWritten, message: isWritten ? '' : message }
+  })
 }
 
 /** Ends the import of an image. Repeating the create request starts it again. */

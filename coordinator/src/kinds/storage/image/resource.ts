@@ -80,7 +80,8 @@ function admitVolumeSource({ sha256, sha512, url }: ImageSpec, volume: string): 
  * alone, or a URL with exactly one checksum.
  */
 function admitFileSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
-  if (url === '' && sha256 !== '' && sha512 === '') {
+  const isUpload = url === '' && sha256 !== '' && sha512 === ''
+  if (isUpload) {
     return { url, sha256: admitChecksum('spec.sha256', sha256, 64), sha512 }
   }
 
@@ -97,7 +98,8 @@ function admitFileSource({ sha256, sha512, url }: ImageSpec): ImageSpec {
     )
   }
 
-  if ((sha256 === '') === (sha512 === '')) {
+  const checksumCount = [sha256, sha512].filter((checksum) => checksum !== '').length
+  if (checksumCount !== 1) {
     refuseField('spec', 'a checksum is required: set one of sha256 and sha512')
   }
 

@@ -41,27 +41,27 @@ export function findCopier(state: StateView, volume: Volume): Copier {
     )
   }
 
-  const node = vm === undefined ? dataReplicas(volume)[0]!.node : nodeOfGuest(state, volume, vm)
-  const usedReplica = volume.status.replicas.find(
+  const isLive = vm !== undefined
+  const node = isLive ? nodeOfGuest(state, volume, vm) : dataReplicas(volume)[0]!.node
+  const isOnVmNode = (replica: Replica) => isLive && replica.node === node
+  const otherWriter = volume.status.replicas.find(
     (replica) =>
-      (vm === undefined || replica.node !== node) &&
-      isOnline(state, replica.node) &&
-      isUsedOn(volume, replica.node),
+      !isOnVmNode(replica) && isOnline(state, replica.node) && isUsedOn(volume, replica.node),
   )
-  if (usedReplica) {
+  if (otherWriter) {
     refuseVolumeInUse(
       volume,
-      `is attached on ${usedReplica.node}, and only the disk of a libvirt VM can be migrated while in use`,
-      `stop its user, then run: keelson volume detach ${volume.meta.name} --node ${usedReplica.node}`,
+      `is attached on ${otherWriter.node}, and only the disk of a libvirt VM can be migrated while in use`,
+      `stop its user, then run: keelson volume detach ${volume.meta.name} --node ${otherWriter.node}`,
     )
   }
 
-  const capability = vm === undefined ? 'volumeCopy' : DISK_COPY_CAPABILITY
+  const capability = isLive ? DISK_COPY_CAPABILITY : 'volumeCopy'
   if (!state.nodes.get(node)?.status.capabilities.includes(capability)) {
     refuseVolume(volume, `cannot be migrated by the agent on ${node}`, 'upgrade that agent')
   }
 
-  return vm === undefined ? { node } : { node, vm }
+  return isLive ? { node, vm } : { node }
 }
 
 /**
@@ -107,13 +107,17 @@ export function requireEqualSizes(
   target: readonly Replica[],
 ): void {
   const { meta, spec } = volume
-  const isRounded = ({ drbdNodeId, node, pool }: Replica): boolean =>
-    drbdNodeId === undefined && !state.pools.get(poolId(node, pool))?.spec.kind.startsWith('FILE')
+
+  const isRounded = ({ drbdNodeId, node, pool }: Replica): boolean => {
+    const usesDrbd = drbdNodeId !== undefined
+    return !usesDrbd && !state.pools.get(poolId(node, pool))?.spec.kind.startsWith('FILE')
+  }
 
   const alignedBytes = alignUp(spec.sizeBytes, EXTENT_BYTES)
-  if (alignedBytes === spec.sizeBytes || ![...dataReplicas(volume), ...target].some(isRounded)) {
-    return
-  }
+  if (alignedBytes === spec.sizeBytes) return
+
+  const oldAndNewReplicas = [...dataReplicas(volume), ...target]
+  if (!oldAndNewReplicas.some(isRounded)) return
 
   refuseVolume(
     volume,

@@ -68,15 +68,19 @@ export function diskCopyOrderOf(
   return undefined
 }
 
-/** Records a copy's progress. The next step is taken at once, because the guest may be paused. */
+/**
+ * Records a node's report on the disk copy of a storage migration. Advances the migration in the
+ * same transaction, because the guest may be paused while it waits to switch to the new copy.
+ */
 export function recordCopyStatus(draft: Draft, node: string, status: DiskCopyStatus): void {
-  const { error = 'the copy failed', id, percent = 0, state } = status
-  const operation = draft.get('operation', id)
+  const { error = 'the copy failed', id: operationName, percent = 0, state: copyState } = status
+  const operation = draft.get('operation', operationName)
   const volume = operation && draft.get('volume', subjectName(operation))
-  if (volume?.status.migration?.operation !== id || !isCopiedOn(volume, node)) return
 
-  const changes =
-    state === 'Failed' ? { error: `${node}: ${error}` } : { copyState: state, percent }
+  // Ignore a report on a migration that has ended, or that this node is not copying.
+  if (volume?.status.migration?.operation !== operationName || !isCopiedOn(volume, node)) return
+
+  const changes = copyState === 'Failed' ? { error: `${node}: ${error}` } : { copyState, percent }
 
   const reported = withMigration(volume, changes)
   if (!sameData(reported.status.migration, volume.status.migration)) {

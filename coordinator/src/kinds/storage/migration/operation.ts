@@ -87,6 +87,8 @@ function claims(volume: Volume): readonly Claim[] {
   const { name } = volume.meta
   const { stage, temporaryVolume, vm } = volume.status.migration!
   const description = 'it is being migrated to other storage'
+
+  // In the stage Cleaning, the switch is done and only the old replicas remain to be deleted.
   if (stage === 'Cleaning') return [volumeClaim(volume, 'moving', description)]
 
   const temporary = {
@@ -107,6 +109,7 @@ function claims(volume: Volume): readonly Claim[] {
   return [
     volumeClaim(volume, 'migrating-storage', description),
     accessClaim,
+    // The temporary volume is locked like the source of an offline copy, so nothing can use it.
     { ...temporary, activity: 'migrating-storage' },
     { ...temporary, activity: 'moving-offline' },
   ]
@@ -166,7 +169,9 @@ function whyVmChanged(draft: Draft, volume: Volume): string | undefined {
   const { node, stage, vm: name, vmTargetNode } = volume.status.migration!
   const otherVm = activeVmsOf(draft.state, volume).find((activeVm) => activeVm !== name)
   if (otherVm !== undefined) return `VM "${otherVm}" was started`
-  if (name === undefined) return undefined
+
+  const isOfflineCopy = name === undefined
+  if (isOfflineCopy) return undefined
 
   const vm = draft.get('virtualMachine', name)
   if (!vm || vm.meta.deletionRequestedAt !== undefined) return `VM "${name}" was deleted`
@@ -182,6 +187,7 @@ function whyVmChanged(draft: Draft, volume: Volume): string | undefined {
     return `VM "${name}" has stopped`
   }
 
+  // If the copy is part of a live migration of the VM, that migration must still be running.
   if (targetNode !== vmTargetNode) return `the migration of VM "${name}" has ended`
 
   const isAttached = disks.some((disk) => disk.volume === volume.meta.name)
