@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { createPopulatedWorld } from '../testing/index.ts'
 
-it('an existing volume keeps a name that is now reserved', () => {
+it('a volume that was created before its name became reserved can still be resized', () => {
   const world = createPopulatedWorld()
   const spec = { sizeBytes: 2 ** 20, storageClass: '', pool: '', replicas: 1, nodes: [] }
   const create = (name: string) =>

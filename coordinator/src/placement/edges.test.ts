@@ -261,7 +261,7 @@ describe('anti-affinity', () => {
     },
   )
 
-  it("keeps the VM that a rule names from failing over to the rule owner's node, but does not restrict other VMs", () => {
+  it('of VM A against VM B also keeps B from failing over to the node of A, but does not restrict other VMs', () => {
     const { state } = three((scene) => {
       scene.vm('plain', 'n0')
       scene.vm('target', 'n0')

@@ -223,7 +223,7 @@ describe('the network link bandwidth that VMs can reserve on a node', () => {
     expect(reasonOf(scene, demandOf(['shop', 3], ['lan', 3]))).toContain('6 are requested')
   })
 
-  it('follows the configured bond mode of a managed Open vSwitch bridge', () => {
+  it('includes both links of a load-balancing Open vSwitch bond, but only one link of an active-backup bond', () => {
     const scene = createPlacementFixture()
     wire(scene, 'n1', [port('eth0', 10_000), port('eth1', 10_000)])
 
@@ -263,7 +263,7 @@ describe('the network link bandwidth that VMs can reserve on a node', () => {
     expect(reasonOf(scene, demandOf(['br-89', 1]))).toContain('for network "br-89" is not known')
   })
 
-  it("comes, for overlay networks, from the link that has the node's address", () => {
+  it('for overlay networks is that of the link that carries the IP address of the node', () => {
     const scene = createPlacementFixture()
     const slow = { ...port('eth0', 1_000), ipAddresses: ['10.0.0.1'] }
     const fast = { ...port('eth1', 10_000), ipAddresses: ['10.0.1.1', 'fd00::1'] }
@@ -274,7 +274,7 @@ describe('the network link bandwidth that VMs can reserve on a node', () => {
     expect(reasonOf(scene, demandOf(['shop', 2]))).toContain('link eth0 of n1 has 1 of 1 Gbit/s')
   })
 
-  it('comes from the link that a node label selects, if overlay networks could use several links', () => {
+  it('is that of the link selected by a node label, if overlay networks could use several links', () => {
     const scene = createPlacementFixture()
     const links = [port('eth0', 1_000), port('eth1', 10_000)]
     network(scene, 'shop', { kind: 'Geneve' })
@@ -358,7 +358,7 @@ describe('bandwidth reservations', () => {
     expect(withNodeLoss.count).toBe(3)
   })
 
-  it('that do not fit appear as one "link" filter in the placement report, which suggests moving a VM to free bandwidth', () => {
+  it('that do not fit are explained in the placement report, with a suggestion to move a VM to free bandwidth', () => {
     const scene = two()
     stand(scene, 'a', 'n1', [['lan', 6]])
     stand(scene, 'b', 'n2', [['lan', 1]])

@@ -26,7 +26,7 @@ it('a resource that Kubernetes manages can be changed only by the Kubernetes lay
   expect(() => change({}, tenant)).toThrow(expect.objectContaining({ details }))
 })
 
-it('a Kubernetes object reference must be valid or empty', () => {
+it('validation rejects a reference to a Kubernetes object unless the reference is well-formed or empty', () => {
   expect(admitKubernetesObject(shop)).toBe(shop)
   const none = { kind: '', namespace: '', name: '', uid: '' }
   expect(admitKubernetesObject(none)).toBe(none)

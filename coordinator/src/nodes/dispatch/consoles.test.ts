@@ -63,7 +63,7 @@ it('a console closes without an error when its VM stops', async () => {
   expect(sent).toHaveLength(1)
 })
 
-it('a console keeps the newest output when its reader falls behind', async () => {
+it('a VM console drops the oldest buffered output when its reader falls behind', async () => {
   const consoles = createConsoles()
   const console = consoles.open(n1, 'm1', () => undefined)
   for (let part = 0; part < 40; part++) {

@@ -29,7 +29,7 @@ it('skips the initial sync of a new volume unless a pool may expose old data', (
   expect(firstSyncs({ unzeroed: true })).toEqual(['Full'])
 })
 
-it('gives two nodes matching secrets after one has changed its DRBD major version', () => {
+it('two nodes still get matching DRBD shared secrets after one of them is upgraded from DRBD 8 to DRBD 9', () => {
   const world = createPopulatedWorld()
 
   const has = (node: string, major: 8 | 9) => {

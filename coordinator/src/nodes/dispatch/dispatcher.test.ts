@@ -344,7 +344,7 @@ describe('status reports from an agent', () => {
     expect(phases).toEqual(Array(40).fill('Ready'))
   })
 
-  it("together with heartbeats, update the node's last-seen time, applied generation and metrics in memory", async () => {
+  it('and heartbeats update the in-memory last-seen time, applied generation and metrics of the node', async () => {
     const { connect, clock, dispatcher } = await begin()
     const agent = connect('n0')
     await agent.hello()
@@ -482,7 +482,7 @@ describe('a node that was marked offline', () => {
     expect(phaseOf(pipeline, 'n0')).toBe('Online')
   })
 
-  it('during the commit of its hello message is refused, and is online only after it connects again', async () => {
+  it('while its hello message was being committed has its session refused, and must reconnect to come online', async () => {
     const { connect, dispatcher, pipeline, clock } = await begin()
     const agent = connect('n0')
     const said = agent.say({ type: 'hello', hello: helloOf('n0', { bootId: 'boot-2' }) })

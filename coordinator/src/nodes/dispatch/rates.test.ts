@@ -38,7 +38,7 @@ const told = (collectedAt: number, cpuSeconds: number, diskReads = 0) =>
 
 const ratesIn = ({ machines }: HardwareReadings) => machines?.machines[0]?.rates
 
-it("computes a VM's CPU usage from the second sample on", () => {
+it('the CPU usage of a VM is available only once two metrics samples have arrived', () => {
   const first = mergeMetricsWithRates(undefined, told(1_000, 10))
   expect(ratesIn(first)).toBeUndefined()
 
@@ -52,7 +52,7 @@ it("computes a VM's CPU usage from the second sample on", () => {
   expect(ratesIn(mergeMetricsWithRates(second, told(31_000, 1)))).toMatchObject({ cpus: 0 })
 })
 
-it('traffic counters of network ports are kept until they expire, and rates that the agent sends are ignored', () => {
+it('port traffic rates are computed from counters, which outlast reports without port data until they expire', () => {
   const rates = { receivedBytesPerSecond: 9e9, sentBytesPerSecond: 9e9 }
   const said = (collectedAt: number, sentBytes: number) =>
     at(collectedAt, { ports: { collectedAt, ports: [{ ...port(sentBytes), rates }] } })

@@ -138,7 +138,7 @@ it.each<[string, Quirk]>([
   },
 )
 
-it('does not retry a rejected login, which could lock the account', async () => {
+it('the Redfish client does not retry a login that the BMC rejects, because retries could lock the account', async () => {
   const { driver, system } = await startBmc(() => [401])
   await expect(driver.identify()).rejects.toThrow('rejected the user name or password')
   expect(system.requestCount).toBe(1)

@@ -102,7 +102,7 @@ test('batch placement places at least one VM if and only if some VM of the batch
   }
 })
 
-test('equal seeds give equal batch placements, and the fleet is not modified', () => {
+test('batch placement gives the same result for the same seed, and does not modify the cluster model', () => {
   for (const seed of SEEDS.slice(0, 50)) {
     const { fleet, requests } = randomCase(seed)
     const before = JSON.stringify([...fleet.vms.values(), ...fleet.poolProvisioned])

@@ -53,7 +53,7 @@ for (const [kind, draw] of [
   })
 }
 
-test('on tiny clusters, the search for VMs that occupy two nodes fits as many as brute force, and its upper bound holds', () => {
+test('filling a tiny cluster with VMs that each need capacity on two nodes fits as many VMs as a brute-force search', () => {
   let compared = 0
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
@@ -124,7 +124,7 @@ test('filling a cluster with VMs that use no resources is rejected unless their 
   expect(fillIdentical(fleet, free, { seed: 1, limit: 3 })).toHaveLength(3)
 })
 
-test('toPairProblem accepts only VMs that occupy exactly two nodes, counting replicas and failover capacity', () => {
+test('the solver for node pairs accepts only VMs whose guest, replicas and failover capacity occupy exactly two nodes', () => {
   const fleet = randomFleet(createTestRandom(1), 6, 10)
   const pair = { ...randomPair(createTestRandom(1), fleet, 'new'), nodes: undefined }
   const [volume] = pair.volumes.map((one) => ({ ...one, spread: [] }))
@@ -145,7 +145,7 @@ test('toPairProblem accepts only VMs that occupy exactly two nodes, counting rep
   }
 })
 
-test('counting capacity in blocks of VMs fits at least as many as one-by-one placement, and scales to millions of tiny VMs', () => {
+test('the estimate that places VMs in blocks finds at least as much capacity as placing them one by one, and handles tiny VMs', () => {
   for (const seed of SEEDS) {
     const chance = createTestRandom(seed)
     const fleet = randomFleet(chance, 8, 12)

@@ -95,7 +95,7 @@ test("the number of VMs that fit in one rack exceeds neither the rack's upper bo
   }
 })
 
-test('reserving for rack loss fits fewer VMs than for node loss, and each of four racks, filled alone, fits over a quarter of them', () => {
+test('fewer VMs fit when capacity is reserved for the loss of a rack than for the loss of a node', () => {
   const kind = 'hetero'
   const nodes = createCluster({ kind, count: 20, filled: 0 })
   const racks = createCluster({ kind, count: 20, filled: 0, racks: 4 })
@@ -189,7 +189,7 @@ test('the capacity for a VM that uses no resources is infinite, provided that on
   expect(countCapacity(fleet, nowhere, { seed: 1 })).toMatchObject({ count: 0, upperBound: 0 })
 })
 
-test('a fleet without nodes has no capacity', () => {
+test('the computed capacity of a cluster without nodes is zero', () => {
   const fleet = createFleet({ nodes: [], pools: [], failoverColumns: ['memory'], lossLabel: '' })
   const capacity = countCapacity(fleet, vm(fleet, { failoverMode: 'Replica' }), { seed: 1 })
   expect(capacity).toMatchObject({ count: 0, upperBound: 0 })

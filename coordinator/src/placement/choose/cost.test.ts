@@ -174,7 +174,7 @@ describe('the cost of rare storage pool types', () => {
     expect(poolsPart(fleet, 0)).toBe(0)
   })
 
-  it('treats all uniquely named pools as one type, so no pool is rare if every node has such a pool', () => {
+  it('is zero on all nodes if each node has a pool with a name that no other node uses', () => {
     const own = fleetWithPools([
       ['a', 100],
       ['b', 100],
@@ -186,7 +186,7 @@ describe('the cost of rare storage pool types', () => {
 })
 
 describe('a replica', () => {
-  it('prefers the node with less free memory relative to its free storage, but only when placed together with a VM', () => {
+  it('that is placed together with a VM prefers the node with less free memory, given equal free storage', () => {
     const fleet = fleetWithPools([
       ['p', 100],
       ['p', 100],

@@ -338,7 +338,7 @@ describe('verifying the loss of many failure domains at once', () => {
     },
   )
 
-  it('combines only the fullest domains, but checks every domain when only one is lost at a time', () => {
+  it('limits the check to combinations of the fullest racks when 20 of 40 racks may fail together', () => {
     const few = verifyLoss(fleet, createTestRules(), 'rack', 20)
     expect(few.sets).toBe(137846528820)
     expect(few.checks.length).toBeLessThan(20_000)

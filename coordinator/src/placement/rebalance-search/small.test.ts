@@ -185,7 +185,7 @@ function after(fleet: Fleet, objective: Objective, rules: Partial<MoveRules> = {
   return end
 }
 
-test('the spread objective balances memory, storage and failover reservations', () => {
+test('a rebalance with the spread objective evens out memory, storage and failover reservations', () => {
   const end = after(smallFleet(4, Array(8).fill([0, 1])), SPREAD_OBJECTIVE)
   expect([...end.columns[0]!.used]).toEqual([2, 2, 2, 2])
   expect([...end.poolProvisioned]).toEqual([40, 40, 40, 40])
@@ -193,7 +193,7 @@ test('the spread objective balances memory, storage and failover reservations', 
   expect(brokenRules(end)).toEqual([])
 })
 
-test('the capacity objective consolidates free capacity for a large VM', () => {
+test('a rebalance with the capacity objective consolidates free capacity so that a large VM fits', () => {
   const fleet = smallFleet(3, [
     [0, 1],
     [1, 2],
@@ -265,7 +265,7 @@ test('a shared volume keeps a replica on the node of each of its VMs after every
   }
 })
 
-test('VMs that ignore data locality are spread over all nodes without their replicas, and each still has a failover node', () => {
+test('a rebalance spreads VMs that need no local data over all nodes without moving replicas, and keeps a failover node for each', () => {
   const fleet = smallFleet(3, [
     [0, 1],
     [0, 1],

@@ -201,7 +201,7 @@ describe("the fleet view (the scheduler's cached model of the cluster)", () => {
     )
   })
 
-  it("is reused when a pool's size changes slightly, and replaced without reloading volumes when the pool grows by half", () => {
+  it('is replaced when a pool grows by 50%, but updated in place when the pool grows by only 0.5%', () => {
     const scene = createPlacementFixture()
     scene.node('n1', 'a')
 
@@ -247,7 +247,7 @@ describe("the fleet view (the scheduler's cached model of the cluster)", () => {
     expect([0, 1, 2].map(view.capacityKnown)).toEqual([true, true, false])
   })
 
-  it('reserves failover capacity only once guarantees are enforced, and for a rack loss if they cover both nodes and racks', () => {
+  it('starts reserving failover capacity for a whole rack once both node-loss and rack-loss guarantees are enforced', () => {
     const scene = createPlacementFixture()
     for (const name of ['n1', 'n2', 'n3']) scene.node(name, name === 'n3' ? 'b' : 'a')
     expect(fleetView(scene.state).fleet.columns[0]!.reserve).toBeUndefined()

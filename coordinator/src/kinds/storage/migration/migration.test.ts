@@ -84,7 +84,7 @@ describe('a storage migration', () => {
     expect(cluster.state.volumes.get('v')!.spec.storageClass).toBe('ext4')
   })
 
-  it('changes the class without a copy if the existing replicas suit it, and raises the replica count by adding DRBD replicas', async () => {
+  it('needs no migration copy to switch to a class that the replicas already satisfy, or to add DRBD replicas', async () => {
     const cluster = await prepareCluster({ prepare: [VM, 'class create gold --replicas 2'] })
     const { run, state } = cluster
     expect(
@@ -125,7 +125,7 @@ describe('a storage migration', () => {
     expect([placesOf(cluster), placesOf(cluster, 'old')]).toEqual(['a/q', 'a/p'])
   })
 
-  it('can leave a snapshot in a pool outside the new storage class; a volume restored from that snapshot gets no class', async () => {
+  it('may leave a snapshot outside the new storage class, in which case a volume restored from that snapshot has no class', async () => {
     const cluster = await unreplicated(SNAPSHOT, 'class create gold --pool q')
     const vmDiskLimits = { iops: 100, bytesPerSecond: 0 }
     const spec = { ...cluster.state.classes.get('gold')!.spec, vmDiskLimits }
@@ -241,7 +241,7 @@ describe('a VM with unreplicated disks', () => {
     expect(resultOf(cluster, operation)).toMatch(/^Succeeded/)
   })
 
-  it('is refused live migration, without a hint to restart it instead, if no other node can store its disks', async () => {
+  it('cannot be live-migrated if no other node can store its disks, and the error does not suggest a restart', async () => {
     const { attempt } = await unreplicated('volume create w --pool q', 'vm create web --volumes w')
     const refusal = attempt('MoveVirtualMachine', { name: 'web', toNode: '', withLocalDisks: true })
     expect(refusal?.message).toMatch(/cannot be migrated live to \w+: /)

@@ -132,7 +132,7 @@ it('fails a storage migration if other volumes fill its target pool meanwhile', 
   expect(cluster.state.nodeIndex.candidate('a/q')?.replicaCount).toBe(0)
 })
 
-it('a target pool that does not zero new blocks makes a live migration copy the full size, and is refused for an offline one', async () => {
+it('if the target pool does not zero new blocks, an offline migration is refused and a live migration copies the full size', async () => {
   const cluster = await prepare('a/q', 90, [VMS[0]!])
   setPool(cluster, 'a/q', { unzeroed: true })
 
@@ -156,7 +156,7 @@ describe('a live storage migration on an agent that is too old for sparse copies
     expect(refusal?.details[0]).toMatch(NOT_THIN)
   })
 
-  it('causes a warning that the copy is not thin in the dry runs of a VM migration and of a drain', async () => {
+  it('makes the dry run of a VM migration or drain warn that the copy will not be thin-provisioned', async () => {
     const cluster = await prepare('b/p', 60)
     downgradeAgent(cluster)
 

@@ -2,7 +2,7 @@ import type { Volume } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { isComplete } from './preconditions.ts'
 
-it('during a resize, a replica counts as complete at the size of the largest replica if one replica has never reported a size', () => {
+it('if a volume has no known actual size during a resize, only its largest replica counts as complete', () => {
   const replicas = [0, 1024, 512].map((sizeBytes) => ({
     role: 'Diskful',
     phase: 'Ready',

@@ -116,7 +116,7 @@ it("finishes moving a tiebreaker off an offline node although a data replica's n
   ])
 })
 
-it('lets a volume fail over to a node without a replica during a move', async () => {
+it('if the primary goes offline during a replica move, the volume can be attached on a node that has no replica', async () => {
   const cluster = await prepareCluster({ prepare: [...COPIED, 'node offline a'] })
   await cluster.script('volume attach v --node e')
   cluster.wait(61)
@@ -126,7 +126,7 @@ it('lets a volume fail over to a node without a replica during a move', async ()
   })
 })
 
-it('a snapshot rollback succeeds after healing has replaced the replica of an offline primary', async () => {
+it('a snapshot rollback succeeds after the replica of an offline primary has been automatically rebuilt elsewhere', async () => {
   const { script, settle, state, wait } = await prepareCluster({
     prepare: ['snapshot create s --volume v', 'volume attach v --node a', 'node offline a'],
   })

@@ -187,7 +187,7 @@ it('rebuilds the lost replica from the remaining primary when a node fails in du
   expect(cluster.state.runningOperations()).toEqual([])
 })
 
-it('a move keeps its offline source replica, until an attach is forced, if the target finished syncing from a stale replica', async () => {
+it('if the source of a replica move goes offline with writes that the target may lack, the move waits for a forced attach', async () => {
   const cluster = await prepareCluster({ layout: 'three nodes' })
   await cluster.script('volume move v --from a --to c')
   report(cluster, 'c', { without: 'b', disk: 'Inconsistent' })
@@ -234,7 +234,7 @@ it("requires fencing before a failover if the survivor's quorum depends on a rep
   await expect(cluster.script('volume attach v --node b')).rejects.toThrow('confirm-off a')
 })
 
-it('suggests a forced attach if the only surviving replica may be stale because a DRBD 8.4 move had disconnected it', async () => {
+it('suggests a forced attach if the last surviving replica may have missed writes during a cancelled DRBD 8.4 move', async () => {
   const cluster = await prepareCluster({ layout: 'DRBD 8.4' })
   await cluster.script('volume move v --from b --to d', 'operation cancel volume/v')
   await loseA(cluster)
@@ -245,7 +245,7 @@ it('suggests a forced attach if the only surviving replica may be stale because 
   expect(heal(cluster)).toBeDefined()
 })
 
-it("makes the disconnected source of a DRBD 8.4 move resync from the target when the primary's node is deleted", async () => {
+it('under DRBD 8.4, deleting the lost primary during a replica move makes the source replica of the move discard its data', async () => {
   const cluster = await prepareCluster({
     layout: 'DRBD 8.4',
     prepare: ['volume attach v --node a'],
@@ -267,7 +267,7 @@ it('does not rebuild a lost replica from a survivor that has rebooted and is con
   expect(heal(cluster)).toBeUndefined()
 })
 
-it("refuses to attach a replica that is in sync only with a peer whose report may predate the lost primary's last write", async () => {
+it('refuses to attach a replica if its only in-sync peer may itself have missed the last write of the lost primary', async () => {
   const cluster = await attachedOnA()
   await cluster.script('volume move v --from a --to d')
   report(cluster, 'bcd')
@@ -303,7 +303,7 @@ it('a move does not delete its source replica while that replica is online and r
   expect(cluster.state.operations.get(meta.name)?.phase).toBe('Succeeded')
 })
 
-it('allows a failover although the outdated report of a replica being deleted still shows a connection to the lost primary', async () => {
+it('a failover is not blocked when a replica that is being deleted last reported a connection to the lost primary', async () => {
   const cluster = await attachedOnA('three replicas')
   await cluster.script('volume move v --from c --to d')
   report(cluster, 'abcd')
@@ -350,7 +350,7 @@ describe('detaching the source node of a dual-primary volume that no VM uses', (
   )
 })
 
-it('assumes that a primary which had lost quorum may write again if a 0.4.0 coordinator has since recorded a report from it', async () => {
+it('a lost primary counts as able to write again once an older (0.4.0) coordinator has stored a new report from it', async () => {
   const cluster = await attachedOnA()
   const { state } = cluster
   report(cluster, 'bc', { without: 'a' })

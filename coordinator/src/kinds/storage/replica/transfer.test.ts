@@ -182,7 +182,7 @@ describe('an offline move of an unreplicated volume', () => {
     expect(moves[0]).toMatchObject({ kind: 'Replica', fromNode: 'n1', toNode: 'n2' })
   })
 
-  it('cannot be stored in the schema of version 0.2.0', async () => {
+  it('cannot be written in the record format of release 0.2.0: encoding the volume fails', async () => {
     await run(MOVE)
     expect(() => RECORD_SCHEMAS.encode({ kind: 'volume', value: volume() }, 13)).toThrow('move of')
   })
