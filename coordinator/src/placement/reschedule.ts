@@ -41,34 +41,44 @@ export function rescheduleFailedVm(
   demand: VirtualMachineDemand,
   options: PlaceOptions,
 ): VmPlacement {
-  const guaranteed = rescheduleVm(state, subject, demand, options)
-  if (guaranteed.node !== '') return guaranteed
+  const firstAttempt = rescheduleVm(state, subject, demand, options)
+  const isPlaced = firstAttempt.node !== ''
+  if (isPlaced) return firstAttempt
 
   const view = fleetView(state)
   const current = view.fleet.vms.get(subject.name)
   const compiled = compileVm(view, subject, demand, [])
-  if (!current || compiled.contradictions.length > 0 || compiled.request.failoverMode === 'None') {
-    return guaranteed
-  }
+  const canRetryHelp =
+    compiled.contradictions.length === 0 && compiled.request.failoverMode !== 'None'
+  if (!current || !canRetryHelp) return firstAttempt
 
-  // The VM's failover node keeps one reserve for all failure domains. VMs of other domains would
-  // keep that capacity blocked, although it is meant for this failure too. Release their
-  // reservations in a scratch copy of the fleet.
+  // Retry without a failover node, on a scratch copy in which the VM can use its reserved capacity.
   const fleet = view.fleet.clone()
-  const { lossDomains } = fleet
-  const vmsSharingReserve = fleet.vms.byName(
-    ({ node, failoverNode }) =>
-      failoverNode >= 0 &&
-      failoverNode === current.failoverNode &&
-      lossDomains[node] !== lossDomains[current.node],
-  )
-
-  for (const other of vmsSharingReserve) fleet.putVm({ ...other, failoverNode: -1 })
+  releaseSharedReserve(fleet, current)
   removeVmFromFleet(fleet, subject.name)
 
   const vm: CompiledVm = { ...compiled, request: { ...compiled.request, failoverMode: 'None' } }
   const choice = createChooser(fleet, vm.policy.weights).choose(vm.request)
   return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
+}
+
+/**
+ * Frees the reserved capacity on a failed VM's failover node, so that the VM can restart there.
+ * Only one failure domain is expected to fail at a time, so VMs from different domains reserve the
+ * same capacity. It stays blocked until the VMs from the other domains give it up too.
+ */
+function releaseSharedReserve(
+  fleet: Fleet,
+  failedVm: { readonly node: number; readonly failoverNode: number },
+): void {
+  const { lossDomains: domainOfNode } = fleet
+  const vmsSharingReserve = fleet.vms.byName(({ node, failoverNode }) => {
+    const hasSameFailoverNode = failoverNode >= 0 && failoverNode === failedVm.failoverNode
+    return hasSameFailoverNode && domainOfNode[node] !== domainOfNode[failedVm.node]
+  })
+
+  const noNode = -1
+  for (const vm of vmsSharingReserve) fleet.putVm({ ...vm, failoverNode: noNode })
 }
 
 /**
@@ -90,32 +100,39 @@ export function rescheduleVmOn(
 
   // First check that the VM fits on the target. Failover is left out here, because allowing only
   // the target node would also rule out every failover node.
-  const targetRow = fleet.nodeRow(node)
-  const nodes = vm.mask.open.map((open, row) => (row === targetRow ? open : 0))
-  const withoutFailover = {
-    ...vm,
-    request: { ...vm.request, nodes, failoverMode: 'None' as const },
-  }
-
+  const restrictedVm = restrictToNodeWithoutFailover(vm, fleet.nodeRow(node))
   const chooser = createChooser(fleet, vm.policy.weights)
-  const onTarget = chooseWithinGuarantees(view, fleet, chooser, withoutFailover).choice
+  const onTarget = chooseWithinGuarantees(view, fleet, chooser, restrictedVm).choice
 
   // Then choose a failover node separately, among all the nodes that the VM's rules allow.
   const findBreaches = createBreachCheck(view, fleet, vm)
-  const satisfiesGuarantees = (failoverNode: number) =>
-    onTarget !== null && findBreaches({ ...onTarget, failoverNode }).length === 0
+  if (onTarget) {
+    const satisfiesGuarantees = (failoverNode: number) =>
+      findBreaches({ ...onTarget, failoverNode }).length === 0
 
-  const failoverNode = onTarget
-    ? chooseFailoverNode(fleet, vm, onTarget.node, current?.failoverNode ?? -1, satisfiesGuarantees)
-    : undefined
-  if (onTarget && failoverNode !== undefined) {
-    const choice = { ...onTarget, failoverNode }
-    return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
+    const currentFailoverNode = current?.failoverNode ?? -1
+    const failoverNode = chooseFailoverNode(
+      fleet,
+      vm,
+      onTarget.node,
+      currentFailoverNode,
+      satisfiesGuarantees,
+    )
+    if (failoverNode !== undefined) {
+      const choice = { ...onTarget, failoverNode }
+      return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
+    }
   }
 
   // On failure, report as for a VM that is pinned to this node.
   const pinnedDemand = { ...demand, rules: { ...demand.rules, nodes: [node] } }
   return rescheduleVm(state, subject, pinnedDemand, options)
+}
+
+/** Copies a compiled VM so that it may run only on `node`, and reserves no failover capacity. */
+function restrictToNodeWithoutFailover(vm: CompiledVm, node: number): CompiledVm {
+  const nodes = vm.mask.open.map((isAllowed, row) => (row === node ? isAllowed : 0))
+  return { ...vm, request: { ...vm.request, nodes, failoverMode: 'None' } }
 }
 
 /**
@@ -129,7 +146,7 @@ function chooseFailoverNode(
   currentFailoverNode: number,
   satisfiesGuarantees: (failoverNode: number) => boolean,
 ): number | undefined {
-  const { amounts, attached, failoverMode } = request
+  const { amounts, attached: replicaNodesByVolume, failoverMode } = request
   if (failoverMode === 'None') return -1
 
   const domain = fleet.lossDomains[node]!
@@ -139,18 +156,16 @@ function chooseFailoverNode(
 
   let best: number | undefined
   for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
-    if (mask.open[candidate] === 0 || fleet.lossDomains[candidate] === domain) continue
+    const isRejectedByRules = mask.open[candidate] === 0
+    const wouldFailWithVm = fleet.lossDomains[candidate] === domain
+    if (isRejectedByRules || wouldFailWithVm) continue
 
-    if (
+    const lacksRequiredReplica =
       failoverMode === 'Replica' &&
-      !attached.every((replicaNodes) => replicaNodes.includes(candidate))
-    ) {
-      continue
-    }
-
-    if (!canReserveFailover(fleet, amounts, candidate, domain) || !satisfiesGuarantees(candidate)) {
-      continue
-    }
+      !replicaNodesByVolume.every((replicaNodes) => replicaNodes.includes(candidate))
+    if (lacksRequiredReplica) continue
+    if (!canReserveFailover(fleet, amounts, candidate, domain)) continue
+    if (!satisfiesGuarantees(candidate)) continue
 
     if (candidate === currentFailoverNode) return candidate
     if (best === undefined || freeMemory(candidate) > freeMemory(best)) best = candidate

@@ -8,7 +8,10 @@ export interface SeededRandom {
   next(): number
 }
 
-/** Generates numbers by mixing the bits of a counter. */
+/**
+ * Creates a deterministic generator of numbers in [0, 1). Each call advances a 32-bit counter by
+ * the golden ratio constant, and scrambles it with the finalizer of MurmurHash3.
+ */
 export function createSeededRandom(seed: number): SeededRandom {
   let counter = seed >>> 0
 

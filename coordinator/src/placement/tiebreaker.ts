@@ -97,9 +97,9 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   const request = compileTiebreaker(view, demand)
   const replicaNodes = diskful.map(({ node }) => view.fleet.nodeRow(node))
   const currentRow = view.fleet.nodeRow(tiebreaker.node)
-  if (!request || currentRow < 0 || !replicaNodes.every((node) => supportsQuorum(view, node))) {
-    return ''
-  }
+  const isCurrentNodeKnown = currentRow >= 0
+  if (!request || !isCurrentNodeKnown) return ''
+  if (!replicaNodes.every((node) => supportsQuorum(view, node))) return ''
 
   // Crowding measures how badly a node suits the volume's failure domain rules; 0 is ideal.
   const crowdingOf = (node: number) =>
@@ -107,24 +107,23 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   if (crowdingOf(currentRow) === 0) return ''
 
   // Exclude the nodes that already have another diskless replica of this volume.
-  const otherDiskless = activeReplicas.filter(
-    (replica) => !isDiskful(replica) && replica !== tiebreaker,
-  )
+  const occupiedNodes = activeReplicas
+    .filter((replica) => !isDiskful(replica) && replica !== tiebreaker)
+    .map(({ node }) => view.fleet.nodeRow(node))
 
-  const occupiedRows = new Set(otherDiskless.map(({ node }) => view.fleet.nodeRow(node)))
-  const open = request.mask.open.map((isOpen, node) => (occupiedRows.has(node) ? 0 : isOpen))
-  const narrowedRequest = { ...request, mask: { ...request.mask, open } }
-
+  const narrowedRequest = excludeNodes(request, new Set(occupiedNodes))
   const noPendingChoices = new Map<string, number>()
-  const best = bestNode(
-    view,
-    narrowedRequest,
-    seedFromUid(meta.uid),
-    replicaNodes,
-    noPendingChoices,
-  )
+  const seed = seedFromUid(meta.uid)
+  const best = bestNode(view, narrowedRequest, seed, replicaNodes, noPendingChoices)
 
-  return best >= 0 && crowdingOf(best) < crowdingOf(currentRow) ? view.fleet.nodes[best]!.name : ''
+  const isImprovement = best >= 0 && crowdingOf(best) < crowdingOf(currentRow)
+  return isImprovement ? view.fleet.nodes[best]!.name : ''
+}
+
+/** Copies a request, and clears the "allowed" flag (`mask.open`) of the given nodes. */
+function excludeNodes(request: TiebreakerRequest, nodes: ReadonlySet<number>): TiebreakerRequest {
+  const open = request.mask.open.map((isAllowed, node) => (nodes.has(node) ? 0 : isAllowed))
+  return { ...request, mask: { ...request.mask, open } }
 }
 
 /** A node's penalties, most significant first; the node with the lowest is chosen. */
@@ -134,11 +133,12 @@ type Penalties = readonly [domains: number, disliked: number, volumes: number]
 const MAX_CANDIDATES = 64
 
 /**
- * Picks the node for a tiebreaker; -1 if none is eligible. Nodes are compared first by how well
- * their failure domains suit the replicas, then by whether a taint discourages them, and then by
- * their number of volumes, including the pending tiebreakers in `chosenPerNode`. The scan starts at
- * a node given by the seed, and stops after MAX_CANDIDATES nodes that are ideal on the first two
- * counts.
+ * Picks the node for a tiebreaker; -1 if none is eligible. Nodes are compared by three penalties:
+ * 1. how badly the node's failure domains suit the replicas (`crowding`),
+ * 2. whether a PreferNoSchedule taint discourages the node,
+ * 3. the node's number of volumes, including the pending tiebreakers in `chosenPerNode`.
+ *
+ * To save time, the scan stops after MAX_CANDIDATES nodes without the first two penalties.
  */
 function bestNode(
   { fleet, state }: FleetView,
@@ -155,18 +155,19 @@ function bestNode(
   let penaltyFreeCount = 0
   for (let step = 0; step < nodeCount && penaltyFreeCount < MAX_CANDIDATES; step++) {
     const node = (seed + step) % nodeCount
-    if (mask.open[node] === 0 || replicaNodes.includes(node)) continue
+    const isRejectedByRules = mask.open[node] === 0
+    if (isRejectedByRules || replicaNodes.includes(node)) continue
     if (endangersQuorum(request, replicaNodes, node)) continue
 
     const domainPenalty = spread.reduce((sum, rule) => sum + crowding(rule, replicaNodes, node), 0)
     if (bestPenalties && domainPenalty > bestPenalties[0]) continue
 
-    const disliked = shouldAvoid(node) ? 1 : 0
-    if (domainPenalty + disliked === 0) penaltyFreeCount++
+    const taintPenalty = shouldAvoid(node) ? 1 : 0
+    if (domainPenalty + taintPenalty === 0) penaltyFreeCount++
 
     const { name } = fleet.nodes[node]!
     const volumeCount = state.nodeIndex.volumesOn(name).size + (chosenPerNode.get(name) ?? 0)
-    const penalties: Penalties = [domainPenalty, disliked, volumeCount]
+    const penalties: Penalties = [domainPenalty, taintPenalty, volumeCount]
     if (bestPenalties && !isLess(penalties, bestPenalties)) continue
 
     best = node
@@ -189,11 +190,12 @@ function endangersQuorum(
   node: number,
 ): boolean {
   if (replicaNodes.length > 2) return false
-  return guarded.some(
-    (domains) =>
-      domains[node]! >= 0 &&
-      replicasInDomain(domains, replicaNodes, node) * 2 === replicaNodes.length,
-  )
+
+  return guarded.some((domains) => {
+    const isDomainKnown = domains[node]! >= 0
+    const halfOfReplicas = replicaNodes.length / 2
+    return isDomainKnown && replicasInDomain(domains, replicaNodes, node) === halfOfReplicas
+  })
 }
 
 /** How many of the replica nodes share the domain of `node`. */
@@ -244,11 +246,14 @@ function remarkOf(
   node: number,
 ): string {
   const { labels, name } = fleet.nodes[node]!
+  // Each replica has a vote, and so has the tiebreaker.
+  const totalVotes = replicaNodes.length + 1
+
+  // Find a rule (such as "different racks") in whose terms the tiebreaker's domain is critical.
   const riskyRule = spread.find(({ domains, mode }) => {
-    const survivingVotes = replicaNodes.length - replicasInDomain(domains, replicaNodes, node)
-    return (
-      mode !== 'Same' && domains[node]! >= 0 && !isMajority(survivingVotes, replicaNodes.length + 1)
-    )
+    const isDomainKnown = domains[node]! >= 0
+    const votesOutsideDomain = replicaNodes.length - replicasInDomain(domains, replicaNodes, node)
+    return mode !== 'Same' && isDomainKnown && !isMajority(votesOutsideDomain, totalVotes)
   })
 
   const remark = `tie-breaker on ${name}`

@@ -61,13 +61,18 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
 
     const misplaced = replicas.flatMap(({ node, pool }): BrokenRule[] => {
       const row = view.poolRow(poolId(node, pool))
-      const why = row < 0 ? undefined : rules.flatMap(({ check }) => check(row) ?? [])[0]
+      const isUnknownPool = row < 0
+      if (isUnknownPool) return []
+
+      // Each check returns null if it passes. Report only the first failure.
+      const [why] = rules.flatMap(({ check }) => check(row) ?? [])
       return why === undefined ? [] : [{ why: `its replica on ${node}: ${why}`, nodes: [node] }]
     })
 
     const nodes = replicas.map(({ node }) => node)
-    const spread = withClass(view, demand).replicaRules
-    return [...misplaced, ...spread.flatMap((rule) => brokenSpread(view, rule, nodes) ?? [])]
+    const domainRules = withClass(view, demand).replicaRules
+    const domainViolations = domainRules.flatMap((rule) => brokenSpread(view, rule, nodes) ?? [])
+    return [...misplaced, ...domainViolations]
   } catch (error) {
     if (error instanceof KeelsonError) return [{ why: error.message, nodes: [] }]
     throw error

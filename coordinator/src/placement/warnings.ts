@@ -48,7 +48,9 @@ export function vmWarnings(
     const nodes = placement.volumes[index]?.map(({ node }) => node) ?? []
     return volumeWarnings(state, newVolumes[index]!, volume, nodes)
   })
-  if (labels.length === 0 || placement.node === '') return newVolumeWarnings
+
+  const isPlaced = placement.node !== ''
+  if (labels.length === 0 || !isPlaced) return newVolumeWarnings
 
   const after = simulatePlacement(view, subject, demand, newVolumes, placement)
   return [...newVolumeWarnings, ...labels.flatMap((label) => newlyBroken(view, after, label))]
@@ -111,30 +113,33 @@ function simulatePlacement(
 const MAX_EVALUATED_DOMAINS = 16
 
 /**
- * Describes the failure domains of a label whose loss the cluster survives without the new VM, but
- * not with it. To limit the work, checks only the VM's own domain and those with the most VMs.
+ * Returns a warning for each failure domain (such as a rack) whose loss the cluster survives now
+ * (`view.fleet`), but would not survive once the new VM is placed (`fleet`). To limit the work,
+ * checks only the VM's own domain and the domains with the most VMs.
  */
 function newlyBroken(
   view: FleetView,
   { fleet, node, rules }: SimulatedPlacement,
   label: string,
 ): string[] {
+  // In both results, `list` has the domains with their VMs, and `of` maps a node to its list index.
   const after = createDomains(fleet, rules, label)
   const before = createDomains(view.fleet, rules, label)
   const vmDomain = after.of[node]!
   const checkPriority = (index: number) =>
     index === vmDomain ? Infinity : after.list[index]!.vms.length
 
-  const evaluated = [...after.list.keys()]
+  const domainsToCheck = [...after.list.keys()]
     .sort((a, b) => checkPriority(b) - checkPriority(a))
     .slice(0, MAX_EVALUATED_DOMAINS)
 
-  return evaluated.flatMap((index) => {
-    const verdict = evaluateLoss(fleet, rules, combinedDomainLoss(after, [after.list[index]!]))
-    if (verdict.holds) return []
+  return domainsToCheck.flatMap((index) => {
+    const lossAfter = combinedDomainLoss(after, [after.list[index]!])
+    const { holds: survivesWithVm, summary } = evaluateLoss(fleet, rules, lossAfter)
+    if (survivesWithVm) return []
 
     const lossBefore = combinedDomainLoss(before, [before.list[index]!])
-    const heldBefore = evaluateLoss(view.fleet, rules, lossBefore).holds
-    return heldBefore ? [verdict.summary] : []
+    const { holds: survivesWithoutVm } = evaluateLoss(view.fleet, rules, lossBefore)
+    return survivesWithoutVm ? [summary] : []
   })
 }

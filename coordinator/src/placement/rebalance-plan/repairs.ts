@@ -52,26 +52,19 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
   const rules = placedRules(view)
   const finder = createPoolFinder(fleet)
   const { poolNode } = fleet
+  const isOnParticipatingNode = (pool: number) => participating[poolNode[pool]!] === 1
 
   return (record: Volume): Omit<Repair, 'number' | 'step'> | undefined => {
-    const { meta, status } = record
+    const { meta } = record
     const volume = fleet.volumes.get(meta.name)
     if (!volume || volume.pinned) return undefined
 
     const [violation] = brokenVolumeRules(view.state, record)
     if (!violation) return undefined
 
-    // Try replicas on nodes where the volume is attached last, because the data is in use there.
-    const isAttachedOn = (node: string) =>
-      status.attachments?.some((attachment) => attachment.node === node) ?? false
-
-    const violatingReplicas = status.replicas
-      .filter((replica) => isDiskful(replica) && violation.nodes.includes(replica.node))
-      .sort((a, b) => Number(isAttachedOn(a.node)) - Number(isAttachedOn(b.node)))
-
-    for (const { node } of violatingReplicas) {
+    for (const { node } of replicasInMoveOrder(record, violation.nodes)) {
       const fromPool = volume.pools.find((pool) => fleet.nodes[poolNode[pool]!]!.name === node)
-      if (fromPool === undefined || participating[poolNode[fromPool]!] !== 1) continue
+      if (fromPool === undefined || !isOnParticipatingNode(fromPool)) continue
 
       const otherReplicaNodes = volume.pools
         .filter((pool) => pool !== fromPool)
@@ -84,7 +77,9 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
         otherReplicaNodes,
         tiebreakers,
       )
-      if (toPool < 0 || participating[poolNode[toPool]!] !== 1) continue
+
+      const hasTarget = toPool >= 0 && isOnParticipatingNode(toPool)
+      if (!hasTarget) continue
 
       const pools = volume.pools.map((pool) => (pool === fromPool ? toPool : pool))
       fleet.putVolume({ ...volume, pools })
@@ -106,4 +101,17 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
 
     return undefined
   }
+}
+
+/**
+ * A volume's diskful replicas on the given nodes, in the order in which to try moving them.
+ * Replicas on nodes where the volume is attached come last, because the data is in use there.
+ */
+function replicasInMoveOrder({ status }: Volume, nodes: readonly string[]) {
+  const isAttachedOn = (node: string) =>
+    status.attachments?.some((attachment) => attachment.node === node) ?? false
+
+  return status.replicas
+    .filter((replica) => isDiskful(replica) && nodes.includes(replica.node))
+    .sort((a, b) => Number(isAttachedOn(a.node)) - Number(isAttachedOn(b.node)))
 }

@@ -114,12 +114,15 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
    * and those that it shares with other VMs. For a VM without volumes, all nodes.
    */
   function nodesWithAllVolumes(unit: MoveUnit, pools: UnitPlacement['pools']): readonly number[] {
-    const poolsByVolume = [...pools, ...unit.shared.map((row) => places[row]!.pools[0]!)]
-    const [first, ...others] = poolsByVolume
-    if (!first) return everyNode
-    return first
-      .map((pool) => poolNode[pool]!)
-      .filter((node) => others.every((rows) => rows.some((pool) => poolNode[pool] === node)))
+    // A shared volume is a unit of its own, in which it is the only volume.
+    const sharedVolumePools = unit.shared.map((row) => places[row]!.pools[0]!)
+    const [firstVolumePools, ...otherVolumes] = [...pools, ...sharedVolumePools]
+    if (!firstVolumePools) return everyNode
+
+    const hasOtherVolumes = (node: number) =>
+      otherVolumes.every((replicaPools) => replicaPools.some((pool) => poolNode[pool] === node))
+
+    return firstVolumePools.map((pool) => poolNode[pool]!).filter(hasOtherVolumes)
   }
 
   /**
@@ -145,23 +148,23 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       if (node !== placement.node && !isAllowed(node)) continue
 
       const nothingElseMoves = replicasStay && node === placement.node
-      for (const failoverNode of candidateFailoverNodes(
+      const failoverNodes = candidateFailoverNodes(
         unit,
         placement,
         dataNodes,
         nothingElseMoves,
         node,
-      )) {
-        // A failover node in the VM's own failure domain would fail together with the VM.
-        if (failoverNode >= 0 && lossDomains[failoverNode] === lossDomains[node]) continue
+      )
 
-        if (
-          failoverNode < 0 ||
-          failoverNode === placement.failoverNode ||
-          isAllowed(failoverNode)
-        ) {
-          pairs.push({ node, failoverNode })
-        }
+      for (const failoverNode of failoverNodes) {
+        const hasFailoverNode = failoverNode >= 0
+        const wouldFailWithVm = hasFailoverNode && lossDomains[failoverNode] === lossDomains[node]
+        if (wouldFailWithVm) continue
+
+        const isNewFailoverNode = hasFailoverNode && failoverNode !== placement.failoverNode
+        if (isNewFailoverNode && !isAllowed(failoverNode)) continue
+
+        pairs.push({ node, failoverNode })
       }
     }
 
@@ -223,9 +226,12 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
    * Whether a shared volume may move to `pools`: each VM that uses it must keep a replica on its
    * node and on its failover node, if its rules require that. `pools[0]` is the only volume.
    */
-  function keepsLocalityOfSharingVms({ users }: MoveUnit, pools: UnitPlacement['pools']): boolean {
+  function keepsLocalityOfSharingVms(
+    { users: sharingVms }: MoveUnit,
+    pools: UnitPlacement['pools'],
+  ): boolean {
     const hasReplicaOn = (node: number) => pools[0]!.some((pool) => poolNode[pool] === node)
-    return users.every((row) => {
+    return sharingVms.every((row) => {
       const { locality, failoverMode } = units[row]!
       const { node, failoverNode } = places[row]!
       if (locality === 'Required' && !hasReplicaOn(node)) return false
@@ -262,15 +268,15 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     for (let volumeIndex = 0; volumeIndex < pools.length; volumeIndex++) {
       if (volume >= 0 && volumeIndex !== volume) continue
 
-      const rows = pools[volumeIndex]!
-      const index = rows.findIndex((pool) => poolNode[pool] === from)
-      if (index < 0) continue
+      const replicaPools = pools[volumeIndex]!
+      const replicaIndex = replicaPools.findIndex((pool) => poolNode[pool] === from)
+      if (replicaIndex < 0) continue
 
       const pool = emptiestPool(poolsFor(unit, volumeIndex, to))
       if (pool < 0) return undefined
 
-      after[volumeIndex] = rows.with(index, pool)
-      if (!allowsReplicaMove(unit, volumeIndex, rows, after[volumeIndex]!)) return undefined
+      after[volumeIndex] = replicaPools.with(replicaIndex, pool)
+      if (!allowsReplicaMove(unit, volumeIndex, replicaPools, after[volumeIndex]!)) return undefined
     }
 
     return after
@@ -302,10 +308,12 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
 
     const mask = poolMask(unit, volume)
     for (const [index, pool] of after.entries()) {
-      if (mask && mask[pool] !== 1 && !before.includes(pool)) return false
+      const isForbiddenPool = mask !== undefined && mask[pool] !== 1
+      if (isForbiddenPool && !before.includes(pool)) return false
 
       for (let other = 0; other < index; other++) {
-        if (poolNode[after[other]!] === poolNode[pool]) return false
+        const sharesNode = poolNode[after[other]!] === poolNode[pool]
+        if (sharesNode) return false
       }
     }
 

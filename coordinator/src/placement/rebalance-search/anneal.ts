@@ -128,6 +128,30 @@ export function anneal(
   }
 
   /**
+   * Samples other VMs or volumes that could move in `direction`, as the second half of a swap.
+   * Returns the best such move without applying it. `firstHalf` must already be applied.
+   */
+  function findBestSwap(
+    firstHalf: Candidate,
+    direction: { readonly from: number; readonly to: number },
+  ): Candidate | undefined {
+    let bestSwap: Candidate | undefined
+    for (let tries = 0; tries < SWAP_PARTNERS; tries++) {
+      const partner = findSwapPartner(search, direction, firstHalf.unit, movable, random)
+      if (!partner) break
+
+      // Remove the partner's load while its placements are evaluated, then put the load back.
+      searchState.lift(partner.unit)
+
+      const swap = bestCandidate(partner.unit, partner.places, firstHalf.change)
+      searchState.put(searchState.places[partner.unit.row]!)
+      if (swap && (!bestSwap || swap.loss < bestSwap.loss)) bestSwap = swap
+    }
+
+    return bestSwap
+  }
+
+  /**
    * Moves the unit to the best of `targets` if that step is accepted, alone or as part of a swap.
    * Otherwise leaves all placements unchanged. `lift` removes a unit's load so that placements can
    * be evaluated for it, and `put` adds the load back.
@@ -147,18 +171,7 @@ export function anneal(
     // Apply the first half of the swap tentatively, and evaluate several partners for the second.
     search.put(unit, singleMove.place)
 
-    let bestSwap: Candidate | undefined
-    for (let tries = 0; tries < SWAP_PARTNERS; tries++) {
-      const partner = findSwapPartner(search, reverseDirection, unit, movable, random)
-      if (!partner) break
-
-      searchState.lift(partner.unit)
-
-      const swap = bestCandidate(partner.unit, partner.places, singleMove.change)
-      searchState.put(searchState.places[partner.unit.row]!)
-      if (swap && (!bestSwap || swap.loss < bestSwap.loss)) bestSwap = swap
-    }
-
+    const bestSwap = findBestSwap(singleMove, reverseDirection)
     if (bestSwap && accepts(bestSwap)) {
       searchState.lift(bestSwap.unit)
       return commit(bestSwap)

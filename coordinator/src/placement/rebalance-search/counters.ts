@@ -43,9 +43,10 @@ interface TermCounter {
 
 /**
  * Computes each objective term's measure (such as used memory) on every node, and returns these
- * with methods that account for a candidate move. The methods update a scratch table of only the
- * nodes that the move touches, indexed by term and by `slot`, the node's position in that table.
- * `sign` is 1 to add a workload and -1 to remove it.
+ * with methods that account for a candidate move.
+ *
+ * The methods update a scratch table, stored as a flat array. It has a row for each term, and a
+ * column (`slot`) for each node that the move touches. `sign` is 1 to add a workload, -1 to remove.
  */
 export function createCounters(
   fleet: Fleet,
@@ -64,8 +65,8 @@ export function createCounters(
     totals: terms.map((term) => term.totals ?? defaultDivisors(fleet, term.measure)),
     addVm({ counts }, slot, unit, sign) {
       for (let termIndex = 0; termIndex < termCounters.length; termIndex++) {
-        const { byVm } = termCounters[termIndex]!
-        if (byVm) counts[termIndex * MAX_TOUCHED_NODES + slot]! += sign * byVm[unit]!
+        const { byVm: amountPerVm } = termCounters[termIndex]!
+        if (amountPerVm) counts[termIndex * MAX_TOUCHED_NODES + slot]! += sign * amountPerVm[unit]!
       }
     },
     addFailoverReservation({ counts }, slot, sign) {
@@ -79,13 +80,13 @@ export function createCounters(
         counts[termIndex * MAX_TOUCHED_NODES + slot]! += bytes * termCounters[termIndex]!.byByte
       }
     },
-    finish({ count, counts, nodes }, after) {
+    finish({ count, counts, nodes }, loadsAfterMove) {
       for (const termIndex of nonAdditiveTerms) {
         const { column, spareVms } = termCounters[termIndex]!
         for (let slot = 0; slot < count; slot++) {
           counts[termIndex * MAX_TOUCHED_NODES + slot] = spareVms
-            ? spareVms(slot, nodes[slot]!, after)
-            : after.failoverReserve(column, slot)
+            ? spareVms(slot, nodes[slot]!, loadsAfterMove)
+            : loadsAfterMove.failoverReserve(column, slot)
         }
       }
     },

@@ -26,6 +26,7 @@ export function runGreedyDescent(
 ): void {
   const { searchState } = search
   const probeLimit = searchState.probes() + maxProbes
+  const hasProbesLeft = () => searchState.probes() < probeLimit
   const queue = createLazyQueue((unit) => bestStep(search, unit))
   let spentBytes = movable.reduce(
     (sum, unit) => sum + bytesToCopy(search, unit, searchState.places[unit.row]!),
@@ -33,28 +34,27 @@ export function runGreedyDescent(
   )
 
   // Each round queues the best move of every unit (VM or volume), then works through the queue.
-  for (let moved = true; moved && searchState.probes() < probeLimit; ) {
+  let moved = true
+  while (moved && hasProbesLeft()) {
     moved = false
 
     for (const unit of movable) {
-      if (searchState.probes() >= probeLimit) break
+      if (!hasProbesLeft()) break
 
       queue.refresh(unit)
     }
 
-    for (
-      let candidate = queue.take();
-      candidate && searchState.probes() < probeLimit;
-      candidate = queue.take()
-    ) {
-      const { place, unit } = candidate
-      const extraBytes =
-        bytesToCopy(search, unit, place) - bytesToCopy(search, unit, searchState.places[unit.row]!)
-      if (extraBytes > 0 && spentBytes + extraBytes > search.budgetBytes) continue
+    for (let candidate = queue.take(); candidate && hasProbesLeft(); candidate = queue.take()) {
+      const { place: target, unit } = candidate
+      const current = searchState.places[unit.row]!
+      const extraBytes = bytesToCopy(search, unit, target) - bytesToCopy(search, unit, current)
+      const exceedsBudget = extraBytes > 0 && spentBytes + extraBytes > search.budgetBytes
+      if (exceedsBudget) continue
 
-      // Apply the move. That changes node loads, so the gains of all queued moves become stale.
+      // Apply the move: `lift` removes the unit's load, and `put` adds it at the target. That makes
+      // the gains of all queued moves stale.
       searchState.lift(unit)
-      search.put(unit, place)
+      search.put(unit, target)
       spentBytes += extraBytes
       moved = true
       queue.invalidate()
@@ -84,7 +84,8 @@ function bestStep(search: RebalanceSearch, unit: MoveUnit): MoveCandidate | unde
   for (const placement of targets) {
     const gain = currentScore - searchState.probe(placement)
     const extraBytes = bytesToCopy(search, unit, placement) - currentBytes
-    if (gain - price * extraBytes < SMALLEST_GAIN) continue
+    const copyCost = price * extraBytes
+    if (gain - copyCost < SMALLEST_GAIN) continue
 
     const rank = rankByGainPerByte(gain, extraBytes)
     if (best && rank <= bestRank) continue

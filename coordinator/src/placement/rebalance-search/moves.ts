@@ -152,7 +152,7 @@ export function numberMoves(
  * @throws {AssertionError} if the VM or replica is not at the move's source
  */
 export function applyMove(fleet: Fleet, move: PlannedMove): void {
-  const { fromPool, kind, failoverNode, subject, toPool } = move
+  const { fromPool, kind, failoverNode: failoverChange, subject, toPool } = move
   if (kind === 'Replica') {
     const volume = fleet.volumes.get(subject)
     const isAtSource = volume?.pools.includes(fromPool!)
@@ -167,10 +167,11 @@ export function applyMove(fleet: Fleet, move: PlannedMove): void {
     const isAtSource = vm?.node === move.fromNode
     assert(vm && isAtSource, `VM ${subject} is not on node ${move.fromNode}`)
 
-    fleet.putVm({ ...vm, node: move.toNode, failoverNode: failoverNode?.node ?? vm.failoverNode })
-  } else if (failoverNode) {
-    const vm = fleet.vms.get(failoverNode.vm)
-    assert(vm !== undefined, `VM ${failoverNode.vm} is not in the fleet`)
-    fleet.putVm({ ...vm, failoverNode: failoverNode.node })
+    fleet.putVm({ ...vm, node: move.toNode, failoverNode: failoverChange?.node ?? vm.failoverNode })
+  } else if (failoverChange) {
+    // Moves of other kinds can also give a VM a new failover node.
+    const vm = fleet.vms.get(failoverChange.vm)
+    assert(vm !== undefined, `VM ${failoverChange.vm} is not in the fleet`)
+    fleet.putVm({ ...vm, failoverNode: failoverChange.node })
   }
 }

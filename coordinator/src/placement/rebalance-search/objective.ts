@@ -72,6 +72,7 @@ export function capacityObjective(needs: ReferenceVmSize): Objective {
     terms: [
       // "room" counts the VMs that still fit. Its weight is negative because scores are minimized.
       { measure: { of: 'room', needs }, weight: -1, kind: 'mean' },
+      // Also minimize the memory that is reserved for failover, which new VMs cannot use.
       { measure: { of: 'reserve', column: 'memory' }, weight: 1, kind: 'mean' },
     ],
   }

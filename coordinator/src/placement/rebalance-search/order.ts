@@ -29,46 +29,53 @@ export function takeSteps(
 ): RebalanceStep[] {
   const { searchState, budgetBytes } = search
   const { poolNode } = fleet
-  const pending = pendingTargets(search, targets)
+  const targetByUnit = pendingTargets(search, targets)
 
   // Index the units by the nodes that they involve, to find those that a move affects.
   const unitsByNode = createUnitIndex()
-  for (const [unit, target] of pending) {
+  for (const [unit, target] of targetByUnit) {
     unitsByNode.add(unit, nodesOf(poolNode, searchState.places[unit.row]!))
     unitsByNode.add(unit, nodesOf(poolNode, target))
   }
 
-  const queue = createLazyQueue((unit) => bestWaypoint(search, poolNode, unit, pending.get(unit)!))
-  for (const unit of pending.keys()) queue.refresh(unit)
+  // The queue holds each unit's best next placement: its target, or a placement on the way there.
+  const queue = createLazyQueue((unit) =>
+    bestWaypoint(search, poolNode, unit, targetByUnit.get(unit)!),
+  )
+
+  for (const unit of targetByUnit.keys()) queue.refresh(unit)
 
   const steps: RebalanceStep[] = []
   const blocked = new Set<MoveUnit>()
   let spentBytes = 0
   let moveCount = 0
   for (let candidate = queue.take(); candidate; candidate = queue.take()) {
-    const { place, unit } = candidate
+    const { place: nextPlacement, unit } = candidate
     const current = searchState.places[unit.row]!
-    if (spentBytes + copiedBytes(unit, current, place) > budgetBytes) continue
+    if (spentBytes + copiedBytes(unit, current, nextPlacement) > budgetBytes) continue
 
     // A unit without a valid route is retried after the next move, which may free capacity.
-    const route = stepsTo(search, fleet, unit, place)
-    if (!route) blocked.add(unit)
+    const route = stepsTo(search, fleet, unit, nextPlacement)
+    if (!route) {
+      blocked.add(unit)
+      continue
+    }
 
-    const routeMoves = route?.reduce((sum, step) => sum + step.moves, 0) ?? 0
-    if (!route || moveCount + routeMoves > maximumMoves) continue
+    const routeMoves = route.reduce((sum, step) => sum + step.moves, 0)
+    if (moveCount + routeMoves > maximumMoves) continue
 
     for (const step of route) steps.push(applyStep(search, step))
-    spentBytes += copiedBytes(unit, current, place)
+    spentBytes += copiedBytes(unit, current, nextPlacement)
     moveCount += routeMoves
-    if (isSamePlacement(place, pending.get(unit)!)) pending.delete(unit)
+    if (isSamePlacement(nextPlacement, targetByUnit.get(unit)!)) targetByUnit.delete(unit)
 
     // Loads have changed, so re-evaluate the units on the affected nodes, and the blocked units.
     queue.invalidate()
-    unitsByNode.add(unit, nodesOf(poolNode, place))
+    unitsByNode.add(unit, nodesOf(poolNode, nextPlacement))
 
-    const affectedNodes = [...nodesOf(poolNode, current), ...nodesOf(poolNode, place)]
+    const affectedNodes = [...nodesOf(poolNode, current), ...nodesOf(poolNode, nextPlacement)]
     for (const other of unitsByNode.of(affectedNodes, blocked)) {
-      if (pending.has(other)) queue.refresh(other)
+      if (targetByUnit.has(other)) queue.refresh(other)
     }
 
     blocked.clear()

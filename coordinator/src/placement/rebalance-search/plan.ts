@@ -208,17 +208,30 @@ function runStage(
   context.unitPrice ??= provisionedBytes > 0 ? Math.abs(searchState.score()) / provisionedBytes : 0
 
   const search = { ...unpricedSearch, price: context.unitPrice * thrift }
-  anneal(search, movable, (evaluations - searchState.probes()) / stagesLeft, random)
+  const annealingEvaluations = (evaluations - searchState.probes()) / stagesLeft
+  anneal(search, movable, annealingEvaluations, random)
 
-  // The search may have taken detours. Keep only its final placements, rewind to the start of the
-  // stage, and find direct moves to them.
+  appendDirectSteps(context, search, steps)
+}
+
+/**
+ * Converts the result of a search to plan steps, and appends them to `steps`. The search may have
+ * taken detours, so this keeps only its final placements, rewinds to the placements at its start,
+ * and moves each VM or volume directly.
+ */
+function appendDirectSteps(
+  context: SearchContext,
+  search: RebalanceSearch,
+  steps: RebalanceStep[],
+): void {
+  const { searchState, fleet, options } = context
   const targets = [...searchState.places]
   applyUnitPlacements(search, search.start)
 
-  const moves = steps.reduce((sum, step) => sum + step.moves, 0)
-  const maximumMoves = (options.maximumMoves ?? Number.POSITIVE_INFINITY) - moves
+  const plannedMoves = steps.reduce((sum, step) => sum + step.moves, 0)
+  const remainingMoves = (options.maximumMoves ?? Number.POSITIVE_INFINITY) - plannedMoves
   const initialScore = breakdownOf(searchState.parts()).score
-  const stageSteps = takeSteps(search, targets, fleet, maximumMoves)
+  const stageSteps = takeSteps(search, targets, fleet, remainingMoves)
 
   // Undo the trailing steps that cost more than they gain.
   const usefulCount = countUsefulSteps(search, stageSteps, initialScore)

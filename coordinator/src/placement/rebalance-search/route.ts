@@ -44,7 +44,9 @@ export function withReplicaChanges(
 
   const after = [...pools]
   for (const { changes } of groups) {
-    for (const { index, pool, volume } of changes) after[volume] = after[volume]!.with(index, pool)
+    for (const { index: replicaIndex, pool: newPool, volume } of changes) {
+      after[volume] = after[volume]!.with(replicaIndex, newPool)
+    }
   }
 
   return after
@@ -115,7 +117,9 @@ function* nextWaypoints(
 
   // Or move one more group of replicas, while the VM stays on its node.
   for (const [index, group] of groups.entries()) {
-    if (movedGroups & (1 << index)) continue
+    const groupBit = 1 << index
+    const hasMoved = (movedGroups & groupBit) !== 0
+    if (hasMoved) continue
 
     const pools = withReplicaChanges(place.pools, [group])
     const isAllowed = group.changes.every(({ volume }) =>
@@ -128,7 +132,7 @@ function* nextWaypoints(
 
       yield {
         place: { ...vmNodes, pools },
-        movedGroups: movedGroups | (1 << index),
+        movedGroups: movedGroups | groupBit,
         before: waypoint,
       }
     }

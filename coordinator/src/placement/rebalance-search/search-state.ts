@@ -78,14 +78,18 @@ export function createRebalanceState(
 
   // The loads that the touched nodes would have with the lifted unit added.
   const loadsAfter: LoadsAfterChange = {
-    used: (column, slot) =>
-      loads.used[column]![touched.nodes[slot]!]! +
-      (roles[slot]! & RUNS_VM ? unitResourceAmount(liftedUnit, column) : 0),
+    used(column, slot) {
+      const runsVm = (roles[slot]! & RUNS_VM) !== 0
+      const added = runsVm ? unitResourceAmount(liftedUnit, column) : 0
+      return loads.used[column]![touched.nodes[slot]!]! + added
+    },
     failoverReserve(column, slot) {
       const reserve = loads.reserves[column]
       const node = touched.nodes[slot]!
       if (!reserve) return 0
-      if (!(roles[slot]! & IS_FAILOVER_NODE)) return reserve.byNode[node]!
+
+      const isFailoverNode = (roles[slot]! & IS_FAILOVER_NODE) !== 0
+      if (!isFailoverNode) return reserve.byNode[node]!
       return reserve.reserveWith(node, probedDomain, unitResourceAmount(liftedUnit, column))
     },
     bytes: (slot) => loads.bytes[touched.nodes[slot]!]! + addedBytes[slot]!,
@@ -163,6 +167,8 @@ export function createRebalanceState(
     }
 
     scorer.apply(touched)
+
+    // Recompute the score from scratch regularly, so that rounding errors do not accumulate.
     if (++changeCount % REFRESH_AFTER === 0) scorer.refresh()
   }
 

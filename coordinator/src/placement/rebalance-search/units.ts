@@ -66,31 +66,20 @@ export function buildMoveUnits(
   fleet: Fleet,
   rules: MoveRules,
 ): { units: MoveUnit[]; places: UnitPlacement[] } {
-  const vmsByVolume = new Map<string, string[]>()
   const vms = namesOf(fleet.vms)
-  for (const name of vms) {
-    for (const volume of fleet.vms.get(name)!.volumes) {
-      if (fleet.volumes.has(volume)) {
-        vmsByVolume.set(volume, [...(vmsByVolume.get(volume) ?? []), name])
-      }
-    }
-  }
-
-  const standaloneVolumes = namesOf(fleet.volumes).filter(
-    (name) => vmsByVolume.get(name)?.length !== 1,
-  )
+  const vmsByVolume = groupVmsByVolume(fleet, vms)
+  const belongsToOneVm = (volume: string) => vmsByVolume.get(volume)?.length === 1
+  const standaloneVolumes = namesOf(fleet.volumes).filter((name) => !belongsToOneVm(name))
 
   // A row is an index into `units`: VMs come first, then the standalone volumes.
   const volumeRows = new Map(standaloneVolumes.map((name, index) => [name, vms.length + index]))
   const vmRows = new Map(vms.map((name, row) => [name, row]))
 
-  const volumesOf = (vm: string, { exclusive }: { readonly exclusive: boolean }) =>
-    fleet.vms
-      .get(vm)!
-      .volumes.filter(
-        (volume) =>
-          fleet.volumes.has(volume) && (vmsByVolume.get(volume)!.length === 1) === exclusive,
-      )
+  const volumesOf = (vm: string) =>
+    fleet.vms.get(vm)!.volumes.filter((volume) => fleet.volumes.has(volume))
+
+  const ownVolumesOf = (vm: string) => volumesOf(vm).filter(belongsToOneVm)
+  const sharedVolumesOf = (vm: string) => volumesOf(vm).filter((volume) => !belongsToOneVm(volume))
 
   const units: MoveUnit[] = [
     ...vms.map(
@@ -100,10 +89,8 @@ export function buildMoveUnits(
         locality: rules.locality(name),
         failoverMode: rules.failoverMode(name),
         dynamic: rules.dynamic(name),
-        volumes: volumesOf(name, { exclusive: true }).map((volume) =>
-          unitVolume(fleet, volume, rules),
-        ),
-        shared: volumesOf(name, { exclusive: false }).map((volume) => volumeRows.get(volume)!),
+        volumes: ownVolumesOf(name).map((volume) => unitVolume(fleet, volume, rules)),
+        shared: sharedVolumesOf(name).map((volume) => volumeRows.get(volume)!),
         users: [],
       }),
     ),
@@ -122,6 +109,20 @@ export function buildMoveUnits(
   ]
 
   return { units, places: units.map((unit) => placementOf(fleet, unit)) }
+}
+
+/** Maps the name of each existing volume that is in use to the names of the VMs that use it. */
+function groupVmsByVolume(fleet: Fleet, vms: readonly string[]): Map<string, string[]> {
+  const vmsByVolume = new Map<string, string[]>()
+  for (const vm of vms) {
+    for (const volume of fleet.vms.get(vm)!.volumes) {
+      if (fleet.volumes.has(volume)) {
+        vmsByVolume.set(volume, [...(vmsByVolume.get(volume) ?? []), vm])
+      }
+    }
+  }
+
+  return vmsByVolume
 }
 
 /** Collects the size and move constraints of a volume, as the rebalance search needs them. */

@@ -203,35 +203,47 @@ function* constrainingWorkloads(view: FleetView): Generator<PlacedAffinitySubjec
 
 /** Looks up a volume or VM, with the nodes that it occupies or is moving to. */
 export function findAffinitySubject(
-  { fleet, state }: FleetView,
+  view: FleetView,
   kind: AffinitySubject['kind'],
   name: string,
 ): PlacedAffinitySubject | undefined {
-  if (kind === 'Volume') {
-    const record = state.volumes.get(name)
-    if (!record) return undefined
+  return kind === 'Volume' ? findVolumeSubject(view, name) : findVmSubject(view, name)
+}
 
-    const nodesOf = (volume: string): number[] =>
-      (fleet.volumes.get(volume)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
+/** Looks up a volume for affinity checks, with the nodes that hold or will receive its replicas. */
+function findVolumeSubject(
+  { fleet, state }: FleetView,
+  name: string,
+): PlacedAffinitySubject | undefined {
+  const record = state.volumes.get(name)
+  if (!record) return undefined
 
-    const subject = { kind, ...identityOf(record.meta), rules: record.spec.rules ?? NO_RULES }
+  const nodesOf = (volume: string): number[] =>
+    (fleet.volumes.get(volume)?.pools ?? []).map((pool) => fleet.poolNode[pool]!)
 
-    // A successor is the temporary volume that will replace this volume after a storage migration
-    // or a reinstall.
-    const successor = successorOf(state, record)
-    if (successor === undefined) {
-      // Also count the nodes on which a running VM operation has reserved space for the volume.
-      const incomingNodes = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
-        .filter(({ volume }) => volume === name)
-        .map(({ node }) => fleet.nodeRow(node))
+  const rules = record.spec.rules ?? NO_RULES
+  const subject: AffinitySubject = { kind: 'Volume', ...identityOf(record.meta), rules }
 
-      return { ...subject, nodes: [...nodesOf(name), ...incomingNodes.filter((row) => row >= 0)] }
-    }
-
-    const destination = nodesOf(successor)
+  // During a storage migration or reinstall, also count the volume that will replace this volume.
+  const replacement = successorOf(state, record)
+  if (replacement !== undefined) {
+    const destination = nodesOf(replacement)
     return { ...subject, nodes: [...new Set([...nodesOf(name), ...destination])], destination }
   }
 
+  // Also count the nodes on which a running VM operation has reserved space for the volume.
+  const incomingNodes = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
+    .filter(({ volume }) => volume === name)
+    .map(({ node }) => fleet.nodeRow(node))
+
+  return { ...subject, nodes: [...nodesOf(name), ...incomingNodes.filter((row) => row >= 0)] }
+}
+
+/** Looks up a VM for affinity checks, with the indexes of its node and of any migration target. */
+function findVmSubject(
+  { fleet, state }: FleetView,
+  name: string,
+): PlacedAffinitySubject | undefined {
   const record = state.virtualMachines.get(name)
   if (!record) return undefined
 
@@ -240,7 +252,7 @@ export function findAffinitySubject(
     .map((node) => fleet.nodeRow(node))
     .filter((node) => node >= 0)
 
-  return { kind, ...identityOf(record.meta), rules: record.spec.rules, nodes }
+  return { kind: 'VirtualMachine', ...identityOf(record.meta), rules: record.spec.rules, nodes }
 }
 
 /** The workload on the nodes that it will occupy once its running move, if any, has finished. */
@@ -390,9 +402,10 @@ function sameDomainRule(
   targets: readonly PlacedAffinitySubject[],
   domains: Int32Array,
 ): GradedRule {
-  // The domain must contain every named target, but only one match of a selector or tenant.
-  const targetSets =
-    names.length > 0 && target !== 'Tenant' ? targets.map((workload) => [workload]) : [targets]
+  // Targets that are listed by name must all be in the node's domain, so each is a requirement of
+  // its own. Of the targets that a label selector or tenant matches, any one is enough.
+  const needsEveryTarget = names.length > 0 && target !== 'Tenant'
+  const targetSets = needsEveryTarget ? targets.map((workload) => [workload]) : [targets]
 
   const requirements = targetSets.map((workloads) => ({
     things: workloads,
@@ -403,17 +416,17 @@ function sameDomainRule(
     name: 'affinity',
     check(node) {
       const domain = domains[node]!
-      const missing = requirements.find(
+      const unmet = requirements.find(
         (requirement) => domain < 0 || !requirement.domains.has(domain),
       )
-      if (!missing) return null
+      if (!unmet) return null
 
-      const domainNames = missing.things.flatMap(({ nodes }) =>
+      const domainNames = unmet.things.flatMap(({ nodes }) =>
         nodes.map((row) => domainName(view, label, row)),
       )
 
       const locations = abbreviateNames([...new Set(domainNames)], 3)
-      const targetIds = abbreviateNames(missing.things.map(affinitySubjectId), 3)
+      const targetIds = abbreviateNames(unmet.things.map(affinitySubjectId), 3)
       return `affinity with ${targetIds}, which is on ${locations}`
     },
   }
@@ -489,29 +502,26 @@ function groupRule(
 ): GradedRule | undefined {
   const { failureDomain: label, maximumPerDomain, name, relation } = group
   const domains = view.domains(label, mergeUnlabelled)
-  const membersByDomain = new Map<number, number>()
-  for (const { nodes } of relation === 'Together' ? members.map(atDestination) : members) {
-    for (const domain of new Set(nodes.map((node) => domains[node]!))) {
-      membersByDomain.set(domain, (membersByDomain.get(domain) ?? 0) + 1)
-    }
-  }
 
+  // To stay together with a member that is moving, count that member only at its destination.
+  const locatedMembers = relation === 'Together' ? members.map(atDestination) : members
+  const membersByDomain = countWorkloadsByDomain(locatedMembers, domains)
   if (relation === 'Together' && membersByDomain.size === 0) return undefined
 
-  // By how many members the node's domain would exceed the limit once the new member is added. A
-  // negative domain means that the node lacks the domain label.
+  const lacksLabel = (node: number) => domains[node]! < 0
+  const membersInDomainOf = (node: number) => membersByDomain.get(domains[node]!) ?? 0
+
+  // Ranks the nodes if the rule is only preferred: how far the new member would exceed the limit.
   const surplus = (node: number) =>
-    domains[node]! < 0
-      ? Infinity
-      : (membersByDomain.get(domains[node]!) ?? 0) - maximumPerDomain + 1
+    lacksLabel(node) ? Infinity : membersInDomainOf(node) + 1 - maximumPerDomain
 
   return {
     name: 'group',
     ...(relation === 'Apart' && { surplus }),
     check(node) {
-      if (domains[node]! < 0) return `node has no label ${label}, which group "${name}" needs`
+      if (lacksLabel(node)) return `node has no label ${label}, which group "${name}" needs`
 
-      const memberCount = membersByDomain.get(domains[node]!) ?? 0
+      const memberCount = membersInDomainOf(node)
       const location = domainName(view, label, node)
       if (relation === 'Together') {
         return memberCount > 0 ? null : `affinity group "${name}" has no member on ${location}`
@@ -521,4 +531,19 @@ function groupRule(
       return `${location} has ${memberCount} of group "${name}", at most ${maximumPerDomain} allowed`
     },
   }
+}
+
+/** Counts the workloads in each failure domain. Several replicas in one domain count once. */
+function countWorkloadsByDomain(
+  workloads: readonly PlacedAffinitySubject[],
+  domainOfNode: Int32Array,
+): Map<number, number> {
+  const counts = new Map<number, number>()
+  for (const { nodes } of workloads) {
+    for (const domain of new Set(nodes.map((node) => domainOfNode[node]!))) {
+      counts.set(domain, (counts.get(domain) ?? 0) + 1)
+    }
+  }
+
+  return counts
 }

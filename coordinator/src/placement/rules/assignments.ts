@@ -33,7 +33,7 @@ export function assignmentsOn(
   const node = fleet.nodes[nodeRow]!.name
 
   // A VM's reservation on this node, whether the VM is already here or is moving here.
-  const reservedBy = (vmRecord: VmRecord): HostReservation | undefined => {
+  const reservationOnNode = (vmRecord: VmRecord): HostReservation | undefined => {
     const placement = vmRecord.status.node === node ? vmRecord.status : incomingCompute(vmRecord)
     return placement?.node === node ? placement.reserved : undefined
   }
@@ -42,23 +42,25 @@ export function assignmentsOn(
     .filter((name) => name !== vm)
     .map((name): VmRecord => state.virtualMachines.get(name)!)
 
-  const others = planned
+  const plannedReservations = planned
     .filter(({ nodes }) => nodes.includes(nodeRow))
     .map(({ reserved }) => reserved)
-    .concat(otherVms.map(reservedBy))
-    .filter((reserved) => reserved !== undefined)
+
+  const otherReservations = [...plannedReservations, ...otherVms.map(reservationOnNode)].filter(
+    (reserved) => reserved !== undefined,
+  )
 
   // A binding lists the CPUs and devices that a running guest holds until it restarts. They are
   // taken even if the VM's reservation no longer includes them.
   const bindings = otherVms.flatMap(({ binding }) => (binding?.node === node ? binding : []))
-  const cells = others.flatMap(({ numaNodes }) => numaNodes)
+  const numaReservations = otherReservations.flatMap(({ numaNodes }) => numaNodes)
   const record = state.virtualMachines.get(vm)
   return {
-    own: record && reservedBy(record),
-    others,
-    cpuIds: new Set([...cells, ...bindings].flatMap(({ cpuIds }) => cpuIds)),
+    own: record && reservationOnNode(record),
+    others: otherReservations,
+    cpuIds: new Set([...numaReservations, ...bindings].flatMap(({ cpuIds }) => cpuIds)),
     pciAddresses: new Set(
-      others.flatMap(addressesOf).concat(bindings.flatMap(({ devices }) => devices)),
+      otherReservations.flatMap(addressesOf).concat(bindings.flatMap(({ devices }) => devices)),
     ),
   }
 }
@@ -99,7 +101,10 @@ export function assignCpus(
   const { cells } = facts(node)
   const count = dedicatedCpus(compute)
   const fittingCell = cells.find(({ cpuIds }) => freeCpus(cpuIds, assigned).length >= count)
-  const candidates = (fittingCell ? [fittingCell, ...cells] : cells).flatMap(({ cpuIds }) => cpuIds)
+
+  // Offer the CPUs of a cell that fits the whole VM first, and the other cells' CPUs after them.
+  const cellsByPreference = fittingCell ? [fittingCell, ...cells] : cells
+  const candidates = cellsByPreference.flatMap(({ cpuIds }) => cpuIds)
   const chosen = freeCpus(candidates, assigned).slice(0, count)
   if (chosen.length < count) return []
 
@@ -152,18 +157,24 @@ export function iommuObstacle(
 ): string | null {
   const { devices, iommuGroups } = view.facts(node)
 
-  // Try the assignment. For each request that gets no address, look for a matching device that no
-  // other VM has, but whose IOMMU group is unusable.
-  const reasons = assignDevices(view, node, compute, assigned)
-    .filter(({ pciAddress }) => pciAddress === '')
-    .flatMap(({ demandIndex }) => devices.get(deviceColumn(compute.devices[demandIndex]!)) ?? [])
-    .filter((address) => !assigned.pciAddresses.has(address))
-    .flatMap((address) => {
-      const conflict = whyGroupUnusable(iommuGroups.get(address) ?? [], assigned.pciAddresses)
-      return conflict ? `device ${address} shares its IOMMU group with ${conflict}` : []
-    })
+  // Try the assignment. A request that cannot be met gets an empty address.
+  const unmetRequests = assignDevices(view, node, compute, assigned).filter(
+    ({ pciAddress }) => pciAddress === '',
+  )
 
-  return reasons[0] ?? null
+  // Look for a device that matches such a request and is free, but is in an unusable IOMMU group.
+  const { pciAddresses: otherVmAddresses } = assigned
+  for (const { demandIndex } of unmetRequests) {
+    const deviceType = deviceColumn(compute.devices[demandIndex]!)
+    for (const address of devices.get(deviceType) ?? []) {
+      if (otherVmAddresses.has(address)) continue
+
+      const conflict = whyGroupUnusable(iommuGroups.get(address) ?? [], otherVmAddresses)
+      if (conflict) return `device ${address} shares its IOMMU group with ${conflict}`
+    }
+  }
+
+  return null
 }
 
 /** The drivers that the kernel allows in the IOMMU group of a guest's device. */

@@ -109,24 +109,16 @@ export function compileVm(
     ),
   )
 
-  // Compute the mask of allowed nodes. The results of the static rules, which do not depend on
-  // other workloads, are cached, so `maskKey` must cover every input of those rules.
-  const replicated = volumes.some(({ replicas }) => replicas > 1)
+  // Compute the mask, which flags the nodes that pass all rules. The results of the static rules,
+  // which do not depend on other workloads, are cached.
+  const createsReplicatedVolume = volumes.some(({ replicas }) => replicas > 1)
   const staticRules = [
     ...rules.staticRules,
     ...missingResources.map(missingResourceRule),
-    ...(replicated ? [drbdAccessRule(view)] : []),
+    ...(createsReplicatedVolume ? [drbdAccessRule(view)] : []),
   ]
 
-  const maskKey = JSON.stringify([
-    compute,
-    ownRules,
-    networkMaskVersions(view.state, demand.networks),
-    replicated,
-    usesLibvirt(view.state, subject),
-    ...bandwidth.flatMap(({ bitsPerSecond, network }) => (bitsPerSecond > 0 ? network : [])),
-  ])
-
+  const maskKey = staticRulesCacheKey(view, subject, demand, createsReplicatedVolume)
   const mask = buildRuleMask(
     view.nodeMasks,
     maskKey,
@@ -143,13 +135,14 @@ export function compileVm(
   )
 
   const seed = seedFromUid(uid) % Math.max(1, fleet.nodeCount)
+  const amountsWithBandwidth =
+    bandwidth.length === 0
+      ? amounts
+      : [...amounts, ...linkAmounts(view.state, fleet, view.links, bandwidth)]
 
   const request: VmRequest = {
     name,
-    amounts:
-      bandwidth.length === 0
-        ? amounts
-        : [...amounts, ...linkAmounts(view.state, fleet, view.links, bandwidth)],
+    amounts: amountsWithBandwidth,
     nodes: mask.open,
     volumes: volumes.map((volume) => volume.request),
     attached: locality.attached,
@@ -176,6 +169,30 @@ export function compileVm(
     volumes,
     attached: demand.volumes,
   }
+}
+
+/**
+ * The key under which the results of a VM's static node filters are cached. It must cover every
+ * input of those filters, or a VM could get the results of a VM with other requirements.
+ */
+function staticRulesCacheKey(
+  { state }: FleetView,
+  subject: PlacementSubject,
+  { compute, networkReservations = [], networks, rules }: VirtualMachineDemand,
+  createsReplicatedVolume: boolean,
+): string {
+  const networksWithReservedBandwidth = networkReservations.flatMap(({ bitsPerSecond, network }) =>
+    bitsPerSecond > 0 ? network : [],
+  )
+
+  return JSON.stringify([
+    compute,
+    rules,
+    networkMaskVersions(state, networks),
+    createsReplicatedVolume,
+    usesLibvirt(state, subject),
+    ...networksWithReservedBandwidth,
+  ])
 }
 
 /** Requires a node with working DRBD, which a VM needs in order to access replicated volumes. */
@@ -264,8 +281,11 @@ export function failoverModeOf(
   if (demand.rules.pinned || !hasGuarantee) return 'None'
 
   // An unknown volume is assumed to be replicated.
-  const hasSingleReplica = (volume: string) =>
-    (view.fleet.volumes.get(volume)?.pools.length ?? 2) < 2
+  const hasSingleReplica = (volume: string) => {
+    const replicaPools = view.fleet.volumes.get(volume)?.pools
+    return replicaPools !== undefined && replicaPools.length < 2
+  }
+
   if (newVolumes.some(({ replicas }) => replicas < 2) || demand.volumes.some(hasSingleReplica)) {
     return 'None'
   }

@@ -70,14 +70,8 @@ export function compileVolume(
   const ownRules = demand.rules
   const { nodeCount, poolCount, poolNode } = view.fleet
 
-  const storageClass = classOf(view, demand)
-  const classKey = storageClass
-    ? `${storageClass.meta.uid}@${storageClass.meta.resourceVersion}`
-    : ''
-
-  // The mask of allowed pools is cached by this key. No cached rule depends on the size, so it is
-  // zeroed to let volumes of all sizes share an entry.
-  const maskKey = JSON.stringify([classKey, joinsExistingReplicas, { ...demand, sizeBytes: 0 }])
+  // The mask flags the pools that pass all rules.
+  const maskKey = staticRulesCacheKey(view, demand, joinsExistingReplicas)
   const mask = buildRuleMask(view.poolMasks, maskKey, staticRules, dynamicRules, poolCount)
   const preferences = weighPreferences(
     [...taintPreferences(view, ownRules.tolerations), ...affinity.preferences],
@@ -89,6 +83,8 @@ export function compileVolume(
     ...sameDrbdVersionRule(view, resolved.replicas),
   ]
 
+  const isUnreplicated = resolved.replicas === 1 && !joinsExistingReplicas
+
   return {
     subject: `volume/${name}`,
     policy,
@@ -97,7 +93,7 @@ export function compileVolume(
     contradictions: ruleContradictions(ownRules, resolved.replicaRules),
     warnings: [
       ...(mergeUnlabelled ? labelWarnings(view, resolved.replicaRules, mask.open, poolNode) : []),
-      ...(resolved.replicas === 1 && !joinsExistingReplicas && isEnforced(policy)
+      ...(isUnreplicated && isEnforced(policy)
         ? [`volume/${name} has 1 replica: no guarantee covers it`]
         : []),
     ],
@@ -117,10 +113,23 @@ export function compileVolume(
 }
 
 /**
+ * The key under which the results of a volume's static pool filters are cached. None of them
+ * depends on the size, so the size is zeroed to let volumes of all sizes share an entry.
+ */
+function staticRulesCacheKey(
+  view: FleetView,
+  demand: VolumeDemand,
+  joinsExistingReplicas: boolean,
+): string {
+  const classMeta = classOf(view, demand)?.meta
+  const classVersion = classMeta ? `${classMeta.uid}@${classMeta.resourceVersion}` : ''
+  return JSON.stringify([classVersion, joinsExistingReplicas, { ...demand, sizeBytes: 0 }])
+}
+
+/**
  * Builds a volume's pool filters without evaluating them. Static rules depend only on the pool and
- * its node; dynamic rules also depend on other workloads. Also returns the affinity rules
- * (`neighbours`), whether unlabelled nodes count as one failure domain (`shared`), and the demand
- * merged with its storage class (`wanted`). Raises the same errors as `compileVolume`.
+ * its node; dynamic rules also depend on other workloads. Also returns the intermediate results
+ * that `compileVolume` needs, and raises the same errors as that function.
  */
 export function volumeRules(
   view: FleetView,
@@ -131,6 +140,7 @@ export function volumeRules(
   const demand = restrictToTenantNodes(view.state, requested)
   const resolved = withClass(view, demand)
   const policy = view.policy(demand)
+  // With 'Warn', nodes that lack a failure domain label count as one domain, and are not rejected.
   const mergeUnlabelled = policy.missingLabelAction === 'Warn'
   const { rules, tenant } = demand
   const workload = { kind: 'Volume', name, tenant, labels, rules } as const
@@ -171,14 +181,18 @@ const NO_CLASS: StorageClassSpec = {
   replicas: 1,
 }
 
-/** Merges a demand with its storage class. Raises NOT_FOUND if the class does not exist. */
+/**
+ * Merges a volume's requirements with its storage class. The class supplies the replica count, pool
+ * and pool kinds where the volume leaves them unset (0 or empty). Failure domain rules from all
+ * sources apply together. Raises NOT_FOUND if the class does not exist.
+ */
 export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolumeDemand {
   const { failureDomain, failureDomainMode, poolKinds, poolSelector, replication, ...classSpec } =
     classOf(view, demand)?.spec ?? NO_CLASS
 
   const classRule = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
   const replicas = demand.replicas || classSpec.replicas
-  const guaranteed = guaranteeRules(view.policy(demand), replicas)
+  const rulesFromGuarantees = guaranteeRules(view.policy(demand), replicas)
   const encryptionByVolume = demand.encrypted ? 'volume' : undefined
 
   return {
@@ -192,7 +206,7 @@ export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolume
       classRule,
       ...demand.replicaRules,
       ...affinityGroupReplicaRules(demand),
-      ...guaranteed,
+      ...rulesFromGuarantees,
     ],
     ...(replication && { replication }),
     ...(replication?.tieBreakerMode === 'Never' && { tieBreakerMode: 'Never' as const }),

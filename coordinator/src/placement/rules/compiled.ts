@@ -89,8 +89,9 @@ export function preferencePart(
 ): ScorePart[] {
   if (!preferences || preferences.total === 0) return []
 
-  const { byNode, total } = preferences
-  return [{ name: 'preference', value: byNode[node]! / total, weight: weight * total }]
+  const { byNode: satisfiedWeights, total: totalWeight } = preferences
+  const satisfiedFraction = satisfiedWeights[node]! / totalWeight
+  return [{ name: 'preference', value: satisfiedFraction, weight: weight * totalWeight }]
 }
 
 /**

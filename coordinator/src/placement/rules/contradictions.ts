@@ -36,12 +36,17 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
   const required = affinities.filter(({ strength }) => strength === 'Required')
   return required.flatMap((a, index) =>
     required.slice(index + 1).flatMap((b) => {
-      if (a.relation === b.relation || a.target !== b.target) return []
-      if (a.failureDomain !== b.failureDomain || a.labelSelector !== b.labelSelector) return []
+      const areOpposite = a.relation !== b.relation
+      const haveSameScope =
+        a.target === b.target &&
+        a.failureDomain === b.failureDomain &&
+        a.labelSelector === b.labelSelector
+      if (!areOpposite || !haveSameScope) return []
 
-      // The targets overlap if the rules share a name, or if both select by label alone.
       const commonNames = a.names.filter((name) => b.names.includes(name))
-      if (commonNames.length === 0 && a.names.length + b.names.length > 0) return []
+      const bothSelectByLabelOnly = a.names.length === 0 && b.names.length === 0
+      const targetsOverlap = commonNames.length > 0 || bothSelectByLabelOnly
+      if (!targetsOverlap) return []
 
       const targets = commonNames.length > 0 ? commonNames.join(', ') : `"${a.labelSelector}"`
       const domain = a.failureDomain === '' ? 'node' : shortLabel(a.failureDomain)
@@ -55,12 +60,16 @@ function affinityContradictions({ affinities }: PlacementRules): string[] {
  */
 function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
   return rules.flatMap(({ failureDomain, mode }, index) => {
+    // A mere preference cannot contradict anything.
     if (mode === 'PreferDifferent') return []
 
-    const other = rules
-      .slice(index + 1)
-      .find((rule) => rule.failureDomain === failureDomain && rule.mode !== mode)
-    if (!other || other.mode === 'PreferDifferent') return []
+    const laterRules = rules.slice(index + 1)
+    const differingRule = laterRules.find(
+      (rule) => rule.failureDomain === failureDomain && rule.mode !== mode,
+    )
+
+    const isContradicted = differingRule !== undefined && differingRule.mode !== 'PreferDifferent'
+    if (!isContradicted) return []
     return [`its replicas must be on the same and on different ${shortLabel(failureDomain)}s`]
   })
 }
@@ -97,30 +106,11 @@ function domainContradictions(
 ): string[] {
   if (replicas < 2) return []
   return request.spread.flatMap(({ domains, maximumPerDomain, mode }) => {
-    const nodesByDomain = new Map<number, number>()
-    for (const node of nodesWithPools) {
-      if (domains[node]! >= 0) {
-        nodesByDomain.set(domains[node]!, (nodesByDomain.get(domains[node]!) ?? 0) + 1)
-      }
-    }
-
+    const domainSizes = countNodesPerDomain(nodesWithPools, domains)
     const label = labelOf(view, domains)
-    if (mode === 'Different') {
-      const maxReplicas = [...nodesByDomain.values()].reduce(
-        (sum, count) => sum + Math.min(count, maximumPerDomain),
-        0,
-      )
-      if (maxReplicas >= replicas) return []
+    if (mode === 'Different') return whyCannotSpread(replicas, maximumPerDomain, domainSizes, label)
 
-      const neededDomains = Math.ceil(replicas / maximumPerDomain)
-      return [
-        nodesByDomain.size < neededDomains
-          ? `${replicas} replicas need ${neededDomains} ${label}s, ${nodesByDomain.size} exist`
-          : `${replicas} replicas with at most ${maximumPerDomain} in one ${label} need more nodes: only ${maxReplicas} can be placed`,
-      ]
-    }
-
-    const largestDomainSize = Math.max(0, ...nodesByDomain.values())
+    const largestDomainSize = Math.max(0, ...domainSizes)
     if (mode !== 'Same' || largestDomainSize >= replicas) return []
     return [
       `${replicas} replicas in one ${label} need ${replicas} nodes there, the largest has ${largestDomainSize}`,
@@ -128,15 +118,52 @@ function domainContradictions(
   })
 }
 
+/** Counts the nodes in each failure domain. Skips nodes without a domain (-1). */
+function countNodesPerDomain(nodes: ReadonlySet<number>, domainOfNode: Int32Array): number[] {
+  const counts = new Map<number, number>()
+  for (const node of nodes) {
+    const domain = domainOfNode[node]!
+    if (domain >= 0) counts.set(domain, (counts.get(domain) ?? 0) + 1)
+  }
+
+  return [...counts.values()]
+}
+
+/**
+ * Returns a message such as "3 replicas need 3 racks, 2 exist" if the replicas cannot be spread
+ * over the failure domains. `domainSizes` has the number of nodes in each domain.
+ */
+function whyCannotSpread(
+  replicas: number,
+  maximumPerDomain: number,
+  domainSizes: readonly number[],
+  label: string,
+): string[] {
+  const maxReplicas = domainSizes.reduce((sum, size) => sum + Math.min(size, maximumPerDomain), 0)
+  if (maxReplicas >= replicas) return []
+
+  const neededDomains = Math.ceil(replicas / maximumPerDomain)
+  if (domainSizes.length < neededDomains) {
+    return [`${replicas} replicas need ${neededDomains} ${label}s, ${domainSizes.length} exist`]
+  }
+
+  return [
+    `${replicas} replicas with at most ${maximumPerDomain} in one ${label} need more nodes: only ${maxReplicas} can be placed`,
+  ]
+}
+
 /**
  * Finds the name of a kind of failure domain for messages, such as "rack", from the array of each
  * node's domain. The view caches these arrays, so they can be compared by identity.
  */
 function labelOf(view: FleetView, domains: Int32Array): string {
-  if (domains === view.modules()) return 'version of DRBD'
+  // The rule that replicas need compatible DRBD versions treats each version as a domain.
+  const drbdVersionOfNode = view.modules()
+  if (domains === drbdVersionOfNode) return 'version of DRBD'
 
   const labels = new Set(view.fleet.nodes.flatMap(({ labels }) => Object.keys(labels)))
   for (const label of labels) {
+    // A label has two arrays: with (true) and without (false) a common domain for unlabelled nodes.
     if (view.domains(label, true) === domains || view.domains(label, false) === domains) {
       return shortLabel(label)
     }
@@ -160,6 +187,8 @@ function sizeContradictions(
   const [largest] = comparedRows.toSorted((a, b) => capacityOf(b) - capacityOf(a))
   if (largest === undefined || sizeBytes <= capacityOf(largest)) return []
 
+  // For example: "3 TiB is more than the largest pool can provision, n1/ssd with 2 TiB; all pools
+  // together have 6 TiB, but a replica must fit in one pool".
   const { node, name } = fleet.pools[largest]!
   const largestPool = `${fleet.nodes[node]!.name}/${name} with ${formatSize(capacityOf(largest))}`
   const coversAllPools = comparedRows.length === allRows.length

@@ -118,11 +118,12 @@ export function missingFeatures(
   required: readonly string[],
   { flags, labels }: NodeCpuInfo,
 ): readonly string[] | undefined {
-  const unlabelled = required.filter(
+  // A feature is present if KubeVirt has labelled the node with it, or the CPU has the flag.
+  const unconfirmed = required.filter(
     (flag) => labels[`cpu-feature.node.kubevirt.io/${flag}`] !== 'true',
   )
-  if (unlabelled.length > 0 && !flags) return undefined
+  if (unconfirmed.length > 0 && !flags) return undefined
 
   // libvirt writes sse4.2 where the kernel writes sse4_2.
-  return unlabelled.filter((flag) => !flags?.has(flag) && !flags?.has(flag.replace(/[.-]/g, '_')))
+  return unconfirmed.filter((flag) => !flags?.has(flag) && !flags?.has(flag.replace(/[.-]/g, '_')))
 }

@@ -20,28 +20,45 @@ export function usesLibvirt(state: StateView, { kubernetes, name }: PlacementSub
  */
 export function whyNoHypervisor(view: FleetView, node: number, isLibvirt: boolean): string | null {
   const { meta, status } = view.nodes[node] ?? {}
-  const { capabilities = [], hypervisor } = status ?? {}
+  const hypervisor = status?.hypervisor
   const mayEmulate = meta?.labels[EMULATION_LABEL] === 'true'
-  if (isLibvirt && isTalos(status?.os) && !status?.simulated && !hypervisor?.accelerator) {
+  const needsLibvirtOnTalos = isLibvirt && isTalos(status?.os) && !status?.simulated
+  if (needsLibvirtOnTalos && !hypervisor?.accelerator) {
     return 'Talos has no libvirt; install KubeVirt to run VMs there'
   }
 
-  // Use the agent's hypervisor report if there is one. No accelerator means that no guest can run.
-  if (isLibvirt && hypervisor) {
-    const { accelerator, problem } = hypervisor
-    if (accelerator === '') return problem
-    if (accelerator === 'kvm' || mayEmulate) return null
-    return `${problem}, or allow slow emulation with the label ${EMULATION_LABEL}=true`
+  // The agent's hypervisor report describes only libvirt, and may be missing.
+  if (!isLibvirt || !hypervisor) {
+    return whyCapabilitiesInsufficient(view, node, { isLibvirt, mayEmulate })
   }
 
-  // Otherwise rely on capabilities. Older agents always report "machine-move", but report "machine"
-  // only while libvirt responds. So the first without the second means that libvirt is down.
+  const { accelerator, problem } = hypervisor
+  const canRunGuests = accelerator !== ''
+  if (!canRunGuests) return problem
+  if (accelerator === 'kvm' || mayEmulate) return null
+  return `${problem}, or allow slow emulation with the label ${EMULATION_LABEL}=true`
+}
+
+/**
+ * Explains why a node cannot run a VM, judging by its capability flags; null if it can. `isLibvirt`
+ * is false for a KubeVirt VM. `mayEmulate` is true if the node's label allows running without KVM.
+ */
+function whyCapabilitiesInsufficient(
+  view: FleetView,
+  node: number,
+  { isLibvirt, mayEmulate }: { readonly isLibvirt: boolean; readonly mayEmulate: boolean },
+): string | null {
+  const { capabilities = [] } = view.nodes[node]?.status ?? {}
+
+  // Older agents always report "machine-move", but report "machine" only while libvirt responds.
   const hasLibvirt = capabilities.includes('machine')
-  if (isLibvirt && !hasLibvirt && capabilities.includes('machine-move')) {
+  const isLibvirtDown = !hasLibvirt && capabilities.includes('machine-move')
+  if (isLibvirt && isLibvirtDown) {
     return 'libvirt does not respond; install libvirt-daemon-system and qemu-system-x86'
   }
 
-  if (view.facts(node).kvm || (mayEmulate && (hasLibvirt || !isLibvirt))) return null
+  const hasEmulator = hasLibvirt || !isLibvirt
+  if (view.facts(node).kvm || (mayEmulate && hasEmulator)) return null
   if (!hasLibvirt) return 'node cannot run VMs (no KVM)'
   return `node has no KVM, and emulates guests only with the label ${EMULATION_LABEL}=true`
 }

@@ -25,12 +25,13 @@ export function whyMtuTooLarge(
   const isOverlay = spec.kind === 'Geneve'
   const bridge = isOverlay ? undefined : bridgeTo(spec, node.meta.labels)
   const link = isOverlay ? tunnelLink(node, links) : links.find(({ name }) => name === bridge)
-  const underlay = tunnelAddressOf(node).split(':').length > 2 ? 'ipv6' : 'ipv4'
-  const neededBytes = spec.mtuBytes + (isOverlay ? GENEVE_OVERHEAD_BYTES[underlay] : 0)
+  const isIpv6Underlay = tunnelAddressOf(node).split(':').length > 2
+  const geneveBytes = GENEVE_OVERHEAD_BYTES[isIpv6Underlay ? 'ipv6' : 'ipv4']
+  const neededBytes = spec.mtuBytes + (isOverlay ? geneveBytes : 0)
   if (link?.mtu === undefined) return undefined
 
   if (isOverlay && isEncrypted) {
-    const maxBytes = mtuInsideWireguard(link.mtu) - GENEVE_OVERHEAD_BYTES[underlay]
+    const maxBytes = mtuInsideWireguard(link.mtu) - geneveBytes
     if (spec.mtuBytes > maxBytes) {
       return `MTU ${spec.mtuBytes} exceeds the ${maxBytes} that ${link.name} carries with encryption`
     }

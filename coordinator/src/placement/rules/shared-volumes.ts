@@ -31,17 +31,17 @@ export function sharedVolumeCheck(
   volume: string,
 ): ((node: string) => string | undefined) | undefined {
   const otherVms = vmsSharing(state, vm, volume)
-  const [first] = otherVms
-  if (!first) return undefined
+  const [firstOtherVm] = otherVms
+  if (!firstOtherVm) return undefined
 
   const migrating = otherVms.find(({ status }) => status.targetNode !== '')
   if (migrating) return () => `volume "${volume}" is shared with a VM that is migrating`
 
   // If the VMs are on several nodes already, the node that has the volume attached wins.
-  const nodes = [...otherVms, state.virtualMachines.get(vm)].map((record) => record?.status.node)
+  const vmNodes = [...otherVms, state.virtualMachines.get(vm)].map((record) => record?.status.node)
   const { attachments } = state.volumes.get(volume)!.status
-  const requiredNode =
-    attachments?.find(({ node }) => nodes.includes(node))?.node ?? first.status.node
+  const attachedNode = attachments?.find(({ node }) => vmNodes.includes(node))?.node
+  const requiredNode = attachedNode ?? firstOtherVm.status.node
 
   const reason = `VMs that share volume "${volume}" must all run on ${requiredNode}; remove the disk or use a clone of the volume`
   return (node) => (node === requiredNode ? undefined : reason)

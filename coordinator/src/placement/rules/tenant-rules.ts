@@ -26,7 +26,8 @@ export function restrictToTenantNodes<T extends TenantDemand>(state: StateView, 
   // Do not append the restriction again if an earlier call already has. The leading commas make the
   // comparison match whole terms, so that a selector ending in "!gpu" is not taken for "gpu".
   const restriction = selectors.join(',')
-  if (restriction === '' || `,${rules.nodeSelector}`.endsWith(`,${restriction}`)) return demand
+  const isAlreadyApplied = `,${rules.nodeSelector}`.endsWith(`,${restriction}`)
+  if (restriction === '' || isAlreadyApplied) return demand
 
   const nodeSelector = [rules.nodeSelector, restriction].filter(Boolean).join(',')
   return { ...demand, rules: { ...rules, nodeSelector } }
@@ -107,34 +108,37 @@ export function volumeIsolation(
       name: 'tenant-isolation',
       check(row) {
         const { meta, spec } = pools[row]!.pool
-        const isInPool = ({ node, pool }: Pick<Replica, 'node' | 'pool'>): boolean =>
-          node === spec.node && pool === meta.name
-
-        // Volumes that are not in the pool yet, but for which a VM operation has reserved space.
-        const incoming = spaceReservedBy(state, state.nodeIndex.vmsExpectedOn(spec.node))
-          .filter(isInPool)
-          .map(({ volume }) => volume)
-
-        const foreignVolumes = [...state.nodeIndex.volumesOn(spec.node), ...incoming].filter(
-          (volume) => {
-            const record = state.volumes.get(volume)
-            // Cached images do not count: they only serve the volumes that are created from them.
-            if (!record || isImageCopy(volume)) return false
-
-            // A temporary copy belongs to the tenant of the volume that it was made for.
-            const owner = ownerVolumeOf(state, record).meta
-            return (
-              owner.name !== name &&
-              (record.status.replicas.some(isInPool) || incoming.includes(volume)) &&
-              isolationKey(state, owner.tenant ?? '', 'Volume') !== ownKey
-            )
-          },
-        )
+        const foreignVolumes = volumesUsingPool(state, spec.node, meta.name).filter((volume) => {
+          // A temporary copy belongs to the tenant of the volume that it was made for.
+          const owner = ownerVolumeOf(state, volume).meta
+          return owner.name !== name && isolationKey(state, owner.tenant ?? '', 'Volume') !== ownKey
+        })
 
         return isolationViolation(foreignVolumes.length, 'pool', 'volume')
       },
     },
   ]
+}
+
+/**
+ * The volumes that have a replica in a pool, or for which a VM operation has reserved space there.
+ * Cached images are left out: they only serve the volumes that are created from them.
+ */
+function volumesUsingPool(state: StateView, nodeName: string, poolName: string) {
+  const isInPool = ({ node, pool }: Pick<Replica, 'node' | 'pool'>): boolean =>
+    node === nodeName && pool === poolName
+
+  const incoming = spaceReservedBy(state, state.nodeIndex.vmsExpectedOn(nodeName))
+    .filter(isInPool)
+    .map(({ volume }) => volume)
+
+  return [...state.nodeIndex.volumesOn(nodeName), ...incoming].flatMap((name) => {
+    const volume = state.volumes.get(name)
+    if (!volume || isImageCopy(name)) return []
+
+    const usesPool = volume.status.replicas.some(isInPool) || incoming.includes(name)
+    return usesPool ? [volume] : []
+  })
 }
 
 /**

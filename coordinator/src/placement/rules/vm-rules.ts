@@ -178,14 +178,14 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
     return { name: 'volume-reach', check: () => reason }
   }
 
-  const replicated = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
+  const usesDrbd = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
 
   // A DRBD version without quorum (8.4) does not support diskless clients either.
   const legacyDrbdProfile = replicas
     .map(({ node }) => replicationProfileOf(state.nodes.get(node)))
     .find((profile) => profile?.quorum === false)
 
-  const liveReplicas = replicas.filter(({ phase }) => replicated || phase !== 'Deleting')
+  const liveReplicas = replicas.filter(({ phase }) => usesDrbd || phase !== 'Deleting')
   const diskfulNodes = new Set(
     liveReplicas.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])),
   )
@@ -193,34 +193,44 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
   // A node whose replica is in a failed pool cannot access the volume at all: it cannot open the
   // replica, and it cannot be a diskless client while it has a replica.
   const inFailedPools = replicas.filter(
-    ({ node, pool }) =>
-      replicated && state.pools.get(poolId(node, pool))?.status.phase === 'Failed',
+    ({ node, pool }) => usesDrbd && state.pools.get(poolId(node, pool))?.status.phase === 'Failed',
   )
 
   return {
     name: 'volume-reach',
     check(node) {
-      if (inFailedPools.some((replica) => replica.node === fleet.nodes[node]!.name)) {
+      const nodeName = fleet.nodes[node]!.name
+      if (inFailedPools.some((replica) => replica.node === nodeName)) {
         return `the pool with its replica of volume "${name}" has failed`
       }
 
-      if (diskfulNodes.has(fleet.nodes[node]!.name)) return null
-      if (!replicated) return `volume "${name}" is only on ${[...diskfulNodes].join(', ')}`
-
-      // The node has no local data, so it would have to attach as a diskless client.
-      const profile = replicationProfileOf(nodes[node])
-      if (!profile) return `node cannot reach volume "${name}" (no DRBD)`
-
-      if (!legacyDrbdProfile && !needsLocalReplica(nodes[node])) {
-        return replicationAddressProblem(nodes[node]) ?? null
-      }
-
-      const { moduleVersion } = legacyDrbdProfile ?? profile
-
-      return (
-        `volume "${name}" is only on ${[...diskfulNodes].join(', ')}, and DRBD ${moduleVersion} does ` +
-        'not support diskless clients'
-      )
+      if (diskfulNodes.has(nodeName)) return null
+      if (!usesDrbd) return `volume "${name}" is only on ${[...diskfulNodes].join(', ')}`
+      return whyCannotAttachDiskless(nodes[node], name, diskfulNodes, legacyDrbdProfile)
     },
   }
+}
+
+/**
+ * Explains why a node cannot attach a volume as a diskless DRBD client; null if it can.
+ * `legacyPeerDrbd` is set if one of the volume's nodes runs DRBD 8.4, which has no such clients.
+ */
+function whyCannotAttachDiskless(
+  node: FleetView['nodes'][number],
+  volume: string,
+  diskfulNodes: ReadonlySet<string>,
+  legacyPeerDrbd: ReturnType<typeof replicationProfileOf>,
+): string | null {
+  const ownDrbd = replicationProfileOf(node)
+  if (!ownDrbd) return `node cannot reach volume "${volume}" (no DRBD)`
+
+  const supportsDiskless = !legacyPeerDrbd && !needsLocalReplica(node)
+  if (supportsDiskless) return replicationAddressProblem(node) ?? null
+
+  const { moduleVersion } = legacyPeerDrbd ?? ownDrbd
+
+  return (
+    `volume "${volume}" is only on ${[...diskfulNodes].join(', ')}, and DRBD ${moduleVersion} does ` +
+    'not support diskless clients'
+  )
 }

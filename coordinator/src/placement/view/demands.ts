@@ -39,14 +39,13 @@ function restrictToNodes(rules: PlacementRules, nodes: readonly string[]): Place
   if (rules.nodes.length === 0) return { ...rules, nodes }
 
   const commonNodes = nodes.filter((node) => rules.nodes.includes(node))
-  // If the lists have no node in common, no node may be allowed. But an empty `nodes` list means
-  // "any node", so express this by requiring and excluding the same nodes.
-  const excluded = commonNodes.length > 0 ? [] : nodes
-  return {
-    ...rules,
-    nodes: commonNodes.length > 0 ? commonNodes : nodes,
-    excludedNodes: [...rules.excludedNodes, ...excluded],
+  if (commonNodes.length > 0) {
+    return { ...rules, nodes: commonNodes, excludedNodes: [...rules.excludedNodes] }
   }
+
+  // No node is in both lists, so none may be allowed. But an empty `nodes` list means "any node",
+  // so express this by requiring and excluding the same nodes.
+  return { ...rules, nodes, excludedNodes: [...rules.excludedNodes, ...nodes] }
 }
 
 /** The bandwidth that the interfaces reserve on their networks; empty for nearly all VMs. */

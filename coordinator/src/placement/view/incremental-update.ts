@@ -174,6 +174,7 @@ function updateVolume(viewData: ViewData, name: string): void {
 
   const rules = volume?.spec.rules
 
+  // Track whether the volume's group or anti-affinity rules restrict where other workloads may go.
   if (rules && constrainsOthers(rules)) constrainingWorkloads.add(`volume/${name}`)
   else if (constrainingWorkloads.size > 0) constrainingWorkloads.delete(`volume/${name}`)
 
@@ -243,6 +244,7 @@ function updateVm(viewData: ViewData, name: string): void {
   const { bound: constrainingWorkloads, fleet, state } = viewData
   const vm = state.virtualMachines.get(name)
   const rules = vm?.spec.rules
+  // Track whether the VM's group or anti-affinity rules restrict where other workloads may go.
   if (rules && constrainsOthers(rules)) constrainingWorkloads.add(`vm/${name}`)
   else if (constrainingWorkloads.size > 0) constrainingWorkloads.delete(`vm/${name}`)
 
@@ -264,13 +266,15 @@ function placedVm(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined 
   const { meta, spec, status } = vm
   const node = fleet.nodeRow(status.node)
   if (node < 0) return undefined
+
+  const isMigrating = status.targetNode !== ''
   return {
     name: meta.name,
     node,
     failoverNode: fleet.nodeRow(status.standbyNode),
     amounts: reservedAmounts(viewData, vm, status.reserved),
     volumes: status.disks.map(({ volume }) => volume),
-    pinned: spec.rules.pinned || status.targetNode !== '' || status.phase === 'Deleting',
+    pinned: spec.rules.pinned || isMigrating || status.phase === 'Deleting',
   }
 }
 

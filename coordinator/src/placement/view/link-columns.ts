@@ -143,9 +143,12 @@ interface CountedLinks {
 }
 
 /**
- * Defines the bandwidth resources (columns) that the scheduler counts. There is a column for each
- * set of egress paths (bridges or tunnels) that share a physical link on some node. Returns the
- * lookup tables, and `withLinks`, which adds these columns to a node's capacity.
+ * Defines the bandwidth resources (columns) that the scheduler counts. VM traffic leaves a node
+ * through an egress path: a bridge or the tunnel device. Paths that share a physical link share a
+ * column. For example, if br0 and the tunnels both use eth0, reservations on either are charged to
+ * one column, whose capacity is the speed of eth0.
+ *
+ * Returns the lookup tables, and `withLinks`, which adds these columns to a node's capacity.
  */
 export function buildLinkColumns(
   state: StateView,

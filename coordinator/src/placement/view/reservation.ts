@@ -13,12 +13,16 @@ const FIXED_OVERHEAD_BYTES = (25 + 100 + 25 + 40 + 50 + 8) * MIB
 export function overheadBytes(compute: ComputeDemand): number {
   const { architecture, confidentialMode, cpuPolicy, devices, headless, memoryBytes } = compute
   const usesSev = confidentialMode !== undefined && confidentialMode !== 'TDX'
+  const pageTableBytes = Math.ceil(memoryBytes / 512)
+  const videoMemoryBytes = headless ? 0 : 32 * MIB
+  const passthroughBytes = devices.length > 0 ? 1024 * MIB : 0
+
   return (
-    Math.ceil(memoryBytes / 512) +
+    pageTableBytes +
     FIXED_OVERHEAD_BYTES +
     compute.vcpus * 8 * MIB +
-    (headless ? 0 : 32 * MIB) +
-    (devices.length > 0 ? 1024 * MIB : 0) +
+    videoMemoryBytes +
+    passthroughBytes +
     (cpuPolicy === 'Dedicated' ? 100 * MIB : 0) +
     (usesSev ? 256 * MIB : 0) +
     (compute.tpm ? 53 * MIB : 0) +

@@ -57,33 +57,40 @@ export function readStructure(state: StateView, reusable?: ReusableStructure): V
     before && !reusable.changed.has(name) ? before.fleet.nodeRow(name) : -1,
   )
 
-  /** The cached value for an unchanged node. */
-  const reuse = <T>(byRow: readonly T[] | undefined, row: number) =>
-    rowsBefore[row]! < 0 ? undefined : byRow?.[rowsBefore[row]!]
+  /** A node's entry in a list of the earlier structure; undefined for a new or changed node. */
+  const earlierValue = <T>(earlierList: readonly T[] | undefined, row: number) => {
+    const earlierRow = rowsBefore[row]!
+    return earlierRow < 0 ? undefined : earlierList?.[earlierRow]
+  }
 
   const facts = nodeNames.map(
-    (name, row) => reuse(before?.facts, row) ?? readNodeFacts(state, name),
+    (name, row) => earlierValue(before?.facts, row) ?? readNodeFacts(state, name),
   )
 
   const capacities = nodeNames.map(
-    (name, row) => reuse(before?.capacities, row) ?? vmCapacity(state.nodes.get(name), facts[row]!),
+    (name, row) =>
+      earlierValue(before?.capacities, row) ?? vmCapacity(state.nodes.get(name), facts[row]!),
   )
 
+  // Add network bandwidth to each node's capacity. An egress path is a bridge or tunnel device
+  // through which VM traffic leaves the node.
   const mapped = mappedEgressPaths(state)
   const egressPaths = nodeNames.map(
-    (name, row) => reuse(before?.links.nodes, row) ?? readNodeEgressPaths(state, name, mapped),
+    (name, row) =>
+      earlierValue(before?.links.nodes, row) ?? readNodeEgressPaths(state, name, mapped),
   )
 
   const { links, withLinks } = buildLinkColumns(state, egressPaths, mapped)
   const nodes = nodeNames.map(
     (name, row): NodeInput =>
-      reuse(before?.fleet.nodes, row) ?? {
+      earlierValue(before?.fleet.nodes, row) ?? {
         name,
         labels: state.nodes.get(name)?.meta.labels ?? {},
         ...withLinks(row, capacities[row] ?? {}),
       },
   )
 
+  // Failover capacity is reserved, for every resource, only if a policy enforces a guarantee.
   const extraColumns = extraResourceNames(nodes)
   const failoverDomain = failoverDomainOf(state, nodes)
   const fleet = createFleet({
@@ -145,12 +152,18 @@ function nominalBytes({ overcommitPercent, thin, totalBytes }: PoolCandidate): n
 function failoverDomainOf(state: StateView, nodes: readonly NodeInput[]): FailoverDomain {
   const labels = enforcedForVms(state)
 
-  // The coarsest label has the fewest domains. The empty label means single nodes, and sorts last.
-  const domainCount = (label: string) =>
-    label === '' ? nodes.length + 1 : new Set(nodes.map((node) => node.labels[label])).size
+  // The coarsest label has the fewest domains: for example, 2 zones are coarser than 8 racks. The
+  // empty label makes each node its own domain, and must sort after every real label.
+  const perNodeLabel = ''
+
+  const domainCount = (label: string) => {
+    if (label === perNodeLabel) return nodes.length + 1
+    return new Set(nodes.map((node) => node.labels[label])).size
+  }
 
   labels.sort((a, b) => domainCount(a) - domainCount(b) || compare(a, b))
-  return { label: labels[0] ?? '', enforced: labels.length > 0 }
+  const [coarsestLabel = perNodeLabel] = labels
+  return { label: coarsestLabel, enforced: labels.length > 0 }
 }
 
 function compare(a: string, b: string): number {
@@ -172,18 +185,22 @@ export function keepsStructure(structure: ViewStructure, { kind, id }: Change): 
     case 'node': {
       const row = fleet.nodeRow(id)
       const node = state.nodes.get(id)
-      if (row < 0 || !node || !sameData(fleet.nodes[row]!.labels, node.meta.labels)) return false
+      const isAddedOrRemoved = row < 0 || !node
+      if (isAddedOrRemoved) return false
+      if (!sameData(fleet.nodes[row]!.labels, node.meta.labels)) return false
       return keepsColumns(structure, row)
     }
     case 'inventory': {
       const row = fleet.nodeRow(nodeOfSection(id))
-      if (row < 0) return true
+      const isUnknownNode = row < 0
+      if (isUnknownNode) return true
 
       if (id.endsWith('/nics') && !keepsLinks(structure, row)) return false
       return keepsColumns(structure, row)
     }
     case 'pool': {
       const row = poolRows.get(id)
+      // The index holds the same object for as long as the pool exists.
       return row !== undefined && state.nodeIndex.candidate(id) === pools[row]
     }
     case 'network':
@@ -221,44 +238,66 @@ function keepsColumns(structure: ViewStructure, row: number): boolean {
  * no size changed. The cost is linear in rows, and independent of the number of VMs and volumes.
  */
 export function resizeFleet(structure: ViewStructure, changes: readonly Change[]): Fleet {
-  const { capacities, fleet, poolRows } = structure
+  const { fleet } = structure
+  const pools = resizePools(structure, changes)
+  const nodes = resizeNodes(structure, changes)
+  if (!nodes && !pools) return fleet
 
-  // Each list is copied on its first change, and stays undefined if nothing in it changes.
-  let resizedNodes: NodeInput[] | undefined
+  return fleet.describedAs({ nodes: nodes ?? fleet.nodes, pools: pools ?? fleet.pools })
+}
+
+/** A copy of the fleet's pool list with the current sizes; undefined if no size changed. */
+function resizePools(
+  { fleet, poolRows, pools }: ViewStructure,
+  changes: readonly Change[],
+): PoolInput[] | undefined {
   let resizedPools: PoolInput[] | undefined
   for (const { id, kind } of changes) {
-    if (kind === 'pool') {
-      const row = poolRows.get(id)!
-      const capacityBytes = nominalBytes(structure.pools[row]!)
-      if (capacityBytes === fleet.pools[row]!.capacityBytes) continue
+    if (kind !== 'pool') continue
 
-      resizedPools ??= [...fleet.pools]
-      resizedPools[row] = { ...resizedPools[row]!, capacityBytes }
-    }
+    const row = poolRows.get(id)!
+    const capacityBytes = nominalBytes(pools[row]!)
+    if (capacityBytes === fleet.pools[row]!.capacityBytes) continue
 
+    resizedPools ??= [...fleet.pools]
+    resizedPools[row] = { ...resizedPools[row]!, capacityBytes }
+  }
+
+  return resizedPools
+}
+
+/**
+ * Stores the new capacity (memory, CPU and so on) of each changed node in the scheduler's model.
+ * Returns a copy of the fleet's node list with these capacities; undefined if no capacity changed.
+ */
+function resizeNodes(
+  structure: ViewStructure,
+  changes: readonly Change[],
+): NodeInput[] | undefined {
+  const { capacities, fleet } = structure
+  let resizedNodes: NodeInput[] | undefined
+  for (const { id, kind } of changes) {
     if (kind !== 'node' && kind !== 'inventory') continue
 
-    const row = fleet.nodeRow(kind === 'node' ? id : nodeOfSection(id))
-    const current = row < 0 ? undefined : currentCapacity(structure, row)
-    if (!current || sameData(capacities[row] ?? {}, current)) continue
+    const nodeName = kind === 'node' ? id : nodeOfSection(id)
+    const row = fleet.nodeRow(nodeName)
+    const isUnknownNode = row < 0
+    if (isUnknownNode) continue
 
-    capacities[row] = current
+    const newCapacity = currentCapacity(structure, row)
+    if (!newCapacity || sameData(capacities[row] ?? {}, newCapacity)) continue
+
+    capacities[row] = newCapacity
     resizedNodes ??= [...fleet.nodes]
-    resizedNodes[row] = {
-      ...resizedNodes[row]!,
-      capacity: { ...resizedNodes[row]!.capacity, ...current },
-    }
+    const node: NodeInput = resizedNodes[row]!
+    resizedNodes[row] = { ...node, capacity: { ...node.capacity, ...newCapacity } }
 
-    for (const [column, amount] of Object.entries(current)) {
-      fleet.setCapacity(row, fleet.columnRow(column), amount)
+    for (const [resource, amount] of Object.entries(newCapacity)) {
+      fleet.setCapacity(row, fleet.columnRow(resource), amount)
     }
   }
 
-  if (!resizedNodes && !resizedPools) return fleet
-  return fleet.describedAs({
-    nodes: resizedNodes ?? fleet.nodes,
-    pools: resizedPools ?? fleet.pools,
-  })
+  return resizedNodes
 }
 
 /**

@@ -120,15 +120,18 @@ function bondUplink(
   const speeds = members.map((member) => speedOf(links.get(member)))
   const upSpeeds = speeds.filter((speed) => speed !== 0)
   const reportedSpeeds = upSpeeds.filter((speed) => speed !== undefined)
-  if (reportedSpeeds.length < upSpeeds.length) return [{ name, bitsPerSecond: undefined }]
+  const isAnySpeedUnknown = reportedSpeeds.length < upSpeeds.length
+  if (isAnySpeedUnknown) return [{ name, bitsPerSecond: undefined }]
 
   if (balances) {
     return [{ name, bitsPerSecond: reportedSpeeds.reduce((sum, speed) => sum + speed, 0) }]
   }
 
-  const activeSpeed = activeMember === undefined ? 0 : speedOf(links.get(activeMember))
-  const slowestSpeed = reportedSpeeds.length > 0 ? Math.min(...reportedSpeeds) : 0
-  return [{ name, bitsPerSecond: activeSpeed || slowestSpeed }]
+  const activeSpeed = activeMember === undefined ? undefined : speedOf(links.get(activeMember))
+  if (activeSpeed) return [{ name, bitsPerSecond: activeSpeed }]
+
+  const areAllDown = reportedSpeeds.length === 0
+  return [{ name, bitsPerSecond: areAllDown ? 0 : Math.min(...reportedSpeeds) }]
 }
 
 /** A link's speed in bits per second; 0 if the link is down, undefined if it is not reported. */

@@ -72,6 +72,9 @@ interface UpdatableView extends FleetView {
 /** The lag, in changes, at which a view is updated: long before the journal drops entries. */
 const MAX_LAG = 1_024
 
+/** The domain number of a node that lacks the failure domain label. */
+const UNLABELLED_DOMAIN = -1
+
 const views = new WeakMap<StateView, UpdatableView>()
 
 /**
@@ -148,11 +151,9 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
 
   // Caches, filled on first use.
   const policies = new Map<string, EffectivePolicy>()
-  const choosers = new Map<string, Chooser>()
-  let lastChooser: { readonly weights: object; readonly chooser: Chooser } | undefined
   const sharedDomains = new Map<string, Int32Array>()
-  let modules: Int32Array | undefined
-  let areModulesCurrent = false
+  let drbdVersions: Int32Array | undefined
+  let areDrbdVersionsCurrent = false
 
   const view: UpdatableView = {
     kept: viewData,
@@ -174,29 +175,23 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
     },
     domains(label, mergeUnlabelled) {
       const labelledDomains = fleet.domainsOf(label)
-      if (!mergeUnlabelled || !labelledDomains.includes(-1)) return labelledDomains
+      const hasNodesToMerge = mergeUnlabelled && labelledDomains.includes(UNLABELLED_DOMAIN)
+      if (!hasNodesToMerge) return labelledDomains
 
       const merged = sharedDomains.get(label) ?? withSharedDomain(labelledDomains)
       sharedDomains.set(label, merged)
       return merged
     },
     modules() {
-      if (!areModulesCurrent) modules = drbdModulesOf(nodes, modules)
+      if (!areDrbdVersionsCurrent) drbdVersions = drbdModulesOf(nodes, drbdVersions)
 
-      areModulesCurrent = true
+      areDrbdVersionsCurrent = true
 
       // DRBD versions matter only if the cluster mixes those without quorum (0) and with it (1).
-      return modules?.includes(0) && modules.includes(1) ? modules : undefined
+      const isMixed = drbdVersions?.includes(0) && drbdVersions.includes(1)
+      return isMixed ? drbdVersions : undefined
     },
-    chooser(weights) {
-      if (lastChooser?.weights === weights) return lastChooser.chooser
-
-      const key = JSON.stringify(weights)
-      const chooser = choosers.get(key) ?? createChooser(fleet, weights)
-      choosers.set(key, chooser)
-      lastChooser = { weights, chooser }
-      return chooser
-    },
+    chooser: createChooserCache(fleet),
     nodeMasks: createMaskCache(fleet.nodeCount, nodeChanges),
     poolMasks: createMaskCache(fleet.poolCount, poolChanges),
     behind: () => state.journal.position - position,
@@ -219,7 +214,7 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       // Otherwise update in place. Only a changed node or pool size needs a new view object.
       position = journal.position
       for (const change of changes) applyRecordChange(viewData, change)
-      if (changes.some(({ kind }) => kind === 'node')) areModulesCurrent = false
+      if (changes.some(({ kind }) => kind === 'node')) areDrbdVersionsCurrent = false
 
       const next = resizeFleet(viewData, changes)
       return next === fleet ? view : viewOf({ ...viewData, fleet: next })
@@ -227,6 +222,23 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
   }
 
   return view
+}
+
+/** Returns a function that creates a placement chooser once for each set of scoring weights. */
+function createChooserCache(fleet: Fleet): FleetView['chooser'] {
+  const choosers = new Map<string, Chooser>()
+  let lastUsed: { readonly weights: object; readonly chooser: Chooser } | undefined
+
+  return (weights) => {
+    // Skip the serialization if the caller passes the same object as last time.
+    if (lastUsed?.weights === weights) return lastUsed.chooser
+
+    const key = JSON.stringify(weights)
+    const chooser = choosers.get(key) ?? createChooser(fleet, weights)
+    choosers.set(key, chooser)
+    lastUsed = { weights, chooser }
+    return chooser
+  }
 }
 
 /**

@@ -29,9 +29,11 @@ export function simulateNodeDrain(
   markNodeCordoned(simulation, node)
 
   const chooser = createChooser(fleet)
-  const remainingVms = fleet.vms
-    .byName((vm) => vm.node === node)
-    .filter((vm) => vm.pinned || !tryMigrate(simulation, chooser, vm, effects))
+  const remainingVms: PlacedVm[] = []
+  for (const vm of fleet.vms.byName((placed) => placed.node === node)) {
+    const hasMigrated = !vm.pinned && tryMigrate(simulation, chooser, vm, effects)
+    if (!hasMigrated) remainingVms.push(vm)
+  }
 
   const remainingVolumes = moveReplicas(simulation, node, effects)
   reassignFailoverNodes(simulation)
@@ -54,26 +56,14 @@ function tryMigrate(
   const withoutFailover = { ...vm, failoverNode: -1 }
   fleet.putVm(withoutFailover)
 
-  // Volumes that must move with the VM are requested as if they were new. Only the other volumes
-  // count as `attached`, which draws the VM toward their existing replicas.
   const vmRules = rules.vm(vm.name)
   const localVolumes = volumesMovingWithVm(simulation, vm)
-  const request: VmRequest = {
-    ...vmPlacementRequest(simulation, withoutFailover, vmRules.nodes),
-    volumes: localVolumes.map((volume) => singleReplicaRequest(simulation, volume)),
-    attached: vmPlacementRequest(
-      simulation,
-      withoutVolumes(withoutFailover, localVolumes),
-      vmRules.nodes,
-    ).attached,
-  }
+  const request = migrationRequest(simulation, withoutFailover, localVolumes, vmRules.nodes)
 
   // Try with a failover node first, then without. If both fail, restore the VM's reservation.
-  const choice =
-    chooser.choose({
-      ...request,
-      failoverMode: vmRules.failoverMode === 'Replica' ? 'Any' : vmRules.failoverMode,
-    }) ?? chooser.choose(request)
+  // In a drain, any node may be the failover node, even if it has no replica of the VM's volumes.
+  const failoverMode = vmRules.failoverMode === 'Replica' ? 'Any' : vmRules.failoverMode
+  const choice = chooser.choose({ ...request, failoverMode }) ?? chooser.choose(request)
   if (!choice) {
     fleet.putVm(vm)
     return false
@@ -107,6 +97,24 @@ function tryMigrate(
   })
 
   return true
+}
+
+/** A scheduler request for a VM's new node, and for new pools for the volumes that move with it. */
+function migrationRequest(
+  simulation: WhatIfSimulation,
+  vm: PlacedVm,
+  movingVolumes: ReturnType<typeof volumesMovingWithVm>,
+  allowedNodes: Uint8Array | undefined,
+): VmRequest {
+  const request = vmPlacementRequest(simulation, vm, allowedNodes)
+
+  // The moving volumes are requested as if they were new.
+  const volumes = movingVolumes.map((volume) => singleReplicaRequest(simulation, volume))
+
+  // `attached` draws the VM toward existing replicas, so it must cover only the volumes that stay.
+  const vmWithStayingVolumes = withoutVolumes(vm, movingVolumes)
+  const { attached } = vmPlacementRequest(simulation, vmWithStayingVolumes, allowedNodes)
+  return { ...request, volumes, attached }
 }
 
 /**
@@ -147,30 +155,17 @@ function moveReplicas(
   node: number,
   effects: StepEffects,
 ): PlacedVolume[] {
-  const { down, fleet, rules } = simulation
+  const { fleet } = simulation
   const finder = createPoolFinder(fleet)
   const remaining: PlacedVolume[] = []
   let missingBytes = 0
   const isOnNode = (pool: number) => fleet.poolNode[pool] === node
   for (const volume of fleet.volumes.byName(({ pools }) => pools.some(isOnNode))) {
     const index = volume.pools.findIndex(isOnNode)
-    const votes = rules.votes(volume.name)
     const sourcePool = volume.pools[index]!
-    const otherReplicaNodes = volume.pools
-      .filter((pool) => pool !== sourcePool)
-      .map((pool) => fleet.poolNode[pool]!)
-
-    const readable = nodesWithData(fleet, volume, votes, down).length > 0
-    const canMove = !volume.pinned && readable
-    const targetPool = canMove
-      ? finder.find(
-          volume,
-          rules.replicaConstraints(volume.name),
-          otherReplicaNodes,
-          votes.tiebreakers,
-        )
-      : -1
-    if (targetPool < 0) {
+    const targetPool = findTargetPool(simulation, finder, volume, sourcePool)
+    const mustStay = targetPool < 0
+    if (mustStay) {
       remaining.push(volume)
       if (!volume.pinned) missingBytes += volume.sizeBytes
       continue
@@ -193,6 +188,25 @@ function moveReplicas(
   }
 
   return remaining
+}
+
+/** The index of the pool to which a volume's replica in `sourcePool` can move; -1 if it cannot. */
+function findTargetPool(
+  { down, fleet, rules }: WhatIfSimulation,
+  finder: ReturnType<typeof createPoolFinder>,
+  volume: PlacedVolume,
+  sourcePool: number,
+): number {
+  const votes = rules.votes(volume.name)
+  const hasReadableCopy = nodesWithData(fleet, volume, votes, down).length > 0
+  if (volume.pinned || !hasReadableCopy) return -1
+
+  const otherReplicaNodes = volume.pools
+    .filter((pool) => pool !== sourcePool)
+    .map((pool) => fleet.poolNode[pool]!)
+
+  const constraints = rules.replicaConstraints(volume.name)
+  return finder.find(volume, constraints, otherReplicaNodes, votes.tiebreakers)
 }
 
 /** Records the move of a replica between two pools in `effects`, and returns the move's number. */

@@ -179,13 +179,12 @@ function createLossTolerantFleet(view: FleetView, lossLabel: string): LossFleet 
  * of `label` (a single node if empty): VMs need a failover node, and volumes must keep quorum.
  */
 function countWithLoss(
-  { fleet, unprotected }: LossFleet,
+  { fleet, unprotected: vmsWithoutFailoverNode }: LossFleet,
   request: VmRequest,
   label: string,
   options: CapacityOptions,
 ): CapacityCount {
-  // Without a value, `domainName` gives "no rack", from which only "rack" is needed.
-  const domainKind = label === '' ? 'node' : domainName(label, '').replace(/^no /, '')
+  const domainKind = domainKindOf(label)
   if (request.volumes.some(({ replicas }) => replicas === 1)) {
     return zeroCapacity(`a volume with one replica is lost with its ${domainKind}`)
   }
@@ -208,9 +207,19 @@ function countWithLoss(
   }
 
   const unprotectedRemark =
-    unprotected > 0 ? `; ${plural(unprotected, 'VM')} there could not fail over today` : ''
+    vmsWithoutFailoverNode > 0
+      ? `; ${plural(vmsWithoutFailoverNode, 'VM')} there could not fail over today`
+      : ''
 
   return countIn(fleet, lossTolerantRequest, options, unprotectedRemark)
+}
+
+/** The word for a label's failure domains in messages, such as "rack" or "node". */
+function domainKindOf(label: string): string {
+  if (label === PER_NODE_LABEL) return 'node'
+
+  // For an empty label value, `domainName` gives "no rack".
+  return domainName(label, '').replace(/^no /, '')
 }
 
 function zeroCapacity(summary: string): CapacityCount {
@@ -231,6 +240,7 @@ function countIn(
 /**
  * Builds a capacity result with its summary text. `count` instances were found to fit, no more than
  * `bound` can fit, and `bindingResource` is the resource that runs out first (empty if none).
+ * Example summary: "12 fit, proven upper bound 14; memory runs out first".
  */
 function toCount(
   count: number,
@@ -290,16 +300,12 @@ function capacityByDomain(
   options: CapacityOptions,
 ): DomainCapacity[] {
   const domains = fleet.domainsOf(label)
-  const allowedNodesIn = (domain: string) =>
-    Uint8Array.from(fleet.nodes, ({ labels, name }, node) => {
-      const nodeDomain = label === '' ? name : (labels[label] ?? '')
-      return nodeDomain === domain ? (request.nodes?.[node] ?? 1) : 0
-    })
 
+  // The domains share the search time (`effort`) equally.
   const effortPerDomain = (options.effort ?? 1) / Math.max(1, new Set(domains).size)
   const capacities = countByDomain(fleet, request, label, options).map(
     ({ count, domain, upperBound }): DomainCapacity => {
-      const domainRequest = { ...request, nodes: allowedNodesIn(domain) }
+      const domainRequest = restrictToDomain(fleet, request, label, domain)
       const limitingResource = bindingResourceName(
         bindingResources(fleet, domainRequest, upperBound, effortPerDomain),
       )
@@ -312,9 +318,28 @@ function capacityByDomain(
   if (domains.includes(-1)) {
     capacities.push({
       domain: '',
-      capacity: countIn(fleet, { ...request, nodes: allowedNodesIn('') }, options),
+      capacity: countIn(fleet, restrictToDomain(fleet, request, label, ''), options),
     })
   }
 
   return capacities.sort((a, b) => compareNatural(a.domain, b.domain))
+}
+
+/**
+ * Limits a request to the nodes whose `label` has the value `domain`. An empty `domain` selects the
+ * nodes without the label. `request.nodes` has 1 for each allowed node; undefined allows all.
+ */
+function restrictToDomain(
+  fleet: Fleet,
+  request: VmRequest,
+  label: string,
+  domain: string,
+): VmRequest {
+  const nodes = Uint8Array.from(fleet.nodes, ({ labels, name }, node) => {
+    const nodeDomain = label === PER_NODE_LABEL ? name : (labels[label] ?? '')
+    if (nodeDomain !== domain) return 0
+    return request.nodes?.[node] ?? 1
+  })
+
+  return { ...request, nodes }
 }

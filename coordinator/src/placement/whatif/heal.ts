@@ -176,32 +176,64 @@ function planRestarts(
   restartable: readonly DisplacedVm[],
 ): RestartPlan {
   const { down, fleet } = simulation
-  const columns = countedColumns(fleet)
-  const places: Restart[] = []
+  const { restarts, spareCapacity, unplaced } = planPreferredRestarts(simulation, restartable)
+  if (unplaced.length === 0) return { places: restarts, left: unplaced, shortages: [] }
+
+  // Some VMs are left over. Pack all VMs again from scratch, and use that result if more fit.
+  const noLocation = ''
+  const { freeCapacity, packing } = findFailoverCapacity(fleet, restartable, down)
+  const repackingFitsMore = packing.unplaced.length < unplaced.length
+  if (!repackingFitsMore) {
+    const shortages = computeShortages(fleet, spareCapacity, unplaced, noLocation)
+    return { places: restarts, left: unplaced, shortages }
+  }
+
+  const repackedRestarts = restartable.flatMap(({ vm }): Restart[] => {
+    const node = packing.nodes.get(vm.name)
+    return node === undefined ? [] : [{ vm, node, why: USES_OTHER_RESERVATIONS }]
+  })
+
+  const shortages = freeCapacity
+    ? computeShortages(fleet, freeCapacity, packing.unplaced, noLocation)
+    : []
+
+  return { places: repackedRestarts, left: packing.unplaced, shortages }
+}
+
+/**
+ * Finds a node for each VM of a failed node, trying three choices in turn. Returns the restarts,
+ * the VMs that fit nowhere, and the capacity that remains. The fleet is unchanged on return.
+ */
+function planPreferredRestarts(simulation: WhatIfSimulation, restartable: readonly DisplacedVm[]) {
+  const { down, fleet } = simulation
+  const resources = countedColumns(fleet)
+  const plannedRestarts: Restart[] = []
 
   // Places a VM tentatively, so that later choices see the capacity that it takes.
   const assign = ({ vm }: DisplacedVm, node: number, why: string) => {
-    places.push({ vm, node, why })
+    plannedRestarts.push({ vm, node, why })
     fleet.putVm({ ...vm, node, failoverNode: -1 })
   }
 
   // First choice: the VM's own failover node.
-  const leftAfterFirstChoice = restartable.filter((displaced) => {
-    const fits = fitsOnFailoverNode(simulation, displaced, columns)
+  const leftAfterFirstChoice: DisplacedVm[] = []
+  for (const displaced of restartable) {
+    const fits = fitsOnFailoverNode(simulation, displaced, resources)
     if (fits) assign(displaced, displaced.vm.failoverNode, 'its reserved failover node')
-    return !fits
-  })
+    else leftAfterFirstChoice.push(displaced)
+  }
 
   // Second choice: the best node that leaves other VMs' failover reservations intact.
   const chooser = createChooser(fleet)
-  const leftAfterSecondChoice = leftAfterFirstChoice.filter((displaced) => {
+  const leftAfterSecondChoice: DisplacedVm[] = []
+  for (const displaced of leftAfterFirstChoice) {
     const node = chooseNode(simulation, chooser, displaced)
     if (node >= 0) assign(displaced, node, 'which has the most free capacity')
-    return node < 0
-  })
+    else leftAfterSecondChoice.push(displaced)
+  }
 
   // Third choice: use those reservations, because running now matters more than a later failure.
-  const spareCapacity = capacityAfterLoss(fleet, down, columns)
+  const spareCapacity = capacityAfterLoss(fleet, down, resources)
   const { nodes, unplaced } = repackVms(spareCapacity, leftAfterSecondChoice)
   for (const displaced of leftAfterSecondChoice) {
     const node = nodes.get(displaced.vm.name)
@@ -209,29 +241,8 @@ function planRestarts(
   }
 
   // Undo the tentative placements.
-  for (const { vm } of places) fleet.putVm(vm)
-  if (unplaced.length === 0) return { places, left: unplaced, shortages: [] }
-
-  // Some VMs are left over. Pack all VMs again from scratch, and use that result if more fit.
-  const repacked = findFailoverCapacity(fleet, restartable, down)
-  if (repacked.packing.unplaced.length >= unplaced.length) {
-    return {
-      places,
-      left: unplaced,
-      shortages: computeShortages(fleet, spareCapacity, unplaced, ''),
-    }
-  }
-
-  const repackedRestarts = restartable.flatMap(({ vm }): Restart[] => {
-    const node = repacked.packing.nodes.get(vm.name)
-    return node === undefined ? [] : [{ vm, node, why: USES_OTHER_RESERVATIONS }]
-  })
-
-  const shortages = repacked.freeCapacity
-    ? computeShortages(fleet, repacked.freeCapacity, repacked.packing.unplaced, '')
-    : []
-
-  return { places: repackedRestarts, left: repacked.packing.unplaced, shortages }
+  for (const { vm } of plannedRestarts) fleet.putVm(vm)
+  return { restarts: plannedRestarts, spareCapacity, unplaced }
 }
 
 const USES_OTHER_RESERVATIONS = 'using capacity reserved for other VMs'
@@ -290,9 +301,11 @@ function chooseNode(
 export function vmPlacementRequest(
   { down, fleet, rules }: WhatIfSimulation,
   { amounts, name, volumes }: PlacedVm,
-  nodes: Uint8Array | undefined,
+  allowedNodes: Uint8Array | undefined,
 ): VmRequest {
   const { locality } = rules.vm(name)
+
+  // For each of the VM's volumes, the surviving nodes that have its data.
   const attached = volumes.flatMap((volume) => {
     const placed = fleet.volumes.get(volume)
     return placed ? [nodesWithData(fleet, placed, rules.votes(volume), down)] : []
@@ -301,7 +314,7 @@ export function vmPlacementRequest(
   return {
     name,
     amounts,
-    nodes,
+    nodes: allowedNodes,
     volumes: [],
     attached,
     locality,

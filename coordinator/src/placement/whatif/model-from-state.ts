@@ -121,45 +121,25 @@ function vmRules(
   cached: CompileCache,
   lacksDisklessClients: boolean,
 ): VmRules {
-  const { fleet, state } = view
+  const { fleet } = view
   const { meta, spec, status } = record
   const { labels, name, uid } = meta
-  const hasSingleReplica = (volume: string) => (fleet.volumes.get(volume)?.pools.length ?? 2) < 2
+
+  const hasSingleReplica = (volume: string) => {
+    const replicaPools = fleet.volumes.get(volume)?.pools
+    return replicaPools !== undefined && replicaPools.length < 2
+  }
+
   const volumes = status.disks.map(({ volume }) => volume)
   const usesSingleReplica = volumes.some(hasSingleReplica)
 
   // Single-replica volumes are left out of the node mask, because a drain can move them with the
   // VM. The required `locality` below keeps the VM with them instead.
   const multiReplicaVolumes = volumes.filter((volume) => !hasSingleReplica(volume))
-  const allUseDrbd = multiReplicaVolumes.every((volume) =>
-    state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
-  )
-
-  const hasAssignments = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
-
-  // The mask cannot be shared if it depends on this VM's own replicas, CPUs or devices. Nor can it
-  // if any workload has a group or anti-affinity rule (`view.bound`), which might select this VM.
   const needsOwnMask =
-    lacksDisklessClients ||
-    view.bound.size > 0 ||
-    hasAssignments ||
-    !allUseDrbd ||
-    sharesVolume(state, name)
+    lacksDisklessClients || hasIndividualConstraints(view, record, multiReplicaVolumes)
 
-  const networks = spec.interfaces.map(({ network, reservedBitsPerSecond: rate = 0 }) => [
-    network,
-    rate > 0,
-  ])
-
-  const engine = engineOf(state, record)
-  const maskKeyParts = [
-    engine,
-    spec.compute,
-    spec.rules,
-    networks,
-    meta.tenant,
-    multiReplicaVolumes.length > 0,
-  ]
+  const maskKeyParts = nodeRequirementsOf(view.state, record, multiReplicaVolumes)
 
   const compile = () =>
     compileVm(
@@ -189,6 +169,40 @@ function vmRules(
     failoverMode: usesSingleReplica ? 'None' : failoverMode,
     priority: spec.priority,
   }
+}
+
+/** Whether a VM's allowed nodes may differ from those of another VM with the same spec. */
+function hasIndividualConstraints(
+  { bound: workloadsConstrainingOthers, state }: FleetView,
+  { meta, spec }: VirtualMachine,
+  volumes: readonly string[],
+): boolean {
+  // Without DRBD, a volume ties the VM to the node that has the data.
+  const allUseDrbd = volumes.every((volume) =>
+    state.volumes.get(volume)?.status.replicas.some(({ drbdMinor }) => drbdMinor !== undefined),
+  )
+
+  const hasAssignedHardware = spec.compute.numaPolicy !== 'Any' || spec.compute.devices.length > 0
+
+  // Any workload's group or anti-affinity rule might select this particular VM.
+  const mayBeSelected = workloadsConstrainingOthers.size > 0
+  return mayBeSelected || hasAssignedHardware || !allUseDrbd || sharesVolume(state, meta.name)
+}
+
+/** The settings of a VM that decide which nodes it may use, as the parts of a cache key. */
+function nodeRequirementsOf(
+  state: StateView,
+  vm: VirtualMachine,
+  replicatedVolumes: readonly string[],
+): readonly unknown[] {
+  const { meta, spec } = vm
+  const networks = spec.interfaces.map(({ network, reservedBitsPerSecond = 0 }) => {
+    const reservesBandwidth = reservedBitsPerSecond > 0
+    return [network, reservesBandwidth]
+  })
+
+  const needsDrbd = replicatedVolumes.length > 0
+  return [engineOf(state, vm), spec.compute, spec.rules, networks, meta.tenant, needsDrbd]
 }
 
 const NO_ROWS: readonly number[] = []

@@ -73,12 +73,13 @@ function isOpen(pool: StoragePool, node: Node | undefined): boolean {
   return node?.status.phase === 'Online' && node.spec.schedulable
 }
 
-/** The placement candidate for a new, empty pool. */
+/** The scheduler's entry for a hypothetical pool. The pool is empty, so its usage is 0. */
 function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate {
   const node = nodes?.get(pool.spec.node)
   return {
     pool,
     node,
+    // The hash only breaks ties between equally good pools.
     hash: 0,
     open: isOpen(pool, node),
     thin: isThin(pool.spec.kind),
@@ -93,6 +94,7 @@ function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate 
   }
 }
 
+/** A table with `records` added to, or replacing, those of `base`. `base` is unchanged. */
 function overlayTable<T>(
   base: ReadonlyTable<T>,
   records: ReadonlyMap<string, T> = new Map(),

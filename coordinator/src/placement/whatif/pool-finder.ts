@@ -36,13 +36,13 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
   const { poolCapacity, poolCount, poolNode, poolProvisioned } = fleet
   // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
-  const lossDomainRule: DomainRule = {
+  const oneVoterPerDomain: DomainRule = {
     domains: fleet.lossDomains,
     mode: 'PreferDifferent',
     maximumPerDomain: 1,
   }
 
-  const orders = new Map<Uint8Array | undefined, PoolOrder>()
+  const rankingsByMask = new Map<Uint8Array | undefined, PoolOrder>()
   const fullness = (mask: Uint8Array | undefined, pool: number) =>
     poolCapacity[pool]! > 0 && maskAllows(mask, pool)
       ? poolProvisioned[pool]! / poolCapacity[pool]!
@@ -52,15 +52,15 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
    * The cached ranking of the pools that `mask` allows, least full first. `tooLargeBytes` is the
    * smallest size that is known to fit in none of them.
    */
-  function orderOf(mask: Uint8Array | undefined): PoolOrder {
-    const cached = orders.get(mask)
+  function poolsByFullness(mask: Uint8Array | undefined): PoolOrder {
+    const cached = rankingsByMask.get(mask)
     if (cached) return cached
 
     const ranking = createRanking(poolCount)
     ranking.fill((pool) => fullness(mask, pool))
 
     const order = { ranking, tooLargeBytes: Infinity }
-    orders.set(mask, order)
+    rankingsByMask.set(mask, order)
     return order
   }
 
@@ -74,7 +74,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       const voters =
         reservesFailover || tiebreakers.length > 0 ? [...replicaNodes, ...tiebreakers] : []
 
-      const order = orderOf(mask)
+      const order = poolsByFullness(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
 
       const tieBreakSeed = 0
@@ -84,15 +84,21 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       let hasSpace = false
       for (let rank = 0; ; rank++) {
         const pool = order.ranking.at(rank)
-        if (pool < 0) break
+        const isEndOfRanking = pool < 0
+        if (isEndOfRanking) break
         if (poolProvisioned[pool]! + sizeBytes > poolCapacity[pool]!) continue
 
         hasSpace = true
 
         const node = poolNode[pool]!
         const fit = replicaNodes.includes(node) ? 'No' : domainFit(spread, replicaNodes, node)
-        if (fit === 'Well' && domainFit([lossDomainRule], voters, node) === 'Well') return pool
-        if (fit !== 'No' && fallbackPool < 0) fallbackPool = pool
+        const breaksRequiredRule = fit === 'No'
+        if (breaksRequiredRule) continue
+
+        const meetsAllPreferences =
+          fit === 'Well' && domainFit([oneVoterPerDomain], voters, node) === 'Well'
+        if (meetsAllPreferences) return pool
+        if (fallbackPool < 0) fallbackPool = pool
       }
 
       // Remember that this size fits nowhere, so that later calls can skip the scan.
@@ -100,7 +106,7 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       return fallbackPool
     },
     changed(pool) {
-      for (const [mask, { ranking }] of orders) ranking.set(pool, fullness(mask, pool))
+      for (const [mask, { ranking }] of rankingsByMask) ranking.set(pool, fullness(mask, pool))
     },
   }
 }

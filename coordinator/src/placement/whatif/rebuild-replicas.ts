@@ -21,55 +21,67 @@ export function rebuildReplicas(
   unusable: ReadonlyMap<string, unknown>,
   effects: StepEffects,
 ): void {
-  const { down, fleet, rules, volumesBefore } = simulation
-  const finder = createPoolFinder(fleet)
+  const finder = createPoolFinder(simulation.fleet)
   let missingBytes = 0
   for (const volume of volumes) {
     if (unusable.has(volume.name)) continue
 
-    const constraints = rules.replicaConstraints(volume.name)
-    const { tiebreakers } = rules.votes(volume.name)
-    const pools = [...volume.pools]
-    const replicaNodes = pools
-      .map((pool) => fleet.poolNode[pool]!)
-      .filter((node) => down[node] !== 1)
-
-    const rebuiltPools: string[] = []
-    let missingCount = 0
-    for (const [index, pool] of volume.pools.entries()) {
-      const oldNode = fleet.poolNode[pool]!
-      if (down[oldNode] !== 1) continue
-
-      const targetPool = finder.find(volume, constraints, replicaNodes, tiebreakers)
-      if (targetPool < 0) {
-        missingCount++
-        missingBytes += volume.sizeBytes
-        continue
-      }
-
-      pools[index] = targetPool
-      replicaNodes.push(fleet.poolNode[targetPool]!)
-
-      const cause = `the replica on ${fleet.nodes[oldNode]!.name} is lost`
-      rebuiltPools.push(recordNewReplica(fleet, volume, targetPool, cause, effects))
-    }
-
-    if (rebuiltPools.length > 0) {
-      rememberOriginalPlacement(volumesBefore, volume)
-      fleet.putVolume({ ...volume, pools })
-      for (const pool of [...pools, ...volume.pools]) finder.changed(pool)
-    }
-
-    if (rebuiltPools.length + missingCount > 0) {
-      effects.impacts.push(
-        redundancyImpact(volume, replicaNodes.length, rebuiltPools, missingCount),
-      )
-    }
+    const unplacedReplicas = rebuildVolume(simulation, finder, volume, effects)
+    missingBytes += unplacedReplicas * volume.sizeBytes
   }
 
   if (missingBytes > 0) {
     addShortages(effects, [{ resource: 'storage_bytes', where: '', missing: missingBytes }])
   }
+}
+
+/**
+ * Replaces a volume's replicas on failed nodes, and records the moves and the loss of redundancy in
+ * `effects`. Returns the number of lost replicas for which no pool was found.
+ */
+function rebuildVolume(
+  { down, fleet, rules, volumesBefore }: WhatIfSimulation,
+  finder: ReturnType<typeof createPoolFinder>,
+  volume: PlacedVolume,
+  effects: StepEffects,
+): number {
+  const isUp = (node: number) => down[node] !== 1
+  const constraints = rules.replicaConstraints(volume.name)
+  const { tiebreakers } = rules.votes(volume.name)
+  const pools = [...volume.pools]
+  const replicaNodes = pools.map((pool) => fleet.poolNode[pool]!).filter(isUp)
+
+  const rebuiltPools: string[] = []
+  let missingCount = 0
+  for (const [index, pool] of volume.pools.entries()) {
+    const oldNode = fleet.poolNode[pool]!
+    if (isUp(oldNode)) continue
+
+    const targetPool = finder.find(volume, constraints, replicaNodes, tiebreakers)
+    if (targetPool < 0) {
+      missingCount++
+      continue
+    }
+
+    pools[index] = targetPool
+    replicaNodes.push(fleet.poolNode[targetPool]!)
+
+    const cause = `the replica on ${fleet.nodes[oldNode]!.name} is lost`
+    rebuiltPools.push(recordNewReplica(fleet, volume, targetPool, cause, effects))
+  }
+
+  if (rebuiltPools.length > 0) {
+    rememberOriginalPlacement(volumesBefore, volume)
+    fleet.putVolume({ ...volume, pools })
+    for (const pool of [...pools, ...volume.pools]) finder.changed(pool)
+  }
+
+  const lostCount = rebuiltPools.length + missingCount
+  if (lostCount > 0) {
+    effects.impacts.push(redundancyImpact(volume, replicaNodes.length, rebuiltPools, missingCount))
+  }
+
+  return missingCount
 }
 
 /** Records in `effects` that a replica is rebuilt in a pool, and returns "<node>/<pool>". */

@@ -29,8 +29,8 @@ import { simulateStep } from './steps.ts'
  */
 export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[]): WhatIfResult[] {
   const simulation = createWhatIfSimulation(model)
-  // The checks that failed before the current step. For the first step, that requires checking the
-  // unmodified model, which is done only if a check fails after the step.
+
+  // The checks that failed before the current step; undefined during the first step.
   let alreadyFailing: ReadonlySet<string> | undefined
   return steps.map((step, index) => {
     const effects = createStepEffects()
@@ -38,6 +38,7 @@ export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[])
       const { headline, report } = simulateStep(simulation, step, effects)
       const failing = failingChecks(simulation, steps.length)
       if (failing.length > 0) {
+        // The first step is compared with the unmodified model, which is checked only if needed.
         alreadyFailing ??= keysOf(failingChecks(createWhatIfSimulation(model), steps.length))
       }
 
@@ -45,14 +46,19 @@ export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[])
       alreadyFailing = keysOf(failing)
       return resultOf(headline, effects, newlyFailing, report)
     } catch (error) {
-      if (!(error instanceof KeelsonError)) throw error
-
-      const { code, details, reason } = error
-      throw new KeelsonError(code, `steps[${index}]: ${error.message}`, {
-        details,
-        ...(reason && { reason }),
-      })
+      throw error instanceof KeelsonError ? withStepIndex(error, index) : error
     }
+  })
+}
+
+/** Copies an error, with a message prefix such as "steps[2]: ". */
+function withStepIndex(
+  { code, details, message, reason }: KeelsonError,
+  index: number,
+): KeelsonError {
+  return new KeelsonError(code, `steps[${index}]: ${message}`, {
+    details,
+    ...(reason && { reason }),
   })
 }
 
@@ -72,8 +78,9 @@ function failingChecks(
 }
 
 /**
- * Checks a guarantee against every combination of `losses` failure domains, or only the fullest if
- * there are too many. `share` is the fraction of the time budget that this check may use.
+ * Checks a guarantee such as "survive the loss of any 2 racks", and returns a result for each
+ * combination of lost domains. If there are too many combinations, checks only the most loaded.
+ * `timeBudgetShare` is the fraction of the time budget that this check may use.
  */
 export function checkGuarantee(
   fleet: Fleet,

@@ -111,10 +111,10 @@ export function markNodeFailed(simulation: WhatIfSimulation, node: number): void
 
 /** Marks a node as up and schedulable again, and restores its own and its pools' capacity. */
 export function restoreNodeCapacity(
-  { closed, down, fleet, model }: WhatIfSimulation,
+  { closed: unschedulable, down, fleet, model }: WhatIfSimulation,
   node: number,
 ): void {
-  closed[node] = 0
+  unschedulable[node] = 0
   down[node] = 0
 
   for (const [column, { capacity }] of model.fleet.columns.entries()) {
@@ -155,9 +155,42 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
   const { fleet: oldFleet } = simulation
   const newFleet = model.fleet.clone()
 
-  // Nodes, pools and resources (columns) have different indexes in the new fleet. Map each old
-  // index to the new index by name; -1 if there is no match.
+  // Nodes have different indexes in the new fleet. This list maps each old index to the new index.
   const nodeRows = oldFleet.nodes.map(({ name }) => newFleet.nodeRow(name))
+  carryOverPlacements(simulation, newFleet, nodeRows)
+
+  const remapNodeFlags = (flags: Uint8Array) => {
+    const remapped = new Uint8Array(newFleet.nodeCount)
+    for (const [row, value] of flags.entries()) remapped[nodeRows[row]!] = value
+    return remapped
+  }
+
+  simulation.down = remapNodeFlags(simulation.down)
+  simulation.closed = remapNodeFlags(simulation.closed)
+  simulation.removed = remapNodeFlags(simulation.removed)
+  simulation.model = model
+  simulation.fleet = newFleet
+  simulation.rules = rulesOf(simulation)
+
+  // The new fleet has full capacity everywhere, so cordon the `closed` nodes again: those that are
+  // down, drained or removed.
+  for (const [row, isClosed] of simulation.closed.entries()) {
+    if (isClosed === 1) markNodeCordoned(simulation, row)
+  }
+}
+
+/**
+ * Copies the simulated VMs and volumes into `newFleet`, in which nodes, pools and resources have
+ * different indexes. `nodeRows` maps each old node index to the new index, or to -1 if it has none.
+ */
+function carryOverPlacements(
+  simulation: WhatIfSimulation,
+  newFleet: Fleet,
+  nodeRows: readonly number[],
+): void {
+  const { fleet: oldFleet } = simulation
+
+  // Build the same mapping for pools and for resources (columns), by name.
   const poolRows = oldFleet.pools.map(({ node, name }) => {
     const row = nodeRows[node]!
     return row < 0 ? -1 : newFleet.poolsOf(row).find((pool) => newFleet.pools[pool]!.name === name)!
@@ -188,24 +221,6 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
 
   for (const [name, placed] of simulation.volumesBefore) {
     simulation.volumesBefore.set(name, remapVolume(placed))
-  }
-
-  const remapMask = (mask: Uint8Array) => {
-    const remapped = new Uint8Array(newFleet.nodeCount)
-    for (const [row, value] of mask.entries()) remapped[nodeRows[row]!] = value
-    return remapped
-  }
-
-  simulation.down = remapMask(simulation.down)
-  simulation.closed = remapMask(simulation.closed)
-  simulation.removed = remapMask(simulation.removed)
-  simulation.model = model
-  simulation.fleet = newFleet
-  simulation.rules = rulesOf(simulation)
-
-  // The new fleet has full capacity everywhere, so cordon the unavailable nodes again.
-  for (const [row, isClosed] of simulation.closed.entries()) {
-    if (isClosed === 1) markNodeCordoned(simulation, row)
   }
 }
 

@@ -125,7 +125,10 @@ function drainNode(simulation: WhatIfSimulation, node: string, effects: StepEffe
   return { headline: `${node} is drained${leftoversText(simulation, leftovers)}` }
 }
 
-/** The end of a drain's headline, which says what could not move and why; empty if all moved. */
+/**
+ * The end of a drain's headline, which says what could not move and why; empty if all moved. For
+ * example: ", but 1 VM and 2 replicas find no other node; vm/web: it is pinned to the node".
+ */
 function leftoversText(simulation: WhatIfSimulation, { vms, volumes }: DrainLeftovers): string {
   const parts = [
     ...(vms.length > 0 ? [plural(vms.length, 'VM')] : []),
@@ -270,7 +273,8 @@ function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number
   while (placedCount < count && report?.placeable !== false) {
     const compiled = model.compile(flavor, nextName(simulation, flavor.name))
     const choice = choose(chooser, compiled)
-    if (!choice || placedCount === count - 1) report = compiled.report(fleet, choice)
+    const isLastAttempt = !choice || placedCount === count - 1
+    if (isLastAttempt) report = compiled.report(fleet, choice)
     if (!choice) break
 
     if (compiled.type === 'Machine') {
@@ -283,6 +287,7 @@ function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number
     placedCount++
   }
 
+  // For example: "5 × small placed", or "3 of 5 × small placed: <why the fourth did not fit>".
   const countText = placedCount === count ? `${placedCount}` : `${placedCount} of ${count}`
   const reasonText = report && !report.placeable ? `: ${report.closestMiss || report.summary}` : ''
   return {
