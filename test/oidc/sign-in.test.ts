@@ -271,7 +271,7 @@ describe('a session', () => {
     expect((await page.identity()).user).toBe('admin')
   })
 
-  it('survives dry runs, and changes that take no access away', async () => {
+  it('stays valid after a dry run of an OIDC settings change, and after a real change that removes no access', async () => {
     const page = openConsole()
     await page.signIn('ada')
 
@@ -310,7 +310,7 @@ describe('keelson login', () => {
     expect(await readFile(config, 'utf8')).not.toContain('kut.')
   })
 
-  it('waits through an outage, and neither uses nor loses a static token', async () => {
+  it("waits through a provider outage, and uses the context's static token again only after logout", async () => {
     const config = await copyOfContext('static.yaml')
     const { done, link, output } = startCli('login', config)
     const url = await link()

@@ -69,7 +69,7 @@ it('neither deletes nor adopts a volume that someone else created with the same 
   expect(await tofu.refused('apply')).toContain('defines volume "/twice" more than once')
 })
 
-it('keeps an imported VM through a migration, a new disk and new user data', async () => {
+it('OpenTofu does not replace a VM that is migrated, imported, and then given a new disk and new user data', async () => {
   const root = '{ name = "root", new_volume = { spec = { size_bytes = "1GiB", replicas = 3 } } }'
   await write(resource('virtual_machine', 'app', SMALL, `disks = [${root}]`))
   await tofu.ok('apply')
@@ -110,7 +110,7 @@ it('keeps an imported VM through a migration, a new disk and new user data', asy
   expect(await tofu.refused('plan')).toContain('disks[0].new_volume.spec.replicas is 3')
 })
 
-it("works with a tenant's token, and plans to replace a schedule, which holds no data, when its action changes", async () => {
+it("with a tenant's token, OpenTofu creates and updates resources, and plans to replace a schedule whose action changes", async () => {
   await cluster.ok('tenant create shop')
   await cluster.ok('volume create /web-root --size 1GiB')
 
@@ -167,7 +167,7 @@ it('sends and rotates a secret without storing or printing it', async () => {
   await tofu.ok('destroy')
 })
 
-it('keeps an omitted SMBIOS UUID and sector size, and resets them on request', async () => {
+it("leaves a VM's SMBIOS UUID and sector size unchanged if the configuration omits them, but applies explicit values", async () => {
   const uuid = crypto.randomUUID()
 
   async function applied(vm: string, disk: string): Promise<unknown[]> {

@@ -81,7 +81,7 @@ it('builds only one JavaScript bundle when several programs start concurrently',
   expect(bundles()).toHaveLength(1)
 })
 
-it('rebuilds after every edit and keeps the bundle of a running program', async () => {
+it('rebuilds the JavaScript bundle after every source edit, without deleting a bundle that a running program uses', async () => {
   const running = run(join(checkout, 'keelson'), ['wait'], { env })
   await once(running.child.stderr!, 'data')
 

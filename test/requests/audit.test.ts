@@ -185,7 +185,7 @@ it('expires entries by age', async () => {
   expect(api.entries()).toMatchObject([{ target: 'new' }])
 })
 
-it('gives a reader every entry once, across a new leader and a restored backup', async () => {
+it('a client that pages through the audit log gets each entry once, even across a leader change and a cluster restore', async () => {
   const shipped: string[] = []
   let afterSequence = '0'
 

@@ -207,7 +207,7 @@ describe('a tenant', () => {
 describe('a backup target', () => {
   const wrongKey = { name: 'nas', recoveryKey: 'cd'.repeat(32) }
 
-  it('shows no secrets, and keeps its key and location', async () => {
+  it('never reveals its secrets in API lists, and refuses a change of its recovery key or location', async () => {
     for (const method of ['ListBackupTargets', 'ListBackups', 'ListEvents', 'ListOperations']) {
       const text = inspect(await cluster.call(method, {}), { depth: null, maxArrayLength: null })
       for (const secret of Object.values(SECRETS)) expect(text).not.toContain(secret)

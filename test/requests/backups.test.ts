@@ -185,7 +185,7 @@ describe('a backup', () => {
     expect(await cluster.backUp('a')).toBe(1)
   })
 
-  it('leaves no manifest when it is deleted just after its commit', async () => {
+  it('removes its manifest from the target if it is deleted after the node wrote the manifest but before it reported that', async () => {
     cluster.store.faults.set('Commit', 'Hang')
     await cluster.backUp('a')
     cluster.store.faults.clear()
@@ -229,7 +229,7 @@ describe('a backup', () => {
     expect([cluster.status('a'), cluster.store.manifests.size]).toEqual([undefined, 1])
   })
 
-  it('is marked damaged only for bad data', async () => {
+  it('is marked damaged if verification finds corrupt data, but not if the target is only unreachable', async () => {
     await cluster.backUp('a')
 
     for (const fault of ['Unreachable', 'Damaged', undefined] as const) {

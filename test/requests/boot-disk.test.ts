@@ -225,7 +225,7 @@ describe('rescue mode', () => {
     expect(volumes()).toEqual(['copy-data', 'copy-root', ...ORIGINAL])
   })
 
-  it("refuses the VM's installed image, any other use of the rescue disk, and a second rescue disk over the quota", async () => {
+  it('refuses to boot the image that the VM was installed from, to reuse the rescue disk, or to add a second one over quota', async () => {
     await createVm(1, { storageBytes: 24 * MIB })
     const own = { name: 'root', newVolume: { spec: { sizeBytes: MIB } } }
     await run('CreateVirtualMachine', vm('db', { disks: [own] }))
@@ -313,7 +313,7 @@ describe('a temporary reinstall or rescue volume that exceeds the quota', () => 
     expect([volumes(), getVm().status.phase]).toEqual([ORIGINAL, 'Running'])
   })
 
-  it('cannot be snapshotted, and keeps a child tenant from exceeding the quota as well', async () => {
+  it('cannot be snapshotted, and while it exists, a child tenant gets no rescue volume beyond the quota', async () => {
     await createVm(1, { storageBytes: 24 * MIB })
     await cluster.call('CreateTenant', { name: 'shop-dev', spec: { quota: { storageBytes: MIB } } })
 

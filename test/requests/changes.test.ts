@@ -119,7 +119,7 @@ describe('an update mask', () => {
     await expect(patch(mask, {}, more)).rejects.toThrow(message)
   })
 
-  it("obeys roles and tenants' rules, and keeps an administrator's settings", async () => {
+  it('cannot bypass role or tenant permissions, or clear settings that an administrator has made', async () => {
     const denied = { code: 'PERMISSION_DENIED' }
     await patch('rules.nodes', { rules: { nodes: ['n1'] } }, {}, '')
     await patch('interfaces', nic('lan'))

@@ -55,7 +55,7 @@ it('reports a VM whose corrupt record cannot be sent to its node, and still star
   })
 })
 
-it('keeps the last desired state of a node rather than drop its security groups', async () => {
+it('a node keeps its previous desired state while the record of one of its security groups is corrupt', async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateNetwork', network('lan', '10.1.0'))
   await cluster.call('CreateVirtualMachine', vm('web', { ...ON_N0, ...nic('lan') }))
@@ -111,7 +111,7 @@ it('computes the same size for desired-state items as their protobuf encoding ha
   expect(excess).toBeLessThan(50)
 })
 
-it("limits the size of a tenant's security group rules per node, whether the VM or the group is created last", async () => {
+it("refuses a new VM or security group that would put more than 1 MiB of a tenant's rules on a node", async () => {
   await using cluster = await startCluster()
   await cluster.call('CreateTenant', { name: 'shop', spec: { quota: {} } })
 
@@ -153,7 +153,7 @@ it('stops a force-deleted VM before it starts a new VM of the same name', async 
   expect([...agent.guests]).toEqual([cluster.state.virtualMachines.get('web')!.meta.uid])
 })
 
-it('keeps an image while a cached copy of it has a snapshot', async () => {
+it('refuses to delete an image while a cached copy of the image has a snapshot', async () => {
   await using cluster = await startCluster()
   const { call, state } = cluster
   const spec = { url: 'https://images.invalid/disk.raw', sha256: 'a'.repeat(64) }

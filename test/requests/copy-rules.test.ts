@@ -6,7 +6,7 @@ import { vm } from './examples.ts'
 const SIZE = { sizeBytes: 2 ** 20 }
 const GROUP = { name: 'pair', relation: 'RULE_RELATION_APART' }
 
-it('takes a copy out of an anti-affinity group only if it cannot be placed within the group', async () => {
+it("a cloned volume stays in its source's anti-affinity groups, except for a group that would make it unplaceable", async () => {
   await using cluster = await startCluster()
   const groups = [GROUP, { ...GROUP, name: 'loose', maxPerDomain: 2 }]
   await cluster.call('CreateVolume', { name: 'data', spec: { ...SIZE, rules: { groups } } })
@@ -17,7 +17,7 @@ it('takes a copy out of an anti-affinity group only if it cannot be placed withi
   expect(cluster.state.volumes.get('copy')!.spec.rules?.groups).toMatchObject([{ name: 'loose' }])
 })
 
-it("moves a cloned VM's disk to satisfy its anti-affinity group, and refuses to delete the VM but keep the disk meanwhile", async () => {
+it("a cloned VM's disk moves to another node to satisfy anti-affinity; until then, a deletion with keepVolumes is refused", async () => {
   await using cluster = await startCluster({ capabilities: ['transfer'] })
   const disks = [{ name: 'root', newVolume: { spec: { ...SIZE, rules: { groups: [GROUP] } } } }]
   await cluster.call('CreateVirtualMachine', vm('web', { disks }))

@@ -168,7 +168,7 @@ describe('on an online node', () => {
     expect(scene.status().node).toBe(scene.home.node)
   })
 
-  it('a move needs --allow-restart, and starts no guest before the old one is gone', async () => {
+  it('a VM without quorum moves only with --allow-restart, and starts on the target only after the old guest is gone', async () => {
     const { cluster, cutReplication, home, peers } = await startScene()
     const guests = () =>
       cluster.agents.filter((agent) => agent.guests.size > 0).map(({ node }) => node)

@@ -135,7 +135,7 @@ it('moves a NAT gateway off a node that enters maintenance mode', async () => {
   expect(['', name]).not.toContain(gateway())
 })
 
-it('names a VM that cannot move, and refuses conflicting requests', async () => {
+it('a maintenance drain names the VM that blocks it, and refuses invalid options or a change of mode while draining', async () => {
   await using cluster = await startCluster()
   const { call, submit } = cluster
   const name = await createVm(cluster, { evictionPolicy: 'EVICTION_POLICY_BLOCK' })

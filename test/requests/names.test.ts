@@ -247,7 +247,7 @@ describe('the administrator', () => {
     expect(await names('Volumes', { where })).toEqual(['shop/data'])
   })
 
-  it("does not give a tenant's VM another tenant's volume by its short name", async () => {
+  it("cannot attach one tenant's volume to another tenant's VM by using the volume's short name", async () => {
     await createVolume('keys', 'bank')
     const request = { ...vm('db', { disks: [{ name: 'a', volume: 'keys' }] }), tenant: 'lab' }
     await expect(call('CreateVirtualMachine', request)).rejects.toThrow(

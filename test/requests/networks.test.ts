@@ -110,7 +110,7 @@ it('releases the floating IP of a deleted VM', async () => {
   await cluster.call('CreateVirtualMachine', vm('next', nic('out', '192.0.2.9')))
 })
 
-it('opens a store whose external network has lost its gateway, and names the router', async () => {
+it('the coordinator starts although a stored external network has no gateway, and reports its router as invalid', async () => {
   await using cluster = await startCluster()
   await createRoutedVm(cluster)
 
@@ -163,7 +163,7 @@ describe('packet traces', async () => {
     await call('CreateSecurityGroup', { name, spec: { machineSelector: `app=${name}`, rules } })
   }
 
-  it('agree with the rules that nodes get for a security group that admits a VM behind a peer router', () => {
+  it('rest on the same rules that nodes receive: the security group lists the address of the VM behind the peer router', () => {
     const specs = cluster.agents
       .flatMap((agent) => agent.desired()!.items ?? [])
       .map((item) => item.spec)

@@ -122,7 +122,7 @@ it('drops the oldest messages from a full queue, and reports that messages were 
   expect(received[0]!.droppedMessages).toBe(3)
 })
 
-it('reports the end of a problem even if that message is dropped', async () => {
+it('reports a resolved problem in a later notification if the original message was dropped from a full queue', async () => {
   const { cluster, received, setOffline, world } = await setUp()
   world.problems = [{ ...offline('a'), reason: 'PoolFull' }]
   await cluster.wait(10)
@@ -139,7 +139,7 @@ it('reports the end of a problem even if that message is dropped', async () => {
   })
 })
 
-it('waits for Retry-After across a leader change, for at most an hour or until an update', async () => {
+it("a receiver's Retry-After delay survives a leader change, is capped at an hour, and ends when the target is updated", async () => {
   const { attempts, cluster, setOffline, status, summaries, world } = await setUp()
   Object.assign(world, { isDown: true, retryAfterMs: 60_000 })
   await setOffline(['a'])

@@ -49,7 +49,7 @@ async function signIn(id: string, fields: Partial<UserToken> = {}): Promise<void
   await pipeline.submit(admission.plain('CreateOidcSession', 'user/oidc:ada', { session }))
 }
 
-it("ends a user's oldest session at the limit, with the browser sessions it started", async () => {
+it("a sign-in beyond a user's session limit ends the oldest session and the browser sessions derived from it", async () => {
   await signIn('other', { oidcSubject: 'lee' })
   await signIn('first')
   await cluster.wait(1)

@@ -39,7 +39,7 @@ it("a rebalance migrates a running VM before it moves the replica on the VM's no
   expect(await apply(cluster, plan)).toEqual([])
 })
 
-it('a rebalance skips a move whose source replica stays in use, also if it follows another move', async () => {
+it("a rebalance skips a later move of its plan if the volume has been attached on that move's source node", async () => {
   await using cluster = await startCluster({ nodeCount: 9 })
   const plan = await planFor(cluster, (name) => cluster.call('CreateVolume', { name, ...VOLUME }))
   const { fromNode, number, subject } = plan.moves.findLast(({ after }) => after.length > 0)!

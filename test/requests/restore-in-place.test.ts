@@ -199,7 +199,7 @@ it('refuses an invalid in-place restore without stopping the VM', async () => {
   expect([web().status.phase, snapshots()]).toEqual(['Running', []])
 })
 
-it('lists the snapshots of a backup among the operations, unless they are hidden', async () => {
+it("the operation list includes a backup's internal snapshot operations unless hideInternal is set", async () => {
   async function subjects(hideInternal: boolean): Promise<string[]> {
     const listed = await cluster.call('ListOperations', { hideInternal })
     return (listed as { operations: Operation[] }).operations.map(({ subject }) => subject)

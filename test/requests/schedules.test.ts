@@ -164,7 +164,7 @@ describe('a backup schedule', () => {
     expect(points()).toEqual(['data@0500', 'data@0600'])
   })
 
-  it('keeps a pinned backup after its target is connected again', async () => {
+  it('does not expire a pinned backup after the backup target is deleted and added again', async () => {
     await create({ ...BACKUP, keepLast: 1 })
     await nextRuns()
 

@@ -51,7 +51,7 @@ it('keeps a shared volume attached until the last VM that uses it has stopped', 
   }
 })
 
-it('restarts a VM with a shared volume under an enforced guarantee, but promises no failover', async () => {
+it('under an enforced failover guarantee, a VM with a shared volume can restart, but is reported as unable to fail over', async () => {
   const guarantees = [{ failureDomain: '', losses: 1, mode: 'GUARANTEE_MODE_ENFORCE' }]
   await cluster.call('SetPolicy', { policy: { scope: 'POLICY_SCOPE_CLUSTER', guarantees } })
 

@@ -131,7 +131,7 @@ it('still reports an outage if the affected node is in maintenance mode', async 
   ])
 })
 
-it('treats a cluster shutdown as planned until a node returns', async () => {
+it('reports a cluster shutdown as not urgent at first, and as urgent once a powered-off node is back online', async () => {
   await using cluster = await startCluster()
   await createVm(cluster, volumeOn('n0'))
   await cluster.call('ShutDownCluster', {})

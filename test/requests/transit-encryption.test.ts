@@ -152,7 +152,7 @@ it.each<[string, Partial<Hello>]>([
   },
 )
 
-it('keeps the address of a node that reconnects with a loopback address', async () => {
+it("keeps a node's previous replication address if the node reconnects and reports a loopback address", async () => {
   await sayHello({ replication: { ...drbdOf('n2', 9), address: '127.0.0.1' } })
   await set(true)
   expect(cluster.state.nodes.get('n2')?.status.replication?.address).toBe('198.51.100.12')

@@ -28,7 +28,7 @@ it.each([1_500, 10_000])(
     }),
 )
 
-it("does not mistake a node's late confirmation that it removed the VM in an earlier migration for one of the latest migration", () =>
+it("a node's delayed report that it removed a VM after one migration does not count as cleanup of the next migration", () =>
   runScenario({}, async ({ createVm, faults, guestsOf, isWriting, run, state, until, wait }) => {
     const vm = () => state().virtualMachines.get('web')!.status
 

@@ -56,7 +56,7 @@ it('the safety checks detect a VM that runs twice after a node was falsely confi
   await expect(outcome).rejects.toThrow(/^two guests: web/)
 })
 
-it('the safety checks detect two writers after a forced attach, and excuse only the loss of writes from before it', async () => {
+it('the safety checks report two writers and stale data after a forced attach while the isolated primary still writes', async () => {
   const outcome = runScenario({ drbd: 8 }, async (scenario) => {
     await isolateWriter(scenario)
     await scenario.run('AttachVolume', { ...ATTACH, node: 'n2', force: true })

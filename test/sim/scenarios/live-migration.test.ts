@@ -67,7 +67,7 @@ it('restarts a VM whose migration target fails after the source has handed the g
     await until(() => isWriting('web'))
   }))
 
-it('keeps the unreported writes of a source that reboots with a failing disk', () =>
+it('a VM stays stopped while its migration source, which has unreplicated writes, has a failing disk after a reboot', () =>
   runScenario({ drbd: 8 }, async ({ createVm, faults, host, isWriting, run, until, wait }) => {
     const source = await createVm('web', 2)
     const reconnect = faults.isolate(source)
@@ -127,7 +127,7 @@ it('does not report a VM as Ready while its migration target fails to take it ov
     await until(() => isWriting('web') && ready()?.status === 'True')
   }))
 
-it('explains that the dead target of a cancelled migration may still run the VM while the source lacks a majority', () =>
+it("after a cancelled migration whose source lacks a majority, the VM's status says that the dead target may still run it", () =>
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVm, faults, host, isWriting, run, state, until } = scenario
     const source = await createVm('web', 2)

@@ -67,7 +67,7 @@ it.each([
     }),
 )
 
-it('names the commands that end a move whose source is used by a VM in rescue mode', () =>
+it('a replica move that is blocked by a VM in rescue mode suggests "keelson vm rescue disable"', () =>
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVm, run, state, until } = scenario
     const fromNode = await createVm('web', 3)

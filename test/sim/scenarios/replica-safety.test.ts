@@ -100,7 +100,7 @@ describe('a primary that has written alone and is cut off from replication', () 
       )
     }))
 
-  it('keeps its replica, and no other node may attach, when the stale replica gains quorum through a newly added one', () =>
+  it('keeps its replica and blocks attaches elsewhere, even after a new replica gives the stale peer quorum', () =>
     runScenario({}, async (scenario) => {
       const { attempt, faults, host, run, until, wait } = scenario
       const [a, b, c] = await createPair(scenario)
@@ -126,7 +126,7 @@ describe('a primary that has written alone and is cut off from replication', () 
     }))
 })
 
-it('does not rebuild from a replica that was isolated while a cancelled move had quorum off', () =>
+it('refuses to rebuild from a replica that missed writes while it was isolated during and after a cancelled move', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, until, wait } = scenario
     const [a, b, c] = await createPair(scenario)
@@ -232,7 +232,7 @@ it('needs --force to attach the only survivor of three replicas, because the oth
     expect(refusal?.details.join()).toContain('--force')
   }))
 
-it('does not override DRBD quorum on the evidence of a cluster state that was restored from a backup', () =>
+it('after a cluster restore, attaching a possibly stale replica needs --force even though its peer is confirmed off', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, wait, world } = scenario
     const [a, b] = await createPair(scenario)
@@ -292,7 +292,7 @@ describe('a diskless client on the only free node', () => {
     }))
 })
 
-it('keeps a replica whose only peer is dead but not Offline yet', () =>
+it("refuses to remove a replica if the other replica's node has just died and is not yet marked Offline", () =>
   runScenario({}, async (scenario) => {
     const [a, b] = await createPair(scenario)
     await scenario.run('AttachVolume', { ...ATTACH, node: a })
@@ -305,7 +305,7 @@ it('keeps a replica whose only peer is dead but not Offline yet', () =>
     expect(refusal?.message).toContain(`${a} may have just failed`)
   }))
 
-it('does not reuse a replica that a restored cluster state has turned back into a tiebreaker', () =>
+it('refuses to add a replica on a tiebreaker node that still has old replica data from before a cluster restore', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, wait, world } = scenario
     const [a, , c] = await createPair(scenario)
@@ -324,7 +324,7 @@ it('does not reuse a replica that a restored cluster state has turned back into 
     )
   }))
 
-it('attaches no diskless client while a stale replica could be the first to return', () =>
+it('refuses to attach a diskless client while both replicas are unreachable and one of them is stale', () =>
   runScenario({}, async (scenario) => {
     const { attempt, faults, run, wait } = scenario
     const [a, b, c] = await createPair(scenario)
@@ -343,7 +343,7 @@ it('attaches no diskless client while a stale replica could be the first to retu
     )
   }))
 
-it('keeps the replica of a writer that rejoined its peers while no coordinator ran', () =>
+it("a replica move does not delete the isolated primary's replica if that node reconnected during a coordinator outage", () =>
   runScenario({ nodes: 4 }, async (scenario) => {
     const { createVolume, faults, run, state, until, wait } = scenario
     await createVolume('v', { replicas: 2 })
@@ -367,7 +367,7 @@ it('keeps the replica of a writer that rejoined its peers while no coordinator r
     await untilWritten(scenario)
   }))
 
-it('accepts no replica count that DRBD 8.4 can never reach', () =>
+it('refuses to migrate a volume to three replicas on DRBD 8.4', () =>
   runScenario({ drbd: 8 }, async (scenario) => {
     const [a] = await createPair(scenario)
     await scenario.run('RemoveReplica', { volume: 'v', node: a })

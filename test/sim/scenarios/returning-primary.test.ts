@@ -34,7 +34,7 @@ it.each([1, 2, 3])('restarts a VM whose node returns after its replica was rebui
   }),
 )
 
-it('demotes a replaced primary although the only current replica has no quorum', () =>
+it('demotes the old primary when it reconnects after a failover, even if the only up-to-date replica has no quorum', () =>
   runScenario({}, async ({ createVolume, faults, host, run, state, until, wait }) => {
     const attach = { volume: 'data', sharedMs: 0, force: false }
     await createVolume('data', { replicas: 2 })
