@@ -100,8 +100,10 @@ export function threadCpus(
   cpusByNumaNode: readonly (readonly number[])[],
   position: number,
 ): readonly number[] {
-  const numaCpus =
-    cpusByNumaNode[Math.floor(position * cpusByNumaNode.length)] ?? cpusByNumaNode.flat()
+  // Example: with 8 vCPUs on 2 NUMA nodes, vCPU 6 has position 0.75, and gets NUMA node 1.
+  const numaIndex = Math.floor(position * cpusByNumaNode.length)
+  const cpusOfOwnNumaNode = Number.isNaN(position) ? undefined : cpusByNumaNode[numaIndex]
+  const numaCpus = cpusOfOwnNumaNode ?? cpusByNumaNode.flat()
 
   const local = usable.filter((id) => numaCpus.includes(id))
   return local.length > 0 ? local : usable

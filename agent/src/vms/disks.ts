@@ -62,25 +62,37 @@ export function planDisks(
     }
   }
 
-  // Unplug the disks that are no longer desired. Those with an empty device path stay: they are the
-  // cloud-init seed or an ejected CD-ROM.
-  const devicesToKeep = new Set(['', ...wanted.map(deviceOf)])
-  for (const { bus, device, target } of observed) {
-    if (devicesToKeep.has(device)) continue
+  // Disks without a device path stay: they are the cloud-init seed or an ejected CD-ROM.
+  const wantedDevices = new Set(wanted.map(deviceOf))
+  const unwantedDisks = observed.filter(({ device }) => device !== '' && !wantedDevices.has(device))
+  return withUnplugStep(plan, unwantedDisks)
+}
 
-    // While a desired volume is missing, keep any disk that a storage migration has created. It may
-    // be that very volume, under a new name that a coordinator restored from a backup does not
-    // know.
-    if (plan.waitsFor !== '' && isStorageName(basename(device))) continue
+/**
+ * Adds a step to `plan` that unplugs the first of the unwanted disks that can be unplugged. A SATA
+ * disk cannot, so it marks the plan as needing a VM restart instead.
+ */
+function withUnplugStep(plan: DiskPlan, unwantedDisks: readonly ObservedVmDisk[]): DiskPlan {
+  const isVolumeMissing = plan.waitsFor !== ''
+  let { needsRestart } = plan
+
+  for (const { bus, device, target } of unwantedDisks) {
+    // A storage migration renames a volume's device, and a coordinator restored from a backup knows
+    // only the old name. A renamed disk may therefore be the missing volume, and must stay.
+    const mayBeMissingVolume = isVolumeMissing && isStorageName(basename(device))
+    if (mayBeMissingVolume) continue
+
+    if (bus === 'sata') {
+      needsRestart = true
+      continue
+    }
 
     const sourceAndTarget = `<source dev='${escapeXml(device)}'/><target dev='${target}' bus='${bus}'/>`
     const xml = `<disk type='block' device='disk'>${sourceAndTarget}</disk>`
-    if (bus !== 'sata') return { ...plan, step: { type: 'Unplug', device, xml } }
-
-    plan.needsRestart = true
+    return { ...plan, needsRestart, step: { type: 'Unplug', device, xml } }
   }
 
-  return plan
+  return { ...plan, needsRestart }
 }
 
 /**

@@ -33,8 +33,15 @@ export function createVmDriver(
 ): ItemDriver<'machine', VmStep> {
   const vms = new Map<string, TrackedVm>()
   const services = createVmServices(node, vms, context, backends)
-  const { arrivals, departures, freezer, libvirt, permissions, selfFencing, housekeeping } =
-    services
+  const {
+    arrivals: incomingMigrations,
+    departures: outgoingMigrations,
+    freezer,
+    libvirt,
+    permissions,
+    selfFencing,
+    housekeeping,
+  } = services
 
   const monitor = createLibvirtMonitor(vms, services, context)
   const { hypervisor } = monitor
@@ -61,7 +68,7 @@ export function createVmDriver(
 
     volumesChanged()
     selfFencing.renew()
-    arrivals.expect([...vms.values()].flatMap(asIncomingVm))
+    incomingMigrations.expect([...vms.values()].flatMap(asIncomingVm))
 
     // Cancel outgoing live migrations that are no longer requested. `order` is this node's role in
     // the VM's migration. A VM whose spec was refused as invalid is left as it is.
@@ -69,10 +76,10 @@ export function createVmDriver(
       if (desired.refusal !== undefined) continue
 
       const requestedMigrationId = desired.order?.role === 'Leaves' ? desired.order.id : ''
-      departures.cancelOthers(uid, requestedMigrationId)
+      outgoingMigrations.cancelOthers(uid, requestedMigrationId)
 
       // No migration involves another node any more, so stop retrying the handover.
-      if (!desired.order) departures.release(uid)
+      if (!desired.order) outgoingMigrations.release(uid)
     }
   }
 
@@ -141,7 +148,7 @@ export function createVmDriver(
     async cancel() {
       housekeeping.stop()
       selfFencing.stop()
-      await Promise.all([monitor.stop(), departures.stop(), arrivals.stop()])
+      await Promise.all([monitor.stop(), outgoingMigrations.stop(), incomingMigrations.stop()])
     },
     async close() {
       libvirt.close()

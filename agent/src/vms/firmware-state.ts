@@ -150,13 +150,14 @@ async function readNewestSlot(
   volume: string,
 ): Promise<SavedFirmware | undefined> {
   const slots = await Promise.all([0, 1].map((slotIndex) => readSlot(device, slotIndex)))
+
+  // An empty or damaged slot is read as a string instead of an object.
   const intact = slots.filter((slot) => typeof slot === 'object')
+  if (intact.length > 0) return intact.sort((a, b) => b.sequence - a.sequence)[0]
 
   // The first save goes to slot 0 and the second to slot 1. While slot 1 is empty, a damaged slot 0
   // therefore counts as an interrupted first save, not as lost data.
-  if (intact.length > 0 || slots[1] === 'Empty') {
-    return intact.sort((a, b) => b.sequence - a.sequence)[0]
-  }
+  if (slots[1] === 'Empty') return undefined
 
   throw new KeelsonError('DATA_LOSS', `the TPM and UEFI state on volume ${volume} is damaged`, {
     details: ['it is not recreated, because the guest would lose access to its sealed keys'],

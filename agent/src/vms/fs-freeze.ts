@@ -40,7 +40,7 @@ const MAX_FROZEN_MS = 15_000
  * no request covers.
  */
 export function createFreezer(options: FreezerOptions): Freezer {
-  const { clock, libvirt, log, records, onNews, run, signal } = options
+  const { clock, libvirt, log, records, onNews: reconcileVm, run: withVmLock, signal } = options
   const freezeRequests = new Set<ReadonlySet<string>>()
   const isFreezeRequested = (uid: string) => [...freezeRequests].some((uids) => uids.has(uid))
 
@@ -69,7 +69,7 @@ export function createFreezer(options: FreezerOptions): Freezer {
       freezeRequests.add(uids)
 
       const freezes = vms.map((uid) =>
-        run(uid, () => freeze(uid)).catch((err) =>
+        withVmLock(uid, () => freeze(uid)).catch((err) =>
           log.warn({ item: uid, err }, 'cannot freeze the file systems of a guest for a snapshot'),
         ),
       )
@@ -85,7 +85,7 @@ export function createFreezer(options: FreezerOptions): Freezer {
       const release = () => {
         timer.cancel()
         freezeRequests.delete(uids)
-        for (const uid of uids) onNews(uid)
+        for (const uid of uids) reconcileVm(uid)
       }
 
       const timer = clock.after(MAX_FROZEN_MS, release)

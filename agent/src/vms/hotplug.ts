@@ -29,19 +29,16 @@ const MEMORY_BLOCK_BYTES = 2 ** 27
  */
 export function planHotplug(
   wanted: VmSpec,
-  { nics, size }: ObservedDomain,
+  { nics, size: current }: ObservedDomain,
   layout: VmLayout,
   { kernelBridges }: DomainNodeSettings,
 ): HotplugStep | undefined {
   const { interfaces, memoryBytes, vcpus } = wanted
-  if (vcpus > size.vcpus && vcpus <= size.maxVcpus) return { type: 'AddProcessors', vcpus }
+  if (vcpus > current.vcpus && vcpus <= current.maxVcpus) return { type: 'AddProcessors', vcpus }
 
-  const extraBytes = memoryBytes - size.memoryBytes
-  if (
-    extraBytes > 0 &&
-    extraBytes % MEMORY_BLOCK_BYTES === 0 &&
-    memoryBytes <= size.maxMemoryBytes
-  ) {
+  const extraBytes = memoryBytes - current.memoryBytes
+  const growsByWholeBlocks = extraBytes > 0 && extraBytes % MEMORY_BLOCK_BYTES === 0
+  if (growsByWholeBlocks && memoryBytes <= current.maxMemoryBytes) {
     return { type: 'AddMemory', xml: renderMemory(extraBytes) }
   }
 

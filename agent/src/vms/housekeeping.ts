@@ -35,7 +35,7 @@ const FIRMWARE_POLL_MS = 1_000
  */
 export function createHousekeeping(
   vms: ReadonlyMap<string, TrackedVm>,
-  { clock, firmware, records, onNews, runner, sysroot, system }: HousekeepingOptions,
+  { clock, firmware, records, onNews: reconcileVm, runner, sysroot, system }: HousekeepingOptions,
 ): VmHousekeeping {
   /** The scores last written to the kernel, by PID. */
   let scores = new Map<number, number>()
@@ -78,7 +78,7 @@ export function createHousekeeping(
 
   /**
    * Polls the TPM and UEFI files of running VMs that have a firmware volume. If they have changed
-   * since the last save, `onNews` triggers a reconcile of the VM, which saves them.
+   * since the last save, triggers a reconcile of the VM, which saves them.
    */
   function watchFirmware(): void {
     const vmsWithFirmware = runningVms().filter(
@@ -88,9 +88,9 @@ export function createHousekeeping(
 
     timer = clock.after(FIRMWARE_POLL_MS, async () => {
       for (const { uid } of vmsWithFirmware) {
-        const stamp = await firmware.stampOf(uid).catch(() => undefined)
+        const modificationStamp = await firmware.stampOf(uid).catch(() => undefined)
         const record = await records.read(uid).catch(() => undefined)
-        if (stamp !== record?.firmware?.stamp) onNews(uid)
+        if (modificationStamp !== record?.firmware?.stamp) reconcileVm(uid)
       }
 
       timer = undefined

@@ -13,7 +13,7 @@ import {
 import { type IncomingMigrations, planMigration } from './migration/index.ts'
 import type { PerformOptions } from './perform.ts'
 import { planCrash, planThaw, planVm, resolveDeviceLayout } from './plan.ts'
-import type { VmAction, VmPlanInput } from './plan-context.ts'
+import type { VmAction, VmPlan, VmPlanInput } from './plan-context.ts'
 import { planWatchdog } from './plan-fencing.ts'
 import type { RunCandidate, RunPermissions } from './run-permission.ts'
 import type { SelfFencing } from './self-fencing.ts'
@@ -108,22 +108,13 @@ export async function inspectVm(
 
   const input = await gatherPlanInput(item.desired.uid, desired, domainSettings, options, signal)
   const { record, now, observed, uid } = input
-  vm.isForeign = observed !== undefined && observed.metadata === undefined
-  vm.arrivedAt = record.arrival?.takenAt ?? vm.arrivedAt
-  vm.binding = observed?.binding
+  rememberObservations(vm, input)
 
   await options.system
     .linkDisplay(input)
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
 
-  // The planners are in order of precedence: the first that returns a plan decides.
-  const plan =
-    planWatchdog(input) ??
-    planCrash(input) ??
-    planThaw(input) ??
-    planDiskCopy(input) ??
-    planMigration(input) ??
-    planVm(input)
+  const plan = runPlanners(input)
   if (plan.step) {
     const step: VmStep = { type: plan.step.type, action: plan.step, situation: input }
     if (UNREPORTED_STEPS.has(step.type)) return { step }
@@ -153,22 +144,16 @@ export async function inspectVm(
 
   // Right after an incoming live migration, do not ask the guest agent for IP addresses. That would
   // delay the report that the migration is complete.
-  const isArrivalUnreported = record.arrival !== undefined && item.report?.phase !== 'Ready'
-  const hasJustMigrated = isArrivalUnreported || Math.abs(now - (vm.arrivedAt ?? 0)) < SETTLE_MS
+  const hasJustMigrated = hasJustArrived(vm, input)
   const addresses =
     hasGuestAgent && !hasJustMigrated ? await options.libvirt.addresses(uid, signal) : new Map()
 
-  const regularPollMs = hasGuestAgent || plan.phase === 'Pending' ? ACTIVE_POLL_MS : IDLE_POLL_MS
-  const fastPollMs = hasJustMigrated ? SETTLE_MS : RETRY_POLL_MS
-
-  // If QEMU was too busy to say why it is paused, the guest may have crashed.
-  const isPauseUnexplained =
-    plan.state === 'Running' && observed?.power.is === 'Paused' && observed.power.by === 'Libvirt'
-
-  // Inspect again soon while any information is missing.
-  const isIncomplete = isPauseUnexplained || lacksDiskSizes(input)
   const lacksAddresses = hasGuestAgent && addresses.size === 0
-  const waitMs = lacksAddresses || isIncomplete ? fastPollMs : regularPollMs
+  const waitMs = inspectionIntervalMs(plan, input, {
+    hasGuestAgent,
+    hasJustMigrated,
+    lacksAddresses,
+  })
 
   const report = withHardware(buildVmReport(plan, desired.spec, record.startedAt, addresses), input)
 
@@ -178,6 +163,47 @@ export async function inspectVm(
     report: { ...report, status: { ...report.status, cpuFeatures, relayReason } },
     nextAt: Math.min(plan.nextAt ?? Number.POSITIVE_INFINITY, now + waitMs),
   }
+}
+
+/** Copies the results of an inspection that are needed later to the VM's in-memory state. */
+function rememberObservations(vm: TrackedVm, { record, observed }: VmPlanInput): void {
+  vm.isForeign = observed !== undefined && observed.metadata === undefined
+  vm.arrivedAt = record.arrival?.takenAt ?? vm.arrivedAt
+  vm.binding = observed?.binding
+}
+
+/** Runs a VM's planners in order of precedence, and returns the first plan that any produces. */
+function runPlanners(input: VmPlanInput): VmPlan {
+  return (
+    planWatchdog(input) ??
+    planCrash(input) ??
+    planThaw(input) ??
+    planDiskCopy(input) ??
+    planMigration(input) ??
+    planVm(input)
+  )
+}
+
+/** Whether the VM's live migration to this node ended moments ago, or is yet to be reported. */
+function hasJustArrived({ arrivedAt, item }: TrackedVm, { record, now }: VmPlanInput): boolean {
+  const isArrivalUnreported = record.arrival !== undefined && item.report?.phase !== 'Ready'
+  return isArrivalUnreported || Math.abs(now - (arrivedAt ?? 0)) < SETTLE_MS
+}
+
+/** The time until a VM's next inspection, which is short while any information is missing. */
+function inspectionIntervalMs(
+  plan: VmPlan,
+  input: VmPlanInput,
+  guest: { hasGuestAgent: boolean; hasJustMigrated: boolean; lacksAddresses: boolean },
+): number {
+  // If QEMU was too busy to say why it is paused, the guest may have crashed.
+  const { observed } = input
+  const isPauseUnexplained =
+    plan.state === 'Running' && observed?.power.is === 'Paused' && observed.power.by === 'Libvirt'
+
+  const lacksInformation = isPauseUnexplained || lacksDiskSizes(input) || guest.lacksAddresses
+  if (lacksInformation) return guest.hasJustMigrated ? SETTLE_MS : RETRY_POLL_MS
+  return guest.hasGuestAgent || plan.phase === 'Pending' ? ACTIVE_POLL_MS : IDLE_POLL_MS
 }
 
 /**
@@ -241,7 +267,8 @@ async function gatherPlanInput(
     wanted?.firmwareVolume && firmware.stampOf(uid),
   ])
 
-  const outgoing = departures.stateOf(uid, order?.role === 'Leaves' ? order.id : '')
+  const requestedMigrationId = order?.role === 'Leaves' ? order.id : ''
+  const outgoing = departures.stateOf(uid, requestedMigrationId)
   const isIncoming = arrivals.isIncoming(uid)
   const now = clock.now()
 

@@ -39,7 +39,13 @@ const NO_VIRSH = 'virsh is not installed (Debian package libvirt-clients)'
  */
 export function createLibvirtMonitor(
   vms: ReadonlyMap<string, TrackedVm>,
-  { arrivals, departures, libvirt, probe, system }: VmServices,
+  {
+    arrivals: incomingMigrations,
+    departures: outgoingMigrations,
+    libvirt,
+    probe,
+    system,
+  }: VmServices,
   { clock, log, signal, wake }: DriverContext,
 ): LibvirtMonitor {
   const hypervisor: Hypervisor = {
@@ -62,7 +68,9 @@ export function createLibvirtMonitor(
       events = await libvirt.watchEvents((uid) => {
         // Ignore events during a live migration's transfer: inspecting the VM would wait for the
         // migration, and prolong the guest's downtime.
-        if (!arrivals.isTransferring(uid) && !departures.isTransferring(uid)) wake(uid)
+        if (!incomingMigrations.isTransferring(uid) && !outgoingMigrations.isTransferring(uid)) {
+          wake(uid)
+        }
       })
 
       if (signal.aborted) events.stop()

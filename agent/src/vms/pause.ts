@@ -36,7 +36,7 @@ export async function pauseGuests(
  * nothing else starts or resumes the guest meanwhile.
  */
 function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Promise<PauseLease> {
-  const { clock, libvirt, records, onNews, run, signal } = options
+  const { clock, libvirt, records, onNews: reconcileVm, run: withVmLock, signal } = options
 
   // The task's signal to the caller that the VM is paused.
   const paused = Promise.withResolvers<PauseLease>()
@@ -85,7 +85,7 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
   }
 
   // Reconcile the VM afterwards, so that the planner resumes it if the task has failed.
-  const pauseResult = run(uid, pauseUntilReleased).finally(() => onNews(uid))
+  const pauseResult = withVmLock(uid, pauseUntilReleased).finally(() => reconcileVm(uid))
   pauseResult.catch(paused.reject)
   return paused.promise
 }

@@ -34,7 +34,14 @@ const RESUME_CHECK_MS = 500
 /** The guest agent lacks the command or is set to refuse it, so no retry can succeed. */
 const THAW_UNSUPPORTED = /guest-fsfreeze-thaw has (been disabled|not been found)/
 
-/** Performs one planned step, given the input that it was planned from. Throws if it fails. */
+/**
+ * Performs one planned step for a VM, given the input that it was planned from. Throws if it fails.
+ * `wanted` is the VM's spec, `observed` its libvirt domain, and `record` its history on this node.
+ *
+ * "NoteStart" and "NoteEnd" only record a start or an exit, and "Forget" deletes the record.
+ * "Abandon" powers the VM off as failed. "Depart" and "TakeOver" are the source's and the target's
+ * step in a live migration.
+ */
 export async function performStep(
   step: DomainAction,
   {
@@ -48,7 +55,16 @@ export async function performStep(
     uid,
     wanted,
   }: VmPlanInput,
-  { clock, departures, firmware, libvirt, records, plugs, runner, system }: PerformOptions,
+  {
+    clock,
+    departures: outgoingMigrations,
+    firmware,
+    libvirt,
+    records,
+    plugs: switchPorts,
+    runner,
+    system,
+  }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const writeRecord = (next: VmRunRecord) => records.write(uid, next)
@@ -86,7 +102,7 @@ export async function performStep(
   }
 
   // The seed must not outlive the VM's run, because cloud-init data can contain passwords.
-  const removeSeed = () => system.removeSeed(uid)
+  const removeCloudInitSeed = () => system.removeSeed(uid)
   const isOnOpenVswitch = ({ bridge }: InterfaceSpec) => !host.kernelBridges.has(bridge)
 
   /**
@@ -112,9 +128,9 @@ export async function performStep(
       const flags = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', nvram]
 
       await saveFirmware()
-      await plugs.unplug(observed?.links ?? [], signal)
+      await switchPorts.unplug(observed?.links ?? [], signal)
       await libvirt.call(signal, 'undefine', uid, ...flags)
-      await removeSeed()
+      await removeCloudInitSeed()
       return records.remove(uid)
     }
     case 'Start': {
@@ -131,10 +147,10 @@ export async function performStep(
       }
 
       const interfaces = (wanted?.interfaces ?? []).filter(isOnOpenVswitch)
-      await plugs.plug(interfaces, signal)
+      await switchPorts.plug(interfaces, signal)
       await changePower('start', 'Running')
       await recordStart(clock.now())
-      return plugs.setUp(interfaces, signal)
+      return switchPorts.setUp(interfaces, signal)
     }
     case 'AskToStop':
       // Recorded first, so that the VM is powered off at its deadline even if the request fails.
@@ -171,8 +187,8 @@ export async function performStep(
       // libvirt leaves the UEFI variables on the source of a migration.
       if (!observed && !wanted && record.leaving && record.firmware) await firmware.remove(uid)
 
-      await plugs.unplug(observed?.links ?? record.links ?? [], signal)
-      await removeSeed()
+      await switchPorts.unplug(observed?.links ?? record.links ?? [], signal)
+      await removeCloudInitSeed()
       return records.remove(uid)
     case 'NoteStart': {
       const isSameRun = record.bootId === bootId && record.ended === undefined
@@ -182,14 +198,14 @@ export async function performStep(
     case 'NoteEnd': {
       const { isFailure } = step
       const ranLong = now - (record.startedAt ?? now) > LONG_RUN_MS
-      const ends = ranLong ? 1 : (record.ends ?? 0) + 1
+      const consecutiveExits = ranLong ? 1 : (record.ends ?? 0) + 1
 
       const isOomKilled = isFailure && record.pid && (await wasOomKilled(record.pid, runner))
       const why = isOomKilled ? 'out of memory: killed by the kernel' : step.why
-      return writeRecord({ ...record, ends, ended: { at: now, why, isFailure } })
+      return writeRecord({ ...record, ends: consecutiveExits, ended: { at: now, why, isFailure } })
     }
     case 'Depart':
-      return departures.begin(uid, step.peer, step.id)
+      return outgoingMigrations.begin(uid, step.peer, step.id)
     case 'TakeOver':
       return libvirt.call(signal, 'resume', uid)
     case 'Resume': {
@@ -225,13 +241,13 @@ export async function performStep(
     case 'AddProcessors':
       return libvirt.call(signal, 'setvcpus', uid, String(step.vcpus), '--live')
     case 'PlugCard':
-      await plugs.plug([step.card].filter(isOnOpenVswitch), signal)
+      await switchPorts.plug([step.card].filter(isOnOpenVswitch), signal)
       await libvirt.callWithXml(signal, step.xml, ['attach-device', uid], ['--live'])
-      return plugs.setUp([step.card].filter(isOnOpenVswitch), signal)
+      return switchPorts.setUp([step.card].filter(isOnOpenVswitch), signal)
     case 'UnplugCard': {
       const { link, macAddress, type } = step.card
       // Remove the switch port first, so that network access ends even if the guest keeps the NIC.
-      if (type === 'ethernet') await plugs.unplug([link], signal)
+      if (type === 'ethernet') await switchPorts.unplug([link], signal)
 
       await libvirt.callWithXml(signal, step.xml, ['detach-device', uid], ['--live'])
 

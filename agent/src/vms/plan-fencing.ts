@@ -30,7 +30,8 @@ export function planWatchdog({
   observed,
 }: VmPlanInput): VmPlan | undefined {
   const lacksQuorum = permission?.peerVerdict === 'Refused'
-  if (!lacksQuorum || !observed?.metadata || observed.power.is === 'Off') return undefined
+  const isActiveManagedVm = observed?.metadata && observed.power.is !== 'Off'
+  if (!lacksQuorum || !isActiveManagedVm) return undefined
 
   // A coordinator sees the loss of quorum itself, and removes the VM if it can run elsewhere.
   if (permission.isCoordinatorConnected) return undefined
@@ -56,10 +57,9 @@ export function planWait(input: VmPlanInput): VmPlan | undefined {
 /**
  * Returns why a VM's start must wait for another node to self-fence, or undefined if it need not.
  *
- * After a failover, the VM is in two nodes' desired state until the old node reaches a coordinator.
- * DRBD lets only one of them be Primary, but a guest on the other keeps running until that node's
- * watchdog kills it. If such a guest may exist, this node starts the VM only after it has been
- * Primary with quorum for the whole failover delay.
+ * After a failover, a partitioned node may still run the VM until its watchdog kills the guest. To
+ * give that watchdog time, this node must first be DRBD Primary with quorum for the whole failover
+ * delay. `primarySince` is infinite while this node is not Primary with quorum.
  */
 function whyMayRunElsewhere(
   {
@@ -71,18 +71,19 @@ function whyMayRunElsewhere(
 ): string | undefined {
   if (quorumVolumes.length === 0 || !wanted) return undefined
 
-  const { failover, takeover } = wanted
+  const { failover: failoverSettings, takeover: failoverToThisNode } = wanted
 
   // With a coordinator, the desired state is current, so there is normally no need to wait. The
-  // exception is a node that became Primary long after the failover (`takeover`): by then, the old
-  // node may have regained quorum and restarted the guest.
-  const isLateTakeover = takeover !== undefined && primarySince > takeover.at + PROMPT_TAKEOVER_MS
-  if (isCoordinatorConnected && !isLateTakeover) return undefined
+  // exception is a node that became Primary long after the failover: by then, the old node may have
+  // regained quorum and restarted the guest.
+  const becamePrimaryLate =
+    failoverToThisNode !== undefined && primarySince > failoverToThisNode.at + PROMPT_TAKEOVER_MS
+  if (isCoordinatorConnected && !becamePrimaryLate) return undefined
 
   const delayMs = Math.max(
     DEFAULT_FAILOVER_AFTER_MS,
-    failover?.afterMs ?? 0,
-    takeover?.delayMs ?? 0,
+    failoverSettings?.afterMs ?? 0,
+    failoverToThisNode?.delayMs ?? 0,
   )
   if (now >= primarySince + delayMs) return undefined
   return `waiting ${delayMs / 1_000} s, so that another node that may run the VM can self-fence`

@@ -20,16 +20,10 @@ const GONE: VmPlan = { phase: 'Absent', state: 'Stopped', message: '' }
  * (`observed`). Returns its status and next step: define, start, stop, change or undefine it.
  */
 export function planVm(input: VmPlanInput): VmPlan {
-  const { host, maxStopSeconds = Infinity, observed, uid, wanted } = input
+  const { host, observed, uid, wanted } = input
+  if (wanted === undefined) return planRemoval(input)
+
   const isUnmanagedDomain = observed !== undefined && observed.metadata === undefined
-  if (wanted === undefined) {
-    if (observed === undefined || isUnmanagedDomain) return GONE
-
-    const stopSeconds = Math.min(observed.metadata?.stopSeconds ?? 0, maxStopSeconds)
-    if (observed.power.is !== 'Off') return planStop(input, stopSeconds)
-    return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
-  }
-
   if (isUnmanagedDomain) {
     const message =
       'libvirt has a domain with this UUID that Keelson does not manage; it is left alone'
@@ -37,7 +31,8 @@ export function planVm(input: VmPlanInput): VmPlan {
     return { phase: 'Failed', state: 'Failed', message }
   }
 
-  // Define the domain if it is missing, or if its definition no longer matches the spec.
+  // Define the domain if it is missing, if the hash of its definition no longer matches the spec,
+  // or if a failed storage migration has left it pointing at the wrong copy of a disk.
   const { metadata, xml } = renderDomain(uid, wanted, resolveDeviceLayout(wanted, input), host)
   if (
     observed?.metadata?.definition !== metadata.definition ||
@@ -56,6 +51,18 @@ export function planVm(input: VmPlanInput): VmPlan {
   }
 
   return planRunning(input, wanted, observed, metadata.compute)
+}
+
+/** Plans the removal of a VM from this node: stops the VM, and then undefines its domain. */
+function planRemoval(input: VmPlanInput): VmPlan {
+  const { maxStopSeconds = Infinity, observed } = input
+
+  // A domain without Keelson's metadata was not defined by Keelson, and is left alone.
+  if (observed === undefined || observed.metadata === undefined) return GONE
+
+  const stopSeconds = Math.min(observed.metadata.stopSeconds ?? 0, maxStopSeconds)
+  if (observed.power.is !== 'Off') return planStop(input, stopSeconds)
+  return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
 }
 
 /**
@@ -103,19 +110,18 @@ export function resolveDeviceLayout(wanted: VmSpec, { host, observed }: VmPlanIn
  */
 export function planThaw(input: VmPlanInput): VmPlan | undefined {
   const { isHeld: isFreezeRequested, record, observed } = input
+  const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
+
+  // The planner never runs while a snapshot has the VM paused. A recorded pause is therefore left
+  // over from an interrupted snapshot.
+  if (record.isPaused) return { ...running, step: { type: 'Unpause' } }
+
   const needsThaw = record.isFrozen && !isFreezeRequested && observed?.power.is === 'Running'
+  if (!needsThaw) return undefined
 
-  // A snapshot holds the VM's lock while it pauses the VM, so the planner sees `isPaused` only if
-  // that snapshot was interrupted. A thaw may fail forever, so a due shutdown step goes first.
-  const hasStep = record.isPaused || (needsThaw && !isStopDue(input))
-  if (!hasStep) return undefined
-
-  return {
-    phase: 'Ready',
-    state: 'Running',
-    message: '',
-    step: { type: record.isPaused ? 'Unpause' : 'Thaw' },
-  }
+  // If the guest agent hangs, the thaw fails forever. That must not keep the VM from stopping.
+  if (isStopDue(input)) return undefined
+  return { ...running, step: { type: 'Thaw' } }
 }
 
 /**
@@ -174,96 +180,145 @@ function planStopped({ record }: VmPlanInput): VmPlan {
 
 /** Plans for a stopped VM that should run: applies its restart policy, then starts it. */
 function planStart(input: VmPlanInput, wanted: VmSpec, observed: ObservedDomain): VmPlan {
-  const { bootId, record, now, volumes } = input
+  const restartPolicyPlan = planAfterUnrequestedExit(input, wanted, observed)
+  if (restartPolicyPlan) return restartPolicyPlan
+
   const starting = pending('Starting', '')
-
-  // The restart policy does not apply after a node reboot, or a requested stop or restart.
-  const isUnrequestedExit = record.bootId === bootId && !record.asked && !isRestartRequested(input)
-  if (isUnrequestedExit && record.startedAt !== undefined && observed.power.is === 'Off') {
-    const { ended } = record
-    if (ended === undefined) return { ...starting, step: createExitRecord(observed.power.why) }
-
-    const finalStatus = statusWithoutRestart(wanted.restarts, ended)
-    if (finalStatus) return finalStatus
-
-    const exitCount = record.ends ?? 1
-    const backoffMs = restartBackoffMs(exitCount)
-    const restartAt = ended.at + backoffMs
-    const times = exitCount > 1 ? `, ${exitCount} times in a row` : ''
-    const message = `${ended.why}${times}: restarting after a delay of ${backoffMs / 1_000} s`
-    if (now < restartAt) return { ...starting, message, nextAt: restartAt }
-  }
-
-  const missing = volumesOf(wanted).find((volume) => !volumes.has(volume))
+  const missing = volumesOf(wanted).find((volume) => !input.volumes.has(volume))
   if (missing) return { ...starting, message: `waits for volume ${missing}` }
+
+  // The start may have to wait, for example for DRBD quorum or for a VM of higher priority.
   return planWait(input) ?? { ...starting, step: { type: 'Start' } }
 }
 
-/** Plans for a VM that is running as desired: handles faults, then applies live changes. */
+/**
+ * Applies the restart policy to a VM that has stopped by itself: first records the exit, then
+ * either leaves the VM off or waits for a backoff. Returns undefined if the VM may start now.
+ */
+function planAfterUnrequestedExit(
+  input: VmPlanInput,
+  { restarts: restartPolicy }: VmSpec,
+  { power }: ObservedDomain,
+): VmPlan | undefined {
+  const { bootId, record, now } = input
+  const { asked: shutdownRequest, ended: recordedExit } = record
+
+  // The restart policy does not apply after a node reboot, or a requested stop or restart.
+  const ranSinceNodeBoot = record.bootId === bootId && record.startedAt !== undefined
+  if (!ranSinceNodeBoot || power.is !== 'Off') return undefined
+  if (shutdownRequest || isRestartRequested(input)) return undefined
+
+  const starting = pending('Starting', '')
+  if (recordedExit === undefined) return { ...starting, step: createExitRecord(power.why) }
+
+  const finalStatus = statusWithoutRestart(restartPolicy, recordedExit)
+  if (finalStatus) return finalStatus
+
+  const exitCount = record.ends ?? 1
+  const backoffMs = restartBackoffMs(exitCount)
+  const restartAt = recordedExit.at + backoffMs
+  const times = exitCount > 1 ? `, ${exitCount} times in a row` : ''
+  const message = `${recordedExit.why}${times}: restarting after a delay of ${backoffMs / 1_000} s`
+  return now < restartAt ? { ...starting, message, nextAt: restartAt } : undefined
+}
+
+/**
+ * Plans for a VM that is running as desired. In order of precedence: updates the agent's record of
+ * the VM, handles faults, saves the firmware state, and applies changes of the spec.
+ */
 function planRunning(
   input: VmPlanInput,
   wanted: VmSpec,
   observed: ObservedDomain,
   computeHash: string,
 ): VmPlan {
-  const { bootId, firmwareStamp, host, record, now, volumes } = input
+  const { firmwareStamp, record } = input
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
+  if (mustRecordAsRunning(input, wanted)) return { ...running, step: { type: 'NoteStart' } }
 
-  // Record the VM as running if that is missing, or to clear an old shutdown request that it
-  // survived.
-  const isStartRecorded =
-    record.startedAt !== undefined && record.bootId === bootId && !record.ended
-
-  const hasExpiredStopRequest =
-    record.asked && now >= record.asked.firstAt + wanted.stopSeconds * 1_000
-  if (!isStartRecorded || hasExpiredStopRequest) return { ...running, step: { type: 'NoteStart' } }
-
-  // During a network partition, the majority replaced this node's replica of a disk, and the
-  // partition ended before this node self-fenced. Quorum no longer protects the guest's writes to
-  // that replica, so the VM is powered off.
-  if (observed.disks.some(({ device }) => basename(device) === input.permission?.replaced)) {
-    const why = 'powered off, because a replica was replaced while its node was unreachable'
-    return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
-  }
-
-  const { power } = observed
-  if (power.is === 'Paused' && power.by === 'Person') {
-    return pending('Running', 'paused outside Keelson')
-  }
-
-  if (power.is === 'Paused' && power.by === 'Disk') {
-    return planDiskFault(input, wanted, observed)
-  }
+  const faultPlan = planFaultOrPause(input, wanted, observed)
+  if (faultPlan) return faultPlan
 
   // The TPM or UEFI files have changed since they were last saved to the firmware volume.
   if (firmwareStamp !== undefined && firmwareStamp !== record.firmware?.stamp) {
     return { ...running, step: { type: 'SaveFirmware' } }
   }
 
+  return planLiveChanges(input, wanted, observed, computeHash)
+}
+
+/**
+ * Whether the agent's record of a running VM must be rewritten. That is the case if the record does
+ * not show the VM as running, or still has a shutdown request whose deadline has passed.
+ */
+function mustRecordAsRunning({ bootId, record, now }: VmPlanInput, wanted: VmSpec): boolean {
+  const isRecordedAsRunning =
+    record.startedAt !== undefined && record.bootId === bootId && !record.ended
+  if (!isRecordedAsRunning) return true
+
+  const { asked: shutdownRequest } = record
+  if (!shutdownRequest) return false
+  return now >= shutdownRequest.firstAt + wanted.stopSeconds * 1_000
+}
+
+/**
+ * Plans for an active VM that uses a replaced replica, or that a user or an I/O error has paused.
+ * Returns undefined for any other VM.
+ */
+function planFaultOrPause(
+  input: VmPlanInput,
+  wanted: VmSpec,
+  observed: ObservedDomain,
+): VmPlan | undefined {
+  // During a network partition, the other nodes may have replaced this node's replica of a disk.
+  // Quorum no longer protects the guest's writes to the old replica, so the VM is powered off.
+  const volumeWithReplacedReplica = input.permission?.replaced
+  if (observed.disks.some(({ device }) => basename(device) === volumeWithReplacedReplica)) {
+    const why = 'powered off, because a replica was replaced while its node was unreachable'
+    return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
+  }
+
+  const { power } = observed
+  if (power.is !== 'Paused') return undefined
+  if (power.by === 'Person') return pending('Running', 'paused outside Keelson')
+  if (power.by === 'Disk') return planDiskFault(input, wanted, observed)
+  return undefined
+}
+
+/**
+ * Plans the next change to a running VM's disks, vCPUs, memory or NICs. If none is left, returns
+ * only the VM's status. `computeHash` is a hash of the spec's settings that need a VM restart.
+ */
+function planLiveChanges(
+  input: VmPlanInput,
+  wanted: VmSpec,
+  observed: ObservedDomain,
+  computeHash: string,
+): VmPlan {
+  const { host, volumes } = input
+  const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
   if (wanted.keepsDevices) {
     const message = 'its devices differ from the restored spec, which applies at the next start'
     return { ...running, message }
   }
 
   const layout = resolveDeviceLayout(wanted, input)
-  const { needsRestart, waitsFor, ...diskPlan } = planDisks(
-    wanted.disks,
-    observed.disks,
-    volumes,
-    layout,
-    host,
-  )
+  const {
+    needsRestart,
+    waitsFor: missingVolumeMessage,
+    ...diskPlan
+  } = planDisks(wanted.disks, observed.disks, volumes, layout, host)
 
   const step = diskPlan.step ?? planHotplug(wanted, observed, layout, host)
   if (step) return { ...running, step }
-  if (waitsFor !== '') return pending('Running', waitsFor)
+  if (missingVolumeMessage !== '') return pending('Running', missingVolumeMessage)
 
   const isUpToDate =
     observed.compute === computeHash && hasDesiredSize(wanted, observed) && !needsRestart
 
   const remarks = [
     isUpToDate ? '' : 'pending changes take effect at the next start',
-    power.is === 'Asleep' ? 'the guest has suspended itself' : '',
+    observed.power.is === 'Asleep' ? 'the guest has suspended itself' : '',
     host.virtualization === 'kvm' ? '' : 'emulated, which is slow: its node offers no KVM',
   ]
 
@@ -280,9 +335,9 @@ function planDiskFault(
   observed: ObservedDomain,
 ): VmPlan {
   // After a forced demotion, DRBD fails all I/O and refuses a promotion until the device is closed.
-  const demoted = permission?.secondary
-  if (observed.disks.some(({ device }) => basename(device) === demoted)) {
-    const why = `powered off, because DRBD demoted volume ${demoted} on the VM's node`
+  const demotedVolume = permission?.secondary
+  if (observed.disks.some(({ device }) => basename(device) === demotedVolume)) {
+    const why = `powered off, because DRBD demoted volume ${demotedVolume} on the VM's node`
     return { ...pending('Stopping', why), step: { type: 'Abandon', why } }
   }
 

@@ -45,7 +45,16 @@ const STALL_MS = 3 * WATCHDOG_TICK_MS
  */
 export function createSelfFencing(
   vms: ReadonlyMap<string, { readonly desired: DesiredVm; readonly isForeign?: boolean }>,
-  { clock, cluster, host, log, records, onNews, permissions, run }: SelfFencingOptions,
+  {
+    clock,
+    cluster,
+    host,
+    log,
+    records,
+    onNews: reconcileVm,
+    permissions,
+    run: withVmLock,
+  }: SelfFencingOptions,
 ): SelfFencing {
   let lease: Lease | undefined
   let stalledAt = Number.NEGATIVE_INFINITY
@@ -60,9 +69,8 @@ export function createSelfFencing(
     readLease: () => lease,
     async volumesWithoutQuorum() {
       const volumes = [...(cluster?.standings() ?? [])]
-      return new Set(
-        volumes.flatMap(([name, { peerVerdict }]) => (peerVerdict === 'Refused' ? name : [])),
-      )
+      const withoutQuorum = volumes.filter(([, { peerVerdict }]) => peerVerdict === 'Refused')
+      return new Set(withoutQuorum.map(([name]) => name))
     },
     async kill(uids) {
       const killed = await host.kill(uids)
@@ -84,21 +92,21 @@ export function createSelfFencing(
   async function recordFenced(uid: string): Promise<void> {
     const ended = { at: clock.now(), why: FENCED, isFailure: true }
 
-    await run(uid, async () => {
+    await withVmLock(uid, async () => {
       const record = await records.read(uid)
       const hasShutDownCleanly = record.ended?.isFailure === false
       const wasRunning = record.startedAt !== undefined && !hasShutDownCleanly
       if (wasRunning) await records.write(uid, { ...record, ended })
     })
-    onNews(uid)
+    reconcileVm(uid)
   }
 
   /** The VMs that the watchdog must guard: the managed VMs with a volume that needs quorum. */
   function leasedVms(): readonly LeasedVm[] {
-    return [...vms].flatMap(([uid, { desired, isForeign }]) => {
+    return [...vms].flatMap(([uid, { desired, isForeign: isUnmanaged }]) => {
       const volumes = permissions.quorumVolumesOf(uid)
       const timeoutMs = selfFenceAfterMs(specOf(desired)?.failover?.afterMs)
-      return isForeign || volumes.length === 0 ? [] : { uid, volumes, timeoutMs }
+      return isUnmanaged || volumes.length === 0 ? [] : { uid, volumes, timeoutMs }
     })
   }
 
@@ -108,8 +116,11 @@ export function createSelfFencing(
    * so it is not trusted for `SESSION_DETECTION_MS` after a stall.
    */
   function isConnected(now: number): boolean {
-    if (lease && now - lease.writtenAt > STALL_MS) stalledAt = now
-    return (cluster?.isCoordinatorConnected() ?? true) && now - stalledAt > SESSION_DETECTION_MS
+    const hasJustStalled = lease !== undefined && now - lease.writtenAt > STALL_MS
+    if (hasJustStalled) stalledAt = now
+
+    const looksConnected = cluster?.isCoordinatorConnected() ?? true
+    return looksConnected && now - stalledAt > SESSION_DETECTION_MS
   }
 
   /**

@@ -32,7 +32,14 @@ export function removalReport(removalId = 0): ItemReport<'machine'> {
  * addresses, by MAC address.
  */
 export function buildVmReport(
-  { gaveUp, message, movedTo, phase, state, step }: VmPlan,
+  {
+    gaveUp: failedMigrationId,
+    message,
+    movedTo: migratedToNode,
+    phase,
+    state,
+    step: pendingStep,
+  }: VmPlan,
   spec: VmSpec | undefined,
   startedAt: number | undefined,
   addresses: ReadonlyMap<string, readonly string[]>,
@@ -50,10 +57,10 @@ export function buildVmReport(
     status: {
       state,
       startedAt: state === 'Running' ? startedAt : undefined,
-      movedTo,
-      gaveUp: gaveUp || undefined,
+      movedTo: migratedToNode,
+      gaveUp: failedMigrationId || undefined,
       // The spec's generation counts as applied only when no step is left.
-      generation: step ? undefined : spec?.generation,
+      generation: pendingStep ? undefined : spec?.generation,
       failoverRevision: spec?.failover?.revision,
       addresses: interfaceAddresses,
     },

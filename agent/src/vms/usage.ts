@@ -32,6 +32,7 @@ export function createVmUsageSource(uri: string, clock: Clock): VmUsageSource {
     probe: {
       name: 'VM usage',
       periodMs: PERIOD_MS,
+      // The probe supplies no section of the node's inventory.
       tells: [],
       close: virsh.close,
       async ask(signal) {
@@ -56,12 +57,15 @@ export function createVmUsageSource(uri: string, clock: Clock): VmUsageSource {
 /** The usage of running VMs, from the output of `domstats --raw`. */
 export function parseVmUsage(text: string): Omit<MachineReadings, 'collectedAt'> {
   const running = [...readStats(text)].filter(([, stats]) => stats.get('state.state') === RUNNING)
-  const unmanaged = running.flatMap(([name]) =>
-    UID.test(name) ? [] : name.slice(0, MAX_NAME_LENGTH),
-  )
+
+  // Keelson names each domain after its VM's UID. Other domains are only listed by name.
+  const managed = running.filter(([name]) => UID.test(name))
+  const unmanaged = running
+    .filter(([name]) => !UID.test(name))
+    .map(([name]) => name.slice(0, MAX_NAME_LENGTH))
 
   return {
-    machines: running.flatMap(([uid, stats]) => (UID.test(uid) ? readVm(uid, stats) : [])),
+    machines: managed.map(([uid, stats]) => readVm(uid, stats)),
     ...(unmanaged.length > 0 && {
       foreignMachines: unmanaged.slice(0, MAX_UNMANAGED_NAMES).join(', '),
     }),

@@ -135,9 +135,9 @@ export function openConsoles(directory: string): Consoles {
         return
       }
 
-      // Session IDs only increase, so this is late input for a closed session. It must not reopen
-      // it.
-      if (existing?.id !== input.id && input.id <= newestId) return
+      // Session IDs only increase, so an old ID that is not open belongs to a closed session.
+      const isForClosedSession = existing?.id !== input.id && input.id <= newestId
+      if (isForClosedSession) return
 
       newestId = Math.max(newestId, input.id)
 

@@ -125,6 +125,7 @@ async function negotiate(socket: Socket, read: ReadBytes, sizeBytes: number): Pr
     await send(socket, optionReply(option, OPTION_REPLY.unsupported))
   }
 
+  // NBD_INFO_EXPORT has 2 bytes for its type (0), 8 for the export's size and 2 for its flags.
   const info = Buffer.alloc(12)
   info.writeBigUInt64BE(BigInt(sizeBytes), 2)
   info.writeUInt16BE(EXPORT_FLAG.hasFlags | EXPORT_FLAG.flush | EXPORT_FLAG.writeZeroes, 10)

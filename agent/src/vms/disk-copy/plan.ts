@@ -8,7 +8,7 @@ import type { DiskCopyStatus } from '@keelson/shared/node-items'
 import type { ObservedDomain, ObservedVmDisk } from '../libvirt/index.ts'
 import type { VmPlan, VmPlanInput } from '../plan-context.ts'
 import type { DiskCopyRecord } from '../records.ts'
-import { volumesOf } from '../spec.ts'
+import { type VmSpec, volumesOf } from '../spec.ts'
 
 const RUNNING: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
 
@@ -29,26 +29,37 @@ export function findOpenDisk(
  * keeps them from acting.
  */
 export function planDiskCopy(input: VmPlanInput): VmPlan | undefined {
-  const { record, permission, observed, wanted } = input
-  const request = wanted?.diskCopy
-  const copyRecord = record.diskCopy
+  const request = input.wanted?.diskCopy
+  const copyRecord = input.record.diskCopy
   if (copyRecord && copyRecord.id !== request?.id) return planCleanup(input, copyRecord)
   if (!request) return undefined
+  return request.isSwitching ? planSwitch(input) : planMirroring(input)
+}
 
-  const isPoweredOn = observed !== undefined && observed.power.is !== 'Off'
-  const state = diskCopyStatusOf(input)?.state
-  if (!request.isSwitching) {
-    if (!isPoweredOn) return undefined
+/**
+ * Plans the first phase of a live storage migration, in which QEMU mirrors the disk to the new
+ * volume. Returns undefined if the VM's other planners may act.
+ */
+function planMirroring(input: VmPlanInput): VmPlan | undefined {
+  const { record, observed } = input
+  if (observed === undefined || observed.power.is === 'Off') return undefined
 
+  if (diskCopyStatusOf(input)?.state === 'Copying') {
     // Start mirroring, or start again if an agent restart has ended the copy's NBD server.
-    if (state === 'Copying' && (!copyRecord?.isStarted || hasLostServer(input, copyRecord))) {
-      return { ...RUNNING, step: { type: 'StartDiskCopy' } }
-    }
-
-    // A guest may be paused because its old pool is full. The other planners would keep trying to
-    // resume it, and the state of the copy would never be reported.
-    return state !== 'Copying' && observed.power.is === 'Paused' ? RUNNING : undefined
+    const copyRecord = record.diskCopy
+    const needsStart = !copyRecord?.isStarted || hasLostServer(input, copyRecord)
+    return needsStart ? { ...RUNNING, step: { type: 'StartDiskCopy' } } : undefined
   }
+
+  // The copy's result must now be reported. If the guest is paused, as on a full pool, the other
+  // planners would keep trying to resume it instead. Returning a plan keeps them from acting.
+  return observed.power.is === 'Paused' ? RUNNING : undefined
+}
+
+/** Plans the second phase of a live storage migration, in which QEMU switches to the new volume. */
+function planSwitch(input: VmPlanInput): VmPlan {
+  const { permission, observed } = input
+  const isPoweredOn = observed !== undefined && observed.power.is !== 'Off'
 
   // During the switch, a stopped VM must not start: it is undecided which volume will be kept.
   if (!isPoweredOn) {
@@ -59,12 +70,13 @@ export function planDiskCopy(input: VmPlanInput): VmPlan | undefined {
     }
   }
 
+  const state = diskCopyStatusOf(input)?.state
+  if (state === 'Complete' || state === 'Failed') return RUNNING
+
   // The switch pauses the guest until the coordinator confirms the result, so it does not begin
   // while no coordinator is connected.
-  const shouldSwitch =
-    state !== 'Complete' && state !== 'Failed' && permission?.isCoordinatorConnected !== false
-
-  return shouldSwitch ? { ...RUNNING, step: { type: 'CompleteDiskCopy' } } : RUNNING
+  if (permission?.isCoordinatorConnected === false) return RUNNING
+  return { ...RUNNING, step: { type: 'CompleteDiskCopy' } }
 }
 
 /**
@@ -82,12 +94,10 @@ function planCleanup({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyReco
   const isCommitted = wanted !== undefined && volumesOf(wanted).includes(target)
   const discardedVolume = isCommitted ? source : target
 
-  // Ending the copy resumes the guest. If QEMU is still on the overlay or on the discarded volume,
-  // the guest's writes would be lost, so the VM is powered off ("Abandon") instead.
-  if (!disk?.hasOverlay && !findOpenDisk(observed, discardedVolume)) {
-    return { ...RUNNING, step: { type: 'EndDiskCopy' } }
-  }
+  const wouldLoseWrites = disk?.hasOverlay || findOpenDisk(observed, discardedVolume)
+  if (!wouldLoseWrites) return { ...RUNNING, step: { type: 'EndDiskCopy' } }
 
+  // Ending the copy would resume the guest on storage that is about to be discarded.
   const why = 'powered off, because a storage migration failed during the switch'
   return { phase: 'Pending', state: 'Stopping', message: why, step: { type: 'Abandon', why } }
 }
@@ -106,10 +116,10 @@ function hasLostServer({ copyServer }: VmPlanInput, { isSparse }: DiskCopyRecord
  * (QEMU has switched to the target). Failed is final.
  */
 export function diskCopyStatusOf(input: VmPlanInput): DiskCopyStatus | undefined {
-  const { copyServer, record, observed, wanted } = input
+  const { record, observed, wanted } = input
   if (!wanted?.diskCopy) return undefined
 
-  const { id, isSwitching, source, target } = wanted.diskCopy
+  const { id, isSwitching } = wanted.diskCopy
   const copyRecord = record.diskCopy?.id === id ? record.diskCopy : undefined
   const failed = (error: string): DiskCopyStatus => ({ id, state: 'Failed', error })
   if (!copyRecord) {
@@ -119,6 +129,21 @@ export function diskCopyStatusOf(input: VmPlanInput): DiskCopyStatus | undefined
   if (copyRecord.isComplete) return { id, state: 'Complete', percent: 100 }
   if (copyRecord.error !== undefined) return failed(copyRecord.error)
   if (!observed || observed.power.is === 'Off') return failed('the VM has stopped')
+  return statusOfUnfinishedCopy(input, wanted.diskCopy, copyRecord)
+}
+
+/**
+ * Derives the status of a running VM's unfinished disk copy from QEMU's mirror job: Copying,
+ * Mirrored (the target is in sync) or Failed. QEMU writes a sparse copy through the agent's NBD
+ * server (`copyServer`), so such a copy must start over after an agent restart.
+ */
+function statusOfUnfinishedCopy(
+  input: VmPlanInput,
+  { id, isSwitching, source, target }: NonNullable<VmSpec['diskCopy']>,
+  copyRecord: DiskCopyRecord,
+): DiskCopyStatus {
+  const { copyServer, observed, wanted } = input
+  const failed = (error: string): DiskCopyStatus => ({ id, state: 'Failed', error })
 
   // A temporary overlay on the source, or an open target, shows that the switch has begun.
   const { hasOverlay, mirror } = findOpenDisk(observed, source) ?? {}
@@ -128,16 +153,16 @@ export function diskCopyStatusOf(input: VmPlanInput): DiskCopyStatus | undefined
     return failed(`${copyServer.error}; check the free space and the disks of the new pool`)
   }
 
-  // The copy is still running, or has yet to be started or restarted.
-  if (mirror === 'Copying' || !copyRecord.isStarted || hasLostServer(input, copyRecord)) {
+  const needsStart = !copyRecord.isStarted || hasLostServer(input, copyRecord)
+  if (mirror === 'Copying' || needsStart) {
     // Starting over during the switch would keep the guest paused for a whole new copy.
     return copyRecord.isSparse && isSwitching
       ? failed('the agent restarted just before the switch; repeat the migration')
       : { id, state: 'Copying' }
   }
 
-  // The firmware volume is small, and is copied during the pause.
-  if (mirror === 'Ready' || source === wanted.firmwareVolume) {
+  // The small firmware volume needs no mirror job: the agent copies it during the switch.
+  if (mirror === 'Ready' || source === wanted?.firmwareVolume) {
     return { id, state: 'Mirrored', percent: 100 }
   }
 

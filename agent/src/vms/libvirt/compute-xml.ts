@@ -110,10 +110,9 @@ function maxMemoryBytes(spec: VmSpec): number {
 /** Renders the <cpu> element: model, topology, physical address width and guest NUMA nodes. */
 function renderCpu(spec: VmSpec): string {
   const { cpuModel, memoryBytes } = spec
-  const model =
-    cpuModel === 'host-model' || cpuModel === 'host-passthrough'
-      ? `mode='${cpuModel}'>`
-      : `mode='custom' match='exact'><model fallback='forbid'>${escapeXml(cpuModel)}</model>`
+  const usesHostCpu = cpuModel === 'host-model' || cpuModel === 'host-passthrough'
+  const attributes = usesHostCpu ? `mode='${cpuModel}'` : "mode='custom' match='exact'"
+  const model = usesHostCpu ? '' : `<model fallback='forbid'>${escapeXml(cpuModel)}</model>`
 
   const sockets = socketCount(spec)
   const cores = maxVcpus(spec) / sockets
@@ -121,7 +120,8 @@ function renderCpu(spec: VmSpec): string {
 
   // Memory hotplug needs a NUMA node to plug into.
   const hasCells = numaCellCount(spec) > 1 || maxMemoryBytes(spec) > memoryBytes
-  return `<cpu ${model}${topology}${renderAddressWidth(spec)}${hasCells ? renderNumaCells(spec) : ''}</cpu>`
+  const numa = hasCells ? renderNumaCells(spec) : ''
+  return `<cpu ${attributes}>${model}${topology}${renderAddressWidth(spec)}${numa}</cpu>`
 }
 
 /**
@@ -154,15 +154,17 @@ function renderAddressWidth({ cpuModel, memoryBytes }: VmSpec): string {
  * split at multiples of 1 MiB, or of the huge page size.
  */
 function renderNumaCells(spec: VmSpec): string {
-  const count = numaCellCount(spec)
-  const cores = maxVcpus(spec) / count
+  const cellCount = numaCellCount(spec)
+  const vcpusPerCell = maxVcpus(spec) / cellCount
   const unitBytes = Math.max(2 ** 20, spec.hugepageSizeBytes)
+  const totalUnits = spec.memoryBytes / unitBytes
   const memoryStartOf = (cell: number): number =>
-    Math.ceil(((spec.memoryBytes / unitBytes) * cell) / count) * unitBytes
+    Math.ceil((totalUnits * cell) / cellCount) * unitBytes
 
-  const cells = Array.from({ length: count }, (_, id) => {
-    const cpus = `${id * cores}-${(id + 1) * cores - 1}`
-    return `<cell id='${id}' cpus='${cpus}' memory='${memoryStartOf(id + 1) - memoryStartOf(id)}' unit='b'/>`
+  const cells = Array.from({ length: cellCount }, (_, id) => {
+    const cpus = `${id * vcpusPerCell}-${(id + 1) * vcpusPerCell - 1}`
+    const cellBytes = memoryStartOf(id + 1) - memoryStartOf(id)
+    return `<cell id='${id}' cpus='${cpus}' memory='${cellBytes}' unit='b'/>`
   })
 
   return `<numa>${cells.join('')}</numa>`
@@ -186,11 +188,14 @@ function renderNumaBinding({ numaNodes }: VmSpec): string {
   if (numaNodes === undefined) return ''
 
   const cells = numaNodes.map(
-    (id, cell) => `<memnode cellid='${cell}' mode='strict' nodeset='${id}'/>`,
+    (hostNumaNode, cell) => `<memnode cellid='${cell}' mode='strict' nodeset='${hostNumaNode}'/>`,
   )
 
   const memoryPolicy = `<memory mode='strict' nodeset='${numaNodes.join()}'/>`
-  return `<numatune>${memoryPolicy}${cells.length > 1 ? cells.join('') : ''}</numatune>`
+
+  // With a single NUMA node, the policy for the whole memory is enough.
+  const cellPolicies = cells.length > 1 ? cells.join('') : ''
+  return `<numatune>${memoryPolicy}${cellPolicies}</numatune>`
 }
 
 /**

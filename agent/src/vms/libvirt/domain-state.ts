@@ -91,12 +91,15 @@ const SHUTOFF_REASONS: Readonly<Record<number, ShutoffReason>> = {
 
 const PAUSED_BY: Readonly<Record<number, 'Disk' | 'Person'>> = { 1: 'Person', 5: 'Disk' }
 
-/** Parses the output of `domstats --raw` into each VM's values, by name. */
+/**
+ * Parses the output of `domstats --raw` into each domain's values, by domain name. The output has
+ * one section per domain: the line "Domain: 'NAME'", followed by "key=value" lines.
+ */
 export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
-  const [, ...parts] = text.split(/^Domain: /m)
+  const [, ...sections] = text.split(/^Domain: /m)
   return new Map(
-    parts.map((part) => {
-      const [name = '', ...lines] = part.split('\n')
+    sections.map((section) => {
+      const [name = '', ...lines] = section.split('\n')
       const pairs = lines.map((line) => line.trim().split(/=(.*)/, 2) as [string, string])
       return [name.replace(/^'(.*)'$/, '$1'), new Map(pairs)]
     }),
@@ -131,33 +134,11 @@ export function parseDomain(
   const live = parseRoot(liveXml)
   const defined = parseRoot(definedXml)
 
-  const sizes = new Map<string | undefined, number>()
-  for (let index = 0; stats.has(`block.${index}.name`); index++) {
-    const capacity = Number(stats.get(`block.${index}.capacity`))
-    if (capacity > 0) sizes.set(stats.get(`block.${index}.name`), capacity)
-  }
+  const sizeByTarget = readDiskSizes(stats)
+  const disks = findAll(live, 'devices/disk').map((disk) => readDisk(disk, sizeByTarget))
 
-  const disks = findAll(live, 'devices/disk').map((disk): ObservedVmDisk => {
-    const device = readDiskDevice(disk)
-    const target = attributeAt(disk, 'target', 'dev')
-    const bus = attributeAt(disk, 'target', 'bus')
-    const iops = Number(textAt(disk, 'iotune/total_iops_sec'))
-    const bytesPerSecond = Number(textAt(disk, 'iotune/total_bytes_sec'))
-    const limits = iops + bytesPerSecond > 0 ? { iops, bytesPerSecond } : undefined
-    const hasOverlay = attributeAt(disk, 'driver', 'type') === 'qcow2' || undefined
-    const mirror = mirrorOf(disk)
-    const sectorSizeBytes = Number(attributeAt(disk, 'blockio', 'logical_block_size')) || undefined
-    return {
-      device,
-      target,
-      bus,
-      sizeBytes: sizes.get(target),
-      sectorSizeBytes,
-      limits,
-      mirror,
-      hasOverlay,
-    }
-  })
+  // `domblkerror` prints one line per failed disk, such as "vda: no space".
+  const faults = new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string]))
 
   const nics = readNics(live)
   const openVswitchNics = [...nics, ...readNics(defined)].filter(({ type }) => type === 'ethernet')
@@ -166,7 +147,7 @@ export function parseDomain(
     metadata: readMetadata(defined),
     compute: readMetadata(live)?.compute,
     disks,
-    faults: new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string])),
+    faults,
     nics,
     size: sizeOf(live),
     layout: readLayout(live),
@@ -178,6 +159,42 @@ export function parseDomain(
       ({ attributes }) =>
         attributes.name === 'org.qemu.guest_agent.0' && attributes.state === 'connected',
     ),
+  }
+}
+
+/** The known disk sizes in a domain's statistics, in bytes, by target name such as "vda". */
+function readDiskSizes(
+  stats: ReadonlyMap<string, string>,
+): ReadonlyMap<string | undefined, number> {
+  const sizes = new Map<string | undefined, number>()
+  for (let index = 0; stats.has(`block.${index}.name`); index++) {
+    const capacity = Number(stats.get(`block.${index}.capacity`))
+    if (capacity > 0) sizes.set(stats.get(`block.${index}.name`), capacity)
+  }
+
+  return sizes
+}
+
+/** Parses a <disk> element of a domain. Settings that the element lacks are undefined. */
+function readDisk(
+  disk: XmlElement,
+  sizeByTarget: ReadonlyMap<string | undefined, number>,
+): ObservedVmDisk {
+  const target = attributeAt(disk, 'target', 'dev')
+  const iops = Number(textAt(disk, 'iotune/total_iops_sec'))
+  const bytesPerSecond = Number(textAt(disk, 'iotune/total_bytes_sec'))
+  const hasLimits = iops + bytesPerSecond > 0
+
+  return {
+    device: readDiskDevice(disk),
+    target,
+    bus: attributeAt(disk, 'target', 'bus'),
+    sizeBytes: sizeByTarget.get(target),
+    sectorSizeBytes: Number(attributeAt(disk, 'blockio', 'logical_block_size')) || undefined,
+    limits: hasLimits ? { iops, bytesPerSecond } : undefined,
+    mirror: mirrorOf(disk),
+    // Volumes are raw, so qcow2 can only be the temporary overlay of a storage migration.
+    hasOverlay: attributeAt(disk, 'driver', 'type') === 'qcow2' || undefined,
   }
 }
 
@@ -225,11 +242,16 @@ function readMetadata(domain: XmlElement): DomainMetadata | undefined {
   const [metadata] = findAll(domain, 'metadata/keelson:machine')
   if (metadata === undefined) return undefined
 
-  const { definition = '', compute = '', 'stop-seconds': stopSeconds = '0' } = metadata.attributes
+  const {
+    definition: definitionHash = '',
+    compute: computeHash = '',
+    'stop-seconds': stopSeconds = '0',
+  } = metadata.attributes
+
   const keepsNvram = metadata.attributes.nvram === 'keep'
   return {
-    definition,
-    compute,
+    definition: definitionHash,
+    compute: computeHash,
     stopSeconds: Number(stopSeconds),
     ...(keepsNvram && { keepsNvram }),
   }

@@ -85,32 +85,32 @@ export function renderDomain(
 
   // Render again with placeholders for hotpluggable settings, to keep those out of the hash.
   const restartOnlyXml = renderBody(uid, { ...spec, ...HOTPLUG_PLACEHOLDERS }, NO_LAYOUT, node)
-  const compute = digest(node.virtualization, ...restartOnlyXml)
+  const restartOnlyHash = digest(node.virtualization, ...restartOnlyXml)
 
   // Without a firmware volume, the node must keep a stopped VM's UEFI variables (NVRAM).
-  const nvram = spec.firmware && !spec.firmwareVolume ? " nvram='keep'" : ''
-  const definition = digest(
-    compute,
+  const keepNvramAttribute = spec.firmware && !spec.firmwareVolume ? " nvram='keep'" : ''
+  const definitionHash = digest(
+    restartOnlyHash,
     title,
     String(stopSeconds),
-    nvram,
+    keepNvramAttribute,
     computeXml,
     devicesXml,
     ...diskElements,
   )
 
   const metadata: DomainMetadata = {
-    definition,
-    compute,
+    definition: definitionHash,
+    compute: restartOnlyHash,
     stopSeconds,
-    ...(nvram && { keepsNvram: true }),
+    ...(keepNvramAttribute && { keepsNvram: true }),
   }
 
   const xml = [
     `<domain type='${node.virtualization}'>`,
     `<name>${escapeXml(uid)}</name><uuid>${escapeXml(uid)}</uuid>${title}`,
     `<metadata><keelson:machine xmlns:keelson='urn:keelson:machine' definition='${metadata.definition}'`,
-    ` compute='${metadata.compute}' stop-seconds='${stopSeconds}'${nvram}/></metadata>`,
+    ` compute='${metadata.compute}' stop-seconds='${stopSeconds}'${keepNvramAttribute}/></metadata>`,
     computeXml,
     '<on_poweroff>destroy</on_poweroff><on_reboot>restart</on_reboot><on_crash>destroy</on_crash>',
     '<devices>',
@@ -197,7 +197,7 @@ function renderBody(
 ): readonly [string, string] {
   const { devices, interfaces } = spec
   const addressOf = (key: string): string => renderAddress(layout, key)
-  const ports = Math.max(
+  const rootPortCount = Math.max(
     BASE_PCIE_PORTS + interfaces.length + devices.length,
     ...Object.values(layout.pciBuses),
   )
@@ -206,7 +206,7 @@ function renderBody(
   const elements = [
     `<controller type='scsi' model='virtio-scsi'>${addressOf('scsi/0')}</controller>`,
     "<controller type='pci' model='pcie-root'/>",
-    "<controller type='pci' model='pcie-root-port'/>".repeat(ports),
+    "<controller type='pci' model='pcie-root-port'/>".repeat(rootPortCount),
     `<controller type='usb' model='qemu-xhci'>${addressOf('usb/0')}</controller>`,
     `<controller type='virtio-serial'>${addressOf('virtio-serial/0')}</controller>`,
     ...interfaces.map((nic) => renderInterface(nic, spec, layout, kernelBridges)),
@@ -250,12 +250,14 @@ export function renderInterface(
 ): string {
   const { bridge, macAddress, model = 'Virtio', mtuBytes } = nic
   const queues = hardwareVersion >= 2 && model === 'Virtio' ? Math.min(vcpus, MAX_QUEUES) : 1
-  const typeAndSource = kernelBridges.has(bridge)
-    ? `type='bridge'><source bridge='${escapeXml(bridge)}'/>`
-    : "type='ethernet'>"
+
+  // libvirt attaches the tap device to a Linux bridge itself. On Open vSwitch, the agent does that.
+  const isOnLinuxBridge = kernelBridges.has(bridge)
+  const type = isOnLinuxBridge ? 'bridge' : 'ethernet'
+  const source = isOnLinuxBridge ? `<source bridge='${escapeXml(bridge)}'/>` : ''
 
   return [
-    `<interface ${typeAndSource}<mac address='${escapeXml(macAddress)}'/><target dev='${tapDeviceName(nic)}'/>`,
+    `<interface type='${type}'>${source}<mac address='${escapeXml(macAddress)}'/><target dev='${tapDeviceName(nic)}'/>`,
     `<alias name='${interfaceAlias(nic)}'/>${renderAddress(layout, interfaceKey(macAddress))}`,
     queues > 1 ? `<driver queues='${queues}'/>` : '',
     `<model type='${model.toLowerCase()}'/>${mtuBytes > 0 ? `<mtu size='${mtuBytes}'/>` : ''}</interface>`,

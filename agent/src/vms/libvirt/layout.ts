@@ -28,21 +28,25 @@ export function assignLayout(
   previous: readonly VmLayout[],
   machineTypes: readonly string[],
 ): VmLayout {
-  // If this node's QEMU lacks the VM's machine type, use the default, so the VM can still fail
-  // over.
-  const supported = previous.find(({ machineType }) => machineTypes.includes(machineType))
-  return {
-    machineType: supported?.machineType ?? machineTypes[0]!,
-    pciBuses: allocateAddresses(
-      // The candidates for a new device are the buses 1, 2, 3, …; bus 0 is the root bus.
-      pciKeys(spec).map((key) => ({ key, nth: (index) => index + 1 })),
-      previous.map(({ pciBuses }) => pciBuses),
-    ),
-    diskTargets: allocateAddresses(spec.disks.map(targetRequest), [
-      { seed: SEED_TARGET },
-      ...previous.map(({ diskTargets }) => diskTargets),
-    ]),
-  }
+  // If this node's QEMU lacks the VM's machine type, the default still lets the VM fail over.
+  const supportedLayout = previous.find(({ machineType }) => machineTypes.includes(machineType))
+  const machineType = supportedLayout?.machineType ?? machineTypes[0]!
+
+  const previousBuses = previous.map((layout) => layout.pciBuses)
+  const pciBuses = allocateAddresses(pciKeys(spec).map(pciBusRequest), previousBuses)
+
+  const reservedForCloudInit = { seed: SEED_TARGET }
+  const diskTargets = allocateAddresses(spec.disks.map(targetRequest), [
+    reservedForCloudInit,
+    ...previous.map((layout) => layout.diskTargets),
+  ])
+
+  return { machineType, pciBuses, diskTargets }
+}
+
+/** Describes the PCI buses that a device may get: 1, 2, 3, … Bus 0 is the root bus. */
+function pciBusRequest(key: string): AddressRequest<number> {
+  return { key, nth: (index) => index + 1 }
 }
 
 /**
@@ -79,26 +83,33 @@ function allocateAddresses<T>(
   requests: readonly AddressRequest<T>[],
   previous: readonly Readonly<Record<string, T>>[],
 ): Record<string, T> {
-  const owners = new Map<T, string>()
+  const deviceKeyByAddress = new Map<T, string>()
   for (const [key, address] of previous.flatMap((addresses) => Object.entries(addresses))) {
-    if (!owners.has(address)) owners.set(address, key)
+    if (!deviceKeyByAddress.has(address)) deviceKeyByAddress.set(address, key)
   }
 
   const assigned: Record<string, T> = {}
-  for (const { canKeep = () => true, key, nth: candidateAt } of requests) {
-    // Reuse the device's previous address if still valid, or else take its first free candidate.
-    let address = [...owners].find(
-      ([previousAddress, owner]) => owner === key && canKeep(previousAddress),
-    )?.[0]
-    for (let index = 0; address === undefined; index++) {
-      if (!owners.has(candidateAt(index))) address = candidateAt(index)
-    }
-
-    owners.set(address, key)
-    assigned[key] = address
+  for (const request of requests) {
+    const address = chooseAddress(request, deviceKeyByAddress)
+    deviceKeyByAddress.set(address, request.key)
+    assigned[request.key] = address
   }
 
   return assigned
+}
+
+/** Returns the device's previous address if it may keep that, or else its first free candidate. */
+function chooseAddress<T>(
+  { canKeep, key, nth: candidateAt }: AddressRequest<T>,
+  deviceKeyByAddress: ReadonlyMap<T, string>,
+): T {
+  for (const [address, deviceKey] of deviceKeyByAddress) {
+    if (deviceKey === key && (canKeep === undefined || canKeep(address))) return address
+  }
+
+  let index = 0
+  while (deviceKeyByAddress.has(candidateAt(index))) index++
+  return candidateAt(index)
 }
 
 /**

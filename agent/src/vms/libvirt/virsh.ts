@@ -115,14 +115,14 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
  * line because virsh skips a whole line that it cannot parse.
  */
 function buildInput(commands: readonly VirshCommand[]): string {
-  // The empty quotes keep virsh's echo of the input from matching the marker.
+  // virsh repeats its input in its output, where a marker would be found too early. So each marker
+  // is typed with empty quotes in it, which disappear only when the echo command runs.
   const echo = (marker: string, flag = '') => `echo ${flag} ${marker.replace('<<', "<''<")}`
-  const lines = [
-    [echo(BEGIN), ...commands.map((command) => command.map(quote).join(' ')), echo(END)],
-    [echo(OVER, '--err'), echo(OVER)],
-  ]
 
-  return lines.map((line) => `${line.join('; ')}\n`).join('')
+  const quotedCommands = commands.map((command) => command.map(quote).join(' '))
+  const commandLine = [echo(BEGIN), ...quotedCommands, echo(END)].join('; ')
+  const endOfResponseLine = [echo(OVER, '--err'), echo(OVER)].join('; ')
+  return `${commandLine}\n${endOfResponseLine}\n`
 }
 
 /** Whether virsh has printed the final marker on both streams. On stdout, a prompt may follow. */

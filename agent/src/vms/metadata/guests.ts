@@ -2,7 +2,7 @@
 
 import { isIPv4 } from 'node:net'
 import type { DesiredItem } from '@keelson/shared/model'
-import { presentSpecs, specField } from '@keelson/shared/node-items'
+import { type ItemSpec, presentSpecs, specField } from '@keelson/shared/node-items'
 
 /** The metadata that is served to one guest. */
 export interface Guest {
@@ -46,28 +46,33 @@ export function findMetadataNetworks(
     ({ network }) => network,
   )
 
-  return new Map(
-    enabledNetworks.flatMap(([uid, spec]) => {
-      const networkGuests = (portsByNetwork.get(uid) ?? []).flatMap((port) => {
-        // A port's name starts with its VM's name, up to the first slash.
-        const vm = port.name.replace(/\/.*/, '')
-        const name = port.hostnames?.[0]?.split('.')[0] ?? vm
-        const { macAddress } = port
-        return port.addresses
-          .filter((address) => isIPv4(address))
-          .map(
-            (address): Guest => ({
-              name,
-              address,
-              macAddress,
-              files: cloudInitFilesByVm.get(vm) ?? {},
-            }),
-          )
-      })
+  const networks = new Map<string, MetadataNetwork>()
+  for (const [uid, spec] of enabledNetworks) {
+    const ports = portsByNetwork.get(uid) ?? []
+    const localGuests = ports.flatMap((port) => guestsOfPort(port, cloudInitFilesByVm))
+    const guests = new Map(localGuests.map((guest) => [guest.address, guest]))
+    const ipv4Subnets = spec.subnets.map(({ cidr }) => cidr).filter((cidr) => !cidr.includes(':'))
+    if (guests.size > 0) networks.set(uid, { key: spec.key, subnets: ipv4Subnets, guests })
+  }
 
-      const guests = new Map(networkGuests.map((guest) => [guest.address, guest]))
-      const subnets = spec.subnets.map(({ cidr }) => cidr).filter((cidr) => !cidr.includes(':'))
-      return guests.size > 0 ? [[uid, { key: spec.key, subnets, guests }] as const] : []
-    }),
-  )
+  return networks
+}
+
+/** The metadata to serve to the VM behind a network port, once for each of its IPv4 addresses. */
+function guestsOfPort(
+  port: ItemSpec<'port'>,
+  cloudInitFilesByVm: ReadonlyMap<string, Guest['files']>,
+): readonly Guest[] {
+  // A port's name starts with its VM's name, up to the first slash.
+  const vmName = port.name.replace(/\/.*/, '')
+  const shortHostname = port.hostnames?.[0]?.split('.')[0]
+
+  return port.addresses
+    .filter((address) => isIPv4(address))
+    .map((address) => ({
+      name: shortHostname ?? vmName,
+      address,
+      macAddress: port.macAddress,
+      files: cloudInitFilesByVm.get(vmName) ?? {},
+    }))
 }

@@ -30,21 +30,27 @@ function responsesByPath({ address, files, macAddress, name }: Guest): ReadonlyM
     ['hostname', name],
     ['local-ipv4', address],
     ['mac', macAddress],
-    ...publicKeys.flatMap((key, index): [string, string][] => [
-      [`public-keys/${index}/openssh-key`, key],
-    ]),
   ])
 
-  const names = [...ec2Values.keys()].filter((key) => !key.includes('/'))
-  const listing = [...names, ...(publicKeys.length > 0 ? ['public-keys/'] : [])].join('\n')
+  for (const [index, key] of publicKeys.entries()) {
+    ec2Values.set(`public-keys/${index}/openssh-key`, key)
+  }
+
+  const topLevelKeys = [...ec2Values.keys()].filter((key) => !key.includes('/'))
+  const listing = [...topLevelKeys, ...(publicKeys.length > 0 ? ['public-keys/'] : [])].join('\n')
   const userData = files['user-data']
-  return new Map([
+
+  // First the directory listings, then the values and files.
+  const responses = new Map<string, string>([
     ['/', 'latest/\n'],
     ['/latest/', `meta-data/\n${userData === undefined ? '' : 'user-data\n'}`],
     ['/latest/meta-data/', listing],
     ['/latest/meta-data/public-keys/', publicKeys.map((_, index) => `${index}=key`).join('\n')],
-    ...[...ec2Values].map(([key, value]): [string, string] => [`/latest/meta-data/${key}`, value]),
-    ...(userData === undefined ? [] : [['/latest/user-data', userData] as [string, string]]),
-    ...Object.entries(files).map(([file, text]): [string, string] => [`/${file}`, text]),
   ])
+
+  for (const [key, value] of ec2Values) responses.set(`/latest/meta-data/${key}`, value)
+  if (userData !== undefined) responses.set('/latest/user-data', userData)
+
+  for (const [file, text] of Object.entries(files)) responses.set(`/${file}`, text)
+  return responses
 }

@@ -80,7 +80,19 @@ const SOURCE_GRACE_MS = 15_000
  * requests: to prepare for a VM, to connect to libvirt for the transfer, and to take the VM over.
  */
 export function createIncomingMigrations(options: IncomingMigrationOptions): IncomingMigrations {
-  const { clock, libvirt, records, onNews, plugs, proof, run, sockets, system, warn } = options
+  const {
+    clock,
+    libvirt,
+    records,
+    onNews: reconcileVm,
+    plugs: switchPorts,
+    proof: loadCredentials,
+    run: withVmLock,
+    sockets,
+    system,
+    warn,
+  } = options
+
   const guests = new Map<string, IncomingVm>()
   const shutdown = new AbortController()
   let listener: Promise<PeerListener | undefined> = Promise.resolve(undefined)
@@ -142,7 +154,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     await system.createConsoleDirectory()
 
     const nics = await openVswitchInterfaces(spec)
-    await plugs.plug(nics, shutdown.signal)
+    await switchPorts.plug(nics, shutdown.signal)
     await records.write(uid, { arrival: { from: order.peer.node }, links: nics.map(tapDeviceName) })
     return { sizesBytes: Object.fromEntries(await system.volumeSizes(volumesOf(spec))) }
   }
@@ -158,6 +170,9 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     if (record.arrival.takenAt !== undefined) return
 
     const { startedAt = clock.now() } = order
+
+    // The guest keeps its start time. Copying the spec's `starts` counter shows that no restart is
+    // pending, and the count of unrequested exits (`ends`) begins again.
     const { starts = 0 } = spec
     const arrival = { ...record.arrival, takenAt: clock.now() }
     const bootId = await system.bootId()
@@ -175,7 +190,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
     // The handover is complete, so it must not wait for Open vSwitch or fail because of it.
     void openVswitchInterfaces(spec)
-      .then((interfaces) => plugs.setUp(interfaces, shutdown.signal))
+      .then((interfaces) => switchPorts.setUp(interfaces, shutdown.signal))
       .catch(warn)
   }
 
@@ -234,13 +249,13 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     // report that, so this node reports why the memory is relayed through the agents.
     const isOldSource = endpoint === 'libvirt'
     guest.relayReason = isOldSource ? `the agent on ${order.peer.node} needs an upgrade` : undefined
-    if (isOldSource) onNews(guest.uid)
+    if (isOldSource) reconcileVm(guest.uid)
 
     guest.connectionCount++
     socket.on('error', warn).once('close', () => {
       guest.connectionCount--
       guest.disconnectedAt = clock.now()
-      onNews(guest.uid)
+      reconcileVm(guest.uid)
     })
 
     // QEMU may listen for a direct transfer only if a port is still reserved for it.
@@ -265,8 +280,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     const handler = Object.hasOwn(handlers, action) && handlers[action]
     if (!handler) throw new KeelsonError('UNIMPLEMENTED', `unknown migration request "${action}"`)
 
-    const response = await run(guest.uid, () => handler(guest))
-    onNews(guest.uid)
+    const response = await withVmLock(guest.uid, () => handler(guest))
+    reconcileVm(guest.uid)
     return response ?? {}
   }
 
@@ -283,7 +298,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
         if (newAddress === '') return undefined
         return sockets.listenForPeers({
           address: newAddress,
-          proof,
+          proof: loadCredentials,
           clock,
           uidOf: (node) =>
             [...guests.values()].find(({ order }) => order.peer.node === node)?.order.peer.uid,

@@ -64,7 +64,7 @@ const RETRY = { initialMs: 50, maximumMs: 2_000 }
  * prepares, the memory is transferred, and the target is then told to take the VM over.
  */
 export function createOutgoingMigrations(options: OutgoingMigrationOptions): OutgoingMigrations {
-  const { clock, libvirt, records, onNews, proof, rng } = options
+  const { clock, libvirt, records, onNews: reconcileVm, proof: loadCredentials, rng } = options
   const migrations = new Map<string, Migration>()
   const queue = createKeyedQueue(MAX_CONCURRENT_TRANSFERS)
   const transferring = new Set<string>()
@@ -73,7 +73,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
   /** Stores a migration's state and, unless a newer one has replaced it, reconciles the VM. */
   function reportState(uid: string, migration: Migration, outgoing: OutgoingMigrationState): void {
     migration.outgoing = { ...outgoing, relayReason: migration.relayReason }
-    if (migrations.get(uid) === migration) onNews(uid)
+    if (migrations.get(uid) === migration) reconcileVm(uid)
   }
 
   /**
@@ -92,7 +92,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     const startedAt = clock.now()
     for (let failures = 1; ; failures++) {
       try {
-        const callOptions = { proof: await proof(), clock, signal }
+        const callOptions = { proof: await loadCredentials(), clock, signal }
         return await options.sockets.callPeer(peer, `/machines/${uid}/${action}`, callOptions)
       } catch (error) {
         signal.throwIfAborted()
@@ -203,7 +203,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
   /** Drops the migration, and triggers a new inspection of the VM. */
   function forget(uid: string): void {
     migrations.delete(uid)
-    onNews(uid)
+    reconcileVm(uid)
   }
 
   /** Cancels the VM's outgoing migration, unless it is the migration with this ID. */
@@ -240,9 +240,11 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     },
     stateOf(uid, id) {
       const migration = migrations.get(uid)
-      return migration?.id === id || migration?.outgoing.is === 'UnderWay'
-        ? migration.outgoing
-        : undefined
+      if (!migration) return undefined
+
+      // A migration with another ID matters only while it is still running.
+      const isRelevant = migration.id === id || migration.outgoing.is === 'UnderWay'
+      return isRelevant ? migration.outgoing : undefined
     },
     isTransferring: (uid) => transferring.has(uid),
     cancelOthers,
@@ -260,13 +262,18 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
  * Throws if a volume is smaller on the target. QEMU would not notice, and the guest would write
  * past the end of the device.
  */
-function checkSizes({ disks }: ObservedDomain, { sizesBytes = {} }: TargetReadiness): void {
-  for (const { device, sizeBytes = 0 } of disks) {
+function checkSizes(
+  { disks }: ObservedDomain,
+  { sizesBytes: targetBytesByVolume = {} }: TargetReadiness,
+): void {
+  for (const { device, sizeBytes: sourceBytes = 0 } of disks) {
     const volume = basename(device)
-    const targetBytes = sizesBytes[volume] ?? sizeBytes
-    if (targetBytes >= sizeBytes) continue
 
-    const sizes = `${targetBytes} bytes on the target node but ${sizeBytes} on the source`
+    // A disk passes the check if either node has not reported its size.
+    const targetBytes = targetBytesByVolume[volume] ?? sourceBytes
+    if (targetBytes >= sourceBytes) continue
+
+    const sizes = `${targetBytes} bytes on the target node but ${sourceBytes} on the source`
     throw new KeelsonError('FAILED_PRECONDITION', `volume ${volume} has ${sizes}`)
   }
 }

@@ -4,7 +4,7 @@
  * the target discards its copy. Pure.
  */
 
-import type { ObservedDomain } from '../libvirt/index.ts'
+import type { DomainPowerState, ObservedDomain } from '../libvirt/index.ts'
 import type { VmPlan, VmPlanInput } from '../plan-context.ts'
 import type { VmRunRecord } from '../records.ts'
 
@@ -17,15 +17,15 @@ const RECHECK_MS = 2_000
  * if no migration needs anything, so that the regular VM planner decides.
  */
 export function planMigration(input: VmPlanInput): VmPlan | undefined {
-  const { record, order, observed, wanted } = input
+  const { record, order: migrationRequest, observed, wanted } = input
   const isUnmanagedDomain = observed && !observed.metadata
   if (isUnmanagedDomain) return undefined
 
-  // This node is the target. `takenAt` is set once the source has handed the VM over.
+  // If this node is the target, the plan depends on whether the source has handed the VM over.
   if (record.arrival) {
-    const plan =
-      record.arrival.takenAt === undefined ? planBeforeTakeover(input) : planAfterTakeover(input)
-    if (plan) return plan
+    const isHandedOver = record.arrival.takenAt !== undefined
+    const targetPlan = isHandedOver ? planAfterTakeover(input) : planBeforeTakeover(input)
+    if (targetPlan) return targetPlan
   }
 
   // The VM no longer belongs on this node. Once its domain is gone, delete its record.
@@ -34,7 +34,11 @@ export function planMigration(input: VmPlanInput): VmPlan | undefined {
     return hasLeftoverRecord ? { ...pending('Stopping', ''), step: { type: 'Forget' } } : undefined
   }
 
-  if (order?.role === 'Arrives') return pending('Arriving', `migrating from ${order.peer.node}`)
+  // The coordinator has made this node the target, but the VM has not arrived yet.
+  if (migrationRequest?.role === 'Arrives') {
+    return pending('Arriving', `migrating from ${migrationRequest.peer.node}`)
+  }
+
   return planOutgoing(input)
 }
 
@@ -44,21 +48,20 @@ export function planMigration(input: VmPlanInput): VmPlan | undefined {
  * undefined if there is no such copy.
  */
 function planBeforeTakeover({
-  isIncoming,
+  isIncoming: isSourceInContact,
   record,
   now,
-  order,
+  order: migrationRequest,
   observed,
 }: VmPlanInput): VmPlan | undefined {
-  // A requested migration is expected until its deadline. A cancelled migration has no deadline,
-  // and is expected only while the source is still in contact.
-  const deadline = order?.role === 'Arrives' ? (order.until ?? Number.POSITIVE_INFINITY) : undefined
-  const isStillExpected = deadline === undefined ? isIncoming : now < deadline
-  if (isStillExpected) {
-    return {
-      ...pending('Arriving', `migrating from ${record.arrival?.from}`),
-      nextAt: deadline ?? now + RECHECK_MS,
-    }
+  const waiting = pending('Arriving', `migrating from ${record.arrival?.from}`)
+  if (migrationRequest?.role === 'Arrives') {
+    // The coordinator still requests the migration, so wait until its deadline.
+    const deadline = migrationRequest.until ?? Number.POSITIVE_INFINITY
+    if (now < deadline) return { ...waiting, nextAt: deadline }
+  } else if (isSourceInContact) {
+    // The migration was cancelled, but the source may hand the VM over all the same.
+    return { ...waiting, nextAt: now + RECHECK_MS }
   }
 
   // Before the handover, a migrated copy is always paused. A running domain must come from a later
@@ -75,7 +78,7 @@ function planBeforeTakeover({
  * its desired state may not say so yet. Returns undefined to leave the VM to the regular planner.
  */
 function planAfterTakeover(input: VmPlanInput): VmPlan | undefined {
-  const { isDeleted, record, now, order, observed, wanted } = input
+  const { isDeleted, record, now, order: migrationRequest, observed, wanted } = input
   const power = observed?.power.is
   // Resume a guest that is still paused from the migration. If an I/O error paused it, it has
   // already run here, and resuming would only pause it again.
@@ -84,7 +87,8 @@ function planAfterTakeover(input: VmPlanInput): VmPlan | undefined {
   }
 
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
-  if (order?.role === 'Arrives') return running
+  const isMigrationStillRequested = migrationRequest?.role === 'Arrives'
+  if (isMigrationStillRequested) return running
 
   // The desired state now places the VM here, so record it as an ordinary running VM.
   const isPoweredOn = power !== undefined && power !== 'Off'
@@ -92,72 +96,87 @@ function planAfterTakeover(input: VmPlanInput): VmPlan | undefined {
 
   // The VM arrived although its migration was cancelled. This is its only instance, so keep it
   // running for a grace period, in which the coordinator can learn where it is.
-  const nextAt = (record.arrival?.takenAt ?? 0) + TAKEOVER_GRACE_MS
-  if (!isPoweredOn || isDeleted || now >= nextAt) return undefined
-  return { ...running, message: `migrated from ${record.arrival?.from}`, nextAt }
+  const graceEndsAt = (record.arrival?.takenAt ?? 0) + TAKEOVER_GRACE_MS
+  if (!isPoweredOn || isDeleted || now >= graceEndsAt) return undefined
+  return { ...running, message: `migrated from ${record.arrival?.from}`, nextAt: graceEndsAt }
+}
+
+/** Plans for a live migration's source node; undefined leaves the VM to the regular planner. */
+function planOutgoing(input: VmPlanInput): VmPlan | undefined {
+  const { outgoing, observed } = input
+  if (outgoing?.is === 'UnderWay') return migrating(outgoing.message)
+  if (observed && observed.power.is !== 'Off') return planActiveOnSource(input, observed.power)
+  return planInactiveOnSource(input)
 }
 
 /**
- * Plans for the source node of a live migration; undefined leaves the VM to the regular planner.
- * `order` is the coordinator's request, `outgoing` the state of the background migration, and
- * `record.leaving` the target node of a transfer that has begun.
+ * Plans for a VM that is still active on the source node of a live migration, while no transfer is
+ * running. Cleans up after a failed transfer, or else starts the requested migration.
  */
-function planOutgoing({
-  isHeld: isFrozenForSnapshot,
-  outgoing,
-  record,
-  order,
-  observed,
-}: VmPlanInput): VmPlan | undefined {
-  const { leaving } = record
-  if (outgoing?.is === 'UnderWay') return migrating(outgoing.message)
-
-  // The VM is still active on this node.
-  if (observed && observed.power.is !== 'Off') {
-    const { power } = observed
-
-    // A failed transfer has left the guest paused.
-    if (power.is === 'Paused' && power.by === 'Libvirt' && leaving) {
+function planActiveOnSource(input: VmPlanInput, power: DomainPowerState): VmPlan | undefined {
+  const { leaving: attemptedTarget } = input.record
+  if (attemptedTarget) {
+    const isLeftPaused = power.is === 'Paused' && power.by === 'Libvirt'
+    if (isLeftPaused) {
       return { ...migrating('resuming on the source node'), step: { type: 'Resume' } }
     }
 
-    // No migration is requested any more. Recording the VM as running here clears `leaving`.
-    if (!order) return leaving && { ...pending('Running', ''), step: { type: 'NoteStart' } }
-    if (order.role !== 'Leaves' || power.is !== 'Running') return undefined
-
-    const { id, peer } = order
-    if (outgoing?.is === 'GivenUp') {
-      return { phase: 'Ready', state: 'Running', message: outgoing.message, gaveUp: id }
-    }
-
-    if (isFrozenForSnapshot) return migrating('waiting for a snapshot to finish')
-    return { ...migrating(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
+    // Recording the VM as running here ("NoteStart") erases the attempt from its record.
+    const isRequestWithdrawn = !input.order
+    if (isRequestWithdrawn) return { ...pending('Running', ''), step: { type: 'NoteStart' } }
   }
 
-  // The VM is not active here: it has either migrated or stopped. If no migration is requested any
-  // more, only the record of its departure is left to delete.
-  const hasLeft = leaving !== undefined && hasMigratedAway(observed, record)
-  if (!order) return hasLeft ? { ...pending('Starting', ''), step: { type: 'Forget' } } : undefined
+  return power.is === 'Running' ? planMigrationStart(input) : undefined
+}
 
-  // The target has taken the VM over, which is reported to the coordinator.
-  if (hasLeft && outgoing?.is === 'Arrived') {
-    return { ...migrating(outgoing.message), movedTo: leaving.node }
+/**
+ * Plans to start a running VM's live migration to another node; undefined if the coordinator has
+ * requested none. A migration that has already failed is reported instead of being retried.
+ */
+function planMigrationStart(input: VmPlanInput): VmPlan | undefined {
+  const { isHeld: isFrozenForSnapshot, outgoing: lastAttempt, order: request } = input
+  if (request?.role !== 'Leaves') return undefined
+
+  const { id, peer } = request
+  if (lastAttempt?.is === 'GivenUp') {
+    return { phase: 'Ready', state: 'Running', message: lastAttempt.message, gaveUp: id }
   }
 
-  // The VM is transferred, but the handover is unconfirmed. "Depart" continues with the handover.
-  const id = order.role === 'Leaves' ? order.id : ''
-  if (hasLeft && outgoing?.is !== 'Lost') {
-    return {
-      ...migrating(`left for ${leaving.node}`),
-      step: { type: 'Depart', peer: leaving, id },
-    }
+  if (isFrozenForSnapshot) return migrating('waiting for a snapshot to finish')
+  return { ...migrating(`migrating to ${peer.node}`), step: { type: 'Depart', peer, id } }
+}
+
+/**
+ * Plans for the source node of a live migration when the VM is no longer active there, because it
+ * has either been transferred or stopped. Returns undefined to leave the VM to the regular planner.
+ */
+function planInactiveOnSource(input: VmPlanInput): VmPlan | undefined {
+  const { outgoing: lastAttempt, record, order: request, observed } = input
+  const { leaving: target } = record
+  const isTransferred = target !== undefined && hasMigratedAway(observed, record)
+
+  // The coordinator has ended the migration, so only the record of the transfer is left to delete.
+  if (!request) {
+    return isTransferred ? { ...pending('Starting', ''), step: { type: 'Forget' } } : undefined
   }
 
-  if (order.role === 'Leaves') {
+  // The target has confirmed that it runs the VM. Report that to the coordinator.
+  if (isTransferred && lastAttempt?.is === 'Arrived') {
+    return { ...migrating(lastAttempt.message), movedTo: target.node }
+  }
+
+  // The target has yet to confirm. Repeating the "Depart" step continues with the handover.
+  const hasHandoverFailed = lastAttempt?.is === 'Lost'
+  if (isTransferred && !hasHandoverFailed) {
+    const id = request.role === 'Leaves' ? request.id : ''
+    return { ...migrating(`left for ${target.node}`), step: { type: 'Depart', peer: target, id } }
+  }
+
+  if (request.role === 'Leaves') {
     return { phase: 'Ready', state: 'Stopped', message: 'stopped before the migration finished' }
   }
 
-  return pending('Starting', `waiting for ${order.peer.node} to release the VM`)
+  return pending('Starting', `waiting for ${request.peer.node} to release the VM`)
 }
 
 /**

@@ -77,6 +77,7 @@ async function install(
     if (await mkdir(path, { recursive: true })) await chmod(path, 0o755)
   }
 
+  // Clear out the files of an earlier migration. Any PEM file that remains is the administrator's.
   const [foreign] = await removeOwnFiles(directory)
   if (foreign !== undefined) {
     throw new KeelsonError('FAILED_PRECONDITION', `${DIRECTORY}/${foreign} is not Keelson's file`)
@@ -101,11 +102,15 @@ async function install(
  */
 function checkSettings(config: string): void {
   for (const [name, required] of Object.entries(REQUIRED_SETTINGS)) {
+    // Captures the key and value of a line such as: migrate_tls_x509_verify = 1
     const find = (scope: string): RegExpExecArray | null =>
       new RegExp(`^\\s*(${scope}_tls_x509_${name})\\s*=\\s*["']?([^"'\\s#]*)`, 'm').exec(config)
 
     // A migrate_tls_* setting overrides the corresponding default_tls_* setting.
-    const [, key, value = required] = find('migrate') ?? find('default') ?? []
+    const setting = find('migrate') ?? find('default')
+    if (!setting) continue
+
+    const [, key, value = ''] = setting
     if (value.replace(/\/$/, '') !== required) {
       throw new KeelsonError('FAILED_PRECONDITION', `${key} in ${CONFIG} is not ${required}`)
     }

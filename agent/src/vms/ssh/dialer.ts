@@ -37,7 +37,10 @@ export type DialSsh = (
 const SSH_PORT = 22
 const TIMEOUT_MS = 30_000
 
-/** The dependencies on a real node. */
+/**
+ * The SSH dialer's dependencies on a real node. `helper` is the command line that runs the agent's
+ * own "connect" subcommand. A single executable (`isSea`) needs no script path in it.
+ */
 export function sshDialerDepsOf(
   runner: CommandRunner,
   sysroot: string,

@@ -34,7 +34,7 @@ export function withSshRelay(
   onError: (error: unknown) => void,
 ): Consoles & { readonly hasSsh: true } {
   const connections = new Map<number, Connection>()
-  /** Input for a connection that has ended must not open a new one. */
+  /** The highest connection ID so far. IDs only increase, so a new connection has a higher ID. */
   let newestId = 0
 
   /**
@@ -46,20 +46,20 @@ export function withSshRelay(
     target: SshTarget,
     send: SendConsoleOutput,
   ): Promise<void> {
-    // Sends the final message. Unless `stopped` is set, the client gets `ended` as an error.
-    const end = (ended: string, { stopped }: { stopped: boolean }): Promise<void> =>
-      send({ id, data: new Uint8Array(), ended, stopped })
+    const endWithError = (reason: string): Promise<void> =>
+      send({ id, data: new Uint8Array(), ended: reason, stopped: false })
+
+    const endWithoutError = (reason: string): Promise<void> =>
+      send({ id, data: new Uint8Array(), ended: reason, stopped: true })
 
     const others = [...connections.values()].filter((other) => other.vmUid === vmUid)
     if (others.length >= MAX_PER_VM) {
-      return end(`the VM has reached the limit of ${MAX_PER_VM} SSH connections`, {
-        stopped: false,
-      })
+      return endWithError(`the VM has reached the limit of ${MAX_PER_VM} SSH connections`)
     }
 
     const stillConnecting = others.filter(({ socket }) => !socket)
     if (stillConnecting.length >= MAX_CONNECTING_PER_VM) {
-      return end('too many SSH connections to the VM are being opened', { stopped: true })
+      return endWithoutError('too many SSH connections to the VM are being opened')
     }
 
     const closing = new AbortController()
@@ -77,19 +77,18 @@ export function withSshRelay(
         forward(connection, socket, (data) => send({ id, data, ended: '' })),
       )
     } catch (error) {
-      if (!connection.socket && !closing.signal.aborted) {
+      const hasFailedToConnect = !connection.socket && !closing.signal.aborted
+      if (hasFailedToConnect) {
         onError(error)
 
         // Tenants read this message, so the cause goes only to the log.
-        return end("the node cannot connect to the VM's network; see the agent's log", {
-          stopped: false,
-        })
+        return endWithError("the node cannot connect to the VM's network; see the agent's log")
       }
     } finally {
       if (connections.get(id) === connection) connections.delete(id)
     }
 
-    return end('the connection was closed', { stopped: true })
+    return endWithoutError('the connection was closed')
   }
 
   return {
