@@ -55,17 +55,17 @@ export function surveyLoad(
 ): LoadSurvey {
   const threshold = SETTINGS.rebalanceThresholdPercent.read(state)
   const minimumGain = SETTINGS.rebalanceMinimumGainPercent.read(state)
-  const { loads, nodes } = sumByNode(state, seriesByUid, sampleCount)
+  const { loads: millicoresByVm, nodes } = sumByNode(state, seriesByUid, sampleCount)
 
   /** The node's mean CPU load in percent, after adding millicores (negative to remove them). */
-  const loadPercentOf = (node: string, addedMillis: number = 0): number => {
+  const loadPercentOf = (node: string, addedMillicores: number = 0): number => {
     const { capacityMillis, meanMillis } = nodes.get(node)!
-    return (100 * (meanMillis + addedMillis)) / capacityMillis
+    return (100 * (meanMillis + addedMillicores)) / capacityMillis
   }
 
   /** The percentage points by which moving a load lowers the peak load of the two nodes. */
-  const gainOf = (millis: number, from: string, to: string): number =>
-    loadPercentOf(from) - Math.max(loadPercentOf(from, -millis), loadPercentOf(to, millis))
+  const gainOf = (millicores: number, from: string, to: string): number =>
+    loadPercentOf(from) - Math.max(loadPercentOf(from, -millicores), loadPercentOf(to, millicores))
 
   const overloadedNodes = [...nodes.keys()]
     .filter((node) => isOverloaded(nodes.get(node)!, threshold))
@@ -77,7 +77,7 @@ export function surveyLoad(
       .map((name) => state.virtualMachines.get(name)!)
       .filter(({ meta, status }) => {
         const hasEnoughSamples = (seriesByUid.get(meta.uid)?.samplesOnNode ?? 0) >= sampleCount
-        const relief = loadPercentOf(node) - loadPercentOf(node, -(loads[meta.name] ?? 0))
+        const relief = loadPercentOf(node) - loadPercentOf(node, -(millicoresByVm[meta.name] ?? 0))
         return status.node === node && hasEnoughSamples && relief >= minimumGain
       })
       .filter((vm) => mayMoveAutomatically(state, vm, now))
@@ -87,15 +87,15 @@ export function surveyLoad(
    * The nodes that can take the VM without being overloaded, and with at least the minimum gain.
    */
   function targetsOf(vm: VirtualMachine, now: number): readonly string[] {
-    const millis = loads[vm.meta.name]!
+    const millicores = millicoresByVm[vm.meta.name]!
     const incompatible = incompatibleMigrationTargets(state, vm)
     const recentlyLeft = nodesLeftThisWeek(state, vm, now)
     return [...nodes.keys()]
       .filter(
         (to) => nodes.get(to)!.isMeasured && !incompatible.has(to) && !recentlyLeft.includes(to),
       )
-      .filter((to) => loadPercentOf(to, millis) < threshold)
-      .filter((to) => gainOf(millis, vm.status.node, to) >= minimumGain)
+      .filter((to) => loadPercentOf(to, millicores) < threshold)
+      .filter((to) => gainOf(millicores, vm.status.node, to) >= minimumGain)
   }
 
   function describeNode(node: string): string {
@@ -106,16 +106,16 @@ export function surveyLoad(
   /** Adds a sentence to the move that gives the load of both nodes after the migration. */
   function explain({ fromNode, subject, toNode }: Move): AutomaticMove {
     const name = subjectName({ subject })
-    const millis = loads[name]!
-    const source = `${fromNode} at ${Math.round(loadPercentOf(fromNode, -millis))}%`
-    const target = `${toNode} at ${Math.round(loadPercentOf(toNode, millis))}%`
-    const effect = `${subject} (${(millis / 1_000).toFixed(1)} CPUs) to ${toNode} leaves ${source} and ${target}`
+    const millicores = millicoresByVm[name]!
+    const source = `${fromNode} at ${Math.round(loadPercentOf(fromNode, -millicores))}%`
+    const target = `${toNode} at ${Math.round(loadPercentOf(toNode, millicores))}%`
+    const effect = `${subject} (${(millicores / 1_000).toFixed(1)} CPUs) to ${toNode} leaves ${source} and ${target}`
     return { name, fromNode, toNode, explanation: `${describeNode(fromNode)}; migrating ${effect}` }
   }
 
   return {
     overloadedNodes,
-    loads,
+    loads: millicoresByVm,
     describeNode,
     worthwhileTargets(now) {
       const entries = overloadedNodes
@@ -127,7 +127,7 @@ export function surveyLoad(
     },
     rank(moves) {
       const gain = (move: Move): number =>
-        gainOf(loads[subjectName(move)]!, move.fromNode, move.toNode)
+        gainOf(millicoresByVm[subjectName(move)]!, move.fromNode, move.toNode)
 
       return moves.toSorted((a, b) => gain(b) - gain(a)).map(explain)
     },
@@ -139,7 +139,7 @@ export function surveyLoad(
  */
 function isOverloaded({ capacityMillis, totals }: NodeLoad, thresholdPercent: number): boolean {
   const samplesAboveThreshold = totals.filter(
-    (millis) => 100 * millis >= thresholdPercent * capacityMillis,
+    (millicores) => 100 * millicores >= thresholdPercent * capacityMillis,
   )
 
   return samplesAboveThreshold.length >= SUSTAINED_SHARE * totals.length
@@ -168,12 +168,13 @@ function sumByNode(
 
     const samples = seriesByUid.get(meta.uid)?.samples
     if (!samples) {
+      // A running VM without samples makes the load of its node unknown.
       if (status.phase === 'Running') node.isMeasured = false
       continue
     }
 
-    for (const [age, millis] of samples.entries()) node.totals[age]! += millis
-    const mean = samples.reduce((sum, millis) => sum + millis, 0) / samples.length
+    for (const [age, millicores] of samples.entries()) node.totals[age]! += millicores
+    const mean = samples.reduce((sum, millicores) => sum + millicores, 0) / samples.length
     loads[meta.name] = mean
     node.meanMillis += mean
   }

@@ -85,24 +85,19 @@ export function failureTolerance(
  */
 function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
   const hasData = state.volumes.sortedIds().some((name) => !isImageCopy(name))
-  const hasVms = [...state.virtualMachines.values()].some(({ status }) => status.node !== '')
-
-  // Find the workloads that would fit nowhere else after the loss of their node. The empty failure
-  // domain label makes each node a domain of its own.
-  const view = fleetView(state)
-  const { checks } = verifyLoss(view.fleet, placedRules(view), '')
+  const hasPlacedVms = [...state.virtualMachines.values()].some(({ status }) => status.node !== '')
+  const capacityFailures = workloadsWithoutFailoverCapacity(state)
   const onlineNodes = state.nodes.sortedIds().filter((node) => isOnline(state, node))
-  const capacityFailures = checks.flatMap((check) => check.breaks)
 
-  const servers = new Set([...plane.coordinators, ...plane.voters].map(({ server }) => server))
-  const controlPlaneExposures = [...servers].flatMap((server) => {
-    const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
-    return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
-  })
+  // An exposure is an outage that one failure would cause, with its reason and remedy.
+  const controlPlaneExposures = controlPlaneOutagesByServer(state, plane)
 
-  const voters = kubernetesVoters(state)
-  const kubernetesExposures = voters.flatMap(({ server }) =>
-    kubernetesOutages(voters, server).map((outage) => ({ ...outage, subject: `node/${server}` })),
+  const kubernetesEtcdVoters = kubernetesVoters(state)
+  const kubernetesExposures = kubernetesEtcdVoters.flatMap(({ server }) =>
+    kubernetesOutages(kubernetesEtcdVoters, server).map((outage) => ({
+      ...outage,
+      subject: `node/${server}`,
+    })),
   )
 
   const volumeExposures = withAlreadyDown(
@@ -117,10 +112,27 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
 
   return {
     data: hasData ? summarize(volumeExposures) : EMPTY,
-    vms: hasVms || vmExposures.length > 0 ? summarize(vmExposures) : EMPTY,
+    vms: hasPlacedVms || vmExposures.length > 0 ? summarize(vmExposures) : EMPTY,
     controlPlane: summarize(controlPlaneExposures),
-    ...(voters.length > 0 && { kubernetes: summarize(kubernetesExposures) }),
+    ...(kubernetesEtcdVoters.length > 0 && { kubernetes: summarize(kubernetesExposures) }),
   }
+}
+
+/** The workloads that would fit on no other node after the loss of their own node. */
+function workloadsWithoutFailoverCapacity(state: StateView): readonly Impact[] {
+  // The empty failure domain label makes each node a domain of its own.
+  const view = fleetView(state)
+  const { checks } = verifyLoss(view.fleet, placedRules(view), '')
+  return checks.flatMap((check) => check.breaks)
+}
+
+/** For each server with a coordinator or an etcd voter, the outages that its loss would cause. */
+function controlPlaneOutagesByServer(state: StateView, plane: ControlPlane): readonly Exposure[] {
+  const servers = new Set([...plane.coordinators, ...plane.voters].map(({ server }) => server))
+  return [...servers].flatMap((server) => {
+    const subject = `${state.nodes.has(server) ? 'node' : 'server'}/${server}`
+    return outagesWithout(plane, [server]).map((outage) => ({ ...outage, subject }))
+  })
 }
 
 /**
@@ -169,43 +181,62 @@ export function withFailover(
 ): GuaranteeCheck {
   if (isTooLarge(state) || check.domains.length !== 1) return check
 
-  // Find the nodes of the domain. With an empty label, each node is a domain of its own.
-  const label = check.guarantee.failureDomain
-  const { fleet } = fleetView(state)
-  const domainNodes = fleet.nodes
-    .filter(({ labels, name }) => {
-      const domain = label === '' ? name : (labels[label] ?? '')
-      return domain === check.domains[0]
-    })
-    .map(({ name }) => name)
-
-  const lostNodes = domainNodes.filter((node) => isOnline(state, node))
-
-  // VMs that have not failed over from a node of the domain that is already offline.
-  const stranded = domainNodes
-    .filter((node) => !isOnline(state, node))
-    .flatMap((node) => [...state.nodeIndex.vmsOn(node)])
-    .filter((name) => isVmDown(state, state.virtualMachines.get(name)!))
-    .map((name) => `vm/${name}`)
+  const domainNodes = nodesInDomain(state, check.guarantee.failureDomain, check.domains[0]!)
 
   // The check already reports the VMs that lack capacity, so only the other causes are added.
   const withoutCapacity = new Set(check.breaks.map(({ subject }) => subject))
-  const exposed = withAlreadyDown(stranded, exposedVms(state, plane, lostNodes, [])).filter(
+  const exposed = vmsLeftDownByLoss(state, plane, domainNodes).filter(
     ({ subject }) => !withoutCapacity.has(subject),
   )
 
   const manualFailoverCount = exposed.filter(needsManualFencing).length
   const unprotectedCount = exposed.length - manualFailoverCount
-  const parts = [check.summary]
+  const summaryClauses = [check.summary]
   if (manualFailoverCount > 0) {
-    parts.push(`${plural(manualFailoverCount, 'VM needs', 'VMs need')} manual fencing first`)
+    summaryClauses.push(
+      `${plural(manualFailoverCount, 'VM needs', 'VMs need')} manual fencing first`,
+    )
   }
 
   if (exposed.some(({ reason }) => reason === 'NoControlPlane')) {
-    parts.push('but the control plane fails too, so nothing restarts until it returns')
+    summaryClauses.push('but the control plane fails too, so nothing restarts until it returns')
   }
 
-  return { ...check, summary: parts.join('; '), manualFailoverCount, unprotectedCount }
+  return { ...check, summary: summaryClauses.join('; '), manualFailoverCount, unprotectedCount }
+}
+
+/**
+ * The names of the nodes in a failure domain, which are those whose `label` has the value `domain`.
+ * With an empty label, each node is a domain of its own.
+ */
+function nodesInDomain(state: StateView, label: string, domain: string): readonly string[] {
+  const { fleet } = fleetView(state)
+  return fleet.nodes
+    .filter(({ labels, name }) => {
+      const domainOfNode = label === '' ? name : (labels[label] ?? '')
+      return domainOfNode === domain
+    })
+    .map(({ name }) => name)
+}
+
+/**
+ * The VMs that would stay down after the loss of `nodes` even with unlimited spare capacity, each
+ * with the reason. Includes the VMs that are already down on those of the nodes that are offline.
+ */
+function vmsLeftDownByLoss(
+  state: StateView,
+  plane: ControlPlane,
+  nodes: readonly string[],
+): readonly Exposure[] {
+  const onlineNodes = nodes.filter((node) => isOnline(state, node))
+  const alreadyDown = nodes
+    .filter((node) => !isOnline(state, node))
+    .flatMap((node) => [...state.nodeIndex.vmsOn(node)])
+    .filter((name) => isVmDown(state, state.virtualMachines.get(name)!))
+    .map((name) => `vm/${name}`)
+
+  const noCapacityFailures: readonly Impact[] = []
+  return withAlreadyDown(alreadyDown, exposedVms(state, plane, onlineNodes, noCapacityFailures))
 }
 
 function isTooLarge({ nodes, virtualMachines, volumes }: StateView): boolean {
@@ -263,25 +294,17 @@ function exposedVms(
   lostNodes: readonly string[],
   capacityFailures: readonly Impact[],
 ): readonly Exposure[] {
-  const hasControlPlane = outagesWithout(plane, lostNodes).length === 0
+  const controlPlaneSurvives = outagesWithout(plane, lostNodes).length === 0
   const withoutCapacity = new Set(capacityFailures.map(({ subject }) => subject))
 
   /** Why the VM would not fail over from the node; undefined if it would, or does not need to. */
   function reasonOf(name: string, node: string): Reason | undefined {
     const vm = state.virtualMachines.get(name)!
     const { meta, spec, status } = vm
-    if (status.node !== node || meta.deletionRequestedAt !== undefined || !needsPlacement(spec)) {
-      return undefined
-    }
-
-    // A single replica exposes the VM even if it is on another node, because that node can fail.
-    const hasSingleReplica = (volume: string): boolean =>
-      state.volumes.get(volume)?.status.replicas.filter(isDiskful).length === 1
-
-    const hasExposedDisk = status.disks.some(
-      ({ volume }) => hasSingleReplica(volume) || whyUnavailable(state, volume, node),
-    )
-    if (hasExposedDisk) return 'NotReplicated'
+    const shouldRunOnNode =
+      status.node === node && meta.deletionRequestedAt === undefined && needsPlacement(spec)
+    if (!shouldRunOnNode) return undefined
+    if (status.disks.some(({ volume }) => isDiskAtRisk(state, volume, node))) return 'NotReplicated'
 
     const hasCapacity = () => !withoutCapacity.has(`vm/${name}`)
     const { automatic, reason } = verdictOnLoss(state, vm, lostNodes, hasCapacity)
@@ -289,7 +312,7 @@ function exposedVms(
     // Missing fencing is reported last: an administrator can make up for it by fencing manually,
     // but only if nothing else prevents the failover.
     if (!automatic && reason !== 'NoFencing') return reason as Reason
-    if (!hasControlPlane) return 'NoControlPlane'
+    if (!controlPlaneSurvives) return 'NoControlPlane'
     return automatic ? undefined : 'NoFencing'
   }
 
@@ -299,6 +322,15 @@ function exposedVms(
       return reason ? exposure(`vm/${name}`, reason) : []
     }),
   )
+}
+
+/**
+ * Whether a VM's volume would become unavailable if the VM's node failed. A volume with a single
+ * replica always counts, even if that replica is on another node, because that node can fail too.
+ */
+function isDiskAtRisk(state: StateView, volume: string, vmNode: string): boolean {
+  const hasSingleReplica = state.volumes.get(volume)?.status.replicas.filter(isDiskful).length === 1
+  return hasSingleReplica || whyUnavailable(state, volume, vmNode) !== undefined
 }
 
 /**

@@ -17,7 +17,8 @@ export function createJoinTokenCommand(
   token: HashedToken,
   request: { readonly validForMs: number; readonly uses: number; readonly node: string },
 ): CommandOf<'CreateJoinToken'> {
-  if (request.node !== '') checkName('node', request.node)
+  const isLimitedToOneNode = request.node !== ''
+  if (isLimitedToOneNode) checkName('node', request.node)
 
   const commandStamp = stamp(actor)
   return {

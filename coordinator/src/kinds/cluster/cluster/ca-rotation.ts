@@ -16,7 +16,10 @@ import { requireFound } from '../../common/lookup.ts'
 const SUBJECT = 'cluster/authority'
 const MAX_LISTED = 20
 
-/** Starts a rotation, unless one is in progress. */
+/**
+ * Starts a rotation to the new CA (`next`), unless a rotation is in progress. In its first stage,
+ * "Trusting", the nodes learn to trust the new CA.
+ */
 export function decideRotateCa(state: StateView, { next, stamp }: CommandOf<'RotateCa'>): Decision {
   const ca = findCa(state)
   const draft = createDraft(state, stamp)
@@ -53,7 +56,7 @@ export function canReissue(state: StateView): boolean {
   return laggingNodes(state).every(({ status }) => status.phase !== 'Online')
 }
 
-/** Makes the new CA the issuer of node certificates, if `canReissue`. */
+/** Makes a rotation's new CA the issuer of node certificates, once all online nodes trust it. */
 export function decideReissueCertificates(
   state: StateView,
   { stamp }: CommandOf<'ReissueCertificates'>,
@@ -75,38 +78,19 @@ export function decideReissueCertificates(
  */
 export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>): Decision {
   const { adminToken, replicationKey, stamp } = command
-  const { next } = findCa(state)
-  if (!next) {
+  const { next: newCa } = findCa(state)
+  if (!newCa) {
     throw new KeelsonError('FAILED_PRECONDITION', 'no CA rotation is in progress', {
       details: ['start one with: keelson cluster ca rotate'],
     })
   }
 
-  // Collect every obstacle, so that one error lists them all. --ignore-nodes has no effect in the
-  // first stage, in which the nodes are still learning to trust the new CA.
-  const isTrusting = next.stage === 'Trusting'
-  const nodes = command.ignoreNodes && !isTrusting ? [] : pendingNodes(state)
-  const details = [
-    ...(isTrusting ? ['all online nodes must trust the new CA first'] : []),
-    ...withAdvice(
-      nodes.map(({ name, reason }) => `node ${name}: ${reason}`),
-      'wait for these nodes, or pass --ignore-nodes and enroll the offline ones again later',
-    ),
-    ...withAdvice(
-      command.pendingClients.map(
-        ({ reason, tokenId, user }) => `token ${tokenId} of ${user}: ${reason}`,
-      ),
-      'give these clients the new CA (keelson context update, or keelson cluster ca export), or pass --ignore-clients',
-    ),
-    ...(needsCaBackup(state)
-      ? ['no backup has the new CA; run: keelson cluster backup create FILE']
-      : []),
-  ]
+  const details = obstaclesToRetiringCa(state, command)
   if (details.length > 0) {
     throw new KeelsonError('FAILED_PRECONDITION', 'the old CA cannot be retired yet', { details })
   }
 
-  const { certificatePem, fingerprint, privateKeyPem } = next
+  const { certificatePem, fingerprint, privateKeyPem } = newCa
   const draft = createDraft(state, stamp)
   const rotated = { fingerprint, replicationKey }
   draft.put('authority', 'ca', { certificatePem, privateKeyPem, rotated })
@@ -128,6 +112,33 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
   const tokens = [...state.joinTokens.values()].sort((a, b) => b.expiresAt - a.expiresAt)
   for (const { id } of tokens.slice(0, MAXIMUM_WRITES - 20)) draft.remove('joinToken', id)
   return draft.decision({ name: 'ca' })
+}
+
+/** Every reason why the old CA cannot be retired yet, with advice, as the lines of an error. */
+function obstaclesToRetiringCa(state: StateView, command: CommandOf<'RetireCa'>): string[] {
+  // --ignore-nodes has no effect while the nodes are still learning to trust the new CA.
+  const isTrusting = findCa(state).next?.stage === 'Trusting'
+  const nodes = command.ignoreNodes && !isTrusting ? [] : pendingNodes(state)
+  const nodeLines = withAdvice(
+    nodes.map(({ name, reason }) => `node ${name}: ${reason}`),
+    'wait for these nodes, or pass --ignore-nodes and enroll the offline ones again later',
+  )
+
+  const clientLines = withAdvice(
+    command.pendingClients.map(
+      ({ reason, tokenId, user }) => `token ${tokenId} of ${user}: ${reason}`,
+    ),
+    'give these clients the new CA (keelson context update, or keelson cluster ca export), or pass --ignore-clients',
+  )
+
+  const lines = isTrusting ? ['all online nodes must trust the new CA first'] : []
+  lines.push(...nodeLines, ...clientLines)
+
+  if (needsCaBackup(state)) {
+    lines.push('no backup has the new CA; run: keelson cluster backup create FILE')
+  }
+
+  return lines
 }
 
 /**
@@ -158,8 +169,11 @@ export function describeRotationWait(state: StateView): string {
   const [node, ...more] = pendingNodes(state).filter(({ online }) => online || !isTrusting)
   if (node) {
     const others = more.length > 0 ? ` and ${more.length} more` : ''
-    const remedy = '; bring it back, or run keelson cluster ca retire --ignore-nodes'
-    return `waiting for node ${node.name} (${node.reason})${others}${node.online ? '' : remedy}`
+    const remedy = node.online
+      ? ''
+      : '; bring it back, or run keelson cluster ca retire --ignore-nodes'
+
+    return `waiting for node ${node.name} (${node.reason})${others}${remedy}`
   }
 
   return needsCaBackup(state)
@@ -179,14 +193,14 @@ export function needsCaBackup(state: StateView): boolean {
  * not from the new CA. Revoked nodes are ignored.
  */
 function laggingNodes(state: StateView): readonly Node[] {
-  const { next, rotated } = state.authority.get('ca') ?? {}
-  const fingerprint = (next ?? rotated)?.fingerprint
+  const { next: currentRotation, rotated: lastRotation } = state.authority.get('ca') ?? {}
+  const fingerprint = (currentRotation ?? lastRotation)?.fingerprint
   if (fingerprint === undefined) return []
 
   const isLagging = (name: string) => {
     const { revokedAt, trust } = state.hostKeys.get(name) ?? {}
     if (revokedAt !== undefined) return false
-    if (next?.stage === 'Trusting') return !trust?.trusted.includes(fingerprint)
+    if (currentRotation?.stage === 'Trusting') return !trust?.trusted.includes(fingerprint)
     return trust?.issuer !== fingerprint
   }
 

@@ -3,6 +3,7 @@ import type { Event, Operation } from '@keelson/shared/model'
 import {
   createDraft,
   createSurplusFinder,
+  type Draft,
   eventId,
   eventShare,
   isEndedOidcSession,
@@ -14,6 +15,7 @@ import { mayBeRetried } from '../../common/request-id.ts'
 
 /** Expired join tokens are kept this long, so that a late node gets "expired", not "unknown". */
 const KEEP_EXPIRED_TOKENS_MS = 24 * 3600 * 1000
+const MAX_TOKENS_PER_CALL = 10
 
 const surplusEvents = createSurplusFinder<Event>({
   shareOf: eventShare,
@@ -42,6 +44,7 @@ export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHi
     draft.remove('event', eventId(sequence))
   }
 
+  // An operation stays while its request may be retried, or else the retry would act again.
   const operations = surplusOperations(state, state.operations, command.keepOperations).filter(
     (operation) => !mayBeRetried(operation, command.stamp.now),
   )
@@ -52,18 +55,23 @@ export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHi
     if (state.rebalances.has(meta.name)) draft.remove('rebalance', meta.name)
   }
 
-  const expiredJoinTokens = [...state.joinTokens.values()].filter(
-    (token) => token.expiresAt + KEEP_EXPIRED_TOKENS_MS < command.stamp.now,
-  )
-
-  for (const token of expiredJoinTokens.slice(0, 10)) draft.remove('joinToken', token.id)
-
-  const expiredUserTokens = [...state.userTokens.values()].filter(
-    (token) =>
-      isEndedOidcSession(state, token, command.stamp.now) ||
-      (token.expiresAt ?? Infinity) + KEEP_EXPIRED_TOKENS_MS < command.stamp.now,
-  )
-
-  for (const token of expiredUserTokens.slice(0, 10)) draft.remove('userToken', token.id)
+  removeExpiredTokens(state, draft, command.stamp.now)
   return draft.decision({ name: eventId(state.lastEventSequence) })
+}
+
+/** Removes a batch of long-expired join and user tokens, and of ended single sign-on sessions. */
+function removeExpiredTokens(state: StateView, draft: Draft, now: number): void {
+  const isLongExpired = (expiresAt: number): boolean => expiresAt + KEEP_EXPIRED_TOKENS_MS < now
+
+  const joinTokens = [...state.joinTokens.values()].filter((token) =>
+    isLongExpired(token.expiresAt),
+  )
+
+  for (const { id } of joinTokens.slice(0, MAX_TOKENS_PER_CALL)) draft.remove('joinToken', id)
+
+  const userTokens = [...state.userTokens.values()].filter(
+    (token) => isEndedOidcSession(state, token, now) || isLongExpired(token.expiresAt ?? Infinity),
+  )
+
+  for (const { id } of userTokens.slice(0, MAX_TOKENS_PER_CALL)) draft.remove('userToken', id)
 }

@@ -74,7 +74,8 @@ export function decideCreateUserToken(
   // A token with a parent is a browser session. End the parent's oldest sessions, so that the new
   // session stays within the limit.
   if (parentId !== undefined) {
-    for (const oldest of sessionsOf(state, parentId).slice(MAX_SESSIONS - 1)) {
+    const sessionsNewestFirst = sessionsOf(state, parentId)
+    for (const oldest of sessionsNewestFirst.slice(MAX_SESSIONS - 1)) {
       draft.remove('userToken', oldest.id)
     }
   }
@@ -99,7 +100,7 @@ export function decideCreateUserToken(
 const MIN_ADMIN_VALIDITY_MS = 24 * 3600 * 1000
 
 /** Whether this is a cluster-wide admin token, and not a browser or single sign-on session. */
-function isStaticAdmin({ oidcEpoch, parentId, role, tenant }: UserToken): boolean {
+function isClusterAdminToken({ oidcEpoch, parentId, role, tenant }: UserToken): boolean {
   const isSession = parentId !== undefined || oidcEpoch !== undefined
   return role === 'admin' && tenant === undefined && !isSession
 }
@@ -112,14 +113,16 @@ export function decideDeleteUserToken(
   const token = requireFound(state.userTokens.get(command.id), 'user token', command.id)
   const { now } = command.stamp
 
-  const isAdminAt = (candidate: UserToken, time: number) =>
-    isStaticAdmin(candidate) && (candidate.expiresAt ?? Infinity) > time
+  const isValidAdminTokenAt = (candidate: UserToken, time: number) =>
+    isClusterAdminToken(candidate) && (candidate.expiresAt ?? Infinity) > time
 
   const others = [...state.userTokens.values()].filter((other) => other !== token)
-  if (
-    isAdminAt(token, now) &&
-    !others.some((other) => isAdminAt(other, now + MIN_ADMIN_VALIDITY_MS))
-  ) {
+
+  // Another admin token counts only if it is not about to expire.
+  const isLastAdminToken =
+    isValidAdminTokenAt(token, now) &&
+    !others.some((other) => isValidAdminTokenAt(other, now + MIN_ADMIN_VALIDITY_MS))
+  if (isLastAdminToken) {
     throw new KeelsonError('FAILED_PRECONDITION', `token ${command.id} is the last admin token`)
   }
 

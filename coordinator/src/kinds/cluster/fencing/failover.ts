@@ -80,9 +80,11 @@ function whyNotMovable(state: StateView, vm: VirtualMachine): string | undefined
   if (spec.rules.pinned) return 'it is pinned to its node'
   if (spec.evictionPolicy === 'Block') return 'its eviction policy is Block'
 
-  // `engine` is set once libvirt or KubeVirt has reported on the VM. Until then, name the hold that
-  // keeps the VM from starting, if there is any.
-  return status.engine ? undefined : (findVmHold(state, vm)?.message ?? 'it has not started yet')
+  // `engine` is set once libvirt or KubeVirt has reported on the VM.
+  if (status.engine) return undefined
+
+  const startBlocker = findVmHold(state, vm)
+  return startBlocker?.message ?? 'it has not started yet'
 }
 
 /** Why the VM's disks would not survive the loss of its node; undefined if they all would. */

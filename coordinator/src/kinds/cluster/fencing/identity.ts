@@ -19,9 +19,9 @@ const NODE_COUNTS_BY_VALUE = {
 export function systemIdentity({ inventory }: StateView, node: string): Identity {
   const valueIfUnique = (field: keyof Identity): string => {
     const value = identifier(inventory.get(`${node}/system`), field)
-    return NODE_COUNTS_BY_VALUE[field](inventory).get(value) === 1 && !PLACEHOLDER.test(value)
-      ? value
-      : ''
+    const nodeCountByValue = NODE_COUNTS_BY_VALUE[field](inventory)
+    const isUnique = nodeCountByValue.get(value) === 1
+    return isUnique && !PLACEHOLDER.test(value) ? value : ''
   }
 
   return { uuid: valueIfUnique('uuid'), serial: valueIfUnique('serial') }

@@ -120,12 +120,13 @@ export function hasSurvivor(state: StateView, volume: Volume, node: string): boo
   return volume.status.replicas.some((replica) => {
     if (replica.node === node || !isDiskful(replica) || replica.phase === 'Deleting') return false
 
-    const isCurrent =
-      replica.replication?.disk === 'UpToDate' && stayedOnline(state, replica.node, node)
+    if (replica.replication?.disk !== 'UpToDate') return false
 
-    return (
-      isCurrent && replicasNewerThan(state, volume, replica).every((newer) => newer.node !== node)
-    )
+    // If the replica's node was offline too, the replica may have missed the last writes of `node`.
+    if (!stayedOnline(state, replica.node, node)) return false
+
+    const newerReplicas = replicasNewerThan(state, volume, replica)
+    return !newerReplicas.some((newer) => newer.node === node)
   })
 }
 

@@ -21,7 +21,7 @@ const UNCHECKED: NodePower = {
  */
 export function decideRecordNodePower(
   state: StateView,
-  { node: name, power: change, stamp }: CommandOf<'RecordNodePower'>,
+  { node: name, power: reportedFields, stamp }: CommandOf<'RecordNodePower'>,
 ): Decision {
   const draft = createDraft(state, stamp)
   const node = state.nodes.get(name)
@@ -30,13 +30,13 @@ export function decideRecordNodePower(
   // `poweredOnAt` protects a booting node from fencing, so it is kept only until the boot is over.
   const before = node.status.power ?? UNCHECKED
   const { poweredOnAt: _, ...withoutPowerOnTime } = before
-  const power = change && {
-    ...(isBooting(node, stamp.now) ? before : withoutPowerOnTime),
-    ...change,
-  }
+  const retainedFields = isBooting(node, stamp.now) ? before : withoutPowerOnTime
+
+  const power = reportedFields && { ...retainedFields, ...reportedFields }
   if (!sameData(power, node.status.power)) putPower(draft, node, power)
 
-  if (power?.problem && before.problem === '') {
+  const wasHealthy = before.problem === ''
+  if (power?.problem && wasHealthy) {
     draft.event('Warning', 'BmcUnusable', `node/${name}`, power.problem)
   }
 

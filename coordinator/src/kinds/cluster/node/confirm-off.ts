@@ -76,9 +76,11 @@ export function volumesAtRiskOn(state: StateView, node: string): readonly string
   return [...state.nodeIndex.volumesOn(node)].filter((name) => {
     const volume = state.volumes.get(name)!
     const { isQuorumUntrusted, replicas } = volume.status
-    if (!isUsedOn(volume, node) || replicas.filter(isDiskful).length < 2) return false
+    const hasSeveralReplicas = replicas.filter(isDiskful).length >= 2
+    if (!isUsedOn(volume, node) || !hasSeveralReplicas) return false
 
-    return isQuorumUntrusted || !needsQuorum(state, volume)
+    const wouldQuorumStopWrites = !isQuorumUntrusted && needsQuorum(state, volume)
+    return !wouldQuorumStopWrites
   })
 }
 
@@ -92,10 +94,11 @@ export function workloadsReleasedBy(state: StateView, node: string): ReleasedWor
 
   const isReleasedByFencing = (name: string) => {
     const volume = state.volumes.get(name)!
-    const isDetachedFromNode =
-      volume.status.attachments?.every((attachment) => attachment.node !== node) ?? false
+    if (!isUsedOn(volume, node) || waiting.includes(name)) return false
 
-    return isUsedOn(volume, node) && !isDetachedFromNode && !waiting.includes(name)
+    // If the volume tracks its attachments, it must also still be attached to the node.
+    const { attachments } = volume.status
+    return !attachments || attachments.some((attachment) => attachment.node === node)
   }
 
   const volumes = [...state.nodeIndex.volumesOn(node)].sort().filter(isReleasedByFencing)

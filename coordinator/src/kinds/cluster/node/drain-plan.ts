@@ -1,7 +1,7 @@
 /** Plans a drain by running the real move logic on a scratch copy of the cluster state. */
 
 import { KeelsonError } from '@keelson/shared/errors'
-import { formatSize, isDiskful, type Move } from '@keelson/shared/model'
+import { formatSize, isDiskful, type Move, type Volume } from '@keelson/shared/model'
 import { buildClusterModel, fleetView, simulateSteps } from '../../../placement/index.ts'
 import {
   type ClusterState,
@@ -91,32 +91,21 @@ export function whyDrainPlanStale(
   state: StateView,
   stamp: Stamp,
   source: DrainTarget,
-  { blockers, moves }: DrainPlan,
+  plan: DrainPlan,
   isEvicted = false,
 ): string | undefined {
   const trial = createDrainTrial(state, source, isEvicted)
 
-  // First, the plan must cover every workload that is on the node now: as a move, as a blocker, or
-  // as a disk or stopped VM that another move takes along.
+  // First, the plan must cover every workload that is on the node now.
   const workloads = workloadsOn(trial, source)
-  const plannedSubjects = new Set([...moves, ...blockers].map(({ subject }) => subject))
-  const disksMovedWithVms = moves.flatMap((move) => {
-    const vm = move.kind !== 'Replica' && trial.virtualMachines.get(moveSubjectName(move))
-    return vm && needsDiskMoves(trial, vm) ? localVolumesOf(trial, vm).map(volumeSubject) : []
-  })
-
-  const unplanned = workloads.filter(
-    (subject) =>
-      !plannedSubjects.has(subject) &&
-      !disksMovedWithVms.includes(subject) &&
-      !leavesWithDisks(trial, subject, source),
-  )
+  const unplanned = workloadsMissingFromPlan(trial, source, plan, workloads)
   if (unplanned.length > 0) {
-    return `the plan does not include ${summarizeBlockers(unplanned, () => undefined)}`
+    const omitReason = () => undefined
+    return `the plan does not include ${summarizeBlockers(unplanned, omitReason)}`
   }
 
   // Second, replay the moves on the scratch state. Each must still work exactly as planned.
-  for (const move of moves) {
+  for (const move of plan.moves) {
     const { copiedBytes, subject, toNode } = move
     if (!workloads.includes(subject)) return `${subject} is no longer on the node`
 
@@ -130,10 +119,36 @@ export function whyDrainPlanStale(
       return `${subject} cannot move to ${toNode}: ${moveOrRefusal}`
     }
 
-    if (moveOrRefusal.kind !== 'Replica') releaseVolumesOfMovedVm(trial, moveOrRefusal)
+    const isVmMove = moveOrRefusal.kind !== 'Replica'
+    if (isVmMove) releaseVolumesOfMovedVm(trial, moveOrRefusal)
   }
 
   return undefined
+}
+
+/**
+ * The `workloads` ("vm/NAME" or "volume/NAME") that a drain plan does not cover. A plan covers its
+ * moves, its blockers, local disks that move with a VM, and stopped VMs that follow their disks.
+ */
+function workloadsMissingFromPlan(
+  trial: StateView,
+  source: DrainTarget,
+  { blockers, moves }: DrainPlan,
+  workloads: readonly string[],
+): readonly string[] {
+  const plannedSubjects = new Set([...moves, ...blockers].map(({ subject }) => subject))
+  const vmMoves = moves.filter(({ kind }) => kind !== 'Replica')
+  const disksMovedWithVms = vmMoves.flatMap((move) => {
+    const vm = trial.virtualMachines.get(moveSubjectName(move))
+    return vm && needsDiskMoves(trial, vm) ? localVolumesOf(trial, vm).map(volumeSubject) : []
+  })
+
+  return workloads.filter(
+    (subject) =>
+      !plannedSubjects.has(subject) &&
+      !disksMovedWithVms.includes(subject) &&
+      !leavesWithDisks(trial, subject, source),
+  )
 }
 
 /** Returns a function that builds the write which detaches and demotes a volume on the node. */
@@ -161,13 +176,8 @@ export function simulateDrain(
   source: DrainTarget,
   busy: BusyVolumes = {},
 ): DrainPlan {
-  const { node, pool, vmsOnly } = source
-
-  // For a full node drain, the scheduler proposes destinations for all workloads together. In a
-  // pool drain or maintenance mode there are no proposals, and `tryMove` places each workload.
-  const steps = pool === undefined && !vmsOnly ? [{ type: 'DrainNode', node } as const] : []
-  const [simulation] = simulateSteps(buildClusterModel(fleetView(trial)), steps)
-  const proposedMoves = new Map(simulation?.moves.map((move) => [move.subject, move]))
+  const { node } = source
+  const proposedMoves = proposeMoves(trial, source)
 
   const moves: Move[] = []
   const blockers: { subject: string; reason: string }[] = []
@@ -175,7 +185,9 @@ export function simulateDrain(
   /** By volume subject, the number of the VM move that must finish before the volume moves. */
   const vmMoveByVolume = new Map<string, number>()
   for (const subject of workloadsOn(trial, source)) {
-    if (hasLeftWithVm(trial, subject, node) || leavesWithDisks(trial, subject, source)) continue
+    const movesWithAnotherWorkload =
+      hasLeftWithVm(trial, subject, node) || leavesWithDisks(trial, subject, source)
+    if (movesWithAnotherWorkload) continue
 
     if (moves.length === MAXIMUM_MOVES) {
       blockers.push({
@@ -190,12 +202,9 @@ export function simulateDrain(
       moveWithoutTarget(subject, node, dataBytesOn(trial, subject, node))
 
     const vmMoveNumber = vmMoveByVolume.get(subject)
-    const moveOrRefusal =
-      busy[subject] ??
-      tryMove(trial, stamp, source, {
-        ...move,
-        after: vmMoveNumber === undefined ? [] : [vmMoveNumber],
-      })
+    const after = vmMoveNumber === undefined ? [] : [vmMoveNumber]
+    const busyReason = busy[subject]
+    const moveOrRefusal = busyReason ?? tryMove(trial, stamp, source, { ...move, after })
     if (typeof moveOrRefusal === 'string') {
       blockers.push({ subject, reason: moveOrRefusal })
       continue
@@ -205,7 +214,8 @@ export function simulateDrain(
     moves.push({ ...moveOrRefusal, number })
 
     // A VM's volumes are free to move once the VM has left, so their moves will depend on this one.
-    if (moveOrRefusal.kind !== 'Replica') {
+    const isVmMove = moveOrRefusal.kind !== 'Replica'
+    if (isVmMove) {
       for (const name of releaseVolumesOfMovedVm(trial, moveOrRefusal)) {
         vmMoveByVolume.set(`volume/${name}`, number)
       }
@@ -214,6 +224,20 @@ export function simulateDrain(
 
   const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
   return { moves, blockers, copiedBytes }
+}
+
+/**
+ * Asks the scheduler to place all workloads of a drained node together, and returns its moves by
+ * workload. Empty for a pool drain or maintenance mode, whose workloads are placed one by one.
+ */
+function proposeMoves(
+  trial: ClusterState,
+  { node, pool, vmsOnly }: DrainTarget,
+): ReadonlyMap<string, Move> {
+  const isFullNodeDrain = pool === undefined && !vmsOnly
+  const steps = isFullNodeDrain ? [{ type: 'DrainNode', node } as const] : []
+  const [simulation] = simulateSteps(buildClusterModel(fleetView(trial)), steps)
+  return new Map(simulation?.moves.map((move) => [move.subject, move]))
 }
 
 /**
@@ -237,8 +261,8 @@ function hasLeftWithVm(trial: StateView, subject: string, node: string): boolean
 }
 
 /**
- * Releases the moved VM's volumes on the source node, unless another VM there uses them. Returns
- * the names of the released volumes.
+ * In the scratch state of a simulated drain, detaches a moved VM's volumes from its old node,
+ * unless another VM there uses them. Returns the names of the detached volumes.
  */
 function releaseVolumesOfMovedVm(trial: ClusterState, move: Move): readonly string[] {
   const disks = trial.virtualMachines.get(moveSubjectName(move))?.status.disks ?? []
@@ -315,11 +339,7 @@ function tryMove(
     return `it is in use on ${move.fromNode}; detach it first`
   }
 
-  // A pending snapshot of a schedule or backup only delays the real move. Remove such snapshots
-  // from the scratch state, so that they do not block the simulated move.
-  for (const id of volume ? pendingExpendableSnapshots(trial, volume.meta.name) : []) {
-    trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
-  }
+  if (volume) dropPendingSnapshots(trial, volume)
 
   const draft = createDraft(trial, stamp)
 
@@ -330,13 +350,14 @@ function tryMove(
     return { ...move, toNode: vm.status.targetNode }
   }
 
+  const isSchedulersChoice = move.toNode === ''
   const refusal = beginMove(draft, move, {
-    explain: move.toNode === '',
+    explain: isSchedulersChoice,
     isDrain: true,
     takesDisks: !source.vmsOnly,
   })
   if (refusal !== undefined) {
-    if (isDestinationFixed || move.toNode === '') return refusal
+    if (isDestinationFixed || isSchedulersChoice) return refusal
     return tryMove(trial, stamp, source, { ...move, toNode: '', toPool: '' })
   }
 
@@ -356,6 +377,16 @@ function tryMove(
 }
 
 /**
+ * Removes a volume's pending scheduled or backup snapshots from a drain's scratch state. They only
+ * delay a real move, so they must not block the simulated move.
+ */
+function dropPendingSnapshots(trial: ClusterState, volume: Volume): void {
+  for (const id of pendingExpendableSnapshots(trial, volume.meta.name)) {
+    trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)
+  }
+}
+
+/**
  * Fast-forwards a move for drain planning. Given a draft in which the move has just begun, returns
  * the writes that put the VM, or the volume and its snapshots, in their state after the move.
  */
@@ -369,10 +400,21 @@ function completionWrites(draft: Draft, move: Move): readonly Write[] {
   const volume = draft.get('volume', name)
   if (!volume) return []
 
-  // Drop the source replica, and mark the new replica as Ready. The space expected for it includes
-  // the snapshots that are transferred with it.
+  const movedVolume = volumeAfterMove(draft.state, volume, move.fromNode)
+  const snapshotWrites = snapshotWritesAfterMove(draft.state, volume, move.fromNode)
+
+  // Starting the move may have reassigned a stopped VM along with its disk. Keep that change.
+  const vmWrites = draft.decision({}).writes.filter(({ kind }) => kind === 'virtualMachine')
+  return [{ kind: 'volume', id: name, value: movedVolume }, ...snapshotWrites, ...vmWrites]
+}
+
+/**
+ * The volume as it will be after its current replica move: the source replica is gone, and the new
+ * replica is Ready. The new replica's expected size includes the snapshots that move with it.
+ */
+function volumeAfterMove(state: StateView, volume: Volume, fromNode: string): Volume {
   const { move: volumeMove, ...status } = volume.status
-  const transferredSnapshots = snapshotsOn(draft.state, volume, move.fromNode).filter(({ meta }) =>
+  const transferredSnapshots = snapshotsOn(state, volume, fromNode).filter(({ meta }) =>
     volumeMove?.transfer?.snapshotUids.includes(meta.uid),
   )
 
@@ -389,18 +431,23 @@ function completionWrites(draft: Draft, move: Move): readonly Write[] {
         : replica,
     )
 
-  const volumeWrite: Write = {
-    kind: 'volume',
-    id: name,
-    value: { ...volume, status: { ...status, replicas } },
-  }
+  return { ...volume, status: { ...status, replicas } }
+}
 
-  // Each snapshot copy on the source node is either transferred to the destination or dropped.
-  const { transfer, transferPool: pool = '' } = volumeMove ?? {}
-  const snapshotWrites = snapshotsOn(draft.state, volume, move.fromNode).map((snapshot): Write => {
+/**
+ * The writes that update a volume's snapshots after its replica has moved off `fromNode`. A copy of
+ * a snapshot on that node goes to the destination if the move transfers it, and is dropped if not.
+ */
+function snapshotWritesAfterMove(
+  state: StateView,
+  volume: Volume,
+  fromNode: string,
+): readonly Write[] {
+  const { transfer, transferPool: pool = '' } = volume.status.move ?? {}
+  return snapshotsOn(state, volume, fromNode).map((snapshot): Write => {
     const { meta, status } = snapshot
     const copies = status.replicas.flatMap((copy) => {
-      if (copy.node !== move.fromNode) return copy
+      if (copy.node !== fromNode) return copy
       return transfer?.snapshotUids.includes(meta.uid)
         ? { ...copy, node: transfer.target.node, pool }
         : []
@@ -412,10 +459,6 @@ function completionWrites(draft: Draft, move: Move): readonly Write[] {
       value: { ...snapshot, status: { ...status, replicas: copies } },
     }
   })
-
-  // Starting the move may have reassigned a stopped VM along with its disk. Keep that change.
-  const vmWrites = draft.decision({}).writes.filter(({ kind }) => kind === 'virtualMachine')
-  return [volumeWrite, ...snapshotWrites, ...vmWrites]
 }
 
 /** The destination node of a move that has begun in the draft. */

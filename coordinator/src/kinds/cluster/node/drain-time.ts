@@ -1,5 +1,5 @@
 /** Estimates the duration of a drain from recent moves. */
-import type { Move, Operation } from '@keelson/shared/model'
+import type { Move } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { runsOnAssignedNode } from '../../vms/vm/phase.ts'
 import { moveSubjectName } from '../rebalance/next-moves.ts'
@@ -49,7 +49,7 @@ export function estimateDrainTime(
 
   const endMsByMove = new Map<number, number>()
   let isAssumed = false
-  let copiedBytes = 0
+  let earlierVolumeBytes = 0
   for (const move of moves) {
     const moveKind: MoveKind = move.kind === 'Replica' ? 'VolumeMove' : 'VirtualMachineMove'
     const vm =
@@ -57,22 +57,23 @@ export function estimateDrainTime(
     // Moving a VM that is not running only updates its record.
     if (vm && !runsOnAssignedNode(vm)) continue
 
-    // A move starts when a slot is free, its dependencies have ended, and the bandwidth limit has
-    // allowed for all earlier volume copies. VM migrations copy memory, and are not throttled.
-    const bytes = vm?.spec.compute.memoryBytes ?? move.copiedBytes
-    const earliestSlot = slotFreeAtMs.indexOf(Math.min(...slotFreeAtMs))
-    const throttledUntilMs = vm
-      ? 0
-      : (1_000 * copiedBytes) / (limits.bandwidthBytesPerSecond || Infinity)
+    // A volume copy waits until all earlier copies fit the bandwidth limit. VMs are not throttled.
+    const bytesPerSecondLimit = limits.bandwidthBytesPerSecond || Infinity
+    const throttledUntilMs = vm ? 0 : (1_000 * earlierVolumeBytes) / bytesPerSecondLimit
 
+    // Every move also waits for a free slot, and for the moves that it depends on.
+    const earliestSlot = slotFreeAtMs.indexOf(Math.min(...slotFreeAtMs))
     const dependencyEnds = move.after.map((number) => endMsByMove.get(number) ?? 0)
     const startMs = Math.max(slotFreeAtMs[earliestSlot]!, throttledUntilMs, ...dependencyEnds)
-    const bytesPerMs = rates[moveKind] ?? ASSUMED_BYTES_PER_MS[moveKind]
 
-    slotFreeAtMs[earliestSlot] = startMs + (bytes + OVERHEAD_BYTES[moveKind]) / bytesPerMs
-    endMsByMove.set(move.number, slotFreeAtMs[earliestSlot])
+    const bytes = vm?.spec.compute.memoryBytes ?? move.copiedBytes
+    const bytesPerMs = rates[moveKind] ?? ASSUMED_BYTES_PER_MS[moveKind]
+    const endMs = startMs + (bytes + OVERHEAD_BYTES[moveKind]) / bytesPerMs
+
+    slotFreeAtMs[earliestSlot] = endMs
+    endMsByMove.set(move.number, endMs)
     isAssumed ||= rates[moveKind] === undefined
-    if (!vm) copiedBytes += bytes
+    if (!vm) earlierVolumeBytes += bytes
   }
 
   return { durationMs: Math.round(Math.max(0, ...slotFreeAtMs)), isAssumed }
@@ -80,23 +81,21 @@ export function estimateDrainTime(
 
 /** The median speed of recent moves of a kind, in bytes per millisecond; undefined without any. */
 function recentRateOf(state: StateView, moveKind: MoveKind): number | undefined {
-  /** The speed and end time of a successful move; an empty list, which flatMap drops, otherwise. */
-  const sampleOf = ({ finishedAt, kind, meta, phase, subject }: Operation) => {
-    if (kind !== moveKind || phase !== 'Succeeded' || finishedAt === undefined) return []
+  const samples: { finishedAt: number; rate: number }[] = []
+  for (const { finishedAt, kind, meta, phase, subject } of state.operations.values()) {
+    if (kind !== moveKind || phase !== 'Succeeded' || finishedAt === undefined) continue
 
     const name = moveSubjectName({ subject })
     const bytes =
       moveKind === 'VolumeMove'
         ? state.volumes.get(name)?.spec.sizeBytes
         : state.virtualMachines.get(name)?.spec.compute.memoryBytes
+    if (bytes === undefined) continue
 
     const tookMs = Math.max(1, finishedAt - meta.createdAt)
-    return bytes === undefined
-      ? []
-      : { finishedAt, rate: (bytes + OVERHEAD_BYTES[moveKind]) / tookMs }
+    samples.push({ finishedAt, rate: (bytes + OVERHEAD_BYTES[moveKind]) / tookMs })
   }
 
-  const samples = [...state.operations.values()].flatMap(sampleOf)
   const newest = samples.sort((a, b) => b.finishedAt - a.finishedAt).slice(0, MAX_SAMPLES)
   return median(newest.map(({ rate }) => rate))
 }
