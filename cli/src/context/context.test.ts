@@ -100,7 +100,7 @@ describe('precedence of connection settings', () => {
     })
   })
 
-  it('a token file overrides a token, and its trailing newline is removed', async () => {
+  it('a token read from a file (without its trailing newline) takes precedence over a token that is given directly', async () => {
     const flags = { tokenFile: 'token', token: 'x' }
     expect(await target(flags, env)).toMatchObject({ token: 'token of the file' })
   })

@@ -54,7 +54,7 @@ kind: HostnameConfig
   },
 )
 
-it("merging into a Talos machine config keeps the administrator's settings, and drops a duplicate CRI config file", () => {
+it("merging Keelson's settings into a Talos machine config preserves the administrator's values and leaves only one CRI config file", () => {
   const own = { path: CRI_PATH, content: '[x]\ndevice_ownership_from_security_context = true' }
   const [lvm, cri] = merge({}).files
   const { files, kernel, sysctls } = merge({

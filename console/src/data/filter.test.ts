@@ -27,7 +27,7 @@ describe('the filter text of a list', () => {
     (text) => expect(parseFilter(text, grammar).problem).toMatch(/\.$/),
   )
 
-  it('gains a toggled term that was absent, and loses a toggled term that was present', () => {
+  it('gains a term when the term is toggled on, and loses the term when it is toggled off', () => {
     expect(toggleFilterTerm('db', 'is:short')).toBe('is:short db')
     expect(toggleFilterTerm('is:short db', 'is:short')).toBe('db')
   })

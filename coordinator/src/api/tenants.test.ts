@@ -74,7 +74,7 @@ const grant = (enforced: bigint, used: bigint) =>
     used: { storageBytes: used * GIB },
   })
 
-it('a tenant has one quota for the API and Kubernetes, and the part that Kubernetes does not use is reclaimed for API requests', async () => {
+it('when a tenant needs quota for an API request, the unused part of the quota granted to Kubernetes is taken back', async () => {
   const { tenants, volumes } = await start()
   await tenants.createTenant(tenant('shop', { storageBytes: 10n * GIB }), ADMIN)
 

@@ -129,7 +129,7 @@ describe('a data directory', () => {
     await second.close()
   })
 
-  it('renames its store before a restore, and never overwrites a store that was renamed earlier', async () => {
+  it('moves the existing store to a timestamped path before a restore, and fails if that path already exists', async () => {
     const data = await openDataDirectory(directory)
     const now = Date.UTC(2026, 0, 2, 3, 4, 5)
     expect(await data.setStoreAside(now)).toBeUndefined()

@@ -162,7 +162,7 @@ describe('a coordinator that has stalled', () => {
     return parts
   }
 
-  it('marks no node offline while its heartbeats are still unread', async () => {
+  it('does not mark nodes offline for the heartbeats that it could not read during the stall', async () => {
     const { clock, phases, seen } = await stalledFor(60 * SECOND)
     expect(phases()).toEqual(Array(4).fill('Online'))
 

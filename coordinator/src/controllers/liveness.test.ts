@@ -56,7 +56,7 @@ it('an unreachable node is marked offline only after the time set in node.offlin
   expect(expelled).toEqual(names)
 })
 
-it('the grace period before nodes are marked offline is extended only while many nodes are still connecting', async () => {
+it('absent nodes are not marked offline while many other nodes are still connecting, but only once the new connections stop', async () => {
   const heard = new Set<string>()
   const { clock, expelled, judge, names } = await start((node) =>
     heard.has(node) ? { ...PRESENT, lastSeenAt: clock.now() } : undefined,
@@ -95,7 +95,7 @@ it('a heartbeat that arrives during the liveness check is not mistaken for a clo
   expect(expelled).toEqual([])
 })
 
-it('nodes that were connected through a lost standby coordinator get a grace period, which is extended while they reconnect', async () => {
+it('when a standby coordinator fails, the nodes connected through it are not marked offline while they are still reconnecting', async () => {
   let cutOffAt: number | undefined
   let nowMs = 0
   const back = new Set<string>()

@@ -60,7 +60,7 @@ describe('the checks before setting up the control plane', () => {
     expect(membershipProblems(servers, [voter(1), { ...voter(2), isLearner: true }])).toEqual([])
   })
 
-  it('refuse a voting etcd member whose server was wiped, and refuse to add a member unless all voters take part', () => {
+  it("fail if an etcd voter's server was wiped, or if a member is added while an existing voter is left out of the setup", () => {
     const voters = [1, 2].map(voter)
     expect(membershipProblems([blank(1), member(2)], voters)[0]?.text).toContain('replace n1')
     expect(membershipProblems([member(1), blank(3)], voters)[0]?.text).toContain('must take part')

@@ -113,7 +113,7 @@ it('the platform preflight accepts an address range inside an external network i
   expect(check(besideUplink('192.0.2.220', '192.0.2.100-192.0.2.219')).failures).toEqual([])
 })
 
-it('keeps the surviving Kubernetes control plane nodes, and replaces a missing member only with a coordinator node', () => {
+it('the platform plan reuses the surviving Kubernetes control plane nodes, and fills a vacancy only with a node that runs a coordinator', () => {
   const members = (...nodes: PlatformNode[]) =>
     planPlatform(nodes, {}, createReport()).controlPlane.map(({ name }) => name)
 

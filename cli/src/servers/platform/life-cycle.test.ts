@@ -122,7 +122,7 @@ it.each([
   },
 )
 
-it('upgrades all API servers before any kubelet, and stops pods only for a new minor version', async () => {
+it('a Kubernetes upgrade updates all API servers before any kubelet, and stops pods only when the minor version changes', async () => {
   const { log, survey } = createServers(ALL)
   await upgradeNodes(createSession(), plan, ALL.map(survey), NO_DOWNLOADS)
 

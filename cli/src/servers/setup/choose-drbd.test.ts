@@ -75,7 +75,7 @@ it.each([
   },
 )
 
-it('reports a broken APT source only if a package is missing', async () => {
+it('the DRBD preflight reports a failing apt-get update only if a required package cannot be found', async () => {
   const broken = { 'update --error-on': 'E: Failed to fetch file:/srv/mirror/Packages' }
   expect((await choose([server(broken)], 'apt')).failures).toBe('')
 

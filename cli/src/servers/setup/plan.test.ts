@@ -122,7 +122,7 @@ describe('the setup plan for a new cluster', () => {
     )
   })
 
-  it('bridges the management interface only with three coordinators, so that the agent can roll the change back', () => {
+  it('accepts the management interface as the uplink only if the cluster has three coordinators', () => {
     const answers = { uplink: 'eno1', uplinkRange: '192.0.2.100-192.0.2.150' }
     expect(plan(fresh(1), answers).failures).toContain('needs three coordinators')
     expect(plan(fresh(3), answers)).toMatchObject({

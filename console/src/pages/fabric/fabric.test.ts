@@ -24,7 +24,7 @@ const node = (name: string, ...links: readonly NetworkLink[]): WiredNode => ({
 const pair = (name: string, ...switches: readonly [string, string]) =>
   node(name, link('a', switches[0]), link('b', switches[1]))
 
-it('groups switches that are connected to the same bonds, and does not merge two groups because of one miscabled link', () => {
+it('the fabric view groups switches that serve the same bonds, and keeps two groups apart even if one miscabled node links them', () => {
   const { groups, withProblems, unknown } = buildFabric([
     pair('n10', 's1', 's2'),
     pair('n2', 's2', 's1'),
@@ -83,7 +83,7 @@ it('reports a bond whose links all connect to the same switch, and lists nodes w
   ])
 })
 
-it('recognizes Open vSwitch bonds, and omits offline nodes from the problem list', () => {
+it('the fabric view recognizes Open vSwitch bonds, and omits offline nodes from its list of problems', () => {
   const ovs = { bridge: 'br', port: 'uplink' }
   const links = [
     link('a', 's1', { master: 'ovs-system', ovs }),

@@ -43,13 +43,13 @@ it.each([
   },
 )
 
-it('shows an unknown value as a dash, not as zero', () => {
+it('the rack view shows an unknown value as a dash, not as zero', () => {
   for (const by of ['wear', 'inlet', 'power', 'loss']) expect(look(by)).toEqual(['', '–', '0%'])
   expect(look('loss', {}, 0)).toEqual(['', '0', '0%'])
   expect(look('loss', {}, 2)).toEqual(['warn', '2', '21%'])
 })
 
-it('shows an offline node as offline in every colour mode', () => {
+it('the rack view shows an offline node as offline in every colour mode', () => {
   for (const by of Object.keys(COLOURINGS)) {
     expect(look(by, { phase: 'Offline', trouble: 'HostOffline' })).toEqual(['bad', 'Offline', '0%'])
   }

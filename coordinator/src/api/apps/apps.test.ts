@@ -79,7 +79,7 @@ it("only admins can read an app's secret, and each read is recorded in an event 
   expect(events().at(-1)?.message).toBe('The spec of Postgres db was shown')
 })
 
-it('confines a tenant token to its namespaces, and passes the tenant to Kubernetes', async () => {
+it("the app API limits a tenant token to the tenant's namespaces, and names the tenant in its requests to Kubernetes", async () => {
   const { ask, asked, events } = await start({ ApplyApp: { warnings: [] }, GetApp: {} })
   await ask('ApplyApp', { ...DB, namespace: '' }, SHOP)
   await ask('ApplyApp', { ...DB, namespace: 'tenant-shop-web', dryRun: true }, SHOP)

@@ -53,7 +53,7 @@ it('an API call that is cancelled while it waits in the queue is never run', asy
   expect(handle).not.toHaveBeenCalled()
 })
 
-it('a top-level tenant and its descendants share a limit of 1000 open streams, but a descendant with none can still open one', async () => {
+it('a tenant and its child tenants share a limit of 1000 open streams, but each child tenant can always open its first stream', async () => {
   async function* watch(): AsyncGenerator<object> {
     yield {}
   }
@@ -101,7 +101,7 @@ it('a tenant and all its descendant tenants together get the request rate of a s
   await floods
 })
 
-it('a tenant is refused only for exceeding the rate limit itself, not because its parent or sibling tenants send many requests', async () => {
+it("a tenant's calls are refused if its own rate exceeds the limit, but not because its parent or sibling tenants are busy", async () => {
   const clock = createFakeClock()
   const limit = createRateLimit(clock, 10, ignore)
 

@@ -60,7 +60,7 @@ describe('verifying the store against the in-memory cluster state', () => {
     expect(new Set(violations.map(({ rule }) => rule))).toEqual(new Set(['store-equals-memory']))
   })
 
-  it('reports no difference for writes in flight, whenever they began', async () => {
+  it('does not report pending writes as differences, whether they began before or during the verification', async () => {
     const { clock, store, pipeline, cordon } = await start()
     const first = cordon('n0')
     const verifying = verifyStore(store, pipeline)

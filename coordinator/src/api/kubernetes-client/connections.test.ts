@@ -84,7 +84,7 @@ it('a request to the Kubernetes layer fails with "outcome-unknown" after a timeo
   expect([one.closed, other.closed]).toEqual([[over], [over]])
 })
 
-it('a request is refused if its top-level tenant already has 256 pending, or if the Kubernetes layer has stopped reading', async () => {
+it('a request to the Kubernetes layer is refused if its top-level tenant has 256 requests pending, or if the layer has stopped reading', async () => {
   const { call, layers } = start()
   call()
   for (let count = 0; count < 256; count++) layers.ask(QUESTION).catch(() => undefined)

@@ -33,7 +33,7 @@ it('a partial sort returns the same slice as a full sort', () => {
   )
 })
 
-it('sorts items without a value last in both directions', () => {
+it('a partial sort puts items without a sort value last, in both ascending and descending order', () => {
   const all: SortKey[] = [undefined, 2, 1]
   const order = (isDescending: boolean) => partialSort(all, { isDescending, skip: 0, limit: 9 })
   expect([order(false), order(true)]).toEqual([

@@ -104,7 +104,7 @@ describe('a watch', () => {
     await watcher.done
   })
 
-  it('resumes after a revision without listing', async () => {
+  it('sends only the later changes, not the existing records, when it resumes from a given revision', async () => {
     const bench = start()
     for (const name of ['a', 'b', 'c']) void bench.pipeline.submit(bench.create(name))
     await bench.flush()

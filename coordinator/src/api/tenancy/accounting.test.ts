@@ -59,7 +59,7 @@ describe.each([{ memoryBytes: 4 * GIB }, { cpuMillis: 4_000 }])('a quota of %j',
   })
 })
 
-it('a device removed from a running VM still counts against the quota, and another spelling of its name cannot bypass the quota', async () => {
+it("a tenant cannot evade its GPU quota by removing a GPU from a running VM's spec, or by spelling the resource name differently", async () => {
   const setLabels = { 'device.keelson.io/example.com.gpu': '4' }
   await cluster.ask('UpdateLabels', { kind: 'node', name: 'n0', setLabels })
   await createTenant('shop', { devices: { 'example.com/gpu': 1 } })

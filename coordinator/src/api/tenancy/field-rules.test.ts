@@ -19,7 +19,7 @@ it('every tenant access rule refers to a field that exists in the API', () => {
   }
 })
 
-it('a nested request field without a tenant access rule is detected, and a tenant request that sets it is denied', () => {
+it('if a nested request field has no tenant access rule, fieldsWithoutRule() lists it and tenants may not set it', () => {
   const { image: _, ...others } = FIELD_RULES.VolumeSpec!
   const rules = { ...FIELD_RULES, VolumeSpec: others }
   expect(fieldsWithoutRule(METHODS, rules)).toEqual(['VolumeSpec.image'])

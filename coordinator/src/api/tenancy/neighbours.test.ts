@@ -417,7 +417,7 @@ function unnamed(text: string, names: Names): string {
 const isOpened = (method: string) => typeof RULES[method] === 'object'
 const isStream = (method: string) => method.startsWith('Watch')
 
-it('no response or error reveals another tenant', async () => {
+it('no API response or error sent to a tenant reveals anything about another tenant', async () => {
   const cluster = await startCluster()
   await furnish(cluster)
 
@@ -474,7 +474,7 @@ it('no response or error reveals another tenant', async () => {
   expect(state.revision, 'nothing was changed').toBe(revision)
 })
 
-it('a stream reveals nothing about another tenant, not even deletions', async () => {
+it("a streaming API call reveals nothing to a tenant about another tenant's resources, not even their deletion", async () => {
   const cluster = await startCluster()
   await furnish(cluster)
 

@@ -5,7 +5,7 @@ import { expect, it, vi } from 'vitest'
 import { type Change, type Commit, createFeed, type Pipeline } from '../../store/commit/index.ts'
 import { followAsTenant } from './tenant-feed.ts'
 
-it("each commit is filtered once for all watches of a tenant, and other tenants' writes do not make a slow watch expire", async () => {
+it("a tenant's watches share one filtered change feed, so other tenants' writes cannot make a slow watch expire", async () => {
   const feed = createFeed(0, 2)
   const state = { revision: 0 }
 

@@ -149,7 +149,7 @@ it('pending image uploads of all tenants that share a quota count against that q
   expect(await upload(SHOP, { sizeBytes: 64 * MIB })).toEqual({ receivedBytes: '1024' })
 })
 
-it('images that are verified at the same time cannot exceed the quota together', async () => {
+it('when several images of a tenant are verified at once, those that would exceed the storage quota fail', async () => {
   await upload(SHOP)
   for (const name of 'abcdefgh') await create(SHOP, name)
   await verify(40 * MIB)

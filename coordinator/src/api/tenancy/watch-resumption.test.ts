@@ -39,7 +39,7 @@ function start() {
   return { clock, watch, write }
 }
 
-it('a tenant can resume a watch for five minutes, however much other tenants write in the meantime', async () => {
+it('a tenant can resume an interrupted watch within five minutes, no matter how many changes other tenants have made since', async () => {
   const { clock, watch, write } = start()
   await write('shop', 1)
   await write('bank', 2)

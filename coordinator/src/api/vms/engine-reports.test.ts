@@ -139,7 +139,7 @@ describe('a VM status report from the VM engine (libvirt or KubeVirt)', () => {
     })
   })
 
-  it('releases the reserved capacity of a halted VM when it says that the VM has stopped', async () => {
+  it('releases the capacity reserved for a halted VM once the VM is reported as stopped', async () => {
     const { get, node, report, update } = await start()
     await report({ phase: VIRTUAL_MACHINE_PHASE_RUNNING })
 

@@ -150,7 +150,7 @@ it('a VM created from a Kubernetes VMInstance runs on KubeVirt even with vm.engi
   await reportRunning('web', 'KubeVirt')
 })
 
-it('while a 0.2.0 coordinator may become leader, vm.engine cannot be stored, but the fact that KubeVirt is installed can', async () => {
+it('the store schema of version 0.2.0 can record that KubeVirt is installed, but rejects the vm.engine setting', async () => {
   const encode = () =>
     RECORD_SCHEMAS.encode({ kind: 'cluster', value: cluster.state.cluster.get('info') }, 13)
 

@@ -44,7 +44,7 @@ it.each<[claim: string, idToken: object, userInfo: Record<string, unknown>, grou
   },
 )
 
-it('an email address of unknown status needs a UserInfo lookup, and an unverified address is not used as the user name', () => {
+it('OIDC sign-in queries UserInfo if email_verified is missing, and does not use an unverified email address as the user name', () => {
   const settings = { usernameClaim: 'email', groupsClaim: 'email' }
   expect(needsUserInfo({ email }, settings)).toBe(true)
   expect(personOf({ sub: '42', email, email_verified: 'false' }, settings)).toMatchObject({

@@ -37,7 +37,7 @@ it.each<[Partial<Retention>, string]>([
   expect(times.map((time) => time.slice(5, 13)).join(' ')).toBe(expected)
 })
 
-it('retention keeps the same good recovery points, regardless of failed backups between them and of how often it is applied', () => {
+it('backup retention keeps the same good backups whether it runs after every backup or only once, and regardless of failed backups', () => {
   const count = fc.nat(3)
   const anyRules = fc.record({
     keepLast: count,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { prepareCluster } from '../../../testing/operations/index.ts'
 
-it('does not migrate a VM back if its local disk moved with it during maintenance', async () => {
+it("after node maintenance, a VM is not migrated back to the node if the VM's local disk was moved away with it", async () => {
   const prepare = ['vm create web --volumes v']
   const { run, settle, state } = await prepareCluster({ layout: 'unreplicated', prepare })
   run('DrainNode', 'a', { node: 'a', concurrency: 0, maintenanceSeconds: 0 })

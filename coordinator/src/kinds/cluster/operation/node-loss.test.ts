@@ -172,7 +172,7 @@ describe.each(OPERATION_KINDS)('a %s operation', (kind) => {
     },
   )
 
-  it('has node-loss test scenarios that together reach every active stage of its state machine', async () => {
+  it('is covered by a node-loss test scenario in every non-final stage of its state machine', async () => {
     const { stages } = OPERATION_TYPES[kind]
     const reached: string[] = []
 

@@ -81,7 +81,7 @@ it.each(CASES)(
   },
 )
 
-it('when both nodes with a copy of a scheduled snapshot are drained, only the second drain announces its deletion', async () => {
+it('draining a node announces the deletion of a scheduled snapshot only if the node with the other copy is already being drained', async () => {
   const { run } = await withScheduledSnapshot({})
 
   expect(run('DrainNode', 'a', { node: 'a', concurrency: 0 }).deletions).toBeUndefined()

@@ -223,7 +223,7 @@ describe('a planned move', () => {
     expect(outcomes(world(TWO), rebalance([one]))).toEqual([`1 is skipped: ${why}`])
   })
 
-  it('starts even though its destination is fuller than its source, if it was planned only to free capacity for other moves', () => {
+  it('may go to a destination that is fuller than its source if its only purpose is to free capacity for other moves', () => {
     const one = move(1, 'c', { fromNode: 'n3', toNode: 'n0', gain: 0 })
     expect(outcomes(world(TWO), rebalance([one]))).toEqual(['1 starts'])
   })
