@@ -72,6 +72,22 @@ it('the current CLI runs every example command of earlier releases', async () =>
   }
 })
 
+/** Table headings that 0.5.0 renamed. Their columns and cells must be unchanged. */
+const RENAMED_HEADINGS = {
+  HOSTS: 'NODES',
+  TAKES: 'DURATION',
+  'ONE COPY LEFT MEANWHILE': 'VOLUMES WITHOUT REDUNDANCY',
+}
+
+function withCurrentHeadings(outcome: Outcome): Outcome {
+  let { stdout } = outcome
+  for (const [former, heading] of Object.entries(RENAMED_HEADINGS)) {
+    stdout = stdout.replaceAll(former, heading)
+  }
+
+  return { ...outcome, stdout }
+}
+
 /** Without IDs, times and ages, which differ between two runs. */
 function comparable(text: string): string {
   const masked = text.replace(
@@ -111,7 +127,9 @@ it.skipIf(!hasCommit(RELEASE))(
         const before = await runExample(cluster, line, released)
         if (!before) return
 
-        expect(resultOf((await runExample(cluster, line))!), line).toMatchObject(resultOf(before))
+        expect(resultOf((await runExample(cluster, line))!), line).toMatchObject(
+          resultOf(withCurrentHeadings(before)),
+        )
         compared++
       }, 120_000)
     }

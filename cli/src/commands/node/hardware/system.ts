@@ -63,7 +63,7 @@ export function describeOs(
     ['Command line', os.commandLine ?? ''],
     ['Taints', os.taints.join(', '), 'warning'],
     ['Boot', os.bootId ?? ''],
-    ['Machine ID', os.machineId ?? ''],
+    ['Machine', os.machineId ?? ''],
     ['Up for', uptimeSeconds === undefined ? '' : duration(uptimeSeconds * 1_000)],
     ['Load', load ? `${load.oneMinute} ${load.fiveMinutes} ${load.fifteenMinutes}` : ''],
     ['KVM', yesNo(os.kvmDevice)],
