@@ -84,7 +84,7 @@ function play(seed: number) {
   }
 
   const orderOf = ({ item }: Host) => specField('machine', item?.spec ?? {}, 'move')
-  const isComing = (host: Host) =>
+  const isIncoming = (host: Host) =>
     hosts.some(({ trip }) => trip?.to === host && ['Copies', 'Speaks'].includes(trip.stage)) ||
     world.now() < host.quietSince + WORD_MS
 
@@ -93,15 +93,15 @@ function play(seed: number) {
     const order = orderOf(host)
     const id = order?.role === 'Leaves' ? order.id : ''
     const isKnown = trip && (trip.id === id || trip.is === 'UnderWay')
-    const seen = domain && { power: domain.power, mark: {} }
+    const observed = domain && { power: domain.power, metadata: {} }
     return planMigration({
       order,
-      seen,
-      notes,
+      observed,
+      record: notes,
       now: world.now(),
-      isComing: isComing(host),
+      isIncoming: isIncoming(host),
       wanted: item?.intent === 'Present' ? {} : undefined,
-      journey: isKnown ? { is: trip.is, message: 'a trip' } : undefined,
+      outgoing: isKnown ? { is: trip.is, message: 'a trip' } : undefined,
     } as unknown as VmPlanInput)
   }
 
@@ -174,7 +174,7 @@ function play(seed: number) {
       trip.stage = 'Speaks'
     } else if (!own || world.now() > to.quietSince + SILENCE_MS) {
       end('Lost')
-    } else if (isLetIn || isComing(to)) {
+    } else if (isLetIn || isIncoming(to)) {
       const { arrival } = to.notes
       if (!arrival || arrival.from !== host.name) return void end('Lost')
 

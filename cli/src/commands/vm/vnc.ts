@@ -33,7 +33,12 @@ export const vnc = defineVerb({
 
     const client = await session.client()
     const signal = AbortSignal.any([terminal.signal, streamEnd(session)])
-    await checkDisplay(client, name, signal)
+    await checkDisplay(client, name, signal).catch((error: unknown) => {
+      const hasTimedOut = signal.aborted && !terminal.signal.aborted
+      if (!hasTimedOut) throw error
+
+      throw new KeelsonError('DEADLINE_EXCEEDED', `timed out opening the display of VM "${name}"`)
+    })
 
     const server = createServer({ noDelay: true }, (viewer) => {
       progress.note('A viewer has connected.')
