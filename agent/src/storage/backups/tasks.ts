@@ -16,7 +16,7 @@ import { uploadLayer } from './upload.ts'
 
 /**
  * Checks the backup target, and runs the handler for the job's task. Every task is safe to run
- * again after an interruption. Tasks that write first check that no other cluster writes to the
+ * again after an interruption. Tasks that change backups first check that this cluster owns the
  * target. A restore or verify that finds damage adds the repository's health to its error.
  */
 export async function runTask(

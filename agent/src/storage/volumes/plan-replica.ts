@@ -95,8 +95,8 @@ function planReplicated(
   const { pool, listing } = lookup
   const volume = listing.volumes.get(replica.volumeUid)
 
-  // Plan the backing device like an unreplicated volume, with extra space for DRBD's metadata. An
-  // existing device keeps its size until DRBD has attached it and can move that metadata.
+  // Plan the backing device like an unreplicated volume, with extra space for DRBD's metadata. A
+  // provisioned device keeps its size until DRBD has attached it and can move that metadata.
   const sizeLimitedReplica = volume ? withAttainableSize(replica, replication) : replica
   const desiredBacking = backingOf(sizeLimitedReplica, replication)
   const backingPlan = planPresence(context, desiredBacking, pool, listing)

@@ -27,13 +27,15 @@ export function bindingResources(
   bound: number,
   effort = 1,
 ): BindingResource[] {
+  // For each limit, there are two variants of the request: with only that limit, and without it.
   const variants = variantsOf(fleet, request)
-  // Each variant needs two bounds. They are only compared, so rough ones suffice.
+
+  // The bounds are only compared, so rough ones suffice.
   const rough = { effort: effort / (2 * variants.length) }
-  const resources = variants.map(({ name, only, relieved }) => ({
+  const resources = variants.map(({ name, only: withOnlyLimit, relieved: withoutLimit }) => ({
     name,
-    alone: only ? upperBound(fleet, only, rough) : Infinity,
-    relieved: Math.max(bound, upperBound(fleet, relieved, rough)),
+    alone: withOnlyLimit ? upperBound(fleet, withOnlyLimit, rough) : Infinity,
+    relieved: Math.max(bound, upperBound(fleet, withoutLimit, rough)),
   }))
 
   return resources.sort((a, b) => compare(b.relieved, a.relieved) || compare(a.alone, b.alone))

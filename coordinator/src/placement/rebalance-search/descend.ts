@@ -73,6 +73,7 @@ function bestStep(search: RebalanceSearch, unit: MoveUnit): MoveCandidate | unde
   const targets = oneStepTargets(search, unit, current)
   if (targets.length === 0) return undefined
 
+  // A lower score is better. Bytes count from the original placement, which the unit may have left.
   const currentScore = searchState.score()
   const currentBytes = bytesToCopy(search, unit, current)
   let best: UnitPlacement | undefined

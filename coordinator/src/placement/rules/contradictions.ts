@@ -64,11 +64,10 @@ function replicaContradictions(rules: readonly ReplicaRule[]): string[] {
     if (mode === 'PreferDifferent') return []
 
     const laterRules = rules.slice(index + 1)
-    const differingRule = laterRules.find(
-      (rule) => rule.failureDomain === failureDomain && rule.mode !== mode,
+    const oppositeMode = mode === 'Same' ? 'Different' : 'Same'
+    const isContradicted = laterRules.some(
+      (rule) => rule.failureDomain === failureDomain && rule.mode === oppositeMode,
     )
-
-    const isContradicted = differingRule !== undefined && differingRule.mode !== 'PreferDifferent'
     if (!isContradicted) return []
     return [`its replicas must be on the same and on different ${shortLabel(failureDomain)}s`]
   })

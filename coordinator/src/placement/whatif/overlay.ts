@@ -79,7 +79,6 @@ function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate 
   return {
     pool,
     node,
-    // The hash only breaks ties between equally good pools.
     hash: 0,
     open: isOpen(pool, node),
     thin: isThin(pool.spec.kind),

@@ -93,7 +93,8 @@ function recordDeletingReplica(
   const isDeleted = report.phase === 'Absent'
   if (!isDeleted) return recordDeletionDelay(draft, volume, replica, report)
 
-  // A rollback recreates its replicas, except those that missed it (`staleContentUid`).
+  // A rollback deletes all replicas and then recreates them. It goes on without one that is offline
+  // or leaving, and marks it with `staleContentUid`: that replica is only deleted.
   const willBeRecreated = isClearingForRollback(volume) && !replica.staleContentUid
   if (willBeRecreated) recordReplicaCleared(draft, volume, replica.node)
   else dropReplica(draft, volume, replica.node)

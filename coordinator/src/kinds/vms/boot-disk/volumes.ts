@@ -132,8 +132,8 @@ function createVolume(
       name,
       labels: NO_BACKUP,
       tenant: meta.tenant ?? '',
-      // No placement report is needed.
       spec,
+      // No placement report is needed.
       isUnreported: true,
     }),
   )

@@ -245,7 +245,7 @@ function fail(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const failure = failureOf(draft.state, vm)
   if (failure === undefined) return undefined
 
-  // A copy or move has failed. Abandoning deletes the clone, so its guest must never have run.
+  // A copy or move has failed. Abandoning may delete the clone, so its guest must never have run.
   return cannotHaveRun(draft.state, vm) ? abandon(draft, vm, failure) : undefined
 }
 

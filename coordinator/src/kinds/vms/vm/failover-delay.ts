@@ -30,9 +30,8 @@ export function failoverAfterMs(state: StateView): number {
 }
 
 /**
- * Changes the setting `vm.failover-after`. A longer delay applies at once. A shorter delay applies
- * to a VM only when its node has acknowledged the new revision; until then `longestMs`, the longest
- * value ever set, is used.
+ * Stores the setting `vm.failover-after` under a new revision, which nodes acknowledge. It also
+ * keeps the longest value ever set, which `failoverDelayMs` uses for nodes that have not yet.
  */
 export function setFailoverAfter(draft: Draft, afterMs: number): void {
   const info = draft.get('cluster', 'info')!
