@@ -159,7 +159,13 @@ async function measureRestore(bench: Bench): Promise<void> {
 
 function compare({ note }: Bench, name: string, own: JobOutcome, plain: Usage): void {
   const time = { unit: 's', better: 'lower' } as const
-  note({ ...time, name: `${name}, time`, value: own.seconds, peer: plain.seconds, goal: 1.3 })
+  note({
+    ...time,
+    name: `${name}, time`,
+    value: own.seconds,
+    peer: plain.seconds,
+    goal: name === 'restore' ? 1.2 : 1.3,
+  })
   note({ ...time, name: `${name}, CPU time`, value: own.cpuSeconds, peer: plain.cpuSeconds })
   note({
     name: `${name}, memory growth`,

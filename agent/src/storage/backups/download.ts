@@ -3,12 +3,17 @@
  * against the checksums in its manifest.
  */
 import { createHash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { setImmediate } from 'node:timers/promises'
 import type { ManifestDisk } from '@keelson/shared/backup-format'
 import { BackupError, type Defect, isFailure, type Repository } from '@keelson/shared/restic'
 import { readQcow2 } from '../qcow2/index.ts'
 import { layerFile } from './catalog.ts'
 import { type JobContext, startProgress } from './context.ts'
 import { listSnapshots, readManifest, requireLayers } from './manifests.ts'
+
+/** Chunks have about 64 KiB, so this holds several of restic's blobs. */
+const READ_AHEAD_CHUNKS = 96
 
 /** A layer's data is missing or corrupt. */
 export class LayerError extends BackupError {
@@ -41,7 +46,7 @@ export async function* downloadLayer(
   const { id, sha256 } = disk.layers[index]!
   const hash = createHash('sha256')
   try {
-    for await (const chunk of repository.read(id, layerFile(index))) {
+    for await (const chunk of readAhead(repository.read(id, layerFile(index)))) {
       hash.update(chunk)
       addProgress(chunk.length)
       yield chunk
@@ -79,5 +84,18 @@ export async function verifyBackup(
       const chunks = downloadLayer(repository, disk, index, addProgress)
       await readQcow2(chunks, disk.sizeBytes, async () => undefined)
     }
+  }
+}
+
+/**
+ * Buffers restic's output. restic decrypts its next blob only when the previous one has been read,
+ * so without a buffer it would take turns with the checksums instead of running beside them.
+ */
+async function* readAhead(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  for await (const chunk of Readable.from(chunks, { highWaterMark: READ_AHEAD_CHUNKS })) {
+    yield chunk
+
+    // The buffer is refilled only when the event loop runs.
+    await setImmediate()
   }
 }
