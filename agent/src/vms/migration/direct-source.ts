@@ -37,6 +37,7 @@ export interface DirectRoute {
 /**
  * More channels are unsafe in QEMU 7.2 and 10.0. If one fails, the others exit without waking the
  * migration thread. During the switchover, that deadlock freezes the guest on the source.
+ * Without multifd, QEMU can crash when TLS rekeys its main connection after about 64 GB.
  */
 const MULTIFD_CHANNELS = 1
 /** Allows for two lost SYN packets. */
