@@ -18,7 +18,6 @@ const ADAPT = String.raw`
   ethtool -K keelson-nat tx off`
 
 export interface GuestSite extends Containers {
-  readonly serverNames: readonly string[]
   /** Runs a CLI, by default this checkout's, and returns its stdout. Throws if it fails. */
   keelson(line: string, cli?: string): Promise<string>
 }
@@ -37,7 +36,6 @@ export async function startGuestSite(serverNames: readonly string[]): Promise<Gu
 
   return {
     ...containers,
-    serverNames,
     async keelson(line, cli = CLI) {
       // ssh takes the home directory from /etc/passwd.
       const script = `mount --bind passwd /etc/passwd && ${cli} ${line}`
@@ -59,24 +57,22 @@ export async function startGuestSite(serverNames: readonly string[]): Promise<Gu
   }
 }
 
-/** Runs `cluster init` on all servers, with an answers file. */
+/** Runs `cluster init` on the server `a`, with an answers file. More nodes would need DRBD. */
 export async function initCluster(site: GuestSite, cli?: string): Promise<void> {
-  const servers = site.serverNames.map((name) => site.server(name).url)
-  const answers = { servers, 'pool-directory': '/mnt/pool', emulation: true }
-  await writeFile(join(site.directory, 'cluster.yaml'), JSON.stringify(answers))
+  const server = site.server('a')
+  const answers = `{ servers: ["${server.url}"], pool-directory: /mnt/pool, emulation: true }`
+  await writeFile(join(site.directory, 'cluster.yaml'), answers)
 
-  async function useUserspaceDatapath(name: string): Promise<void> {
-    const listBridges = (): Promise<string> => site.server(name).ok('ovs-vsctl list-br')
-    await expect.poll(listBridges, { interval: 5_000, timeout: 1_200_000 }).toContain('br-nat')
-    await site.keelson(`bridge update ${name}/br-nat --datapath userspace --no-wait`, cli)
+  async function useUserspaceDatapath(): Promise<void> {
+    await expect.poll(() => server.ok('ovs-vsctl list-br'), { interval: 5_000 }).toContain('br-nat')
+    await site.keelson('bridge update a/br-nat --datapath userspace --no-wait', cli)
   }
 
   await Promise.all([
     site.keelson('cluster init -f cluster.yaml --yes', cli),
-    ...site.serverNames.map(useUserspaceDatapath),
+    useUserspaceDatapath(),
   ])
-
-  for (const name of site.serverNames) await site.server(name).ok(ADAPT)
+  await server.ok(ADAPT)
 }
 
 /** Creates the VM `web`, whose image ends at 32 MiB of its 48 MiB disk. */

@@ -1,4 +1,4 @@
-/** `cluster upgrade` of three servers that release 0.4.0 has set up, while a guest writes. */
+/** `cluster upgrade` of three coordinators and a node of release 0.4.0, while a guest writes. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -37,21 +37,23 @@ describe.runIf(existsSync(OLD_CLI))('a cluster of release 0.4.0', { timeout: 1_8
   it('is set up by its own CLI, and runs a writing guest', async () => {
     await initCluster(site, OLD_CLI)
 
-    // Containers have no DRBD.
-    await site.keelson('cluster settings reset vm.storage-class', OLD_CLI)
+    for (const name of SERVERS.slice(1)) {
+      await site.keelson(`cluster coordinator add ${site.server(name).url}`, OLD_CLI)
+    }
+
     await createFirstVm(site, OLD_CLI)
 
     bootId = await inGuest(BOOT_ID, OLD_CLI)
     await inGuest(WRITE, OLD_CLI)
 
     await expect.poll(() => lastSynced(OLD_CLI)).toBeGreaterThan(0)
-    expect(await versions(OLD_CLI)).toEqual(Array(6).fill('0.4.0'))
+    expect(await versions(OLD_CLI)).toEqual(Array(SERVERS.length + 1).fill('0.4.0'))
   })
 
-  it('upgrades all coordinators and agents while the guest keeps writing', async () => {
+  it('upgrades all coordinators and the agent while the guest keeps writing', async () => {
     await site.keelson('cluster upgrade')
 
-    expect(await versions()).toEqual(Array(6).fill(manifest.version))
+    expect(await versions()).toEqual(Array(SERVERS.length + 1).fill(manifest.version))
     expect(await inGuest(BOOT_ID)).toBe(bootId)
     await expect.poll(() => lastSynced()).toBeGreaterThan(await lastSynced())
     await site.keelson('cluster verify')
