@@ -73,7 +73,7 @@ export const patch = defineVerb({
       human: () =>
         [
           ...USAGE,
-          ...extensions.map((name) => `# The image of the node must have the extension ${name}.`),
+          ...extensions.map((name) => `# The image of the host must have the extension ${name}.`),
           documents
             .map((document) => stringify(document, { blockQuote: 'literal', lineWidth: 0 }))
             .join('---\n'),
