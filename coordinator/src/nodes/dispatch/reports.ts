@@ -57,13 +57,10 @@ export async function recordObserved(
     }
   }
 
-  // Recording the report can delete a temporary volume, which links a replica to its operation.
-  const dueBefore = operationsDueAfterReport(state, observed)
   const recorded = pieces(observed, MAX_REPORT_ITEMS).map(record)
-  const due = new Set([...dueBefore, ...operationsDueAfterReport(state, observed)])
 
   // The operations controller retries a step that fails here, and reports it.
-  const steps = [...due].map((name) =>
+  const steps = operationsDueAfterReport(state, observed).map((name) =>
     submit(admission.plain('AdvanceOperation', actor, { name })).catch(tolerate),
   )
 
