@@ -9,9 +9,9 @@ interface Cluster extends TestNetwork {
 }
 
 /** A volume that is Primary on n1, with all replicas in sync. */
-async function useVolume(count: number, tiebreakers: number): Promise<Cluster> {
+async function useVolume(count: number, tiebreakers: number, quorum = true): Promise<Cluster> {
   const net = await createTestNetwork(count, { syncBytesPerSecond: GIB })
-  const configs = await configureVolume(net.hosts, { tiebreakers })
+  const configs = await configureVolume(net.hosts, { tiebreakers, replication: { quorum } })
   const cluster = { ...net, configs }
   setPrimary(cluster, 0)
   await pass(cluster, 3)
@@ -209,4 +209,23 @@ it('the simulated DRBD still replicates a write that was interrupted by a resync
 
   const blocks = hosts.map((host, index) => host.contentOf(configs[index]!.disk!).get(0))
   expect(blocks).toEqual(['x', 'x', 'x'])
+})
+
+it('begins a new data generation when a write in flight completes without its lost peer', async () => {
+  const cluster = await useVolume(2, 0, false)
+  const { clock, hosts, network } = cluster
+  const [first, second] = hosts as [TestNode, TestNode]
+
+  const inFlight = first.kernel.write('v', 0, 'acknowledged')
+  network.setLink('n1', 'n2', false)
+  await clock.advance(1_000)
+  await inFlight
+
+  // With equal generations, the new primary would become the sync source and undo the write.
+  setPrimary(cluster, 1)
+  await pass(cluster, 1)
+  network.setLink('n1', 'n2', true)
+  await clock.advance(1_000)
+
+  expect(stateOf(second)).toMatchObject({ role: 'Primary', peers: [{ connection: 'StandAlone' }] })
 })

@@ -101,7 +101,7 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, resettle: () 
       pending.waiting.size === 0 &&
       suspended.every((reason) => reason === 'user')
     ) {
-      finish(group, pending)
+      finish(fabric, group, pending)
     }
 
     // No further event would resend a write that was lost with its link.
@@ -213,7 +213,7 @@ function apply(pending: PendingWrite, member: Member): void {
   }
 }
 
-function finish(group: ReplicaGroup, pending: PendingWrite): void {
+function finish(fabric: Fabric, group: ReplicaGroup, pending: PendingWrite): void {
   const { done, offset, primary } = pending
   const reachable = [primary, ...connectedTo(group, primary)]
   if (!reachable.some((member) => done.has(member) && isUpToDate(member))) {
@@ -229,6 +229,10 @@ function finish(group: ReplicaGroup, pending: PendingWrite): void {
     pending.sent = undefined
     return
   }
+
+  // DRBD creates a new current UUID when it completes a request that a lost peer did not confirm.
+  const hasLostPeer = [...pending.sent!].some((peer) => peer !== primary && !done.has(peer))
+  if (hasLostPeer) beginGenerationIfMissed(fabric, group, primary)
 
   markInSync([...done], offset)
   pending.settle()
