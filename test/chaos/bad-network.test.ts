@@ -1,6 +1,6 @@
 /** The store over etcd keeps its promises, and writes nothing twice, on a network that fails. */
 import { systemRng } from '@keelson/shared/runtime'
-import { afterAll, beforeAll } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { storeConformance } from '../../coordinator/src/store/conformance.ts'
 import { createEtcdClient } from '../../coordinator/src/store/etcd/client.ts'
 import {
@@ -8,6 +8,7 @@ import {
   startEtcd,
   type TestEtcd,
 } from '../../coordinator/src/store/etcd/fixture.ts'
+import { readMembership } from '../../coordinator/src/store/etcd/members.ts'
 import { type Link, openLink } from './link.ts'
 
 let etcd: TestEtcd
@@ -38,4 +39,25 @@ storeConformance('the etcd engine on a bad network', async () => {
       client.close()
     },
   }
+})
+
+it('does not report an etcd member as down because one connection to it breaks', async () => {
+  let breaksLeft = 0
+  const flaky = await openLink(Number(etcd.endpoint.split(':')[1]), () => ({
+    delayMs: 0,
+    breaks: breaksLeft-- > 0,
+  }))
+
+  const client = await createEtcdClient({ endpoints: [`127.0.0.1:${flaky.port}`] })
+  onTestFinished(() => {
+    client.close()
+    flaky.close()
+  })
+  await readMembership(client)
+
+  breaksLeft = 1
+  const { members, voters } = await readMembership(client)
+
+  expect(members).toMatchObject([{ leader: true, problem: '' }])
+  expect(voters).toMatchObject([{ isDown: false }])
 })

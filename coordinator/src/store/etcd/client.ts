@@ -1,11 +1,13 @@
 /** The etcd client: endpoint selection, authentication and error mapping. */
 import { isIP } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
 import { Client, credentials, Metadata } from '@grpc/grpc-js'
 import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
 import { AuthService, KVService } from '@keelson/shared/etcd-api'
 import {
   type CallOptions,
   type Channel,
+  type Connection,
   callUnary,
   channelOver,
   type DuplexMethod,
@@ -46,7 +48,7 @@ export interface EtcdClient {
     request: Out,
     signal: AbortSignal,
   ): AsyncIterable<In>
-  /** The same call to every endpoint, with its answer or why there is none. */
+  /** The same read-only call to every endpoint, with its answer or why there is none. */
   callEach<Req, Res>(
     method: UnaryMethod<Req, Res>,
     request: Req,
@@ -71,6 +73,7 @@ const WINDOW_BYTES = 16 * 1024 * 1024
 const TIMEOUT_MS = 2_500
 /** An unreachable member must not cost the leader its lease. */
 const CONNECT_TIMEOUT_MS = 1_000
+const PROBE_RETRY_MS = 50
 
 /** Quotas and certificates rarely change. */
 const FACTS_MS = 600_000
@@ -136,15 +139,10 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
     callEach: (method, request, timeoutMs = CONNECT_TIMEOUT_MS) =>
       asUser((metadata) =>
         Promise.all(
-          connections.map(async (connection) => {
-            const only = channelOver([connection], { connectTimeoutMs: timeoutMs })
-            const answer = await callUnary(only, method, request, {
-              metadata,
-              timeoutMs,
-            }).catch((error) => KeelsonError.from(error))
-
-            return { endpoint: connection.address, answer }
-          }),
+          connections.map(async (connection) => ({
+            endpoint: connection.address,
+            answer: await probe(connection, method, request, { metadata, timeoutMs }),
+          })),
         ),
       ),
     async *follow(method, request, signal) {
@@ -202,6 +200,31 @@ export async function createEtcdClient(options: EtcdOptions): Promise<EtcdClient
       return facts
     },
     close: () => channel.close(),
+  }
+}
+
+/**
+ * Asks one member, and returns its answer or the error. A broken connection does not show that the
+ * member is down, so the call is repeated until the timeout. A refused connection does show it.
+ */
+async function probe<Req, Res>(
+  connection: Connection,
+  method: UnaryMethod<Req, Res>,
+  request: Req,
+  { metadata, timeoutMs }: Required<Pick<CallOptions, 'metadata' | 'timeoutMs'>>,
+): Promise<Res | KeelsonError> {
+  const channel = channelOver([connection], { connectTimeoutMs: timeoutMs })
+  const giveUpAt = Date.now() + timeoutMs
+
+  for (;;) {
+    try {
+      return await callUnary(channel, method, request, { metadata, timeoutMs })
+    } catch (error) {
+      const mayRecover = isTransientEtcdError(error) && !errorChain(error).includes('ECONNREFUSED')
+      if (!mayRecover || Date.now() + PROBE_RETRY_MS >= giveUpAt) return KeelsonError.from(error)
+
+      await delay(PROBE_RETRY_MS)
+    }
   }
 }
 
