@@ -10,6 +10,7 @@ import {
   isLinked,
   type Operation,
   type PeerState,
+  type Replica,
   subjectName,
   type Volume,
 } from '@keelson/shared/model'
@@ -108,9 +109,13 @@ function isIrreplaceable(world: World, volume: Volume, dead: DeadNode): boolean 
 
   // The voters changed after its last report, so it may have a configuration without quorum.
   const known = [dead.name, ...(replication?.peers ?? []).map(({ node }) => node)]
+  const hasRejoinedAsTiebreaker = ({ node, role }: Replica): boolean =>
+    role === 'TieBreaker' &&
+    !!replication?.peers.some((peer) => peer.node === node && peer.disk === 'UpToDate')
+
   const isOutvoted =
     voters.length > 2 &&
-    voters.every(({ node }) => known.includes(node)) &&
+    voters.every((voter) => known.includes(voter.node) && !hasRejoinedAsTiebreaker(voter)) &&
     replicas.some((one) => survivors.includes(one.node) && one.replication?.quorum)
 
   return (

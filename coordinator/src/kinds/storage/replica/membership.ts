@@ -19,6 +19,8 @@ import { mayHaveDisk } from './unrecorded-writers.ts'
 export interface MembershipObstacle {
   readonly problem: string
   readonly remedy: string
+  /** An offline node that may still write, if that is the problem. */
+  readonly offlineWriter?: string
 }
 
 /**
@@ -125,6 +127,7 @@ export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObsta
   return {
     problem: `its vote counts while ${node} is offline and may still write`,
     remedy: `bring ${node} back or, if it is powered off: keelson node confirm-off ${node}`,
+    offlineWriter: node,
   }
 }
 

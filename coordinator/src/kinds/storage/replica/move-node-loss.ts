@@ -80,6 +80,12 @@ function onOfflineWhileSyncing(draft: Draft, volume: Volume, loss: NodeLoss): Re
   const { source, target } = findSourceAndTarget(volume)
   const lost = findReplica(volume, node)
 
+  // A client that may still write has no replica for the move to replace. It must be fenced.
+  const isVoter = lost !== undefined && lost.role !== 'Diskless' && lost.phase !== 'Deleting'
+  if (!isVoter && whyNotRemovable(draft.state, volume, source)?.offlineWriter === node) {
+    return { action: 'wait' }
+  }
+
   // Wait until the offline replica can be given up safely.
   const wait = lost && waitToRetire(draft.state, volume, lost, { isNew: lost === target })
   if (wait) return { action: 'wait', wait }

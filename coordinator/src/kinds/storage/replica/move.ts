@@ -184,16 +184,27 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   const vm = [...state.nodeIndex.vmsOf(volume.meta.name)]
     .sort()
     .find((name) => state.virtualMachines.get(name)?.status.node === node)
-  if (!vm && !isUsedOn(volume, node)) {
-    const remedy = whyNotRemovable(state, volume, source)?.remedy
-    return [{ reason: `the replicas to catch up with ${node}`, node, ...(remedy && { remedy }) }]
-  }
+  if (!vm && !isUsedOn(volume, node)) return [waitToRemoveUnusedSource(state, volume, source)]
 
   const remedy = vm
     ? commandToVacate(state.virtualMachines.get(vm)!)
     : `keelson volume detach ${volume.meta.name} --node ${node}`
 
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
+}
+
+function waitToRemoveUnusedSource(state: StateView, volume: Volume, source: Replica): Wait {
+  const obstacle = whyNotRemovable(state, volume, source)
+  if (!obstacle) {
+    return { reason: `the replicas to catch up with ${source.node}`, node: source.node }
+  }
+
+  const { offlineWriter, problem, remedy } = obstacle
+  return {
+    reason: `the replica on ${source.node} to become removable: ${problem}`,
+    node: offlineWriter ?? source.node,
+    ...(remedy && { remedy }),
+  }
 }
 
 /**

@@ -39,6 +39,8 @@ export interface RemovalObstacle {
   /** Such as "n1 has changes that n2 lacks". */
   readonly problem: string
   readonly remedy?: string
+  /** Another node that is offline and may still write, if that is the problem. */
+  readonly offlineWriter?: string
 }
 
 /**
@@ -286,7 +288,7 @@ function whyLastCurrent(
   const problem = `${node} has changes that ${healthy[0].node} lacks`
   const isBehind = (replica: Replica): boolean =>
     replicasNewerThan(state, volume, replica).some((newer) => newer.node === node)
-  if (healthy.every(isBehind)) return { problem }
+  if (healthy.every(isBehind)) return whyUnproven(state, volume, leaving) ?? { problem }
 
   // Even if no peer is behind, the DRBD bitmap of `leaving` may show blocks that no peer received.
   // By the rules of quorum, those writes were never acknowledged. But a deletion is final, so while
@@ -299,6 +301,27 @@ function whyLastCurrent(
   }
 
   return undefined
+}
+
+/**
+ * While an offline node may still write, no comparison proves that a peer of `leaving` has every
+ * write. Names that node, because only its return or its fencing ends the wait.
+ */
+function whyUnproven(
+  state: StateView,
+  volume: Volume,
+  leaving: Replica,
+): RemovalObstacle | undefined {
+  const offlineWriter = volume.status.writers?.find(
+    ({ node }) => !isOnline(state, node) && mayStillWrite(state, volume, node),
+  )?.node
+  if (offlineWriter === undefined || !isOnline(state, leaving.node)) return undefined
+
+  return {
+    problem: `no other replica is known to be up to date while ${offlineWriter} may still write`,
+    remedy: `bring ${offlineWriter} back or, if it is powered off: keelson node confirm-off ${offlineWriter}`,
+    offlineWriter,
+  }
 }
 
 /**

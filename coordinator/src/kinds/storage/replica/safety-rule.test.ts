@@ -369,3 +369,23 @@ it('a lost primary counts as able to write again once an older (0.4.0) coordinat
     true,
   )
 })
+
+it('a move that waits for an offline diskless primary names that node, and ends once it is fenced', async () => {
+  const cluster = await prepareCluster({ prepare: ['volume attach v --node e'] })
+  report(cluster, 'abce')
+  await cluster.script('volume move v --from a --to d', 'node offline e')
+  report(cluster, 'abcd')
+  cluster.advance(3_600_000)
+
+  const { name } = cluster.state.runningOperations()[0]!.meta
+  cluster.run('AdvanceOperation', name, { name })
+  expect(cluster.state.runningOperations()[0]?.waiting).toMatchObject({
+    node: 'e',
+    remedy: expect.stringContaining('keelson node confirm-off e'),
+  })
+
+  report(cluster, 'abcd', { without: 'e' })
+  await cluster.script('node confirm-off e')
+  cluster.settle()
+  expect(cluster.state.runningOperations()).toEqual([])
+})
