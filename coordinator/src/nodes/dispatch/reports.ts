@@ -57,10 +57,13 @@ export async function recordObserved(
     }
   }
 
+  // Recording the report can delete a temporary volume, which links a replica to its operation.
+  const dueBefore = operationsDueAfterReport(state, observed)
   const recorded = pieces(observed, MAX_REPORT_ITEMS).map(record)
+  const due = new Set([...dueBefore, ...operationsDueAfterReport(state, observed)])
 
   // The operations controller retries a step that fails here, and reports it.
-  const steps = operationsDueAfterReport(state, observed).map((name) =>
+  const steps = [...due].map((name) =>
     submit(admission.plain('AdvanceOperation', actor, { name })).catch(tolerate),
   )
 
