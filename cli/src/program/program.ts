@@ -140,7 +140,10 @@ function fill(command: Command, content: Verb | VerbGroup, open: () => Session):
   for (const each of content.verbs) {
     const below = child(command, each.name, each.summary)
     fill(below, each, open)
-    command.addCommand(below.helpGroup(headingOf(content, each.name)), { hidden: !isListed(each) })
+
+    // A group that is hidden as a whole lists its verbs to whoever asks for it by name.
+    const hidden = isListed(content) && !isListed(each)
+    command.addCommand(below.helpGroup(headingOf(content, each.name)), { hidden })
   }
 
   command.addHelpText('after', '\n<verb> --help shows its flags and examples.')
