@@ -23,8 +23,6 @@ export interface PoolCandidate {
   readonly pool: StoragePool
   /** The pool's node; absent if it was forgotten. */
   readonly node: Node | undefined
-  /** 32 bits made of the pool's uid once, for deciding between equals. */
-  readonly hash: number
   // The remaining fields are copied or summed here, so that a scan reads one object per candidate:
   // with a thousand nodes, placement is bound by memory access, not arithmetic.
   /** Whether the node is online and schedulable and the pool is Ready. */
@@ -259,7 +257,6 @@ function indexOf(kept: Kept): WritableNodeIndex {
     candidates.set(id, {
       pool,
       node,
-      hash: hashOf(pool.meta.uid),
       ...summaryOf(pool, node),
       ...(orphans.get(id) ?? NOTHING),
     })
@@ -331,13 +328,6 @@ function summaryOf({ spec, status }: StoragePool, node: Node | undefined) {
     freeBytes: status.freeBytes,
     overcommitPercent: spec.overcommitPercent,
   }
-}
-
-/** FNV-1a. */
-function hashOf(text: string): number {
-  let hash = 0x811c9dc5
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
-  return hash >>> 0
 }
 
 /**

@@ -98,15 +98,12 @@ function describeFailoverOverload(
   label: string,
 ): string | null {
   const domains = fleet.domainsOf(label)
+  const assigned = [...fleet.vms.values(), added].filter((vm) => vm.failoverNode === checkedNode)
+
   for (const [column, { capacity, name, reserve, used }] of fleet.columns.entries()) {
     if (!reserve) continue
 
-    const loadByDomain = failoverLoadByDomain(
-      [...fleet.vms.values(), added],
-      checkedNode,
-      domains,
-      column,
-    )
+    const loadByDomain = failoverLoadByDomain(assigned, domains, column)
 
     let free = capacity[checkedNode]! - used[checkedNode]!
     if (added.node === checkedNode) free -= amountIn(added, column)
@@ -125,19 +122,16 @@ function describeFailoverOverload(
 }
 
 /**
- * Sums how much of a resource (`column`) `failoverNode` must take over if a failure domain is lost,
- * for each domain. `domains` has the domain of each node.
+ * Sums how much of a resource (`column`) the VMs use in each failure domain.
+ * `domains` has the domain of each node.
  */
 function failoverLoadByDomain(
   vms: readonly (Pick<VmRequest, 'amounts'> & Pick<PlacementChoice, 'node' | 'failoverNode'>)[],
-  failoverNode: number,
   domains: Int32Array,
   column: number,
 ): Map<number, number> {
   const loadByDomain = new Map<number, number>()
   for (const vm of vms) {
-    if (vm.failoverNode !== failoverNode) continue
-
     const domain = domains[vm.node]!
     loadByDomain.set(domain, (loadByDomain.get(domain) ?? 0) + amountIn(vm, column))
   }

@@ -243,10 +243,15 @@ function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome):
   }
 
   if (volumes.reduced > 0) {
-    parts.push(`${plural(volumes.reduced, 'volume')} keep data and quorum with fewer replicas`)
+    const verb = volumes.reduced === 1 ? 'keeps' : 'keep'
+    parts.push(`${plural(volumes.reduced, 'volume')} ${verb} data and quorum with fewer replicas`)
   }
 
-  if (vms.uncovered > 0) parts.push(`${plural(vms.uncovered, 'VM')} without a guarantee stop`)
+  if (vms.uncovered > 0) {
+    const verb = vms.uncovered === 1 ? 'stops' : 'stop'
+    parts.push(`${plural(vms.uncovered, 'VM')} without a guarantee ${verb}`)
+  }
+
   return `${loss.name}: ${parts.length === 0 ? 'no VM or volume is affected' : parts.join('; ')}`
 }
 
@@ -297,7 +302,10 @@ function describeFailure({ breaks, failover, loss, vms, shortages, volumes }: Lo
     )
   }
 
-  if (vms.cutOff.length > 0) parts.push(`${plural(vms.cutOff.length, 'VM')} lose their volumes`)
+  const cutOff = vms.cutOff.length
+  if (cutOff > 0) {
+    parts.push(cutOff === 1 ? '1 VM loses its volumes' : `${cutOff} VMs lose their volumes`)
+  }
 
   if (volumes.breaks.length > 0) {
     parts.push(`${plural(volumes.breaks.length, 'replicated volume')} cannot be used`)

@@ -510,12 +510,12 @@ describe('a copy of the cluster state that is updated by watching the store', ()
   it('treats a record with the same name but another UID as a new resource', () => {
     const { state } = createPopulatedWorld()
     const id = state.pools.sortedIds()[0]!
-    const [pool, { hash }] = [state.pools.get(id)!, state.nodeIndex.candidate(id)!]
+    const pool = state.pools.get(id)!
     const other = { ...pool, meta: { ...pool.meta, uid: 'another' } }
     const value = RECORD_SCHEMAS.encode({ kind: 'pool', value: other }, RECORD_SCHEMAS.newest)
     const revision = state.revision + 1
     stateCopier().follow(state, [{ key: `pool/${id}`, value, revision }], revision)
-    expect(state.nodeIndex.candidate(id)!.hash).not.toBe(hash)
+    expect(state.nodeIndex.candidate(id)!.pool.meta.uid).toBe('another')
   })
 })
 
