@@ -40,6 +40,7 @@ function followingSnapshots(
       !dataReplicas(migrated).some(({ node }) => nodesOf(snapshot).includes(node)),
   )
 
+  // A transfer has a single source, so use the first node that has any of these snapshots.
   const [fromNode] = movable.flatMap(nodesOf)
   return {
     fromNode,

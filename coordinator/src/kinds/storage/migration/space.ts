@@ -40,7 +40,9 @@ export function planCopySpace(
   const { meta, spec } = migrated
   const pools = thinPoolsOf(state, migrated)
   if (pools.length === 0) return { neededBytes: spec.sizeBytes }
-  if (copier.vm === undefined) requireZeroing(volume, pools)
+
+  const isOfflineCopy = copier.vm === undefined
+  if (isOfflineCopy) requireZeroing(volume, pools)
 
   // An offline copy always skips zeros. A live copy stays thin either through QEMU itself or
   // through the agent's sparse mode. If neither is possible, it allocates the volume's full size.
@@ -91,6 +93,8 @@ export function whyPoolTooFull(
   // Never stop once all data has been copied. A failure during the switch could restart the guest.
   if (stage === 'Switching' || copyState === 'Complete') return undefined
 
+  // `target` is the temporary volume with the new replicas. Check their pools against the policy
+  // that applies to the real volume with its new spec.
   return whyReserveIsUsed(state, { ...target, meta: volume.meta, spec })
 }
 

@@ -60,6 +60,7 @@ export function decideMigrateVolume(
     return changeInPlace(state, volume, spec, command)
   }
 
+  // The data has to be copied. Refuse if the volume's node reports that it cannot go offline.
   const { busy: whyBusy } = command
   if (whyBusy) throw new KeelsonError('FAILED_PRECONDITION', whyBusy, { reason: 'in-use' })
 
@@ -202,12 +203,18 @@ export function planMigration(
     refuseVolume(volume, `cannot be migrated: ${describeReplicaPhases(unready)}`)
   }
 
+  // The copier is the node that copies the data and, for a live copy, the VM whose QEMU does so.
   const copier = findCopier(state, volume)
   const replicas = placeTarget(state, volume, spec, request, copier.node)
   requireEqualSizes(state, volume, replicas)
 
   const migrated = withStatus({ ...volume, spec }, { replicas, attachments: undefined })
-  if (!replicas.some((replica) => isDiskful(replica) && replica.node === copier.node)) {
+
+  // Without a new replica of its own, the copying node writes as a diskless DRBD client.
+  const hasReplicaOnCopier = replicas.some(
+    (replica) => isDiskful(replica) && replica.node === copier.node,
+  )
+  if (!hasReplicaOnCopier) {
     requireDisklessSupport(state, migrated, copier.node)
   }
 

@@ -32,7 +32,8 @@ export function admitEncryption(spec: StoragePoolSpec): PoolEncryption | undefin
   }
 
   const usesTang = tang.length > 0
-  if (tpm === usesTang) refuseInvalid('encryption needs either the TPM or Tang servers')
+  const hasBothOrNeither = tpm === usesTang
+  if (hasBothOrNeither) refuseInvalid('encryption needs either the TPM or Tang servers')
 
   if (tang.length > MAX_TANG_SERVERS) {
     refuseInvalid(`${tang.length} Tang servers, at most ${MAX_TANG_SERVERS} are possible`)

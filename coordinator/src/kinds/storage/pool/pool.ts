@@ -52,6 +52,7 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
   if (spec.encryption) requireEncryptionSupport(state, spec.node)
   if (!command.dryRun) requireUsableDisks(id, diskPlans)
 
+  // If this pool replaces a deleted, encrypted pool, it must not lose the encryption by accident.
   finishPoolReplacement(draft, command)
 
   const pool: StoragePool = {
@@ -142,10 +143,11 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
   return draft.decision({ name: id })
 }
 
+/** Raises FAILED_PRECONDITION if the pool still holds any replica or snapshot. */
 function requireEmpty(state: StateView, pool: StoragePool): void {
   const id = poolId(pool.spec.node, pool.meta.name)
-  const candidate = state.nodeIndex.candidate(id)
-  const replicas = candidate?.replicaCount ?? 0
+  const poolUsage = state.nodeIndex.candidate(id)
+  const replicaCount = poolUsage?.replicaCount ?? 0
   const snapshots = [...state.nodeIndex.snapshotsOn(pool.spec.node)].filter((name) =>
     state.snapshots
       .get(name)
@@ -153,10 +155,10 @@ function requireEmpty(state: StateView, pool: StoragePool): void {
         (copy) => copy.node === pool.spec.node && copy.pool === pool.meta.name,
       ),
   )
-  if (replicas + snapshots.length > 0) {
+  if (replicaCount + snapshots.length > 0) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `pool "${id}" holds ${replicas} replicas and ${snapshots.length} snapshots`,
+      `pool "${id}" holds ${replicaCount} replicas and ${snapshots.length} snapshots`,
       { reason: 'in-use', details: ['delete or move them first'] },
     )
   }

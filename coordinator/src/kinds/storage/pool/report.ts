@@ -43,6 +43,8 @@ export function recordPool(draft: Draft, node: string, item: ObservedPool): void
   if (sameData(next.status, pool.status)) return
 
   draft.put('pool', id, next)
+
+  // The node's desired state says whether the pool has been set up, so resend it if that changes.
   if (wasPoolProvisioned(next.status) !== wasPoolProvisioned(pool.status)) draft.touchNode(node)
   if (next.status.phase === pool.status.phase) return
 

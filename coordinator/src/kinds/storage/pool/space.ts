@@ -35,7 +35,8 @@ const HALF_PERCENT = 50
 export function withSpaceCondition(draft: Draft, reported: StoragePool): StoragePool {
   const pool = withSample(reported, draft.stamp.now)
   const before = pool.status.conditions.find(({ type }) => type === HAS_SPACE)
-  const condition = evaluateSpace(draft, pool, before?.status === 'False')
+  const isWarningActive = before?.status === 'False'
+  const condition = evaluateSpace(draft, pool, isWarningActive)
 
   // A pool that has never been short of space gets no condition.
   if (!condition || (!before && condition.status === 'True')) return pool
@@ -101,13 +102,13 @@ function evaluateSpace(
 
   const freePercent = Math.floor((freeBytes * 100) / totalBytes)
   const timeToFullMs = remainingMs(pool.status, stamp.now) ?? Number.POSITIVE_INFINITY
-  const fillsSoon =
-    freePercent < HALF_PERCENT &&
-    timeToFullMs < (isWarningActive ? CLEAR_HORIZON_MS : WARN_HORIZON_MS)
+  const minFreePercent = isWarningActive ? ENOUGH_PERCENT : LOW_PERCENT
+  const minTimeToFullMs = isWarningActive ? CLEAR_HORIZON_MS : WARN_HORIZON_MS
+  const fillsSoon = freePercent < HALF_PERCENT && timeToFullMs < minTimeToFullMs
 
   const rate = fillsSoon ? `, enough for ${formatEstimate(timeToFullMs)} at the current rate` : ''
   const freeSpace = `${freePercent} % of ${formatSize(totalBytes)} are left${rate}`
-  if (freePercent >= (isWarningActive ? ENOUGH_PERCENT : LOW_PERCENT) && !fillsSoon) {
+  if (freePercent >= minFreePercent && !fillsSoon) {
     return { status: 'True', reason: 'HasSpace', message: freeSpace }
   }
 

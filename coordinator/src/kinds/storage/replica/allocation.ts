@@ -190,8 +190,8 @@ export function requireCapacityToGrow(
 }
 
 /**
- * Raises RESOURCE_EXHAUSTED unless the pool can provision `bytes` more. `problem` and `needs` are
- * parts of the error message.
+ * Raises RESOURCE_EXHAUSTED unless the pool can provision `bytes` more. The message reads "pool
+ * n1/fast PROBLEM: needs NEEDS, 2 GiB can be provisioned".
  */
 function requireProvisionable(
   state: StateView,

@@ -119,6 +119,8 @@ export function describeAttachedUse(
     .map((name) => state.virtualMachines.get(name)!)
 
   const vm = vms.find((candidate) => candidate.status.node === node)
+
+  // The VM here has a migration target or, if no VM is here, the volume is in dual-primary mode.
   const isMigrating = vm?.status.targetNode || (!vm && status.attachments.length > 1)
   if (isMigrating) return undefined
 

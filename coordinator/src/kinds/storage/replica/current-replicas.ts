@@ -98,7 +98,11 @@ export function otherDataReplicas(volume: Volume, replica: Replica): readonly Re
   return dataReplicas(volume).filter(({ node }) => node !== replica.node && node !== discardingNode)
 }
 
-/** Whether the DRBD bitmap of `other` shows writes that `replica` lacks. */
+/**
+ * Whether `other` has acknowledged writes that `replica` lacks, judging by the out-of-sync bitmap
+ * that DRBD keeps on `other` while the two are disconnected. The bitmap is ignored if its report is
+ * outdated, or if its writes cannot have been acknowledged.
+ */
 export function reportsWritesFor(state: StateView, other: Replica, replica: Replica): boolean {
   if (unsentBytes(other, replica.node) === 0) return false
 

@@ -37,8 +37,10 @@ export function whyMembershipFrozen(
 
   // If any replicas are Ready and online, at least one of them must have every write.
   const obstacles = usableReplicas(state, volume).map((replica) => whyStale(state, volume, replica))
-  if (obstacles[0] && obstacles.every(Boolean)) return obstacles[0]
+  const mayAllBeStale = obstacles.length > 0 && obstacles.every(Boolean)
+  if (mayAllBeStale) return obstacles[0]
 
+  // An attached node that is waiting for quorum must not get it on stale data either.
   return whyPendingWriterUnsafe(state, volume)
 }
 
@@ -60,10 +62,15 @@ function whyPendingWriterUnsafe(state: StateView, volume: Volume): MembershipObs
   // A replica that the client has just lost may have crashed, although its node still counts as
   // online. It may have been the only one to receive the last writes.
   if (waitingClient) {
-    const lost = usableReplicas(state, volume).find((replica) =>
+    const justLostReplica = usableReplicas(state, volume).find((replica) =>
       isLostBy(state, replica, waitingClient),
     )
-    if (lost) return { problem: `${lost.node} may have just failed`, remedy: 'try again shortly' }
+    if (justLostReplica) {
+      return {
+        problem: `${justLostReplica.node} may have just failed`,
+        remedy: 'try again shortly',
+      }
+    }
   }
 
   // A waiting node uses its own replica or, if it is diskless, any online replica.

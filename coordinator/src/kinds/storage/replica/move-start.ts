@@ -235,7 +235,8 @@ function withTargetReplica(
   leaving: Replica,
   place: PoolLocation,
 ): readonly Replica[] {
-  if (leaving.drbdNodeId === undefined) return [...replicas, newReplica(state, place)]
+  const isUnreplicated = leaving.drbdNodeId === undefined
+  if (isUnreplicated) return [...replicas, newReplica(state, place)]
   if (isDiskful(leaving)) return withNewDataReplica(state, replicas, place).replicas
   return [...replicas, newTiebreaker(state, place.node, freeDrbdNodeId(replicas))]
 }
@@ -277,12 +278,14 @@ function targetNeeds(
   leaving: Replica,
   snapshots: readonly Snapshot[],
 ): TargetNeeds | undefined {
-  const vms = leaving.drbdNodeId === undefined ? vmNeeds(state, volume, leaving) : undefined
-  if (!vms && snapshots.length === 0) return undefined
+  const isUnreplicated = leaving.drbdNodeId === undefined
+  const needsOfVms = isUnreplicated ? vmNeeds(state, volume, leaving) : undefined
+  if (!needsOfVms && snapshots.length === 0) return undefined
   return {
-    extraBytes: totalBytes(snapshots) + (vms?.followingBytes ?? 0),
+    // `extraBytes` is provisioned size, and `extraCopyBytes` is the data that is really written.
+    extraBytes: totalBytes(snapshots) + (needsOfVms?.followingBytes ?? 0),
     extraCopyBytes: totalDataBytes(snapshots),
-    problemOn: (node) => targetProblem(state, snapshots, node) ?? vms?.problemOn(node),
+    problemOn: (node) => targetProblem(state, snapshots, node) ?? needsOfVms?.problemOn(node),
   }
 }
 

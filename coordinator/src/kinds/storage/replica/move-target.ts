@@ -97,6 +97,8 @@ function placeMovedTiebreaker(
 
   const demand = demandOfVolume(volume)
   const { excludedNodes, nodes: restrictedTo } = demand.rules
+
+  // Narrow the volume's placement rules to the nodes that can take the tiebreaker.
   const rules = {
     ...demand.rules,
     nodes: isAnyNode ? restrictedTo : [toNode],
@@ -231,10 +233,13 @@ function placeByDomainRules(
   // The guarantees of the placement policy always apply. With two data replicas they cover the
   // tiebreaker too, because losing it together with one replica would lose quorum.
   const voters = diskful.length === 1 ? remaining : diskful
-  const guaranteed = new Set(nodesSatisfyingRules(state, voters, guaranteesOf(state, volume)))
+  const nodesMeetingGuarantees = new Set(
+    nodesSatisfyingRules(state, voters, guaranteesOf(state, volume)),
+  )
+
   const eligibleNodes = (others: readonly Replica[], appliedRules: readonly ReplicaRule[]) =>
     nodesSatisfyingRules(state, others, appliedRules).filter(
-      (node) => guaranteed.has(node) && !whyUnfit(node),
+      (node) => nodesMeetingGuarantees.has(node) && !whyUnfit(node),
     )
 
   // Try up to three sets of nodes, strictest first: those that meet all rules, those that meet them
@@ -275,6 +280,7 @@ function whyOccupied(state: StateView, volume: Volume, node: string): string | u
 
   if (isUnrecordedWriter(volume, node)) return `${node} may have a copy with newer writes`
 
+  // `foreignFiles` lists a pool's unrecorded contents. A volume appears as "volume NAME (UID)".
   const isCopy = (entry: string): boolean =>
     entry.startsWith('volume ') && entry.endsWith(`(${contentUidOf(volume)})`)
 
@@ -302,12 +308,15 @@ function whyNotPlaceable(
   const allowedNodes = restrictedTo.length > 0 ? restrictedTo : state.nodes.sortedIds()
   const isAnyNode = toNode === ''
   const candidates = isAnyNode ? allowedNodes : [toNode]
+
+  // The nodes that merely have a replica already are listed together in the message.
   const nodesWithReplica = candidates.filter(
     (node) =>
       !whyOccupied(state, volume, node) &&
       status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
 
+  // Each other node gets its own reason, or undefined if nothing is wrong with the node itself.
   const otherCandidates = candidates.filter(
     (node) => !allowedNodes.includes(node) || !nodesWithReplica.includes(node),
   )
@@ -410,11 +419,11 @@ export function crowdsDomain(
       state.nodes.get(name)?.meta.labels[failureDomain]
 
     const domain = domainOf(node)
-    const sharing = others.filter(
+    const othersInDomain = others.filter(
       (replica) => replica.node !== node && domainOf(replica.node) === domain,
     )
 
-    return mode !== 'Same' && domain !== undefined && sharing.length >= maximumPerDomain
+    return mode !== 'Same' && domain !== undefined && othersInDomain.length >= maximumPerDomain
   })
 }
 

@@ -181,6 +181,7 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
     return isComplete(volume, target) ? [{ reason: `node ${node}`, node }] : []
   }
 
+  // The source node is online. A VM or an attachment there has to leave first.
   const vm = [...state.nodeIndex.vmsOf(volume.meta.name)]
     .sort()
     .find((name) => state.virtualMachines.get(name)?.status.node === node)
@@ -193,6 +194,10 @@ function sourceWaits(state: StateView, volume: Volume): readonly Wait[] {
   return [{ reason: `the volume to be detached from ${node}`, node, remedy }]
 }
 
+/**
+ * Describes what a move waits for before it deletes a source replica that nothing uses: the end of
+ * a safety obstacle if there is one, or else the sync of the other replicas.
+ */
 function waitToRemoveUnusedSource(state: StateView, volume: Volume, source: Replica): Wait {
   const obstacle = whyNotRemovable(state, volume, source)
   if (!obstacle) {
@@ -228,10 +233,12 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
   // halfway to the timeout, make the copies that are already verified permanent.
   if (offlineMs(draft, move.fromNode) >= TRANSFER_TIMEOUT_MS / 2) adoptCopies(draft, volume, move)
 
-  const user = move.awaitsDetach ? blockingUser(state, volume) : undefined
+  // Show the transfer's progress or, after the copy, the VM or attachment that still uses the
+  // source.
+  const sourceUse = move.awaitsDetach ? blockingUser(state, volume) : undefined
   const message =
     transferProgress(state, volume)?.message ??
-    (user && `copied; waiting for a detach, because the volume ${user.problem}`)
+    (sourceUse && `copied; waiting for a detach, because the volume ${sourceUse.problem}`)
   if (message !== undefined) recordProgress(draft, operation.meta.name, { message })
 }
 
@@ -344,6 +351,7 @@ function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
 
   touchNodes(draft, volume)
 
+  // The copying is over, so remove the agents' transfer order from the move.
   const { transfer: _, ...move } = volume.status.move!
   const movesOnlySnapshots = move.toNode === ''
   return [withStatus(movesOnlySnapshots ? volume : retireSource(draft, volume), { move })]

@@ -29,6 +29,7 @@ export function replicasNewerThan(
   original: Volume,
   replica: Replica,
 ): readonly NewerReplica[] {
+  // Bring the records of who may write, and of who has every write, up to date first.
   const volume = assessVolume(state, original)
   const assessed = volume.status.replicas.find(({ node }) => node === replica.node) ?? replica
 
@@ -73,12 +74,14 @@ export function obstaclesToUse(
 /** Whether another complete replica has every write that `leaving` has. */
 export function hasPeerWithAllWrites(state: StateView, volume: Volume, leaving: Replica): boolean {
   return dataReplicas(volume).some((other) => {
+    // Without a reported DRBD state, go by the phase. Unknown means only that the node is offline.
     const isComplete = other.replication
       ? other.replication.disk === 'UpToDate'
       : other.phase === 'Ready' || other.phase === 'Unknown'
     if (other === leaving || !isComplete) return false
 
-    return replicasNewerThan(state, volume, other).every(({ node }) => node !== leaving.node)
+    const newerThanOther = replicasNewerThan(state, volume, other)
+    return newerThanOther.every(({ node }) => node !== leaving.node)
   })
 }
 

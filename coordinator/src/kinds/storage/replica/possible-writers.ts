@@ -111,15 +111,19 @@ export function asOutvoted({ status }: Volume, writer: PossibleWriter): Possible
   return { ...writer, wasOutvoted: true, lastReportedAt }
 }
 
-/** Whether a fresh report shows a DRBD configuration with every voter and no former member. */
+/**
+ * Whether the replica's node has caught up with the latest change to the volume's set of replicas.
+ * A fresh report must show a DRBD configuration that lists every quorum voter, and no node that has
+ * been removed.
+ */
 export function hasAppliedMembership(state: StateView, volume: Volume, replica: Replica): boolean {
   if (!isFresh(state, replica)) return false
 
   const configured = configuredNodes(replica)
-  const members = connectedReplicas(state, volume).map(({ node }) => node)
+  const expectedNodes = connectedReplicas(state, volume).map(({ node }) => node)
   return (
     membershipOf(state, volume).voters.every((node) => configured.includes(node)) &&
-    configured.every((node) => members.includes(node))
+    configured.every((node) => expectedNodes.includes(node))
   )
 }
 

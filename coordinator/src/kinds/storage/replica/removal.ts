@@ -279,6 +279,7 @@ function whyLastCurrent(
   const healthy = others.filter((replica) => isHealthy(state, volume, replica))
   if (!healthy[0]) return { problem: `no other is healthy: ${describeReplicaPhases(others)}` }
 
+  // A node that has just died still looks healthy, although its peers have already lost it.
   if (healthy.every((replica) => hasVanished(state, volume, replica))) {
     return { problem: `${healthy[0].node} may have just failed`, remedy: 'try again shortly' }
   }
@@ -286,9 +287,11 @@ function whyLastCurrent(
   if (volume.status.discardingNode === node) return undefined
 
   const problem = `${node} has changes that ${healthy[0].node} lacks`
-  const isBehind = (replica: Replica): boolean =>
+  const mayLackWritesOfLeaving = (replica: Replica): boolean =>
     replicasNewerThan(state, volume, replica).some((newer) => newer.node === node)
-  if (healthy.every(isBehind)) return whyUnproven(state, volume, leaving) ?? { problem }
+  if (healthy.every(mayLackWritesOfLeaving)) {
+    return whyUnproven(state, volume, leaving) ?? { problem }
+  }
 
   // Even if no peer is behind, the DRBD bitmap of `leaving` may show blocks that no peer received.
   // By the rules of quorum, those writes were never acknowledged. But a deletion is final, so while
@@ -304,8 +307,9 @@ function whyLastCurrent(
 }
 
 /**
- * While an offline node may still write, no comparison proves that a peer of `leaving` has every
- * write. Names that node, because only its return or its fencing ends the wait.
+ * Explains why `leaving` cannot be removed, if the cause is an offline node that may still write.
+ * Until that node returns or is fenced, no peer can be proven to have every write. Undefined if
+ * there is no such node, or if the node of `leaving` is offline itself.
  */
 function whyUnproven(
   state: StateView,

@@ -17,6 +17,7 @@ import { touchNodes, withStatus } from './volume-record.ts'
 
 /** Updates a replica's record from its node's report. */
 export function replicaWithReport(replica: Replica, report: ObservedReplica, now: number): Replica {
+  // Drop the optional fields of the previous report, so that none survives if this one omits it.
   const { lastWords: _, replication: __, reportedEpoch: ___, ...unchanged } = replica
 
   // After a boot or disk failure, the report says nothing about the data. Keep the last report that

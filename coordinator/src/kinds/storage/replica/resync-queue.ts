@@ -53,6 +53,7 @@ export function resyncQueue(state: StateView): readonly QueuedResync[] {
       for (const node of nodes) usedSlotsByNode.set(node, (usedSlotsByNode.get(node) ?? 0) + 1)
     }
 
+    // `isRunning` is what DRBD reports, and `isWaiting` means that the node is still told to wait.
     const activeState = hasTurn && isRunning && !isWaiting ? 'Running' : 'Waiting'
     return {
       ...details,
@@ -152,7 +153,10 @@ export function staleResyncWaits(state: StateView): ReadonlyMap<string, readonly
   return waiting
 }
 
-/** Updates the waiting nodes of a batch of volumes to match the queue, and notifies the nodes. */
+/**
+ * Applies the resync queue to a batch of volumes: stores which of their nodes must wait for a free
+ * resync slot, and notifies each node that starts or stops waiting.
+ */
 export function decideQueueResyncs(
   state: StateView,
   { stamp }: CommandOf<'QueueResyncs'>,
@@ -165,7 +169,8 @@ export function decideQueueResyncs(
     putVolume(draft, withStatus(volume, { resyncWaitingNodes: waiting }))
 
     for (const { node } of replicas) {
-      if (nodes.includes(node) !== resyncWaitingNodes.includes(node)) draft.touchNode(node)
+      const startsOrStopsWaiting = nodes.includes(node) !== resyncWaitingNodes.includes(node)
+      if (startsOrStopsWaiting) draft.touchNode(node)
     }
   }
 

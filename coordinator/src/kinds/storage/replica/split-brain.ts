@@ -118,6 +118,7 @@ function requireDiscardSafe(
     )
   }
 
+  // The victim is on the winning side if it is connected to the primary, or alone has quorum.
   const primary = volume.status.attachments?.find(({ node }) => isConnected(victim, node))
   const onlyVictimHasQuorum = isQuorate(state, victim) && survivors.every(lacksQuorum)
   if (primary || onlyVictimHasQuorum) {
@@ -158,6 +159,8 @@ function haveDiverged(replica: Replica, other: Replica): boolean {
 
   // DRBD itself resyncs a side without quorum from the side that has it.
   if (lacksQuorum(replica) !== lacksQuorum(other)) return false
+
+  // In a split brain, each side has changes that the other lacks.
   return outOfSyncBytes(replica, other.node) > 0 && outOfSyncBytes(other, replica.node) > 0
 }
 

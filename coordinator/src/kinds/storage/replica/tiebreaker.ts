@@ -30,6 +30,7 @@ export function reconcileTiebreaker(draft: Draft, volume: Volume): Volume {
     return volume
   }
 
+  // From here on, an existing tiebreaker is superfluous, and a missing tiebreaker is needed.
   if (tiebreaker && !isUsedOn(volume, tiebreaker.node)) {
     return retireReplica(draft, volume, tiebreaker)
   }

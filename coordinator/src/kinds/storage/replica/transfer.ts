@@ -35,6 +35,8 @@ export function targetProblem(
   snapshots: readonly Snapshot[],
   node: string,
 ): string | undefined {
+  // A node holds only one copy of a snapshot, so a failed, unfinished or deleting copy is in the
+  // way.
   const blocked = snapshots.find(
     (snapshot) =>
       snapshot.status.replicas.some((copy) => copy.node === node) &&
@@ -166,6 +168,7 @@ function itemsOf(state: StateView, { meta, spec, status }: Volume): readonly Tra
   const { copiedBytes = 0, offline, transfer } = status.move ?? {}
   if (!transfer) return []
 
+  // One item per snapshot, with the progress of its copy on the target node.
   const isOnTarget = ({ node }: PoolLocation) => node === transfer.target.node
   const items = transfer.snapshotUids.map((uid, index): TransferItem => {
     const snapshot = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')
@@ -219,6 +222,8 @@ export function transferFailure(draft: Draft, volume: Volume): string | undefine
   }
 
   const pool = poolId(target.node, transferPool)
+
+  // A target pool that no longer exists is treated as Deleting.
   const { phase = 'Deleting' } = draft.state.pools.get(pool)?.status ?? {}
   if (phase === 'Deleting' || phase === 'Failed') return `pool ${pool} is ${phase}`
 

@@ -132,8 +132,11 @@ export function withVerifyResult(volume: Volume, node: string, report: ObservedR
   if (!verification || verification.finishedAt !== undefined) return volume
 
   const { comparedNodes, operation } = verification
+
+  // A node echoes the operation's name as `verifiedToken` when it has finished. Count it only once.
   if (report.verifiedToken !== operation || comparedNodes.includes(node)) return volume
 
+  // The overall result is the largest difference that any node reports toward a data replica.
   const dataNodes = dataReplicas(volume).map((replica) => replica.node)
   const peers = report.replication?.peers.filter((peer) => dataNodes.includes(peer.node)) ?? []
   const bytesPerPeer = peers.map((peer) => peer.outOfSyncBytes)

@@ -34,12 +34,10 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
   })
 
   const disconnected = parked === undefined && disconnectedReplicaPair(volume)
-  return disconnected
-    ? [
-        ...waits,
-        { reason: `${disconnected[0]} to connect to ${disconnected[1]}`, node: disconnected[0] },
-      ]
-    : waits
+  if (!disconnected) return waits
+
+  const [node, peer] = disconnected
+  return [...waits, { reason: `${node} to connect to ${peer}`, node }]
 }
 
 /**

@@ -16,12 +16,17 @@ export function putSnapshot(draft: Draft, snapshot: Snapshot): void {
   draft.put('snapshot', name, after)
 }
 
-/** Notifies the nodes of the clones of a hidden snapshot, which wait for it to be complete. */
+/**
+ * Sends a new desired state to the nodes of each volume that is being cloned from the temporary
+ * snapshot `source`. Those nodes wait for the snapshot to be complete.
+ */
 function touchCloneNodes(draft: Draft, source: string): void {
   for (const { kind, phase, subject } of draft.state.operations.values()) {
     if (kind !== 'VolumeClone' || phase !== 'Running') continue
 
-    const volume = draft.get('volume', subject.slice(subject.indexOf('/') + 1))
+    // The operation's subject is "volume/NAME".
+    const cloneName = subject.slice(subject.indexOf('/') + 1)
+    const volume = draft.get('volume', cloneName)
     if (volume?.spec.sourceSnapshot === source) {
       for (const { node } of volume.status.replicas) draft.touchNode(node)
     }

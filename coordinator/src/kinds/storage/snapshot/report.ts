@@ -43,6 +43,8 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
   const receivedBytes = replica.transferOperation === undefined ? 0 : report.sizeBytes
   const sizeBytes = Math.max(snapshot.status.sizeBytes, receivedBytes)
   putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas, sizeBytes } })
+
+  // The node's desired state says whether its copy has been taken, so resend it now.
   if (wasTaken(next) && !wasTaken(replica)) draft.touchNode(node)
 
   advanceSnapshotOperation(draft, draft.get('snapshot', name)!)

@@ -93,6 +93,8 @@ export function decideRollbackSnapshot(
   const started = withStatus(volume, { rollback: { snapshot: name, operation } })
   putVolume(draft, startEmptying(draft, started))
   preemptOperations(draft, subject, 'rollback', `a rollback to snapshot "${name}"`)
+
+  // A new VM generation ID tells each guest of the volume that its disk has gone back in time.
   renewGenerationIds(draft, volume.meta.name)
 
   draft.event('Normal', 'VolumeRollback', subject, message)
@@ -282,6 +284,7 @@ export function refuseRollback(
   requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
 
+  // Nothing but `stoppingVm` may be using the volume.
   const usingNode = nodeUsingVolume(state, volume)
   const releasingNode = stoppingVm?.status.node || stoppingVm?.status.lastNode
   if (usingNode !== undefined && usingNode !== releasingNode) {
@@ -295,6 +298,7 @@ export function refuseRollback(
     .find((other) => other.spec.runPolicy !== 'Halted' && !isAtRest(state, other))
   if (activeVm) refuse(`VM "${activeVm.meta.name}" uses it`, 'stop the VM first')
 
+  // Every node has to delete its replica and create it again.
   const offline = status.replicas.find(
     ({ node, phase }) => phase !== 'Deleting' && !isOnline(state, node),
   )
@@ -306,6 +310,7 @@ export function refuseRollback(
   )
   if (deleting) refuse(`its replica on ${deleting.node} is still being deleted`, 'try again then')
 
+  // At least one replica must have the snapshot in its own pool, as the source for the others.
   if (dataReplicas(volume).some((replica) => hasSnapshotCopy(snapshot, replica))) return
 
   const holder = snapshotCopies(snapshot)[0]?.node

@@ -165,6 +165,7 @@ export function decideAdvanceExport(
   if (record.phase === 'Failed') endExport(draft, uid)
   else advanceOperation(draft, operationOf(draft, record), NODE_LOSS_POLICY)
 
+  // Records are immutable, so a different object means that the step above has changed the export.
   const hasJustProgressed = draft.get('volumeExport', uid) !== record
   const maxIdleMs = MAX_IDLE_HOURS * 3_600_000
   if (idleMs >= maxIdleMs && !hasJustProgressed) {
@@ -181,9 +182,9 @@ export function decideAdvanceExport(
 function failIfSnapshotFailed(draft: Draft, record: VolumeExport): StepResult<VolumeExport> {
   const copies = draft.get('snapshot', record.snapshot)?.status.replicas ?? []
   const failed = copies.find(({ phase }) => phase === 'Failed')
-  if (!failed && copies.some(({ node, phase }) => node === record.node && phase !== 'Deleting')) {
-    return undefined
-  }
+  const isCopyOnSender = ({ node, phase }: (typeof copies)[number]): boolean =>
+    node === record.node && phase !== 'Deleting'
+  if (!failed && copies.some(isCopyOnSender)) return undefined
 
   const cause = failed
     ? `its snapshot failed: ${failed.message}`
@@ -284,6 +285,7 @@ export function endExport(draft: Draft, uid: string): void {
   const record = draft.get('volumeExport', uid)
   if (!record) return
 
+  // An export writes either to an image or to a client's download, which gives the cause.
   endOperation(
     draft,
     operationOf(draft, record),

@@ -52,6 +52,7 @@ export function withUsableReplica(
     return addDisklessClient(draft.state, volume, node)
   }
 
+  // The node already has a diskless replica, such as a tiebreaker, but cannot do I/O through it.
   if (!hasLocalData && needsLocalReplica(draft.state.nodes.get(node))) {
     requireDisklessSupport(draft.state, volume, node)
   }
@@ -65,6 +66,7 @@ export function withUsableReplica(
     )
   }
 
+  // The node has been told to discard its changes, and has not finished doing so.
   if (discardingNode === node && !force) {
     refuseVolume(
       volume,
@@ -196,7 +198,12 @@ function forceHint(
     (replica) =>
       replica.node !== node && replica.phase !== 'Failed' && isOnline(state, replica.node),
   )
-  if (usable.some((replica) => newer.some((peer) => peer.node === replica.node))) return []
+
+  const isNewerDataAvailable = usable.some((replica) =>
+    newer.some((peer) => peer.node === replica.node),
+  )
+  if (isNewerDataAvailable) return []
+
   return [
     `if the newer data is lost for good: keelson volume attach ${meta.name} --node ${node} --force`,
   ]
@@ -279,6 +286,7 @@ export function requireDualPrimarySafe(
     refuseVolumeInUse(volume, `cannot be shared with ${first.node}, which is offline`)
   }
 
+  // The link can be checked only if `node` has a replica, and the source reports its DRBD state.
   const target = volume.status.replicas.find((replica) => replica.node === node)
   const source = volume.status.replicas.find((replica) => replica.node === first.node)
   if (!target || !source?.replication || isConnected(source, node)) return

@@ -41,13 +41,14 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
   const { node, sharedMs, stamp } = command
   const volume = findVolume(state, command.volume)
   const { name } = volume.meta
-  findNode(state, node)
+  findNode(state, node) // Raises NOT_FOUND.
 
   const draft = createDraft(state, stamp)
   if (volume.meta.deletionRequestedAt !== undefined) refuseStillDeleting('volume', name)
 
   requireAvailable(state, volume, 'open', 'cannot be attached')
 
+  // A volume without DRBD is opened directly on its node, so no attachment is recorded.
   if (!isReplicated(volume)) {
     requireLocal(volume, node)
     return draft.decision({ name })
@@ -62,6 +63,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     return draft.decision({ name })
   }
 
+  // The attachments are about to change, which can conflict with operations that allow mere use.
   requireAvailable(state, volume, 'attach', 'cannot be attached')
 
   if (!isOnline(state, node)) {
@@ -90,6 +92,8 @@ function isRepeatedAttach(
   const existing = status.attachments?.find((attachment) => attachment.node === node)
   if (!existing) return false
 
+  // A request can ask for more in two ways: for more time as a second primary (`sharedMs`), or to
+  // force the use of a replica that is not known to have every write.
   const extendsDualPrimary = existing.expiresAt !== undefined && sharedMs !== 0
   const forcesStaleReplica =
     force && status.replicas.some((replica) => replica.node === node && !isCurrent(replica))
@@ -191,6 +195,7 @@ function putAttachments(draft: Draft, volume: Volume, attachments: readonly Atta
   )
 
   const { discardingNode, replicas } = volume.status
+  // Only the attachment of a second primary has an expiry time.
   const isDualPrimary = [...previous, ...attachments].some(
     ({ expiresAt }) => expiresAt !== undefined,
   )

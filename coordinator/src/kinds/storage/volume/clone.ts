@@ -358,6 +358,7 @@ function continueWithoutNode(
   { cause, message, node }: NodeLoss,
 ): Reaction<Volume> {
   if (cause === 'deleted') {
+    // Either the copy has produced no data yet, or a surviving replica already has that data.
     const hasSource =
       !volume.status.initialized ||
       dataReplicas(volume).some((replica) => replica.node !== node && hasSynced(replica))
@@ -418,6 +419,8 @@ function createInSourcePools(
   { isCountImplied = false, spare = [] }: Fallbacks = {},
 ): void {
   const { state } = draft
+
+  // Choose the source pools, and check that each can hold a replica.
   const needsEncryption = requiresEncryption(state, spec)
   const isAllowed = ({ node, pool }: PoolLocation): boolean =>
     !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
@@ -437,6 +440,7 @@ function createInSourcePools(
     for (const { node } of sourcePools) requireReplication(state, node, meta.name)
   }
 
+  // Build a replica in each source pool, then place the remaining replicas one by one.
   const status = { phase: 'Pending' as const, conditions: [], actualSizeBytes: 0 }
   const noTiebreaker = ''
   let replicas: readonly Replica[] = newReplicas(state, sourcePools, noTiebreaker, isReplicated)

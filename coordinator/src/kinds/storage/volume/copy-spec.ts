@@ -67,8 +67,9 @@ export function specWithoutClass(
 }
 
 /**
- * Finishes the clone or restored volume `name` after its placement. `notes` lists the protections
- * of `source` that the copy lacks, such as encryption or I/O limits.
+ * Settles the data protection of the clone or restored volume `name` after its placement: lifts a
+ * temporary encryption requirement, and emits a warning with `notes`. These list the protections of
+ * `source` that the copy lacks, such as encryption or I/O limits.
  */
 export function recordProtection(
   draft: Draft,

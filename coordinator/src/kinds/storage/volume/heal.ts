@@ -97,6 +97,7 @@ export function decideJudgeLostNode(
   const node = lostNodes(state, stamp.now).find(({ meta }) => meta.name === name)
   if (!node || !isHealingConditionStale(state, node)) return draft.decision({ name })
 
+  // Healing can be paused for the whole cluster, such as when too many nodes are offline at once.
   const pauseReason = whyNotHealing(state)
   const minutes = Math.floor((stamp.now - (node.status.offlineSince ?? stamp.now)) / 60_000)
   const message = pauseReason

@@ -44,6 +44,7 @@ export function decideRefreshVolumes(
   return draft.decision({ name: '' })
 }
 
+/** Sets the replicas of offline nodes to Unknown. Returns the same object if none needs that. */
 function withOfflineReplicasUnknown(state: StateView, volume: Volume): Volume {
   if (!needsRefresh(state, volume.meta.name)) return volume
 

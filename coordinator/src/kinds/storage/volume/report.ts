@@ -76,6 +76,8 @@ export function recordReplica(
   if (reassessed === volume) return
 
   putReportedVolume(draft, reassessed, reassessed.status.replicas)
+
+  // The node's desired state says whether its replica has been created, so resend it now.
   if (wasProvisioned(nextReplica) && !wasProvisioned(replica)) draft.touchNode(node)
 
   if (nextReplica.phase !== replica.phase) {
@@ -134,7 +136,11 @@ function emitPhaseEvent(
   }
 }
 
-/** Reports why a node has not released its replica yet, so that the waiting user can act. */
+/**
+ * Handles a report on a replica that its node has not deleted yet. If the deletion has failed, for
+ * example because the device is still open, stores the node's message and emits a warning.
+ * Otherwise clears the message.
+ */
 function recordDeletionDelay(
   draft: Draft,
   volume: Volume,

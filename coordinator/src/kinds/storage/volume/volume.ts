@@ -71,7 +71,10 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   })
 }
 
-/** Spells out the optional fields of a spec, so that a comparison also covers omitted fields. */
+/**
+ * Normalizes a volume for the check whether a create request repeats an earlier one. The spec gets
+ * the tenant, and explicit keys for optional fields, so that these are compared too.
+ */
 function comparable({ meta, spec }: Pick<Volume, 'meta' | 'spec'>) {
   const optionalFields = {
     rules: undefined,

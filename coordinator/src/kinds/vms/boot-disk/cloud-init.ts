@@ -46,7 +46,11 @@ export function reinstallCloudInit(
   return cloudInit
 }
 
-/** The data of a rescue system. The VM's user data could format its disks, so it is left out. */
+/**
+ * Builds the cloud-init data of a VM's rescue system. The SSH keys come from the request, or else
+ * from the VM, or else from its owner's saved keys. The VM's own user data is left out, because it
+ * could format the disks. Raises INVALID_ARGUMENT if the result is too large.
+ */
 export function rescueCloudInit(
   state: StateView,
   vm: VirtualMachine,

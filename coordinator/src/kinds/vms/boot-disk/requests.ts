@@ -55,6 +55,8 @@ export function decideReinstall(
   const image = findImage(state, command.image)
   const disk = bootDiskOf(vm)
   const oldVolume = findVolume(state, volumeOf(disk))
+
+  // The old volume is deleted only if it was created with the VM, and is not marked to be kept.
   const keepsOldVolume = keepVolume || disk.source.type === 'Volume' || disk.source.newVolume.keep
   if (!keepsOldVolume) requireDeletable(state, vm, oldVolume)
 
@@ -70,6 +72,8 @@ export function decideReinstall(
   }
 
   const operation = startBootChange(draft, vm, goal, graceSeconds)
+
+  // Label the operation, so that a retry of this request can be recognized.
   labelRequest(draft, operation, requestId, {
     [IMAGE_LABEL]: image.meta.uid,
     [SUBJECT_LABEL]: vm.meta.uid,
@@ -125,6 +129,7 @@ export function decideRescue(
   return draft.decision({
     name,
     operation: startBootChange(draft, vm, goal, graceSeconds),
+    // The rescue volume may exceed the tenant's quota, because it is deleted again.
     temporaryVolume: volume,
   })
 }
@@ -136,6 +141,8 @@ export function decideUnrescue(
 ): Decision {
   const vm = findVm(state, name)
   const draft = createDraft(state, stamp)
+
+  // The VM is not in rescue mode, or is already leaving it. Return that operation, if any.
   if (!intendedRescue(vm)) {
     return draft.decision({ name, operation: runningRescueOperation(state, name) })
   }

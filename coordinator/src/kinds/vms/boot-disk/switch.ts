@@ -23,7 +23,11 @@ export interface DiskSwitchResult {
   readonly power: PowerState
 }
 
-/** Writes the VM with its new disks to the draft, still halted and without its `bootChange`. */
+/**
+ * Carries out the pending reinstall, rescue or unrescue (`bootChange`) of a halted VM, and writes
+ * the VM with its new disks to the draft. The VM stays halted. Returns the operation's final
+ * message, and the power state that the caller should give the VM.
+ */
 export function switchDisks(draft: Draft, changing: VmRecord): DiskSwitchResult {
   const { goal, halted } = changing.bootChange!
   const vm = withoutBootChange(changing)
@@ -38,7 +42,10 @@ export function switchDisks(draft: Draft, changing: VmRecord): DiskSwitchResult 
     : removeRescueDisk(draft, vm, previousPower)
 }
 
-/** Dry-runs the switch, even while the VM runs. Raises if the VM could not start afterward. */
+/**
+ * Tries the VM's pending reinstall or rescue on a throwaway draft, even while the VM runs. Raises
+ * if the VM could not start with the new boot disk.
+ */
 export function dryRunDiskSwitch(state: StateView, stamp: Stamp, vm: VmRecord): void {
   const change = vm.bootChange!
   // Leaving rescue mode must always be possible.

@@ -102,9 +102,9 @@ function alignedSizeOf({ status }: Image): number {
 }
 
 /**
- * The spec of a volume on the source's nodes, which keeps the VM's locality and failover node
- * valid. Affinities are dropped: these nodes already satisfy them, and the source's anti-affinities
- * would exclude these nodes.
+ * The spec for a new volume that is created from `image` on the same nodes as `source`, the VM's
+ * boot volume. This keeps the VM's locality and failover node valid. Affinities are dropped: these
+ * nodes already satisfy them, and the source's anti-affinities would exclude these nodes.
  */
 function specOnSameNodes(state: StateView, source: Volume, image: Image): VolumeSpec {
   const { deletionProtection: _, rules, ...spec } = source.spec
@@ -187,6 +187,7 @@ export function whyOldVolumeIsKept(
   const isOwned = newVolumesOf(vm.spec).some((volume) => volume.name === name && !volume.keep)
   if (goal.keepsOldVolume || !isOwned) return 'it is marked to be kept'
 
+  // Any error that a deletion would raise is the reason to keep the volume.
   return refusalOf(() => requireDeletable(state, vm, findVolume(state, name)))
 }
 

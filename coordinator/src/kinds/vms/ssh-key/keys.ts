@@ -36,7 +36,7 @@ export function savedKeysOf(state: StateView, tenant: string): readonly SshKey[]
     .filter(({ meta }) => (meta.tenant ?? '') === tenant)
 }
 
-/** Saves a key. */
+/** Saves an SSH public key for its owner's future VMs. Repeating the request changes nothing. */
 export function decideCreateSshKey(state: StateView, command: CommandOf<'CreateSshKey'>): Decision {
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)

@@ -145,6 +145,7 @@ export function decideRecordImportProgress(
 
   if (!complete) requireFreeSpace(state, vm.diskImport.disks)
 
+  // Merge the client's progress into the stored disks. A disk that it omits keeps its checkpoint.
   const disks = vm.diskImport.disks.map((stored) => ({
     ...stored,
     ...command.disks.find(({ disk }) => disk === stored.disk),

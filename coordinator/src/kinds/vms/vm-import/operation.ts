@@ -188,7 +188,10 @@ function advance(draft: Draft, vm: ImportingVm, { meta }: Operation): void {
   recordProgress(draft, meta.name, { message })
 }
 
-/** Attaches the volume on its writing node, or returns why that is not possible yet. */
+/**
+ * Attaches an imported disk's volume on the node that writes the imported data. Returns undefined
+ * once it is attached, or else the reason why that is not possible yet.
+ */
 function tryAttach(draft: Draft, { node, volume: name }: ImportedDisk): string | undefined {
   const volume = draft.get('volume', name)!
   if (isAttached(volume, node)) return undefined

@@ -193,6 +193,7 @@ function placeRestored(draft: Draft, vm: VirtualMachine): void {
 export function isReleased(state: StateView, vm: VirtualMachine): boolean {
   if (!hasLeftNode(state, vm)) return false
 
+  // For a rollback to a backup, check all writable disks. Otherwise, check the snapshot's disks.
   const { backup, snapshot } = vm.status.rollback!
   const snapshotDisks = state.table('vmSnapshot').get(snapshot)?.status.disks ?? []
   const volumes = backup
@@ -242,6 +243,8 @@ export function failOnLostDisk(
   { stamp, state }: Draft,
   vm: VirtualMachine,
 ): StepResult<VirtualMachine> {
+  // A disk is lost if its volume is deleted, or if it is still rolling back to a snapshot that has
+  // failed or been deleted.
   const lostDisk = vm.status.disks.find((disk) => {
     const volume = state.volumes.get(disk.volume)
     if (!volume || volume.meta.deletionRequestedAt !== undefined) return true

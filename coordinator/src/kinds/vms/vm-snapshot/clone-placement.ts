@@ -66,6 +66,7 @@ export function planRelocation(
   const placement = placeNewVm(state, request, withNewVolumes(state, spec, volumes))
   const { node, reserved } = placement
   if (!reserved) {
+    // Leave the volumes where they are, unless that fails to give the user what was requested.
     const needsNode = !fitsInPlace && (needsPlacement(spec) || nodes.length > 0)
     if (needsNode || (isClassChosen && !volumes.every(isCompliant))) {
       throw notPlaceable(placement.report)
@@ -74,6 +75,8 @@ export function planRelocation(
     return undefined
   }
 
+  // The second option fits. Reserve the VM's node, and pool space for each replica that has to
+  // move.
   const replicas = plannedReplicas(state, volumes, placement)
   const reservedSpace = replicas.flatMap((location) => spaceFor(draft, location))
   const relocation: Relocation = { node, reserved, replicas, reservedSpace, moves: [] }
@@ -194,9 +197,9 @@ function unusableNodes(state: StateView, volume: Volume): string[] {
   if (isReplicated(volume)) return misplaced
 
   const source = dataReplicas(volume)[0]!.node
-  const isUnreachable = (node: string): boolean =>
+  const cannotTransferTo = (node: string): boolean =>
     node !== source &&
     [source, node].some((endpoint) => transferProblem(state, endpoint) !== undefined)
 
-  return [...misplaced, ...state.nodes.sortedIds().filter(isUnreachable)]
+  return [...misplaced, ...state.nodes.sortedIds().filter(cannotTransferTo)]
 }

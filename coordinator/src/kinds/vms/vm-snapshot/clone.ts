@@ -247,9 +247,13 @@ function copyDisks(
   }
 
   // To clone a VM rather than a snapshot, first take temporary snapshots of its writable disks.
+  const nameSnapshot = (_disk: VirtualMachineDisk, uid: string): string =>
+    cloneSnapshotName(source.meta.uid, uid)
+
+  const noLabels = {}
   const diskSnapshots = isSnapshot(source)
     ? source.status.disks
-    : snapshotVmDisks(draft, source, (_, uid) => cloneSnapshotName(source.meta.uid, uid), {}).disks
+    : snapshotVmDisks(draft, source, nameSnapshot, noLabels).disks
 
   const snapshots = new Map(diskSnapshots.map(({ name, snapshot }) => [name, snapshot]))
   return new Map(

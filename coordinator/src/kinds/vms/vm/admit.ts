@@ -161,8 +161,10 @@ function checkIdentifier(path: string, value: string): void {
   }
 }
 
+/** Validates a passthrough device, which is requested either by resource name or by PCI ID. */
 function checkDevice({ count, pciId, resource }: DeviceDemand, path: string): void {
-  if ((resource === '') === (pciId === '')) {
+  const hasBothOrNeither = (resource === '') === (pciId === '')
+  if (hasBothOrNeither) {
     refuseField(path, 'set exactly one of resource and pci_id')
   }
 

@@ -42,6 +42,7 @@ export function setDefaultCpuModel(draft: Draft, cpuModel: string): void {
     )
   }
 
+  // "host-model" is the built-in default, so it is stored by omitting the field.
   const { defaultCpuModel: _, ...info } = draft.get('cluster', 'info')!
   const next = cpuModel === HOST_MODEL ? info : { ...info, defaultCpuModel: cpuModel }
   draft.put('cluster', 'info', next)

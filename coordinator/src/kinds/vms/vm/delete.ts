@@ -183,7 +183,10 @@ function asDeleting(vm: VirtualMachine, keepVolumes: boolean, now: number): Virt
   return { ...vm, meta: { ...meta, deletionRequestedAt }, spec: { ...spec, disks } }
 }
 
-/** Whether the engine has removed a deleted VM, and no online node uses the VM's own volumes. */
+/**
+ * Whether the record of a VM that is being deleted can be removed now: libvirt or KubeVirt no
+ * longer reports the VM, and no online node uses a volume that is deleted with it.
+ */
 export function canFinishVmDeletion(state: StateView, vm: VirtualMachine): boolean {
   const { meta, status } = vm
   if (meta.deletionRequestedAt === undefined || status.engine) return false

@@ -42,6 +42,7 @@ export function engineConditions(
     message: obstacle?.message ?? '',
   }
 
+  // An offline node or a storage problem takes precedence over what the engine reports.
   const ready =
     phase === 'Unknown'
       ? nodeOfflineCondition(state, vm)

@@ -30,8 +30,9 @@ export function failoverAfterMs(state: StateView): number {
 }
 
 /**
- * Stores the setting `vm.failover-after` under a new revision, which nodes acknowledge. It also
- * keeps the longest value ever set, which `failoverDelayMs` uses for nodes that have not yet.
+ * Stores the setting `vm.failover-after` under a new revision, which each node acknowledges. Also
+ * records the longest delay ever set, because a node that has not acknowledged the revision may
+ * still be using any earlier delay.
  */
 export function setFailoverAfter(draft: Draft, afterMs: number): void {
   const info = draft.get('cluster', 'info')!

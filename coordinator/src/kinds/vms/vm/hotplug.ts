@@ -9,7 +9,10 @@ import { refusePrecondition } from '../../common/refuse.ts'
 import { isReplicated } from '../../storage/volume/attach.ts'
 import { isAssigned, releaseVolume } from '../../storage/volume/deferred-detach.ts'
 
-/** FAILED_PRECONDITION if the VM's node or migration target cannot reach an added device. */
+/**
+ * Checks the networks and volumes that an update adds to a VM. Raises FAILED_PRECONDITION if the
+ * VM's node or its migration target cannot use one of them.
+ */
 export function checkHotplug(
   state: StateView,
   before: VirtualMachine,
@@ -29,6 +32,7 @@ export function checkHotplug(
     const problem = [
       ...addedInterfaces.map(({ network }) => whyUnreachable(state, network, nodeName)),
       ...addedDisks.map(({ volume }) => whyNotAttachable(state, volume, nodeName)),
+      // VMs that share a volume must run on one node. An unshared volume has no such check.
       ...addedDisks.map(({ volume }) =>
         sharedVolumeCheck(state, after.meta.name, volume)?.(nodeName),
       ),
@@ -55,6 +59,7 @@ export function detachRemovedDisks(draft: Draft, { meta, status }: VirtualMachin
       draft.get('virtualMachine', name)?.status.disks.some((disk) => disk.volume === volume),
     )
 
+    // Detach the volume from this VM's nodes, unless one of the remaining VMs is on that node.
     for (const { node } of state.volumes.get(volume)?.status.attachments ?? []) {
       if (!isAssigned(state, meta.name, node)) continue
 

@@ -63,7 +63,10 @@ export function migrationOverrides(
   return { isRunning: true, move: { role: 'Leaves', peer: endpointOf(target), id } }
 }
 
-/** When the first volume attachment on the target node expires, unless it is extended. */
+/**
+ * The earliest time at which one of the VM's dual-primary attachments on the migration target
+ * `node` expires, unless it is extended. Undefined if there is no such attachment.
+ */
 function dualPrimaryExpiry(
   { volumes }: StateView,
   { status }: VirtualMachine,
@@ -179,6 +182,8 @@ export function migrationArrivalNode(
   const { node: source, targetNode } = vm.status
   const isReportFromSource = source === node
   if (isReportFromSource) {
+    // The source names the node that it sent the guest to. That node must still have the VM, and
+    // must not be fenced.
     const hasArrived =
       movedTo !== undefined && movedTo !== node && mayHoldVm(draft.state, name, movedTo)
 

@@ -109,6 +109,8 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
   const { node } = vm.status
 
   const isAutomaticFailover = request.isOutvoted === true
+
+  // The node is fenced if it has provably lost quorum, or is confirmed to be powered off.
   const hasLostQuorum = isAutomaticFailover && !whyNoQuorumFailover(state, vm)
   const isFenced = hasLostQuorum || currentOffConfirmation(state.nodes.get(node)) !== undefined
 
@@ -232,6 +234,8 @@ function reassignNode(
 ): StartedMigration {
   const { node } = vm.status
   const route = `from ${node} to ${placement.node}`
+
+  // A guest that is still recorded as running can only be on a fenced node, so this is a failover.
   if (runsOnAssignedNode(vm)) draft.event('Warning', 'VirtualMachineFailover', `vm/${name}`, route)
 
   draft.put('virtualMachine', name, withPlacement(draft.state, vm, placement, stamp.now))
@@ -338,6 +342,7 @@ function findTargetWithDisks(
     const placement = placeElsewhere(state, vmWithoutDisks, { dryRun, toNode, unfit })
     if (placement.node === '') throw notPlaceable(placement.report)
 
+    // Placement falls back to an unfit node if it finds no other.
     const problem = unfit.get(placement.node)
     if (problem !== undefined) {
       refuseVm(request.name, `cannot be migrated live to ${placement.node}: ${problem}`)
@@ -411,7 +416,10 @@ function refuseLiveMigration(name: string, reason: string): never {
   )
 }
 
-/** A placement on another node, preferably one that allows live migration. */
+/**
+ * Places the VM on another node than its current one: on `toNode`, or on any node if that is empty.
+ * Prefers nodes that allow a live migration. If none fits, the result's `node` is empty.
+ */
 function placeElsewhere(
   state: StateView,
   vm: VirtualMachine,

@@ -50,7 +50,11 @@ export function newVmDemand(spec: VirtualMachineSpec, tenant: string): VirtualMa
 
 type NewVmRequest = Omit<CommandOf<'CreateVirtualMachine'>, 'type' | 'spec' | 'volumeUids'>
 
-/** Places a VM and its new volumes. A batch plan is used if it still satisfies every rule. */
+/**
+ * Chooses a node for a new VM, and pools for its new volumes. `plan` holds the nodes that were
+ * chosen earlier, when the VM was planned in a batch; they are used if they still satisfy every
+ * rule. If the VM fits nowhere, the result's `node` is empty.
+ */
 export function placeNewVm(
   state: StateView,
   { dryRun, kubernetes, labels, name, plan, stamp, tenant = '' }: NewVmRequest,
@@ -60,6 +64,8 @@ export function placeNewVm(
   const volumes = newVolumesOf(spec).map((volume) => volume.name)
   const subject = { name, uid: stamp.uid, labels, kubernetes }
   const options = { explain: dryRun === true }
+
+  // Prefer a node with space for the cloud-init data, whose agent supports the VM's settings.
   const isSuitable = (node: string): boolean =>
     seedFitsOnNode(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)
 
@@ -158,6 +164,8 @@ export function placeExistingVm(
   if (onlyNode !== undefined) return rescheduleVmOn(state, meta, demand, onlyNode, { explain })
 
   const reschedule = limits.isFailover ? rescheduleFailedVm : rescheduleVm
+
+  // Prefer a node with space for the cloud-init data, whose agent and QEMU support the VM.
   const isSuitable = (node: string): boolean =>
     seedFitsOnNode(state, node, meta.name, spec) &&
     !whyAgentTooOld(state, spec, demand.tenant, node) &&
@@ -215,10 +223,13 @@ export function withDerivedStatus(
   now: number,
 ): VirtualMachine {
   const phase = vmPhase(state, vm)
+
+  // Ready and LiveMigratable come from the engine's report. A blocked start gets its cause added.
   const fromEngine = engineConditions(state, vm, phase).map((condition) =>
     withStartObstacle(state, vm, condition, now),
   )
 
+  // Held exists only while something, such as a tenant suspension, keeps the VM stopped.
   const held = heldCondition(state, vm)
   const derived = [
     placedCondition(vm),

@@ -15,8 +15,10 @@ export function moveVmToItsDisks(draft: Draft, vm: VmRecord): boolean {
     hasVmHold(state, vm, 'DisksElsewhere') && !hasVmHold(state, vm, 'DiskOperation')
   if (!isStranded || !isAtRest(state, vm)) return false
 
+  // The candidates are the allowed nodes that have the unreachable disk, and reach all others too.
   const allowedNodes = vm.spec.rules.nodes
-  const candidates = dataReplicas(findUnreachableDisk(state, vm, vm.status.node)!)
+  const unreachableVolume = findUnreachableDisk(state, vm, vm.status.node)!
+  const candidates = dataReplicas(unreachableVolume)
     .filter(({ node }) => allowedNodes.length === 0 || allowedNodes.includes(node))
     .flatMap(({ node }) => state.nodes.get(node) ?? [])
     .filter(({ meta }) => !findUnreachableDisk(state, vm, meta.name))

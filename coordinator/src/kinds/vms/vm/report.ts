@@ -31,7 +31,11 @@ export function decideReportVirtualMachine(
   return draft.decision({ name })
 }
 
-/** Records an engine's report within a larger decision. Ignores unknown VMs. */
+/**
+ * Stores what libvirt or KubeVirt reports about a VM, and adjusts the VM's node and reservation to
+ * match. An undefined `report` means that the engine has removed the VM, which can complete its
+ * deletion. Ignores unknown VMs.
+ */
 export function recordEngineReport(
   draft: Draft,
   name: string,
@@ -81,6 +85,8 @@ function reconcilePlacement(
 ): VirtualMachine {
   const { stamp, state } = draft
   const { engine } = reported.status
+
+  // Handle a halted or deleted VM whose guest has stopped.
   const isDeletedAndGone = !engine && reported.meta.deletionRequestedAt !== undefined
   const needsNode = needsPlacement(reported.spec) && !isDeletedAndGone
   if (!needsNode && !isActiveOnNode(reported)) return withGuestStopped(draft, reported)
@@ -139,9 +145,11 @@ function emitStatusEvents(draft: Draft, before: VirtualMachine, after: VirtualMa
   const subject = `vm/${after.meta.name}`
   const { engine, node, phase } = after.status
   const from = before.status.node
-  if (from !== '' && node === '') emitHaltedEvent(draft, subject, from)
+  const wasPlaced = from !== ''
+  const isPlaced = node !== ''
+  if (wasPlaced && !isPlaced) emitHaltedEvent(draft, subject, from)
 
-  if (from !== '' && node !== '' && node !== from) {
+  if (wasPlaced && isPlaced && node !== from) {
     draft.event('Normal', 'VirtualMachineMoved', subject, `from ${from} to ${node}`)
   }
 

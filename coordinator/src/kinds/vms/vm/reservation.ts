@@ -47,6 +47,7 @@ export function withReservationFor(vm: VirtualMachine, later: VirtualMachine): V
 
   const reserved: HostReservation = {
     ...current,
+    // The vCPUs, memory and devices that count against the tenant's quota.
     heldCompute: heldCompute(later),
     cpuMillis: Math.max(current.cpuMillis, needed.cpuMillis),
     memoryBytes: Math.max(current.memoryBytes, needed.memoryBytes),

@@ -44,6 +44,7 @@ export function completeVmSpec(
   const cpuModel = resolveCpuModel(state, spec, existing, origin)
   const completed = { ...spec, compute: { ...compute, cpuModel } }
 
+  // TPM state and UEFI variables are stored on a small firmware disk. Add it if the spec has none.
   const hasFirmwareState = compute.tpm || (compute.firmware !== undefined && disks.length > 0)
   if (!hasFirmwareState || disks.some(isFirmware)) return completed
 

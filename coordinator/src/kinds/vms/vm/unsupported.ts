@@ -46,6 +46,7 @@ export function unsupportedSettings(state: StateView, vm: VirtualMachine): reado
   const outdated = whyAgentTooOld(state, spec, meta.tenant ?? '', status.node)
   if (outdated) problems.push(`node ${status.node}: ${outdated}`)
 
+  // The remaining checks depend on the engine. A VM without a node has no reservation to check yet.
   const engine = engineOf(state, vm)
   if (engine === 'KubeVirt') return problems.concat(kubeVirtProblems(state, vm))
 
@@ -100,6 +101,8 @@ function reservationProblems({
     missing.push('CPUs to pin')
   }
 
+  // A device was requested by PCI ID, but has no address. `demandIndex` is its position in the
+  // spec.
   const lacksPciDevice = reserved.devices.some(
     (device) => !device.pciAddress && compute.devices[device.demandIndex]?.pciId,
   )
@@ -185,7 +188,10 @@ function firstTuningFeature(
   return disks.some((disk) => diskLimitsOf(state, disk)) ? 'disk limits' : undefined
 }
 
-/** The limits of a disk, from the storage class of its volume. */
+/**
+ * The I/O limits of a disk, from the storage class of its volume; undefined if it has none. For a
+ * volume that has not been created yet, the class comes from the VM's spec.
+ */
 export function diskLimitsOf(
   state: StateView,
   { bus, source }: VirtualMachineDisk,
