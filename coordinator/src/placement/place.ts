@@ -216,29 +216,33 @@ function createChooserCache(fleet: Fleet): (vm: CompiledVm) => Chooser {
 }
 
 /**
- * Jointly places the VMs that no rule ties to others in the batch. Returns each VM's placement or
- * null (`choices`), and the positions of the placed VMs in the `order` in which to apply them.
+ * Jointly places the VMs of a batch that have no rules about each other. `choices[i]` is the
+ * placement of `independent[i]`, or null if it does not fit. `order` lists the positions of the
+ * placed VMs, in the order in which to apply them.
  */
 function placeIndependent(fleet: Fleet, independent: readonly { readonly vm: CompiledVm }[]) {
   if (independent.length === 0) return { choices: [], order: [] }
 
-  const first = independent[0]!.vm
+  const firstVm = independent[0]!.vm
 
   // Leave out the VMs whose rules contradict each other.
-  const satisfiable = independent.flatMap(({ vm }, position) =>
+  const satisfiablePositions = independent.flatMap(({ vm }, position) =>
     isSatisfiable(vm) ? [position] : [],
   )
 
   const batch = placeBatch(
     fleet,
-    satisfiable.map((position) => independent[position]!.vm.request),
-    { seed: first.request.seed, weights: first.policy.weights },
+    satisfiablePositions.map((position) => independent[position]!.vm.request),
+    { seed: firstVm.request.seed, weights: firstVm.policy.weights },
   )
 
   // Translate the solver's indexes back to positions in `independent`.
   const choices: (PlacementChoice | null)[] = independent.map(() => null)
-  for (const [index, position] of satisfiable.entries()) choices[position] = batch.choices[index]!
-  return { choices, order: batch.order.map((index) => satisfiable[index]!) }
+  for (const [index, position] of satisfiablePositions.entries()) {
+    choices[position] = batch.choices[index]!
+  }
+
+  return { choices, order: batch.order.map((index) => satisfiablePositions[index]!) }
 }
 
 /** Whether a VM depends on the rest of a batch through NUMA or affinity, not just capacity. */
@@ -343,7 +347,10 @@ function reservationOf(
   return { ...base, numaNodes, devices: assignDevices(view, node, compute, assigned) }
 }
 
-/** The VM and its new volumes, as seen by the affinity rules of later placements. */
+/**
+ * Lists a newly placed VM and each of its new volumes, with their nodes, labels and rules. They are
+ * not in the cluster state yet, so affinity checks need this list to take them into account.
+ */
 function affinitySubjectsOf(
   { fleet }: FleetView,
   { labels = {}, name }: PlacementSubject,

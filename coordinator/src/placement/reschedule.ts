@@ -64,8 +64,10 @@ export function rescheduleFailedVm(
 
 /**
  * Frees the reserved capacity on a failed VM's failover node, so that the VM can restart there.
- * Only one failure domain is expected to fail at a time, so VMs from different domains reserve the
- * same capacity. It stays blocked until the VMs from the other domains give it up too.
+ *
+ * Only one failure domain is expected to fail at a time, so a VM in rack A and a VM in rack B may
+ * reserve the same 8 GiB. When rack A fails, the reservation from rack B would still block that
+ * memory. So this clears the reservations that VMs in all other domains have on the node.
  */
 function releaseSharedReserve(
   fleet: Fleet,

@@ -102,7 +102,11 @@ export function brokenTenantRule(state: StateView, { meta, status }: Volume): st
   return undefined
 }
 
-/** How replicas on these nodes violate a failure domain rule; undefined if they satisfy it. */
+/**
+ * Checks replicas on these nodes against a mandatory failure domain rule. Returns undefined if they
+ * satisfy it. Otherwise returns the offending nodes and a reason, such as "2 of its 3 replicas are
+ * in rack a, at most 1 allowed".
+ */
 function brokenSpread(
   view: FleetView,
   rule: ReplicaRule,
@@ -124,6 +128,8 @@ function brokenSpread(
   const domainNameOf = ([node]: readonly string[]) =>
     view.state.nodes.get(node!)?.meta.labels[failureDomain] ?? 'unknown'
 
+  // The domain with the most replicas decides: under 'Same', the replicas outside it are misplaced,
+  // and under 'Different', it must not exceed the limit.
   const groups = [...nodesByDomain.values()].sort((a, b) => b.length - a.length)
   const [largestGroup = [], ...others] = groups
   if (mode === 'Same') {

@@ -105,8 +105,8 @@ function findInfeasible(
 }
 
 /**
- * Improves an attempt in place, so that it places more requests, or earlier (more important) ones.
- * `effort` scales the search budgets.
+ * Rearranges a partly placed batch of VMs in place, so that more of them fit, or earlier (more
+ * important) ones. `order` lists the request indexes, and `effort` scales the search budgets.
  */
 function improve(
   fleet: Fleet,
@@ -129,6 +129,7 @@ function improve(
     identical: false,
   })
 
+  // If requests are still left over, try backtracking, which only a small batch can afford.
   if (feasible.length > SMALL_BATCH || workspace.count === feasible.length) return
 
   backtrackAndKeepIfBetter(workspace, feasible, effort)

@@ -19,8 +19,11 @@ const CONTRACTION_FACTOR = 0.4
 const MIN_SLOPE_LENGTH = 1e-9
 
 /**
- * Creates the matrix B with which subgradient descent rescales its search directions (space
- * dilation). B has `size` × `size` entries, stored row by row, and starts as the identity.
+ * Creates a helper that keeps a subgradient descent from zigzagging, by rescaling its search space
+ * (space dilation). `direct` turns a subgradient into a search direction. `shorten` shrinks the
+ * space along a vector, so that later directions point less that way.
+ *
+ * The rescaling is a `size` × `size` matrix, stored row by row, which starts as the identity.
  */
 export function createDilation(size: number): Dilation {
   const matrix = new Float64Array(size * size)

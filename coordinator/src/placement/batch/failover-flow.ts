@@ -120,15 +120,12 @@ function createAugmenter({
         if (nodeFrom[node]! !== UNSEEN) continue
 
         // Skip the node if it could not run one more VM when this group fails.
-        if (
-          slotsByNodeAndGroup[nodeOffset + group]! + running[node]! >=
-          vmCapacityAfterLoss[nodeOffset + group]!
-        ) {
-          continue
-        }
+        const vmsAfterLoss = slotsByNodeAndGroup[nodeOffset + group]! + running[node]!
+        if (vmsAfterLoss >= vmCapacityAfterLoss[nodeOffset + group]!) continue
 
         nodeFrom[node] = group
-        if (slotsByNode[node]! + running[node]! < replicaCapacity[node]!) return node
+        const hasSpaceForReplica = slotsByNode[node]! + running[node]! < replicaCapacity[node]!
+        if (hasSpaceForReplica) return node
 
         // The node has no space left, but a group with a slot here might move that slot elsewhere.
         for (let other = 0; other < groupCount; other++) {

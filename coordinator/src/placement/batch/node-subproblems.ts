@@ -22,10 +22,13 @@ export interface NodeSubproblems {
 }
 
 /**
- * Creates the per-node solver of the Lagrangian bound on how many VMs fit. Each failure group
- * (nodes that fail together) has a price, initially zero. A node earns 1 minus its own group's
- * price for each VM that it runs, and a group's price for each VM of that group that it covers as
- * failover node. Each node maximizes its earnings alone; their sum bounds the number of VMs.
+ * Creates a solver for an upper bound on how many VMs fit, by Lagrangian relaxation: the rule that
+ * every VM needs a failover node is replaced by a payment, so that each node can be solved alone.
+ *
+ * Each failure group (nodes that fail together) has a price, initially zero. A node earns 1 for
+ * each VM that it runs, but pays its own group's price for that VM's failover. As a failover node,
+ * it receives the price of each VM that it covers. In a valid placement the payments cancel out, so
+ * the sum of all nodes' best earnings is at least the number of VMs.
  */
 export function createNodeSubproblems({
   groupCount,

@@ -58,6 +58,7 @@ export function toPairProblem(
     replicaCapacity[node] = replicaSlots
 
     for (let group = 0; group < groupCount; group++) {
+      // The nodes of a group are interchangeable, so one node stands for the whole group.
       const representative = representatives[group]!
       if (!pairChecks.pair(representative, node)) continue
 
@@ -107,9 +108,11 @@ function strictRules(volume: VolumeRequest | undefined): VolumeRequest['spread']
 }
 
 /**
- * Maps each node to its failure group: the nodes that fail together with it. The pair model treats
- * the nodes of a group as interchangeable, so this returns undefined if a mandatory replica spread
- * rule distinguishes between them.
+ * Maps each node to its failure group: the nodes that fail together with it, such as its rack.
+ *
+ * The pair search needs the nodes of a group to be interchangeable. So this returns undefined if a
+ * mandatory replica rule tells them apart, as when replicas must be on different power feeds and
+ * one rack has two feeds.
  */
 function groupsOf(
   fleet: Fleet,
@@ -128,7 +131,8 @@ function groupsOf(
       if (groupSpansDomains) {
         // Harmless if the rule lets two replicas share a domain and both nodes have its label.
         const allowsAnyPair = mode === 'Different' && maximumPerDomain > 1
-        if (!allowsAnyPair || domain < 0 || domainByGroup.get(group)! < 0) return undefined
+        const eitherLacksLabel = domain < 0 || domainByGroup.get(group)! < 0
+        if (!allowsAnyPair || eitherLacksLabel) return undefined
       }
 
       domainByGroup.set(group, domain)

@@ -122,9 +122,8 @@ function dropSlotsOverCapacity(
   // Compute: only one failure group is lost at a time, so each group's slots must fit separately.
   const nodeOffset = node * groupCount
   for (let group = 0; group < groupCount; group++) {
-    const excess =
-      slotsByNodeAndGroup[nodeOffset + group]! -
-      Math.max(0, vmCapacityAfterLoss[nodeOffset + group]! - running[node]!)
+    const fittingSlots = Math.max(0, vmCapacityAfterLoss[nodeOffset + group]! - running[node]!)
+    const excess = slotsByNodeAndGroup[nodeOffset + group]! - fittingSlots
     if (excess > 0) plan.addFailoverSlots(node, group, -excess)
   }
 

@@ -17,9 +17,11 @@ export interface BindingResource {
 
 /**
  * Ranks the resources and constraints that limit how many copies of a VM fit, most limiting first.
- * `bound` is the current upper bound on the copies. Each entry has the bound if that limit were
- * relaxed (`relieved`), and if it were the only limit (`alone`). The highest `relieved` comes
- * first. On a tie, as when several resources run out together, the lowest `alone` does.
+ * For example, if halving the VM's memory would allow 40 copies and halving its CPU 22, memory
+ * comes first. `bound` is the current upper bound on the copies.
+ *
+ * Each entry has the bound with that limit relaxed (`relieved`), and with no other limit (`alone`).
+ * The lowest `alone` breaks ties, as when several resources run out together.
  */
 export function bindingResources(
   fleet: Fleet,
@@ -96,8 +98,9 @@ function resourceVariants(fleet: Fleet, request: VmRequest): Variant[] {
 }
 
 /**
- * Builds a what-if request (`relieved`) without each constraint that a VM has: failover capacity
- * ('standby'), replica spread ('domains'), and node and pool filters ('rules').
+ * Builds what-if requests that show which constraint limits a VM most. Each request (`relieved`)
+ * drops one constraint: failover capacity ('standby'), replica spread ('domains'), or node and pool
+ * filters ('rules'). Unlike a resource, a constraint is not tried on its own, so `only` is unset.
  */
 function constraintVariants(request: VmRequest): Variant[] {
   const { nodes, failoverMode, volumes } = request

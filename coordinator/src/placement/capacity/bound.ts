@@ -196,6 +196,7 @@ function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> 
     yield { ...relaxed, volumes: [], failoverMode: 'Any', locality: 'Ignored' }
   }
 
+  // The remaining versions need a VM that runs on one replica, and fails over only to another.
   if (locality !== 'Required' || failoverMode === 'Any') return
 
   // Keep only two replicas, one of them on the VM's node: for each volume, and for all together.
@@ -227,9 +228,10 @@ function mergedVolume(fleet: Fleet, volumes: readonly VolumeRequest[]): VolumeRe
 }
 
 /**
- * An upper bound on the copies of a VM that occupies exactly two nodes, by Lagrangian relaxation
- * (see `batch/prices.ts`). Returns Infinity if the method does not apply, or if the cluster is too
- * large for `effort`.
+ * An upper bound on how many copies of a VM fit, if each occupies exactly two nodes: its own, and
+ * one for failover or a replica. Uses Lagrangian relaxation (see `batch/prices.ts`). `within` has 1
+ * for the nodes that may run the copies. Returns Infinity if the method does not apply, or if the
+ * cluster is too large for `effort`.
  */
 function pairBound(
   fleet: Fleet,

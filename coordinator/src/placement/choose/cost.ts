@@ -112,21 +112,22 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
 }
 
 /**
- * The cost of not choosing the most preferred node. Measuring from that node instead of zero keeps
- * every cost positive, which the search relies on to prune branches.
+ * Returns a function that converts a node's preference score (higher is better) to a cost: `weight`
+ * times the gap to the most preferred node. The cost is thus never negative, which the search
+ * relies on to prune branches.
  */
 function createPreferenceCost(
   weight: number,
 ): (preference: Float64Array | undefined, node: number) => number {
-  const peaks = new WeakMap<Float64Array, number>()
+  const highestPreferenceCache = new WeakMap<Float64Array, number>()
 
   return (preference, node) => {
     if (!preference) return 0
 
-    let highestPreference = peaks.get(preference)
+    let highestPreference = highestPreferenceCache.get(preference)
     if (highestPreference === undefined) {
       highestPreference = preference.reduce((highest, value) => Math.max(highest, value), -Infinity)
-      peaks.set(preference, highestPreference)
+      highestPreferenceCache.set(preference, highestPreference)
     }
 
     return weight * (highestPreference - preference[node]!)
@@ -295,8 +296,9 @@ function addedReserve(
 }
 
 /**
- * The components of a node's score, where higher is better. Their weighted sum is the node's
- * negated cost, plus a constant that is the same for all nodes.
+ * The components of a node's score for a VM, for reports. Costs are negated, so higher is better.
+ * The weighted sum ranks the nodes in the same order as the scheduler's cost does: the two differ
+ * only in sign and by a constant.
  */
 export function vmScoreParts(
   fleet: Fleet,

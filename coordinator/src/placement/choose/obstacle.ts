@@ -146,8 +146,9 @@ function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
 }
 
 /**
- * Builds the failover ('standby') obstacle for the first of a VM's `amounts` that no candidate node
- * can cover. `largestRemaining` has, for each amount, the most that any candidate has left.
+ * Reports which resource keeps a VM from getting a failover node, as a failure of the check named
+ * 'standby'. `amounts` has the VM's demand for each resource, and `largestRemaining` the most of
+ * that resource that any candidate node has left.
  */
 function failoverShortage(
   fleet: Fleet,
@@ -159,6 +160,8 @@ function failoverShortage(
   const reportedIndex = Math.max(0, shortIndex) // Memory is the first of a VM's amounts.
   const { amount: needs = 0, column = MEMORY } = amounts[reportedIndex] ?? {}
   const has = largestRemaining[reportedIndex] ?? 0
+
+  // A result without a resource name (`column`) refers to memory.
   const columnDetail = column === MEMORY ? {} : { column: fleet.columns[column]!.name }
   return { rule: 'standby', needs, has, ...columnDetail }
 }

@@ -79,10 +79,12 @@ interface Partners {
 }
 
 /**
- * Implements the branch-and-bound search for a volume's cheapest set of replica nodes. A caller may
- * force nodes into the set, such as the VM's node; the remaining nodes are their partners. Nodes
- * with the same failure domains form a class, and have the same best partners, so partners are
- * cached by class.
+ * Implements the branch-and-bound search for a volume's cheapest set of replica nodes.
+ *
+ * `complete` takes the nodes that must have a replica (`forced`), such as the VM's node, and finds
+ * the cheapest remaining nodes (`partners`). Forced nodes in the same failure domains (the same
+ * class) have the same best partners, so partners are cached by class. `floor` gives a lower bound
+ * on the cost of a number of replicas, and `begin` resets the search.
  */
 function viewOf(contents: ViewContents): VolumeView {
   const { nodes, pools, request, soft: penalties, spread } = contents
@@ -109,18 +111,24 @@ function viewOf(contents: ViewContents): VolumeView {
     }
 
     for (let rank = startRank; ; rank++) {
-      const row = shortlist.at(rank)
-      // Candidates come cheapest first, so each missing replica costs at least as much as this one.
-      if (row < 0 || cost + (replicas - count) * nodes.costs[row]! >= bestCost) return
+      const candidateNode = shortlist.at(rank)
+      const hasTriedAll = candidateNode < 0
+      if (hasTriedAll) return
 
-      const isForced = chosen.lastIndexOf(row, forcedCount - 1) >= 0 && forcedCount > 0
+      // Candidates come cheapest first, so each missing replica costs at least as much as this one.
+      const minTotalCost = cost + (replicas - count) * nodes.costs[candidateNode]!
+      if (minTotalCost >= bestCost) return
+
+      const isForced = chosen.lastIndexOf(candidateNode, forcedCount - 1) >= 0 && forcedCount > 0
       if (isForced) continue
 
-      const added = nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, penalties.spread)
-      if (cost + added >= bestCost) continue
+      const addedCost =
+        nodes.costs[candidateNode]! +
+        spreadPenalty(rules, chosen, count, candidateNode, penalties.spread)
+      if (cost + addedCost >= bestCost) continue
 
-      chosen[count] = row
-      search(rank + 1, count + 1, cost + added, forcedCount)
+      chosen[count] = candidateNode
+      search(rank + 1, count + 1, cost + addedCost, forcedCount)
     }
   }
 
@@ -248,6 +256,8 @@ function spreadPenalty(
 /**
  * Lazily lists the candidate nodes for a volume's replicas, cheapest first. Nodes with the same
  * failure domains form a class, and only as many of each class are listed as one volume can use.
+ * For example, with one replica per rack, only the cheapest node of each rack is listed.
+ *
  * `at` returns the node at a rank, or -1 past the end; `begin` restarts the list.
  */
 function createShortlist(

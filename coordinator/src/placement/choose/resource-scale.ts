@@ -68,9 +68,9 @@ function scalesOf({ columns, nodes }: Fleet): readonly Scale[] {
 }
 
 /**
- * Computes statistics of the resource `name` over the nodes that have it: the mean capacity
- * (`typical`), and the largest capacity, which is 0 to disable the fragmentation cost. `rarity` is
- * the fraction of nodes without the resource.
+ * Computes the statistics that make costs in the resource `name` comparable with other resources.
+ * `typical` and `largest` are the mean and the highest capacity of the nodes that have it. `rarity`
+ * is the fraction of nodes without it.
  */
 function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boolean): Scale {
   const capacities = nodes
@@ -81,6 +81,7 @@ function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boole
   const canBeRare = nodes.length > 0 && !name.startsWith(LINK_COLUMN)
   return {
     typical: meanOf(capacities),
+    // A value of 0 turns off the fragmentation cost for this resource.
     largest: countsFragmentation
       ? capacities.reduce((largest, capacity) => Math.max(largest, capacity), 0)
       : 0,

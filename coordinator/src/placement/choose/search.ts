@@ -58,23 +58,25 @@ export function searchCheapestChoice(
   shape: PricedShape,
 ): PlacementChoice | null {
   // Restart each new volume's replica search. The seed breaks ties between equal costs.
-  for (const view of shape.volumes) view.begin(request.seed)
+  for (const volume of shape.volumes) volume.begin(request.seed)
 
   // Each new volume may need one replica on the VM's node, and one on the failover node.
   const localReplicas = Number(request.locality === 'Required')
   const failoverReplicas = Number(request.failoverMode === 'Replica')
-  if (shape.volumes.some((view) => view.request.replicas < localReplicas + failoverReplicas)) {
+  if (shape.volumes.some((volume) => volume.request.replicas < localReplicas + failoverReplicas)) {
     return null
   }
 
   // A lower bound on the cost of all other replicas; Infinity if too few nodes can hold them.
   let minOtherReplicaCost = 0
-  for (const view of shape.volumes) {
-    minOtherReplicaCost += view.floor(view.request.replicas - localReplicas - failoverReplicas)
+  for (const volume of shape.volumes) {
+    const otherReplicas = volume.request.replicas - localReplicas - failoverReplicas
+    minOtherReplicaCost += volume.floor(otherReplicas)
   }
 
   if (minOtherReplicaCost === Infinity) return null
 
+  // Rank the candidates for both roles, cheapest first.
   const nodes = nodeOrder(context, request, shape)
   const failoverNodes = failoverNodeOrder(context, request, shape)
   nodes.begin(request.seed)
@@ -107,8 +109,9 @@ function nodeOrder(
 ): Ranking {
   if (locality === 'Required' && attached.length === 0) return vmWithLocalReplicas
 
-  // For each new volume, lower bounds on the cost of its replicas outside the failover node: `all`
-  // of them, and the `others` that remain if one is on the VM's node.
+  // To price a local replica, each new volume needs two lower bounds: on the cost of `all` its
+  // replicas, and on the cost of the `others` once one replica is on the VM's node. Neither
+  // includes a replica that must be on the failover node.
   const failoverReplicas = Number(failoverMode === 'Replica')
   const replicaBounds = volumes.map(({ floor: minCostOfReplicas, request: { replicas } }) => ({
     all: minCostOfReplicas(Math.max(0, replicas - failoverReplicas)),
@@ -182,7 +185,8 @@ function bestChoice(search: Search): PlacementChoice | null {
   for (let rank = 0; ; rank++) {
     const node = nodes.at(rank)
     const limit: number = best?.cost ?? Infinity
-    if (node < 0 || nodes.costs[node]! + minOtherCosts >= limit) return best
+    const hasTriedAll = node < 0
+    if (hasTriedAll || nodes.costs[node]! + minOtherCosts >= limit) return best
 
     best = bestChoiceOnNode(search, node, limit) ?? best
 
@@ -207,6 +211,7 @@ function bestChoiceOnNode(search: Search, node: number, limit: number): Placemen
     (replicaNodes) => !replicaNodes.includes(node),
   ).length
 
+  // The cost of running on this node, plus any penalty for existing volumes that are not local.
   const baseCost =
     shape.vm[node]! + (request.locality === 'Preferred' ? remoteVolumes * costs.locality : 0)
   if (request.failoverMode === 'None') {
@@ -264,14 +269,11 @@ function bestChoiceWithReplicaFailover(
     }
 
     // Stop if even the lower bound is too expensive: later candidates only cost more.
-    if (
-      nodes.costs[node]! + minOtherReplicaCost + failoverNodes.costs[failoverNode]! >=
-      costToBeat
-    ) {
-      return best
-    }
+    const lowerBound = nodes.costs[node]! + minOtherReplicaCost + failoverNodes.costs[failoverNode]!
+    if (lowerBound >= costToBeat) return best
 
-    if (fleet.lossDomains[failoverNode] === domain) continue
+    const wouldFailWithVm = fleet.lossDomains[failoverNode] === domain
+    if (wouldFailWithVm) continue
 
     const failoverCost = costs.failoverCost(request.amounts, failoverNode, domain)
     if (minCost + failoverCost >= costToBeat) continue
@@ -367,30 +369,32 @@ function placeVolumes(
 
 /**
  * Finds the cheapest replica nodes for one volume of a VM on `node`, and leaves them in
- * `view.found`. Returns their cost, or Infinity unless it is below `limit`.
+ * `replicaSearch.found`. Returns their cost, or Infinity unless it is below `limit`.
  */
 function placeVolume(
   { context, request }: Search,
-  view: VolumeView,
+  replicaSearch: VolumeView,
   node: number,
   failoverNode: number,
   limit: number,
 ): number {
-  // `view.complete` finds the cheapest replica set that includes the given nodes.
+  // `complete` finds the cheapest replica set that includes the given nodes. In the failover mode
+  // 'Replica', the failover node must be among them.
   const requiredNodes = request.failoverMode === 'Replica' ? [failoverNode] : []
-  if (request.locality === 'Ignored') return view.complete(requiredNodes, limit)
+  if (request.locality === 'Ignored') return replicaSearch.complete(requiredNodes, limit)
 
-  const localCost = view.complete([node, ...requiredNodes], limit)
+  const localCost = replicaSearch.complete([node, ...requiredNodes], limit)
   if (request.locality === 'Required') return localCost
 
   // Locality is only preferred: compare with a replica set that need not include the VM's node, but
-  // pays a penalty. That search overwrites `view.found`, so save the local set first.
+  // pays a penalty. That search overwrites `found`, so save the local set first.
   const { locality: remotePenalty } = context.costs
-  const localReplicaSet = localCost < Infinity ? view.found.slice() : undefined
+  const localReplicaSet = localCost < Infinity ? replicaSearch.found.slice() : undefined
+  const costToBeat = Math.min(localCost, limit)
   const remoteCost =
-    view.complete(requiredNodes, Math.min(localCost, limit) - remotePenalty) + remotePenalty
+    replicaSearch.complete(requiredNodes, costToBeat - remotePenalty) + remotePenalty
   if (remoteCost < localCost) return remoteCost
-  if (localReplicaSet) view.found.set(localReplicaSet)
+  if (localReplicaSet) replicaSearch.found.set(localReplicaSet)
   return localCost
 }
 

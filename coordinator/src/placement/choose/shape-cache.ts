@@ -211,7 +211,11 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
   const volumes = createLruCache<VolumePart>(2 * capacity)
   const spreads = createLruCache<SpreadRules>(2 * capacity)
 
-  /** Builds a volume's replica search (`view`) on its cached per-node costs (`part`). */
+  /**
+   * Builds the search for a volume's cheapest replica nodes (`view`) from two cached inputs: the
+   * cost of a replica on each node, and the failure domain rules. Also returns those costs
+   * (`part`), which the caller must refresh before each search.
+   */
   function viewOf(request: VolumeRequest): { view: VolumeView; part: VolumePart } {
     const part = volumes.get(keys.volume(request), () => createVolumePart(fleet, costs, request))
     const spread = spreads.get(keys.spread(request), () =>

@@ -54,8 +54,10 @@ export function createSpreadRules(
 }
 
 /**
- * Refines a partition of the nodes (`classOf`) in place, so that two nodes stay in one class only
- * if they also share their failure domain under this rule. A node without the label of a mandatory
+ * Splits groups (classes) of nodes by one more failure domain rule. For example, if the nodes are
+ * grouped by zone and the rule is about racks, each pair of zone and rack becomes a class.
+ *
+ * Updates `classOf`, each node's class number, in place. A node without the label of a mandatory
  * rule is excluded, as class -1. Returns the new number of classes.
  */
 function splitClasses(classOf: Int32Array, { domains, mode }: DomainRule): number {
@@ -110,13 +112,14 @@ function implies(coarse: DomainRule, fine: DomainRule, classOf: Int32Array): boo
   if (coarse.mode !== 'Different' || fine.mode !== 'Different') return false
   if (coarse.maximumPerDomain > fine.maximumPerDomain) return false
 
-  const outerByDomain = new Map<number, number>()
-  return fine.domains.every((domain, node) => {
+  // Every node of a rack must be in the same zone as the first node seen in that rack.
+  const coarseByFineDomain = new Map<number, number>()
+  return fine.domains.every((fineDomain, node) => {
     if (classOf[node]! < 0) return true
 
-    const outer = coarse.domains[node]!
-    const firstOuter = outerByDomain.get(domain) ?? outer
-    outerByDomain.set(domain, firstOuter)
-    return firstOuter === outer
+    const coarseDomain = coarse.domains[node]!
+    const expectedDomain = coarseByFineDomain.get(fineDomain) ?? coarseDomain
+    coarseByFineDomain.set(fineDomain, expectedDomain)
+    return expectedDomain === coarseDomain
   })
 }

@@ -136,8 +136,10 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
 
         // Failover ('standby') is checked separately, because `vmObstacle` would rescan all nodes.
         const obstacle = vmObstacle(fleet, withoutFailover, row)
-        const rule = obstacle?.rule ?? (hasFailoverNode(row) ? '' : 'standby')
-        if (rule !== '') failedStepByRow[row] = rules.length + capacityChecks.indexOf(rule)
+        if (!obstacle && hasFailoverNode(row)) continue
+
+        const failedCheck = obstacle?.rule ?? 'standby'
+        failedStepByRow[row] = rules.length + capacityChecks.indexOf(failedCheck)
       }
 
       return failedStepByRow
@@ -251,6 +253,7 @@ function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObsta
 
   if (rule === 'locality') return `has local replicas of ${has} of the VM's ${needs} volumes`
 
+  // No other node can reserve failover capacity. `column` names the resource that is short.
   if (rule === 'standby') {
     const format = (amount: number) =>
       column === 'memory' ? formatSize(amount) : formatColumnAmount(column, amount)

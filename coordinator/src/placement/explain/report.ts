@@ -60,8 +60,11 @@ export function buildPlacementReport(
   const { chosen, parts: nestedReports } = frame
   const placeable = chosen.length > 0
   const detailed = options.explain || !placeable
+
+  // Find the first check that each candidate fails, and the candidate that came closest to fitting.
   const failedSteps = evaluator.failedSteps()
   const closest = detailed ? closestRejected(evaluator, failedSteps) : -1
+  const hasClosestMiss = closest >= 0
   const summary = [summaryOf(evaluator, failedSteps, frame), frame.remark ?? '']
     .filter(Boolean)
     .join('; ')
@@ -69,6 +72,8 @@ export function buildPlacementReport(
   const listedCandidates = shownRows(evaluator, failedSteps, frame, options)
   const verdicts = verdictsOf(evaluator, failedSteps, chosen, listedCandidates)
   const remainingAfterEachFilter = funnelOf(evaluator, failedSteps)
+
+  // A detailed report also groups the rejections by cause, unless its size limit is too small.
   const groupsRejections = detailed && maxVerdictsOf(frame) >= MIN_VERDICTS_FOR_GROUPS
 
   return {
@@ -78,7 +83,9 @@ export function buildPlacementReport(
     replicasRequested: frame.replicasRequested,
     nodes: verdicts,
     funnel: remainingAfterEachFilter,
-    closestMiss: closest >= 0 ? describeClosestMiss(evaluator, closest, failedSteps[closest]!) : '',
+    closestMiss: hasClosestMiss
+      ? describeClosestMiss(evaluator, closest, failedSteps[closest]!)
+      : '',
     suggestedFix: placeable ? '' : frame.suggestedFix,
     resourceVersion: frame.resourceVersion,
     ...(nestedReports && nestedReports.length > 0 && { parts: nestedReports }),
@@ -91,8 +98,9 @@ function maxVerdictsOf({ most: maxVerdicts = MAX_VERDICTS }: ReportFrame): numbe
 }
 
 /**
- * Counts the candidates that remain after each filter step. `failedSteps` has the first step that
- * each candidate fails, or -1. Consecutive steps with the same name become one entry.
+ * Counts the candidates that remain after each filter: for example, 10 candidates, 8 after
+ * "node-online" and 3 after "memory". `failedSteps` has the first filter that each candidate fails,
+ * or -1. Consecutive filters with the same name become one entry.
  */
 function funnelOf({ rowCount, steps }: CandidateEvaluator, failedSteps: Int32Array): FunnelStep[] {
   const rejected = new Int32Array(steps.length)

@@ -11,7 +11,10 @@ export interface RawScores {
 
 /**
  * Converts each candidate's costs, which arrive negated, to scores from 0 (worst) to 1 (best).
- * `merits` are already in that range, and are appended unchanged.
+ * `merits`, such as satisfied preferences, are already in that range and are appended unchanged.
+ *
+ * For example, if two nodes cost 1 and 3 in a component, its scale is 4. They score 0.75 and 0.25,
+ * and the component's weight is multiplied by 4.
  */
 export function normalizeScores(candidates: readonly RawScores[]): ScorePart[][] {
   // Each component's scale is the smallest power of two, at least 1, that covers its largest cost.

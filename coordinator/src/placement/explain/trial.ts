@@ -93,20 +93,28 @@ export function volumeToMove(
 }
 
 /**
- * Finds a pool to which a volume's replica in `pool` could move: allowed by the volume's rules,
- * with enough space, and on a node without another replica. Returns its index, or -1.
+ * Finds a pool to which a volume's replica in `sourcePool` could move: allowed by the volume's
+ * rules, with enough space, and on a node without another replica. Returns its index, or -1.
  */
-function findOtherPool(view: FleetView, fleet: Fleet, placed: PlacedVolume, pool: number): number {
+function findOtherPool(
+  view: FleetView,
+  fleet: Fleet,
+  placed: PlacedVolume,
+  sourcePool: number,
+): number {
   const record = view.state.volumes.get(placed.name)
   if (!record) return -1
 
   const { request } = compileVolume(view, record.meta, demandOfVolume(record))
   const { poolCapacity, poolNode, poolProvisioned } = fleet
-  const otherReplicaNodes = placed.pools.filter((row) => row !== pool).map((row) => poolNode[row]!)
+  const otherReplicaNodes = placed.pools
+    .filter((row) => row !== sourcePool)
+    .map((row) => poolNode[row]!)
 
   for (let row = 0; row < fleet.poolCount; row++) {
     const node = poolNode[row]!
-    if (row === pool || request.pools?.[row] === 0 || otherReplicaNodes.includes(node)) continue
+    const isForbidden = request.pools?.[row] === 0
+    if (row === sourcePool || isForbidden || otherReplicaNodes.includes(node)) continue
     if (poolProvisioned[row]! + placed.sizeBytes > poolCapacity[row]!) continue
     if (satisfiesSpread(request, [...otherReplicaNodes, node])) return row
   }

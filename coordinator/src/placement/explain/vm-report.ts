@@ -100,16 +100,17 @@ function suggestFix(
 ): string {
   // Start from the rejected node that came closest to fitting.
   const failedSteps = evaluator.failedSteps()
-  const row = closestRejected(evaluator, failedSteps)
-  if (row < 0) return ''
+  const closestNode = closestRejected(evaluator, failedSteps)
+  if (closestNode < 0) return ''
 
-  const step = evaluator.steps[failedSteps[row]!]!
-  const rejectedByRule = failedSteps[row]! < evaluator.ruleCount
-  const obstacle = rejectedByRule ? null : evaluator.obstacle(row)
+  const failedCheck = evaluator.steps[failedSteps[closestNode]!]!
+  const rejectedByRule = failedSteps[closestNode]! < evaluator.ruleCount
+  const obstacle = rejectedByRule ? null : evaluator.obstacle(closestNode)
   const shortResource = obstacle ? fleet.columnRow(obstacle.rule) : -1
-  if (shortResource >= 0) {
-    // The node lacks a resource: suggest moving a VM off it, or off a node with the same shortage.
-    for (const candidate of similarlyRejected(evaluator, failedSteps, row)) {
+  const lacksResource = shortResource >= 0
+  if (lacksResource) {
+    // Suggest moving a VM off this node, or off a node with the same shortage.
+    for (const candidate of similarlyRejected(evaluator, failedSteps, closestNode)) {
       const move = vmToMove(view, fleet, vm, candidate, shortResource, evaluator.missing(candidate))
       if (move !== '') return move
     }
@@ -117,7 +118,8 @@ function suggestFix(
     return ''
   }
 
-  return suggestLiftingRule(fleet, vm, evaluator, row, step)
+  // Otherwise suggest lifting the rule that rejected the node, as by uncordoning it.
+  return suggestLiftingRule(fleet, vm, evaluator, closestNode, failedCheck)
 }
 
 /**

@@ -28,8 +28,11 @@ export function volumeReport(
   const evaluator = createPoolEvaluator(fleet, volume)
   const { replicas, request, subject, warnings } = volume
   const refused = chosen.length === 0
-  const impossible = refused ? volumeContradictions(view, volume) : []
-  const contradictions = [...volume.contradictions, ...impossible]
+
+  // Collect the reasons why even an empty cluster would not help: rules that contradict each other,
+  // and rules that the topology cannot meet, such as 3 replicas on 2 nodes.
+  const topologyConflicts = refused ? volumeContradictions(view, volume) : []
+  const contradictions = [...volume.contradictions, ...topologyConflicts]
   const mayHaveFix = refused && volume.contradictions.length === 0
 
   const reportContents: ReportFrame = {
@@ -134,10 +137,13 @@ function suggestFix(
 ): string {
   if (evaluator.rowCount === 0) return 'create a pool: keelson pool create NAME --node NODE …'
 
+  // Prefer a fix for the rejected pool that came closest to fitting.
   const failedSteps = evaluator.failedSteps()
-  const row = closestRejected(evaluator, failedSteps)
-  const poolFix =
-    row >= 0 ? suggestPoolFix(view, fleet, volume, evaluator, row, failedSteps[row]!) : ''
+  const closestPool = closestRejected(evaluator, failedSteps)
+  const hasRejectedPool = closestPool >= 0
+  const poolFix = hasRejectedPool
+    ? suggestPoolFix(view, fleet, volume, evaluator, closestPool, failedSteps[closestPool]!)
+    : ''
 
   return poolFix || suggestFewerReplicas(fleet, volume)
 }
@@ -183,6 +189,7 @@ function suggestSpaceFix(
     if (move !== '') return move
   }
 
+  // No move helps. Simulate growing the pool just enough for one more replica.
   const trial = fleet.clone()
   trial.setPoolCapacity(row, fleet.poolProvisioned[row]! + volume.request.sizeBytes)
   if (!volumeFits(trial, volume, volume.request)) return ''

@@ -60,6 +60,7 @@ export function whyNot(
   return { verdict: best.verdict, filters, summary: summaryOf(report, best.verdict) }
 }
 
+/** The answer to "why was the volume not placed here?" for a node without a storage pool. */
 function withoutPools(node: string): WhyNot {
   const reason = 'node has no storage pool'
   return {
@@ -131,7 +132,11 @@ function formatScore(score: number): string {
   return Math.abs(score) >= 0.01 ? score.toFixed(2) : score.toPrecision(2)
 }
 
-/** Lists up to three score components that contribute most to the difference, largest first. */
+/**
+ * Names up to three score components in which the `worse` candidate loses the most points to the
+ * `better` one, largest loss first. Returns a list in parentheses to append to a sentence, or an
+ * empty string if it loses in none.
+ */
 function describeScoreGap(better: readonly ScorePart[], worse: readonly ScorePart[]): string {
   const parts = better.flatMap(({ name, value, weight }) => {
     const other = worse.find((part) => part.name === name)

@@ -30,9 +30,9 @@ export function createFailoverReserve(nodeCount: number): FailoverReserve {
 type Sums = Map<number, Map<number, number>>
 
 /**
- * Implements the failover accounting of one resource. The load that a node takes over when a
- * failure domain is lost is indexed both ways, in `byDomain` and `byNode`. `reserve` has each
- * node's largest load from any one domain, because only one domain is assumed to fail at a time.
+ * Tracks how much of one resource each node must keep free for failover. Only one failure domain is
+ * assumed to fail at a time, so a node that would take over 8 GiB from rack A or 12 GiB from rack B
+ * has a `reserve` of 12 GiB. `byDomain` and `byNode` hold those loads, indexed both ways.
  */
 function reserveOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverReserve {
   /** Sets an entry of a sparse two-level map, which stores neither zeros nor empty inner maps. */

@@ -16,8 +16,8 @@ export interface GuaranteeBreach {
  * loss of one failure domain of each of the node `labels`. The choice must not be applied to the
  * fleet yet. Only its own nodes are checked, so existing violations elsewhere do not count.
  *
- * When it picks a failover node, the chooser already covers single nodes and `fleet.lossLabel`.
- * This check is needed for labels whose domains cut across those.
+ * The scheduler already protects against the loss of one node or one domain of `fleet.lossLabel`,
+ * say a rack. This check is for domains that span several of those, say a power feed.
  */
 export function breachesOfChoice(
   fleet: Fleet,

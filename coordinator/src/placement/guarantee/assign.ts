@@ -109,9 +109,11 @@ export function isAllowedFailoverNode(
   vm: PlacedVm,
   failoverNode: number,
 ): boolean {
-  const { nodes, failoverMode: mode } = rules.vm(vm.name)
+  const { nodes: allowedNodes, failoverMode: mode } = rules.vm(vm.name)
   if (lossDomains[failoverNode] === lossDomains[vm.node]) return false
-  if (rules.offline?.[failoverNode] === 1 || !maskAllows(nodes, failoverNode)) return false
+  if (rules.offline?.[failoverNode] === 1 || !maskAllows(allowedNodes, failoverNode)) return false
+
+  // Only the mode 'Replica' also requires a replica of each of the VM's volumes on the node.
   if (mode !== 'Replica') return true
   return vm.volumes.every((name) => {
     const pools = volumes.get(name)?.pools
@@ -120,9 +122,9 @@ export function isAllowedFailoverNode(
 }
 
 /**
- * Simulates the loss of a failure domain, and makes the node on which each of its VMs would restart
- * that VM's failover node in `trial`. Changes nothing unless the simulation restarts a VM that has
- * no failover node yet.
+ * Tries to protect more VMs of one failure domain by choosing all their failover nodes together.
+ * Simulates the loss of the domain, and takes the node where each VM restarts as its failover node
+ * in `trial`. Changes nothing unless this would protect a VM that has no failover node yet.
  */
 function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void {
   const { lossDomains } = trial
@@ -133,11 +135,11 @@ function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void 
 
   // `restarts` maps each VM that would find capacity to the node on which it would restart.
   const { restarts } = evaluateLoss(trial, rules, { name: '', nodes, vms, volumes: [] })
-  const assignedBefore = vms.filter(
+  const alreadyProtectedCount = vms.filter(
     ({ name, failoverNode }) => failoverNode >= 0 && restarts.has(name),
   ).length
 
-  const protectsMoreVms = restarts.size > assignedBefore
+  const protectsMoreVms = restarts.size > alreadyProtectedCount
   if (!protectsMoreVms) return
 
   // Release all old reservations first, so that they do not block the new ones.

@@ -59,6 +59,8 @@ export function evaluateLoss(
   )
 
   const breaks = [...volumes.breaks, ...vms.cutOff, ...stopped]
+
+  // `freeCapacity` is absent if every VM fits on its assigned failover node, so nothing is short.
   const shortages = failover.freeCapacity
     ? computeShortages(fleet, failover.freeCapacity, failover.packing.unplaced, '')
     : []
@@ -67,6 +69,7 @@ export function evaluateLoss(
 
   return {
     holds: breaks.length === 0,
+    // Whether the failure is proven, as opposed to the search merely finding no placement.
     impossible: failover.proof !== null || volumes.breaks.length > 0,
     summary: breaks.length === 0 ? describeSurvival(outcome) : describeFailure(outcome),
     breaks,
@@ -236,9 +239,9 @@ interface LossOutcome {
 /** Summarizes in one sentence how a survivable loss of nodes affects VMs and volumes. */
 function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome): string {
   const parts: string[] = []
-  const { size } = failover.packing.nodes
-  if (size > 0) {
-    const vmsStart = size === 1 ? '1 VM starts' : `all ${size} VMs start`
+  const { size: restartCount } = failover.packing.nodes
+  if (restartCount > 0) {
+    const vmsStart = restartCount === 1 ? '1 VM starts' : `all ${restartCount} VMs start`
     parts.push(`${vmsStart} again, ${describeFullestNode(fleet, failover)}`)
   }
 
@@ -256,16 +259,16 @@ function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome):
 }
 
 /**
- * Describes the tightest spot after a failover: among the nodes that receive VMs, the node and
- * resource with the smallest free share, and the amount that is left.
+ * Describes the tightest spot after a failover, as "the fullest node n2 with <amount> to spare". Of
+ * the nodes that receive VMs, picks the node and resource with the smallest free share.
  */
 function describeFullestNode(
   fleet: Fleet,
-  { free, packing: { nodes } }: FailoverPlacement,
+  { free, packing: { nodes: restartNodes } }: FailoverPlacement,
 ): string {
   const columns = countedColumns(fleet)
   let fullest = { node: -1, index: 0, share: Infinity }
-  for (const node of new Set(nodes.values())) {
+  for (const node of new Set(restartNodes.values())) {
     for (const [index, column] of columns.entries()) {
       const capacity = fleet.columns[column]!.capacity[node]!
       const share = capacity > 0 ? free(node, index) / capacity : Infinity
@@ -296,6 +299,8 @@ function describeFailure({ breaks, failover, loss, vms, shortages, volumes }: Lo
       : 'not proven, but no placement was found'
 
     const verb = total === 1 ? 'finds' : 'find'
+
+    // "find no room" means that capacity is short, "find no node" that no node is allowed.
     const noun = amounts.length > 0 ? 'room' : 'node'
     parts.push(
       `${unplaced.length} of ${plural(total, 'VM')} ${verb} no ${noun}${shortfall} (${proof})`,
@@ -314,7 +319,7 @@ function describeFailure({ breaks, failover, loss, vms, shortages, volumes }: Lo
   return `${loss.name}: ${parts.join('; ') || plural(breaks.length, 'break')}`
 }
 
-/** A shortage with its unit. */
+/** Formats the missing amount of a resource with its unit. `resource` is its name in the API. */
 export function formatShortage(resource: string, missing: number): string {
   if (resource === 'memory_bytes') return formatColumnAmount('memory', missing)
   if (resource === 'cpu_millis') return formatColumnAmount('cpu', missing)

@@ -253,9 +253,9 @@ function searchExhaustively(
     ({ mask: allowedNodes, dataNodes }) => allowedNodes !== undefined || dataNodes !== undefined,
   )
 
-  const unconstrained = constrained.length === 0
-  const allNodes =
-    constrained.length < vms.length ? Array.from(freeCapacity.closed, (_, node) => node) : []
+  const allVmsMayGoAnywhere = constrained.length === 0
+  const someVmMayGoAnywhere = constrained.length < vms.length
+  const allNodes = someVmMayGoAnywhere ? Array.from(freeCapacity.closed, (_, node) => node) : []
 
   let stepsLeft = MAX_SEARCH_STEPS
 
@@ -273,12 +273,11 @@ function searchExhaustively(
     for (const node of candidates) {
       if (--stepsLeft < 0) return false
 
-      if ((allowedNodes && allowedNodes[node] !== 1) || !hasCapacity(freeCapacity, node, needs)) {
-        continue
-      }
+      const isForbidden = allowedNodes && allowedNodes[node] !== 1
+      if (isForbidden || !hasCapacity(freeCapacity, node, needs)) continue
 
       // If every VM may go anywhere, nodes with equal free capacity are interchangeable.
-      const equivalenceKey = unconstrained
+      const equivalenceKey = allVmsMayGoAnywhere
         ? freeCapacity.free.map((row) => row[node]).join(' ')
         : String(node)
       if (tried.has(equivalenceKey)) continue
@@ -288,6 +287,7 @@ function searchExhaustively(
       nodes.set(vm.name, node)
       if (placeFrom(index + 1)) return true
 
+      // The remaining VMs did not fit, so give the capacity back and try the next node.
       takeCapacity(freeCapacity, node, needs, -1)
     }
 

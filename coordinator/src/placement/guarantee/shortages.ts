@@ -44,6 +44,8 @@ function proveResourceShortage(
     const { name } = fleet.columns[column]!
     const needs = vms.map((displaced) => displaced.needs[index]!).filter((need) => need > 0)
     const totalNeed = needs.reduce((sum, need) => sum + need, 0)
+
+    // With a VM size of 0, `totalFree` sums the free capacity instead of counting VMs.
     const totalAvailable = totalFree(freeCapacity, index, 0)
     if (totalNeed > totalAvailable) {
       return `the remaining nodes have too little ${name}`
@@ -110,8 +112,9 @@ function fits({ free }: FreeCapacity, { needs }: DisplacedVm, node: number): boo
 }
 
 /**
- * Computes the extra capacity that the unplaced VMs need, assigning each to the node with the
- * smallest shortfall. `freeCapacity` is the state after placing all other VMs, and is modified.
+ * Computes how much more of each resource the cluster needs to restart the unplaced VMs, assuming
+ * that each goes to the node where it comes closest to fitting. `freeCapacity` is the state after
+ * placing all other VMs, and is modified. `where` is the location to report in each shortage.
  */
 export function computeShortages(
   fleet: Fleet,

@@ -48,8 +48,8 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
   }
 
   /**
-   * Clears the entries of `allowed` (nodes for a VM, pools for a volume) where the workload's
-   * penalty in the planned fleet would exceed its penalty before the rebalance.
+   * Returns a copy of `allowed` (1 for each allowed node of a VM, or pool of a volume) without the
+   * locations where the workload would satisfy its soft rules worse than before the rebalance.
    */
   function narrowMask(workload: Workload, allowed: Uint8Array, plannedFleet: Fleet): Uint8Array {
     // Any of the replicas may move, so the replica with the lowest penalty sets the limit.

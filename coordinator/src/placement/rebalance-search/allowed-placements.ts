@@ -188,6 +188,8 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     }
 
     if (locality === 'Required') return dataNodes
+
+    // A VM that ignores locality may go anywhere, but not in the same step as a replica.
     if (locality === 'Ignored') return replicasStay ? everyNode : [node]
 
     // Preferred locality: the VM moves to its data, or stays where it is.
@@ -213,6 +215,8 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
       return [-1, ...(failoverMode === 'Replica' ? dataNodes : everyNode)]
     }
 
+    // The mode 'Replica' needs the VM's data on the failover node. Otherwise any node would do, but
+    // all nodes are tried only in a step that changes nothing else.
     if (failoverMode === 'Replica') return dataNodes
     if (nothingElseMoves) return everyNode
 

@@ -94,9 +94,10 @@ export function createCounters(
 }
 
 /**
- * Describes how to compute a per-node measure of the objective: how much each VM (`byVm`), each
- * failover reservation (`byFailoverNode`) and each provisioned byte (`byByte`) adds to it. `column`
- * is the index of the measured resource, or -1 if the measure has none.
+ * Describes how to compute a per-node quantity that a rebalance optimizes, such as used memory.
+ * Most are sums, to which each VM adds its entry in `byVm`, each failover reservation adds
+ * `byFailoverNode`, and each provisioned byte adds `byByte`. `column` is the index of the measured
+ * resource, or -1 if there is none.
  */
 function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measure): TermCounter {
   const counter: TermCounter = {
@@ -113,10 +114,12 @@ function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measur
 
   switch (measure.of) {
     case 'column': {
+      // The usage of one resource, such as memory.
       const column = fleet.columnRow(measure.column)
       return { ...counter, column, byVm: perVm((unit) => unitResourceAmount(unit, column)) }
     }
     case 'reserve':
+      // The amount of one resource that is reserved for failover.
       return { ...counter, column: fleet.columnRow(measure.column) }
     case 'storage':
       return { ...counter, byByte: 1 }

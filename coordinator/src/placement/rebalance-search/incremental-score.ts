@@ -129,21 +129,30 @@ export function createIncrementalScore(
 }
 
 /**
- * Creates the running statistics of an objective term, all zero until `recomputeTerm` fills them.
- * `factor` normalizes a node's count by its total, and is 0 for nodes that are left out of the
- * term. `members` is the number of included nodes, and `besides` an optional offset per node.
+ * Creates the running statistics for one term of the rebalance objective, such as the standard
+ * deviation of memory use. `totals` has each node's divisor, such as its memory capacity. The
+ * statistics are zero until `recomputeTerm` fills them.
  */
 function createTermState(
   { besides: offsets, kind, weight }: ObjectiveTerm,
   totals: Float64Array,
   excluded?: Uint8Array,
 ): TermState {
-  const factor = totals.map((total, node) => (total > 0 && !excluded?.[node] ? 1 / total : 0))
+  // A node that is excluded or has no capacity gets 0, which leaves it out of the term.
+  const inverseTotals = totals.map((total, node) =>
+    total > 0 && !excluded?.[node] ? 1 / total : 0,
+  )
+
+  const includedNodeCount = inverseTotals.reduce(
+    (count, inverse) => count + (inverse > 0 ? 1 : 0),
+    0,
+  )
+
   return {
     kind,
     weight,
-    members: factor.reduce((members, inverse) => members + (inverse > 0 ? 1 : 0), 0),
-    factor,
+    members: includedNodeCount,
+    factor: inverseTotals,
     besides: offsets ?? new Float64Array(totals.length),
     values: new Float64Array(totals.length),
     reference: 0,
@@ -153,9 +162,9 @@ function createTermState(
 }
 
 /**
- * Recomputes a term's normalized value for each node, and its running sums. The sums are of the
- * differences from the mean (`reference`), which limits rounding errors. Nodes with an inverse
- * total of 0 are not part of the term.
+ * Recomputes the statistics for one term of the rebalance objective from `counts`, such as each
+ * node's used memory. A node's value is its count, plus any offset, as a share of its total. Nodes
+ * with an inverse total of 0 are not part of the term.
  */
 function recomputeTerm(term: TermState, counts: Float64Array): void {
   const { besides: offsets, factor: inverseTotals, members: nodeCount, values } = term
@@ -165,6 +174,7 @@ function recomputeTerm(term: TermState, counts: Float64Array): void {
     total += values[node]!
   }
 
+  // Sum the differences from the mean instead of the values themselves, to limit rounding errors.
   term.reference = nodeCount === 0 ? 0 : total / nodeCount
   term.sum = 0
   term.squares = 0

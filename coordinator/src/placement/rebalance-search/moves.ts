@@ -125,7 +125,11 @@ function replicaMoves(
   )
 }
 
-/** Flattens steps to numbered moves, and credits each step's gain to its last move. */
+/**
+ * Converts search steps to the numbered moves of a plan. One step may need several moves, such as
+ * one for each volume of a VM. Only whole steps are scored, so the last move gets the step's entire
+ * improvement (`gain`), and all its moves carry the score components `after` the step.
+ */
 export function numberMoves(
   fleet: Fleet,
   steps: readonly RebalanceStep[],

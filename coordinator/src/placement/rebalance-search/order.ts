@@ -103,7 +103,10 @@ function createUnitIndex() {
   }
 }
 
-/** The target of each unit that is not at its target yet. */
+/**
+ * Maps each unit (VM or volume) that still has to move to its target placement. A target that only
+ * lists the same replicas in another order needs no move.
+ */
 function pendingTargets(
   { searchState, units }: RebalanceSearch,
   targets: readonly UnitPlacement[],
@@ -194,6 +197,9 @@ function bestWaypoint(
 
   // Remove the unit's own load while candidates are evaluated; `put` restores it afterward.
   searchState.lift(unit)
+
+  // Going straight to the target is an option only if there are few enough groups to try all
+  // orders.
   if (groups.length <= MAX_GROUPS_PER_ROUTE) consider(target)
 
   if (groups.length > 1) {

@@ -243,7 +243,10 @@ function appendDirectSteps(
   steps.push(...stageSteps.slice(0, usefulCount))
 }
 
-/** The number of leading steps that gives the lowest sum of score and copying cost. */
+/**
+ * How many steps from the start of a plan are worth taking. Cuts the plan where the score (lower is
+ * better) plus the cost of the data copied so far is lowest; 0 if no step pays off.
+ */
 function countUsefulSteps(
   search: RebalanceSearch,
   steps: readonly RebalanceStep[],

@@ -20,14 +20,14 @@ export function groupReplicaChanges(
 ): readonly ReplicaGroup[] {
   const groups = new Map<string, { volume: number; index: number; pool: number }[]>()
   const target = alignReplicaOrder(from, to)
-  for (const [volume, rows] of from.pools.entries()) {
-    for (const [index, sourcePool] of rows.entries()) {
-      const pool = target.pools[volume]![index]!
-      if (pool === sourcePool) continue
+  for (const [volume, replicaPools] of from.pools.entries()) {
+    for (const [index, sourcePool] of replicaPools.entries()) {
+      const targetPool = target.pools[volume]![index]!
+      if (targetPool === sourcePool) continue
 
-      const key = `${poolNode[sourcePool]}>${poolNode[pool]}`
+      const key = `${poolNode[sourcePool]}>${poolNode[targetPool]}`
       const changes = groups.get(key) ?? []
-      changes.push({ volume, index, pool })
+      changes.push({ volume, index, pool: targetPool })
       groups.set(key, changes)
     }
   }
@@ -84,14 +84,11 @@ export function findShortestRoute(
       if (visited.has(key)) continue
 
       visited.add(key)
+      if (!transitNodes.includes(next.place.node)) continue
 
       // `probe` gives an infinite score for a placement that does not fit.
-      if (
-        transitNodes.includes(next.place.node) &&
-        searchState.probe(next.place) < Number.POSITIVE_INFINITY
-      ) {
-        queue.push(next)
-      }
+      const fits = searchState.probe(next.place) < Number.POSITIVE_INFINITY
+      if (fits) queue.push(next)
     }
   }
 

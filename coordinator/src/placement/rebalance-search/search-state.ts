@@ -117,8 +117,10 @@ export function createRebalanceState(
   }
 
   /**
-   * Refills the scratch table `touched` with the nodes of a placement, and with the objective
-   * counts that they would have if the unit being moved were added (`sign` 1) or removed (-1).
+   * Previews adding (`sign` 1) or removing (-1) the VM or volume being moved. Fills the scratch
+   * table `touched` with one slot for each node of the placement: the VM's node and failover node
+   * (each -1 if absent), and the replica nodes. A slot has the quantities that the rebalance
+   * optimizes, such as used memory, as they would be afterward.
    */
   function countOnAffectedNodes({ node, pools, failoverNode }: UnitPlacement, sign: 1 | -1): void {
     touched.count = 0
@@ -137,9 +139,9 @@ export function createRebalanceState(
 
     for (let volume = 0; volume < pools.length; volume++) {
       const size = sign * liftedUnit.volumes[volume]!.sizeBytes
-      const rows = pools[volume]!
-      for (let i = 0; i < rows.length; i++) {
-        const slot = slotOf(fleet.poolNode[rows[i]!]!)
+      const replicaPools = pools[volume]!
+      for (let i = 0; i < replicaPools.length; i++) {
+        const slot = slotOf(fleet.poolNode[replicaPools[i]!]!)
         addedBytes[slot]! += size
         counters.addBytes(touched, slot, size)
       }

@@ -81,8 +81,10 @@ export function oneStepTargets(
     }
   }
 
+  // First leave the replicas in place, and move only the VM or its failover node.
   addTargetsWithPools(placement.pools)
 
+  // Then try each replica move, for one volume at a time or for all that must move together.
   for (const volume of movingVolumes(unit)) {
     for (const from of allowedPlacements.replicaNodes(placement)) {
       for (let to = 0; to < nodeCount; to++) {

@@ -432,7 +432,10 @@ function sameDomainRule(
   }
 }
 
-/** Excludes the domains of a placed workload that has anti-affinity with the new workload. */
+/**
+ * Enforces an existing `workload`'s anti-affinity against the workload being placed. For example,
+ * if VM a must be in a different rack than VM b, this filter keeps a new b out of a's rack.
+ */
 function reverseAntiAffinityRule(
   view: FleetView,
   workload: PlacedAffinitySubject,

@@ -126,20 +126,21 @@ export function assignDevices(
   { facts }: FleetView,
   node: number,
   { devices }: ComputeDemand,
-  { own, pciAddresses }: Assignments,
+  { own: currentReservation, pciAddresses: otherVmAddresses }: Assignments,
 ): readonly DeviceReservation[] {
   // Exclude the devices of other VMs, and devices whose IOMMU group cannot be passed through.
-  const taken = new Set(pciAddresses)
+  const taken = new Set(otherVmAddresses)
   const { iommuGroups } = facts(node)
   for (const [address, group] of iommuGroups) {
-    if (whyGroupUnusable(group, pciAddresses)) taken.add(address)
+    if (whyGroupUnusable(group, otherVmAddresses)) taken.add(address)
   }
 
-  const preferred = own ? [...addressesOf(own)] : []
+  const preferred = currentReservation ? [...addressesOf(currentReservation)] : []
   return devices.flatMap((demand, demandIndex) => {
     const candidates = facts(node).devices.get(deviceColumn(demand)) ?? []
     return Array.from({ length: demand.count }, () => {
       const [pciAddress = ''] = availableOwnFirst(candidates, preferred, taken)
+
       // No other VM can use the rest of the IOMMU group, so prefer those devices for this VM.
       preferred.push(...(iommuGroups.get(pciAddress) ?? []).map(({ address }) => address))
       taken.add(pciAddress)

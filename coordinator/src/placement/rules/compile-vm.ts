@@ -47,7 +47,11 @@ export interface VmRules {
   readonly preferences: readonly Preference[]
 }
 
-/** Builds a VM's rules without evaluating them. Raises the same errors as `compileVolume`. */
+/**
+ * Builds a VM's node filters and preferences, without evaluating them. Static filters depend only
+ * on the node; dynamic filters also depend on other workloads. `others` are planned workloads that
+ * are not in the state yet. Raises the same errors as `compileVolume`.
+ */
 export function vmRules(
   view: FleetView,
   subject: PlacementSubject,
@@ -59,7 +63,8 @@ export function vmRules(
   const { labels = {}, name } = subject
   const { rules: ownRules, tenant } = demand
   const workload = { kind: 'VirtualMachine', name, tenant, labels, rules: ownRules } as const
-  const affinity = compileAffinityRules(view, workload, missingLabelAction === 'Warn', others)
+  const allowsMissingLabels = missingLabelAction === 'Warn'
+  const affinity = compileAffinityRules(view, workload, allowsMissingLabels, others)
 
   return {
     staticRules: staticVmRules(view, demand, usesLibvirt(view.state, subject)),
@@ -220,8 +225,9 @@ interface LocalityRules {
 }
 
 /**
- * Decides whether a VM must run on a node that has replicas of its volumes. In the result,
- * `attached` lists the replica nodes of each existing volume that `locality` applies to.
+ * Decides whether a VM must, should or need not run on a node with replicas of its volumes.
+ * Normally the result has the VM's own setting (`locality`), and the nodes with an up-to-date
+ * replica of each existing volume (`attached`). `weight` is the strength of any added preference.
  */
 function localityRules(
   view: FleetView,
@@ -243,9 +249,9 @@ function localityRules(
   // The forced locality must not apply to the existing volumes, so they are left out of `attached`.
   // If the VM prefers to be near them, that becomes a node preference instead.
   const preferredNodes = volumeLocality === 'Preferred' ? attached : []
-  const preferences = preferredNodes.map((rows) => ({
+  const preferences = preferredNodes.map((replicaNodes) => ({
     weight,
-    satisfaction: (node: number) => Number(rows.includes(node)),
+    satisfaction: (node: number) => Number(replicaNodes.includes(node)),
   }))
 
   return { attached: [], locality: 'Required', preferences }

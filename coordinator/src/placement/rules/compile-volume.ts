@@ -385,6 +385,7 @@ export function replicationRule(
   const { always = false, quorum } = replication
   const needsQuorum = quorum === 'Majority'
 
+  // Why the volume needs DRBD, for the rejection message. The default is for an added replica.
   let reason = 'its replica joins others'
   if (needsQuorum) reason = 'its class requires quorum'
   else if (replicas > 1) reason = `${replicas} replicas are requested`
@@ -409,7 +410,10 @@ function sameDrbdVersionRule(view: FleetView, replicas: number): DomainRule[] {
   return domains ? [{ domains, mode: 'Same', maximumPerDomain: 1 }] : []
 }
 
-/** Nodes must have the labels that required failure domain rules name. */
+/**
+ * Builds the filter that rejects nodes without a label, such as "rack", that a mandatory replica
+ * rule needs. Returns no filter for a single replica, or if the policy only warns about this.
+ */
 function labelRules(
   view: FleetView,
   resolved: ResolvedVolumeDemand,
@@ -444,7 +448,10 @@ export function domainRule(
   return { domains: view.domains(failureDomain, mergeUnlabelled), mode, maximumPerDomain }
 }
 
-/** Warnings for nodes that were accepted although their failure domain is unknown. */
+/**
+ * Warns for each mandatory replica rule whose failure domain label is missing on a node with an
+ * allowed pool. For example: "2 nodes without label rack count as one rack".
+ */
 function labelWarnings(
   { fleet }: FleetView,
   rules: readonly ReplicaRule[],

@@ -34,13 +34,14 @@ export function fitNuma(
   const cells = freeCells(view, node, compute.hugepageSizeBytes, vmName, others)
   if (cells.length === 0) return { reason: "the node's NUMA topology is not known" }
 
+  // With hugepages, only guest memory counts, because the hypervisor's overhead uses normal pages.
   const memoryBytes =
     compute.memoryBytes + (compute.hugepageSizeBytes > 0 ? 0 : overheadBytes(compute))
 
-  const dedicated = dedicatedCpus(compute)
+  const pinsCpus = dedicatedCpus(compute) > 0
   const cpus = Math.ceil(cpuMillis(compute, overcommitPercent) / 1000)
   if (compute.numaPolicy === 'Single') {
-    const fit = chooseCells(cells, 1, memoryBytes, cpus, dedicated > 0)
+    const fit = chooseCells(cells, 1, memoryBytes, cpus, pinsCpus)
     return fit ?? { reason: whyNoCellFits(cells, memoryBytes, cpus) }
   }
 
@@ -54,7 +55,7 @@ export function fitNuma(
       cellCount,
       Math.ceil(memoryBytes / cellCount),
       Math.ceil(cpus / cellCount),
-      dedicated > 0,
+      pinsCpus,
     )
     if (fit) return fit
   }

@@ -30,7 +30,7 @@ export interface ViewData extends ViewStructure {
 /** How many records are loaded between two yields: a few milliseconds of work. */
 const RECORDS_PER_STEP = 2_000
 
-/** Creates the data of a view that has no volumes or VMs yet. */
+/** Creates the scheduler's data for a cluster's nodes and pools, with no volumes or VMs yet. */
 export function createEmptyViewData(structure: ViewStructure): ViewData {
   const { nodeNames, state } = structure
   const viewData: ViewData = {
@@ -38,8 +38,10 @@ export function createEmptyViewData(structure: ViewStructure): ViewData {
     nodes: nodeNames.map((name) => state.nodes.get(name)),
     nodeChanges: createRowChanges(),
     poolChanges: createRowChanges(),
+    // The pools in which each snapshot or VM operation reserves space.
     claimedPools: new Map(),
     tainted: new Set(),
+    // The workloads whose group or anti-affinity rules restrict where others may go.
     bound: new Set(),
   }
 

@@ -61,7 +61,8 @@ export function readNodeEgressPaths(
   const bridges = state.table('ovsBridge')
   const bridgeRecords = bridges.idsWithPrefix(`${node}/`).map((id) => bridges.get(id)!)
 
-  // In this case the result depends only on the NICs, labels and address, and is cached by them.
+  // Without managed bridges or mappings, the result depends only on the NICs, labels and address.
+  // Each call in the chain looks up one of the three in a nested cache.
   if (bridgeRecords.length === 0 && mapped.size === 0) {
     return cachedEgressPaths(facts)(labels)(address)
   }

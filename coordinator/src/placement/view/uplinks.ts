@@ -84,6 +84,7 @@ function switchPorts({ bridges, links }: NodeWiring, name: string): readonly Swi
     ]
   }
 
+  // Unmanaged bridge: group its reported links by port, leaving out its internal interfaces.
   const ports = new Map<string, string[]>()
   for (const { kind, name: link, ovs } of links.values()) {
     if (ovs?.bridge !== name || kind === 'OVS_INTERNAL' || link === name) continue

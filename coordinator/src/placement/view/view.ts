@@ -243,7 +243,7 @@ function createChooserCache(fleet: Fleet): FleetView['chooser'] {
 
 /**
  * Classifies each node's DRBD: 1 with quorum support, 0 without, -1 if the node has no DRBD.
- * Returns `previous` if the contents are equal.
+ * Returns `previous` if nothing changed, because the scheduler caches by the array's identity.
  */
 function drbdModulesOf(
   nodes: readonly (Node | undefined)[],

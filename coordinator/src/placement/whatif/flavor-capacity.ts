@@ -274,8 +274,9 @@ const LIMIT_PHRASES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Translates the scheduler's list of limiting resources to one API name, using the first entry that
- * it recognizes. Falls back to "domains" if it recognizes none, and to "" for an empty list.
+ * The API name of the resource that runs out first, such as "vcpus". `resources` is sorted most
+ * limiting first, and entries without an API name are skipped. Returns "domains" (failure domains)
+ * if no entry has an API name, and "" for an empty list.
  */
 function bindingResourceName(resources: readonly { readonly name: string }[]): string {
   for (const { name } of resources) {

@@ -398,19 +398,24 @@ function stopVmsUsing(
   }
 }
 
-/** Finds new failover nodes for VMs whose failover node is unavailable, or that failed over. */
+/**
+ * Finds new failover nodes in a simulation, for VMs whose failover node is down, drained or
+ * removed, and for VMs that have used theirs up by failing over.
+ */
 export function reassignFailoverNodes(simulation: WhatIfSimulation): void {
   const { closed: unavailableNodes, down, fleet, vmsBefore: originalVms, rules } = simulation
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
   if (!reservesFailover) return
 
   // A VM without a failover node (-1) needs one only if a simulated failure affected the VM.
+  // `originalVms` has the earlier placement of each such VM.
   const needsFailoverNode = ({ name, failoverNode }: PlacedVm) =>
     failoverNode >= 0 ? unavailableNodes[failoverNode] === 1 : originalVms.has(name)
 
   for (const vm of fleet.vms.byName(needsFailoverNode)) {
     const { node, name, pinned } = vm
-    if (pinned || down[node] === 1 || rules.vm(name).failoverMode === 'None') continue
+    const isOnFailedNode = down[node] === 1
+    if (pinned || isOnFailedNode || rules.vm(name).failoverMode === 'None') continue
 
     rememberOriginalPlacement(originalVms, vm)
 

@@ -136,6 +136,9 @@ function vmRules(
   // Single-replica volumes are left out of the node mask, because a drain can move them with the
   // VM. The required `locality` below keeps the VM with them instead.
   const multiReplicaVolumes = volumes.filter((volume) => !hasSingleReplica(volume))
+
+  // VMs with equal settings share their allowed nodes, unless those depend on the individual VM, as
+  // on the location of its replicas when DRBD has no diskless clients.
   const needsOwnMask =
     lacksDisklessClients || hasIndividualConstraints(view, record, multiReplicaVolumes)
 
@@ -149,6 +152,7 @@ function vmRules(
       [],
     )
 
+  // If capacity is reserved, a VM that needs local data must fail over to a node with its replicas.
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve !== undefined)
   const failoverMode = reservesFailover && spec.volumeLocality === 'Required' ? 'Replica' : 'Any'
 

@@ -211,7 +211,10 @@ function recordReplicaRemoval(
   const votes = rules.votes(volume.name)
   const subject = `volume/${volume.name}`
   const totalReplicas = volume.pools.length
-  if (evaluateVolumeSurvival(fleet, volume, votes, removed).upToDate === 0) {
+
+  // A failed node may return, so only removed nodes count toward data loss.
+  const isDataLost = evaluateVolumeSurvival(fleet, volume, votes, removed).upToDate === 0
+  if (isDataLost) {
     const reason =
       totalReplicas === 1
         ? 'its only replica is removed'
