@@ -89,7 +89,10 @@ export function planDeletion(
   return stages.map((stage) => stage.map(({ id }) => id))
 }
 
-/** The roots, and every snapshot that they need directly or indirectly. */
+/**
+ * Returns the restic snapshots in `roots`, plus all that they depend on, directly or indirectly. A
+ * snapshot names each dependency, such as the base of an incremental image, in a `needs=<ID>` tag.
+ */
 function withDependencies(
   snapshots: readonly ResticSnapshot[],
   roots: ReadonlySet<ResticSnapshot>,

@@ -25,13 +25,13 @@ export async function surveyRepository(repository: Repository, depth: ReadDepth)
   const isEmpty = (await repository.snapshotIds()).size === 0
 
   // The inspection returns undefined for an intact repository, and otherwise a complete survey.
-  const damage = isEmpty ? undefined : await inspectRepository(repository, depth)
-  const snapshots = damage?.snapshots ?? (await listSnapshots(repository))
+  const damageSurvey = isEmpty ? undefined : await inspectRepository(repository, depth)
+  const snapshots = damageSurvey?.snapshots ?? (await listSnapshots(repository))
 
   // Check that the backup target is still there. A share that was unmounted during the inspection
   // would otherwise be reported as lost data.
   await requireTarget(repository.target, repository.options.signal)
-  return damage ?? { snapshots, defects: new Map(), hasIndexGaps: false, salvage: [] }
+  return damageSurvey ?? { snapshots, defects: new Map(), hasIndexGaps: false, salvage: [] }
 }
 
 /** Sorts a repository's backups into intact and damaged ones, for the report to the coordinator. */
@@ -57,6 +57,7 @@ export async function throwWithHealth(repository: Repository, error: unknown): P
   // A missing repository can cause any of these failures, so check for that first.
   await requireTarget(repository.target, repository.options.signal)
 
+  // Report a missing repository as having no backups at all.
   if (!(await repository.exists())) {
     throw new JobError(
       new BackupError('Damaged', "the backup's repository is missing from the target"),

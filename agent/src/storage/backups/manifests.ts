@@ -40,7 +40,10 @@ export async function commitBackup(
   await repository.store(MANIFEST_FILE, [Buffer.from(json)], tags)
 }
 
-/** Throws unless the repository lists all layers of the disks. */
+/**
+ * Throws a `Damaged` error if the restic repository lacks any layer of the disks. A layer is one
+ * qcow2 image in a disk's chain of full and incremental backups. No layer's data is read.
+ */
 export async function requireLayers(
   repository: Repository,
   disks: readonly ManifestDisk[],

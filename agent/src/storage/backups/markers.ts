@@ -99,7 +99,7 @@ export async function claimTarget(
   await setMarkers(target, 'writer-', [addition, ...removals], context)
 }
 
-/** Throws for a directory that would be lost with the agent's container. */
+/** Throws if the backup target is a directory that would be lost with the agent's container. */
 export async function requireDurable(
   { location }: BackupTargetAccess,
   { temporaryDirectory }: JobContext,

@@ -95,25 +95,26 @@ async function erase(device: BlockDevice, context: JobContext): Promise<void> {
 }
 
 /**
- * Writes the backup, and returns whether it reads back correctly. The check covers the ranges in
- * `compared`, to which all written ranges are added.
+ * Writes a backed-up disk to the device, reads it back, and returns whether the checksums match.
+ * Every written range is added to `rangesToVerify`. Any other range that the caller has marked
+ * there must read as zeros.
  */
 async function writeAndCompare(
   repository: Repository,
   disk: ManifestDisk,
   device: BlockDevice,
-  compared: ClusterMap,
+  rangesToVerify: ClusterMap,
   context: JobContext,
 ): Promise<boolean> {
-  const expected = await writeLayers(repository, disk, device, compared, context)
+  const writtenChecksum = await writeLayers(repository, disk, device, rangesToVerify, context)
   await device.flush()
 
-  let actual = 0
-  for await (const extent of readDevice(device, compared, 'reading back', context)) {
-    actual = addChecksum(actual, extent)
+  let readChecksum = 0
+  for await (const extent of readDevice(device, rangesToVerify, 'reading back', context)) {
+    readChecksum = addChecksum(readChecksum, extent)
   }
 
-  return actual === expected
+  return readChecksum === writtenChecksum
 }
 
 /**
@@ -199,7 +200,10 @@ function uncoveredParts(extent: Extent, covered: Bitmap): Extent[] {
   )
 }
 
-/** Splits an extent into its parts with data, leaving out each all-zero piece of `HOLE_BYTES`. */
+/**
+ * Splits an extent into its parts with data, leaving out each all-zero piece of `HOLE_BYTES`. For
+ * example, the pieces [A, B, zeros, C] give the two extents [A, B] and [C].
+ */
 function withoutHoles(extent: Extent): Extent[] {
   const parts: Extent[] = []
   let partStart = 0
@@ -229,6 +233,7 @@ function addChecksum(checksum: number, { data, offsetBytes }: Extent): number {
     if (!isZero(block)) sum += crc32(block, ((offsetBytes + offset) / BLOCK_BYTES) >>> 0)
   }
 
+  // Keep the sum small enough to stay an exact integer in a JavaScript number.
   return sum % 2 ** 48
 }
 

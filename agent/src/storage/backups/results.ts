@@ -20,7 +20,10 @@ export interface ResultStore {
   retain(uids: readonly string[]): Promise<void>
 }
 
-/** Keeps one file per job in `directory`. */
+/**
+ * Opens the store of finished backup jobs' reports, with one JSON file per job in `directory`.
+ * `retain` deletes the reports of all jobs except the given ones.
+ */
 export function openResultStore(directory: string): ResultStore {
   const fileName = (uid: string): string => `${createHash('sha256').update(uid).digest('hex')}.json`
   return {

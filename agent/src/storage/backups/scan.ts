@@ -96,6 +96,8 @@ export async function scanTarget(
   const found: { repository: string; manifest: BackupManifest }[] = []
   const problems: string[] = []
   const health: RepositoryHealth[] = []
+
+  // Marker files name the repositories that hold the backups of a source that has been deleted.
   const deletedSources = new Set(await readMarkers(target, 'deleted-', context))
   const isPageFull = (): boolean =>
     found.length >= PAGE_BACKUPS || JSON.stringify([found, health]).length >= PAGE_BYTES
@@ -139,6 +141,8 @@ export async function scanTarget(
   }
 
   for (const name of await listRepositories(target, context)) {
+    // Skip the repositories that earlier pages have covered. A cursor that ends in REPOSITORY_END
+    // means that its own repository is covered too.
     const wasFinishedEarlier = name < lastRepository || task.after === `${name}/${REPOSITORY_END}`
     if (wasFinishedEarlier) continue
 

@@ -74,6 +74,9 @@ async function intactSnapshots(repository: Repository): Promise<ReadonlySet<stri
  * Plans an incremental layer with the ranges that changed since the `base` backup. Returns
  * undefined if a full layer is needed: there is no base, the volume is smaller than the base, the
  * chain is too long or incomplete, or the pool cannot list the changes.
+ *
+ * A layer is one qcow2 image in a disk's backup chain. In the result, `map` marks the clusters to
+ * upload, and `below` lists the earlier layers that the new layer builds on.
  */
 async function planIncremental(
   snapshot: SnapshotSource,
@@ -109,7 +112,9 @@ async function planIncremental(
 
 /**
  * Plans a full layer with the snapshot's allocated ranges, or with all of it if the pool cannot
- * list them. `canBeBase` tells whether the next backup can be incremental to this one.
+ * list them. `canBeBase` tells whether the next backup can be incremental to this one. In the
+ * result, `map` marks the clusters to upload, and `below` is empty because a full layer builds on
+ * no earlier layers.
  */
 async function planFull(
   snapshot: SnapshotSource,

@@ -147,7 +147,10 @@ export function createSparseWriter(
   }
 }
 
-/** Splits a range at every multiple of `unitBytes`. */
+/**
+ * Splits a byte range at every multiple of `unitBytes`. For example, offset 3 and length 7 with a
+ * unit of 4 yield [3, 4), [4, 8) and [8, 10).
+ */
 function* splitRange(
   offsetBytes: number,
   lengthBytes: number,

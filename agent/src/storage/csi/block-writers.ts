@@ -77,9 +77,10 @@ async function requireSoleWriter(
   pod: string,
   otherPods: readonly string[],
 ): Promise<void> {
-  // Normally no running VM may have the device open. The exception is a handover: KubeVirt attaches
-  // hotplugged disks through a helper pod, and starts a new helper while the old one still exists.
-  // Without an old helper, the VM that has the disk open is a different, force-deleted VM.
+  // Refuse if a running VM has the device open, except during a handover between helper pods.
+  // KubeVirt attaches hotplugged disks through a helper pod, and starts a new helper while the old
+  // helper still exists and the VM keeps running. If there is no old helper, this is no handover:
+  // the disk is held by another VM, whose pod was force-deleted.
   const mayHaveOldHelper = otherPods.some((other) => other === UNKNOWN_POD || isHotplugPod(other))
   const isHandover = isHotplugPod(pod) && mayHaveOldHelper
   if (!isHandover) await requireNoGuest(device)
@@ -88,11 +89,11 @@ async function requireSoleWriter(
   // each other, and ordinary pods can share any volume.
   const isVmPod = isGuestPod(pod)
   const knownPods = otherPods.filter((other) => other !== UNKNOWN_POD)
-  const writer = knownPods.find((other) => isGuestPod(other) !== isVmPod)
-  if (writer) {
+  const conflictingPod = knownPods.find((other) => isGuestPod(other) !== isVmPod)
+  if (conflictingPod) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
-      `pod ${writer} can still write to the volume, and a VM does not share its disk with a pod`,
+      `pod ${conflictingPod} can still write to the volume, and a VM does not share its disk with a pod`,
     )
   }
 }

@@ -4,7 +4,10 @@ import { batchCalls } from '../pools/index.ts'
 import type { ConfigFiles } from './config-files.ts'
 import type { DrbdTools } from './tools.ts'
 
-/** Returns a function that brings up a resource. Queued calls share one `drbdadm up`. */
+/**
+ * Returns a function that brings up the DRBD resource with a given name. Concurrent calls, as after
+ * a boot, are combined into one `drbdadm up a b c`. If that fails, each resource is retried alone.
+ */
 export function createBringUp(
   clock: Clock,
   tools: DrbdTools,

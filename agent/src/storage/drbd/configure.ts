@@ -31,7 +31,11 @@ async function prepareDiskAndPort(resource: ResourceContext, isPlainUp: boolean)
     if (!isPlainUp && !isAttached(resource)) await checkMetadata(resource)
   }
 
+  // Only a resource that is down can have its port tested. A parked replica, which stays down while
+  // another replica replaces it, needs no port.
   if (kernel() === undefined && !config.replication.parked) await checkPort(config)
+
+  // On thin storage, cap the discard size, so that a resync does not allocate the whole volume.
   if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
 }
 
@@ -109,7 +113,10 @@ export async function awaitPeers({
   await context.watch.until(areAllConnected, PEER_WAIT_MS, signal)
 }
 
-/** Raises DATA_LOSS if the disk could not be attached because its metadata is gone. */
+/**
+ * Looks for the cause of a failed `drbdadm up`. If the disk is detached and has no usable DRBD
+ * metadata, takes the resource down and throws: DATA_LOSS if the metadata is gone.
+ */
 async function throwIfMetadataLost(resource: ResourceContext): Promise<void> {
   const { context, config, kernel } = resource
   if (isAttached(resource)) return

@@ -58,8 +58,12 @@ export interface ResourceContext {
 export const SETTLE_MS = 3_000
 
 /**
- * Bundles a resource's configuration with accessors for its stored record and its kernel state, for
- * one driver call. A resource without a record gets a new one, which `remember` saves.
+ * Bundles a DRBD resource's configuration with the helpers that the steps of one driver call use:
+ *
+ * - `record()` returns the agent's stored record of the resource, or a new, unsaved record.
+ * - `kernel()` returns the resource's kernel state, or undefined while it is down.
+ * - `remember(change)` saves the record with the changed fields.
+ * - `settle(isDone)` waits for a kernel state, and returns false on timeout.
  */
 export function createResourceContext(
   context: DrbdContext,
@@ -81,7 +85,10 @@ export function createResourceContext(
   }
 }
 
-/** The initial record of a resource. */
+/**
+ * Builds the record that the agent stores for a new DRBD resource. Its empty values mean that no
+ * configuration has been applied, no online verify has started, and dual-primary mode is off.
+ */
 export function newRecord(config: ResourceConfig): ResourceRecord {
   const { uid, name, minor, sizeBytes } = config
   return {

@@ -112,8 +112,9 @@ async function zeroMetadata(
 }
 
 /**
- * Moves the metadata to the end of a disk that grew while detached; call it before attaching.
- * `drbdmeta` knows the previous size. This does not check that the metadata exists.
+ * Moves DRBD's internal metadata to the new end of a backing disk that grew while detached. Call
+ * this before attaching, because DRBD looks for the metadata only at the end. Does nothing if the
+ * disk still has the size that DRBD last recorded, and does not check that metadata exists.
  */
 export async function relocateMetadata({
   context,
@@ -185,6 +186,7 @@ async function hasMetadata(
   format: 'v08' | 'v09',
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
+  // Test by reading the generation identifiers (`get-gi`). DRBD 9 needs a peer's node ID for that.
   const nodeIdArgs = format === 'v09' ? ['--node-id', '0'] : []
   const args = [...nodeIdArgs, String(minor), format, disk, 'internal', 'get-gi']
   return (await tools.meta(args, { signal })) !== undefined

@@ -73,6 +73,7 @@ export async function isUnwritten({ config, context, signal }: ResourceContext):
 
 /** Reconnects to a peer so that both compare their data again, and waits for the connection. */
 async function repeatHandshake(resource: ResourceContext, nodeId: number): Promise<void> {
+  // The callback runs between the disconnect and the new connect.
   await reconnect(resource.context, resource.config.name, nodeId, async () => {
     // While disconnected, make sure that the handshake will notice writes that the peer lacks.
     await protectUnsentWrites(resource)

@@ -26,7 +26,9 @@ export interface DrbdNode {
   follow(args: readonly string[], onLine: (line: string) => void): Promise<LineStream>
 }
 
-/** The local node. */
+/**
+ * Gives the DRBD driver access to the real host: its name, kernel module, links and DRBD events.
+ */
 export function thisNode(runner: CommandRunner): DrbdNode {
   return {
     // The hostname may change while the agent runs.

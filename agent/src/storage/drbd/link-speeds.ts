@@ -11,10 +11,14 @@ const REFRESH_MS = 60_000
 /** Some drivers report an unknown speed as an unsigned -1. */
 const UNKNOWN_MBPS = 0xffff_fffe
 
-/** Reads the current speeds. Links that are down or report no speed are left out. */
+/**
+ * Maps each local IP address to the speed of its link in Mbit/s. Links that are down or report no
+ * speed are left out.
+ */
 export async function readLinkSpeeds(): Promise<LinkSpeeds> {
   const speeds = new Map<string, number>()
   for (const [label, addresses = []] of Object.entries(networkInterfaces())) {
+    // An address label such as "eth0:1" belongs to the link "eth0".
     const [link] = label.split(':')
     const speedMbps = await readFile(`/sys/class/net/${link}/speed`, 'utf8').then(Number, () => 0)
     if (speedMbps > 0 && speedMbps < UNKNOWN_MBPS) {

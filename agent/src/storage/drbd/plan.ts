@@ -75,8 +75,9 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     return kernel && { step: 'takeDown', text: 'is parked, but still up' }
   }
 
-  // Two primaries remain after dual-primary mode has expired, so one must step down first. Even if
-  // this node should be Primary, it yields that role if its device is closed.
+  // Dual-primary mode has expired, but both nodes are still Primary, so one must step down first.
+  // If this node should be Secondary, it is demoted. Otherwise it gives up (yields) the Primary
+  // role only if its device is closed.
   if (isDualPrimaryOverdue(input)) return planDemotion(input) ?? planYield(input)
 
   // The new configuration would disconnect a peer that is still writing, so do not apply it yet.
@@ -121,7 +122,10 @@ function planYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefine
   return { step: 'yield', text: 'is still dual-primary after the allowed period' }
 }
 
-/** Plans whichever is missing first: metadata, the current configuration, or the attached disk. */
+/**
+ * Plans whichever is missing first: metadata, the current configuration, or the attached disk.
+ * Returns the step with a `text` that gives its reason, or undefined if no setup step is due.
+ */
 function planSetup({
   config,
   configHash,
@@ -162,9 +166,10 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
 
   const { twoPrimariesUntil: recordedDeadline } = record
 
-  // While dual-primary mode is on, its deadline follows the request. A deadline of 0 means off, and
-  // only a reconfiguration turns the mode on or off.
+  // Dual-primary mode is always time-limited. A deadline of 0 means that the mode is off.
   const isDualPrimaryOn = recordedDeadline > 0
+
+  // A request can move the deadline, but only a reconfiguration turns the mode on or off.
   const dualPrimaryDeadline = isDualPrimaryOn ? (requestedDeadline ?? recordedDeadline) : 0
 
   // After the mode ends, remember it until all peers are connected, which rules out a split brain.
@@ -173,7 +178,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
 
   // A request to discard split-brain changes is complete once all peers have reconnected.
   const discarded = discardChanges && (record.discarded || areAllPeersConnected(input))
-  const updates = {
+  const currentFields = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     discarded,
     verifyToken: startedVerifyToken(input, record),
@@ -184,18 +189,21 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   }
 
   // A record without `wasShared` must compare equal to one where it is false.
-  const recorded = { wasShared: false, ...record }
-  const hasChanges = (Object.keys(updates) as (keyof typeof updates)[]).some(
-    (key) => updates[key] !== recorded[key],
+  const recordedFields = { wasShared: false, ...record }
+  const hasChanges = (Object.keys(currentFields) as (keyof typeof currentFields)[]).some(
+    (key) => currentFields[key] !== recordedFields[key],
   )
 
-  return hasChanges ? updates : undefined
+  return hasChanges ? currentFields : undefined
 }
 
 /**
- * Returns the token of the online verify request that counts as started. Each request has its own
- * token, and the planner starts a verify while the recorded token differs from the requested one.
- * The result is '' without a request, or after a disconnect, so that the verify then starts again.
+ * Returns the `verifyToken` to store in a resource's record. Each online verify request has its own
+ * token, and the planner starts a verify while the stored token differs from the requested token.
+ *
+ * - No request, or a disconnected peer: '', so that an interrupted verify starts again.
+ * - A verify is running on DRBD 8.4: the requested token, so that no second verify starts.
+ * - Otherwise: the stored token, unchanged.
  */
 function startedVerifyToken(
   { config, kernel, profile }: ResourcePlanInput,
@@ -323,8 +331,8 @@ function planSyncRestart(input: ResourcePlanInput): PendingResourceStep | undefi
   const wasRestartedBefore = record?.origin === 'Reset'
   if (wasRestartedBefore && kernel.peers.some(isSyncTarget)) return undefined
 
-  // The restart detaches the disk, which would fail a replica move whose target is not yet recorded
-  // as provisioned.
+  // Wait until the replica's creation has been recorded (`provisioned`). The restart detaches the
+  // disk, and before that point a detached disk would fail the replica move that is adding it.
   if (!config.provisioned) return undefined
 
   // Try a plain reconnect first. A step is not due while it is in backoff after a failure.
@@ -389,7 +397,8 @@ function planFirstSync({
 
 /**
  * Plans growing an UpToDate device to its desired size, once all diskful peers are connected and
- * none is resyncing or stuck as Inconsistent.
+ * none is resyncing or stuck as Inconsistent. Plans nothing while an earlier attempt is in backoff
+ * (`isDue` is false).
  */
 function planResize({ config, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined
@@ -405,26 +414,29 @@ function planResize({ config, kernel, isDue }: ResourcePlanInput): PendingResour
   return { step: 'resize', text }
 }
 
-/** Plans a requested promotion, if this node reaches usable data and may safely write to it. */
+/**
+ * Plans a requested promotion, if this node reaches usable data and may safely write to it. Returns
+ * undefined otherwise, or while an earlier attempt is in backoff (`isDue` is false).
+ */
 function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefined {
-  const { config, kernel, twoPrimaries, isDue } = input
+  const { config, kernel, twoPrimaries: isDualPrimaryAllowed, isDue } = input
   if (!config.replication.primary || kernel?.role !== 'Secondary') return undefined
   // A peer that is Inconsistent without a resync could miss writes, so it is reconnected first.
   if (findDisputedPeer(kernel)) return undefined
 
   const { device, peers } = kernel
-  const hasData =
+  const reachesUsableData =
     device?.disk === 'UpToDate' ||
     device?.disk === 'Consistent' ||
     acceptsOutdatedData(input) ||
     peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
 
-  const isBlockedByPrimary = peers.some((peer) => peer.role === 'Primary') && !twoPrimaries
+  const isBlockedByPrimary = peers.some((peer) => peer.role === 'Primary') && !isDualPrimaryAllowed
 
   // In dual-primary mode, a node with no connected peer cannot know that its data is current.
-  const mayBeStale = twoPrimaries && !peers.some(isLinked)
+  const mayBeStale = isDualPrimaryAllowed && !peers.some(isLinked)
   const lacksQuorum = device?.quorum === false && !overridesQuorum(input)
-  if (!hasData || isBlockedByPrimary || mayBeStale || lacksQuorum || !isDue('promote')) {
+  if (!reachesUsableData || isBlockedByPrimary || mayBeStale || lacksQuorum || !isDue('promote')) {
     return undefined
   }
 

@@ -39,10 +39,10 @@ export function startRecoveryLoop(
 
     for (const problem of health.problems) {
       const record = allRecords.find(({ name }) => name === problem.resource)
-      const key = `${record?.uid} ${problem.remedy} ${problem.nodeId}`
-      if (record === undefined || !attempts.isDue(key)) continue
+      const backoffKey = `${record?.uid} ${problem.remedy} ${problem.nodeId}`
+      if (record === undefined || !attempts.isDue(backoffKey)) continue
 
-      attempts.recordAttempt(key)
+      attempts.recordAttempt(backoffKey)
       warn(`volume ${record.name} ${problem.text}`)
       await runExclusive(record.uid, async () => {
         if (!problem.remedy) return

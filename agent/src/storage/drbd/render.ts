@@ -98,6 +98,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   const userOptions = groupOptionsBySection(replication.options)
   const resync = resyncOptions(context.linkSpeedMbps)
   const outagePolicy = replication.onNoQuorum === 'SuspendIO' ? 'suspend-io' : 'io-error'
+  const isDrbd9 = context.profile.kind === 'Full'
   const drbd9Options = {
     'auto-promote': 'no',
     quorum: replication.quorum ? 'majority' : 'off',
@@ -107,9 +108,10 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
   return {
     options: {
       'on-no-data-accessible': outagePolicy,
+      // After a failover, let DRBD itself demote the old primary when it sees newer data.
       ...(replication.quorum && context.profile.canForceSecondary && DEMOTE_STALE_PRIMARY),
       ...userOptions.options,
-      ...(context.profile.kind === 'Full' ? drbd9Options : {}),
+      ...(isDrbd9 ? drbd9Options : {}),
     },
     net: {
       'verify-alg': 'crc32c',
@@ -174,6 +176,7 @@ function peerHost({ node }: DesiredPeer, { hostName }: RenderContext): string {
   return node === hostName ? `${node}.peer` : node
 }
 
+/** Renders the lines of one node's `on` section in a DRBD resource file. */
 function renderHost({ profile }: RenderContext, section: HostSection): string[] {
   const isDrbd9 = profile.kind === 'Full'
   const hasMetadata = section.disk !== 'none'
@@ -189,6 +192,7 @@ function renderHost({ profile }: RenderContext, section: HostSection): string[] 
   ]
 }
 
+/** Renders the lines of the DRBD 9 `connection` section between this node and one peer. */
 function renderConnection(
   config: ResourceConfig,
   peer: DesiredPeer,

@@ -18,7 +18,11 @@ export interface RetryTracker {
 
 const BACKOFF: BackoffOptions = { initialMs: 4_000, maximumMs: 10 * 60_000 }
 
-/** Tracks a growing backoff per key. Every attempt counts as failed until `forget` is called. */
+/**
+ * Creates a tracker of retry delays by key. `recordAttempt` assumes that the attempt will fail, and
+ * starts a backoff that grows with each attempt. `isDue` says whether that backoff has ended. After
+ * a success, the caller calls `forget` to reset it.
+ */
 export function createRetryTracker(wallClock: Clock, rng: Rng): RetryTracker {
   const clock = createSteadyClock(wallClock)
   const attempts = new Map<string, { readonly failures: number; readonly nextAt: number }>()

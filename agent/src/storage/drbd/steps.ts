@@ -76,10 +76,10 @@ async function withBackoff(
 ): Promise<void> {
   const { attempts } = resource.context
   const key = stepRetryKey(resource.config.uid, step)
-  const isInUse = resource.config.replication.primary
+  const shouldBePrimary = resource.config.replication.primary
 
   // Start the backoff in advance, and cancel it below unless the action turns out ineffective.
-  attempts.recordAttempt(key, isInUse ? MAX_BACKOFF_IN_USE_MS : undefined)
+  attempts.recordAttempt(key, shouldBePrimary ? MAX_BACKOFF_IN_USE_MS : undefined)
 
   // A step that throws must stay planned: the caller retries errors itself, and would stop
   // reporting the error if the planner skipped the step.
@@ -106,7 +106,10 @@ async function attach(resource: ResourceContext): Promise<boolean> {
   return resource.settle((kernel) => kernel?.device?.disk !== 'Diskless')
 }
 
-/** Makes this node Secondary. Throws `in-use` if the device is open, unless force applies. */
+/**
+ * Makes this node Secondary. Normally throws an `in-use` error if the device is open. A forced
+ * demotion, as of a primary without quorum, works on an open device and fails its pending I/O.
+ */
 async function demote(resource: ResourceContext): Promise<void> {
   const { config, context, signal } = resource
   if (needsForcedDemotion(planInputOf(resource))) {
@@ -195,9 +198,9 @@ async function discard(resource: ResourceContext): Promise<boolean> {
  */
 async function firstSync(resource: ResourceContext): Promise<void> {
   const { context, config, signal } = resource
-  const { firstSync: mode, primary, peers } = config.replication
-  const isAlone = !peers.some((peer) => peer.role === 'Diskful')
-  if (mode === 'Skip' && context.profile.canSkipFirstSync && !isAlone) {
+  const { firstSync: mode, primary: shouldBePrimary, peers } = config.replication
+  const isOnlyReplica = !peers.some((peer) => peer.role === 'Diskful')
+  if (mode === 'Skip' && context.profile.canSkipFirstSync && !isOnlyReplica) {
     // On DRBD 8.4, the peers may disagree on their disk states after a skip, until they reconnect.
     if (context.profile.kind !== 'Full') await resource.remember({ needsHandshake: true })
 
@@ -205,7 +208,7 @@ async function firstSync(resource: ResourceContext): Promise<void> {
     await context.tools.setup(args, { signal })
   } else {
     await drbdadm(resource, 'primary', '--force')
-    if (!primary) await drbdadm(resource, 'secondary')
+    if (!shouldBePrimary) await drbdadm(resource, 'secondary')
   }
 
   await resource.settle((kernel) => kernel?.device?.disk === 'UpToDate')
@@ -219,21 +222,23 @@ async function firstSync(resource: ResourceContext): Promise<void> {
 async function resize(resource: ResourceContext): Promise<boolean> {
   const { context, config, kernel, signal } = resource
   const roles = [kernel()?.role, ...(kernel()?.peers ?? []).map((peer) => peer.role)]
-  const needsPrimary = !roles.includes('Primary')
+  const needsTemporaryPrimary = !roles.includes('Primary')
   const diskfulPeers = config.replication.peers.filter(({ role }) => role === 'Diskful')
   const lowestNodeId = Math.min(config.nodeId, ...diskfulPeers.map(({ nodeId }) => nodeId))
-  if (needsPrimary && lowestNodeId !== config.nodeId) return false
+  if (needsTemporaryPrimary && lowestNodeId !== config.nodeId) return false
 
-  if (needsPrimary) await drbdadm(resource, 'primary')
+  if (needsTemporaryPrimary) await drbdadm(resource, 'primary')
 
   try {
     const size = `--size=${config.sizeBytes / 1024}k`
-    // Without the flag, DRBD 8.4 keeps the size last agreed with a peer, even if that peer is gone.
-    const isAlone = diskfulPeers.length === 0 && context.profile.kind !== 'Full'
-    const flags = isAlone ? [size, '--assume-peer-has-space'] : [size]
+    // DRBD 8.4 keeps the size last agreed with a peer, even if that peer is gone, unless it gets
+    // `--assume-peer-has-space`.
+    const isDrbd84 = context.profile.kind !== 'Full'
+    const isSoleDrbd84Replica = diskfulPeers.length === 0 && isDrbd84
+    const flags = isSoleDrbd84Replica ? [size, '--assume-peer-has-space'] : [size]
     await context.tools.setup(['resize', String(config.minor), ...flags], { signal })
   } finally {
-    if (needsPrimary) await drbdadm(resource, 'secondary')
+    if (needsTemporaryPrimary) await drbdadm(resource, 'secondary')
   }
 
   await context.watch.refresh()

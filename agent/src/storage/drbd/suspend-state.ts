@@ -41,12 +41,18 @@ export function findUnsyncedPeer(
   record: ResourceRecord,
   kernel: KernelResource,
 ): string | undefined {
-  return record.peers.find(({ nodeId }) => {
+  const unsyncedPeer = record.peers.find(({ nodeId }) => {
     const peer = findPeer(kernel, nodeId)
     // A peer that the kernel does not list is disconnected. That counts only if this node has a
     // disk (and so metadata), because two diskless nodes never connect to each other.
     if (peer === undefined) return record.hasMetadata
+
+    // An intentionally diskless peer has no data to snapshot.
     if (peer.isClient) return false
+
+    // A running online verify (VerifyS or VerifyT) only compares data, so it counts as in sync.
     return peer.disk !== 'UpToDate' || !/^(Established|Verify[ST])$/.test(peer.replication)
-  })?.node
+  })
+
+  return unsyncedPeer?.node
 }

@@ -103,6 +103,7 @@ export function createSuspensions(context: DrbdContext): Suspensions {
       const { lease, expired, ended } = startLease(uids, records, leaseMs)
 
       try {
+        // Fail if the lease expires before all volumes are suspended.
         await Promise.race([expired, suspendAll(context, resumer, records, ended)])
         return lease
       } catch (error) {

@@ -38,10 +38,24 @@ const METADATA_FAILURES = [1, 255]
  * the tool's output; `meta` returns undefined if its command fails, as on a disk without metadata.
  */
 export function createDrbdTools(runner: CommandRunner): DrbdTools {
-  const run = async (file: string, args: readonly string[], call: ToolCall, limits: object) => {
+  const run = async (
+    file: string,
+    args: readonly string[],
+    call: ToolCall,
+    limitOverrides: object,
+  ) => {
     const { signal, failureCode = 'FAILED_PRECONDITION' } = call
     const acceptExitCodes = file === 'drbdmeta' ? [0, ...METADATA_FAILURES] : [0]
-    const command = { file, args, ...LIMITS, ...limits, acceptExitCodes, failureCode, signal }
+    const command = {
+      file,
+      args,
+      ...LIMITS,
+      ...limitOverrides,
+      acceptExitCodes,
+      failureCode,
+      signal,
+    }
+
     try {
       return await runner.run(command)
     } catch (error) {
@@ -51,6 +65,7 @@ export function createDrbdTools(runner: CommandRunner): DrbdTools {
 
   return {
     async adm(configPath, args, call = {}) {
+      // A call for several resources gets the normal time limit once per resource.
       const timeoutMs = LIMITS.timeoutMs * (call.resourceCount ?? 1)
       return (await run('drbdadm', ['-c', configPath, ...args], call, { timeoutMs })).stdout
     },

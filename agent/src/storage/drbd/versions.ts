@@ -99,6 +99,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
   }
 }
 
+/** The features of DRBD 8.4. `limits` are warnings for the administrator about what it lacks. */
 function drbd84Profile(versions: { moduleVersion: string; toolsVersion: string }): DrbdProfile {
   const limits = [
     `DRBD ${versions.moduleVersion} supports at most 2 replicas, without quorum or ` +
@@ -124,7 +125,10 @@ export function requireDrbdSupport(profile: DrbdProfile, config: ResourceConfig)
   })
 }
 
-/** Why the module does not support the configuration, worded to follow the volume's name. */
+/**
+ * Explains why the node's DRBD version cannot run a resource's configuration; undefined if it can.
+ * The text follows the volume's name, as in "cannot have 3 replicas: DRBD 8.4.11 supports 2".
+ */
 export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): string | undefined {
   const { replication, disk } = config
   const { moduleVersion, maximumReplicas } = profile.abilities
@@ -134,7 +138,8 @@ export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): st
     return `cannot have ${replicaCount} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
   }
 
-  if (profile.kind === 'Full') {
+  const isDrbd9 = profile.kind === 'Full'
+  if (isDrbd9) {
     const isDisklessPrimary = disk === undefined && replication.primary
     if (!isDisklessPrimary || profile.canPromoteDiskless) return undefined
     return `cannot be used on a node without a replica with DRBD ${moduleVersion}`

@@ -92,6 +92,10 @@ function* extentsOf(map: ClusterMap): Generator<Extent> {
   for (const { extents } of batchStoredClusters(map)) yield* extents
 }
 
+/**
+ * Reports an export's progress, such as "copying the volume: 35 %", rounded down to a multiple of
+ * `STEP_PERCENT`. Throws if the export was cancelled.
+ */
 function reportProgress(
   { onProgress, signal }: StepContext,
   activity: string,

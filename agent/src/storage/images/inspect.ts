@@ -109,7 +109,8 @@ export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
     )
   }
 
-  const facts = firstSector.startsWith('QFI\xfb') ? inspectQcow2(head) : inspectRaw(head, fileBytes)
+  const isQcow2 = firstSector.startsWith('QFI\xfb')
+  const facts = isQcow2 ? inspectQcow2(head) : inspectRaw(head, fileBytes)
   checkSize(facts.sizeBytes, sizeLimit())
   return facts
 }
@@ -159,22 +160,25 @@ function inspectVmdk(head: Buffer, fileBytes: number): ImageHeader {
  * refers to other files, is encrypted or is marked as damaged.
  */
 function inspectQcow2(head: Buffer): ImageFacts {
-  if (head.length < 104) throw invalidImageError(`it has ${head.length} bytes only`)
+  const version3HeaderBytes = 104
+  if (head.length < version3HeaderBytes) throw invalidImageError(`it has ${head.length} bytes only`)
 
   const version = head.readUInt32BE(4)
   if (version !== 2 && version !== 3) {
     throw invalidImageError(`it is qcow2 of version ${version}, not 2 or 3`)
   }
 
-  const features = version === 3 ? head.readBigUInt64BE(72) : 0n
+  const incompatibleFeatures = version === 3 ? head.readBigUInt64BE(72) : 0n
   const backingFileOffset = head.readBigUInt64BE(8)
   if (backingFileOffset !== 0n) {
     throw invalidImageError('it has a backing file', 'flatten it with qemu-img convert -O qcow2')
   }
 
-  if (features & EXTERNAL_DATA) throw invalidImageError('its data is in another file')
-  if (features & CORRUPT) throw invalidImageError('it is marked as damaged')
-  if (head.readUInt32BE(32) !== 0) throw invalidImageError('it is encrypted')
+  if (incompatibleFeatures & EXTERNAL_DATA) throw invalidImageError('its data is in another file')
+  if (incompatibleFeatures & CORRUPT) throw invalidImageError('it is marked as damaged')
+
+  const encryptionMethod = head.readUInt32BE(32)
+  if (encryptionMethod !== 0) throw invalidImageError('it is encrypted')
   return { format: 'qcow2', sizeBytes: Number(head.readBigUInt64BE(24)) }
 }
 
@@ -184,8 +188,8 @@ function inspectQcow2(head: Buffer): ImageFacts {
  * required.
  */
 function inspectRaw(head: Buffer, fileBytes: number): ImageFacts {
-  for (const [offset, hex, fileType, remedy] of UNSUPPORTED) {
-    if (head.subarray(offset, offset + hex.length / 2).toString('hex') === hex) {
+  for (const [offset, magicHex, fileType, remedy] of UNSUPPORTED) {
+    if (head.subarray(offset, offset + magicHex.length / 2).toString('hex') === magicHex) {
       throw invalidImageError(`it is ${fileType}`, remedy)
     }
   }

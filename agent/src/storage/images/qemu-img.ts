@@ -36,6 +36,7 @@ export async function verifyImage(input: ImageInput, sizeBytes: number): Promise
     throw damaged(`${JSON.parse(check.stdout).corruptions} of its parts are missing`)
   }
 
+  // Leaked clusters only waste space, so they are accepted.
   if (check.exitCode !== 0 && check.exitCode !== LEAKS) throw damaged(causeOf(check))
 
   // Read all data by converting the image to QEMU's null driver, which discards it.
@@ -93,7 +94,9 @@ async function runQemuImg(
     acceptExitCodes: [0, 1, CORRUPT, LEAKS],
     failureCode: outputs.length > 0 ? 'UNAVAILABLE' : 'DATA_LOSS',
   })
-  if (/^(prlimit|unshare|setpriv): /.test(result.stderr)) {
+
+  const hasSandboxFailed = /^(prlimit|unshare|setpriv): /.test(result.stderr)
+  if (hasSandboxFailed) {
     throw new KeelsonError('FAILED_PRECONDITION', `cannot confine qemu-img: ${causeOf(result)}`)
   }
 
@@ -101,8 +104,10 @@ async function runQemuImg(
 }
 
 /**
- * Opens a block device so that the sandbox user can reopen it through the descriptor. That user
- * gets a temporary, unlinked copy of the device node, so that the real node keeps its owner.
+ * Opens a block device for qemu-img, which runs as an unprivileged sandbox user and reopens the
+ * descriptor through /proc/self/fd. Reopening checks the permissions of the device node. So this
+ * opens a temporary copy of the node and gives that to the sandbox user; the real node is
+ * unchanged.
  */
 async function openForSandbox(runner: CommandRunner, device: string): Promise<FileHandle> {
   const path = `/dev/.keelson-image-${randomUUID()}`

@@ -34,8 +34,9 @@ export async function readDeviceLink(path: string): Promise<string | undefined> 
 }
 
 /**
- * Checks that the volume may use its link path, and returns the current target. Throws
- * ALREADY_EXISTS if it links to another existing volume, FAILED_PRECONDITION if it is no symlink.
+ * Checks that a volume may use the symlink `<deviceDirectory>/<volume name>`, and returns the
+ * link's current target, if any. Throws ALREADY_EXISTS if the link points to another existing
+ * volume, and FAILED_PRECONDITION if the path is not a symlink.
  */
 export async function checkDeviceLink(
   deviceDirectory: string,

@@ -32,7 +32,11 @@ export interface DriverContext {
   readonly step: (name: string) => void
 }
 
-/** Builds the context from the options, applying defaults. */
+/**
+ * Builds the context that every pool driver needs, with defaults for omitted options. `trashHoldMs`
+ * is how long deleted volumes stay in the trash. `step` is a hook with which tests simulate
+ * crashes.
+ */
 export function driverContext(options: DriverOptions): DriverContext {
   return {
     runner: options.runner,

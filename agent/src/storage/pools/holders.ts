@@ -78,7 +78,8 @@ export async function findOpeners(devicePath: string): Promise<string[]> {
 }
 
 /**
- * Returns a one-item description if the process has the device open and is not the agent itself.
+ * Returns, for example, `['open by process 42 (qemu)']` if the process has the device open. Returns
+ * an empty list if it does not, or if the process is the agent itself.
  */
 async function describeOpener(pid: number, devicePath: string): Promise<string[]> {
   if (pid === process.pid) return []

@@ -8,7 +8,11 @@ export interface Bitmap {
   runs(value?: boolean, start?: number, end?: number): Generator<readonly [number, number]>
 }
 
-/** Creates a bitmap of `length` clear bits. Attempts to set bits beyond that are ignored. */
+/**
+ * Creates a bitmap of `length` clear bits. Attempts to set bits beyond that are ignored. `add` sets
+ * the bits in [start, end). `runs` yields the [start, end) of each stretch of bits that equal
+ * `value`: the bits 01101 have the set runs [1, 3) and [4, 5).
+ */
 export function createBitmap(length: number): Bitmap {
   const bytes = new Uint8Array(Math.ceil(length / 8))
   // Indexes can exceed 32 bits, so they are divided rather than shifted.

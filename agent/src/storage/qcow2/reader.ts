@@ -42,8 +42,8 @@ export async function readQcow2(
 
   let previousBatch: readonly Extent[] = []
   for (const { buffer, extents } of batchStoredClusters(map)) {
-    // Read this batch while the sink handles the previous one. Both must end before an error is
-    // thrown.
+    // Fill this batch's buffer from the stream while the sink handles the previous batch. If either
+    // fails, wait for the other before throwing, so that no I/O is left running.
     for (const result of await Promise.allSettled([sink(previousBatch), input.fill(buffer)])) {
       if (result.status === 'rejected') throw result.reason
     }

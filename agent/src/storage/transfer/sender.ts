@@ -21,6 +21,8 @@ export interface Sender {
 /**
  * Creates the source side of one transfer. If the volume itself moves, its device is held open
  * exclusively from the first connection until `close`, so that nothing can mount it.
+ *
+ * `connect(uid)` returns a stream over which the target node reads that volume or snapshot.
  */
 export function createSender(transfer: DesiredTransfer, source: TransferSource): Sender {
   const { replicated, snapshotSizesBytes, snapshotUids, volumeUid } = transfer
@@ -30,6 +32,8 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
 
   /** Serves the blocks of the volume or snapshot with this UID until the target disconnects. */
   async function send(frames: FrameStream, uid: string): Promise<void> {
+    // `volumeUid` is set if the transfer moves the volume, and not only snapshots. The volume is
+    // then held exclusively from the first request on, even if that request is for a snapshot.
     if (volumeUid !== undefined) {
       exclusiveHandle ??= await claimDevice(source.volumeDevice(volumeUid), transfer.source.node)
     }

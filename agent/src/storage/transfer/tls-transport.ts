@@ -99,7 +99,7 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
       // Chain the updates, so that opening and closing the listener never overlap.
       lastListenerUpdate = lastListenerUpdate.then(updateListener).catch(warn)
     },
-    pull: (request, call) => pull(options, request, call),
+    pull: (request, callOptions) => pull(options, request, callOptions),
     async stop() {
       const closed = [...senders.values()].map((sender) => sender.close())
       senders.clear()
@@ -110,21 +110,23 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
 
 /** Connects to the transfer's source node, and copies one volume or snapshot to a local device. */
 async function pull(
-  { clock, proof, runner }: TlsTransportOptions,
+  { clock, proof: getCredentials, runner }: TlsTransportOptions,
   { device: path, grow, isThin, transfer, uid }: PullRequest,
   { onProgress, signal = AbortSignal.any([]) }: CallOptions,
 ): Promise<void> {
   await using device = await openBlockDevice(path, 'write')
   const source = { ...transfer.source, port: TRANSFER_PORT }
-  const call = { proof: await proof(), clock, signal }
-  const stream = await openPeerStream(source, `/transfers/${transfer.id}/${uid}`, call).catch(
-    (cause) => {
-      if (!isCode(cause, 'PERMISSION_DENIED')) throw cause
+  const connectOptions = { proof: await getCredentials(), clock, signal }
+  const stream = await openPeerStream(
+    source,
+    `/transfers/${transfer.id}/${uid}`,
+    connectOptions,
+  ).catch((cause) => {
+    if (!isCode(cause, 'PERMISSION_DENIED')) throw cause
 
-      // The source may learn of the transfer later than this node, so make the error retryable.
-      throw new KeelsonError('UNAVAILABLE', 'the source has not accepted the transfer', { cause })
-    },
-  )
+    // The source may learn of the transfer later than this node, so make the error retryable.
+    throw new KeelsonError('UNAVAILABLE', 'the source has not accepted the transfer', { cause })
+  })
 
   const frames = createFrameStream(stream, source.node)
   const socket = addAbortSignal(signal, stream as Socket)

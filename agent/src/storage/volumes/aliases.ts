@@ -42,15 +42,18 @@ export function createAliasLinker(
   }
 }
 
-/** Maps the name of each migrated volume (its alias) to the name of its new storage. */
+/**
+ * Returns the symlinks that migrated volumes need, as a map from link name to target. A migration
+ * stores a volume under a new name, such as "migrated-<id>" for the volume "db". The link from "db"
+ * (the alias) to that name keeps the volume's device path working.
+ */
 function aliasesOf(replicas: readonly DesiredReplica[]): Map<string, string> {
   const aliases = new Map<string, string>()
   for (const { alias, intent, volume } of replicas) {
     if (alias !== undefined && intent === 'Present') aliases.set(alias, volume)
   }
 
-  // The replica from before the migration still has the volume's own name, and keeps that device
-  // path until it has been deleted.
+  // Omit an alias while the replica from before the migration still uses that name for its device.
   for (const { volume } of replicas) aliases.delete(volume)
   return aliases
 }

@@ -34,9 +34,12 @@ export function withEpoch(
 }
 
 /**
- * Clears the epoch (the version of the desired state that a report acknowledges) while a step from
- * an earlier epoch may still promote the device. Otherwise the coordinator could rely on a report
- * of Secondary from a node that becomes Primary a moment later.
+ * Returns a replica's report, with its epoch cleared while an outdated promotion is still running.
+ *
+ * By echoing an epoch (a version number of the desired state), a node tells the coordinator that
+ * the report is fresh. Suppose that epoch 5 demotes this node while a promotion from epoch 4 is
+ * running. The coordinator would trust "Secondary at epoch 5", but the node could still become
+ * Primary.
  */
 export function withholdEpoch(
   report: ObservedReplica,

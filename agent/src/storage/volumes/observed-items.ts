@@ -76,11 +76,12 @@ export function createObservedItemStore(): ObservedItemStore {
 const inputByStoredStatus = new WeakMap<object, object>()
 
 /**
- * Replaces the contents of `map` with `items`, and returns whether anything changed. `dampen`
- * returns the status to store, in which insignificant changes keep their previous values.
+ * Replaces the statuses in `storedByUid` with `items`, and returns whether any was added, changed
+ * or removed. `dampen` merges a stored status with its update, and keeps the old value where a
+ * change is too small to report, such as a slight change in free space.
  */
 function replaceAll<T extends { readonly message: string }>(
-  map: Map<string, T>,
+  storedByUid: Map<string, T>,
   items: readonly T[],
   uidOf: (item: T) => string,
   dampen: (previous: T, current: T) => T,
@@ -88,7 +89,7 @@ function replaceAll<T extends { readonly message: string }>(
   let changed = false
   for (const item of items) {
     const uid = uidOf(item)
-    const previous = map.get(uid)
+    const previous = storedByUid.get(uid)
 
     // Fast path: skip the deep comparison if the stored status was built from this very object.
     const isSameInput = previous !== undefined && inputByStoredStatus.get(previous) === item
@@ -101,17 +102,17 @@ function replaceAll<T extends { readonly message: string }>(
     inputByStoredStatus.set(storedStatus, item)
     if (!hasChanged) continue
 
-    map.set(uid, current)
+    storedByUid.set(uid, current)
     changed = true
   }
 
   // The map now has every item, so it can only be larger if it has entries to remove.
-  if (map.size === items.length) return changed
+  if (storedByUid.size === items.length) return changed
 
   const currentUids = new Set(items.map(uidOf))
-  for (const uid of map.keys()) {
+  for (const uid of storedByUid.keys()) {
     if (!currentUids.has(uid)) {
-      map.delete(uid)
+      storedByUid.delete(uid)
       changed = true
     }
   }

@@ -72,24 +72,26 @@ export type PoolLookup =
 export function lookUpPool(
   context: PlanContext,
   item: ItemKey,
-  { poolUid, intent, provisioned }: DesiredReplica | DesiredSnapshot,
+  { poolUid, intent, provisioned: wasAlreadyCreated }: DesiredReplica | DesiredSnapshot,
 ): PoolLookup {
   const pool = context.pool(poolUid)
-  const removing = intent === 'Absent'
+  const isItemBeingRemoved = intent === 'Absent'
   if (pool === undefined) {
     return { phase: 'Failed', message: `its pool ${poolUid} is not in the desired state` }
   }
 
   const waitMessage = `waiting for pool ${pool.config.name}`
+
+  // `view` is the result of the pool's last scan: Listed if it succeeded, Unlisted if it did not.
   const view = pool.view
   if (view === undefined) return { phase: 'Pending', message: waitMessage }
-  if (view.kind === 'Removed' && removing) return { phase: 'Absent', message: '' }
+  if (view.kind === 'Removed' && isItemBeingRemoved) return { phase: 'Absent', message: '' }
 
   if (view.kind !== 'Listed') {
     const problem = view.kind === 'Unlisted' ? view.problem : 'it was removed'
     // An encrypted pool that is locked, or a pool whose scan is slow, still has its data.
     const isIntact = view.kind === 'Unlisted' && (view.state === 'Locked' || view.state === 'Slow')
-    const mayHaveLostData = provisioned && !removing && !isIntact
+    const mayHaveLostData = wasAlreadyCreated && !isItemBeingRemoved && !isIntact
     const phase = mayHaveLostData ? 'Failed' : 'Pending'
     return { phase, message: `${waitMessage}: ${problem}` }
   }

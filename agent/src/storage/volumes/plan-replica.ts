@@ -95,9 +95,11 @@ function planReplicated(
   const { pool, listing } = lookup
   const volume = listing.volumes.get(replica.volumeUid)
 
-  // Plan the backing device like an unreplicated volume, with extra space for DRBD's metadata. A
-  // provisioned device keeps its size until DRBD has attached it and can move that metadata.
+  // Postpone growing an existing backing device until DRBD has attached it. DRBD's metadata is at
+  // the end of the device, and DRBD moves it on a resize only while the device is attached.
   const sizeLimitedReplica = volume ? withAttainableSize(replica, replication) : replica
+
+  // Plan the backing device like an unreplicated volume, with extra space for DRBD's metadata.
   const desiredBacking = backingOf(sizeLimitedReplica, replication)
   const backingPlan = planPresence(context, desiredBacking, pool, listing)
   if (volume?.ready !== true) {
@@ -108,6 +110,7 @@ function planReplicated(
   const roleChange = isSlowGrowth(backingPlan.step) && planRoleChange(context, replica, volume)
   if (roleChange) return roleChange
 
+  // Report DRBD's status, but let a step on the backing device replace DRBD's step.
   const plan = planResource(context, sizeLimitedReplica, volume)
   return backingPlan.step ? { ...plan, step: backingPlan.step } : plan
 }
@@ -185,9 +188,11 @@ function planPresence(
   const volume = listing.volumes.get(replica.volumeUid)
   if (volume !== undefined) {
     const plan = planExisting(replica, pool, volume)
+
+    // `provisioned` means that the volume's creation has been durably recorded.
     if (replica.provisioned) return plan
 
-    // The volume is new. It stays Pending until the node has recorded its creation on disk.
+    // The plan's `created` field asks the node to write that record. Report Pending until then.
     const created = { kind: 'Replica', uid: volume.uid, poolUid: replica.poolUid } as const
     return {
       ...plan,
@@ -323,6 +328,7 @@ function ensureReplicaStep(
     // This forbids the driver to recreate an existing volume that vanishes before the step runs.
     provisioned: !creates,
     ...(creates && sourceSnapshotUid !== '' && { sourceSnapshotUid }),
+    // The volume of a DRBD replica is only a backing device, which consumers do not open.
     ...(isReplicated(replica) && { backing: true }),
   }
 

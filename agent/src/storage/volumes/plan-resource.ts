@@ -73,11 +73,12 @@ export function planResourceRemoval(
 }
 
 /**
- * Amends the `plan` of a replica whose backing device is unavailable, if its DRBD device is still
- * Primary. The status must show that role, or the coordinator would attach the volume elsewhere.
+ * Amends the `plan` of a replica whose backing device is unavailable:
  *
- * If the disk is lost and this node should no longer be Primary, the resource is also taken down,
- * because it would otherwise block the promotion of every other node.
+ * - If its DRBD device is not Primary, the plan is unchanged.
+ * - If it is Primary, the status shows that, or the coordinator would attach the volume elsewhere.
+ * - If also its disk is lost and it should no longer be Primary, a step takes the resource down,
+ *   because it would block the promotion of every other node.
  */
 export function planWithoutBacking(
   { replication }: PlanContext,
@@ -91,6 +92,7 @@ export function planWithoutBacking(
   const untrustedState = { ...stateOf(replica, state), disk: 'DUnknown' }
   const inUsePlan = { ...plan, observed: { ...plan.observed, replication: untrustedState } }
 
+  // A planned step, or the rescan that follows a failed step (`uncertain`), may restore the disk.
   const mayRecover = plan.step !== undefined || plan.uncertain
   const isDiskLost = plan.observed.phase === 'Failed' && !mayRecover
   const shouldBePrimary = replica.replication.primary
@@ -153,6 +155,7 @@ function planConfiguration(
     observed: {
       ...basePlan.observed,
       allocatedBytes,
+      // Echoing the request's token tells the coordinator that its online verify has finished.
       ...(isVerifyFinished(replica, state, pendingChange) && {
         verifiedToken: replica.replication.verifyToken,
       }),
@@ -241,6 +244,7 @@ function resourceConfig(
  * promotion would then cause a split brain.
  */
 function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Replicated): boolean {
+  // The desired state is unconfirmed unless it came from a coordinator that is still connected.
   const isConfirmedByCoordinator = !context.isUnconfirmed
   const mayReachOnlyStaleData = replication.unconfirmed
 

@@ -36,15 +36,15 @@ export function volumeTransfer(desired: DesiredState, uid: string): DesiredTrans
  * volume's own data. Returns undefined if the volume has no transfer, or its data is lost.
  */
 export function planMovingReplica(
-  { desired, received }: PlanContext,
+  { desired, received: finishedTransferIds }: PlanContext,
   replica: DesiredReplica,
   pool: PoolConfig,
   listing: PoolListing,
 ): StorageItemPlan<ObservedReplica> | undefined {
-  const { provisioned, volumeUid: uid } = replica
+  const { provisioned: isProvisioned, volumeUid: uid } = replica
   const transfer = volumeTransfer(desired, uid)
   const existing = listing.volumes.get(uid)
-  const isDataLost = provisioned && !existing
+  const isDataLost = isProvisioned && !existing
   if (!transfer || isDataLost) return undefined
 
   const isSource = transfer.source.node === desired.node
@@ -57,7 +57,14 @@ export function planMovingReplica(
   // The target writes each snapshot into this volume in turn. Volumes cannot shrink, so the volume
   // has the size of the next snapshot, and gets its full size only after the last snapshot.
   const sizeBytes = transfer.snapshotSizesBytes[snapshotIndex] ?? replica.sizeBytes
-  const volume: VolumeConfig = { uid, name: replica.volume, sizeBytes, provisioned, unlinked: true }
+  const volume: VolumeConfig = {
+    uid,
+    name: replica.volume,
+    sizeBytes,
+    provisioned: isProvisioned,
+    unlinked: true,
+  }
+
   const reason = `it moves from ${transfer.source.node} to ${transfer.target.node}`
 
   // First take the volume offline: it needs a kernel device, but no symlink for consumers to open.
@@ -73,7 +80,7 @@ export function planMovingReplica(
   const observed = { ...plan.observed, allocatedBytes: existing.allocatedBytes }
   if (isSource || awaitsSnapshot) return { item, observed }
 
-  const hasReceivedVolume = provisioned || received.has(transfer.id)
+  const hasReceivedVolume = isProvisioned || finishedTransferIds.has(transfer.id)
   if (!hasReceivedVolume) {
     return { item, observed, step: { type: 'Receive', item, pool, transfer, volume, reason } }
   }
@@ -86,8 +93,12 @@ export function planMovingReplica(
 }
 
 /**
- * Plans receiving a snapshot from another node. Returns undefined if no transfer brings the
- * snapshot here, and an empty plan while it waits for earlier snapshots or for its target volume.
+ * Plans receiving a snapshot from another node: its data is copied into a local volume, which is
+ * then snapshotted. Returns:
+ *
+ * - undefined if no transfer brings the snapshot here, or it was already created.
+ * - `{}` while it must wait for earlier snapshots or for the local volume.
+ * - `{ step }` if it can be received now.
  */
 export function planIncomingSnapshot(
   { desired }: PlanContext,
@@ -144,12 +155,14 @@ export function planScratchRemoval(context: PlanContext, poolUid: string): Remov
   const pool = context.pool(poolUid)
   if (pool?.view?.kind !== 'Listed') return []
 
-  const { missing, volumes } = pool.view.listing
-  const scratchUids = [...volumes.keys(), ...missing].filter((uid) =>
+  const { missing: lostVolumeUids, volumes } = pool.view.listing
+  const scratchUids = [...volumes.keys(), ...lostVolumeUids].filter((uid) =>
     uid.startsWith(SCRATCH_PREFIX),
   )
   if (scratchUids.length === 0) return []
 
+  // Collect the IDs of all transfers, and of the snapshots being transferred, backed up or
+  // exported.
   const { items = [], transfers = [] } = context.desired
   const idsInUse = new Set(transfers.flatMap(({ id, snapshotUids }) => [id, ...snapshotUids]))
   for (const { task } of presentSpecs('backupJob', items).values()) {

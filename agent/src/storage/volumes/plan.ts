@@ -184,6 +184,8 @@ function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<Obse
   const config = toPoolConfig(desired, pool)
   const poolView = view.get(pool.uid)
 
+  // Capacity and orphans (content outside the desired state) are known only after a successful scan
+  // of the pool, which makes its view `Listed`.
   const buildStatus = (phase: ObservedPool['phase'], message: string): ObservedPool => ({
     uid: pool.uid,
     phase,
@@ -298,8 +300,8 @@ function planPoolRemoval(
     return { item, observed: buildStatus('Failed', message) }
   }
 
-  // A reinstalled node finds the pool empty, but the coordinator needs the pool's record for as
-  // long as it lists items in the pool.
+  // The pool looks empty, but the coordinator still lists items in it, as after a reinstall of the
+  // node. Wait until those are gone, because the coordinator needs the pool's record for them.
   if (pool.provisioned && desiredCount > 0) {
     return {
       item,
@@ -327,7 +329,8 @@ function countStoredItems(listing: PoolListing): number {
 
 /**
  * Describes each orphan of a pool: any content that is not in the desired state, except for the
- * agent's own temporary (scratch) volumes.
+ * agent's own temporary (scratch) volumes. Returns one line of text per orphan for the pool's
+ * status, such as "lost volume (<uid>)".
  */
 function orphansOf(desired: DesiredState, pool: DesiredPool, listing: PoolListing): string[] {
   const isInPool = ({ poolUid }: { readonly poolUid: string }) => poolUid === pool.uid

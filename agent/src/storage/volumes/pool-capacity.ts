@@ -20,6 +20,7 @@ export function computePoolCapacity(view: NodeStorageView, listing: PoolListing)
       metadataTotalBytes: metadata.totalBytes,
       metadataFreeBytes: metadata.freeBytes,
     }),
+    // Set for a thin pool that does not zero new blocks, and so can expose old data.
     ...(unzeroed && { unzeroed }),
   }
 }
@@ -34,8 +35,10 @@ function poolsSharingSpace(view: NodeStorageView, listing: PoolListing): readonl
 }
 
 /**
- * One pool's share of the backing storage that all `pools` (including this one) have in common. Its
+ * Computes the capacity of one pool (`listing`) among `pools` that share their backing storage. Its
  * total is its own usage plus an equal part of the unused space. Free space is split equally.
+ *
+ * For example, two pools that use 30 and 10 GiB of 100 GiB get totals of 60 and 40 GiB.
  */
 function shareOf(
   pools: readonly PoolListing[],

@@ -95,9 +95,9 @@ function isLowOnSpace({ view }: PoolRecord): boolean {
 }
 
 /**
- * The pool's state for the planner. Normally that is the result of the last scan. While a scan is
- * overdue, the last listing is kept with a warning; after `HUNG_MS`, the pool counts as hung
- * (`Silent`).
+ * Returns a pool's state for the planner: `Listed` with its contents, `Unlisted` with a reason, or
+ * `Removed`. Normally that is the result of the last scan. While a scan is overdue, the last
+ * listing is kept with a warning. After `HUNG_MS`, the pool counts as hung (`Silent`).
  */
 function viewOf(
   { overdue: overdueScan, view: lastScanResult }: PoolRecord,
@@ -190,7 +190,8 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   /** Starts a scan if one is due, and waits until the running scan ends or becomes overdue. */
   async function awaitScan(pool: PoolConfig, record: PoolRecord): Promise<void> {
     if (needsScan(record)) {
-      // `answer` is a placeholder until the scan has started, two lines below.
+      // Register the scan before starting it. `answer` is then replaced by the scan's real promise.
+      // `late` is set once a wait for this scan has timed out, so that no later call waits again.
       const currentScan = { startedAt: clock.now(), late: false, answer: Promise.resolve() }
       record.runningScan = currentScan
       currentScan.answer = scanPool(pool, record).finally(() => {
@@ -203,7 +204,9 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
     if (currentScan === undefined || currentScan.late) return
 
     await waitAtMost(clock, currentScan.startedAt + SCAN_WAIT_MS - clock.now(), currentScan.answer)
-    if (record.runningScan !== currentScan) return
+
+    const hasScanEnded = record.runningScan !== currentScan
+    if (hasScanEnded) return
 
     // The wait timed out. The scan continues in the background, and calls `onLateScan` at its end.
     currentScan.late = true

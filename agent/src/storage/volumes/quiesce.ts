@@ -83,8 +83,8 @@ export function suspendOrPause(
 }
 
 /**
- * Calls `perform`. If the step takes a snapshot, the file systems of the guests that use the volume
- * are frozen meanwhile, unless an I/O suspension (hold) covers the volume and does the freezing.
+ * Runs a storage step through `perform`. For a step that takes a snapshot, freezes the file systems
+ * of the guests that use the volume, and thaws them afterwards.
  */
 export function performQuiesced<T>(
   step: Step,
@@ -94,6 +94,9 @@ export function performQuiesced<T>(
   if (step.type !== 'CreateSnapshot') return perform()
 
   const { volumeUid } = step.snapshot
+
+  // A "hold" is the coordinator's request to suspend the volume's I/O for the snapshot. It freezes
+  // the guests itself, so they are not frozen again here.
   const hasIoSuspension = options
     .desired()
     ?.holds?.some(({ volumeUids }) => volumeUids.includes(volumeUid))

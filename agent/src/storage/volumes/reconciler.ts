@@ -229,6 +229,8 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       return
     }
 
+    // Each `offer` gives a component its complete desired list, from which it starts any new work.
+    // `holds` are requests to suspend I/O for snapshots.
     ioSuspender.offer(desired.holds ?? [])
     diskTasks.offer(desired.diskTasks ?? [])
 
@@ -273,6 +275,10 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       pools: (plan?.pools ?? []).map((item) => withStepStatus(item, stepState, itemStore.pools)),
       replicas: (plan?.replicas ?? []).map((item) => {
         const status = withStepStatus(item, stepState, itemStore.replicas)
+
+        // While a step runs, hide transient DRBD states and add the copy progress. Do not
+        // acknowledge the desired state's version (epoch) while a promotion from an older version
+        // is running.
         const replica = whileConnecting(status, item, executor)
         const runningStep = executor.running(item.item)?.step
         return withholdEpoch(withProgress(replica, item, executor), runningStep)

@@ -27,7 +27,8 @@ export function createTransferSource(deps: TransferSourceDeps): TransferSource {
       const view = replica && scanner.view().get(replica.poolUid)
       const volume = view?.kind === 'Listed' ? view.listing.volumes.get(uid) : undefined
 
-      // A volume that is `ready` still has its stable path, so a consumer could write to it.
+      // The volume is offline if it has a kernel device, is not `ready`, and has no running step. A
+      // `ready` volume still has its stable path, through which a consumer could write to it.
       if (
         volume?.kernelDevice === undefined ||
         volume.ready ||

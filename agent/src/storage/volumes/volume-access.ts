@@ -63,8 +63,12 @@ const BEING_REMOVED: LocalVolumeAccess = {
 }
 
 /**
- * Whether a volume's DRBD peers permit its use on this node. If DRBD quorum is enabled, the quorum
- * state decides. Otherwise permission is certain only while all peers are connected.
+ * Returns whether a volume's DRBD peers permit its use on this node:
+ *
+ * - `Given`: the volume is unreplicated, or this node has quorum. If quorum is disabled or not
+ *   reported, all peers must be connected instead.
+ * - `Refused`: quorum is enabled, and this node lacks it.
+ * - `Unknown`: quorum does not decide, and a peer is disconnected.
  */
 function peerVerdictOf(
   { replication }: DesiredReplica,

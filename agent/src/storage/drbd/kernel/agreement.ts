@@ -5,10 +5,12 @@
 import type { KernelPeer, KernelResource } from './state.ts'
 
 /**
- * Finds a connected peer that this UpToDate node sees as Inconsistent, although no resync is
- * running and no third node could supply one. The state is "disputed" because the peer may see
- * itself as UpToDate. That is dangerous on DRBD 8.4, which sends such a peer no writes, and starts
- * no new data generation for them.
+ * Finds a peer whose disk state is "disputed": this UpToDate node sees it as Inconsistent, while
+ * the peer may see itself as UpToDate. The sign is a connected, Inconsistent peer that gets no
+ * resync from this node, and has no third node to get one from.
+ *
+ * On DRBD 8.4, such a peer misses writes unnoticed: DRBD neither sends it the writes, nor starts a
+ * new data generation that would reveal them later.
  */
 export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer | undefined {
   if (kernel?.device?.disk !== 'UpToDate') return undefined

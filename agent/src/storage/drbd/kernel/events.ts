@@ -53,6 +53,8 @@ export function parseEvent(line: string): DrbdEvent | undefined {
   }
 
   if (kind === 'response' || !OBJECTS.has(object)) return { kind: 'other' }
+
+  // The remaining kinds report an object's state, and all have the same shape as `exists`.
   return { kind: kind as 'exists', object: object as EventObject, resource, fields }
 }
 

@@ -98,8 +98,13 @@ function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Sy
 }
 
 /**
- * Returns the first sign that the connection to a peer may be stuck, or undefined. The symptom
- * becomes a problem if it lasts for `graceMs` while its `progress` counter, if any, stands still.
+ * Returns the first sign that the DRBD connection to a peer may be stuck, or undefined. The result
+ * has these fields:
+ *
+ * - `text`: the description, such as "has a stalled resync with n2".
+ * - `graceMs`: how long the state may last before it counts as a problem.
+ * - `progress`: an optional counter. Any change in it restarts the grace period.
+ * - `remedy`: 'reconnect' if the agent can safely try that; otherwise absent.
  */
 function findPeerSymptom(
   kernel: KernelResource,

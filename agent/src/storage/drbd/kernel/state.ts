@@ -175,9 +175,12 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
 }
 
 /**
- * Tracks whether a peer's out-of-sync blocks may have been marked by an online verify, which the
- * kernel does not report. Returns Keelson's own field `unverified` to store with the event's
- * fields, or no field if the event does not change the answer.
+ * Returns the extra field to store with a DRBD event, which tracks whether an online verify may
+ * have marked the peer's out-of-sync blocks. The kernel does not report why a block is marked.
+ *
+ * - `{ unverified: 'no' }`: a verify is running, so marks may be differences that it found.
+ * - `{ unverified: 'yes' }`: no mark can come from a verify.
+ * - `{}`: the event proves neither, so the stored value stays.
  */
 function verifyHistory({ kind, fields }: StateEvent): Fields {
   const mayHaveVerifyMarks = { unverified: 'no' }
@@ -196,8 +199,11 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
 }
 
 /**
- * Tracks whether each peer may lack writes made on this node, which the kernel does not report.
- * The answer is stored in Keelson's own field `local-writes` of the peer's `peer-device` object.
+ * Updates, after a DRBD event, whether each peer may lack writes made on this node. The kernel does
+ * not report that, so Keelson adds a field `local-writes` to each `peer-device` in `objects`.
+ *
+ * The field is 'yes' for every peer while this node is Primary. After a demotion, it becomes 'no'
+ * once that peer is in sync or starts a resync, or once the local disk becomes Inconsistent.
  */
 function trackLocalWrites(objects: Objects, event: StateEvent): void {
   const { kind, fields } = event
@@ -241,6 +247,7 @@ function buildResource(name: string, objects: Objects): KernelResource {
   }
 }
 
+/** Builds a DRBD device's state from its raw `drbdsetup events2` fields, whose size is in KiB. */
 function buildDevice(device: Fields): KernelDevice {
   return {
     minor: parseCount(device.minor),

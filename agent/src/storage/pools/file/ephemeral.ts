@@ -4,7 +4,10 @@ import { dirname } from 'node:path'
 import { ifExists } from '../errno.ts'
 import { parseMountinfo } from '../mounts.ts'
 
-/** Whether `path` would be lost with the agent's container. The path need not exist yet. */
+/**
+ * Whether files at `path` would be lost when the agent's container is replaced. Always false for an
+ * agent that runs directly on the host. The path need not exist yet.
+ */
 export async function isEphemeral(path: string, stateDirectory: string): Promise<boolean> {
   const isContainer = process.env.KEELSON_CONTAINER === '1'
   const runsOnHostRoot = !isContainer && !(await hasOwnRoot())

@@ -193,8 +193,9 @@ export function incomingPath(directory: PoolDirectory, fileName: string): string
 }
 
 /**
- * Calls `build` to write a file in `incoming`, then moves the file durably into `subdirectory`.
- * Meanwhile `reclaim` leaves the incomplete file alone.
+ * Creates a volume or snapshot file atomically: `build` writes it in the pool's staging directory
+ * (`incoming`), and it is then synced and renamed into `subdirectory`. Meanwhile the file is listed
+ * in `context.busy`, so that the pool's cleanup does not delete it as abandoned.
  */
 export async function makeImage(
   context: FileContext,

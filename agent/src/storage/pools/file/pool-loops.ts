@@ -32,8 +32,9 @@ export async function findPoolLoops(
   let backingInodes: Promise<ReadonlyMap<string, string>> | undefined
 
   /**
-   * Whether the pool file `loop.backingFile`, which was guessed from the path that the kernel shows
-   * (`loop.kernelPath`), really is the device's file and not a namesake in another pool.
+   * Whether the loop device really uses this pool's file, and not a file of the same name in
+   * another pool. `loop.kernelPath` is the possibly incomplete path that the kernel shows, such as
+   * `/volumes/a`. `loop.backingFile` is the guess to confirm, such as `/pool/volumes/a`.
    */
   async function isBackedByPoolFile(loop: LoopDevice): Promise<boolean> {
     if (loop.backingFile === loop.kernelPath) return true

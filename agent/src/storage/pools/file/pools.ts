@@ -56,6 +56,7 @@ export async function removePool(
 ): Promise<void> {
   options.signal?.throwIfAborted()
 
+  // `removePoolDirectory` runs this before it deletes the pool's directories.
   const ensureEmpty = async (directory: PoolDirectory) => {
     await checkPoolUnused(context, pool, directory)
     await emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF, options.signal)

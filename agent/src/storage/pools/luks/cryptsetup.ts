@@ -60,12 +60,16 @@ export async function formatDisk(
   await runner.run({ ...cryptsetup(args), input: key })
 }
 
-/** Stores the sealed key in the header, in the format of `clevis luks bind`. */
+/**
+ * Stores a disk's sealed (TPM- or Tang-encrypted) key as a token in its LUKS header, in the format
+ * of `clevis luks bind`.
+ */
 export async function writeToken(
   runner: CommandRunner,
   disk: string,
   sealedKey: string,
 ): Promise<void> {
+  // The key is a compact JWE, whose parts are separated by dots. The token holds them by name.
   const parts = sealedKey.split('.')
   const jwe = Object.fromEntries(JWE_PARTS.map((name, index) => [name, parts[index]]))
   const input = JSON.stringify({ type: 'clevis', keyslots: ['0'], jwe })

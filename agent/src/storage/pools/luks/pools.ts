@@ -142,8 +142,8 @@ async function listPool(
   if (!record) throw vanishedPoolError(pool)
   if ((await findLocked(context.runner, record)).length > 0) throw lockedPoolError(pool)
 
-  // While `initialDisks` is set, a repeated `preparePool` may wipe the disks. The pool must not
-  // look usable until then, or a volume could be created and then wiped.
+  // `initialDisks` is set until the pool's creation is complete, and a retried creation may wipe
+  // those disks. If the pool looked usable already, a volume could be created and then wiped.
   if (record.initialDisks) {
     throw new KeelsonError('FAILED_PRECONDITION', `pool ${pool.name} is still being created`)
   }

@@ -85,9 +85,9 @@ export async function createThinSnapshot(
 
   const command = ['lvcreate', '--yes', '--snapshot', ...activation, ...nameAndTagArgs(volume)]
 
-  // An inactive snapshot's attributes are predictable, so it is added to the cached volume group
-  // report. Otherwise the cache would be dropped, and the next snapshot would wait for a new
-  // report.
+  // A change normally drops the cached LVM report, and the next snapshot must wait for a new
+  // report. An inactive snapshot's attributes are known in advance, so pass them as `adds`, which
+  // updates the cached report instead.
   const inactiveSnapshot = {
     ...origin,
     name: volume.name,

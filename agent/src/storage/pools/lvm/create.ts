@@ -37,7 +37,7 @@ export async function createVolume(
 
   const source = findSource(pool, contents, desired)
   const deviceBytes = alignUp(desired.sizeBytes, contents.group.extentBytes)
-  const marks: LvmTags = {
+  const tags: LvmTags = {
     pool: pool.uid,
     cluster: pool.clusterId,
     name: desired.name,
@@ -46,7 +46,7 @@ export async function createVolume(
   }
 
   const name = volumeDeviceName(desired.uid)
-  const volume = { name, marks, deviceBytes }
+  const volume = { name, marks: tags, deviceBytes }
   await enableZeroing(context, contents, options)
 
   const isThin = contents.thinPool !== undefined
@@ -55,7 +55,7 @@ export async function createVolume(
     if (isThin) return createThin(context, contents, desired.uid, volume, source, options)
 
     await createThick(context, pool, contents, volume, source, options)
-    return describeNewVolume(desired.uid, marks, { name, sizeBytes: deviceBytes })
+    return describeNewVolume(desired.uid, tags, { name, sizeBytes: deviceBytes })
   })
 }
 
@@ -68,23 +68,28 @@ async function createThin(
   source: StoredItem | undefined,
   options: CallOptions,
 ): Promise<StoredItem> {
-  const { name, marks, deviceBytes } = volume
+  const { name, marks: tags, deviceBytes } = volume
   const poolName = contents.thinPool?.name
   if (source === undefined) {
     await createThinVolume(context, contents, volume, options)
-    return describeNewVolume(uid, marks, { name, sizeBytes: deviceBytes, poolName })
+    return describeNewVolume(uid, tags, { name, sizeBytes: deviceBytes, poolName })
   }
 
   // A clone starts at its source's size. If that is not the requested size, the clone also keeps
   // the source's size tag, and `ensureVolume` grows it afterwards.
   const { sizeBytes } = source.volume
   const hasRequestedSize = sizeBytes === deviceBytes
-  const cloneTags = { ...marks, size: hasRequestedSize ? marks.size : source.marks.size }
+  const cloneTags = { ...tags, size: hasRequestedSize ? tags.size : source.marks.size }
   const clone = { name, marks: cloneTags, isActive: true }
   await createThinSnapshot(context, contents, source.volume, clone, options)
 
-  const dataShare = allocatedBytesOf(source) / sizeBytes
-  return describeNewVolume(uid, cloneTags, { name, sizeBytes, poolName, dataShare })
+  const allocatedFraction = allocatedBytesOf(source) / sizeBytes
+  return describeNewVolume(uid, cloneTags, {
+    name,
+    sizeBytes,
+    poolName,
+    dataShare: allocatedFraction,
+  })
 }
 
 /**
@@ -150,7 +155,7 @@ function recoveryHints({ group, trash }: LvmPoolContents, uid: string): string[]
 /** Describes a volume that was just created, without reading the volume group again. */
 function describeNewVolume(
   uid: string,
-  marks: LvmTags,
+  tags: LvmTags,
   attributes: Pick<LogicalVolume, 'name' | 'sizeBytes'> & Partial<LogicalVolume>,
 ): StoredItem {
   const volume: LogicalVolume = {
@@ -170,5 +175,5 @@ function describeNewVolume(
     ...attributes,
   }
 
-  return { uid, marks, volume }
+  return { uid, marks: tags, volume }
 }

@@ -35,9 +35,9 @@ function explainDuplicateName(error: unknown, name: string): unknown {
 }
 
 /**
- * Returns a function that gives the host's LVM device filter settings. They are read on first use
- * and cached until the caller passes `refresh`. The loop devices of volumes are listed on every
- * call.
+ * Returns a function that reads which devices LVM must not scan. Its result combines the host's
+ * filter settings, which are cached until the caller passes `refresh`, with a fresh list of the
+ * loop devices that hold Keelson volumes (`volumeLoops`).
  */
 export function createFilterReader(
   runner: CommandRunner,

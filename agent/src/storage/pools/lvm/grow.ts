@@ -21,14 +21,14 @@ export async function growVolume(
   options: CallOptions,
 ): Promise<StoredItem> {
   const { group, thinPool } = contents
-  const { volume, marks } = item
+  const { volume, marks: tags } = item
   const deviceBytes = alignUp(sizeBytes, group.extentBytes)
   const addedBytes = deviceBytes - volume.sizeBytes
   if (addedBytes > 0) {
-    const what = `growing volume ${marks.name} to ${formatSize(sizeBytes)}`
+    const purpose = `growing volume ${tags.name} to ${formatSize(sizeBytes)}`
     const neededBytes = thinPool === undefined ? addedBytes : 0
     await enableZeroing(context, contents, options)
-    await withSpace(context, pool, contents, { what, neededBytes }, () =>
+    await withSpace(context, pool, contents, { what: purpose, neededBytes }, () =>
       thinPool === undefined
         ? extendWithZeroedExtents(context, pool, contents, item, addedBytes, options)
         : extendThinVolume(context, group.name, volume.name, addedBytes, options),
@@ -37,9 +37,13 @@ export async function growVolume(
   }
 
   // LVM rounds sizes up to whole extents, so a tag stores the exact requested size.
-  const size = sizeTagOf(group, sizeBytes)
-  await changeVolumeTag(context, contents, item, 'size', size)
-  return { ...item, marks: { ...marks, size }, volume: { ...volume, sizeBytes: deviceBytes } }
+  const sizeTag = sizeTagOf(group, sizeBytes)
+  await changeVolumeTag(context, contents, item, 'size', sizeTag)
+  return {
+    ...item,
+    marks: { ...tags, size: sizeTag },
+    volume: { ...volume, sizeBytes: deviceBytes },
+  }
 }
 
 /**
@@ -87,14 +91,14 @@ async function extendWithZeroedExtents(
   context: LvmContext,
   pool: PoolConfig,
   contents: LvmPoolContents,
-  { uid, volume, marks }: StoredItem,
+  { uid, volume, marks: tags }: StoredItem,
   addedBytes: number,
   options: CallOptions,
 ): Promise<void> {
   const group = contents.group.name
   const name = zeroedName(uid)
   await withTemporaryVolume(context, pool, contents, name, async () => {
-    const ownerTags = { pool: marks.pool, cluster: marks.cluster }
+    const ownerTags = { pool: tags.pool, cluster: tags.cluster }
     const temporary = { name, marks: ownerTags, deviceBytes: addedBytes }
     await allocateThickVolume(context, group, temporary, options)
     await zeroDevice(

@@ -44,7 +44,7 @@ function createContext(options: DriverOptions): LvmContext {
   // Changes to one volume group run in sequence. Any number of groups can change in parallel.
   const queue = createKeyedQueue(Number.POSITIVE_INFINITY)
 
-  const run = async (command: readonly string[], signal?: AbortSignal) => {
+  const runLvmCommand = async (command: readonly string[], signal?: AbortSignal) => {
     signal?.throwIfAborted()
     await runLvmTool(runner, lvmConfiguration(await hostFilter()), command, WRITE_COMMAND_LIMITS)
   }
@@ -65,8 +65,10 @@ function createContext(options: DriverOptions): LvmContext {
     readGroup: groupCache.read,
     recentGroup: groupCache.recent,
     change: (group, command, callOptions) =>
-      changeGroup(group, () => run(command, callOptions?.signal), callOptions?.adds),
-    changeTogether: (group, work) => changeGroup(group, () => work(run)),
+      changeGroup(group, () => runLvmCommand(command, callOptions?.signal), callOptions?.adds),
+    // Lets `work` run several commands, with no other change to the group in between.
+    changeTogether: (group, work) => changeGroup(group, () => work(runLvmCommand)),
+    // The temporary LVs in use, the batched activator of each group, and reader counts by snapshot.
     busy: new Set(),
     activating: new Map(),
     readers: new Map(),

@@ -39,14 +39,19 @@ export async function openPool(
   read = context.readGroup,
 ): Promise<LvmPoolContents> {
   const contents = await readPoolLocation(context, pool, read)
+
+  // `marks` are Keelson's LVM tags. Storage without a pool tag counts as missing.
   if (contents?.marks.pool === undefined) throw vanishedPoolError(pool)
 
   checkPoolTags(pool, contents)
   return contents
 }
 
-/** Throws FAILED_PRECONDITION if the location is tagged for another pool. */
-export function checkPoolTags(pool: PoolConfig, { marks }: LvmPoolContents): void {
+/**
+ * Throws FAILED_PRECONDITION unless the LVM tags of the pool's volume group or thin pool name this
+ * pool, its cluster and its kind.
+ */
+export function checkPoolTags(pool: PoolConfig, { marks: tags }: LvmPoolContents): void {
   const refuse = (problem: string) => {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
@@ -54,9 +59,9 @@ export function checkPoolTags(pool: PoolConfig, { marks }: LvmPoolContents): voi
     )
   }
 
-  if (marks.pool !== pool.uid || marks.cluster !== pool.clusterId) {
-    refuse(`belongs to pool ${marks.name} (${marks.pool}) of cluster ${marks.cluster}`)
+  if (tags.pool !== pool.uid || tags.cluster !== pool.clusterId) {
+    refuse(`belongs to pool ${tags.name} (${tags.pool}) of cluster ${tags.cluster}`)
   }
 
-  if (marks.kind !== pool.kind) refuse(`is of kind ${marks.kind}, not ${pool.kind}`)
+  if (tags.kind !== pool.kind) refuse(`is of kind ${tags.kind}, not ${pool.kind}`)
 }

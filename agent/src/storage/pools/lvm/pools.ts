@@ -208,7 +208,8 @@ async function finishRemoval(
   if (group !== undefined && createdForPoolUid === pool.uid) {
     const isAdoptedByOtherPool = ownerPoolUid !== undefined && ownerPoolUid !== pool.uid
     if (isAdoptedByOtherPool) {
-      // The other pool still needs all tags except `made`, including the plain `keelson` tag.
+      // Remove only the `made` tag, because the other pool still needs the rest. `tagsOf` always
+      // puts the plain `keelson` tag first, so skip that entry.
       const [_plainKeelsonTag, ...madeTags] = tagsOf({ made: createdForPoolUid })
       await context.change(group.name, ['vgchange', ...deleteTagArgs(madeTags), group.name])
     } else if (group.volumes.length > 0) {
@@ -218,6 +219,7 @@ async function finishRemoval(
     }
   }
 
+  // Remove the PV labels from the disks of a deleted group, also if an earlier attempt crashed.
   await releasePendingDisks(context, pool)
 }
 

@@ -29,7 +29,8 @@ export async function preparePoolLocation(
   checkCanCreateOrAdopt(pool, location.group, existing, { hasDisks })
 
   if (location.thinPool === undefined) {
-    // A thick pool's ownership tags go on the volume group. `made` marks a group as not adopted.
+    // A thick pool's ownership tags go on the volume group. The `made` tag records that Keelson
+    // created the group for this pool, and may therefore delete it with the pool.
     const tags = { ...poolTags(pool), made: hasDisks ? pool.uid : undefined }
     if (existing === undefined) return createVolumeGroup(context, pool, tags, options)
 

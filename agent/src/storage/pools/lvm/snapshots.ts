@@ -90,12 +90,19 @@ export function describeSnapshot(
     volumeUid: item.marks.of ?? '',
     sizeBytes: requestedSizeOf(group, item),
     allocatedBytes: allocatedBytesOf(item),
+    // `Reflink` stands for any snapshot that shares blocks with its volume.
     method: thinPool === undefined ? 'Copy' : 'Reflink',
     createdAt: Number(item.marks.created ?? 0),
   }
 }
 
-/** Creates a thick snapshot by copying the volume from a temporary copy-on-write (COW) snapshot. */
+/**
+ * Takes a snapshot in a thick pool, as a full copy of the volume:
+ *
+ * 1. Creates a temporary LVM copy-on-write (COW) snapshot, which fixes the point in time.
+ * 2. Copies the COW snapshot into a new LV, which gets `snapshot.marks` as its tags.
+ * 3. Removes the COW snapshot.
+ */
 async function copyVolume(
   context: LvmContext,
   pool: PoolConfig,

@@ -129,7 +129,10 @@ async function skipIfInUse(command: Promise<void>): Promise<void> {
   }
 }
 
-/** Runs an action that allocates space, emptying the trash if necessary. See `space.ts`. */
+/**
+ * Runs an action that allocates `request.neededBytes` in an LVM pool. If free space is short, first
+ * destroys the deleted LVs in the pool's trash. Throws RESOURCE_EXHAUSTED if that is not enough.
+ */
 export async function withSpace<T>(
   context: LvmContext,
   pool: PoolConfig,

@@ -67,7 +67,7 @@ async function attachVolume(
   { backing: isBacking, unlinked }: VolumeConfig,
 ): Promise<StoredItem> {
   const group = contents.group.name
-  const { uid, marks, volume } = item
+  const { uid, marks: tags, volume } = item
   const linkOwner = { uid, name: nameOf(item) }
   if (!volume.isActive) {
     await activateVolume(context, group, volume.name)
@@ -85,7 +85,7 @@ async function attachVolume(
   }
 
   context.step('volume linked')
-  return { uid, marks: { ...marks, backing }, volume: { ...volume, isActive: true } }
+  return { uid, marks: { ...tags, backing }, volume: { ...volume, isActive: true } }
 }
 
 /** The volume's name from its LV tags, falling back on the UID. */
@@ -99,11 +99,11 @@ export async function describeVolume(
   group: VolumeGroup,
   item: StoredItem,
 ): Promise<VolumeState> {
-  const { uid, marks, volume } = item
+  const { uid, marks: tags, volume } = item
   const device = devicePath(group.name, volume.name)
 
   // A volume that backs a DRBD device needs no symlink, because DRBD uses the LV's own path.
-  const isBacking = marks.backing !== undefined
+  const isBacking = tags.backing !== undefined
   const path = isBacking ? device : devicePathOf(context.deviceDirectory, nameOf(item))
   const isLinked = isBacking || (await readDeviceLink(path)) === device
   const kernelDevice = volume.isActive ? await readKernelDevice(group.name, volume.name) : undefined
@@ -171,11 +171,11 @@ async function detachVolume(
 async function removeLeftoverCowSnapshots(
   context: LvmContext,
   pool: PoolConfig,
-  { group, unfinished }: LvmPoolContents,
+  { group, unfinished: temporaryLvs }: LvmPoolContents,
   { volume }: StoredItem,
 ): Promise<void> {
   // A copy-on-write (COW) snapshot has an origin but, unlike a thin snapshot, is in no thin pool.
-  const cowSnapshots = unfinished.filter(
+  const cowSnapshots = temporaryLvs.filter(
     (lv) => lv.origin === volume.name && lv.poolName === undefined,
   )
   if (cowSnapshots.length > 0) await destroyLogicalVolumes(context, pool, group.name, cowSnapshots)

@@ -76,8 +76,12 @@ function isInterruptedCreation(
   volume: VolumeConfig,
 ): boolean {
   const existing = contents.datasets.find((dataset) => dataset.name === target)
+
+  // A completely created zvol has its volume's UID in a ZFS user property (`marks.volume`).
   if (existing?.type !== 'volume' || existing.marks.volume !== undefined) return false
 
+  // The zvol must be a clone of the requested snapshot. For an empty volume, neither the source nor
+  // the origin is defined, which also counts as a match.
   const source = contents.snapshots.find((snapshot) => snapshot.uid === volume.sourceSnapshotUid)
   const hasSameOrigin = existing.origin === source?.dataset.name
   return (

@@ -51,10 +51,10 @@ export async function extendZpool(
   // An earlier attempt that crashed may have left ZFS partitions on the new disks. Remove them, or
   // the disks would not count as free.
   const devices = await Promise.all(newDisks.map((disk) => realpath(disk)))
-  const unfinished = await unfinishedDisks(context, pool)
+  const disksOfEarlierAttempt = await unfinishedDisks(context, pool)
   await releaseDisks(
     context.runner,
-    unfinished.filter((disk) => devices.includes(disk)),
+    disksOfEarlierAttempt.filter((disk) => devices.includes(disk)),
   )
 
   const freeDevices = await checkDisksFree(context.runner, newDisks, { wipe: false, signal })
@@ -69,13 +69,13 @@ export async function extendZpool(
 
 /** Refuses to add single disks to a redundant zpool: losing any top-level vdev loses the zpool. */
 function checkKeepsRedundancy({ facts, status }: Zpool, newDisks: readonly string[]): void {
-  const group = redundantGroup(status)
-  if (group === undefined) return
+  const redundantVdev = redundantGroup(status)
+  if (redundantVdev === undefined) return
 
   const problem = `zpool ${facts.name} would lose its redundancy by adding`
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `${problem} ${newDisks.join(', ')} beside ${group}`,
+    `${problem} ${newDisks.join(', ')} beside ${redundantVdev}`,
     {
       details: [`add a redundant vdev manually, such as: zpool add ${facts.name} mirror DISK DISK`],
     },

@@ -97,7 +97,10 @@ async function ensureImported(
   context.knownDevices.clear()
 }
 
-/** Imports the zpool only if this node has recorded its GUID. */
+/**
+ * Imports the pool's zpool if this node has used it before, as a recorded GUID shows. Never
+ * searches for a zpool by name.
+ */
 async function importIfRecorded(
   context: ZfsContext,
   pool: PoolConfig,
@@ -261,8 +264,9 @@ async function checkNoVolumesOrSnapshots(
 }
 
 /**
- * Throws if a dataset survived emptying the trash because it is open or has unmanaged clones.
- * Datasets with unmanaged snapshots do not block the pool's removal.
+ * Checks, after a pool's trash was emptied, that no deleted dataset is left to block the pool's
+ * removal. Throws an `in-use` error for datasets that are still open or have unmanaged clones. A
+ * dataset is ignored if it has a snapshot that was taken outside Keelson.
  */
 function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
   // `husks` are deleted volumes that were kept for their snapshots. `orphans` are the names of

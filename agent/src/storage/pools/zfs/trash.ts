@@ -199,7 +199,11 @@ async function tryZfs(context: ZfsContext, args: readonly string[]): Promise<boo
   return (await runCatchingRefusal(context, args)) === undefined
 }
 
-/** Runs an action that allocates space, emptying the trash if necessary. See `space.ts`. */
+/**
+ * Runs an action that allocates `request.neededBytes` in a ZFS pool. If free space is short, first
+ * destroys the deleted datasets in the pool's trash. Throws RESOURCE_EXHAUSTED if that is not
+ * enough.
+ */
 export async function withSpace<T>(
   context: ZfsContext,
   pool: PoolConfig,
