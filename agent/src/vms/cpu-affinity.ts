@@ -72,6 +72,7 @@ export function createCpuAffinity(
   }
 
   return async (guests) => {
+    // Count both the CPUs in each VM's spec and those that its domain is pinned to now (`binding`).
     const dedicated = guests.flatMap(({ binding, cpuIds }) => cpuIds.concat(binding?.cpuIds ?? []))
     const isRestricted =
       dedicated.length > 0 || guests.some(({ binding }) => binding?.numaNodes.length)

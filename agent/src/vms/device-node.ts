@@ -20,5 +20,6 @@ export async function removeStaleNode(uid: string, link: string, sysroot: string
   // An agent without access to QEMU's root directory must still be able to attach disks.
   const [hostFile, qemuFile] = await Promise.all([stat(device), lstat(path).catch(() => undefined)])
   // If QEMU has no mount namespace, both paths are the host's device node, which must stay.
-  if (qemuFile?.isBlockDevice() && qemuFile.dev !== hostFile.dev) await unlink(path)
+  const isInPrivateDev = qemuFile?.isBlockDevice() && qemuFile.dev !== hostFile.dev
+  if (isInPrivateDev) await unlink(path)
 }

@@ -73,6 +73,7 @@ export function planDisks(
  * disk cannot, so it marks the plan as needing a VM restart instead.
  */
 function withUnplugStep(plan: DiskPlan, unwantedDisks: readonly ObservedVmDisk[]): DiskPlan {
+  // `waitsFor` holds a status message if the device of a desired volume is not available.
   const isVolumeMissing = plan.waitsFor !== ''
   let { needsRestart } = plan
 
@@ -113,7 +114,10 @@ function planAttached(
   return sameData(limits, observed.limits) ? undefined : { type: 'Throttle', target, limits }
 }
 
-/** The status message of a VM that is paused by a disk I/O error. */
+/**
+ * The status message of a VM that a disk I/O error has paused, such as "disk root is full: paused
+ * until this is fixed". `faults` has libvirt's error text by disk target name, such as "vda".
+ */
 export function describeDiskFault(
   { disks, faults }: ObservedDomain,
   wanted: readonly DiskSpec[],

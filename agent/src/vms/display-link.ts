@@ -18,6 +18,8 @@ export async function linkDisplay(
 
   // Only domains that Keelson manages have metadata.
   const socket = observed?.metadata && observed.displaySocket
+
+  // Keep a symlink that still works.
   if (socket && (await exists(link))) return
 
   await rm(link, { force: true })

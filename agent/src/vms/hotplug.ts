@@ -45,6 +45,8 @@ export function planHotplug(
   const removedNic = nics.find((nic) => !interfaces.some((spec) => isSameNic(spec, nic)))
   if (removedNic) {
     const mac = `<mac address='${escapeXml(removedNic.macAddress)}'/>`
+
+    // The MAC address identifies the NIC to detach, so the bridge name is only a placeholder.
     const source = removedNic.type === 'bridge' ? "<source bridge='any'/>" : ''
     return {
       type: 'UnplugCard',

@@ -115,6 +115,8 @@ export async function inspectVm(
     .catch((err) => options.log.warn({ err, uid }, 'cannot link the VNC socket'))
 
   const plan = runPlanners(input)
+
+  // A step is due. Its report has no guest IP addresses, hence the empty map.
   if (plan.step) {
     const step: VmStep = { type: plan.step.type, action: plan.step, situation: input }
     if (UNREPORTED_STEPS.has(step.type)) return { step }

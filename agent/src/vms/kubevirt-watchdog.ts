@@ -59,6 +59,8 @@ export function createKubeVirtFencer(options: KubeVirtWatchdogOptions): () => Pr
 
   return async () => {
     const now = clock.now()
+
+    // `standings` has the local DRBD state by volume name. "Refused" means that quorum is lost.
     const withoutQuorum = [...cluster.standings()].filter(
       ([, { peerVerdict }]) => peerVerdict === 'Refused',
     )

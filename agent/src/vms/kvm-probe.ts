@@ -17,7 +17,10 @@ const PROGRAM = [
 /** How isa-debug-exit encodes the value that the program writes. */
 const EXIT_CODE = 42 * 2 + 1
 
-/** Runs a guest of four instructions, and throws unless it completes them. */
+/**
+ * Tests whether the accelerator works, by booting QEMU from a BIOS image of four instructions.
+ * Those make QEMU exit with `EXIT_CODE` through its debug exit device. Throws on any other result.
+ */
 export async function runTestGuest(
   accelerator: 'kvm' | 'tcg',
   directory: string,

@@ -191,6 +191,7 @@ export async function performStep(
       await removeCloudInitSeed()
       return records.remove(uid)
     case 'NoteStart': {
+      // Keep the recorded start time, unless the node has rebooted or the VM has exited since.
       const isSameRun = record.bootId === bootId && record.ended === undefined
       const hasStartTime = isSameRun && record.startedAt !== undefined
       return hasStartTime ? recordStart(record.startedAt, record.starts ?? 0) : recordStart(now)

@@ -18,10 +18,11 @@ const PROMPT_TAKEOVER_MS = DEFAULT_FAILOVER_AFTER_MS - SESSION_DETECTION_MS
 export const FENCED = 'self-fenced: its node had neither quorum nor a coordinator'
 
 /**
- * Plans for an active VM whose node has neither a coordinator nor quorum on one of the VM's
- * volumes; undefined for any other VM. Until the self-fencing timeout expires (`isFenced`), this
- * only reports the problem. Then it powers the VM off through libvirt, in case the watchdog's kill
- * missed it.
+ * Plans the self-fencing of an active VM on an isolated node, which has lost both the coordinator
+ * and DRBD quorum on one of the VM's volumes. Returns undefined for any other VM.
+ *
+ * Until the self-fencing timeout expires (`isFenced`), the plan only reports the problem. Then it
+ * powers the VM off through libvirt ("Abandon"), in case the watchdog's kill missed it.
  */
 export function planWatchdog({
   isFenced,
@@ -42,7 +43,10 @@ export function planWatchdog({
   return { ...plan, step: { type: 'Abandon', why: FENCED } }
 }
 
-/** The plan for a stopped VM that may not start yet; undefined if it may. */
+/**
+ * Returns a plan that delays a stopped VM's start and reports why, or undefined if it may start.
+ * `permission` has the facts to check: DRBD quorum and roles, coordinator contact and start order.
+ */
 export function planWait(input: VmPlanInput): VmPlan | undefined {
   const { bootId, record, now, permission } = input
   if (!permission) return undefined

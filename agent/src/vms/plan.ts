@@ -60,6 +60,7 @@ function planRemoval(input: VmPlanInput): VmPlan {
   // A domain without Keelson's metadata was not defined by Keelson, and is left alone.
   if (observed === undefined || observed.metadata === undefined) return GONE
 
+  // The VM has no spec any more, so its shutdown timeout comes from the domain's metadata.
   const stopSeconds = Math.min(observed.metadata.stopSeconds ?? 0, maxStopSeconds)
   if (observed.power.is !== 'Off') return planStop(input, stopSeconds)
   return { ...pending('Stopping', ''), step: { type: 'Undefine' } }
@@ -89,6 +90,7 @@ export function planCrash({ record, observed }: VmPlanInput): VmPlan | undefined
   const why = 'crashed with a KVM internal error'
   return {
     ...pending('Stopping', why),
+    // The first pass records the exit ("NoteEnd"), which sets `ended` for the second pass.
     step: record.ended ? { type: 'SwitchOff' } : { type: 'NoteEnd', why, isFailure: true },
   }
 }
@@ -104,9 +106,9 @@ export function resolveDeviceLayout(wanted: VmSpec, { host, observed }: VmPlanIn
 }
 
 /**
- * Plans to unpause a VM, or to thaw its file systems, once no snapshot needs that any more;
- * undefined if neither is due. This precedes other changes, because a frozen guest accepts no other
- * command.
+ * Plans the cleanup after a snapshot, which may have paused the VM or frozen its file systems.
+ * Returns an "Unpause" or "Thaw" step, or undefined if neither is due. The cleanup precedes other
+ * changes, because a frozen guest accepts no other command.
  */
 export function planThaw(input: VmPlanInput): VmPlan | undefined {
   const { isHeld: isFreezeRequested, record, observed } = input
@@ -234,6 +236,8 @@ function planRunning(
 ): VmPlan {
   const { firmwareStamp, record } = input
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
+
+  // "NoteStart" does not touch the guest. It only records the VM as running on this node.
   if (mustRecordAsRunning(input, wanted)) return { ...running, step: { type: 'NoteStart' } }
 
   const faultPlan = planFaultOrPause(input, wanted, observed)
@@ -297,6 +301,8 @@ function planLiveChanges(
 ): VmPlan {
   const { host, volumes } = input
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
+
+  // After a cluster restore, the guest's devices may be newer than its spec, so leave them alone.
   if (wanted.keepsDevices) {
     const message = 'its devices differ from the restored spec, which applies at the next start'
     return { ...running, message }

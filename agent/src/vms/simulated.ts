@@ -38,7 +38,10 @@ function isWaitingToStart({ arrival, desired, startedAt }: Guest): boolean {
   return startedAt === undefined && (arrival !== undefined || specOf(desired)?.isRunning === true)
 }
 
-/** The VM driver of a simulated node. */
+/**
+ * Creates the VM driver of a simulated node. It runs no guests: it tracks each VM in memory, and
+ * reports starts, stops and live migrations as the desired state requests them.
+ */
 export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDriver<'machine'> {
   const guests = new Map<string, Guest>()
 
@@ -47,6 +50,7 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
    * request, and begins or ends its incoming migration. An invalid spec changes nothing else.
    */
   function update(guest: Guest, desired: DesiredVm): void {
+    // The coordinator requests a restart by raising the spec's `starts` counter.
     const startsBefore = specOf(guest.desired)?.starts ?? 0
     guest.desired = desired
     if (desired.refusal !== undefined) return

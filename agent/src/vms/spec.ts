@@ -61,8 +61,10 @@ export function specOf(desired: DesiredVm | undefined): VmSpec | undefined {
 const UID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 
 /**
- * Decodes a VM from the node's desired state into its spec and live migration order, or into a
- * removal request. Never throws: for an invalid VM, it returns the reason as `refusal`.
+ * Decodes a VM from the node's desired state. Never throws, and has three kinds of result.
+ *
+ * A VM that should exist has a `spec` and, during a live migration, this node's instructions for it
+ * (`order`). A VM to remove has no `spec`. An invalid VM has only the reason (`refusal`).
  */
 export function readDesiredVm({ intent, spec, uid }: DesiredItem): DesiredVm {
   if (!UID.test(uid)) return { refusal: `VM refused: its uid ${JSON.stringify(uid)} is not a UUID` }

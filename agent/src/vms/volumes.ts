@@ -33,6 +33,7 @@ export async function whyDiskUnusable(
   try {
     if (seed) await writeSeed(seedPath(deviceDirectory, seed.name), seed.files)
 
+    // Open and close the device, only to test that it is accessible.
     const mode = isReadOnly ? constants.O_RDONLY : constants.O_RDWR
     const device = join(deviceDirectory, volume)
     const file = await open(device, mode)

@@ -73,6 +73,7 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
     await execute(request, disk)
     if (request.command === COMMAND.write) spareBuffers.push(Buffer.from(request.data.buffer))
 
+    // A reply has 4 bytes of magic, 4 for the error code (0), and the request's 8-byte cookie.
     const reply = Buffer.alloc(16)
     reply.writeUInt32BE(MAGIC.reply)
     request.cookie.copy(reply, 8)
@@ -150,6 +151,7 @@ async function readRequest(read: ReadBytes, spareBuffers: Buffer[]): Promise<Req
   const header = await read(28)
   if (header.readUInt32BE() !== MAGIC.request) throw protocolError('a malformed request')
 
+  // The header's fields and their bytes: magic 4, flags 2, command 2, cookie 8, offset 8, length 4.
   const command = header.readUInt16BE(6)
   const lengthBytes = header.readUInt32BE(24)
   return {
@@ -161,6 +163,7 @@ async function readRequest(read: ReadBytes, spareBuffers: Buffer[]): Promise<Req
   }
 }
 
+/** Applies an NBD write, write-zeroes or flush request to the disk. Throws for any other. */
 function execute(request: Request, disk: NbdExport): Promise<unknown> {
   const { command, data, lengthBytes, offsetBytes } = request
   if (offsetBytes + lengthBytes > disk.sizeBytes) throw protocolError('a range outside the disk')

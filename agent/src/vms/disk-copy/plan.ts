@@ -51,8 +51,9 @@ function planMirroring(input: VmPlanInput): VmPlan | undefined {
     return needsStart ? { ...RUNNING, step: { type: 'StartDiskCopy' } } : undefined
   }
 
-  // The copy's result must now be reported. If the guest is paused, as on a full pool, the other
-  // planners would keep trying to resume it instead. Returning a plan keeps them from acting.
+  // The copy has caught up or failed, which is reported only once the plan has no step. For a
+  // paused guest, as on a full pool, the other planners would keep returning a "Resume" step.
+  // Returning `RUNNING`, a plan without a step, prevents that.
   return observed.power.is === 'Paused' ? RUNNING : undefined
 }
 
@@ -71,6 +72,8 @@ function planSwitch(input: VmPlanInput): VmPlan {
   }
 
   const state = diskCopyStatusOf(input)?.state
+
+  // The switch has ended. `RUNNING` is a plan without a step, so only the result is reported.
   if (state === 'Complete' || state === 'Failed') return RUNNING
 
   // The switch pauses the guest until the coordinator confirms the result, so it does not begin
@@ -94,6 +97,7 @@ function planCleanup({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyReco
   const isCommitted = wanted !== undefined && volumesOf(wanted).includes(target)
   const discardedVolume = isCommitted ? source : target
 
+  // QEMU may still be writing to the overlay or to the discarded volume.
   const wouldLoseWrites = disk?.hasOverlay || findOpenDisk(observed, discardedVolume)
   if (!wouldLoseWrites) return { ...RUNNING, step: { type: 'EndDiskCopy' } }
 

@@ -142,9 +142,11 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
     ]
 
     const text = await run(commands, TIMEOUT_MS, signal)
-    const [state = '', liveXml = '', definedXml = ''] = text.split(/^(?=<domain )/m)
+
+    // The three outputs arrive as one text. Split it at the start of each XML document.
+    const [stateOutput = '', liveXml = '', definedXml = ''] = text.split(/^(?=<domain )/m)
     const statsOf = (output: string) => readStats(output).get(name) ?? new Map()
-    const power = parsePowerState(statsOf(state))
+    const power = parsePowerState(statsOf(stateOutput))
     const pausedBy = power.is === 'Paused' ? power.by : undefined
 
     // Skip the disk sizes if libvirt itself paused the VM, as in an incoming migration. If the
@@ -156,7 +158,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
 
     const errors = pausedBy === 'Disk' ? await askQemu(signal, ['domblkerror', name]) : ''
     const observed = parseDomain(
-      new Map([...statsOf(state), ...statsOf(diskStats)]),
+      new Map([...statsOf(stateOutput), ...statsOf(diskStats)]),
       liveXml,
       definedXml,
       errors,
@@ -164,7 +166,7 @@ export function openLibvirt(uri: string, directory: string, clock: Clock): Libvi
 
     // libvirt reports a KVM internal error as a pause with reason 0 ("unknown"). Only in that case
     // is QEMU asked for the real reason.
-    if (pausedBy !== 'Libvirt' || statsOf(state).get('state.reason') !== '0') return observed
+    if (pausedBy !== 'Libvirt' || statsOf(stateOutput).get('state.reason') !== '0') return observed
 
     const status = await askQemu(signal, [
       'qemu-monitor-command',

@@ -8,6 +8,8 @@ import { attributeAt, findAll, type XmlElement } from './xml.ts'
 /**
  * Reads a domain's machine type, each device's PCI bus and each disk's target name from its XML.
  * This includes the controllers that libvirt has added.
+ *
+ * Devices are identified by layout keys, such as "scsi/0" for the first SCSI controller.
  */
 export function readLayout(domain: XmlElement): VmLayout {
   const pciBuses: Record<string, number> = {}

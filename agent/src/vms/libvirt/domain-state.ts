@@ -106,7 +106,10 @@ export function readStats(text: string): ReadonlyMap<string, ReadonlyMap<string,
   )
 }
 
-/** A domain's state, from its statistics. */
+/**
+ * Converts the numeric state and reason from `virsh domstats` to a power state, such as `{ is:
+ * 'Paused', by: 'Disk' }`. A pause for an unlisted reason is attributed to libvirt itself.
+ */
 export function parsePowerState(stats: ReadonlyMap<string, string>): DomainPowerState {
   const state = Number(stats.get('state.state'))
   const reason = Number(stats.get('state.reason'))
@@ -141,10 +144,13 @@ export function parseDomain(
   const faults = new Map(errors.split('\n').map((line) => line.split(': ', 2) as [string, string]))
 
   const nics = readNics(live)
+
+  // NICs on Open vSwitch have the libvirt type "ethernet". Their tap devices become `links`.
   const openVswitchNics = [...nics, ...readNics(defined)].filter(({ type }) => type === 'ethernet')
   return {
     power: parsePowerState(stats),
     metadata: readMetadata(defined),
+    // The hash of the settings that only a restart can change, as the live domain has them.
     compute: readMetadata(live)?.compute,
     disks,
     faults,
@@ -204,6 +210,7 @@ function mirrorOf(disk: XmlElement): ObservedVmDisk['mirror'] {
   return attributeAt(disk, 'mirror', 'ready') === 'yes' ? 'Ready' : 'Copying'
 }
 
+/** Parses a domain's <interface> elements. `link` is the name of the NIC's tap device. */
 function readNics(domain: XmlElement): readonly ObservedVmNic[] {
   return findAll(domain, 'devices/interface').map((nic) => {
     const alias = attributeAt(nic, 'alias', 'name')
@@ -279,6 +286,7 @@ export function readAddresses(text: string): ReadonlyMap<string, readonly string
     text.split('\n').map((line) => line.split(/\s*: (.*)/, 2) as [string, string]),
   )
 
+  // Interfaces and their addresses are numbered from 0, as in "if.1.addr.0.addr : 10.0.0.5".
   const addressesByMac = new Map<string, string[]>()
   for (let nic = 0; fields.has(`if.${nic}.name`); nic++) {
     const addresses: string[] = []

@@ -126,7 +126,10 @@ function renderBootOrder({ bootsFirstDiskOnly }: VmSpec, index: number): string 
   return bootsFirstDiskOnly && index > 0 ? '' : `<boot order='${index + 1}'/>`
 }
 
-/** The XML of one disk. `boot` is its <boot> element, if any. */
+/**
+ * Renders the <disk> element for a volume's block device, at the address that `layout` assigns.
+ * `boot` is the disk's <boot> element, if any.
+ */
 export function renderDisk(
   { bus, isReadOnly, limits, name, sectorSizeBytes, volume }: DiskSpec,
   layout: VmLayout,
@@ -138,6 +141,8 @@ export function renderDisk(
   const discard = isReadOnly ? '' : " discard='unmap' detect_zeroes='unmap'"
   const target = layout.diskTargets[diskKey(volume)]!
   const ioThread = bus === 'Virtio' ? " iothread='1'" : ''
+
+  // The guest sees the disk's name as its serial number, unless the name has special characters.
   const serial = /^[\w .+-]+$/.test(name) ? `<serial>${escapeXml(name)}</serial>` : ''
 
   return [
@@ -197,6 +202,8 @@ function renderBody(
 ): readonly [string, string] {
   const { devices, interfaces } = spec
   const addressOf = (key: string): string => renderAddress(layout, key)
+
+  // Each PCIe root port provides one bus, so the ports must cover the highest bus in the layout.
   const rootPortCount = Math.max(
     BASE_PCIE_PORTS + interfaces.length + devices.length,
     ...Object.values(layout.pciBuses),
@@ -249,6 +256,8 @@ export function renderInterface(
   kernelBridges: ReadonlySet<string>,
 ): string {
   const { bridge, macAddress, model = 'Virtio', mtuBytes } = nic
+
+  // From virtual hardware version 2, a virtio NIC has one queue per vCPU, up to a limit.
   const queues = hardwareVersion >= 2 && model === 'Virtio' ? Math.min(vcpus, MAX_QUEUES) : 1
 
   // libvirt attaches the tap device to a Linux bridge itself. On Open vSwitch, the agent does that.

@@ -50,8 +50,10 @@ function pciBusRequest(key: string): AddressRequest<number> {
 }
 
 /**
- * The layout keys of the VM's PCI devices. They are in the order in which libvirt itself assigns
- * buses, so that a stopped VM with no saved layout gets the addresses that it had before.
+ * Lists the VM's PCI devices by the keys under which its layout stores their bus numbers.
+ *
+ * The order is that in which libvirt itself assigns buses. A stopped VM that has no saved layout
+ * therefore gets the same addresses that libvirt gave it before.
  */
 function pciKeys({ devices, disks, interfaces }: VmSpec): readonly string[] {
   return [
@@ -98,7 +100,11 @@ function allocateAddresses<T>(
   return assigned
 }
 
-/** Returns the device's previous address if it may keep that, or else its first free candidate. */
+/**
+ * Chooses a PCI bus or disk target name for the device `key`. `deviceKeyByAddress` has the
+ * addresses that are taken. The device keeps its own address unless `canKeep` rejects it. Otherwise
+ * it gets the first free address of `candidateAt(0)`, `candidateAt(1)` and so on.
+ */
 function chooseAddress<T>(
   { canKeep, key, nth: candidateAt }: AddressRequest<T>,
   deviceKeyByAddress: ReadonlyMap<T, string>,

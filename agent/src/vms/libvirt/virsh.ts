@@ -88,6 +88,7 @@ export function openVirsh(uri: string, clock: Clock): Virsh {
           throw new KeelsonError('UNAVAILABLE', cause)
         })
 
+      // OVER, BEGIN and END are markers that `buildInput` has virsh print around its response.
       const errorLines = stderr.split('\n').filter((line) => !line.includes(OVER))
       const failure = parseFailure(errorLines)
 

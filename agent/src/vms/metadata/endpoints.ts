@@ -58,6 +58,7 @@ const digest = (text: string, length: number) =>
  * namespace that has the metadata address, and a veth pair to the OVN integration bridge.
  */
 export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpoints {
+  // Names are derived from hashes. The prefix marks the namespaces that belong to this agent.
   const prefix = `keelson-${digest(node.directory, 4)}-`
   const namespaceOf = (network: string) => `${prefix}${digest(network, 6)}`
   const linkOf = (name: string) => `md${name.replaceAll('-', '').slice(-10)}`

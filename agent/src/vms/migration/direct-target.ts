@@ -71,6 +71,7 @@ export async function reserveDirectMigration(
   }
 }
 
+/** Reserves the first free migration port with a listener that drops every connection. */
 async function listenOnFreePort(address: string): Promise<{ listener: Server; port: number }> {
   for (let port = PORTS.first; port <= PORTS.last; port++) {
     const listener = createServer((socket) => socket.destroy())

@@ -129,6 +129,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       libvirt.inspect(uid, shutdown.signal),
       records.read(uid),
     ])
+
+    // `takenAt` is set once this node has taken the VM over from the source.
     if (record.arrival?.takenAt !== undefined) {
       throw new KeelsonError('ALREADY_EXISTS', 'the VM is already running on the target node')
     }

@@ -167,7 +167,8 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         message: `queued for migration to ${peer.node}`,
       })
 
-      // Without KVM, QEMU before 9.0 misses some writes: the guest would arrive with broken memory.
+      // Without KVM, QEMU before 9.0 misses some memory writes during a live migration, which would
+      // corrupt the guest. An emulated guest is therefore paused, unless its QEMU is trusted.
       const isLive = !observed.isEmulated || options.isEmulatorSound
       const transferError = await queue
         .run(uid, () => transferMemory(uid, migration, isLive))

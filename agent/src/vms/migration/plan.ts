@@ -114,6 +114,7 @@ function planOutgoing(input: VmPlanInput): VmPlan | undefined {
  * running. Cleans up after a failed transfer, or else starts the requested migration.
  */
 function planActiveOnSource(input: VmPlanInput, power: DomainPowerState): VmPlan | undefined {
+  // The target is recorded before a transfer. As the VM is still here, that transfer has failed.
   const { leaving: attemptedTarget } = input.record
   if (attemptedTarget) {
     const isLeftPaused = power.is === 'Paused' && power.by === 'Libvirt'
@@ -135,6 +136,8 @@ function planActiveOnSource(input: VmPlanInput, power: DomainPowerState): VmPlan
  */
 function planMigrationStart(input: VmPlanInput): VmPlan | undefined {
   const { isHeld: isFrozenForSnapshot, outgoing: lastAttempt, order: request } = input
+
+  // The role "Leaves" makes this node the migration's source.
   if (request?.role !== 'Leaves') return undefined
 
   const { id, peer } = request
@@ -172,6 +175,8 @@ function planInactiveOnSource(input: VmPlanInput): VmPlan | undefined {
     return { ...migrating(`left for ${target.node}`), step: { type: 'Depart', peer: target, id } }
   }
 
+  // The VM stopped here, or its handover failed. While this node is still told to migrate the VM
+  // away ("Leaves"), report it as stopped. Otherwise it must wait for the peer before it starts.
   if (request.role === 'Leaves') {
     return { phase: 'Ready', state: 'Stopped', message: 'stopped before the migration finished' }
   }

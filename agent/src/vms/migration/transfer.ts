@@ -55,6 +55,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     signal,
   })
 
+  // Set once libvirt reports that memory is being sent.
   let hasProgress = false
 
   /**
@@ -186,6 +187,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     return true
   }
 
+  // Try the direct route first. The catch block falls back to the relay.
   let route: DirectRoute | undefined
   try {
     route = await sockets.openDirectRoute(uid, peer, options, cancel.signal)

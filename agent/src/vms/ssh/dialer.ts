@@ -62,6 +62,8 @@ export function sshDialerDepsOf(
  */
 export function createSshDialer(deps: SshDialerDeps): DialSsh {
   const prefix = `keelson-ssh-${hash('sha256', deps.directory).slice(0, 8)}-`
+
+  // All work uses the same queue key, so namespace changes run one at a time.
   const queue = createKeyedQueue(1)
   const serialized = (work: () => Promise<void>): Promise<void> => queue.run('', work)
 

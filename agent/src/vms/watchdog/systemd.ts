@@ -85,6 +85,7 @@ export async function startWatchdogService(
         ...PROPERTIES.map((property) => `--property=${property}`),
       ]
 
+      // A single executable application (SEA) needs no script path.
       const program = isSea() ? [process.execPath] : [process.execPath, process.argv[1]!]
       await run('systemd-run', ...flags, ...program, 'watchdog', leasePath)
     }
@@ -97,8 +98,11 @@ export async function startWatchdogService(
 }
 
 /**
- * Returns a function that the VM watchdog calls on each tick, to send keepalives to systemd's own
- * service watchdog. A keepalive goes out four times per systemd timeout, and when that changes.
+ * Returns a function that tells systemd that the VM watchdog process is alive. The process calls it
+ * on each tick with the `lease`, which lists the guarded VMs and their self-fencing timeouts.
+ *
+ * Each keepalive also sets the timeout after which systemd considers the process hung. A keepalive
+ * is sent after a quarter of that timeout, or at once if the timeout has changed.
  */
 export function createSystemdPing(
   now: () => number,

@@ -98,7 +98,10 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     hasReadQuorum = true
 
     for (const countdown of countdowns.values()) {
-      if (countdown.vm.volumes.some((volume) => withoutQuorum.has(volume))) countdown.outage = {}
+      const lacksQuorum = countdown.vm.volumes.some((volume) => withoutQuorum.has(volume))
+
+      // An outage without a `returnedAt` time is ongoing.
+      if (lacksQuorum) countdown.outage = {}
       else renewOnceStable(countdown, queriedAt)
     }
   }
@@ -129,9 +132,9 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
     // Hold off long enough for that to happen.
     if (outage?.returnedAt !== undefined && now() < outage.returnedAt + 2 * STABLE_MS) return false
 
-    // A newly started watchdog may find an old `safeAt` merely because the agent died long ago on a
-    // healthy node. Until it has read the quorum once, it counts from its own start at the
-    // earliest.
+    // If the agent died long ago on a healthy node, `safeAt` is old although the VM is safe. A new
+    // watchdog must not kill that VM before it has had time to read the quorum. Until the first
+    // reading, the timeout therefore begins no earlier than the watchdog's own start.
     const since = hasReadQuorum ? safeAt : Math.max(safeAt, startedAt)
     return state !== 'Dead' && now() - since >= vm.timeoutMs
   }
