@@ -170,9 +170,12 @@ function unavailableVms(state: StateView): readonly string[] {
 }
 
 /**
- * Extends a capacity check for the loss of one failure domain with the VMs that have capacity
- * elsewhere but still would not restart automatically, for example for lack of fencing. Returns the
- * check unchanged if it covers several domains, or the cluster is too large to evaluate.
+ * Adds failover findings to `check`, which only says whether enough capacity would remain after the
+ * loss of a failure domain. Of the VMs that have capacity, it counts those that need manual fencing
+ * (`manualFailoverCount`), and those that stay down for other reasons (`unprotectedCount`).
+ *
+ * Returns the check unchanged if it covers several domains, or the cluster is too large to
+ * evaluate.
  */
 export function withFailover(
   state: StateView,
@@ -340,7 +343,7 @@ function isDiskAtRisk(state: StateView, volume: string, vmNode: string): boolean
  */
 function summarize(exposures: readonly Exposure[]): Tolerance {
   const groups = Map.groupBy(exposures, ({ problem, remedy }) => `${problem} ${remedy}`)
-  const gaps = [...groups.values()].map((group): ToleranceGap => {
+  const causes = [...groups.values()].map((group): ToleranceGap => {
     const { problem, reason, remedy } = group[0]!
     const subjects = [...new Set(group.map(({ subject }) => subject))].sort()
     return {
@@ -351,10 +354,11 @@ function summarize(exposures: readonly Exposure[]): Tolerance {
       count: subjects.length,
     }
   })
-  if (gaps.length === 0) return { outcome: 'Survives', gaps }
+  if (causes.length === 0) return { outcome: 'Survives', gaps: causes }
 
   return {
-    outcome: gaps.every(needsManualFencing) ? 'Manual' : 'Stops',
-    gaps: gaps.toSorted((a, b) => Number(needsManualFencing(a)) - Number(needsManualFencing(b))),
+    outcome: causes.every(needsManualFencing) ? 'Manual' : 'Stops',
+    // False sorts before true.
+    gaps: causes.toSorted((a, b) => Number(needsManualFencing(a)) - Number(needsManualFencing(b))),
   }
 }

@@ -96,6 +96,7 @@ export function decideRetireCa(state: StateView, command: CommandOf<'RetireCa'>)
   draft.put('authority', 'ca', { certificatePem, privateKeyPem, rotated })
   draft.event('Normal', 'CaRetired', SUBJECT, `only sha256:${fingerprint} is trusted now`)
 
+  // Store the new admin token for the coordinator's --cli-context, if the command has one.
   if (adminToken) {
     const { id } = adminToken
     draft.put('userToken', id, {

@@ -35,7 +35,7 @@ const surplusOperations = createSurplusFinder<Operation>({
 export function decidePruneHistory(state: StateView, command: CommandOf<'PruneHistory'>): Decision {
   const draft = createDraft(state, command.stamp)
 
-  // The newest event always stays, because the sequence continues from it after a restart.
+  // Always keep the newest event: after a restart, event numbering continues from its number.
   const events = surplusEvents(state, state.events, command.keepEvents).filter(
     ({ sequence }) => sequence !== state.lastEventSequence,
   )

@@ -69,6 +69,8 @@ function whyTooManyOffline(state: StateView, lost: readonly string[]): string | 
   )
 
   const failed = [...new Set([...targets, ...unexpectedlyOffline])]
+
+  // Apply two limits, neither of which ever blocks the fencing of a single failed node.
   const possiblyRunningCount = failed.filter((node) => !isKnownOff(node)).length
   const nodeCount = state.nodes.size - (countByPhase(state.nodes).get('Pending') ?? 0)
   if (possiblyRunningCount > 1 && possiblyRunningCount * 3 > nodeCount) {

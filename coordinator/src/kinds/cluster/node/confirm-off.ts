@@ -66,9 +66,10 @@ function refuseStillReachable(state: StateView, { meta, status }: Node): void {
 }
 
 /**
- * The replicated volumes that the node may still be writing to if it is partitioned rather than
- * off, because it uses them and DRBD quorum cannot be relied on to stop it. A failover would
- * discard those writes.
+ * The replicated volumes that could lose writes if the node is wrongly confirmed to be off.
+ *
+ * A node that is only partitioned keeps writing to the volumes that it uses, unless the loss of
+ * DRBD quorum stops it. A failover to another replica would discard those writes.
  */
 export function volumesAtRiskOn(state: StateView, node: string): readonly string[] {
   if (currentOffConfirmation(state.nodes.get(node))) return []

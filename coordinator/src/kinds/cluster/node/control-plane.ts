@@ -27,7 +27,10 @@ export interface Outage {
   readonly remedy: string
 }
 
-/** The outages that the loss of these servers would cause; empty if the control plane survives. */
+/**
+ * Lists how the control plane would fail without `lostServers`: no coordinator is left, or etcd
+ * loses quorum. `voters` are etcd's voting members. Empty if the loss causes neither.
+ */
 export function outagesWithout(
   { coordinators, voters }: ControlPlane,
   lostServers: readonly string[],

@@ -75,6 +75,8 @@ export function createDrainTrial(
   }
 
   const trial = createTrialState(state)
+
+  // One write per volume, which detaches it from the node and makes its replica there Secondary.
   const releases = isEvicted
     ? [...state.nodeIndex.volumesOn(node)].map(volumeReleaseOn(state, node))
     : []
@@ -202,6 +204,8 @@ export function simulateDrain(
       moveWithoutTarget(subject, node, dataBytesOn(trial, subject, node))
 
     const vmMoveNumber = vmMoveByVolume.get(subject)
+
+    // `after` lists the numbers of the moves that must finish before this move starts.
     const after = vmMoveNumber === undefined ? [] : [vmMoveNumber]
     const busyReason = busy[subject]
     const moveOrRefusal = busyReason ?? tryMove(trial, stamp, source, { ...move, after })
@@ -350,6 +354,7 @@ function tryMove(
     return { ...move, toNode: vm.status.targetNode }
   }
 
+  // Start the move in the draft. An empty `toNode` lets the scheduler choose the destination.
   const isSchedulersChoice = move.toNode === ''
   const refusal = beginMove(draft, move, {
     explain: isSchedulersChoice,
@@ -393,6 +398,7 @@ function dropPendingSnapshots(trial: ClusterState, volume: Volume): void {
 function completionWrites(draft: Draft, move: Move): readonly Write[] {
   const name = moveSubjectName(move)
   if (move.kind !== 'Replica') {
+    // A VM move: put the VM on its target node, without its list of pending disk moves.
     const { diskMoves: _, ...vm } = draft.get('virtualMachine', name)!
     return [{ kind: 'virtualMachine', id: name, value: asMigrated(vm) }]
   }

@@ -146,6 +146,7 @@ function startDrain(
       bandwidthBytesPerSecond,
       windows: [],
     },
+    // No copied bytes count against the bandwidth limit yet.
     owed: { bytes: 0, at: stamp.now },
   })
 
@@ -266,8 +267,9 @@ export function decideRestoreNode(
   endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
 
   if (!node.spec.schedulable) {
+    const returnsVms = !leaveVms
     draft.put('node', name, {
-      ...withoutMaintenance(node, !leaveVms),
+      ...withoutMaintenance(node, returnsVms),
       spec: { ...node.spec, schedulable: true },
     })
     draft.event('Normal', 'NodeUncordoned', `node/${name}`, 'marked schedulable')

@@ -39,9 +39,11 @@ export interface MaintenanceStep {
 }
 
 /**
- * Yields the steps in order, one at a time, because planning a step can be slow. Each step is
- * simulated after the earlier steps, on a copy of the state. While preparing that copy, the
- * generator yields undefined wherever the caller may let other work run.
+ * Plans a rolling drain or reboot of the requested nodes, by simulating each step after the earlier
+ * steps on a copy of the state.
+ *
+ * Planning can be slow, so the steps are yielded one at a time. A yielded undefined is not a step,
+ * only a point at which the caller may let other work run.
  */
 export function* planMaintenance(
   state: StateView,
@@ -49,6 +51,8 @@ export function* planMaintenance(
   request: MaintenanceRequest,
 ): Generator<MaintenanceStep | undefined, void> {
   const nodes = [...new Set(request.nodes)]
+
+  // Throws if a node does not exist.
   for (const node of nodes) findNode(state, node)
 
   const history = { awayMs: rebootDowntimes(state) }

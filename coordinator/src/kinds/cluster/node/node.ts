@@ -52,6 +52,8 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
 
   draft.put('node', name, newNode(command))
   draft.event('Normal', 'NodeEnrolled', `node/${name}`, `joined with token ${token.id}`)
+
+  // Store the hash of the node's key, by which a repeated enrollment is recognized.
   draft.put('machine', name, {
     machineKeySha256: command.machineKeySha256,
     ...(token.node === name && { joinTokenId: token.id }),
@@ -109,6 +111,7 @@ function requireUsableToken(
   return token
 }
 
+/** The record of a newly enrolled node. Its status stays empty until its agent first connects. */
 function newNode({ node, labels, stamp }: CommandOf<'EnrollNode'>): Node {
   return {
     meta: newMeta(node, labels, stamp),
@@ -353,15 +356,11 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
   if (labelsChanged) checkNetworkLabels(state, node, labels)
 
   const profileChanged = profile !== node.spec.profile
-  if (
-    schedulable === node.spec.schedulable &&
-    !labelsChanged &&
-    !taintsChanged &&
-    !profileChanged
-  ) {
-    return draft.decision({ name })
-  }
+  const isUnchanged =
+    schedulable === node.spec.schedulable && !labelsChanged && !taintsChanged && !profileChanged
+  if (isUnchanged) return draft.decision({ name })
 
+  // An empty list of taints is stored as an absent field. Uncordoning also ends maintenance mode.
   const { taints: _, ...spec } = node.spec
   draft.put('node', name, {
     ...(schedulable ? withoutMaintenance(node) : node),
@@ -461,6 +460,8 @@ export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNod
   const draft = createDraft(state, stamp)
   endDrain(draft, `node/${name}`, 'Succeeded', `${name} is empty`)
   draft.remove('node', name)
+
+  // The "machine" record identifies the node's key. It is not a VM.
   draft.remove('machine', name)
   deleteInventory(draft, name)
   draft.event('Normal', 'NodeDeleted', `node/${name}`, 'forgotten')

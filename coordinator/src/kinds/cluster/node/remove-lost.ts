@@ -133,7 +133,9 @@ export function snapshotsLostWith(
 }
 
 /**
- * Starts removing a lost node; FAILED_PRECONDITION if that loses data without `acceptDataLoss`.
+ * Marks a permanently lost node for deletion, and returns the volumes and snapshots that are
+ * affected (`losses`). Later commands remove its resources. Throws FAILED_PRECONDITION if the node
+ * is still reachable, or if data would be lost and `acceptDataLoss` is not set.
  */
 export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>): Decision {
   const { acceptDataLoss, node: name, stamp } = command
@@ -169,6 +171,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   }
 
   if (acceptDataLoss) {
+    // Accepting data loss does not override a volume's deletion protection.
     for (const id of lost) refuseProtected('volume', state.volumes.get(id))
   }
 
@@ -392,6 +395,7 @@ function removeLostReplica(draft: Draft, before: Volume, node: string): void {
     return
   }
 
+  // The data survives. Send the remaining nodes a new desired state without the lost peer.
   for (const other of afterLoss.status.replicas) draft.touchNode(other.node)
   draft.event('Warning', 'ReplicaLost', `volume/${volume.meta.name}`, `with ${node}`)
 
@@ -399,6 +403,7 @@ function removeLostReplica(draft: Draft, before: Volume, node: string): void {
   // have been waiting only for the lost node.
   if (isClearingForRollback(volume)) return putVolume(draft, recreateIfEmptied(draft, afterLoss))
 
+  // Store the volume, and advance the operations that were waiting for its replicas.
   putReportedVolume(draft, afterLoss, afterLoss.status.replicas)
 }
 

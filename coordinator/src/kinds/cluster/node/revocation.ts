@@ -26,6 +26,8 @@ export function decideRevokeNodeCertificate(
   // A new generation invalidates all earlier certificates. It is based on the clock, because a
   // restore from a backup would rewind a plain counter, which would then reuse a generation.
   const certificateGeneration = Math.max(Math.ceil(stamp.now), (key.certificateGeneration ?? 0) + 1)
+
+  // "machine" is the record kind of `state.hostKeys`.
   draft.put('machine', node, { ...key, certificateGeneration, revokedAt: stamp.now })
   revokeTunnelKey(draft, node)
 

@@ -59,6 +59,7 @@ export function admitNotificationSpec(spec: NotificationTargetSpec): Notificatio
   return { ...admitted, format }
 }
 
+/** Validates an e-mail target's SMTP URL, addresses and TLS setting. Throws INVALID_ARGUMENT. */
 function checkEmail(spec: NotificationTargetSpec, url: URL): void {
   const { plaintext, recipients, sender, username } = spec
   if (url.pathname.length > 1 || url.search) {

@@ -45,9 +45,9 @@ function withinLimits(messages: readonly Notification[]): readonly Notification[
 }
 
 /**
- * Returns the `next` message, updated for the removal of the message before it from a full queue.
- * It takes over the dropped message's resolved problems, unless it mentions them itself. Otherwise
- * a paging service would never learn of their resolution, and would keep their alerts open.
+ * A full notification queue drops a message. This returns the `next` message with the dropped
+ * message's resolved problems added, except those that `next` already mentions. Without that, a
+ * paging service would never learn that they are resolved, and would keep their alerts open.
  */
 function afterDropping(dropped: Notification, next: Notification): Notification {
   const changes = next.changes!
@@ -82,6 +82,8 @@ export function decideReportDelivery(
   if (target?.meta.uid !== targetUid) return draft.decision({ name })
 
   const queue = draft.get('notificationQueue', name)!
+
+  // A message whose delivery has failed stays in the queue.
   const messages = queue.messages.filter(({ id }) => !result.isDelivered || id !== messageId)
   if (messages.length < queue.messages.length) {
     draft.put('notificationQueue', name, { ...queue, messages })

@@ -73,7 +73,10 @@ export function decideUpdateTarget(
   return draft.decision({ name })
 }
 
-/** Replaces the secrets that the command contains. */
+/**
+ * Updates a notification target's secrets, and keeps those that the command omits. Also clears any
+ * Retry-After delay that the receiver has requested.
+ */
 export function decideSetSecrets(
   state: StateView,
   command: CommandOf<'SetNotificationTargetSecrets'>,

@@ -41,6 +41,7 @@ function checkWord(field: string, value: string): string {
   return value
 }
 
+/** Throws INVALID_ARGUMENT unless the OIDC issuer is a base URL on HTTPS, or HTTP on loopback. */
 function checkIssuer(issuer: string): void {
   const url = URL.parse(checkWord('the issuer', issuer))
   if (!url || !isSecureUrl(url)) refuseInvalid('the issuer must be an https:// URL')
@@ -55,6 +56,10 @@ function checkIssuer(issuer: string): void {
   }
 }
 
+/**
+ * Validates the mappings from OIDC groups to roles. Group names must be unique, and "/ops" counts
+ * as the same group as "ops". Throws INVALID_ARGUMENT.
+ */
 function checkGroups(groups: readonly OidcGroup[]): void {
   const groupNames = new Set<string>()
   for (const { name, role } of groups) {

@@ -37,13 +37,15 @@ function sessionsToEvict(
  * separate limit.
  */
 function requireFreeSession(sessions: readonly UserToken[], tenant = ''): void {
-  const counts = new Map<string, number>()
-  for (const { tenant: owner = '' } of sessions) counts.set(owner, (counts.get(owner) ?? 0) + 1)
+  const sessionCountByTenant = new Map<string, number>()
+  for (const { tenant: owner = '' } of sessions) {
+    sessionCountByTenant.set(owner, (sessionCountByTenant.get(owner) ?? 0) + 1)
+  }
 
   const isFull =
     tenant === ''
-      ? (counts.get('') ?? 0) >= SESSIONS.limit
-      : isAllowanceUsed(counts, tenant, SESSIONS)
+      ? (sessionCountByTenant.get('') ?? 0) >= SESSIONS.limit
+      : isAllowanceUsed(sessionCountByTenant, tenant, SESSIONS)
   if (!isFull) return
 
   const owner = tenant === '' ? 'the cluster' : `tenant "${tenant}"`

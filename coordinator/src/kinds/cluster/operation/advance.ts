@@ -52,6 +52,7 @@ export function operationsDueAfterReport(
   state: StateView,
   observed: ObservedState,
 ): readonly string[] {
+  // A lookup that finds no operation adds undefined, which is dropped at the end.
   const names = new Set<string | undefined>()
 
   // Group snapshots wait for nodes to suspend I/O (`holds`) and to take the snapshots.

@@ -33,6 +33,7 @@ export function createTransitionCheck(
       const removesLostHardware = /^(Forget|Lose)/.test(type)
       if (isResourceDeleted || removesLostHardware) return []
 
+      // For an operation that has ended, its final phase, such as Failed, counts as the new stage.
       const newStage = current.phase === 'Running' ? stageNow : current.phase
       if (stageBefore === undefined || newStage === stageBefore) return []
 

@@ -50,7 +50,10 @@ export function decideJudgeHardware(
   return draft.decision({ name: '' })
 }
 
-/** Emits an event if the message of a node's condition has changed. */
+/**
+ * Emits an event if the message of the node's condition `type` differs between `before` and
+ * `after`: a warning if the condition is now False, and a normal event if it is True.
+ */
 function emitConditionEvent(
   draft: Draft,
   [before, after]: readonly [Node, Node],

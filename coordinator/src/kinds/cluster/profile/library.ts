@@ -8,7 +8,10 @@ import type { AdoptedProfile } from '../../common/command.ts'
 /** The built-in profiles by name. */
 export type ProfileLibrary = ReadonlyMap<string, HardwareProfileSpec>
 
-/** A built-in profile and the profiles that it extends; empty if the name is not built in. */
+/**
+ * Looks up a built-in hardware profile and, recursively, the profiles that it extends. Each gets a
+ * new UID, so that it can be stored in the cluster ("adopted"). Empty if the name is not built in.
+ */
 export function adoptedProfiles(
   admission: Pick<Admission, 'uuid'>,
   library: ProfileLibrary,

@@ -35,8 +35,9 @@ export function bandwidthAt(
 }
 
 /**
- * The bandwidth debt at `now`: the bytes of started moves that the bandwidth limit has not yet paid
- * off. The debt is reduced minute by minute, because the limit depends on the time of day.
+ * A rebalance limits its bandwidth with a leaky bucket: each started copy adds its size to a
+ * "debt", which drains at the allowed rate. Given the debt at the time `debt.at`, returns the debt
+ * at `now`. It is computed minute by minute, because the rate depends on the time of day.
  */
 export function remainingDebt(
   debt: BandwidthDebt,
@@ -45,9 +46,9 @@ export function remainingDebt(
 ): BandwidthDebt {
   let { at, bytes } = debt
   while (bytes > 0 && at < now) {
-    const end = Math.min(now, (Math.floor(at / MINUTE_MS) + 1) * MINUTE_MS)
-    bytes -= (bandwidthAt(limits, at) * (end - at)) / 1000
-    at = end
+    const intervalEnd = Math.min(now, (Math.floor(at / MINUTE_MS) + 1) * MINUTE_MS)
+    bytes -= (bandwidthAt(limits, at) * (intervalEnd - at)) / 1000
+    at = intervalEnd
   }
 
   return { bytes: Math.max(0, bytes), at: now }

@@ -25,7 +25,12 @@ export function drainPlanId(target: DrainTarget): string {
   return `${target.vmsOnly ? MAINTENANCE_PREFIX : DRAIN_PREFIX}${drainTargetName(target)}`
 }
 
-/** The node or pool that a plan drains; undefined for an ordinary rebalance. */
+/**
+ * The node or pool that a plan drains; undefined for an ordinary rebalance.
+ *
+ * A drain's plan ID encodes its target, as a prefix followed by "NODE" or "NODE/POOL". Maintenance
+ * mode has its own prefix, and moves only VMs.
+ */
 export function drainTargetOf({ plan }: Pick<RebalanceRecord, 'plan'>): DrainTarget | undefined {
   if (plan.id.startsWith(MAINTENANCE_PREFIX)) {
     return { node: plan.id.slice(MAINTENANCE_PREFIX.length), vmsOnly: true }

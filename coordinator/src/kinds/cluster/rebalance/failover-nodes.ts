@@ -98,6 +98,7 @@ function isReportedUnprotected({ status }: VirtualMachine): boolean {
   )
 }
 
+/** Returns the VM with a status condition that says that it has no failover node. */
 function withBrokenGuarantee(vm: VirtualMachine, now: number): VirtualMachine {
   const condition = {
     type: GUARANTEED_CONDITION,
@@ -110,7 +111,11 @@ function withBrokenGuarantee(vm: VirtualMachine, now: number): VirtualMachine {
   return { ...vm, status: { ...vm.status, conditions } }
 }
 
-/** Filters a possibly outdated plan of VM failover nodes down to the entries still to apply. */
+/**
+ * `plan` proposes, for each listed VM, the node that reserves capacity for its failover. The plan
+ * may be outdated, so this returns only the entries that still need action: a change of that node,
+ * or a first warning that the VM has none.
+ */
 export function pendingFailoverNodes(
   state: StateView,
   plan = planFailoverNodes(state),

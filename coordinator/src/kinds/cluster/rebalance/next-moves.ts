@@ -61,9 +61,11 @@ export function nextMoves(state: StateView, rebalance: RebalanceRecord, now: num
       continue
     }
 
-    const why = dependencyWait ?? whySubjectBusy(state, move) ?? limits.refuse(move)
-    if (why !== undefined) {
-      waiting.push({ number, why })
+    // `limits.refuse` names a concurrency or bandwidth limit that the move would exceed, and
+    // `limits.take` counts a starting move toward those limits.
+    const waitReason = dependencyWait ?? whySubjectBusy(state, move) ?? limits.refuse(move)
+    if (waitReason !== undefined) {
+      waiting.push({ number, why: waitReason })
     } else {
       limits.take(move)
       start.push(move)
@@ -250,7 +252,11 @@ type BalancedResource = 'storage' | 'memory' | 'cpu'
 
 const COLUMN_OF_RESOURCE = { memory: 0, cpu: 1 } as const
 
-/** The allocated fraction of a node's resource, according to the scheduler's capacity table. */
+/**
+ * The allocated fraction of a node's resource, according to the scheduler's capacity table.
+ *
+ * The table (`fleet`) has one array per quantity, indexed by pool or by node (`nodeRow`).
+ */
 function allocatedFraction(
   fleet: ReturnType<typeof fleetView>['fleet'],
   nodeRow: number,
@@ -299,7 +305,12 @@ interface MoveLimit {
   readonly most: number
 }
 
-/** The node's own limit on concurrent moves, and that of its failure domain if it has a domain. */
+/**
+ * The node's own limit on concurrent moves, and that of its failure domain if it has a domain.
+ *
+ * For example: `{ key: 'domain r1', name: 'rack r1', most: 4 }` allows four moves in rack r1. Moves
+ * are counted under `key`, and `name` appears in messages.
+ */
 function limitsOfNode(
   state: StateView,
   { failureDomain, movesPerDomain, movesPerNode }: RebalanceRecord['limits'],

@@ -191,8 +191,9 @@ function pauseWhenIdle(_: Draft, record: RebalanceRecord): StepResult<RebalanceR
 }
 
 /**
- * Builds the state machine's transition to Succeeded (if `isSuccess`) or to Failed. The transition
- * returns the final record and message once the plan has ended that way, and undefined otherwise.
+ * Builds a step that ends a rebalance or drain. The state machine has two such steps: one leads to
+ * Succeeded (`isSuccess`), the other to Failed. A step returns the final record and message if the
+ * plan has ended with that step's outcome, and undefined otherwise.
  */
 function finishStep(isSuccess: boolean): Step<RebalanceRecord> {
   return ({ state }, record) => {

@@ -44,6 +44,7 @@ export function decideApplyRebalance(
     phase: 'Running',
     limits: withDefaultLimits(state, limits),
     moves: plan.moves.map(({ number }) => waitingStatus(number)),
+    // No copied bytes count against the bandwidth limit yet.
     owed: { bytes: 0, at: stamp.now },
   }
 
@@ -127,6 +128,7 @@ export function decidePauseRebalance(
   return draft.decision({ name: record.operation })
 }
 
+/** Lets a paused rebalance start moves again. Throws FAILED_PRECONDITION if it has ended. */
 export function decideResumeRebalance(
   state: StateView,
   { operation, stamp }: CommandOf<'ResumeRebalance'>,

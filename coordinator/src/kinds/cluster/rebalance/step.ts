@@ -51,6 +51,8 @@ export function decideAdvanceRebalance(
   const withNextMove = mayBegin ? beginNextMove(draft, withResults) : withResults
   const operationRecord = state.operations.get(operation)
 
+  // A stopped VM moves instantly, within this draft. A drain's final check reads only committed
+  // state, where the VM is still on the node. That check must therefore wait for the next call.
   const hasTriedMove = withNextMove !== withResults
   const mustAwaitCommit = hasUncommittedDrainMove(draft, withNextMove) && hasTriedMove
 
@@ -83,6 +85,7 @@ function recordFinishedMoves(draft: Draft, record: RebalanceRecord): RebalanceRe
   for (const [index, status] of record.moves.entries()) {
     if (status.phase !== 'Running' || results.size === MAX_RESULTS_PER_STEP) continue
 
+    // `record.moves` holds the status of each planned move, at the same index.
     const move = record.plan.moves[index]!
     const result =
       move.kind === 'Replica' ? replicaMoveResult(state, move) : migrationResult(state, move)
@@ -147,6 +150,7 @@ function migrationResult(state: StateView, move: Move): MoveResult | undefined {
   if (isStillMigrating) return undefined
   if (status.node !== fromNode) return { phase: 'Done', copiedBytes, message: '' }
 
+  // The migration has ended with the VM still on its source node. Its operation has the reason.
   const message = lastOperationMessage(state, 'VirtualMachineMove', subject)
   return { phase: 'Failed', copiedBytes: 0, message }
 }
@@ -194,6 +198,7 @@ function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
     const copiedBytes = phase === 'Done' ? move.copiedBytes : 0
     statusChanges.set(move.number, { phase, copiedBytes })
 
+    // Charge the copy's size against the bandwidth limit, which delays the next copy.
     if (move.kind === 'Replica') bandwidthDebt = debtAfterStarting(record, move, stamp.now)
     break
   }

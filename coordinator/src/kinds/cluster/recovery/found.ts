@@ -118,6 +118,7 @@ function describeFoundVm(
     name: recordedName ?? spec.name ?? '',
     claim: guestState,
     starts: spec.starts ?? 0,
+    // A network port's ID is "<VM UID>-<interface name>".
     ports: ports.filter(({ id }) => id.startsWith(`${uid}-`)),
     clients: disklessReplicas.filter(({ volume }) => spec.volumes?.includes(volume)),
   }

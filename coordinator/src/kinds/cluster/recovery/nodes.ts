@@ -90,7 +90,10 @@ export function recordOnNode(
   draft.touchNode(item.node)
 }
 
-/** Records a network or router that a node got after the backup. */
+/**
+ * After a cluster restore, records that a node has a network or router, unless the restored state
+ * already has that assignment record (`hostItem`). The node may have received it after the backup.
+ */
 export function decideRecoverNetworkItem(
   state: StateView,
   { kind, name, node, stamp, uid }: CommandOf<'RecoverNetworkItem'>,
@@ -103,7 +106,12 @@ export function decideRecoverNetworkItem(
   return draft.decision({ name })
 }
 
-/** Ends a node's recovery after a cluster restore, once its first report has been recorded. */
+/**
+ * Ends a node's recovery after a cluster restore, once its first report has been recorded.
+ *
+ * Clears the node's `awaitsReport` mark. `foundDataIds` identifies the node's replicas, snapshots
+ * and pools, which the outdated records must not destroy.
+ */
 export function decideEndNodeRecovery(
   state: StateView,
   { data: foundDataIds, node: name, segments, stamp }: CommandOf<'EndNodeRecovery'>,

@@ -38,6 +38,8 @@ export function findData(
   // that the node already has, and delete its data when rolling back.
   const diskful = replicas.filter(({ replication }) => replication?.disk !== 'Diskless')
   const poolUids = [...state.nodeIndex.poolsOn(node)].map((id) => state.pools.get(id)!.meta.uid)
+
+  // Protect each recorded replica and snapshot, unless the report proves that it is gone.
   const recorded = recordedData(state, node).filter(
     (data) => reportedUids.has(data.uid) || !isAbsentFromPool(state, node, observed, data),
   )
@@ -68,6 +70,7 @@ function isAbsentFromPool(
   const poolReport = observed.pools.find((candidate) => candidate.uid === poolUid)
   if (poolReport?.phase !== 'Ready') return false
 
+  // A long list of orphans ends with "and N more", and then cannot prove that the data is gone.
   const isOrphan = poolReport.orphans.some((orphan) => orphan.includes(uid))
   const isListTruncated = poolReport.orphans.some((orphan) => /^and \d+ more$/.test(orphan))
   return !isOrphan && !isListTruncated

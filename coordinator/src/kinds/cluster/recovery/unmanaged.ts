@@ -47,6 +47,8 @@ export function decideDeleteUnmanagedVm(
 ): Decision {
   const node = requireFound(nodeOfUnmanaged(state.nodes, uid), 'unmanaged VM', uid).meta.name
   const draft = createDraft(state, stamp)
+
+  // An assignment record with `isLeaving` tells the node to remove the VM.
   recordOnNode(draft, { kind: 'machine', name: uid, node, uid, isLeaving: true })
   draft.event('Normal', 'VirtualMachineDeleting', `node/${node}`, `unmanaged VM ${uid}`)
   return draft.decision({ name: uid })

@@ -98,7 +98,10 @@ function putFoundVm(draft: Draft, before: VmRecord, found: FoundVm): void {
   })
 }
 
-/** Marks a VM as missing from the node on which the restored records place it. */
+/**
+ * After a cluster restore, marks a VM as Missing because its recorded node does not report it. Does
+ * nothing if the VM's recovery has ended, or its record has moved to another node.
+ */
 export function decideMarkVmMissing(
   state: StateView,
   { name, node, stamp }: CommandOf<'MarkVmMissing'>,

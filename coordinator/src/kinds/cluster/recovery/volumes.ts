@@ -45,6 +45,7 @@ export function decideRecoverReplica(
   const stored = state.volumes.get(name)
   if (!stored) return draft.decision({ name })
 
+  // Record a changed DRBD role, and mark replicas that the node no longer replicates to.
   let volume = withReportedRole(stored, node, report)
   volume = markBypassedReplicasOutdated(volume, node, report)
 
@@ -98,6 +99,9 @@ function detachObsoleteAttachments(
   let volume = reconciled
   for (const { node: attachedNode } of stored.status.attachments ?? []) {
     const isReportingNode = attachedNode === node
+
+    // The attached node's data may be outdated if a node that the backup lacks may have written, or
+    // if the attached node's replica was removed after the backup.
     const mayBeStale = hasUnrecordedWriter(volume) || wasRemovedAfterBackup(volume, attachedNode)
 
     // Every detach increments the replica's epoch, so a newer epoch than the backup's may mean one.
@@ -284,10 +288,12 @@ function unrecordedPeersThatMayWrite(
 }
 
 /**
- * After a cluster restore, detects a Primary on a node that has no data replica in the backup. If
- * there is one, returns the nodes with UpToDate replicas that the backup lacks, because its writes
- * may later reach only those. Checks `node`, which has no recorded data replica, and its connected
- * peers.
+ * After a cluster restore, finds replicas that the backup does not list but that may receive
+ * writes. Only `node`, which has no data replica in the backup, and its connected peers are seen.
+ *
+ * For example, the backup lists n1 and n2, but n3 was added later and is now Primary. Its writes
+ * may later reach only unlisted replicas, so the unlisted nodes that are UpToDate are returned. If
+ * no unlisted node is Primary, the result is empty.
  */
 function unrecordedCopiesInUse(
   volume: Volume,

@@ -34,7 +34,10 @@ export function wholeNumber(min: number, max: number): ValueType<number> {
   }
 }
 
-/** A duration within inclusive limits such as "30s", stored in milliseconds. */
+/**
+ * The type of a setting that is a duration from `min` to `max`, inclusive. Parses text such as
+ * "30s" to milliseconds, or to undefined if it is malformed or out of range.
+ */
 export function duration(min: string, max?: string): ValueType<number> {
   const minMs = parseDuration(min)
   const maxMs = max ? parseDuration(max) : Number.MAX_SAFE_INTEGER
@@ -73,7 +76,10 @@ export function identifier(accepts: string): ValueType<string> {
   }
 }
 
-/** A size in whole MiB within inclusive limits, stored in bytes. */
+/**
+ * The type of a setting that is a size in whole MiB from `min` to `max`, inclusive. Parses text
+ * such as "2GiB" to bytes, or to undefined if it is not such a size.
+ */
 export function size(
   min: string,
   max: string,
@@ -143,7 +149,10 @@ export function isInDailyWindow(window: string, at: number): boolean {
   return from < until ? from <= time && time < until : from <= time || time < until
 }
 
-/** Extends a type with a special value that is written as `word`, such as "none". */
+/**
+ * Extends a setting's type with a keyword that stands for one special value. For example,
+ * `orWord(duration('1m'), 'never', 0)` parses "never" as 0, and formats 0 as "never".
+ */
 export function orWord<T extends SettingValue>(
   type: ValueType<T>,
   word: string,

@@ -72,11 +72,15 @@ function unstoppableWorkloads(state: StateView, stopsPods: boolean): string[] {
   return [...vms, ...volumes]
 }
 
-/** Ends a shutdown. FAILED_PRECONDITION if a node is neither connected nor in `withoutNodes`. */
+/**
+ * Ends a cluster shutdown, so that VMs start again. Throws FAILED_PRECONDITION if a node has not
+ * reconnected, unless the administrator has chosen to start without it (`withoutNodes`).
+ */
 export function decideStartCluster(
   state: StateView,
   { connectedNodes, stamp, withoutNodes }: CommandOf<'StartCluster'>,
 ): Decision {
+  // Throws if a node does not exist.
   for (const name of withoutNodes) findNode(state, name)
   const draft = createDraft(state, stamp)
   if (!isShutDown(state)) return draft.decision({ name: '' })

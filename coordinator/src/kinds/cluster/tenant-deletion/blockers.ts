@@ -39,6 +39,7 @@ export function blockersOf(
     )
 }
 
+/** Blocks a tenant's deletion if the item is a volume or VM with deletion protection. */
 function protectionBlocker(state: StateView, { kind, meta, subject }: Item): Blocker | undefined {
   if (kind !== 'volume' && kind !== 'virtualMachine') return undefined
   if (!state.table(kind).get(meta.name)!.spec.deletionProtection) return undefined

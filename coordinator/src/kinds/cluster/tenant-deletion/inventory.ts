@@ -42,6 +42,7 @@ export function inventoryOf(state: StateView, tenant: string): readonly Item[] {
     .reverse()
     .map((name) => itemOf('tenant', 'tenant', table.get(name)!.meta))
 
+  // `wave` is the round in which an item is deleted. The sort keeps the order within a round.
   return [...owned, ...tenants].sort((a, b) => a.wave - b.wave)
 }
 

@@ -87,6 +87,7 @@ export function decideDeleteTenantTree(
   })
 }
 
+/** Throws FAILED_PRECONDITION, with remedies, if anything blocks the named tenant's deletion. */
 function refuseBlocked(name: string, blockers: readonly Blocker[]): void {
   const [first] = blockers
   if (!first) return
@@ -182,6 +183,10 @@ function deleteItems(draft: Draft, tenant: TenantRecord, items: readonly Item[])
   }
 }
 
+/**
+ * Decides the deletion of one resource of a tenant that is being deleted. A refusal is returned as
+ * an error instead of being thrown.
+ */
 function tryDelete(
   state: StateView,
   stamp: Stamp,
@@ -251,6 +256,7 @@ function nodesOf(state: StateView, { kind, meta: { name, uid } }: Item): readonl
       .map(({ node }) => node)
   }
 
+  // Other resources, such as VMs and networks, have an assignment record for each of their nodes.
   return [...state.table('hostItem').values()]
     .filter((assignment) => assignment.uid === uid)
     .map(({ node }) => node)

@@ -34,6 +34,7 @@ export function registerOwnedKinds(kinds: readonly Kind<never>[]): void {
     .flatMap(({ decisions, resource, tenancy }): DeletableKind | [] => {
       if (!resource || !tenancy) return []
 
+      // `message` is the resource's API type name, so this gives a command such as "DeleteVolume".
       const type = `Delete${resource.message}`
       const decide = (decisions as Readonly<Record<string, Decide>>)[type]
       assert(decide, `a kind that tenants own decides ${type}`)

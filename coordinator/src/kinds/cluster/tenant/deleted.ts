@@ -40,9 +40,11 @@ export function recordOwner(state: StateView, tenant: string): RecordedOwner {
 }
 
 /**
- * Whether a backup made at `createdAt` may belong to a deleted tenant, and so must not be given to
- * a later tenant with the same name. The second parameter is the owner that the backup records.
- * `deletedElsewhereAt` is the time of a deletion that is known only from other backups.
+ * Whether a backup made at `createdAt` may belong to a deleted tenant. Tenant names can be reused:
+ * if "shop" is deleted and created again, the new "shop" must not get the old tenant's backups.
+ *
+ * The second parameter is the owner as the backup records it. `deletedElsewhereAt` is the time of a
+ * deletion that is known only from other backups.
  */
 export function isOfDeletedTenant(
   state: StateView,

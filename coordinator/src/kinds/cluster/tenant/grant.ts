@@ -91,6 +91,8 @@ function computeGrant(
     if (COORDINATOR_ENFORCED_KEYS.has(key)) continue
 
     const quota = nearestQuota(state, name, key)!
+
+    // `drawn` is the namespace's usage according to the coordinator's own records.
     const recordedUsage = account.drawn.get(key) ?? 0
     const currentUsage = Math.max(used.get(key) ?? 0, recordedUsage)
     const previousGrant = Math.max(account.granted.get(key) ?? 0, recordedUsage)
@@ -142,6 +144,8 @@ function fairShareOf(
   state: StateView,
   { key, left: freeQuota, now, owner, tenant }: SharedQuota,
 ): number {
+  // A grant is quota that is set aside for a namespace. The unused grants of the other namespaces
+  // are redistributed too. `freeQuota` already includes this tenant's own unused grant.
   const unusedByAll = unusedGrantsUnder(state, owner, key)
   const unusedByTenant = unusedNamespaceGrant(state.tenancy.standing(tenant), key)
   const unusedByOthers = unusedByAll - unusedByTenant

@@ -47,8 +47,8 @@ export function withoutUsageTotals(
 export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
   const { name } = tenant.meta
   const children = state.tenancy.childrenOf(name)
-  const reserved = new Map<string, number>()
-  for (const child of children) addAmounts(reserved, state.tenancy.standing(child).quota, 1)
+  const childQuotas = new Map<string, number>()
+  for (const child of children) addAmounts(childQuotas, state.tenancy.standing(child).quota, 1)
 
   const used = totalOwnUsage(state.tenancy.standing(name))
   const usedInTree = new Map(used)
@@ -67,7 +67,7 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
     ancestors: tenantAncestry(name).slice(1).reverse(),
     used: amountsToResources(shownAmounts(used)),
     usedInTree: amountsToResources(shownAmounts(usedInTree)),
-    reservedForChildren: amountsToResources(shownAmounts(reserved)),
+    reservedForChildren: amountsToResources(shownAmounts(childQuotas)),
     available: amountsToResources(shownAmounts(availableTo(state, name))),
     isolationLevel: effectiveIsolation(state, name),
     childCount: children.size,

@@ -97,6 +97,7 @@ export function enforceQuotas(
 
       refuseDeviceAlias(state, tenant, key)
 
+      // Check the running total against the quota that applies: the tenant's own or an ancestor's.
       const quotaId = `${nearestQuota(state, tenant, key)?.tenant} ${key}`
       increaseByQuota.set(quotaId, (increaseByQuota.get(quotaId) ?? 0) + increase)
       refuseOverQuota(state, tenant, key, increaseByQuota.get(quotaId)!)
@@ -108,6 +109,8 @@ export function enforceQuotas(
  * How much more of a resource is charged to the tenant's quota after a growth in usage. `direct`
  * usage is charged in full. `drawn` usage first comes out of the amount already `granted` to the
  * tenant's Kubernetes namespace.
+ *
+ * For example, with 10 GiB granted and 8 GiB drawn, drawing 5 GiB more is charged as 3 GiB.
  */
 function chargedIncrease(
   state: StateView,
@@ -166,7 +169,10 @@ function sumForKey(sum: Amounts, growth: Amounts, key: string): Amounts {
   return new Map([[key, (sum.get(key) ?? 0) + (growth.get(key) ?? 0)]])
 }
 
-/** RESOURCE_EXHAUSTED if an increase in usage exceeds the nearest quota that limits the tenant. */
+/**
+ * Throws RESOURCE_EXHAUSTED if the tenant may not use `increase` more of the resource `key`, such
+ * as "memoryBytes". The tenant's own quota applies, or else that of its nearest ancestor with one.
+ */
 export function refuseOverQuota(
   state: StateView,
   tenant: string,
@@ -267,11 +273,15 @@ type QuotaShare = readonly [amount: number, description: string]
 /**
  * The nonzero shares of a quota that one tenant takes up: its own usage, the unused quota of its
  * Kubernetes namespace, and the quotas of its children.
+ *
+ * Each share is an amount of the resource `key` with a description, such as "shop uses 8 GiB".
  */
 function quotaSharesOf(state: StateView, name: string, key: string): QuotaShare[] {
   const format = (amount: number) => formatQuotaAmount(key, amount)
   const account = state.tenancy.standing(name)
   const unusedGrant = unusedNamespaceGrant(account, key)
+
+  // The tenant is charged for all quota granted to its namespace. Show the unused part separately.
   const used = ownResourceUsage(account, key) - unusedGrant
 
   const shares: QuotaShare[] = []

@@ -76,8 +76,8 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
     if (kind === 'operation' || state.table(kind).has(id)) continue
 
     const { meta } = value as { readonly meta?: ObjectMeta }
-    const deleting = deletingTenantOf(state, kind === 'tenant' ? id : meta?.tenant)
-    if (deleting !== undefined) refuseStillDeleting('tenant', deleting)
+    const tenantBeingDeleted = deletingTenantOf(state, kind === 'tenant' ? id : meta?.tenant)
+    if (tenantBeingDeleted !== undefined) refuseStillDeleting('tenant', tenantBeingDeleted)
   }
 }
 

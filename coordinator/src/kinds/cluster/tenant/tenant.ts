@@ -64,6 +64,7 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
     return draft.decision({ name })
   }
 
+  // Throws if the parent does not exist.
   findTenant(state, spec.parent)
 
   const noPreviousQuota: Amounts = new Map()

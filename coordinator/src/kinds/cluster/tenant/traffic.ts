@@ -118,12 +118,13 @@ function isDue(
   counters: readonly Counter[],
   now: number,
 ): boolean {
-  const bytes = counters
+  const newBytes = counters
     .map((counter) => growthOf(stored, counter))
     .reduce((sum, { receivedBytes, sentBytes }) => sum + receivedBytes + sentBytes, 0)
 
   const hasWaited = !stored || Math.abs(now - stored.countedAt) >= IDLE_PERIOD_MS
-  return bytes >= (hasWaited ? 1 : BUSY_BYTES)
+  const minimumBytes = hasWaited ? 1 : BUSY_BYTES
+  return newBytes >= minimumBytes
 }
 
 const isSameCounter = (a: Counter, b: Counter): boolean => a.id === b.id && a.node === b.node
@@ -206,6 +207,7 @@ function addGrowth(sums: Map<string, number>, keys: readonly UsageKeys[], growth
     bytesByTotal.set(receivedKey, growth.receivedBytes)
   }
 
+  // A sign of 1 adds to `sums` in place, whereas -1 would subtract.
   const sign = 1
   addAmounts(sums, bytesByTotal, sign)
 }

@@ -256,6 +256,7 @@ export function* usageRows(
 ): Generator<TenantUsage> {
   const months = state.table('tenantUsage')
   for (const id of months.sortedIds()) {
+    // Each record covers one month of one tenant, and its ID starts with "TENANT/".
     const tenant = id.slice(0, id.lastIndexOf('/'))
     if (!includesTenant(tenant)) continue
 
@@ -307,6 +308,7 @@ function rowOf(tenant: string, day: string, sums: Readonly<Record<string, number
   const deviceHours: Record<string, number> = {}
   let storageWithClass = 0
   for (const [key, sum] of Object.entries(sums)) {
+    // A key is either plain, such as "cpuMillis", or has a name, such as "classStorageBytes/fast".
     const [group, name = ''] = splitKey(key)
     if (group === 'devices') deviceHours[name] = sum / HOUR_MS
     if (group !== 'classStorageBytes') continue

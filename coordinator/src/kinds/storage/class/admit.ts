@@ -65,6 +65,7 @@ function checkOption(name: string, value: string): void {
 
   if (!OPTION_NAME.test(name)) refuse('must have the form options.NAME, net.NAME or disk.NAME')
 
+  // A reserved option maps to the spec field that controls it, or to '' if no field does.
   const field = RESERVED_OPTIONS[name]
   if (field !== undefined) {
     refuse(
@@ -82,6 +83,7 @@ export function admitClassSpec({
   vmDiskLimits,
   ...spec
 }: StorageClassSpec): StorageClassSpec {
+  // Parsed only to reject an invalid selector.
   parseSelector(spec.poolSelector)
 
   const replication = policy && admitReplication(policy)

@@ -85,6 +85,7 @@ export function diskBacksPool(
     return mount !== '' && mount === deepestEnclosingMount(nodeDisks, path)
   }
 
+  // An LVM pool's path starts with its volume group, which holds the disk or one of its partitions.
   const [volumeGroup] = path.split('/')
   return (
     kind.startsWith('LVM') &&

@@ -17,16 +17,16 @@ import { describeDisk, diskHealthOf, diskMatchesName, disksOf } from './lookup.t
  * Previews the creation of the pool `name`. For each disk in its spec, in order, returns either
  * what would be done to the disk (`action`), or why it cannot be used (`problem`).
  */
-export function planDisks(state: StateView, name: string, spec: StoragePoolSpec): DiskPlan[] {
+export function planDisks(state: StateView, poolName: string, spec: StoragePoolSpec): DiskPlan[] {
   const { disks = [], node } = spec
   const inventory = disksOf(state, node)
   const healthByUid = diskHealthOf(state, node)
-  const found = disks.map((requested) =>
+  const resolvedDisks = disks.map((requested) =>
     inventory?.find((disk) => diskMatchesName(disk, requested)),
   )
 
   return disks.map((requested, index) => {
-    const disk = found[index]
+    const disk = resolvedDisks[index]
     if (!disk) {
       const problem = inventory
         ? `${node} has no such disk`
@@ -42,8 +42,8 @@ export function planDisks(state: StateView, name: string, spec: StoragePoolSpec)
       }
     }
 
-    const isDuplicate = found.indexOf(disk) < index
-    const owner = otherPoolOf(state, disk, name, spec)
+    const isDuplicate = resolvedDisks.indexOf(disk) < index
+    const owner = otherPoolOf(state, disk, poolName, spec)
 
     let problem: string
     if (isDuplicate) problem = 'is named twice'
@@ -70,7 +70,10 @@ export function planDisks(state: StateView, name: string, spec: StoragePoolSpec)
 /** udev derives this link from the disk's contents, so it changes when a pool takes the disk. */
 const PHYSICAL_VOLUME_LINK = '/by-id/lvm-pv-uuid-'
 
-/** A path that survives reboots and wiping, if the disk has one. */
+/**
+ * The disk's /dev/disk/by-id link, which survives reboots, or else its kernel device path. LVM's
+ * own by-id link is skipped, because it changes when the disk is wiped.
+ */
 export function stablePath({
   kernelName,
   links,
@@ -82,7 +85,7 @@ export function stablePath({
   return byId ?? `/dev/${kernelName}`
 }
 
-/** The ID of another pool on the node that was created from the disk. */
+/** The ID of a pool on the node, other than the pool `name`, whose spec lists the disk. */
 function otherPoolOf(
   state: StateView,
   disk: PhysicalDisk,

@@ -15,6 +15,7 @@ export function whyNotPull(state: StateView, node: string, disk: PhysicalDisk): 
   }
 
   return pools.map((id) => {
+    // A pool's ID is "NODE/NAME".
     const name = id.slice(node.length + 1)
     const volumeCount = workloadsOn(state, { node, pool: name }).length
     const snapshotCount = [...state.nodeIndex.snapshotsOn(node)].filter((snapshot) =>

@@ -167,6 +167,8 @@ export function decideAdoptDisk(
 
   const { disks: managedDisks, path } = pool.spec
   const draft = createDraft(state, stamp)
+
+  // A description of the change, which is returned to the user.
   const plan = {
     disk: diskName,
     path: stablePath(disk),
@@ -177,6 +179,8 @@ export function decideAdoptDisk(
   }
 
   const poolsUsingDisk = poolsOnDisk(state, node, disk)
+
+  // The disk is already in this pool, so a repeated request changes nothing.
   if (poolsUsingDisk.includes(id)) return draft.decision({ name: id, diskPlans: [plan] })
 
   if (!managedDisks) {

@@ -102,7 +102,10 @@ function requireImageUsable(
   node: string,
 ): void {
   const owner = meta.tenant ?? ''
-  if (!isWithin(tenant, owner) && !isWithin(owner, tenant)) {
+
+  // An empty name stands for the administrator, who counts as an ancestor of every tenant.
+  const isSameLineage = isWithin(tenant, owner) || isWithin(owner, tenant)
+  if (!isSameLineage) {
     refusePrecondition(
       `image "${meta.name}" belongs to tenant "${owner}", so tenant "${tenant}" cannot use it`,
       'use one of its own images, or a shared one',

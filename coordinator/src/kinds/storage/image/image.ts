@@ -30,6 +30,8 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
   const { labels, name, spec, stamp, tenant = '' } = command
   const draft = createDraft(state, stamp)
   const existing = state.table('image').get(name)
+
+  // Throws if an image of this name is being deleted, or has another spec or tenant.
   const previous = isRepeatedCreate('image', existing, spec, tenant) ? existing : undefined
   if (spec.volume !== undefined) {
     if (!previous) createFromVolume(draft, command, spec.volume)
