@@ -17,6 +17,7 @@ const METHODS = [
   'ensureVolume',
   'removeVolume',
   'createSnapshot',
+  'readSnapshot',
   'removeSnapshot',
   'reclaim',
 ] as const

@@ -10,6 +10,10 @@ export interface ZfsContext extends DriverContext {
   readonly listTree: (name: string) => Promise<Dataset[]>
   /** Serializes emptying the trash, per pool. */
   readonly trashQueue: KeyedQueue
+  /** Serializes creating and removing the clone through which a snapshot is read. */
+  readonly cloneQueue: KeyedQueue
+  /** The number of readers of each such clone, by pool UID and snapshot UID. */
+  readonly readers: Map<string, number>
   /** Verified kernel devices of zvols, by dataset GUID. */
   readonly knownDevices: Map<string, string>
   /** Usable capacity by the guid and the raw size of a zpool. */

@@ -86,8 +86,8 @@ function findSnapshot(contents: ZfsPoolContents, uid: string): StoredSnapshot | 
 }
 
 /**
- * Calls `read` with a block device that holds a snapshot's data. A ZFS snapshot has no device, so a
- * temporary clone is created, or reused if a crash left one, and removed afterwards.
+ * Calls `read` with a block device that holds a snapshot's data. A ZFS snapshot has no device, so
+ * concurrent readers share a temporary clone, and the last one to finish removes it.
  */
 export async function readSnapshot(
   context: ZfsContext,
@@ -95,29 +95,52 @@ export async function readSnapshot(
   uid: string,
   read: (path: string) => Promise<void>,
 ): Promise<void> {
-  const contents = await openPool(context, pool)
-  const snapshot = findSnapshot(contents, uid)
-  if (snapshot === undefined) throw missingSnapshotError(pool, uid)
-
+  const { cloneQueue, readers } = context
+  const key = `${pool.uid}/${uid}`
   const cloneUid = `${SCRATCH_PREFIX}${uid}`
-  const findClone = ({ volumes }: ZfsPoolContents) =>
-    volumes.find((volume) => volume.uid === cloneUid)
-  if (!findClone(contents)) {
-    const { sizeBytes } = describeSnapshot(snapshot)
-    const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: uid }
 
-    // The clone is never written, so it needs no reservation in a thick pool either.
-    await createVolume(context, { ...pool, kind: 'ZFS_THIN' }, contents, clone, {})
-  }
+  await cloneQueue.run(key, async () => {
+    await ensureClone(context, pool, uid, cloneUid)
+    readers.set(key, (readers.get(key) ?? 0) + 1)
+  })
 
   try {
-    const clone = findClone(await openPool(context, pool))
+    const { volumes } = await openPool(context, pool)
+    const clone = volumes.find((volume) => volume.uid === cloneUid)
     if (clone === undefined) throw missingSnapshotError(pool, uid)
 
     await read(await waitForDevice(context, clone.dataset, undefined))
   } finally {
-    await removeVolume(context, pool, cloneUid, {})
+    await cloneQueue.run(key, async () => {
+      const otherReaders = readers.get(key)! - 1
+      if (otherReaders > 0) {
+        readers.set(key, otherReaders)
+        return
+      }
+
+      readers.delete(key)
+      await removeVolume(context, pool, cloneUid, {})
+    })
   }
+}
+
+/** Clones a snapshot for reading, unless another reader or a crash has left that clone. */
+async function ensureClone(
+  context: ZfsContext,
+  pool: PoolConfig,
+  snapshotUid: string,
+  cloneUid: string,
+): Promise<void> {
+  const contents = await openPool(context, pool)
+  const snapshot = findSnapshot(contents, snapshotUid)
+  if (snapshot === undefined) throw missingSnapshotError(pool, snapshotUid)
+  if (contents.volumes.some((volume) => volume.uid === cloneUid)) return
+
+  const { sizeBytes } = describeSnapshot(snapshot)
+  const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: snapshotUid }
+
+  // The clone is never written, so it needs no reservation in a thick pool either.
+  await createVolume(context, { ...pool, kind: 'ZFS_THIN' }, contents, clone, {})
 }
 
 /** Moves a snapshot to the trash by renaming it. Succeeds if the snapshot does not exist. */

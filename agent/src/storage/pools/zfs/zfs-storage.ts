@@ -21,6 +21,8 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
     ...driverContext(options),
     listTree: coalesceCalls((name) => listTree(options.runner, name)),
     trashQueue: createKeyedQueue(Number.POSITIVE_INFINITY),
+    cloneQueue: createKeyedQueue(Number.POSITIVE_INFINITY),
+    readers: new Map(),
     knownDevices: new Map(),
     capacities: new Map(),
   }
