@@ -161,7 +161,8 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
         (replicaNodes) => !replicaNodes.includes(row),
       ).length
 
-      return costs.vm(request, row) + remoteVolumes * costs.locality
+      const penalty = request.locality === 'Ignored' ? 0 : remoteVolumes * costs.locality
+      return costs.vm(request, row) + penalty
     },
     scores: (row) => ({
       costs: withoutPreference(vmScoreParts(fleet, request, row, weights)),

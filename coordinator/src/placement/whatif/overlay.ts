@@ -79,7 +79,6 @@ function candidateOf(pool: StoragePool, nodes: Overlay['nodes']): PoolCandidate 
   return {
     pool,
     node,
-    hash: 0,
     open: isOpen(pool, node),
     thin: isThin(pool.spec.kind),
     totalBytes: pool.status.totalBytes,
