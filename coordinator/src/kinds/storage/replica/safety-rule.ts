@@ -226,7 +226,8 @@ function forgetReleasedWriters(volume: Volume): Volume {
 }
 
 /**
- * Whether a write may have had quorum, although only a minority of the voters can serve its data.
+ * Whether a write could get quorum without reaching a majority of complete replicas. Each check
+ * below finds a vote that has no complete data behind it.
  *
  * DRBD also counts the votes of empty, outdated and failed replicas. Such a voter can later form a
  * quorum with a stale replica, so having quorum then no longer proves that data is up to date.

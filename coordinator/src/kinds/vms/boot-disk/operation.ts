@@ -274,8 +274,8 @@ function onNodeLost(draft: Draft, vm: VmRecord, loss: NodeLoss): Reaction<VmReco
 }
 
 /**
- * Gives up a boot disk change: cleans up the new volume, and restores the VM's power state if the
- * VM was already halted. Returns the VM and the operation's final message.
+ * Gives up a boot disk change: cleans up the new volume, and, if the change has already stopped
+ * the VM, returns it to its earlier power state. Returns the VM and the operation's final message.
  */
 function abortBootChange(draft: Draft, vm: VmRecord, problem: string): readonly [VmRecord, string] {
   const { halted } = vm.bootChange!

@@ -173,17 +173,19 @@ export function overwriteDisks(draft: Draft, vm: VirtualMachine): Result {
 }
 
 /**
- * Fails the rollback while it snapshots the VM's previous data: if the cluster state was restored,
- * or a dry run shows that the backup restore cannot start, for example because the snapshot has
- * failed. Otherwise returns undefined.
+ * Checks an in-place backup restore during its first stage, which snapshots the VM's disks.
+ * Returns the failure if the operation cannot go on to overwrite the disks, and else undefined.
  */
 export function failWhileSaving(
   draft: Draft,
   vm: VirtualMachine,
   operation: OperationRecord,
 ): Result {
+  // The operation came back with a cluster backup. It may have finished long ago, and repeating it
+  // would overwrite what the guest has written since.
   if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
 
+  // Try the next stage on a scratch draft. It is refused if the snapshot has failed, for example.
   const problem = refusalOf(() => overwriteDisks(createDraft(draft.state, draft.stamp), vm))
   if (problem === undefined) return undefined
   return cancelSaving(draft, vm, operation, `${problem}; no disk was changed`)

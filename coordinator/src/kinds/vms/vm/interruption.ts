@@ -28,9 +28,9 @@ type VmChange = Pick<CommandOf<'UpdateVirtualMachine'>, 'graceSeconds' | 'runPol
  * Updates a VM on behalf of an operation, and returns the result. Unlike a user's update, halting
  * the VM does not release its node.
  *
- * The caller must first remove `bootChange` or `status.rollback` from the VM in the draft, because
- * these fields block updates. It must set the field afterward, so that the halted VM goes on
- * keeping its node.
+ * `keepsNode` covers only this update. Afterward, the node stays reserved only while the VM has the
+ * operation's marker (`bootChange` or `status.rollback`). But a marked VM refuses updates, so the
+ * caller removes the marker before this call, and puts it back after it.
  */
 export function updateKeepingNode(draft: Draft, name: string, change: VmChange): VmRecord {
   includeDecision(draft, (state) =>
