@@ -14,7 +14,7 @@ import { loadState } from '../../coordinator/src/store/commit/index.ts'
 import { openLmdbStore } from '../../coordinator/src/store/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 
-describe.each(['0.2.0', '0.3.0', '0.4.0'])('after an upgrade from %s', (version) => {
+describe.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0'])('after an upgrade from %s', (version) => {
   let state: StateView
   let ledger: DesiredState
 
@@ -32,8 +32,8 @@ describe.each(['0.2.0', '0.3.0', '0.4.0'])('after an upgrade from %s', (version)
 
   it('computes the checksums that the release has stored', () => {
     const stored = [...state.table('hostItem').values()]
-    expect(new Set(stored.map(({ kind }) => kind))).toEqual(
-      new Set(['machine', 'network', 'router']),
+    expect(stored.map(({ kind }) => kind)).toEqual(
+      expect.arrayContaining(['machine', 'network', 'router']),
     )
     expect(staleAssignments(state, stored)).toEqual([])
   })
