@@ -26,11 +26,12 @@ import { mayStillWrite } from './safety-rule.ts'
 import { isTransferred } from './transfer.ts'
 import { connectedPeerOf, hasVanished, isConfirmedOff, isUsedOn } from './unreachable-node.ts'
 import { wouldHoldDeletion } from './unrecorded-writers.ts'
+import { mayHaveUnreportedWrites } from './unreported-sync.ts'
 import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
 
 /** The circumstances of a removal. */
 export interface RemovalOptions {
-  /** The running operation added the replica, so it has no data of its own until it has synced. */
+  /** The running operation added the replica, and is being undone. */
   readonly isNew?: boolean
 }
 
@@ -102,8 +103,7 @@ function whyDataReplicaNeeded(
       : { problem: 'its transfer is incomplete' }
   }
 
-  // A new replica that has not synced has no data of its own, so only its quorum vote matters.
-  if (isNew && !hasSynced(replica)) return whyVoteNeeded(state, volume)
+  if (isNew && !hasSynced(replica)) return whyUnsyncedReplicaNeeded(state, volume, replica)
 
   // DRBD 8.4 connects only two nodes, so a move's target must go if its source has to reconnect.
   if (isNew && shouldReconnectSource(state, volume)) return undefined
@@ -118,6 +118,24 @@ function whyDataReplicaNeeded(
     whyNeededForRedundancy(state, volume, replica, others) ??
     whyVoteNeeded(state, volume)
   )
+}
+
+/** A new replica must stay if its vote counts, or if it may have synced since its last report. */
+function whyUnsyncedReplicaNeeded(
+  state: StateView,
+  volume: Volume,
+  added: Replica,
+): RemovalObstacle | undefined {
+  const voteObstacle = whyVoteNeeded(state, volume)
+  if (voteObstacle || !mayHaveUnreportedWrites(state, volume, added)) return voteObstacle
+
+  const { node } = added
+  return {
+    problem: 'it may have synced and received writes that no other replica has',
+    remedy: isOnline(state, node)
+      ? 'restore the replication links, or let the sync finish'
+      : `bring ${node} back, or if it is gone for good: keelson node delete ${node} --lost`,
+  }
 }
 
 /** Raises FAILED_PRECONDITION with the reason `breaks-redundancy` unless the replica can go. */

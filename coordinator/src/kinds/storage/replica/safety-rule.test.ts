@@ -389,3 +389,22 @@ it('a move that waits for an offline diskless primary names that node, and ends 
   cluster.settle()
   expect(cluster.state.runningOperations()).toEqual([])
 })
+
+it.each(['volume move v --from a --to d', 'replica add v --node d'])(
+  'refuses to cancel "%s" while a diskless primary reaches only the new replica',
+  async (command) => {
+    const cluster = await prepareCluster({ prepare: ['volume attach v --node e'] })
+    report(cluster, 'abce')
+    await cluster.script(command)
+
+    // The sync can end at any moment, and the primary then writes to d alone.
+    report(cluster, 'd', { disk: 'Inconsistent' })
+    report(cluster, 'ab', { without: 'ce', quorum: false })
+    report(cluster, 'e', { without: 'ab' })
+    await expect(cluster.script('operation cancel volume/v')).rejects.toThrow('may have synced')
+
+    report(cluster, 'abce')
+    await cluster.script('operation cancel volume/v')
+    expect(cluster.state.runningOperations()).toEqual([])
+  },
+)
