@@ -62,7 +62,6 @@ it("creates, changes and deletes an app with the web console's forms, and with t
   )
 
   await admin.visit('tenants/bank')
-  await admin.page.getByRole('button', { name: 'More', exact: true }).last().click()
   await admin.open('Download kubeconfig', { 'API server URL': driver.kubernetes.server })
 
   const [download] = await Promise.all([admin.page.waitForEvent('download'), admin.submit()])
