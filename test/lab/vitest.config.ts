@@ -30,6 +30,8 @@ export default defineConfig({
     hookTimeout: 1_200_000,
     // Most polls start the command line: more often would take the processor from the hosts.
     expect: { poll: { timeout: WAIT_MS, interval: 1_000 } },
+    // Later tests build on earlier ones, so after a failure they would wait for their timeouts.
+    bail: 1,
     pool: 'forks',
     // Two with three hosts each are too much for two processors.
     maxWorkers: 1,

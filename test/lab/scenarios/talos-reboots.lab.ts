@@ -73,7 +73,9 @@ beforeAll(async () => {
   }
 
   await json('volume create data --size 64MiB --replicas 2')
-  await json('vm create web --cpu 1 --memory 1GiB --volume data')
+
+  // The simulated nodes have different CPUs.
+  await json('vm create web --cpu 1 --memory 1GiB --volume data --cpu-model baseline')
 })
 beforeEach(() => {
   shutdowns = []
