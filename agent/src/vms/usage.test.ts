@@ -105,3 +105,9 @@ it('sums counters over disks and interfaces, and excludes caches from guest memo
     },
   ])
 })
+
+it('wraps a counter around at 8 PiB, which is the most that a heartbeat may report', () => {
+  const stats = ['state.state=1', 'block.count=1', `block.0.rd.bytes=${2 ** 53 + 4096}`]
+  const { machines } = parseVmUsage(`Domain: '${UID}'\n  ${stats.join('\n  ')}\n`)
+  expect(machines).toMatchObject([{ diskReadBytes: 4096 }])
+})

@@ -83,7 +83,9 @@ function readVm(uid: string, stats: ReadonlyMap<string, string>): MachineReading
       total += stat(`${kind}.${index}.${field}`)
     }
 
-    return total
+    // The coordinator ends a session whose heartbeat has a larger number. Wrapping around looks
+    // like the reset at a VM's restart.
+    return total % 2 ** 53
   }
 
   // "available" is the guest's total memory. "usable" includes caches, so they count as free.

@@ -88,7 +88,11 @@ function readGateways(rows: readonly OvsRow[]): readonly PortReading[] {
 
 /** Traffic that the switch receives is traffic that the VM or gateway sends. */
 function countersOf(id: string, statistics: ReadonlyMap<string, unknown>): PortReading {
-  const count = (name: string) => Math.max(0, Number(statistics.get(name) ?? 0))
+  // The coordinator ends a session whose heartbeat has a larger number. A counter must not wrap
+  // around, because traffic accounting would then count the other direction again.
+  const count = (name: string): number =>
+    Math.min(Math.max(0, Number(statistics.get(name) ?? 0)), Number.MAX_SAFE_INTEGER)
+
   return {
     id,
     receivedBytes: count('tx_bytes'),
