@@ -67,7 +67,9 @@ export async function makeSessions(
       // A process that is busy with thousands of ends has not told of them yet.
       const areNew = () => sumOf('welcomes') >= welcomesBefore + hosts
       const areAll = () => (areNew() && sumOf('connected') === hosts) || undefined
-      await until('every host to be connected', areAll, 300_000)
+      await until('every node to be connected', areAll, 300_000).catch((cause) => {
+        throw new Error(`the simulated nodes last reported ${JSON.stringify(reports)}`, { cause })
+      })
       welcomesBefore = sumOf('welcomes')
       return performance.now() - began
     },

@@ -103,7 +103,8 @@ async function createHost(index: number) {
     validForMs: 3_600_000,
   })
 
-  const { cpuCount, memoryBytes, readings } = simulateHardware(modelOf(index), Date.now())
+  const bootedAt = Date.now()
+  const { cpuCount, memoryBytes, readings } = simulateHardware(modelOf(index), bootedAt)
   const ca = order.authority.certificatePem
   const secureContext = createSecureContext({ ca, cert, key: privateKeyPem })
   let session: ClientHttp2Session | undefined
@@ -203,7 +204,11 @@ async function createHost(index: number) {
       const isDue = now - readAt >= READINGS_EVERY_MS
       if (isDue) readAt = now
 
-      send({ type: 'heartbeat', ledgerGeneration, ...(isDue && { readings: readings(now, 0) }) })
+      send({
+        type: 'heartbeat',
+        ledgerGeneration,
+        ...(isDue && { readings: readings(now, bootedAt) }),
+      })
     },
   }
 }
