@@ -72,10 +72,9 @@ beforeAll(async () => {
     await json(`pool create fast --node ${agent.name} --kind FILE_THIN --path /pool`)
   }
 
-  await json('volume create data --size 64MiB --replicas 2')
-
-  // The simulated nodes have different CPUs.
-  await json('vm create web --cpu 1 --memory 1GiB --volume data --cpu-model baseline')
+  // n3 has another vendor's CPU, so the VM can migrate only between these two.
+  await json('volume create data --size 64MiB --replicas 2 --node n1 --node n2')
+  await json('vm create web --cpu 1 --memory 1GiB --volume data')
 })
 beforeEach(() => {
   shutdowns = []
