@@ -4,7 +4,7 @@
  * off from the older replicas then writes to the new one alone.
  */
 import { type Replica, type Volume, wasProvisioned } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import { parkedNode, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { seesUpToDate } from './connections.ts'
 import { isFresh } from './epochs.ts'
@@ -27,7 +27,10 @@ export function mayHaveUnreportedWrites(
 
   // A fresh report stays true if nothing writes, or if no source is left to finish the sync.
   const writers = volume.status.replicas.filter(({ node }) => mayStillWrite(state, volume, node))
-  const canStillSync = sources.some(({ node }) => isOnline(state, node))
+  const disconnectedSource = parkedNode(state, volume)
+  const canStillSync = sources.some(
+    ({ node, phase }) => isOnline(state, node) && phase !== 'Failed' && node !== disconnectedSource,
+  )
   if (isFresh(state, added) && (writers.length === 0 || !canStillSync)) return false
 
   // A primary remembers the data generation that it wrote, so a peer that it reports as UpToDate
