@@ -60,7 +60,10 @@ it('the current CLI accepts every command and flag of earlier releases', async (
 it('prints help for every group of commands', async () => {
   const groups = recorded.map(({ names }) => names[0]!.split(' ').slice(0, -1).join(' '))
 
-  for (const group of new Set(groups.filter(Boolean))) {
+  // The first words of a command can be a command of their own.
+  const commands = new Set(recorded.flatMap(({ names }) => names))
+
+  for (const group of new Set(groups.filter((name) => name && !commands.has(name)))) {
     await expect.soft(parseCommand(group.split(' ')), group).resolves.toBeUndefined()
   }
 })
