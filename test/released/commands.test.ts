@@ -3,6 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { FORMER_COMMANDS } from '../../cli/src/program/former-commands.ts'
 import type { Outcome } from '../../cli/src/testing/index.ts'
 import { helpExamples, parseCommand } from '../docs/command-lines.ts'
 import { type ExampleCluster, startExampleCluster } from '../docs/example-cluster.ts'
@@ -60,8 +61,8 @@ it('the current CLI accepts every command and flag of earlier releases', async (
 it('prints help for every group of commands', async () => {
   const groups = recorded.map(({ names }) => names[0]!.split(' ').slice(0, -1).join(' '))
 
-  // The first words of a command can be a command of their own.
-  const commands = new Set(recorded.flatMap(({ names }) => names))
+  // A few group names are also former commands, which still run.
+  const commands = new Set(Object.keys(FORMER_COMMANDS))
 
   for (const group of new Set(groups.filter((name) => name && !commands.has(name)))) {
     await expect.soft(parseCommand(group.split(' ')), group).resolves.toBeUndefined()
