@@ -32,9 +32,8 @@ describe.each(['0.2.0', '0.3.0', '0.4.0', '0.5.0'])('after an upgrade from %s', 
 
   it('computes the checksums that the release has stored', () => {
     const stored = [...state.table('hostItem').values()]
-    expect(stored.map(({ kind }) => kind)).toEqual(
-      expect.arrayContaining(['machine', 'network', 'router']),
-    )
+    const kinds = ['machine', 'network', 'router', ...(version === '0.5.0' ? ['bgp'] : [])]
+    expect(new Set(stored.map(({ kind }) => kind))).toEqual(new Set(kinds))
     expect(staleAssignments(state, stored)).toEqual([])
   })
 
