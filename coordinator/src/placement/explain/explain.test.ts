@@ -75,6 +75,18 @@ describe('the report on a failed placement', () => {
     expect(fits(scene, demand)).toBe(true)
   })
 
+  it.each([
+    [['n1', 'n3', 'n5'], 'in 1 of the 2 domains'],
+    [['n1', 'n3'], 'enough for 3 replicas with at most 2 in one domain'],
+  ])('explains a limit of two replicas per rack when the pools of %j are full', (full, reason) => {
+    const scene = nodes(6)
+    for (const node of full) scene.volume(`on-${node}`, 95, [node])
+
+    const rule = { failureDomain: RACK_LABEL, mode: 'Different' as const, maximumPerDomain: 2 }
+    const { summary } = refused(scene, volumeDemand({ replicas: 4, replicaRules: [rule] }))
+    expect(summary).toContain(`${reason} of ${RACK_LABEL}`)
+  })
+
   it('suggests a lower replica count that would fit', () => {
     const scene = nodes(2)
     expect(refused(scene, volumeDemand({ replicas: 4 })).suggestedFix).toBe('2 replicas would fit')

@@ -55,8 +55,8 @@ export function volumeReport(
 
 /**
  * Explains why the nodes with space are not enough for a replicated volume, as a clause that
- * follows "2 of 5 nodes with pools fit, ". Cites the first mandatory failure domain rule, or else
- * the replica count. Empty if neither applies.
+ * follows "2 of 5 nodes with pools fit, ". Cites the first mandatory failure domain rule that they
+ * cannot meet, or else the replica count. Empty if neither applies.
  */
 function describeShortage(
   view: FleetView,
@@ -66,21 +66,29 @@ function describeShortage(
   if (replicas < 2) return ''
 
   const fittingNodes = nodesWithSpaceFor(fleet, request)
-  for (const { domains, mode } of request.spread) {
+  for (const { domains, maximumPerDomain, mode } of request.spread) {
     if (mode === 'PreferDifferent') continue
 
-    const nodeCountByDomain = new Map<number, number>()
-    for (const node of fittingNodes) {
-      nodeCountByDomain.set(domains[node]!, (nodeCountByDomain.get(domains[node]!) ?? 0) + 1)
-    }
-
     const label = labelOf(view, domains)
-    if (mode === 'Different') {
-      return `in ${nodeCountByDomain.size} of the ${replicas} domains of ${label} that are needed`
+    const labelledNodes = [...fittingNodes].filter((node) => domains[node]! >= 0)
+    const nodesByDomain = Map.groupBy(labelledNodes, (node) => domains[node])
+    const domainSizes = [...nodesByDomain.values()].map((nodes) => nodes.length)
+
+    if (mode === 'Same') {
+      const largest = Math.max(0, ...domainSizes)
+      if (largest < replicas) return `at most ${largest} of them in one domain of ${label}`
+      continue
     }
 
-    // The mode is 'Same': all replicas must be in one domain.
-    return `at most ${Math.max(0, ...nodeCountByDomain.values())} of them in one domain of ${label}`
+    const neededDomains = Math.ceil(replicas / maximumPerDomain)
+    if (domainSizes.length < neededDomains) {
+      return `in ${domainSizes.length} of the ${neededDomains} domains of ${label} that are needed`
+    }
+
+    const usable = domainSizes.reduce((sum, size) => sum + Math.min(size, maximumPerDomain), 0)
+    if (usable < replicas) {
+      return `enough for ${usable} replicas with at most ${maximumPerDomain} in one domain of ${label}`
+    }
   }
 
   return fittingNodes.size < replicas ? `${replicas} are needed` : ''
