@@ -1,6 +1,7 @@
 import type { Move } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import { convergedEngineReport, createPopulatedWorld, vmSpec } from '../../../testing/index.ts'
+import { prepareCluster } from '../../../testing/operations/index.ts'
 import { moveWithoutTarget } from './drain-plan.ts'
 import { estimateDrainTime } from './drain-time.ts'
 
@@ -53,4 +54,22 @@ it('the estimated duration of a drain includes the time that moves wait for earl
   expect(timeOf([copy, copy])).toBe(oneMs)
   expect(timeOf([copy, { ...copy, after: [1] }]) / oneMs).toBeCloseTo(2)
   expect(timeOf([copy, copy], { bandwidthBytesPerSecond: MIB })).toBe(1_000_000 + oneMs)
+})
+
+it('the estimated duration of a drain includes the local disks that move with a VM', async () => {
+  const estimateFor = async (size: string) => {
+    const { run, state } = await prepareCluster({
+      layout: 'unreplicated',
+      prepare: ['volume delete v', `volume create x --size ${size}`, 'vm create x --volumes x'],
+    })
+
+    const { node } = state.virtualMachines.get('x')!.status
+    const { moves } = run('DrainNode', node, { node, concurrency: 0, dryRun: true }).drain!
+    expect(moves).toMatchObject([{ subject: 'vm/x' }])
+    return estimateDrainTime(state, moves, {}).durationMs
+  }
+
+  // 20 GiB more take 215 s at the assumed 100 MB/s.
+  const extraMs = (await estimateFor('30GiB')) - (await estimateFor('10GiB'))
+  expect(Math.round(extraMs / 1_000)).toBe(215)
 })

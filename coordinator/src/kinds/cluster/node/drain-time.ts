@@ -1,6 +1,7 @@
 /** Estimates the duration of a drain from recent moves. */
-import type { Move } from '@keelson/shared/model'
+import type { Move, VirtualMachine } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { localVolumesOf, needsDiskMoves } from '../../vms/vm/local-disks.ts'
 import { runsOnAssignedNode } from '../../vms/vm/phase.ts'
 import { moveSubjectName } from '../rebalance/next-moves.ts'
 
@@ -42,18 +43,24 @@ export function estimateDrainTime(
     VolumeMove: recentRateOf(state, 'VolumeMove'),
   }
 
+  let isAssumed = false
+
+  const copyTimeMs = (kind: MoveKind, bytes: number): number => {
+    isAssumed ||= rates[kind] === undefined
+    return (bytes + OVERHEAD_BYTES[kind]) / (rates[kind] ?? ASSUMED_BYTES_PER_MS[kind])
+  }
+
   // There is one slot per concurrent move. Each entry is the time, counted from the start of the
   // drain, at which that slot becomes free.
   const slotCount = Math.min(moves.length, limits.concurrency || DEFAULT_CONCURRENCY)
   const slotFreeAtMs: number[] = Array(slotCount).fill(0)
 
   const endMsByMove = new Map<number, number>()
-  let isAssumed = false
   let earlierVolumeBytes = 0
   for (const move of moves) {
-    const moveKind: MoveKind = move.kind === 'Replica' ? 'VolumeMove' : 'VirtualMachineMove'
     const vm =
-      moveKind === 'VolumeMove' ? undefined : state.virtualMachines.get(moveSubjectName(move))
+      move.kind === 'Replica' ? undefined : state.virtualMachines.get(moveSubjectName(move))
+
     // Moving a VM that is not running only updates its record.
     if (vm && !runsOnAssignedNode(vm)) continue
 
@@ -66,17 +73,23 @@ export function estimateDrainTime(
     const dependencyEnds = move.after.map((number) => endMsByMove.get(number) ?? 0)
     const startMs = Math.max(slotFreeAtMs[earliestSlot]!, throttledUntilMs, ...dependencyEnds)
 
-    const bytes = vm?.spec.compute.memoryBytes ?? move.copiedBytes
-    const bytesPerMs = rates[moveKind] ?? ASSUMED_BYTES_PER_MS[moveKind]
-    const endMs = startMs + (bytes + OVERHEAD_BYTES[moveKind]) / bytesPerMs
+    const diskSizes = vm ? sizesOfDisksMovedWith(state, vm) : [move.copiedBytes]
+    const diskMs = diskSizes.reduce((sum, bytes) => sum + copyTimeMs('VolumeMove', bytes), 0)
+    const memoryMs = vm ? copyTimeMs('VirtualMachineMove', vm.spec.compute.memoryBytes) : 0
+    const endMs = startMs + diskMs + memoryMs
 
     slotFreeAtMs[earliestSlot] = endMs
     endMsByMove.set(move.number, endMs)
-    isAssumed ||= rates[moveKind] === undefined
-    if (!vm) earlierVolumeBytes += bytes
+    if (!vm) earlierVolumeBytes += move.copiedBytes
   }
 
   return { durationMs: Math.round(Math.max(0, ...slotFreeAtMs)), isAssumed }
+}
+
+/** The sizes of the unreplicated disks that a drain copies as part of the VM's move. */
+function sizesOfDisksMovedWith(state: StateView, vm: VirtualMachine): readonly number[] {
+  if (!needsDiskMoves(state, vm)) return []
+  return localVolumesOf(state, vm).map(({ spec }) => spec.sizeBytes)
 }
 
 /** The median speed of recent moves of a kind, in bytes per millisecond; undefined without any. */
