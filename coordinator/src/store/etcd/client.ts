@@ -213,13 +213,16 @@ async function probe<Req, Res>(
   request: Req,
   { metadata, timeoutMs }: Required<Pick<CallOptions, 'metadata' | 'timeoutMs'>>,
 ): Promise<Res | KeelsonError> {
-  const channel = channelOver([connection], { connectTimeoutMs: timeoutMs })
   const giveUpAt = Date.now() + timeoutMs
 
   for (;;) {
+    const remainingMs = Math.max(1, giveUpAt - Date.now())
+    const channel = channelOver([connection], { connectTimeoutMs: remainingMs })
+
     try {
-      return await callUnary(channel, method, request, { metadata, timeoutMs })
+      return await callUnary(channel, method, request, { metadata, timeoutMs: remainingMs })
     } catch (error) {
+      // gRPC passes a socket's error code on only as text.
       const mayRecover = isTransientEtcdError(error) && !errorChain(error).includes('ECONNREFUSED')
       if (!mayRecover || Date.now() + PROBE_RETRY_MS >= giveUpAt) return KeelsonError.from(error)
 
