@@ -126,13 +126,24 @@ function whySyncSourceStale(
  * a majority of the old voters, which might be impossible with one of those voters gone.
  */
 export function whyVoteNeeded(state: StateView, volume: Volume): MembershipObstacle | undefined {
-  const node = volume.status.writers
-    ?.filter((writer) => writesNeedQuorum(state, volume, writer))
-    .find(({ node }) => !isOnline(state, node) && mayStillWrite(state, volume, node))?.node
+  const writers = volume.status.writers?.filter((writer) => writesNeedQuorum(state, volume, writer))
+  const obstacle = findOfflineWriter(state, volume, writers)
+  return obstacle && { ...obstacle, problem: `its vote counts while ${obstacle.problem}` }
+}
+
+/** An obstacle for the first of the `writers` that is offline and may still write, if any. */
+export function findOfflineWriter(
+  state: StateView,
+  volume: Volume,
+  writers: readonly { readonly node: string }[] = [],
+): Required<MembershipObstacle> | undefined {
+  const node = writers.find(
+    ({ node }) => !isOnline(state, node) && mayStillWrite(state, volume, node),
+  )?.node
   if (node === undefined) return undefined
 
   return {
-    problem: `its vote counts while ${node} is offline and may still write`,
+    problem: `${node} is offline and may still write`,
     remedy: `bring ${node} back or, if it is powered off: keelson node confirm-off ${node}`,
     offlineWriter: node,
   }

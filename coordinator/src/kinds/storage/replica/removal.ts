@@ -18,7 +18,7 @@ import { offlineWait, type Wait } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { unsentBytes } from './connections.ts'
-import { whyMembershipFrozen, whyVoteNeeded } from './membership.ts'
+import { findOfflineWriter, whyMembershipFrozen, whyVoteNeeded } from './membership.ts'
 import { replicasNewerThan } from './newer-data.ts'
 import { shouldReconnectSource } from './parked-source.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
@@ -334,16 +334,11 @@ function whyUnproven(
   volume: Volume,
   leaving: Replica,
 ): RemovalObstacle | undefined {
-  const offlineWriter = volume.status.writers?.find(
-    ({ node }) => !isOnline(state, node) && mayStillWrite(state, volume, node),
-  )?.node
-  if (offlineWriter === undefined || !isOnline(state, leaving.node)) return undefined
+  const obstacle = findOfflineWriter(state, volume, volume.status.writers)
+  if (!obstacle || !isOnline(state, leaving.node)) return undefined
 
-  return {
-    problem: `no other replica is known to be up to date while ${offlineWriter} may still write`,
-    remedy: `bring ${offlineWriter} back or, if it is powered off: keelson node confirm-off ${offlineWriter}`,
-    offlineWriter,
-  }
+  const problem = `no other replica is known to be up to date while ${obstacle.offlineWriter} may still write`
+  return { ...obstacle, problem }
 }
 
 /**
