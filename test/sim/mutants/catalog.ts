@@ -20,6 +20,7 @@ export const GUARDS = {
   whyLastCurrent: coordinator('storage/replica/removal'),
   whyNeededForRedundancy: coordinator('storage/replica/removal'),
   holdsLastSnapshot: coordinator('storage/replica/removal', false),
+  mayHaveUnreportedWrites: coordinator('storage/replica/unreported-sync', false),
   whyMembershipFrozen: coordinator('storage/replica/membership'),
   requireCurrentReplica: coordinator('storage/replica/membership'),
   replicasNewerThan: coordinator('storage/replica/newer-data', []),
