@@ -1,9 +1,11 @@
 /** A real guest under the real coordinator. It counts on its disk, and never backwards. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { servicesOf } from '@keelson/shared/client'
+import { createChannel } from '@keelson/shared/grpc'
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { makeGuestImage } from '../../agent/src/vms/testing/index.ts'
-import { temporaryDirectory } from '../programs/index.ts'
+import { access, temporaryDirectory } from '../programs/index.ts'
 import { type GuestHosts, startGuestHosts } from './hosts.ts'
 import { liveItsLife, untilPhase } from './life.ts'
 
@@ -87,6 +89,32 @@ it('stops and starts a VM with the manual run policy on the same node', async ()
 
   const { virtualMachine } = await ask('vm update web --run-policy always --memory 256MiB')
   expect(virtualMachine.status.engine.message).toContain('at the next start')
+})
+
+it('serves the display on the new node as soon as it tells a viewer of a live migration', async () => {
+  const { authority, server, token } = await access(join(cluster.directory, 'config.yaml'))
+  const channel = createChannel({ servers: [server], authorityPem: authority, token })
+  onTestFinished(() => channel.close())
+
+  const { consoles } = servicesOf({ channel, onInterruption: () => undefined, timeoutMs: 120_000 })
+  const seen: string[] = []
+
+  async function view(): Promise<void> {
+    for await (const { migrated, output } of consoles.openDisplay({ virtualMachine: 'web' })) {
+      if (migrated) return view()
+      if (output.length > 0) seen.push(String(output))
+    }
+
+    seen.push('stopped')
+  }
+
+  await untilPhase(cluster.ask, 'web', 'RUNNING')
+  void view().catch((error) => seen.push(String(error)))
+  await expect.poll(() => seen).toHaveLength(1)
+
+  await cluster.ask('vm move web')
+  await expect.poll(() => seen).toHaveLength(2)
+  expect(seen).toEqual(['RFB 003.008\n', 'RFB 003.008\n'])
 })
 
 it('passes the shared VM lifecycle checks', async () => {

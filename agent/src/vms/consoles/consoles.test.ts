@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { createServer, type Server, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -47,6 +47,15 @@ it('relays console input to the VM, and all of its output to the client', async 
   type(1, long)
   await expect.poll(() => textOf(1)).toBe(long)
   expect(said.every(({ data }) => data.length <= 16_384)).toBe(true)
+})
+
+it('connects a viewer to a VNC socket that is linked only after the request', async () => {
+  const input = { id: 1, machineUid: 'm1', data: Buffer.from('early'), closes: false }
+  consoles.take({ ...input, display: true }, tell)
+  await new Promise(setImmediate)
+
+  symlinkSync(join(directory, 'm1.console'), join(directory, 'm1.vnc'))
+  await expect.poll(() => textOf(1)).toBe('early')
 })
 
 it('disconnects the current client when another client opens the console', async () => {

@@ -30,6 +30,11 @@ interface ConsoleSession {
 const MAX_MESSAGE_BYTES = 16_384
 /** VNC cannot skip output, so the VM waits when its client is this far behind. */
 const DISPLAY_WINDOW_BYTES = 512 * 1024
+/**
+ * How long a viewer waits for the VNC socket. The agent links it when it next inspects the VM, and
+ * the source of a live migration can report the arrival before that.
+ */
+const DISPLAY_WAIT_MS = 5_000
 const MAX_UNREAD_INPUT_BYTES = 16 * 2 ** 20
 /** Messages that explain why a console closed. */
 export const CONSOLE_CLOSE_REASONS = {
@@ -64,7 +69,7 @@ export function openConsoles(directory: string): Consoles {
     const name = socketName(input)
     sessions.get(name)?.end('taken')
 
-    const socket = connectToQemu(join(directory, name))
+    const socket = connectToQemu(join(directory, name), display ? DISPLAY_WAIT_MS : 0)
 
     // Flow control for VNC: how much more output may be sent before the client acknowledges some.
     let windowBytes = display ? DISPLAY_WINDOW_BYTES : Number.POSITIVE_INFINITY
