@@ -53,6 +53,7 @@ it('the LUKS driver recovers from a crash at every step, and never reformats a d
     'volume group created',
     'thin pool created',
     'pool recorded',
+    'autoactivation disabled',
     RECORDED,
     // The retry after the last crash finds a complete pool.
     'pool recorded',
