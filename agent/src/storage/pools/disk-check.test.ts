@@ -3,13 +3,19 @@ import { once } from 'node:events'
 import { constants, mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createLocalRunner } from '@keelson/shared/exec'
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
+import { type CommandRunner, createLocalRunner } from '@keelson/shared/exec'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { checkDisksFree, parseSignatures, wipeDisk, wipeWithPartitions } from './disk-check.ts'
 
 const runner = createLocalRunner()
 const tool = async (file: string, ...args: string[]) =>
   (await runner.run({ file, args, timeoutMs: 60_000 })).stdout.trim()
+
+/** Starts a process that keeps the device open. */
+async function holdOpen(device: string, seconds: number) {
+  await using file = await open(device)
+  return spawn('sleep', [String(seconds)], { stdio: [file.fd, 'ignore', 'ignore'] })
+}
 
 describe('parseSignatures', () => {
   it.each([
@@ -89,7 +95,7 @@ describe('a disk with partitions', () => {
   table.writeUInt32LE(2048, 454)
   table.writeUInt32LE(65_536, 458)
   table.set([0x55, 0xaa], 510)
-  beforeAll(async () => {
+  beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'keelson-disk-check-'))
     const image = join(directory, 'image')
     await writeFile(image, table)
@@ -100,9 +106,36 @@ describe('a disk with partitions', () => {
     await tool('partx', '--update', disk)
     await tool('mkfs.ext4', '-q', `${disk}p1`)
   })
-  afterAll(async () => {
+  afterEach(async () => {
     await tool('losetup', '--detach', disk)
     await rm(directory, { recursive: true })
+  })
+
+  it.each([
+    ['the disk', ''],
+    ['a partition', 'p1'],
+  ])('is wiped although a process briefly opens %s, as udev does', async (_, suffix) => {
+    await holdOpen(`${disk}${suffix}`, 0.7)
+
+    await wipeWithPartitions(runner, disk)
+
+    expect(await checkDisksFree(runner, [disk], { wipe: false })).toEqual([disk])
+  })
+
+  it('loses its partitions although one is probed while the table is erased', async () => {
+    const probingRunner: CommandRunner = {
+      ...runner,
+      async run(command) {
+        const erasesTable = command.args?.includes('--all') && command.args.includes(disk)
+        if (erasesTable) await holdOpen(`${disk}p1`, 2)
+
+        return runner.run(command)
+      },
+    }
+
+    await wipeWithPartitions(probingRunner, disk)
+
+    expect(await checkDisksFree(runner, [disk], { wipe: false })).toEqual([disk])
   })
 
   it('is wiped together with its partitions, unless a partition is open', async () => {
@@ -113,9 +146,7 @@ describe('a disk with partitions', () => {
       await expect(wipeWithPartitions(runner, disk)).rejects.toMatchObject({ reason: 'in-use' })
     }
 
-    const file = await open(`${disk}p1`)
-    const reader = spawn('sleep', ['60'], { stdio: [file.fd, 'ignore', 'ignore'] })
-    await file.close()
+    const reader = await holdOpen(`${disk}p1`, 60)
     await expect(wipeWithPartitions(runner, disk)).rejects.toMatchObject({
       message: `disk ${disk}p1 is in use`,
       details: [expect.stringMatching(/^open by process \d+ \(sleep\)$/)],

@@ -6,9 +6,10 @@ import { constants, open, readdir, readFile, realpath, stat } from 'node:fs/prom
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
+import { sleep, systemClock } from '@keelson/shared/runtime'
 import { readDeviceBytes } from './device-size.ts'
 import { errnoOf, wrapSystemErrors } from './errno.ts'
-import { describeHolders, findOpeners } from './holders.ts'
+import { describeHolders, findLastingOpeners } from './holders.ts'
 import { describeGroupUse } from './lvm/disk-use.ts'
 
 const TOOL_LIMITS = { timeoutMs: 60_000, stallMs: 30_000 } as const
@@ -91,10 +92,10 @@ export async function wipeWithPartitions(
   const partitions = (await listPartitions(device)).map((name) => join(dirname(device), name))
 
   // Check every device before erasing any. A VM does not open its disk exclusively, so any process
-  // that has a device open, even read-only, blocks the wipe.
+  // that keeps a device open, even read-only, blocks the wipe.
   for (const path of [device, ...partitions]) {
     await checkUnclaimed(path, path)
-    const openers = await findOpeners(path)
+    const openers = await findLastingOpeners(systemClock, path)
     if (openers.length > 0) throw inUseError(path, path, openers)
 
     await checkVolumeGroupUnused(runner, path, path, await readSignatures(runner, path, signal))
@@ -114,12 +115,34 @@ export async function wipeWithPartitions(
 
   // The hardware inventory recognizes a free disk by the zeros at both ends.
   await wrapSystemErrors(`write zeros to ${describeDisk(disk, device)}`, () => zeroDiskEnds(device))
-  if ((await listPartitions(device)).length === 0) return
+  await dropStalePartitions(runner, device, signal)
+}
 
-  // The kernel keeps the partitions if the disk was open when wipefs requested a rescan.
+const REREAD_ATTEMPTS = 10
+const REREAD_PAUSE_MS = 200
+
+/**
+ * Makes the kernel forget the partitions of an erased disk. It refuses while a partition is open,
+ * even for a probe, so the rescan that wipefs requests may have failed, and so may these.
+ */
+async function dropStalePartitions(
+  runner: CommandRunner,
+  device: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
   const args = ['--rereadpt', device]
   const failureCode = 'FAILED_PRECONDITION'
-  await runner.run({ file: 'blockdev', args, ...TOOL_LIMITS, failureCode, signal })
+
+  for (let attempt = 1; (await listPartitions(device)).length > 0; attempt++) {
+    try {
+      await runner.run({ file: 'blockdev', args, ...TOOL_LIMITS, failureCode, signal })
+      return
+    } catch (error) {
+      if (attempt === REREAD_ATTEMPTS) throw error
+
+      await sleep(systemClock, REREAD_PAUSE_MS, signal)
+    }
+  }
 }
 
 const ZEROED_END_BYTES = 1024 * 1024

@@ -1,12 +1,15 @@
-/** Describes what holds a block device open, for error messages. Best effort only. */
+/** Finds and describes what holds a block device open. */
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import { basename } from 'node:path'
-import { sleep, systemClock } from '@keelson/shared/runtime'
+import { type Clock, sleep, systemClock } from '@keelson/shared/runtime'
 import { listDescriptors, listPids, readProcessFile } from '../../processes/index.ts'
 import { findMounts, type Mount } from './mounts.ts'
 
 /** A brief probe of a device, such as udev's after each change, ends within this time. */
 const PROBE_DURATION_MS = 500
+/** Long enough for several probes in a row. */
+const CLOSE_TIMEOUT_MS = 2_000
+const POLL_MS = 100
 /** Processes are inspected in batches, because sequential reads are slow on a busy event loop. */
 const PROCESSES_PER_BATCH = 32
 
@@ -34,6 +37,19 @@ export async function findHolders(devicePath: string): Promise<string[]> {
 
   const laterOpeners = await emptyOnError(findOpeners(devicePath))
   return [...kernelUses, ...openers.filter((opener) => laterOpeners.includes(opener))]
+}
+
+/**
+ * Waits briefly until no other process has the device open, because udev and LVM's scans open any
+ * device for a moment. Describes the processes that still have it open when the time is up.
+ */
+export async function findLastingOpeners(clock: Clock, devicePath: string): Promise<string[]> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    const openers = await findOpeners(devicePath)
+    if (openers.length === 0 || waitedMs >= CLOSE_TIMEOUT_MS) return openers
+
+    await sleep(clock, POLL_MS)
+  }
 }
 
 /** Describes the kernel's uses of a device: mounts, stacked devices and swap. */
@@ -66,7 +82,7 @@ function describeSwapUse(swaps: string, devicePath: string): string[] {
  * Describes each process, other than the agent, that has the device open. Processes in other
  * containers are found only if the agent runs as the host's root user.
  */
-export async function findOpeners(devicePath: string): Promise<string[]> {
+async function findOpeners(devicePath: string): Promise<string[]> {
   const pids = await listPids()
   const openers: string[] = []
   while (pids.length > 0) {

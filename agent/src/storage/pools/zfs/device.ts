@@ -7,7 +7,7 @@ import { constants, open, realpath } from 'node:fs/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { errnoOf, ifExists } from '../errno.ts'
-import { describeHolders, findOpeners } from '../holders.ts'
+import { describeHolders, findLastingOpeners } from '../holders.ts'
 import type { ZfsContext } from './context.ts'
 import type { Dataset } from './dataset.ts'
 
@@ -17,8 +17,6 @@ const POLL_MS = 20
 const DEVICE_TIMEOUT_MS = 120_000
 /** How long to wait for a device link before triggering udev again. */
 const UDEV_RETRY_MS = 5_000
-/** Long enough for the probe that udev runs after each change of a device. */
-const OPENERS_TIMEOUT_MS = 2_000
 
 /** Path of a volume's device, by the name of its dataset. */
 export function zvolPath(datasetName: string): string {
@@ -111,14 +109,9 @@ export async function whileUnused<T>(
 
   try {
     // Programs such as QEMU open a device without O_EXCL, so the exclusive open succeeds despite
-    // them. Look for such processes, and give brief openers such as udev time to finish.
-    for (let waitedMs = 0; ; waitedMs += POLL_MS) {
-      const openers = await findOpeners(device)
-      if (openers.length === 0) break
-      if (waitedMs >= OPENERS_TIMEOUT_MS) throw inUseError(openers)
-
-      await sleep(context.clock, POLL_MS)
-    }
+    // them.
+    const openers = await findLastingOpeners(context.clock, device)
+    if (openers.length > 0) throw inUseError(openers)
 
     return await action()
   } finally {
