@@ -209,17 +209,23 @@ values:
     - { name: certificate, secret: { secretName: "${name}-tls" } }
   podName: { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
   podAddress: { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
-  # The driver removes users from identity.json, but SeaweedFS has moved each to its own file by
-  # then. This deletes the files of the users, named ba-UID, whose BucketAccess is gone.
+  # The driver edits identity.json without a lock, while SeaweedFS moves each user from there to its
+  # own file. Removals therefore have no effect, and simultaneous grants can lose a key. This script
+  # deletes the users, named ba-UID, whose BucketAccess is gone, and restores lost keys.
   revoker: |
     trap exit TERM
     account=/var/run/secrets/kubernetes.io/serviceaccount
-    accesses() {
+    cosi=apis/objectstorage.k8s.io/v1alpha1
+    get() {
       echo "Authorization: Bearer $(cat $account/token)" |
         curl -sSf --max-time 60 --cacert $account/ca.crt --header @- \
-          https://kubernetes.default.svc/apis/objectstorage.k8s.io/v1alpha1/bucketaccesses
+          "https://kubernetes.default.svc/$1?pretty=false"
     }
+    accesses() { get $cosi/bucketaccesses; }
     filer() { echo "$*" | timeout 120 weed shell -master="$MASTERS"; }
+    # Prints the last value of a JSON field. Fails unless it is safe to use in a command.
+    field() { sed -nE 's|.*"'$1'":"([^"]*)".*|\1|p' | grep -xE '[A-Za-z0-9+/=._-]+'; }
+
     # Succeeds only if there was nothing to revoke, because weed shell exits with 0 after errors.
     revoke() {
       # In this order, a user that is created in between is not revoked.
@@ -234,9 +240,58 @@ values:
       done
       return $status
     }
+
+    # Takes a BucketAccess and SeaweedFS's users. Succeeds only if there was nothing to restore.
+    restore_key() {
+      case $1 in
+        *'"deletionTimestamp"'*) return 0 ;;
+        *'"accessGranted":true'*) ;;
+        *) return 0 ;;
+      esac
+      case $(echo "$1" | field bucketAccessClassName) in
+        "$TENANT") actions=Read,Write,List,Tagging ;;
+        "readonly.$TENANT") actions=Read,List ;;
+        *) return 0 ;;
+      esac
+
+      user=$(echo "$1" | field accountID) &&
+        namespace=$(echo "$1" | field namespace) &&
+        claim=$(echo "$1" | field bucketClaimName) &&
+        secret=$(echo "$1" | field credentialsSecretName) || return
+      info=$(get api/v1/namespaces/$namespace/secrets/$secret | field BucketInfo | base64 -d)
+      key_id=$(echo "$info" | field accessKeyID) &&
+        key=$(echo "$info" | field accessSecretKey) || return
+      case $2 in *"\"$key_id\""*) return 0 ;; esac
+
+      # By now, the Secret may belong to a new BucketAccess with fewer rights.
+      [ "$(echo "$info" | field name | sed s/^bc-/ba-/)" = "$user" ] || return
+      # The Secret names the bucket too, but editing it must not grant access to another.
+      bucket=$(get $cosi/namespaces/$namespace/bucketclaims/$claim | field bucketName) || return
+
+      echo "restoring the key of $user"
+      # The output contains the key.
+      filer s3.configure -user=$user -buckets=$bucket -actions=$actions \
+        -access_key=$key_id -secret_key=$key -apply >/dev/null
+      return 1
+    }
+    restore() {
+      list=$(accesses) && users=$(filer s3.configure) || return
+      # One BucketAccess per line. Some shells' echo would interpret the backslashes.
+      printf '%s\n' "$list" | sed 's/\\./?/g; s/"kind":"BucketAccess","metadata":{/\n/g' | {
+        status=0
+        while read -r access; do restore_key "$access" "$users" || status=1; done
+        exit $status
+      }
+    }
+
     while sleep 10; do
+      # A grant adds the UID once more, as part of the user's name.
       current=$(accesses | grep -oE '[0-9a-f-]{36}' | md5sum)
-      if [ "$current" != "$checked" ] && revoke; then checked=$current; fi
+      if [ "$current" != "$previous" ]; then previous=$current clean_passes=0; fi
+
+      # SeaweedFS may still be moving users during the first pass.
+      [ $clean_passes -ge 2 ] && continue
+      if revoke && restore; then clean_passes=$((clean_passes + 1)); else clean_passes=0; fi
     done
 
 objects:
@@ -736,7 +791,7 @@ objects:
               - name: revoker
                 image: ${image}
                 command: [sh, -c, "${revoker}"]
-                env: [{ name: MASTERS, value: "${masters}" }]
+                env: [{ name: MASTERS, value: "${masters}" }, { name: TENANT, value: "${tenant}" }]
                 resources: '${sizing({"memory": "256Mi"}, "t1.nano")}'
                 securityContext: ${locked}
                 volumeMounts: ${mounts}

@@ -94,6 +94,47 @@ export function bucketTests(tenant: () => Tenant): void {
     expect(await read({ ...stranger, bucketName: ann.bucketName })).toContain(DENIED)
   })
 
+  it('gives working keys to many users that are added at once', async () => {
+    const names = Array.from({ length: 8 }, (_, index) => `user${index}`)
+
+    await letters.apply({ users: Object.fromEntries(names.map((name) => [name, {}])) })
+
+    for (const name of names) {
+      const access = await accessOf(name, 'letters')
+      await eventually(() => write(access)).toEqual('')
+    }
+  })
+
+  it('restores the keys that SeaweedFS has lost, with the same permissions', async () => {
+    const { node } = tenant()
+    const [ann, bob, eve] = [await accessOf('ann'), await accessOf('bob'), await accessOf('eve')]
+    const revoker = ['-n', NAMESPACE, 'deployment/seaweedfs-buckets', '-c', 'revoker']
+    const accesses = ['bucketaccesses', '-n', NAMESPACE, 'bucket-photos-bob', 'bucket-photos-eve']
+    const users = await node.kubectl('get', ...accesses, '-ojsonpath={..accountID}')
+    const files = users.split(' ').map((user) => `/etc/iam/identities/${user}.json`)
+    const restorations = async () =>
+      (await node.kubectl('logs', ...revoker))
+        .split('\n')
+        .filter((line) => users.split(' ').some((user) => line === `restoring the key of ${user}`))
+
+    const earlier = await restorations()
+
+    // Keys get lost during a grant, so that is when the revoker looks for them.
+    const remove = `echo fs.rm ${files.join(' ')} | weed shell -master="$MASTERS"`
+    await node.kubectl('exec', ...revoker, '--', 'sh', '-c', remove)
+    await letters.apply({ users: { latecomer: {} } })
+
+    await eventually(async () => (await restorations()).length).toEqual(earlier.length + 2)
+    await eventually(() => write(bob)).toEqual('')
+    await eventually(() => read(eve)).toEqual(content)
+    expect(await write(eve)).toContain(DENIED)
+    expect(await write(ann)).toBe('')
+
+    const { bucketName } = await accessOf('latecomer', 'letters')
+    expect(await read({ ...bob, bucketName })).toContain(DENIED)
+    expect(await node.kubectl('logs', ...revoker)).not.toContain(bob.secretS3.accessSecretKey)
+  })
+
   it('revokes the keys of removed and demoted users, and no others', async () => {
     const [ann, bob, eve] = [await accessOf('ann'), await accessOf('bob'), await accessOf('eve')]
     expect(await write(bob)).toBe('')
