@@ -47,7 +47,10 @@ export async function runPart(
   onLine: (line: string) => void,
 ): Promise<Outcome> {
   const startedAt = Date.now()
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]
+
+  // The default reporter is silent until a file ends, and a lab scenario is a single long file.
+  const style = part.tests?.length === 1 ? 'verbose' : 'default'
+  const reporters = [`--reporter=${style}`, '--reporter=json', `--outputFile.json=${report}`]
   const command = [...part.command, ...(part.tests ?? []), ...(part.isVitest ? reporters : [])]
   const child = spawn('bash', ['-c', `{ ${MEASURED}; } 2>&1`, 'part', ...command], {
     stdio: ['ignore', 'pipe', 'inherit', 'pipe'],

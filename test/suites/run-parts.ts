@@ -10,6 +10,8 @@ import { type Activity, describeOutcome, describeProgress } from './summary.ts'
 /** What a part may need at most for each CPU that it keeps busy: three lab nodes. */
 const MEMORY_BYTES = 3 * 1024 ** 3
 const PROGRESS_INTERVAL_MS = 30_000
+/** How Vitest reports a failed test, and its error, while the other tests go on. */
+const FAILED_TEST = /^\s+[×→] /
 
 /** How a caller follows and limits a run. */
 export interface RunHooks<P> {
@@ -57,6 +59,7 @@ export async function runParts<P extends Runnable>(
     const report = join(reports.path, `${parts.indexOf(part)}.json`)
     const outcome = await runPart(part, report, (line) => {
       activity.lastLine = line
+      if (FAILED_TEST.test(line)) print(`${part.name}: ${line.trim()}`)
     })
 
     await onEnd?.(part, outcome)
