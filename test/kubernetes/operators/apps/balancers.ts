@@ -70,7 +70,8 @@ export function tcpBalancerTests(tenant: () => Tenant): void {
   })
 
   it('the load balancer reports a crash loop of its new pod while the old pod still serves', async () => {
-    const spec = { whitelistHTTP: true, whitelist: ['192.0.2.0/99'] }
+    // The schema checks only the form of a dotted netmask, so HAProxy is the first to reject it.
+    const spec = { whitelistHTTP: true, whitelist: ['192.0.2.0/255.999.0.0'] }
     await app.apply(spec, /^CrashLoop: container haproxy .*192\.0\.2\.0/)
     expect(await get()).toMatch(/^page/)
   })
@@ -78,6 +79,7 @@ export function tcpBalancerTests(tenant: () => Tenant): void {
   it('enforces a whitelist of 100 entries', async () => {
     await app.apply({
       httpAndHttps: { endpoints: ['web'] },
+      whitelistHTTP: true,
       whitelist: [...strangers, '2001:db8::/32'],
     })
     await eventually(() => get().catch(String)).toMatch(/Empty reply|reset by peer/)
