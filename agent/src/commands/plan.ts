@@ -122,6 +122,7 @@ const VERBS: Readonly<Record<Step['type'], string>> = {
   RemoveSnapshot: 'remove snapshot',
   Reclaim: 'empty the trash of pool',
   EnsureResource: 'reconcile the DRBD device of volume',
+  DemoteResource: 'demote the DRBD device of volume',
   RemoveResource: 'take down the replicated device of volume',
   MakeFilesystem: 'make a file system on volume',
 }

@@ -1,6 +1,8 @@
-/** A node is reinstalled, and comes back without the disk of its pool. */
+/** A node loses the disk of its pool, while it runs or when it is reinstalled. */
 import { describe, expect, it } from 'vitest'
 import { runScenario, type Scenario } from '../scenario.ts'
+
+const ATTACH = { volume: 'v', sharedMs: 0, force: false }
 
 /** Returns the function that puts the disk back. */
 async function reinstallWithoutDisk(scenario: Scenario, node: string): Promise<() => void> {
@@ -44,6 +46,23 @@ async function deleteAsLost({ run, state, until }: Scenario, node: string): Prom
   await until(() => state().nodeIndex.poolsOn(node).size === 0)
 }
 
+async function attachOnFirstNode({ createVolume, run, wait }: Scenario): Promise<void> {
+  await createVolume('v', { replicas: 2 })
+  await run('AttachVolume', { ...ATTACH, node: 'n1' })
+  await wait(3_000)
+}
+
+/** The agent no longer finds the pool, but its data still exists. */
+async function losePoolOfFirstNode(scenario: Scenario): Promise<void> {
+  const { pools } = scenario.host('n1').disk
+  for (const [path, pool] of [...pools]) {
+    pools.delete(path)
+    pools.set(`${path}-unplugged`, pool)
+  }
+
+  await scenario.until(() => nodesIn(scenario, 'Failed').includes('n1'))
+}
+
 describe.each([8, 9] as const)('DRBD %i', (drbd) => {
   it.each(['returns', 'is deleted as lost'])('rebuilds a replica whose pool later %s', (fate) =>
     runScenario({ drbd, nodes: 5 }, async (scenario) => {
@@ -69,6 +88,38 @@ describe.each([8, 9] as const)('DRBD %i', (drbd) => {
       expect(nodesIn(scenario, 'Ready')).toHaveLength(2)
     }),
   )
+
+  it('attaches the other replica after the primary has lost its pool and detached', () =>
+    runScenario({ drbd, nodes: 2 }, async (scenario) => {
+      await attachOnFirstNode(scenario)
+      await losePoolOfFirstNode(scenario)
+      await scenario.run('DetachVolume', { volume: 'v', node: 'n1' })
+      await scenario.wait(5_000)
+
+      await scenario.run('AttachVolume', { ...ATTACH, node: 'n2' })
+      await scenario.wait(5_000)
+
+      const { replicas } = scenario.state().volumes.get('v')!.status
+      expect(replicas.find(({ node }) => node === 'n2')?.replication?.role).toBe('Primary')
+    }))
+
+  it('refuses the other replica if a primary with a failed pool may have written alone', () =>
+    runScenario({ drbd, nodes: 2 }, async (scenario) => {
+      const { attempt, faults, run, wait } = scenario
+      await attachOnFirstNode(scenario)
+      await losePoolOfFirstNode(scenario)
+
+      // The primary never reports that it lost its peer.
+      faults.isolate('n1')
+      await run('DetachVolume', { volume: 'v', node: 'n1' })
+      await wait(20_000)
+      faults.powerOff('n1')
+      faults.repair()
+      await wait(60_000)
+
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+      expect(refusal?.message).toContain('on n2 may be outdated')
+    }))
 
   it('waits for a missing pool that has writes which the other replica lacks', () =>
     runScenario({ drbd, nodes: 4 }, async (scenario) => {

@@ -8,7 +8,7 @@ import { type DrbdContext, type ResourceContext, renderDesiredConfig } from './c
 import { checkMetadata, isAttached, relocateMetadata } from './create-metadata.ts'
 import { limitDiscards } from './discards.ts'
 import type { ResourceConfig } from './driver.ts'
-import { requireClosed } from './in-use.ts'
+import { requireClosed, rethrowWithHolders } from './in-use.ts'
 import { isIsolatedPrimary } from './plan-role.ts'
 import { checkPort } from './port.ts'
 import type { ResourceRecord } from './records.ts'
@@ -239,8 +239,40 @@ export async function removeRecorded(
   await context.records.remove(record.uid)
 }
 
+/** Demotes a primary, and leaves its connections up. Throws `in-use` while its device is open. */
+export async function demoteRecorded(
+  context: DrbdContext,
+  record: ResourceRecord,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { profile, tools, watch } = context
+  const isPrimary = (): boolean => watch.find(record.name)?.role === 'Primary'
+  if (!isPrimary()) return
+
+  await releaseDevice(context, record, signal)
+
+  // DRBD 9 has one role for each resource, and DRBD 8.4 one for each minor.
+  const target = profile.kind === 'Full' ? record.name : String(record.minor)
+  await tools
+    .setup(['secondary', target], { signal })
+    .catch((error) => rethrowWithHolders(record, error))
+  await watch.until(() => !isPrimary(), 5_000, signal)
+}
+
 /** Runs `drbdsetup down` if the resource is up. Throws `in-use` while its device is open. */
 async function downByName(
+  context: DrbdContext,
+  record: ResourceRecord,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  if (context.watch.find(record.name) === undefined) return
+
+  await releaseDevice(context, record, signal)
+  await context.tools.setup(['down', record.name], { signal })
+}
+
+/** Fails the writes that can never complete, then checks that the device is closed. */
+async function releaseDevice(
   context: DrbdContext,
   record: ResourceRecord,
   signal: AbortSignal | undefined,
@@ -256,8 +288,6 @@ async function downByName(
   }
 
   if (kernel.role === 'Primary' || kernel.forcesIoFailures) await requireClosed(context, record)
-
-  await tools.setup(['down', record.name], { signal })
 }
 
 /** Removes the stable device path, unless it now points to another device. */

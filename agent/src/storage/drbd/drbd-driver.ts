@@ -13,7 +13,7 @@ import { createFreezingRunner, syncFilesystems } from '../pools/index.ts'
 import { createBringUp } from './bring-up.ts'
 import { createConfigFiles, writeHostInclude } from './config-files.ts'
 import { repairConfigLinks } from './config-links.ts'
-import { expireDualPrimary, removeRecorded } from './configure.ts'
+import { demoteRecorded, expireDualPrimary, removeRecorded } from './configure.ts'
 import {
   allowsTwoPrimaries,
   createResourceContext,
@@ -157,6 +157,21 @@ function assembleDriver(
   const dualPrimaryExpiry = startDualPrimaryExpiry(context, queue.run)
   const stopRecovery = startRecoveryLoop(context, queue.run)
 
+  /** Queues a change that needs only the resource's record. Does nothing without a record. */
+  function changeRecorded(
+    uid: string,
+    change: typeof removeRecorded,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    return queue.run(uid, async () => {
+      const record = records.get(uid)
+      if (record === undefined) return
+
+      await awaitKernelState(context, signal)
+      await change(context, record, signal)
+    })
+  }
+
   return {
     abilities: profile.abilities,
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
@@ -173,14 +188,8 @@ function assembleDriver(
         .run(config.uid, () => reconcileResource(context, config, call))
         .finally(dualPrimaryExpiry.follow)
     },
-    removeResource: (uid, { signal } = {}) =>
-      queue.run(uid, async () => {
-        const record = records.get(uid)
-        if (record === undefined) return
-
-        await awaitKernelState(context, signal)
-        await removeRecorded(context, record, signal)
-      }),
+    demoteResource: (uid, call) => changeRecorded(uid, demoteRecorded, call?.signal),
+    removeResource: (uid, call) => changeRecorded(uid, removeRecorded, call?.signal),
     async read(uid) {
       const record = records.get(uid)
       const isUp = record !== undefined && watch.find(record.name) !== undefined

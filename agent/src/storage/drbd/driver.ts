@@ -101,6 +101,12 @@ export interface ReplicationDriver {
   ensureResource(config: ResourceConfig, options?: ResourceCallOptions): Promise<void>
 
   /**
+   * Makes the resource Secondary and changes nothing else, so it works without a backing device.
+   * Throws FAILED_PRECONDITION, reason `in-use`, while the device is open.
+   */
+  demoteResource(uid: string, options?: ResourceCallOptions): Promise<void>
+
+  /**
    * Takes the resource down and forgets it; a missing one counts as removed. The backing device is
    * unchanged. Throws FAILED_PRECONDITION, reason `in-use`, while the device is open.
    */

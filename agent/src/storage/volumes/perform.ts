@@ -103,6 +103,8 @@ async function performResourceStep(
   }
 
   if (step.type === 'EnsureResource') await replication.ensureResource(step.resource, options)
+  else if (step.type === 'DemoteResource') await replication.demoteResource(step.uid, options)
   else await replication.removeResource(step.uid, options)
+
   return {}
 }

@@ -125,30 +125,34 @@ describe('a DRBD replica', () => {
     })
   })
 
-  it('is taken down after losing its disk, once it should no longer be Primary', () => {
+  it('is demoted after losing its disk, once it should no longer be Primary', () => {
     const used = { replication: { ...replication, primary: true } }
     const primary = view(resource({ role: 'Primary', disk: 'Diskless' }))
     expect(planOne(wanted(used), primary, []).step).toBeUndefined()
-    expect(planOne(wanted(), primary, []).step).toMatchObject({ type: 'RemoveResource', uid: 'v1' })
+    expect(planOne(wanted(), primary, []).step).toMatchObject({ type: 'DemoteResource', uid: 'v1' })
     expect(planOne(wanted(), view(resource()), []).step).toBeUndefined()
   })
 
-  it('reports Primary with an unknown disk state while its pool is unresponsive', () => {
+  it('reports its role and peers with an unknown disk state while its pool is unresponsive', () => {
     const used = wanted({ replication: { ...replication, primary: true } })
     const silent = storageView({
       p1: { kind: 'Unlisted', problem: 'no answer', state: 'Silent' },
     })
 
-    const observe = (role: ResourceState['role']) =>
+    const observe = (role: ResourceState['role'], connection = 'Connected') =>
       planStorage(desiredState({ replicas: [used] }), silent, able, {
-        replication: view(resource({ role })),
+        replication: view(resource({ role, peers: [peer({ connection })] })),
       }).replicas[0]!.observed
 
     expect(observe('Primary')).toMatchObject({
       phase: 'Failed',
       replication: { role: 'Primary', disk: 'DUnknown' },
     })
-    expect(observe('Secondary').replication).toBeUndefined()
+    expect(observe('Secondary').replication).toMatchObject({
+      disk: 'DUnknown',
+      peers: [{ connection: 'Connected' }],
+    })
+    expect(observe('Secondary', 'Connecting').replication).toBeUndefined()
   })
 
   it('grows its backing device only while DRBD has that device attached and can move its metadata', () => {

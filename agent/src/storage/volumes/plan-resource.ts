@@ -75,10 +75,11 @@ export function planResourceRemoval(
 /**
  * Amends the `plan` of a replica whose backing device is unavailable:
  *
- * - If its DRBD device is not Primary, the plan is unchanged.
  * - If it is Primary, the status shows that, or the coordinator would attach the volume elsewhere.
- * - If also its disk is lost and it should no longer be Primary, a step takes the resource down,
- *   because it would block the promotion of every other node.
+ * - If also its disk is lost and it should no longer be Primary, a step demotes it, because it
+ *   would block the promotion of every other node.
+ * - A failed replica stays connected, and the status shows that too. Without quorum, this is the
+ *   only evidence that the peers of a former primary have all of its writes.
  */
 export function planWithoutBacking(
   { replication }: PlanContext,
@@ -86,22 +87,27 @@ export function planWithoutBacking(
   plan: StorageItemPlan<ObservedReplica>,
 ): StorageItemPlan<ObservedReplica> {
   const state = replication?.list()?.get(replica.volumeUid)
-  if (state?.role !== 'Primary') return plan
+  if (state === undefined) return plan
+
+  const isPrimary = state.role === 'Primary'
+  const hasFailed = plan.observed.phase === 'Failed'
+  const isFailedButConnected = hasFailed && state.peers.some(isLinked)
+  if (!isPrimary && !isFailedButConnected) return plan
 
   // DRBD detects a lost disk only on the next write; until then this replica must not be trusted.
   const untrustedState = { ...stateOf(replica, state), disk: 'DUnknown' }
-  const inUsePlan = { ...plan, observed: { ...plan.observed, replication: untrustedState } }
+  const planWithState = { ...plan, observed: { ...plan.observed, replication: untrustedState } }
 
   // A planned step, or the rescan that follows a failed step (`uncertain`), may restore the disk.
   const mayRecover = plan.step !== undefined || plan.uncertain
-  const isDiskLost = plan.observed.phase === 'Failed' && !mayRecover
-  const shouldBePrimary = replica.replication.primary
-  if (!isDiskLost || shouldBePrimary) return inUsePlan
+  const isDiskLost = hasFailed && !mayRecover
+  const needsDemotion = isPrimary && !replica.replication.primary
+  if (!isDiskLost || !needsDemotion) return planWithState
 
   const reason = 'its disk is gone, and it should not be primary'
   return {
-    ...inUsePlan,
-    step: { type: 'RemoveResource', item: replicaItemKey(replica), uid: replica.volumeUid, reason },
+    ...planWithState,
+    step: { type: 'DemoteResource', item: replicaItemKey(replica), uid: replica.volumeUid, reason },
   }
 }
 

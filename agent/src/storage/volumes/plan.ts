@@ -146,6 +146,7 @@ export function stepsOf({ pools, replicas, snapshots, reclaims }: StoragePlan): 
  */
 function rankOf(step: Step): number {
   switch (step.type) {
+    case 'DemoteResource':
     case 'RemoveResource':
     case 'RemoveSnapshot':
       return 0

@@ -75,6 +75,13 @@ export interface EnsureResource extends BaseStep {
   readonly resource: ResourceConfig
 }
 
+/** Makes a DRBD resource Secondary, without the backing device that `EnsureResource` needs. */
+export interface DemoteResource extends BaseStep {
+  readonly type: 'DemoteResource'
+  /** Uid of the volume. */
+  readonly uid: string
+}
+
 /** Takes a DRBD resource down. */
 export interface RemoveResource extends BaseStep {
   readonly type: 'RemoveResource'
@@ -94,7 +101,7 @@ export interface MakeFilesystem extends BaseStep {
 }
 
 /** A step on a replicated device. */
-export type ResourceStep = EnsureResource | RemoveResource | MakeFilesystem
+export type ResourceStep = EnsureResource | DemoteResource | RemoveResource | MakeFilesystem
 
 /** A step on a pool or on something in it. */
 export type StorageStep =
@@ -159,6 +166,7 @@ function lockKeysOf(step: Step): readonly string[] {
       return [`reclaim/${step.pool.uid}`]
     case 'EnsureResource':
       return [`volume/${step.resource.uid}`]
+    case 'DemoteResource':
     case 'RemoveResource':
     case 'MakeFilesystem':
       return [`volume/${step.uid}`]

@@ -86,6 +86,27 @@ export function describeLifecycle(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')
     })
 
+    it('demotes a closed device without a configuration, and keeps it connected', async () => {
+      const pair = current()
+      const [first] = pair.h.hosts
+      const { uid } = pair.wanted[0]
+      setDesiredConfig(pair, 0, {}, { primary: true })
+      await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
+
+      const release = await first.hold(stateOf(pair, 0))
+      await expectError(first.driver.demoteResource(uid), {
+        code: 'FAILED_PRECONDITION',
+        reason: 'in-use',
+      })
+      await release()
+
+      for (let times = 0; times < 2; times++) await first.driver.demoteResource(uid)
+
+      await pair.h.pause()
+      expect(stateOf(pair, 0).role).toBe('Secondary')
+      expect(stateOf(pair, 0).peers[0]?.connection).toBe('Connected')
+    })
+
     it('resizes online once both backing disks have grown', async () => {
       const pair = current()
       const [first] = pair.h.hosts

@@ -16,12 +16,12 @@ import { requireSynced } from '../suspend.ts'
 import { requireDrbdSupport, whyUnsupported } from '../versions.ts'
 import { type Fabric, type FakeKernel, getReplicaGroup, type Lease } from './replica-group.ts'
 import { settleReplicaGroup } from './settle.ts'
-import { FAKE_STEPS, type FakeResourceContext, takeDown } from './steps.ts'
+import { demote, FAKE_STEPS, type FakeResourceContext, takeDown } from './steps.ts'
 import { toKernelResource } from './view.ts'
 
 /** One call, as fault hooks see it. */
 export interface FakeReplicationCall {
-  readonly method: 'ensureResource' | 'removeResource' | 'suspend'
+  readonly method: 'ensureResource' | 'demoteResource' | 'removeResource' | 'suspend'
   /** The volume's UID; for `suspend`, that of the first volume. */
   readonly uid: string
 }
@@ -73,6 +73,12 @@ export function createFakeDriver(
       const callInfo = { method: 'ensureResource', uid: config.uid } as const
       await call(callInfo, () => reconcileResource(fabric, kernel, attempts, config))
     },
+    demoteResource: (uid) =>
+      call({ method: 'demoteResource', uid }, () => {
+        const group = getReplicaGroup(fabric, uid)
+        const member = group.members.get(kernel.node)
+        if (member?.primary) demote({ fabric, group }, member)
+      }),
     removeResource: (uid) =>
       call({ method: 'removeResource', uid }, () => {
         const group = getReplicaGroup(fabric, uid)

@@ -90,7 +90,23 @@ export function takeDown(
   resource: Pick<FakeResourceContext, 'fabric' | 'group'>,
   member: Member,
 ): void {
-  const { fabric, group } = resource
+  releaseDevice(resource, member)
+  removeMember(resource.fabric, resource.group, member, true)
+}
+
+/** Demotes a primary, and leaves its connections up. Throws `in-use` while the device is open. */
+export function demote(
+  resource: Pick<FakeResourceContext, 'fabric' | 'group'>,
+  member: Member,
+): void {
+  releaseDevice(resource, member)
+  applyRole(resource, member, { primary: false })
+}
+
+function releaseDevice(
+  { fabric, group }: Pick<FakeResourceContext, 'fabric' | 'group'>,
+  member: Member,
+): void {
   // As the real driver does, because suspended writes would keep the device open for ever.
   if (
     fabric.profile.canForceSecondary &&
@@ -101,7 +117,6 @@ export function takeDown(
   }
 
   checkClosed(group, member)
-  removeMember(fabric, group, member, true)
 }
 
 function memberOf({ group, kernel }: FakeResourceContext): Member {
@@ -287,6 +302,15 @@ function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
     }
   }
 
+  applyRole(resource, member, { primary })
+  return true
+}
+
+function applyRole(
+  { fabric, group }: Pick<FakeResourceContext, 'fabric' | 'group'>,
+  member: Member,
+  { primary }: Pick<Member, 'primary'>,
+): void {
   member.primary = primary
   if (primary) member.discard.clear()
 
@@ -300,7 +324,6 @@ function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
   }
 
   settleReplicaGroup(fabric, group)
-  return true
 }
 
 function demoteIfClosed(resource: FakeResourceContext): boolean {
