@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants, mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -123,19 +123,41 @@ describe('a disk with partitions', () => {
   })
 
   it('loses its partitions although one is probed while the table is erased', async () => {
+    let probe: ChildProcess | undefined
     const probingRunner: CommandRunner = {
       ...runner,
       async run(command) {
         const erasesTable = command.args?.includes('--all') && command.args.includes(disk)
-        if (erasesTable) await holdOpen(`${disk}p1`, 2)
+        if (erasesTable) probe = await holdOpen(`${disk}p1`, 60)
 
-        return runner.run(command)
+        // The probe lasts until it has made one rescan fail.
+        return runner.run(command).finally(() => command.file === 'blockdev' && probe?.kill())
       },
     }
 
     await wipeWithPartitions(probingRunner, disk)
 
     expect(await checkDisksFree(runner, [disk], { wipe: false })).toEqual([disk])
+  })
+
+  it('is not erased if a partition is claimed while the disk is being checked', async () => {
+    await using claims = new AsyncDisposableStack()
+    const partition = `${disk}p1`
+    const claimingRunner: CommandRunner = {
+      ...runner,
+      async run(command) {
+        expect(command.args).not.toContain('--all')
+        if (command.args?.includes(partition)) {
+          claims.use(await open(partition, constants.O_RDONLY | constants.O_EXCL))
+        }
+
+        return runner.run(command)
+      },
+    }
+
+    await expect(wipeWithPartitions(claimingRunner, disk)).rejects.toMatchObject({
+      reason: 'in-use',
+    })
   })
 
   it('is wiped together with its partitions, unless a partition is open', async () => {

@@ -101,6 +101,9 @@ export async function wipeWithPartitions(
     await checkVolumeGroupUnused(runner, path, path, await readSignatures(runner, path, signal))
   }
 
+  // Those checks can take seconds, in which a device that passed them may have been mounted.
+  for (const path of [device, ...partitions]) await checkUnclaimed(path, path)
+
   // Erase the partitions' signatures before the partition table. Otherwise they would reappear as
   // soon as a new table had the same layout.
   for (const partition of partitions) {
