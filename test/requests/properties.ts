@@ -16,6 +16,10 @@ export function foreignView(state: StateView, tenant: string): ReadonlyMap<strin
       // Images are copied to a pool on first use, whoever uses them.
       if (kind === 'tenant' ? isWithin(id, tenant) : isOwn(meta) || isImageCopy(id)) continue
 
+      // The temporary volume of a storage migration is deleted with the volume that it copies.
+      const migratedVolume = kind === 'volume' && state.volumes.get(id)?.status.temporaryFor
+      if (migratedVolume && isOwn(state.volumes.get(migratedVolume)?.meta)) continue
+
       const compared = comparedSpec(kind, spec, tenant)
       if (compared) {
         view.set(`${kind}/${id}`, [meta.uid, meta.labels, meta.deletionRequestedAt, compared])
