@@ -245,7 +245,9 @@ describe('a single coordinator and a node from the packages of the last release'
       printf 'KEELSON_SERVER=${lab.server('a').address}:7443\\nOPTIONS=--join-token-file /root/token --label machine.keelson.io/emulation=true\\n' >/etc/keelson/agent.env
       systemctl enable --now keelson-agent`,
     )
-    await untilOnline()
+
+    // The node is Online before libvirt has finished probing QEMU.
+    await expect.poll(() => keelson('node show n -o json')).toContain('"machine"')
     await on(
       'a',
       'KEELSON_CONFIG=/var/lib/keelson/config.yaml keelson vm create web --cpu 1 --memory 64MiB --timeout 3m',
