@@ -147,6 +147,7 @@ describe('a disk with partitions', () => {
       ...runner,
       async run(command) {
         expect(command.args).not.toContain('--all')
+
         if (command.args?.includes(partition)) {
           claims.use(await open(partition, constants.O_RDONLY | constants.O_EXCL))
         }
