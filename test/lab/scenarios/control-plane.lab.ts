@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { appendFile, copyFile, cp, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
+import { RECORD_SCHEMAS } from '@keelson/coordinator/state'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type CommandResult, type Containers, startContainers } from '../containers.ts'
 
@@ -275,6 +276,11 @@ describe('a single coordinator and a node from the packages of the last release'
   })
 
   it('shut down and start in any order', async () => {
+    // A shutdown needs the new schema, which follows a minute after the coordinators have settled.
+    await expect
+      .poll(async () => JSON.parse(await keelson('cluster status -o json')).status.recordForm)
+      .toBe(RECORD_SCHEMAS.newest)
+
     await keelson('cluster shutdown --yes')
     for (const name of 'bn') await lab.server(name).untilOff()
     for (const name of 'nb') await lab.server(name).boot()
