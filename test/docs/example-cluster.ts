@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { freePort } from '@keelson/shared/testing'
 import { startCluster } from '../manifests/cluster.ts'
 import { CLIENT_SECRET, startProvider } from '../oidc/provider.ts'
-import { access } from '../programs/index.ts'
+import { access, untilSlowly } from '../programs/index.ts'
 import { prepare, type Surroundings } from './run-example.ts'
 
 const SHA256 = 'ab'.repeat(32)
@@ -37,6 +37,10 @@ const SETUP = [
   'snapshot create data-monday --volume data',
   'vm create web --image debian-13 --disk 8GiB,replicas=2 --volume old --network lan --network backend --label app=shop --wait',
   'vm create db --cpu 1 --memory 1G --network lan --wait',
+]
+
+/** Runs once all replicas of the VM's root disk are Ready, which a snapshot requires. */
+const SETUP_AFTER_SYNC = [
   'vm snapshot create web before-upgrade',
   'backup-target create offsite --location /mnt/offsite --save-key saved.key',
   'backup create web-monday --vm web',
@@ -97,11 +101,21 @@ export async function startExampleCluster(): Promise<ExampleCluster> {
       if (path !== 'notification-target test') return
 
       await prepare(cluster, `notification-target create ${name} --url http://hooks.example`)
-      undo.defer(() => prepare(cluster, `notification-target delete ${name} --yes`))
+      undo.defer(async () => {
+        await prepare(cluster, `notification-target delete ${name} --yes`)
+      })
     },
   }
 
   for (const line of SETUP) await prepare(cluster, line)
+
+  // A VM can start before its other replicas are Ready.
+  await untilSlowly('the root disk to be Ready', async () => {
+    const volume = await prepare(cluster, 'volume show web-root -o json')
+    return volume.includes('VOLUME_PHASE_READY') || undefined
+  })
+
+  for (const line of SETUP_AFTER_SYNC) await prepare(cluster, line)
 
   const started = resources.move()
   return { ...cluster, [Symbol.asyncDispose]: () => started.disposeAsync() }

@@ -32,10 +32,16 @@ export interface Surroundings {
   arrange?(command: ParsedCommand, undo: AsyncDisposableStack): Promise<void>
 }
 
-/** Runs a command that must succeed, and not as a dry run. */
-export async function prepare(surroundings: Surroundings, line: string): Promise<void> {
-  const { code, stderr } = await runIn(surroundings, wordsOf(surroundings.localize(line)), runCli)
+/** Runs a command that must succeed, and not as a dry run. Returns its output. */
+export async function prepare(surroundings: Surroundings, line: string): Promise<string> {
+  const { code, stderr, stdout } = await runIn(
+    surroundings,
+    wordsOf(surroundings.localize(line)),
+    runCli,
+  )
+
   expect(code, `${line}: ${stderr}`).toBe(0)
+  return stdout
 }
 
 /** Runs the CLI in an empty home directory that has only the files which the words name. */
