@@ -2,7 +2,11 @@
 import { checkName, isWithin, type ObjectMeta } from '@keelson/shared/model'
 import { backendVms } from '../../coordinator/src/kinds/index.ts'
 import { isImageCopy } from '../../coordinator/src/kinds/storage/image-copy/index.ts'
-import type { RecordTypes, StateView } from '../../coordinator/src/state/index.ts'
+import {
+  ownerVolumeOf,
+  type RecordTypes,
+  type StateView,
+} from '../../coordinator/src/state/index.ts'
 import type { TestCluster } from './cluster.ts'
 import { RESOURCES } from './random-requests.ts'
 
@@ -17,8 +21,8 @@ export function foreignView(state: StateView, tenant: string): ReadonlyMap<strin
       if (kind === 'tenant' ? isWithin(id, tenant) : isOwn(meta) || isImageCopy(id)) continue
 
       // The temporary volume of a storage migration is deleted with the volume that it copies.
-      const migratedVolume = kind === 'volume' && state.volumes.get(id)?.status.temporaryFor
-      if (migratedVolume && isOwn(state.volumes.get(migratedVolume)?.meta)) continue
+      const volume = kind === 'volume' && state.volumes.get(id)
+      if (volume && isOwn(ownerVolumeOf(state, volume).meta)) continue
 
       const compared = comparedSpec(kind, spec, tenant)
       if (compared) {
