@@ -30,6 +30,7 @@ function showReplication(replication: DesiredReplication): string {
     discardChanges && 'discard',
     replication.quorumOverride !== undefined && 'quorum overridden',
     useOldData && 'old data will do',
+    replication.clearOutdated && 'clear outdated',
   ]
 
   return words.filter(Boolean).join(', ')

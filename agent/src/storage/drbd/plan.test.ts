@@ -419,3 +419,30 @@ describe('a new replica whose connection a peer refuses', () => {
     expect(planResourceStep({ ...input, config, ...change })?.step).toBe(step)
   })
 })
+
+describe('the order to mark Outdated data as UpToDate', () => {
+  const tiebreaker = 'Connected Established Secondary Diskless'
+  const inSync = `Secondary Outdated; Connected Established Secondary Outdated; ${tiebreaker}`
+  const ordered = { clearOutdated: true }
+
+  it('is carried out if all data replicas are Outdated and in sync, and never without the order', () => {
+    expect(planResourceStep(situation(inSync, ordered))?.step).toBe('clearOutdated')
+    expect(planResourceStep(situation(inSync))).toBe(undefined)
+  })
+
+  it.each([
+    ['a data replica is disconnected', 'Secondary Outdated; Connecting'],
+    ['a peer is UpToDate', 'Secondary Outdated; Connected Established Secondary UpToDate'],
+    ['a resync is due', 'Secondary Outdated; Connected WFBitMapT Secondary Outdated'],
+    ['a diskless node is Primary', inSync.replace('Secondary Diskless', 'Primary Diskless')],
+    ['the local data is UpToDate', inSync.replace('Outdated', 'UpToDate')],
+  ])('is ignored if %s', (_, state) => {
+    expect(planResourceStep(situation(state, ordered))).toBe(undefined)
+  })
+
+  it('is ignored while blocks are out of sync', () => {
+    const peers = [{ ...kernel(inSync).peers[0]!, outOfSyncBytes: 4096 }]
+    const input = situation(inSync, ordered, { kernel: kernel(inSync, { peers }) })
+    expect(planResourceStep(input)).toBe(undefined)
+  })
+})

@@ -38,6 +38,7 @@ export type StepName =
   | 'firstSync'
   | 'confirmFirstSync'
   | 'resolveDispute'
+  | 'clearOutdated'
   | 'resize'
   | 'promote'
   | 'pauseSync'
@@ -96,6 +97,7 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     planConnections(input) ??
     planSyncRestart(input) ??
     planFirstSync(input) ??
+    planClearOutdated(input) ??
     planResize(input) ??
     planPromotion(input) ??
     planResyncPause(input) ??
@@ -393,6 +395,27 @@ function planFirstSync({
   const areReady = peers.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
   if (!areReady || peers.some((peer) => peer?.replication !== 'Established')) return undefined
   return { step: 'firstSync', text: 'has not started its initial sync' }
+}
+
+/**
+ * Plans marking Outdated data as UpToDate, on the node that the coordinator has chosen for it
+ * (`clearOutdated`). The order may be late, so the node checks again that no peer has newer data.
+ */
+function planClearOutdated({
+  config,
+  kernel,
+  isDue,
+}: ResourcePlanInput): PendingResourceStep | undefined {
+  if (!config.replication.clearOutdated || kernel?.device?.disk !== 'Outdated') return undefined
+
+  // A primary, even a diskless one, may have a newer data generation.
+  if ([kernel, ...kernel.peers].some(({ role }) => role === 'Primary')) return undefined
+
+  const hasSameData = (peer: KernelPeer | undefined): boolean =>
+    peer?.disk === 'Outdated' && peer.replication === 'Established' && peer.outOfSyncBytes === 0
+  if (!diskfulPeers(config, kernel).every(hasSameData) || !isDue('clearOutdated')) return undefined
+
+  return { step: 'clearOutdated', text: 'is Outdated, but no replica has newer data' }
 }
 
 /**

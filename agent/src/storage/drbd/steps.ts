@@ -53,6 +53,8 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   confirmFirstSync,
   resolveDispute: (resource) =>
     withBackoff(resource, 'resolveDispute', () => resolveDispute(resource)),
+  clearOutdated: (resource) =>
+    withBackoff(resource, 'clearOutdated', () => clearOutdated(resource)),
   resize: (resource) => withBackoff(resource, 'resize', () => resize(resource)),
   promote: (resource) => withBackoff(resource, 'promote', () => promote(resource)),
   pauseSync: (resource) => setSyncPaused(resource, true),
@@ -212,6 +214,22 @@ async function firstSync(resource: ResourceContext): Promise<void> {
   }
 
   await resource.settle((kernel) => kernel?.device?.disk === 'UpToDate')
+}
+
+/**
+ * Marks Outdated data as UpToDate, which DRBD does only in a forced promotion. The peers follow
+ * without copying data. Returns whether the kernel reports the new state in time.
+ */
+async function clearOutdated(resource: ResourceContext): Promise<boolean> {
+  // A process that kept the device open through a forced demotion must not get to write again.
+  await requireClosed(resource.context, resource.config)
+
+  await drbdadm(resource, 'primary', '--force')
+  await drbdadm(resource, 'secondary')
+
+  return resource.settle(
+    (kernel) => kernel?.role === 'Secondary' && kernel.device?.disk === 'UpToDate',
+  )
 }
 
 /**

@@ -371,3 +371,22 @@ describe('a snapshot that requires its volume to have no writer', () => {
     expect(taking(resource()).step).toMatchObject({ type: 'CreateSnapshot' })
   })
 })
+
+it.each([
+  [false, true],
+  [true, false],
+])(
+  'the order to mark Outdated data as UpToDate needs a connected coordinator (unconfirmed: %s)',
+  (isUnconfirmed, isPassedOn) => {
+    const replica = wanted({ replication: { ...replication, clearOutdated: true } })
+    const pools = storageView({ p1: listed({ volumes: [made] }) })
+    const planned = planStorage(desiredState({ replicas: [replica] }), pools, able, {
+      replication: view(resource({ disk: 'Outdated' }), 'is Outdated'),
+      isUnconfirmed,
+    })
+
+    expect(stepsOf(planned)).toMatchObject([
+      { resource: { replication: { clearOutdated: isPassedOn } } },
+    ])
+  },
+)

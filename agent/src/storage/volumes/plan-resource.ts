@@ -224,6 +224,10 @@ function resourceConfig(
 
   // Only a primary can create the file system; no consumer may use the volume before that.
   const primary = (needsFormat || replication.primary) && mayBePrimary(context, replica)
+
+  // Without a coordinator, the volume may have got a replica with newer data since this order.
+  const isOrderStale = replication.clearOutdated && context.isUnconfirmed
+
   return {
     uid,
     name,
@@ -240,7 +244,7 @@ function resourceConfig(
     // Has a value only if the disk was restored from a snapshot smaller than the disk.
     ...(isNewReplica && { snapshotBytes: snapshotBytesOf(context, replica) }),
     provisioned,
-    replication: primary === replication.primary ? replication : { ...replication, primary },
+    replication: { ...replication, primary, ...(isOrderStale && { clearOutdated: false }) },
   }
 }
 

@@ -13,7 +13,7 @@ import {
   type VolumeVerification,
 } from '@keelson/shared/model'
 import { pairSecret } from '@keelson/shared/pki'
-import { isFormerPeer, readsAsZeros } from '../../kinds/index.ts'
+import { isFormerPeer, readsAsZeros, shouldClearOutdated } from '../../kinds/index.ts'
 import {
   connectedReplicas,
   firstReplica,
@@ -71,6 +71,7 @@ export function desiredReplication(
     ...(forced && { quorumOverride: String(forced.attachedAt) }),
     ...(replica.epoch !== undefined && { epoch: replica.epoch }),
     ...(writer?.isUnconfirmed && { unconfirmed: true }),
+    ...(shouldClearOutdated(volume, replica.node) && { clearOutdated: true }),
   }
 }
 

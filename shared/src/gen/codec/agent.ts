@@ -175,6 +175,7 @@ export const desiredReplicationCodec = to.record<pb.DesiredReplication, model.De
   quorumOverride: to.optional(to.text),
   epoch: to.optional(to.int64),
   unconfirmed: to.optional(to.bool),
+  clearOutdated: to.optional(to.bool),
 })
 
 export const desiredReplicaCodec = to.record<pb.DesiredReplica, model.DesiredReplica>({

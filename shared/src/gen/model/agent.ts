@@ -321,6 +321,8 @@ export interface DesiredReplication {
   readonly epoch?: number
   /** The node may reach only stale data. It is promoted only if connected to every data replica. */
   readonly unconfirmed?: boolean
+  /** All data replicas are Outdated but in sync. This node marks their data UpToDate. */
+  readonly clearOutdated?: boolean
 }
 
 /** One replica on the host. */

@@ -86,6 +86,8 @@ async function perform(run: Run, step: string): Promise<void> {
       return setDesired({ primary: false })
     case 'discard':
       return setDesired({ primary: false, discardChanges: true })
+    case 'clear-outdated':
+      return setDesired({ clearOutdated: true })
     case 'stop':
     case 'start':
       return setDesired({ parked: verb === 'stop' })

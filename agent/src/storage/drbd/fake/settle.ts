@@ -212,9 +212,26 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): v
       for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
     } else {
       compareNeighbours(group, link)
+      outdateBehindDisklessNode(group, link)
     }
 
     settleReplicaGroup(fabric, group)
+  }
+}
+
+/**
+ * When a primary connects to a diskless node, the replicas that it reaches only through that node
+ * outdate themselves, even if their data is newer. The primary does not learn of it.
+ */
+function outdateBehindDisklessNode(group: ReplicaGroup, link: Link): void {
+  const primary = link.ends.find((end) => end.primary && isUpToDate(end))
+  if (!primary || peerOf(link, primary).volume) return
+
+  const neighbors = connectedTo(group, primary)
+  for (const member of reachableFrom(group, primary)) {
+    if (member === primary || neighbors.includes(member) || !isUpToDate(member)) continue
+
+    attachedMetadataOf(member)!.state = 'Outdated'
   }
 }
 

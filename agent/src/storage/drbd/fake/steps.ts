@@ -79,6 +79,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   firstSync,
   confirmFirstSync: repeatHandshake,
   resolveDispute: repeatHandshake,
+  clearOutdated,
   resize,
   pauseSync: (resource) => setPaused(resource, true),
   resumeSync: (resource) => setPaused(resource, false),
@@ -390,6 +391,20 @@ function repeatHandshake(resource: FakeResourceContext): boolean {
 
   settleReplicaGroup(fabric, group)
   return false
+}
+
+/** A forced promotion begins a data generation, which the peers adopt in an empty resync. */
+function clearOutdated(resource: FakeResourceContext): boolean {
+  const { fabric, group } = resource
+  const member = memberOf(resource)
+  checkClosed(group, member)
+
+  const data = attachedMetadataOf(member)!
+  beginGeneration(data, fabric.rng.hex(8))
+  data.state = 'UpToDate'
+
+  applyRole(resource, member, { primary: false })
+  return true
 }
 
 /** The device grows on all nodes at once, after the backing disks have grown. */

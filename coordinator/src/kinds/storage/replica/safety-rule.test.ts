@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { deriveDesiredState } from '../../../nodes/dispatch/index.ts'
+import { asRestored } from '../../../server/offline-store.ts'
 import { storageFindings } from '../../../telemetry/findings/storage.ts'
 import { nextReport } from '../../../testing/operations/agents.ts'
 import {
+  loadCluster,
   type ModelCluster,
   prepareCluster,
   type Scenario,
@@ -408,3 +410,87 @@ it.each(['volume move v --from a --to d', 'replica add v --node d'])(
     expect(cluster.state.runningOperations()).toEqual([])
   },
 )
+
+describe('when all data replicas are Outdated', () => {
+  const orderedNodes = ({ state }: ModelCluster): string[] =>
+    [...'abc'].filter(
+      (node) => deriveDesiredState(state, node).replicas[0]!.replication!.clearOutdated,
+    )
+
+  function restoreFromBackup(cluster: ModelCluster): ModelCluster {
+    const { now, records } = cluster.save()
+    const restored = Object.entries(records).map(([key, text]) => [key, asRestored(key, text)])
+    return loadCluster({ now, records: Object.fromEntries(restored) })
+  }
+
+  /** Records a node's first report after a restore. Its data and that of its peers is Outdated. */
+  function recover({ run, state }: ModelCluster, node: string, unknownPeers: string[] = []): void {
+    const desired = deriveDesiredState(state, node).replicas[0]!
+    const seen = replicationState(desired, { quorum: true })!
+    const peers = [
+      ...seen.peers.map((peer) => ({ ...peer, disk: peer.disk.replace('UpToDate', 'Outdated') })),
+      ...unknownPeers.map((peer) => ({ ...seen.peers[0]!, node: peer, connection: 'Connecting' })),
+    ]
+
+    const replication = { ...seen, disk: seen.disk.replace('UpToDate', 'Outdated'), peers }
+    const observed = { ...nextReport(state, node).replicas[0]!, replication }
+    run('RecoverReplica', node, { node, report: observed })
+    run('EndNodeRecovery', node, { node, data: [], segments: [] })
+  }
+
+  it('orders one replica to mark the data UpToDate, and withdraws the order afterwards', async () => {
+    const cluster = await prepareCluster({ layout: 'two replicas', prepare: [] })
+    report(cluster, 'a', { disk: 'Outdated' })
+    expect(orderedNodes(cluster)).toEqual([])
+
+    report(cluster, 'b', { disk: 'Outdated' })
+    expect(orderedNodes(cluster)).toEqual(['b'])
+
+    report(cluster, 'b')
+    expect(orderedNodes(cluster)).toEqual([])
+  })
+
+  it.each<[string, Report]>([
+    ['they are disconnected', { without: 'a' }],
+    ['a resync between them is running', { filling: ['a', 4096] }],
+  ])('gives no order while %s', async (_, faults) => {
+    const cluster = await prepareCluster({ layout: 'two replicas', prepare: [] })
+    report(cluster, 'a', { disk: 'Outdated' })
+    report(cluster, 'b', { disk: 'Outdated', ...faults })
+    expect(orderedNodes(cluster)).toEqual([])
+  })
+
+  it('gives no order while a third replica, which may have newer data, is offline', async () => {
+    const cluster = await attachedOnA('three nodes')
+    await loseA(cluster)
+    report(cluster, 'bc', { disk: 'Outdated', without: 'a' })
+    expect(orderedNodes(cluster)).toEqual([])
+  })
+
+  it('withdraws a restored order until the tiebreaker, which may have got a disk, has reported', async () => {
+    const original = await prepareCluster({ layout: 'two replicas', prepare: [] })
+    report(original, 'ab', { disk: 'Outdated' })
+
+    const cluster = restoreFromBackup(original)
+    recover(cluster, 'a')
+    expect(orderedNodes(cluster)).toEqual([])
+
+    recover(cluster, 'b')
+    report(cluster, 'ab', { disk: 'Outdated' })
+    expect(orderedNodes(cluster)).toEqual([])
+
+    recover(cluster, 'c')
+    report(cluster, 'c', { without: 'b' })
+    expect(orderedNodes(cluster)).toEqual(['b'])
+  })
+
+  it('gives no order after a cluster restore if they know a peer that the backup lacks', async () => {
+    const cluster = restoreFromBackup(await prepareCluster({ layout: 'two replicas', prepare: [] }))
+    recover(cluster, 'a', ['z'])
+    recover(cluster, 'b')
+    recover(cluster, 'c')
+
+    report(cluster, 'ab', { disk: 'Outdated' })
+    expect(orderedNodes(cluster)).toEqual([])
+  })
+})

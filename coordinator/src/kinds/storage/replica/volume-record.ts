@@ -24,6 +24,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
+import { updateClearOutdatedOrder } from './all-outdated.ts'
 import { afterReboot } from './diskless-writers.ts'
 import { pruneFormerPeers } from './former-peers.ts'
 import { settleHandover } from './handover.ts'
@@ -166,7 +167,7 @@ export function putVolume(draft: Draft, updated: Volume): void {
   const { name } = settled.meta
   if (!draft.state.volumes.has(name)) checkNewVolumeName(name)
 
-  const { attachments = [], conditions, discardingNode, replicas } = settled.status
+  const { attachments = [], discardingNode, replicas } = settled.status
 
   // A node whose replica is gone or being deleted has no changes left to discard.
   const discardingReplica = replicas.find(
@@ -182,6 +183,7 @@ export function putVolume(draft: Draft, updated: Volume): void {
   announceEpochs(draft, volume)
 
   const phase = phaseOfVolume(volume)
+  const { conditions } = updateClearOutdatedOrder(draft, volume).status
   const relevantConditions = conditions.filter(({ type }) => {
     // A condition about a pending detach ends with that node's attachment.
     if (type.startsWith(DETACHING_FROM)) {
