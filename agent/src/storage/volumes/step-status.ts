@@ -20,15 +20,21 @@ type Reported = ObservedPool | ObservedReplica | ObservedSnapshot
  * items on its disk.
  */
 export function withStepStatus<T extends Reported>(
-  { item, observed, step, uncertain: awaitsRescan, created: newItem }: StorageItemPlan<T>,
+  {
+    item,
+    observed,
+    step: plannedStep,
+    uncertain: awaitsRescan,
+    created: newItem,
+  }: StorageItemPlan<T>,
   {
     executor,
     unrecorded: recordingError,
   }: { executor: Executor; unrecorded: KeelsonError | undefined },
   lastReported: ReadonlyMap<string, T>,
 ): T {
-  const running = executor.running(item)
-  const isIdle = !(step || awaitsRescan || newItem || running)
+  const runningStep = executor.running(item)?.step
+  const isIdle = !(plannedStep || runningStep || awaitsRescan || newItem)
   if (isIdle) return observed
 
   // An item key has the form "replica/<uid>".
@@ -37,21 +43,24 @@ export function withStepStatus<T extends Reported>(
   // After a failed step, the item's state is unknown until the next scan, so repeat the last one.
   if (awaitsRescan) return lastReported.get(uid) ?? observed
 
-  // Never report Absent while a running step may still create the item.
-  if (step === undefined && running && observed.phase === 'Absent') {
+  // The item is to be removed and the planner finds nothing left to do, but a step of an earlier
+  // plan has not ended. If that is a cancelled creation, it may yet create the item, so Absent must
+  // wait until the step has stopped.
+  const isRemovedAccordingToPlan = plannedStep === undefined && observed.phase === 'Absent'
+  if (isRemovedAccordingToPlan && runningStep) {
     return { ...observed, phase: 'Pending', message: 'being stopped' }
   }
 
   // A peer that is not ready is a temporary error, and the step is retried. Reporting Failed would
   // make the coordinator end the replica move that is adding this replica.
-  const failure = step && executor.failure(step)
+  const failure = plannedStep && executor.failure(plannedStep)
   if (failure?.error.reason === 'peer-not-ready') {
     return { ...observed, phase: 'Pending', message: failure.error.message }
   }
 
   // A new DRBD device is briefly Diskless, until its disk is attached. That is not a failure.
   const isNewFailure = observed.phase === 'Failed' && lastReported.get(uid)?.phase !== 'Failed'
-  if (isNewFailure && running?.step.type === 'EnsureResource') {
+  if (isNewFailure && runningStep?.type === 'EnsureResource') {
     return { ...observed, phase: 'Pending', message: 'being set up' }
   }
 
@@ -72,8 +81,8 @@ function withStepError<T extends Reported>(observed: T, step: Step, error: Keels
   const message = describeError(error)
   const keepsPhase = observed.phase === 'Ready' || 'locked' in observed
   const phase = keepsPhase ? observed.phase : 'Failed'
-  const port = error.reason === 'port-taken' && portOf(step)
-  return { ...observed, phase, message, ...(port && { takenPort: port }) }
+  const takenPort = error.reason === 'port-taken' && portOf(step)
+  return { ...observed, phase, message, ...(takenPort && { takenPort }) }
 }
 
 function portOf(step: Step): number | undefined {

@@ -29,15 +29,15 @@ export function bindingResources(
   bound: number,
   effort = 1,
 ): BindingResource[] {
-  // For each limit, there are two variants of the request: with only that limit, and without it.
   const variants = variantsOf(fleet, request)
 
-  // The bounds are only compared, so rough ones suffice.
+  // The bounds are only compared, so rough ones suffice: up to two per variant share the effort.
   const rough = { effort: effort / (2 * variants.length) }
-  const resources = variants.map(({ name, only: withOnlyLimit, relieved: withoutLimit }) => ({
+  const resources = variants.map(({ name, aloneRequest, relievedRequest }) => ({
     name,
-    alone: withOnlyLimit ? upperBound(fleet, withOnlyLimit, rough) : Infinity,
-    relieved: Math.max(bound, upperBound(fleet, withoutLimit, rough)),
+    alone: aloneRequest ? upperBound(fleet, aloneRequest, rough) : Infinity,
+    // Relaxing a limit cannot make fewer copies fit.
+    relieved: Math.max(bound, upperBound(fleet, relievedRequest, rough)),
   }))
 
   return resources.sort((a, b) => compare(b.relieved, a.relieved) || compare(a.alone, b.alone))
@@ -51,8 +51,8 @@ function compare(a: number, b: number): number {
 /** Two versions of a request: one needs only this resource, the other needs less of it. */
 interface Variant {
   readonly name: string
-  readonly only: VmRequest | undefined
-  readonly relieved: VmRequest
+  readonly aloneRequest: VmRequest | undefined
+  readonly relievedRequest: VmRequest
 }
 
 /** Builds what-if versions of a request, to find the resource or constraint that limits it most. */
@@ -61,21 +61,22 @@ function variantsOf(fleet: Fleet, request: VmRequest): Variant[] {
 }
 
 /**
- * Builds two what-if requests for each resource that a VM needs, including storage: `only` needs
- * nothing but that resource, and `relieved` needs half as much of it.
+ * Builds two what-if requests for each resource that a VM needs, including storage: `aloneRequest`
+ * needs nothing but that resource, and `relievedRequest` needs half as much of it.
  */
 function resourceVariants(fleet: Fleet, request: VmRequest): Variant[] {
   const { amounts, failoverMode, volumes } = request
   const variants: Variant[] = amounts.map((amount) => ({
     name: fleet.columns[amount.column]!.name,
-    only: {
+    aloneRequest: {
       ...request,
       amounts: [amount],
       volumes: [],
       locality: 'Ignored',
+      // Failover reserves use the resource too, but without volumes there is no replica to follow.
       failoverMode: failoverMode === 'None' ? 'None' : 'Any',
     },
-    relieved: {
+    relievedRequest: {
       ...request,
       amounts: amounts.map((other) =>
         other === amount ? { ...other, amount: other.amount / 2 } : other,
@@ -86,8 +87,8 @@ function resourceVariants(fleet: Fleet, request: VmRequest): Variant[] {
   if (volumes.length > 0) {
     variants.push({
       name: 'storage',
-      only: { ...request, amounts: [], locality: 'Ignored', failoverMode: 'None' },
-      relieved: {
+      aloneRequest: { ...request, amounts: [], locality: 'Ignored', failoverMode: 'None' },
+      relievedRequest: {
         ...request,
         volumes: volumes.map((volume) => ({ ...volume, sizeBytes: volume.sizeBytes / 2 })),
       },
@@ -98,9 +99,9 @@ function resourceVariants(fleet: Fleet, request: VmRequest): Variant[] {
 }
 
 /**
- * Builds what-if requests that show which constraint limits a VM most. Each request (`relieved`)
+ * Builds what-if requests that show which constraint limits a VM most. Each `relievedRequest`
  * drops one constraint: failover capacity ('standby'), replica spread ('domains'), or node and pool
- * filters ('rules'). Unlike a resource, a constraint is not tried on its own, so `only` is unset.
+ * filters ('rules'). A constraint is not tried on its own, so there is no `aloneRequest`.
  */
 function constraintVariants(request: VmRequest): Variant[] {
   const { nodes, failoverMode, volumes } = request
@@ -113,20 +114,24 @@ function constraintVariants(request: VmRequest): Variant[] {
   if (failoverMode !== 'None') {
     variants.push({
       name: 'standby',
-      only: undefined,
-      relieved: { ...request, failoverMode: 'None' },
+      aloneRequest: undefined,
+      relievedRequest: { ...request, failoverMode: 'None' },
     })
   }
 
   if (volumes.some(({ spread }) => spread.length > 0)) {
-    variants.push({ name: 'domains', only: undefined, relieved: withVolumes({ spread: [] }) })
+    variants.push({
+      name: 'domains',
+      aloneRequest: undefined,
+      relievedRequest: withVolumes({ spread: [] }),
+    })
   }
 
   if (nodes || volumes.some(({ pools }) => pools)) {
     variants.push({
       name: 'rules',
-      only: undefined,
-      relieved: { ...withVolumes({ pools: undefined }), nodes: undefined },
+      aloneRequest: undefined,
+      relievedRequest: { ...withVolumes({ pools: undefined }), nodes: undefined },
     })
   }
 

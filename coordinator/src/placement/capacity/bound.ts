@@ -96,18 +96,21 @@ export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
   let bound = maxCopies(slots, replicas, maxPerNode)
 
   // Spread rules relate replicas to each other, so they do not constrain a single replica.
-  for (const { domains, maximumPerDomain, mode } of replicas > 1 ? spread : []) {
+  const spreadRules = replicas > 1 ? spread : []
+  for (const { domains, maximumPerDomain, mode } of spreadRules) {
     if (mode === 'PreferDifferent') continue
 
-    const byDomain = Map.groupBy([...slots.keys()], (node) => domains[node]!)
-    byDomain.delete(-1) // Nodes without the rule's label cannot be used.
-    const slotsByDomain = [...byDomain.values()].map((nodes) => nodes.map((node) => slots[node]!))
+    const nodesByDomain = Map.groupBy([...slots.keys()], (node) => domains[node]!)
+    nodesByDomain.delete(-1) // Nodes without the rule's label cannot be used.
+    const nodeSlotsByDomain = [...nodesByDomain.values()].map((nodes) =>
+      nodes.map((node) => slots[node]!),
+    )
 
     // Under 'Same', each domain holds whole volumes. Otherwise each volume spans several domains.
     const ruleBound =
       mode === 'Same'
-        ? sumOf(slotsByDomain.map((domainSlots) => maxCopies(domainSlots, replicas, maxPerNode)))
-        : maxCopies(slotsByDomain.map(sumOf), replicas, maximumPerDomain)
+        ? sumOf(nodeSlotsByDomain.map((nodeSlots) => maxCopies(nodeSlots, replicas, maxPerNode)))
+        : maxCopies(nodeSlotsByDomain.map(sumOf), replicas, maximumPerDomain)
 
     bound = Math.min(bound, ruleBound)
   }
@@ -115,8 +118,8 @@ export function spaceBound(fleet: Fleet, volume: VolumeRequest): number {
   return bound
 }
 
-/** More than any capacity. */
-const HUGE = 2 ** 40
+/** Stands for unlimited replica slots. It is finite so that `maxCopies` can bisect it. */
+const UNLIMITED_SLOTS = 2 ** 40
 
 /** The number of replicas that each node can hold. */
 function replicaSlotsByNode(
@@ -128,7 +131,7 @@ function replicaSlotsByNode(
     const free = fleet.poolCapacity[pool]! - fleet.poolProvisioned[pool]!
     if (allowedPools?.[pool] === 0 || free < 0) continue
 
-    slots[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : HUGE
+    slots[fleet.poolNode[pool]!]! += sizeBytes > 0 ? Math.floor(free / sizeBytes) : UNLIMITED_SLOTS
   }
 
   return slots
@@ -156,7 +159,7 @@ function maxCopies(
     else high = middle - 1
   }
 
-  return low < HUGE ? low : Infinity
+  return low < UNLIMITED_SLOTS ? low : Infinity
 }
 
 function sumOf(values: readonly number[]): number {
@@ -188,7 +191,10 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
  */
 function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
   const { locality, failoverMode, volumes } = request
-  if (isPairRequest(request)) return yield request
+  if (isPairRequest(request)) {
+    yield request
+    return
+  }
 
   const relaxed: VmRequest = { ...request, attached: [], numa: undefined }
   if (failoverMode !== 'None') {
@@ -245,10 +251,15 @@ function pairBound(
   const prices = createLagrangianPrices(problem, createSeededRandom(1).next)
   prices.findUniformPrice()
 
-  // Tighten the bound until the budget is spent. `refine` would stop early below the target.
+  // Tighten the bound until the budget is spent. `refine` stops early if the bound falls
+  // below its target, which cannot happen with 0.
   const unreachableTarget = 0
-  const cells = problem.nodeCount * problem.groupCount
-  const evaluations = Math.min(MAX_REFINEMENTS, Math.floor((effort * MAX_CELLS) / cells))
+  const cellsPerEvaluation = problem.nodeCount * problem.groupCount
+  const evaluations = Math.min(
+    MAX_REFINEMENTS,
+    Math.floor((effort * MAX_CELLS) / cellsPerEvaluation),
+  )
+
   prices.refine(evaluations, unreachableTarget)
   return prices.bound < UNLIMITED ? prices.bound : Infinity
 }

@@ -106,16 +106,18 @@ export function countByDomain(
   options: CapacityOptions,
 ): DomainCapacity[] {
   const domains = fleet.domainsOf(label)
-  const names = new Map<number, string>()
+  const nameByDomain = new Map<number, string>()
   for (const [node, domain] of domains.entries()) {
     const { labels, name } = fleet.nodes[node]!
-    if (domain >= 0 && !names.has(domain)) names.set(domain, labels[label] ?? name)
+    // With the empty label, each node is its own domain and gives it its name.
+    if (domain >= 0 && !nameByDomain.has(domain)) nameByDomain.set(domain, labels[label] ?? name)
   }
 
-  const effort = (options.effort ?? 1) / names.size
-  return [...names].map(([domainId, domain]) => {
-    const within = Uint8Array.from(domains, (other) => Number(other === domainId))
+  const effort = (options.effort ?? 1) / nameByDomain.size
+  return [...nameByDomain].map(([domain, name]) => {
+    const within = Uint8Array.from(domains, (other) => Number(other === domain))
     const bound = upperBound(fleet, request, { within, effort })
-    return { domain, ...countUpToBound(fleet, request, { ...options, within, effort }, bound) }
+    const counted = countUpToBound(fleet, request, { ...options, within, effort }, bound)
+    return { domain: name, ...counted }
   })
 }

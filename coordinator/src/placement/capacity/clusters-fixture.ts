@@ -76,6 +76,8 @@ export interface ClusterOptions {
 export function createCluster(options: ClusterOptions): Fleet {
   const { count, filled = 0, kind, racks, seed = 1 } = options
   const shapes: readonly Shape[] = SHAPES[kind]
+
+  // Three shapes are mixed 2:2:1. A kind with a single shape uses it for every node.
   const shapeOf = (row: number) => shapes[row % 5 < 2 ? 0 : row % 5 < 4 ? 1 : 2] ?? shapes[0]!
   const rows = Array.from({ length: count }, (_, row) => row)
   const fleet = createFleet({
@@ -101,7 +103,7 @@ export function createCluster(options: ClusterOptions): Fleet {
   return fleet
 }
 
-/** Places VMs of mixed sizes on random node pairs until they use this many bytes. */
+/** Places VMs of mixed sizes on random node pairs until they use `bytes` of memory. */
 function placeRandomVms(fleet: Fleet, random: () => number, bytes: number): void {
   const [memory, cpu] = fleet.columns
   const { byNode: reserve } = memory!.reserve!
@@ -110,23 +112,26 @@ function placeRandomVms(fleet: Fleet, random: () => number, bytes: number): void
     const request = replicatedVmRequest(randomVmSize(random), `old-${fleet.vms.size}`)
     const node = Math.floor(random() * fleet.nodeCount)
     const failoverNode = Math.floor(random() * fleet.nodeCount)
-    const needs = request.amounts[0]!.amount
+    const memoryBytes = request.amounts[0]!.amount
+    const cpuMillis = request.amounts[1]!.amount
     const { name, sizeBytes } = request.volumes[0]!
-    const failoverLoad = memory!.reserve!.inbound(failoverNode, fleet.lossDomains[node]!) + needs
+    const failoverLoad =
+      memory!.reserve!.inbound(failoverNode, fleet.lossDomains[node]!) + memoryBytes
+
+    // Each node has one pool, with the same index as the node.
+    const pools = [node, failoverNode]
     const fits =
       fleet.lossDomains[node] !== fleet.lossDomains[failoverNode] &&
-      memory!.used[node]! + reserve[node]! + needs <= memory!.capacity[node]! &&
+      memory!.used[node]! + reserve[node]! + memoryBytes <= memory!.capacity[node]! &&
       memory!.used[failoverNode]! + Math.max(reserve[failoverNode]!, failoverLoad) <=
         memory!.capacity[failoverNode]! &&
-      cpu!.used[node]! + request.amounts[1]!.amount <= cpu!.capacity[node]! &&
-      [node, failoverNode].every(
-        (pool) => fleet.poolProvisioned[pool]! + sizeBytes <= fleet.poolCapacity[pool]!,
-      )
+      cpu!.used[node]! + cpuMillis <= cpu!.capacity[node]! &&
+      pools.every((pool) => fleet.poolProvisioned[pool]! + sizeBytes <= fleet.poolCapacity[pool]!)
     if (!fits) continue
 
-    fleet.putVolume({ name, sizeBytes, pools: [node, failoverNode], pinned: false })
+    fleet.putVolume({ name, sizeBytes, pools, pinned: false })
     fleet.putVm({ ...request, node, failoverNode, volumes: [name], pinned: false })
-    usedBytes += needs
+    usedBytes += memoryBytes
   }
 }
 

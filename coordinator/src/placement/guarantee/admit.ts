@@ -68,8 +68,8 @@ function nodesOf({ poolNode }: Fleet, pools: readonly number[] = []): number[] {
 }
 
 /** The display name of a node's failure domain. The empty label stands for the node itself. */
-function domainNameOf({ nodes }: Fleet, label: string, row: number): string {
-  const { labels, name } = nodes[row]!
+function domainNameOf({ nodes }: Fleet, label: string, node: number): string {
+  const { labels, name } = nodes[node]!
   return domainName(label, label === '' ? name : (labels[label] ?? ''))
 }
 
@@ -83,7 +83,8 @@ export function failoverReserveBreach(
   { node }: Pick<PlacementChoice, 'node'>,
   label: string,
 ): string | null {
-  return describeFailoverOverload(fleet, { amounts, node, failoverNode: -1 }, node, label)
+  const unprotectedVm = { amounts, node, failoverNode: -1 }
+  return describeFailoverOverload(fleet, unprotectedVm, node, label)
 }
 
 /**
@@ -108,13 +109,15 @@ function describeFailoverOverload(
     let free = capacity[checkedNode]! - used[checkedNode]!
     if (added.node === checkedNode) free -= amountIn(added, column)
 
-    for (const [domain, amount] of loadByDomain) {
-      if (amount <= free) continue
+    for (const [domain, load] of loadByDomain) {
+      if (load <= free) continue
 
-      const lostDomain = domainNameOf(fleet, label, domains.indexOf(domain))
+      const nodeInDomain = domains.indexOf(domain)
+      const lostDomain = domainNameOf(fleet, label, nodeInDomain)
       const has = formatColumnAmount(name, Math.max(0, free))
-      const needs = formatColumnAmount(name, amount)
-      return `${fleet.nodes[checkedNode]!.name} has ${has}, but failover from ${lostDomain} needs ${needs}`
+      const needs = formatColumnAmount(name, load)
+      const nodeName = fleet.nodes[checkedNode]!.name
+      return `${nodeName} has ${has}, but failover from ${lostDomain} needs ${needs}`
     }
   }
 

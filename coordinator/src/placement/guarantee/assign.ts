@@ -42,12 +42,12 @@ export function assignFailoverNodes(fleet: Fleet, rules: PlacedRules): FailoverA
     if (failoverNode >= 0) trial.putVm({ ...vm, failoverNode })
   }
 
-  const unassignedVms = (model: Fleet) =>
-    model.vms.byName((vm) => vm.failoverNode < 0 && guaranteeCovers(rules, vm))
+  const unassignedVms = () =>
+    trial.vms.byName((vm) => vm.failoverNode < 0 && guaranteeCovers(rules, vm))
 
   // Only one domain is lost at a time, so VMs compete for failover capacity only with VMs of their
   // own domain. Where some got none, reassign all VMs of that domain together.
-  const domains = new Set(unassignedVms(trial).map(({ node }) => fleet.lossDomains[node]!))
+  const domains = new Set(unassignedVms().map(({ node }) => fleet.lossDomains[node]!))
   for (const domain of [...domains].slice(0, MAX_REASSIGNED_DOMAINS)) {
     reassignDomain(trial, rules, domain)
   }
@@ -59,7 +59,7 @@ export function assignFailoverNodes(fleet: Fleet, rules: PlacedRules): FailoverA
     )
     .map(({ name, failoverNode }) => ({ vm: name, failoverNode }))
 
-  return { assigned, impossible: unassignedVms(trial).map(({ name }) => name) }
+  return { assigned, impossible: unassignedVms().map(({ name }) => name) }
 }
 
 /** Whether a guarantee covers a VM. A pinned VM is not covered: it cannot restart elsewhere. */
@@ -92,7 +92,10 @@ export function vmsLackingFailoverNode(fleet: Fleet, rules: PlacedRules): Placed
   })
 }
 
-/** Whether a node lacks capacity for a domain's failover load. */
+/**
+ * Whether a node lacks capacity for the VMs that fail over to it from `domain`. An overcommitted
+ * resource counts only if those VMs need some of it.
+ */
 function lacksFailoverCapacity({ columns }: Fleet, node: number, domain: number): boolean {
   return columns.some(
     ({ capacity, reserve, used }) =>
@@ -146,19 +149,23 @@ function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void 
   const restartable = vms.filter(({ name }) => restarts.has(name))
   for (const vm of restartable) trial.putVm({ ...vm, failoverNode: -1 })
 
-  for (const { amounts, ...vm } of restartable) {
+  for (const vm of restartable) {
     const failoverNode = restarts.get(vm.name)!
-    if (canReserveFailover(trial, amounts, failoverNode, domain)) {
-      trial.putVm({ ...vm, amounts, failoverNode })
+    if (canReserveFailover(trial, vm.amounts, failoverNode, domain)) {
+      trial.putVm({ ...vm, failoverNode })
     }
   }
 }
 
 /** Sorts in place by each VM's largest resource demand, relative to the largest node. */
 function largestFirst({ columns }: Fleet, vms: PlacedVm[]): PlacedVm[] {
-  const scale = columns.map(({ capacity }) => capacity.reduce((a, b) => Math.max(a, b), 1))
+  // At least 1, so that it is a safe divisor.
+  const maxCapacity = columns.map(({ capacity }) => capacity.reduce((a, b) => Math.max(a, b), 1))
   const size = ({ amounts }: PlacedVm) =>
-    amounts.reduce((largest, { amount, column }) => Math.max(largest, amount / scale[column]!), 0)
+    amounts.reduce(
+      (largest, { amount, column }) => Math.max(largest, amount / maxCapacity[column]!),
+      0,
+    )
 
   const sizes = new Map(vms.map((vm) => [vm, size(vm)]))
   return vms.sort((a, b) => sizes.get(b)! - sizes.get(a)! || (a.name < b.name ? -1 : 1))
@@ -224,11 +231,13 @@ function nodesWithAllData(
   { volumes }: PlacedVm,
   lost: Uint8Array,
 ): number[] | undefined {
-  const [first, ...others] = volumes
+  const [nodesOfFirstVolume, ...nodesOfOtherVolumes] = volumes
     .flatMap((name) => fleet.volumes.get(name) ?? [])
     .map((volume) => nodesWithData(fleet, volume, rules.votes(volume.name), lost))
 
-  return first?.filter((node) => others.every((rows) => rows.includes(node)))
+  return nodesOfFirstVolume?.filter((node) =>
+    nodesOfOtherVolumes.every((nodes) => nodes.includes(node)),
+  )
 }
 
 /**
@@ -247,7 +256,9 @@ function reserveGrowth(
     const { capacity, reserve } = columns[column]!
     if (!reserve) continue
 
-    const increase = reserve.inbound(node, domain) + amount - reserve.byNode[node]!
+    const loadWithVm = reserve.inbound(node, domain) + amount
+    const currentReserve = reserve.byNode[node]!
+    const increase = loadWithVm - currentReserve
     if (increase > 0) growth += increase / Math.max(1, capacity[node]!)
   }
 

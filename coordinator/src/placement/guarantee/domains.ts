@@ -25,14 +25,14 @@ export interface Domains {
  * Nodes without the label are assumed to fail together.
  */
 export function createDomains(fleet: Fleet, rules: PlacedRules, label: string): Domains {
-  const values = fleet.nodes.map(({ labels, name }) =>
+  const valueByNode = fleet.nodes.map(({ labels, name }) =>
     label === '' ? name : (labels[label] ?? ''),
   )
 
-  const sorted = [...new Set(values)].sort(compareNatural)
-  const indexByValue = new Map(sorted.map((value, index) => [value, index]))
-  const domainByNode = Int32Array.from(values, (value) => indexByValue.get(value)!)
-  const list = sorted.map((value) => ({
+  const sortedValues = [...new Set(valueByNode)].sort(compareNatural)
+  const domainByValue = new Map(sortedValues.map((value, domain) => [value, domain]))
+  const domainByNode = Int32Array.from(valueByNode, (value) => domainByValue.get(value)!)
+  const list = sortedValues.map((value) => ({
     value,
     nodes: [] as number[],
     vms: [] as PlacedVm[],
@@ -83,8 +83,9 @@ export function compareNatural(a: string, b: string): number {
     if (left[i] === right[i]) continue
 
     // Splitting on a capture group puts the runs of digits at the odd indexes.
-    const difference = i % 2 === 1 ? Number(left[i]) - Number(right[i]) : 0
-    return difference || (left[i]! < right[i]! ? -1 : 1)
+    const isNumber = i % 2 === 1
+    const numericOrder = isNumber ? Number(left[i]) - Number(right[i]) : 0
+    return numericOrder || (left[i]! < right[i]! ? -1 : 1)
   }
 
   return left.length - right.length

@@ -39,23 +39,25 @@ export function findFailoverCapacity(
   if (direct) return direct
 
   // Otherwise, keep the assignments that work, and pack the other VMs around them.
-  const freeCapacity = capacityAfterLoss(fleet, lost, columns)
-  const { nodes, others } = placeOnFailoverNodes(freeCapacity, displacedVms)
-  const rest = repackVms(freeCapacity, others)
-  const incremental = { ...rest, nodes: new Map([...nodes, ...rest.nodes]) }
-  if (rest.unplaced.length === 0) return toFailoverPlacement(freeCapacity, incremental, null)
+  const incrementalCapacity = capacityAfterLoss(fleet, lost, columns)
+  const { nodes: keptNodes, others } = placeOnFailoverNodes(incrementalCapacity, displacedVms)
+  const othersPacked = repackVms(incrementalCapacity, others)
+  const incremental = { ...othersPacked, nodes: new Map([...keptNodes, ...othersPacked.nodes]) }
+  if (incremental.unplaced.length === 0) {
+    return toFailoverPlacement(incrementalCapacity, incremental, null)
+  }
 
-  // As a last resort, ignore the assignments and pack all VMs from scratch.
+  // As a last resort, ignore the assignments and pack all VMs from scratch. The proof of a
+  // shortage comes first, because packing uses up `freshCapacity`.
   const freshCapacity = capacityAfterLoss(fleet, lost, columns)
-  const proof = whyImpossible(fleet, freshCapacity, displacedVms)
-  const repacked = repackVms(freshCapacity, displacedVms)
-  if (repacked.unplaced.length === 0) return toFailoverPlacement(freshCapacity, repacked, null)
+  const shortageProof = whyImpossible(fleet, freshCapacity, displacedVms)
+  const fresh = repackVms(freshCapacity, displacedVms)
+  if (fresh.unplaced.length === 0) return toFailoverPlacement(freshCapacity, fresh, null)
 
-  const finalProof = proof ?? (repacked.exhausted ? 'the search was exhaustive' : null)
-  const repackIsBetter = repacked.unplaced.length < rest.unplaced.length
-  return repackIsBetter
-    ? toFailoverPlacement(freshCapacity, repacked, finalProof)
-    : toFailoverPlacement(freeCapacity, incremental, finalProof)
+  const proof = shortageProof ?? (fresh.exhausted ? 'the search was exhaustive' : null)
+  return fresh.unplaced.length < incremental.unplaced.length
+    ? toFailoverPlacement(freshCapacity, fresh, proof)
+    : toFailoverPlacement(incrementalCapacity, incremental, proof)
 }
 
 /**
@@ -64,11 +66,11 @@ export function findFailoverCapacity(
  */
 function toFailoverPlacement(
   freeCapacity: FreeCapacity,
-  result: RepackResult,
+  packing: RepackResult,
   proof: string | null,
 ): FailoverPlacement {
   return {
-    packing: result,
+    packing,
     freeCapacity,
     proof,
     free: (node, index) => freeCapacity.free[index]![node]!,
@@ -103,20 +105,21 @@ function tryFailoverNodesOnly(
     nodes.set(name, failoverNode)
   }
 
-  const free = (node: number, index: number) => {
+  const freeAfterFailover = (node: number, index: number) => {
     const { capacity, used } = allColumns[columns[index]!]!
     return capacity[node]! - used[node]! - (inbound.get(node)?.[index] ?? 0)
   }
 
   for (const [node, demandByResource] of inbound) {
     for (const [index, demand] of demandByResource.entries()) {
-      if (demand > 0 && free(node, index) < 0) return null
+      // An overcommitted resource is no obstacle to VMs that need none of it.
+      if (demand > 0 && freeAfterFailover(node, index) < 0) return null
     }
   }
 
   return {
     packing: { nodes, unplaced: [], exhausted: false },
-    free,
+    free: freeAfterFailover,
     freeCapacity: undefined,
     proof: null,
   }

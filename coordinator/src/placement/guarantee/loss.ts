@@ -50,7 +50,7 @@ export function evaluateLoss(
   const volumes = evaluateVolumes(fleet, rules, loss, lost)
   const vms = classifyVms(fleet, rules, loss, lost)
   const failover = findFailoverCapacity(fleet, vms.displacedVms, lost)
-  const stopped = failover.packing.unplaced.map(
+  const unplacedVmBreaks = failover.packing.unplaced.map(
     (displaced): Impact => ({
       subject: `vm/${displaced.vm.name}`,
       kind: 'Stops',
@@ -58,11 +58,12 @@ export function evaluateLoss(
     }),
   )
 
-  const breaks = [...volumes.breaks, ...vms.cutOff, ...stopped]
+  const breaks = [...volumes.breaks, ...vms.cutOff, ...unplacedVmBreaks]
+  const noLocation = ''
 
   // `freeCapacity` is absent if every VM fits on its assigned failover node, so nothing is short.
   const shortages = failover.freeCapacity
-    ? computeShortages(fleet, failover.freeCapacity, failover.packing.unplaced, '')
+    ? computeShortages(fleet, failover.freeCapacity, failover.packing.unplaced, noLocation)
     : []
 
   const outcome = { fleet, loss, volumes, vms, failover, breaks, shortages }
@@ -111,7 +112,7 @@ function evaluateVolumes(
   const breaks: Impact[] = []
   let reduced = 0
   for (const volume of volumes) {
-    if (volume.pools.length < 2) continue
+    if (hasSingleReplica(volume)) continue
 
     const votes = rules.votes(volume.name)
     const alreadyUnusable =
@@ -120,7 +121,7 @@ function evaluateVolumes(
 
     const survival = evaluateVolumeSurvival(fleet, volume, votes, lost)
     if (survival.usable) {
-      reduced += Number(survival.replicas < volume.pools.length)
+      if (survival.replicas < volume.pools.length) reduced++
     } else {
       breaks.push({
         subject: `volume/${volume.name}`,
@@ -131,6 +132,10 @@ function evaluateVolumes(
   }
 
   return { breaks, reduced }
+}
+
+function hasSingleReplica({ pools }: PlacedVolume): boolean {
+  return pools.length < 2
 }
 
 /** Explains why a volume is unusable after a loss. */
@@ -182,7 +187,7 @@ function classifyVms(
     )
 
     const exempt = vmRules.failoverMode === 'None' || vm.pinned
-    if (exempt || unusable.some(({ pools }) => pools.length < 2)) {
+    if (exempt || unusable.some(hasSingleReplica)) {
       uncovered++
     } else if (unusable.length > 0) {
       cutOff.push({
@@ -219,11 +224,13 @@ export function survivingDataNodes(
   const placedVolumes = volumes.flatMap((volume) => fleet.volumes.get(volume) ?? [])
   if (placedVolumes.length === 0) return undefined
 
-  const [first, ...others] = placedVolumes.map((volume) =>
+  const [nodesOfFirstVolume, ...nodesOfOtherVolumes] = placedVolumes.map((volume) =>
     nodesWithData(fleet, volume, rules.votes(volume.name), lost),
   )
 
-  return first!.filter((node) => others.every((rows) => rows.includes(node)))
+  return nodesOfFirstVolume!.filter((node) =>
+    nodesOfOtherVolumes.every((nodes) => nodes.includes(node)),
+  )
 }
 
 interface LossOutcome {
@@ -267,19 +274,20 @@ function describeFullestNode(
   { free, packing: { nodes: restartNodes } }: FailoverPlacement,
 ): string {
   const columns = countedColumns(fleet)
-  let fullest = { node: -1, index: 0, share: Infinity }
+  let fullest = { node: -1, resource: 0, freeShare: Infinity }
   for (const node of new Set(restartNodes.values())) {
-    for (const [index, column] of columns.entries()) {
+    for (const [resource, column] of columns.entries()) {
       const capacity = fleet.columns[column]!.capacity[node]!
-      const share = capacity > 0 ? free(node, index) / capacity : Infinity
-      if (share < fullest.share) fullest = { node, index, share }
+      // A resource that the node does not have is never the tightest.
+      const freeShare = capacity > 0 ? free(node, resource) / capacity : Infinity
+      if (freeShare < fullest.freeShare) fullest = { node, resource, freeShare }
     }
   }
 
   if (fullest.node < 0) return 'with capacity to spare'
 
-  const { name } = fleet.columns[columns[fullest.index]!]!
-  const spare = formatColumnAmount(name, Math.max(0, free(fullest.node, fullest.index)))
+  const { name } = fleet.columns[columns[fullest.resource]!]!
+  const spare = formatColumnAmount(name, Math.max(0, free(fullest.node, fullest.resource)))
   return `the fullest node ${fleet.nodes[fullest.node]!.name} with ${spare} to spare`
 }
 
@@ -327,7 +335,7 @@ export function formatShortage(resource: string, missing: number): string {
 
   if (resource === 'storage_bytes') {
     // Storage is formatted in the same byte units as memory.
-    return `${formatColumnAmount('memory', missing).replace('memory', 'space')}`
+    return formatColumnAmount('memory', missing).replace('memory', 'space')
   }
 
   return formatColumnAmount(resource, missing)

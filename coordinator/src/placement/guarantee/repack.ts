@@ -56,9 +56,9 @@ export function capacityAfterLoss(
 ): FreeCapacity {
   const free = counted.map((column) => {
     const { capacity, used } = columns[column]!
-    const row = new Float64Array(nodeCount)
-    for (let node = 0; node < nodeCount; node++) row[node] = capacity[node]! - used[node]!
-    return row
+    const freeByNode = new Float64Array(nodeCount)
+    for (let node = 0; node < nodeCount; node++) freeByNode[node] = capacity[node]! - used[node]!
+    return freeByNode
   })
 
   return { columns: counted, free, closed: lost }
@@ -86,7 +86,10 @@ export function takeCapacity(
   for (let i = 0; i < needs.length; i++) free[i]![node]! -= sign * needs[i]!
 }
 
-/** Whether a node accepts VMs and has enough free capacity for the demand. */
+/**
+ * Whether a node accepts VMs and has enough free capacity for `needs`. A resource that is not
+ * needed may be overcommitted.
+ */
 export function hasCapacity(
   { closed: unavailableNodes, free: freeByResource }: FreeCapacity,
   node: number,
@@ -176,11 +179,13 @@ function placeByBestFit(
   let previous: { displaced: DisplacedVm; node: number } | undefined
   for (const displaced of vms) {
     // The best-fit node only gets tighter, so it is also the best for the next identical VM.
-    const previousNode =
+    const identicalVmNode =
       previous && areInterchangeable(previous.displaced, displaced) ? previous.node : -1
 
-    const fits = previousNode >= 0 && hasCapacity(freeCapacity, previousNode, displaced.needs)
-    const node = fits ? previousNode : bestFitNode(freeCapacity, displaced, scale)
+    const fitsOnSameNode =
+      identicalVmNode >= 0 && hasCapacity(freeCapacity, identicalVmNode, displaced.needs)
+
+    const node = fitsOnSameNode ? identicalVmNode : bestFitNode(freeCapacity, displaced, scale)
     if (node < 0) {
       unplaced.push(displaced)
     } else {
@@ -215,6 +220,7 @@ function bestFitNode(
   let leastSpare = Infinity
 
   const consider = (node: number) => {
+    // The candidates may be the VM's data nodes, which its rules need not allow.
     const isForbidden = displaced.mask && displaced.mask[node] !== 1
     if (isForbidden) return
     if (!hasCapacity(freeCapacity, node, displaced.needs)) return
@@ -255,6 +261,8 @@ function searchExhaustively(
 
   const allVmsMayGoAnywhere = constrained.length === 0
   const someVmMayGoAnywhere = constrained.length < vms.length
+
+  // Only unconstrained VMs use this list, so it is not built if there are none.
   const allNodes = someVmMayGoAnywhere ? Array.from(freeCapacity.closed, (_, node) => node) : []
 
   let stepsLeft = MAX_SEARCH_STEPS
@@ -278,7 +286,7 @@ function searchExhaustively(
 
       // If every VM may go anywhere, nodes with equal free capacity are interchangeable.
       const equivalenceKey = allVmsMayGoAnywhere
-        ? freeCapacity.free.map((row) => row[node]).join(' ')
+        ? freeCapacity.free.map((freeByNode) => freeByNode[node]).join(' ')
         : String(node)
       if (tried.has(equivalenceKey)) continue
 
@@ -287,7 +295,8 @@ function searchExhaustively(
       nodes.set(vm.name, node)
       if (placeFrom(index + 1)) return true
 
-      // The remaining VMs did not fit, so give the capacity back and try the next node.
+      // The remaining VMs did not fit, so give the capacity back and try the next node. The
+      // entry in `nodes` may stay: any later placement of this VM overwrites it.
       takeCapacity(freeCapacity, node, needs, -1)
     }
 

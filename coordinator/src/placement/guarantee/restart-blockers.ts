@@ -23,13 +23,13 @@ export function whyCannotRestart(
     dataNodes?.filter((node) => survives(node) && maskAllows(mask, node)).length ?? allowedCount
 
   // If a node has capacity but a rule excludes it, quote that rule: the user can act on it.
-  const forbiddenNode = mask && firstForbidden(fleet, vm, mask, lost)
+  const forbiddenNode = mask && firstForbiddenWithCapacity(fleet, vm, mask, lost)
   const need = describeVmNeeds(fleet, vm)
   const rule = forbiddenNode === undefined ? null : rules.vm(vm.name).whyNot?.(forbiddenNode)
   const because = rule ? `: ${rule}` : ''
 
-  const rulesForbidAllSurvivors = allowedCount === 0 && forbiddenNode !== undefined
-  if (rulesForbidAllSurvivors) {
+  const forbiddenNodeHasCapacity = forbiddenNode !== undefined
+  if (forbiddenNodeHasCapacity && allowedCount === 0) {
     return `its rules allow none of the ${plural(survivorCount, 'node')} left${because}`
   }
 
@@ -38,7 +38,7 @@ export function whyCannotRestart(
     return `it requires local replicas, and no remaining node with them has capacity for its ${need}`
   }
 
-  if (forbiddenNode !== undefined) {
+  if (forbiddenNodeHasCapacity) {
     return `no remaining node that its rules allow has capacity for its ${need}${because}`
   }
 
@@ -46,7 +46,7 @@ export function whyCannotRestart(
 }
 
 /** The first surviving node that has capacity for the VM but that the VM's rules exclude. */
-function firstForbidden(
+function firstForbiddenWithCapacity(
   fleet: Fleet,
   vm: PlacedVm,
   allowedNodes: Uint8Array,

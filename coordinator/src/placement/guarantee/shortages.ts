@@ -44,17 +44,14 @@ function proveResourceShortage(
     const { name } = fleet.columns[column]!
     const needs = vms.map((displaced) => displaced.needs[index]!).filter((need) => need > 0)
     const totalNeed = needs.reduce((sum, need) => sum + need, 0)
-
-    // With a VM size of 0, `totalFree` sums the free capacity instead of counting VMs.
-    const totalAvailable = totalFree(freeCapacity, index, 0)
-    if (totalNeed > totalAvailable) {
+    if (totalNeed > totalFree(freeCapacity, index)) {
       return `the remaining nodes have too little ${name}`
     }
 
     // For example, two nodes with 12 GiB free each have only two slots for three VMs of 8 GiB.
     for (const size of new Set(needs)) {
       const vmCount = needs.filter((need) => need >= size).length
-      const slots = totalFree(freeCapacity, index, size)
+      const slots = countSlots(freeCapacity, index, size)
       if (vmCount > slots) {
         return `${vmCount} VMs each need an amount of ${name} that fits only ${times(slots)}`
       }
@@ -68,22 +65,28 @@ function times(count: number): string {
   return count === 1 ? 'once' : `${count} times`
 }
 
-/**
- * Sums the free capacity of the resource at `index` over the nodes that accept VMs. If `size` is
- * above 0, counts instead how many VMs of that size fit on those nodes.
- */
-function totalFree(
+/** Sums the free capacity of the resource at `index` over the nodes that accept VMs. */
+function totalFree({ closed: unavailableNodes, free }: FreeCapacity, index: number): number {
+  let sum = 0
+  for (let node = 0; node < unavailableNodes.length; node++) {
+    if (unavailableNodes[node] !== 1) sum += Math.max(0, free[index]![node]!)
+  }
+
+  return sum
+}
+
+/** How many VMs that each need `size` of the resource at `index` fit on the available nodes. */
+function countSlots(
   { closed: unavailableNodes, free }: FreeCapacity,
   index: number,
   size: number,
 ): number {
-  let sum = 0
+  let slots = 0
   for (let node = 0; node < unavailableNodes.length; node++) {
-    const available = unavailableNodes[node] === 1 ? 0 : Math.max(0, free[index]![node]!)
-    sum += size > 0 ? Math.floor(available / size) : available
+    if (unavailableNodes[node] !== 1) slots += Math.floor(Math.max(0, free[index]![node]!) / size)
   }
 
-  return sum
+  return slots
 }
 
 /**
@@ -97,10 +100,10 @@ function someCandidate(
   matches: (node: number) => boolean,
 ): boolean {
   // Undefined if the VM is unrestricted, in which case all nodes are scanned.
-  const rows = dataNodes ?? (mask && allowedRows(mask))
-  const count = rows?.length ?? unavailableNodes.length
+  const candidates = dataNodes ?? (mask && allowedRows(mask))
+  const count = candidates ? candidates.length : unavailableNodes.length
   for (let index = 0; index < count; index++) {
-    const node = rows?.[index] ?? index
+    const node = candidates ? candidates[index]! : index
     if (unavailableNodes[node] !== 1 && maskAllows(mask, node) && matches(node)) return true
   }
 
@@ -124,15 +127,19 @@ export function computeShortages(
 ): Shortage[] {
   const missing = new Map<string, number>()
   for (const displaced of unplaced) {
+    // If no node is allowed, more capacity would not help this VM.
     const node = nodeWithLeastShortfall(fleet, freeCapacity, displaced)
     if (node < 0) continue
 
     for (const [index, need] of displaced.needs.entries()) {
-      const free = Math.max(0, freeCapacity.free[index]![node]!)
-      freeCapacity.free[index]![node] = Math.max(0, free - need)
+      // The VM takes what the node has left, so that the next VM cannot count on it too.
+      const freeByNode = freeCapacity.free[index]!
+      const free = Math.max(0, freeByNode[node]!)
+      freeByNode[node] = Math.max(0, free - need)
       if (need <= free) continue
 
-      const resource = columnResourceName(fleet.columns[freeCapacity.columns[index]!]!.name)
+      const column = freeCapacity.columns[index]!
+      const resource = columnResourceName(fleet.columns[column]!.name)
       missing.set(resource, (missing.get(resource) ?? 0) + need - free)
     }
   }

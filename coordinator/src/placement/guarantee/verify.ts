@@ -60,18 +60,17 @@ export function verifyLoss(
 
   // One mask of lost nodes serves all sets: each marks its nodes, and resets them afterward.
   const lostNodes = lostNodeMask(fleet, rules, [])
-  const checks = (domainsPerSet > 0 ? combinations(candidateDomains, domainsPerSet) : []).map(
-    (set) => {
-      const lost = set.map((index) => allDomains[index]!)
-      const loss = combinedDomainLoss(domains, lost)
+  const domainSets = domainsPerSet > 0 ? combinations(candidateDomains, domainsPerSet) : []
+  const checks = domainSets.map((set) => {
+    const lostDomains = set.map((index) => allDomains[index]!)
+    const loss = combinedDomainLoss(domains, lostDomains)
 
-      for (const node of loss.nodes) lostNodes[node] = 1
-      const verdict = evaluateLoss(fleet, rules, loss, lostNodes)
-      for (const node of loss.nodes) lostNodes[node] = rules.offline?.[node] ?? 0
+    for (const node of loss.nodes) lostNodes[node] = 1
+    const verdict = evaluateLoss(fleet, rules, loss, lostNodes)
+    for (const node of loss.nodes) lostNodes[node] = rules.offline?.[node] ?? 0
 
-      return { ...verdict, domains: lost.map(({ value }) => value) }
-    },
-  )
+    return { ...verdict, domains: lostDomains.map(({ value }) => value) }
+  })
 
   return { checks, sets: possibleSetCount }
 }
@@ -93,11 +92,11 @@ function affordableSets(
   budgetShare: number,
 ): number {
   const workloadCount = list.reduce((sum, { vms, volumes }) => sum + vms.length + volumes.length, 0)
-  const workPerSet = (domainsPerSet * workloadCount) / list.length + domainByNode.length * NODE_WORK
-  return Math.max(
-    list.length,
-    Math.min(MAX_SETS, Math.floor((budgetShare * MAX_WORK) / workPerSet)),
-  )
+  const domainCount = list.length
+  const nodeCount = domainByNode.length
+  const workPerSet = (domainsPerSet * workloadCount) / domainCount + nodeCount * NODE_WORK
+  const setsWithinBudget = Math.floor((budgetShare * MAX_WORK) / workPerSet)
+  return Math.max(domainCount, Math.min(MAX_SETS, setsWithinBudget))
 }
 
 /** Combines several domains into one simultaneous loss. */
@@ -110,7 +109,7 @@ export function combinedDomainLoss({ label }: Domains, lost: readonly Domain[]):
   }
 }
 
-/** The domains with the most VMs, with ties broken by volume count; in their original order. */
+/** The indexes, ascending, of the `count` domains with the most VMs. Volume counts break ties. */
 function heaviestOf(list: readonly Domain[], count: number): number[] {
   const weight = (index: number) => list[index]!.vms.length * 1e6 + list[index]!.volumes.length
   return [...list.keys()]
