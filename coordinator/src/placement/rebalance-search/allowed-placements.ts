@@ -141,6 +141,8 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     const dataNodes = nodesWithAllVolumes(unit, pools)
     const mask = vmMask(unit)
     const isAllowed = (node: number) => participates(node) && (!mask || mask[node] === 1)
+
+    // For a step that moves no replica, callers pass the placement's own array.
     const replicasStay = pools === placement.pools
 
     const pairs: VmNodePair[] = []
@@ -228,26 +230,31 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
 
   /**
    * Whether a shared volume may move to `pools`: each VM that uses it must keep a replica on its
-   * node and on its failover node, if its rules require that. `pools[0]` is the only volume.
+   * node and on its failover node, if its rules require that.
    */
   function keepsLocalityOfSharingVms(
     { users: sharingVms }: MoveUnit,
     pools: UnitPlacement['pools'],
   ): boolean {
-    const hasReplicaOn = (node: number) => pools[0]!.some((pool) => poolNode[pool] === node)
-    return sharingVms.every((row) => {
-      const { locality, failoverMode } = units[row]!
-      const { node, failoverNode } = places[row]!
+    // A shared volume is the only volume of its unit.
+    const replicaPools = pools[0]!
+    const hasReplicaOn = (node: number) => replicaPools.some((pool) => poolNode[pool] === node)
+
+    return sharingVms.every((unitRow) => {
+      const { locality, failoverMode } = units[unitRow]!
+      const { node, failoverNode } = places[unitRow]!
       if (locality === 'Required' && !hasReplicaOn(node)) return false
-      return failoverMode !== 'Replica' || failoverNode < 0 || hasReplicaOn(failoverNode)
+
+      const failoverNeedsReplica = failoverMode === 'Replica' && failoverNode >= 0
+      return !failoverNeedsReplica || hasReplicaOn(failoverNode)
     })
   }
 
   /** The distinct nodes that hold a replica of any volume in the placement. */
   function replicaNodesOf({ pools }: UnitPlacement): readonly number[] {
     const replicaNodes: number[] = []
-    for (const rows of pools) {
-      for (const pool of rows) {
+    for (const replicaPools of pools) {
+      for (const pool of replicaPools) {
         const node = poolNode[pool]!
         if (!replicaNodes.includes(node)) replicaNodes.push(node)
       }
@@ -258,28 +265,28 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
 
   /**
    * Returns each volume's pools after moving its replica from node `from` to the emptiest allowed
-   * pool on node `to`. Only the volume with index `volume` moves, or all if that is -1. Returns
+   * pool on node `to`. Only the volume with index `onlyVolume` moves, or all if that is -1. Returns
    * undefined if a rule forbids the move.
    */
   function relocateReplicas(
     unit: MoveUnit,
     pools: UnitPlacement['pools'],
-    { from, to, volume }: ReplicaRelocation,
+    { from, to, volume: onlyVolume }: ReplicaRelocation,
   ) {
     if (from === to || !participates(from) || !participates(to)) return undefined
 
     const after = [...pools]
     for (let volumeIndex = 0; volumeIndex < pools.length; volumeIndex++) {
-      if (volume >= 0 && volumeIndex !== volume) continue
+      if (onlyVolume >= 0 && volumeIndex !== onlyVolume) continue
 
       const replicaPools = pools[volumeIndex]!
       const replicaIndex = replicaPools.findIndex((pool) => poolNode[pool] === from)
       if (replicaIndex < 0) continue
 
-      const pool = emptiestPool(poolsFor(unit, volumeIndex, to))
-      if (pool < 0) return undefined
+      const targetPool = emptiestPool(poolsFor(unit, volumeIndex, to))
+      if (targetPool < 0) return undefined
 
-      after[volumeIndex] = replicaPools.with(replicaIndex, pool)
+      after[volumeIndex] = replicaPools.with(replicaIndex, targetPool)
       if (!allowsReplicaMove(unit, volumeIndex, replicaPools, after[volumeIndex]!)) return undefined
     }
 
@@ -324,7 +331,11 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     return spread.every((rule) => countViolations(rule, after) <= countViolations(rule, before))
   }
 
-  /** How badly replicas in `pools` violate a failure domain rule; 0 if they satisfy it. */
+  /**
+   * How badly replicas in `pools` violate a failure domain rule; 0 if they satisfy it. The mode
+   * 'Same' counts each domain beyond the first. Otherwise, each replica beyond `maximumPerDomain`
+   * in its domain counts.
+   */
   function countViolations(
     { domains, maximumPerDomain, mode }: DomainRule,
     pools: readonly number[],
@@ -353,7 +364,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     allows: allowsReplicaMove,
     replicaNodes: replicaNodesOf,
     hasReplicaOn: ({ pools }, node) =>
-      pools.some((rows) => rows.some((pool) => poolNode[pool] === node)),
+      pools.some((replicaPools) => replicaPools.some((pool) => poolNode[pool] === node)),
     relocateReplicas,
     vmNodePairs,
   }

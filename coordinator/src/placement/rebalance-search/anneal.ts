@@ -23,25 +23,29 @@ const FINAL_TEMPERATURE = 0.00003
 
 /** How much a step adds to the copied volume bytes, and to the cost, which includes VM memory. */
 interface CostDelta {
-  readonly bytes: number
-  readonly cost: number
+  readonly volumeBytes: number
+  readonly costBytes: number
 }
 
-const NO_COST: CostDelta = { bytes: 0, cost: 0 }
+const NO_COST: CostDelta = { volumeBytes: 0, costBytes: 0 }
 
 /** An evaluated placement of a unit. */
 interface Candidate {
   readonly unit: MoveUnit
   readonly place: UnitPlacement
   /** The score with the unit at this placement. */
-  readonly after: number
-  readonly change: CostDelta
+  readonly scoreAfter: number
+  /** For the second half of a swap, this includes the first half. */
+  readonly delta: CostDelta
   /** The increase in score plus the price of the added copying; negative for an improvement. */
   readonly loss: number
 }
 
 /** How many swap partners are tried for a step; the best is used. */
 const SWAP_PARTNERS = 6
+
+/** Ends the annealing if most attempts find no placement to evaluate. */
+const MAX_TRIES_PER_PROBE = 4
 
 /**
  * Improves the placements in `search` by simulated annealing: tries random moves and swaps of units
@@ -63,20 +67,21 @@ export function anneal(
     (sum, unit) => sum + bytesToCopy(search, unit, searchState.places[unit.row]!),
     0,
   )
-  const temperatureScale = Math.abs(score)
   let costBytes = movable.reduce(
     (sum, unit) => sum + moveCostBytes(search, unit, searchState.places[unit.row]!),
     0,
   )
   let bestState = { total: score + price * costBytes, places: [...searchState.places] }
+
+  const temperatureScale = Math.abs(score)
   let temperature = 0
 
   /** How the copied bytes and the cost change if the unit goes to `place` instead of staying. */
   function costDeltaOf(unit: MoveUnit, place: UnitPlacement): CostDelta {
     const current = searchState.places[unit.row]!
     return {
-      bytes: bytesToCopy(search, unit, place) - bytesToCopy(search, unit, current),
-      cost: moveCostBytes(search, unit, place) - moveCostBytes(search, unit, current),
+      volumeBytes: bytesToCopy(search, unit, place) - bytesToCopy(search, unit, current),
+      costBytes: moveCostBytes(search, unit, place) - moveCostBytes(search, unit, current),
     }
   }
 
@@ -95,15 +100,15 @@ export function anneal(
       const scoreAfter = searchState.probe(place)
       if (scoreAfter === Number.POSITIVE_INFINITY) continue
 
-      const change = costDeltaOf(unit, place)
-      const totalDelta = {
-        bytes: priorDelta.bytes + change.bytes,
-        cost: priorDelta.cost + change.cost,
+      const ownDelta = costDeltaOf(unit, place)
+      const delta = {
+        volumeBytes: priorDelta.volumeBytes + ownDelta.volumeBytes,
+        costBytes: priorDelta.costBytes + ownDelta.costBytes,
       }
 
-      const loss = scoreAfter - score + price * totalDelta.cost
+      const loss = scoreAfter - score + price * delta.costBytes
       if (!best || loss < best.loss) {
-        best = { unit, place, after: scoreAfter, change: totalDelta, loss }
+        best = { unit, place, scoreAfter, delta, loss }
       }
     }
 
@@ -114,17 +119,20 @@ export function anneal(
    * Whether to take a step. Within the copy budget, an improvement is always accepted, and a worse
    * step with a probability that falls with its loss and as the temperature drops.
    */
-  function accepts({ change, loss }: Candidate): boolean {
-    if (change.bytes > 0 && volumeBytes + change.bytes > budgetBytes) return false
+  function accepts({ delta, loss }: Candidate): boolean {
+    const exceedsBudget = delta.volumeBytes > 0 && volumeBytes + delta.volumeBytes > budgetBytes
+    if (exceedsBudget) return false
+
+    // The temperature scales with the initial score, so it is 0 if that score was.
     return loss <= 0 || (temperature > 0 && random.next() < Math.exp(-loss / temperature))
   }
 
   /** Puts the lifted unit at the candidate placement, and updates the running totals. */
-  function commit({ after: scoreAfter, change, place, unit }: Candidate): void {
+  function commit({ scoreAfter, delta, place, unit }: Candidate): void {
     search.put(unit, place)
     score = scoreAfter
-    volumeBytes += change.bytes
-    costBytes += change.cost
+    volumeBytes += delta.volumeBytes
+    costBytes += delta.costBytes
   }
 
   /**
@@ -143,7 +151,7 @@ export function anneal(
       // Remove the partner's load while its placements are evaluated, then put the load back.
       searchState.lift(partner.unit)
 
-      const swap = bestCandidate(partner.unit, partner.places, firstHalf.change)
+      const swap = bestCandidate(partner.unit, partner.places, firstHalf.delta)
       searchState.put(searchState.places[partner.unit.row]!)
       if (swap && (!bestSwap || swap.loss < bestSwap.loss)) bestSwap = swap
     }
@@ -182,8 +190,9 @@ export function anneal(
     search.put(unit, from)
   }
 
-  // Cool down exponentially. `tries` ends the loop if most attempts find nothing to evaluate.
-  for (let usedProbes = 0, tries = 0; usedProbes < maxProbes && tries < 4 * maxProbes; tries++) {
+  const maxTries = MAX_TRIES_PER_PROBE * maxProbes
+  for (let usedProbes = 0, tries = 0; usedProbes < maxProbes && tries < maxTries; tries++) {
+    // Cool down exponentially as the probes are used up.
     temperature =
       temperatureScale *
       INITIAL_TEMPERATURE *

@@ -56,8 +56,8 @@ export function createCounters(
   const termCounters = terms.map(({ measure }) => termCounterOf(fleet, units, measure))
 
   // Failover reserves and spare capacity ("room") are not sums, so `finish` recomputes them.
-  const nonAdditiveTerms = termCounters.flatMap(({ of }, termIndex) =>
-    of === 'reserve' || of === 'room' ? [termIndex] : [],
+  const nonAdditiveTerms = termCounters.flatMap((counter, termIndex) =>
+    isAdditive(counter) ? [] : [termIndex],
   )
 
   return {
@@ -80,10 +80,10 @@ export function createCounters(
         counts[termIndex * MAX_TOUCHED_NODES + slot]! += bytes * termCounters[termIndex]!.byByte
       }
     },
-    finish({ count, counts, nodes }, loadsAfterMove) {
+    finish({ count: touchedCount, counts, nodes }, loadsAfterMove) {
       for (const termIndex of nonAdditiveTerms) {
         const { column, spareVms } = termCounters[termIndex]!
-        for (let slot = 0; slot < count; slot++) {
+        for (let slot = 0; slot < touchedCount; slot++) {
           counts[termIndex * MAX_TOUCHED_NODES + slot] = spareVms
             ? spareVms(slot, nodes[slot]!, loadsAfterMove)
             : loadsAfterMove.failoverReserve(column, slot)
@@ -129,8 +129,9 @@ function termCounterOf(fleet: Fleet, units: readonly MoveUnit[], measure: Measur
       // The number of VMs on the node, plus those that would fail over to it.
       return { ...counter, byVm: perVm(() => 1), byFailoverNode: 1 }
     case 'load': {
-      const { byVm } = measure
-      return { ...counter, byVm: perVm(({ vm }) => byVm.get(vm!.name) ?? 0) }
+      // The measured load of the node's VMs. A VM without a measurement counts as idle.
+      const { byVm: loadByVmName } = measure
+      return { ...counter, byVm: perVm(({ vm }) => loadByVmName.get(vm!.name) ?? 0) }
     }
     case 'room':
       // The number of additional VMs that would fit on the node.
@@ -159,11 +160,11 @@ function spareVmCounter(
     ([name, amount]) => [fleet.columnRow(name), amount] as const,
   )
 
-  const storage = storageCapacityByNode(fleet)
+  const capacityBytes = storageCapacityByNode(fleet)
 
   return (slot, node, after) => {
     let fittingVms = Number.POSITIVE_INFINITY
-    if (storageBytes > 0) fittingVms = (storage[node]! - after.bytes(slot)) / storageBytes
+    if (storageBytes > 0) fittingVms = (capacityBytes[node]! - after.bytes(slot)) / storageBytes
 
     for (const [column, amount] of needs) {
       const capacity = fleet.columns[column]!.capacity[node]!
@@ -171,6 +172,7 @@ function spareVmCounter(
       fittingVms = Math.min(fittingVms, free / amount)
     }
 
+    // The negation also catches NaN, from 0 / 0 if a resource is neither free nor needed.
     if (!(fittingVms > 0)) return 0
 
     // Squaring the fraction makes one nearly VM-sized gap worth more than several small gaps, which
@@ -204,38 +206,60 @@ function initialCounts(
   units: readonly MoveUnit[],
   counter: TermCounter,
 ): Float64Array {
-  // Most measures are sums of contributions from VMs, failover reservations and replicas.
+  return isAdditive(counter)
+    ? sumContributions(fleet, units, counter)
+    : deriveFromLoads(fleet, counter)
+}
+
+/** Whether a measure is a sum over workloads. Failover reserves and spare VMs ("room") are not. */
+function isAdditive({ of: measured }: TermCounter): boolean {
+  return measured !== 'reserve' && measured !== 'room'
+}
+
+/** Adds up, by node, what each VM, failover reservation and replica contributes to a measure. */
+function sumContributions(
+  fleet: Fleet,
+  units: readonly MoveUnit[],
+  { byByte, byFailoverNode, byVm }: TermCounter,
+): Float64Array {
   const counts = new Float64Array(fleet.nodeCount)
-  for (const { vm, row: unit } of units) {
+  for (const { vm, row: unitRow } of units) {
     if (!vm) continue
 
-    counts[vm.node]! += counter.byVm?.[unit] ?? 0
-    if (vm.failoverNode >= 0) counts[vm.failoverNode]! += counter.byFailoverNode
+    if (byVm) counts[vm.node]! += byVm[unitRow]!
+    if (vm.failoverNode >= 0) counts[vm.failoverNode]! += byFailoverNode
   }
 
   for (const { pools, sizeBytes } of fleet.volumes.values()) {
-    for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * counter.byByte
-  }
-
-  // Spare capacity and failover reserves are instead derived from the node's total load.
-  const { columns, poolNode, poolProvisioned } = fleet
-  const bytes = new Float64Array(fleet.nodeCount)
-  for (const [pool, node] of poolNode.entries()) bytes[node]! += poolProvisioned[pool]!
-
-  const currentLoads: LoadsAfterChange = {
-    used: (column, node) => columns[column]!.used[node]!,
-    failoverReserve: (column, node) => columns[column]!.reserve?.byNode[node] ?? 0,
-    bytes: (node) => bytes[node]!,
-  }
-
-  for (let node = 0; node < counts.length; node++) {
-    // `currentLoads` is indexed by node, so the node is also passed as the index into the loads.
-    if (counter.spareVms) {
-      counts[node] = counter.spareVms(node, node, currentLoads)
-    } else if (counter.of === 'reserve') {
-      counts[node] = currentLoads.failoverReserve(counter.column, node)
-    }
+    for (const pool of pools) counts[fleet.poolNode[pool]!]! += sizeBytes * byByte
   }
 
   return counts
+}
+
+/**
+ * Computes a non-additive measure from each node's current load: the number of additional VMs that
+ * fit if the counter has `spareVms`, and otherwise the failover reserve of the resource `column`.
+ */
+function deriveFromLoads(fleet: Fleet, { column, spareVms }: TermCounter): Float64Array {
+  const loads = currentLoads(fleet)
+
+  // Loads are looked up by slot, a position in a list of nodes. Here that list has every node.
+  const allNodes = Array.from({ length: fleet.nodeCount }, (_, node) => node)
+  return Float64Array.from(allNodes, (node, slot) =>
+    spareVms ? spareVms(slot, node, loads) : loads.failoverReserve(column, slot),
+  )
+}
+
+/** The load of every node before any move. A node's slot is its index in the fleet. */
+function currentLoads({ columns, nodeCount, poolNode, poolProvisioned }: Fleet): LoadsAfterChange {
+  const provisionedBytes = new Float64Array(nodeCount)
+  for (const [pool, node] of poolNode.entries()) provisionedBytes[node]! += poolProvisioned[pool]!
+
+  return {
+    used: (column, node) => columns[column]!.used[node]!,
+    // Only the resources that are reserved for failover have a `reserve`.
+    failoverReserve: (column, node) => columns[column]!.reserve?.byNode[node] ?? 0,
+    bytes: (node) => provisionedBytes[node]!,
+  }
 }

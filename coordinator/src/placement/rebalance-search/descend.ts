@@ -11,6 +11,7 @@ export const SMALLEST_GAIN = 1e-9
 
 /** Ranks a step by its gain per copied byte. Gains that need no copying rank highest. */
 export function rankByGainPerByte(gain: number, extraBytes: number): number {
+  // A loss is not divided by the bytes, because more copying would then improve its rank.
   if (gain < 0) return gain
   return extraBytes > 0 ? gain / extraBytes : gain * Number.MAX_SAFE_INTEGER
 }

@@ -64,17 +64,18 @@ function flatTable(
     reserveWith: (node, domain, amount) =>
       Math.max(reserve[node]!, sums[node * domainCount + domain]! + amount),
     add(node, domain, amount) {
-      const before = sums[node * domainCount + domain]!
+      const rowStart = node * domainCount
+      const before = sums[rowStart + domain]!
       const after = before + amount
-      sums[node * domainCount + domain] = after
+      sums[rowStart + domain] = after
 
       if (after >= reserve[node]!) {
         reserve[node] = after
       } else if (before === reserve[node]) {
         // The largest sum has shrunk, so find the new maximum.
         let largest = 0
-        for (let i = node * domainCount; i < (node + 1) * domainCount; i++) {
-          if (sums[i]! > largest) largest = sums[i]!
+        for (let cell = rowStart; cell < rowStart + domainCount; cell++) {
+          if (sums[cell]! > largest) largest = sums[cell]!
         }
 
         reserve[node] = largest

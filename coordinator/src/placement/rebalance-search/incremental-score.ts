@@ -33,11 +33,11 @@ interface TermState {
   readonly kind: ObjectiveTerm['kind']
   readonly weight: number
   /** The number of nodes that are not excluded. */
-  readonly members: number
+  readonly nodeCount: number
   /** 1 / total; 0 for excluded nodes. */
-  readonly factor: Float64Array
+  readonly inverseTotals: Float64Array
   /** An offset that is added to each node's count. */
-  readonly besides: Float64Array
+  readonly offsets: Float64Array
   readonly values: Float64Array
   /**
    * The mean at the last refresh. `sum` and `squares` add up `value - reference` and its square,
@@ -82,12 +82,13 @@ export function createIncrementalScore(
       let score = 0
       for (let termIndex = 0; termIndex < termStates.length; termIndex++) {
         const term = termStates[termIndex]!
-        const { besides: offsets, factor: inverseTotals, reference, values } = term
+        const { offsets, inverseTotals, reference, values } = term
         let sum = term.sum
         let squares = term.squares
         for (let slot = 0; slot < touchedCount; slot++) {
           const node = nodes[slot]!
-          if (inverseTotals[node] === 0) continue
+          const isExcluded = inverseTotals[node] === 0
+          if (isExcluded) continue
 
           const value =
             (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + offsets[node]!) *
@@ -108,10 +109,11 @@ export function createIncrementalScore(
     apply({ count: touchedCount, counts: newCounts, nodes }) {
       for (let termIndex = 0; termIndex < termStates.length; termIndex++) {
         const term = termStates[termIndex]!
-        const { besides: offsets, factor: inverseTotals, reference, values } = term
+        const { offsets, inverseTotals, reference, values } = term
         for (let slot = 0; slot < touchedCount; slot++) {
           const node = nodes[slot]!
-          if (inverseTotals[node] === 0) continue
+          const isExcluded = inverseTotals[node] === 0
+          if (isExcluded) continue
 
           const value =
             (newCounts[termIndex * MAX_TOUCHED_NODES + slot]! + offsets[node]!) *
@@ -151,9 +153,9 @@ function createTermState(
   return {
     kind,
     weight,
-    members: includedNodeCount,
-    factor: inverseTotals,
-    besides: offsets ?? new Float64Array(totals.length),
+    nodeCount: includedNodeCount,
+    inverseTotals,
+    offsets: offsets ?? new Float64Array(totals.length),
     values: new Float64Array(totals.length),
     reference: 0,
     sum: 0,
@@ -167,15 +169,15 @@ function createTermState(
  * with an inverse total of 0 are not part of the term.
  */
 function recomputeTerm(term: TermState, counts: Float64Array): void {
-  const { besides: offsets, factor: inverseTotals, members: nodeCount, values } = term
-  let total = 0
+  const { offsets, inverseTotals, nodeCount, values } = term
+  let sumOfValues = 0
   for (let node = 0; node < values.length; node++) {
     values[node] = (counts[node]! + offsets[node]!) * inverseTotals[node]!
-    total += values[node]!
+    sumOfValues += values[node]!
   }
 
   // Sum the differences from the mean instead of the values themselves, to limit rounding errors.
-  term.reference = nodeCount === 0 ? 0 : total / nodeCount
+  term.reference = nodeCount === 0 ? 0 : sumOfValues / nodeCount
   term.sum = 0
   term.squares = 0
 
@@ -193,7 +195,7 @@ function recomputeTerm(term: TermState, counts: Float64Array): void {
  * `squares` add up each value's difference from `reference`, and the square of that difference.
  */
 function termScore(
-  { kind, members: nodeCount, reference, weight }: TermState,
+  { kind, nodeCount, reference, weight }: TermState,
   sum: number,
   squares: number,
 ): number {
@@ -202,5 +204,8 @@ function termScore(
 
   const meanDifference = sum / nodeCount
   if (kind === 'mean') return weight * (meanDifference + reference)
-  return weight * Math.sqrt(Math.max(0, squares / nodeCount - meanDifference * meanDifference))
+
+  // Rounding errors can make the variance slightly negative.
+  const variance = squares / nodeCount - meanDifference * meanDifference
+  return weight * Math.sqrt(Math.max(0, variance))
 }

@@ -61,16 +61,16 @@ export function createLoads(fleet: Fleet): Loads {
     if (!vm) return true
 
     for (const { amount, column } of vm.amounts) {
+      // A resource that the VM does not need is no obstacle, even on a node that is short of it.
       if (amount === 0) continue
       if (loadOf(column, node) + amount > loadLimit(column, node)) return false
 
-      const reserve = reserves[column]
-      if (!reserve || failoverNode < 0) continue
+      const failoverTable = reserves[column]
+      if (!failoverTable || failoverNode < 0) continue
 
-      const failoverReserve = reserve.reserveWith(failoverNode, lossDomains[node]!, amount)
-      if (used[column]![failoverNode]! + failoverReserve > loadLimit(column, failoverNode)) {
-        return false
-      }
+      const reserveWithVm = failoverTable.reserveWith(failoverNode, lossDomains[node]!, amount)
+      const failoverNodeLoad = used[column]![failoverNode]! + reserveWithVm
+      if (failoverNodeLoad > loadLimit(column, failoverNode)) return false
     }
 
     return true
@@ -83,9 +83,9 @@ export function createLoads(fleet: Fleet): Loads {
     sign: 1 | -1,
   ): void {
     for (let volume = 0; volume < pools.length; volume++) {
-      const rows = pools[volume]!
-      for (let i = 0; i < rows.length; i++) {
-        provisioned[rows[i]!]! += sign * volumes[volume]!.sizeBytes
+      const replicaPools = pools[volume]!
+      for (let i = 0; i < replicaPools.length; i++) {
+        provisioned[replicaPools[i]!]! += sign * volumes[volume]!.sizeBytes
       }
     }
   }
@@ -100,13 +100,14 @@ export function createLoads(fleet: Fleet): Loads {
 
     let fits = true
     for (let volume = 0; volume < pools.length; volume++) {
-      const rows = pools[volume]!
-      const before = liftedFrom.pools[volume]!
-      if (rows === before) continue
+      const newPools = pools[volume]!
+      const originalPools = liftedFrom.pools[volume]!
+      if (newPools === originalPools) continue
 
-      for (let i = 0; i < rows.length; i++) {
-        const pool = rows[i]!
-        if (provisioned[pool]! > poolCapacity[pool]! && !before.includes(pool)) fits = false
+      for (let i = 0; i < newPools.length; i++) {
+        const pool = newPools[i]!
+        const isOverfull = provisioned[pool]! > poolCapacity[pool]!
+        if (isOverfull && !originalPools.includes(pool)) fits = false
       }
     }
 

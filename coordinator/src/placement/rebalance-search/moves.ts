@@ -65,6 +65,8 @@ export function stepToMoves(
     vm && from.failoverNode !== to.failoverNode
       ? { failoverNode: { vm: vm.name, node: to.failoverNode } }
       : {}
+
+  // A step that migrates the VM never moves replicas too.
   if (vm && from.node !== to.node) {
     return [
       {
@@ -84,6 +86,7 @@ export function stepToMoves(
   const last = replicas.at(-1)
   if (last) return [...replicas.slice(0, -1), { ...last, ...failoverChange }]
 
+  // Neither the VM nor a replica moves, so only the failover node changes.
   assert(vm !== undefined, 'a step without moves')
   return [
     {
@@ -98,7 +101,10 @@ export function stepToMoves(
   ]
 }
 
-/** Returns a move for each replica whose pool differs between the two placements. */
+/**
+ * Returns a move for each replica whose pool differs between the two placements, which must list
+ * each volume's replicas in the same order.
+ */
 function replicaMoves(
   { poolNode }: Fleet,
   unit: MoveUnit,
@@ -106,8 +112,8 @@ function replicaMoves(
   to: UnitPlacement,
 ): Move[] {
   return unit.volumes.flatMap(({ name, sizeBytes }, volume) =>
-    from.pools[volume]!.flatMap((fromPool, index): Move[] => {
-      const toPool = to.pools[volume]![index]!
+    from.pools[volume]!.flatMap((fromPool, replicaIndex): Move[] => {
+      const toPool = to.pools[volume]![replicaIndex]!
       if (toPool === fromPool) return []
       return [
         {

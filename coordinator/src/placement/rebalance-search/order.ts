@@ -52,7 +52,8 @@ export function takeSteps(
   for (let candidate = queue.take(); candidate; candidate = queue.take()) {
     const { place: nextPlacement, unit } = candidate
     const current = searchState.places[unit.row]!
-    if (spentBytes + copiedBytes(unit, current, nextPlacement) > budgetBytes) continue
+    const routeBytes = copiedBytes(unit, current, nextPlacement)
+    if (spentBytes + routeBytes > budgetBytes) continue
 
     // A unit without a valid route is retried after the next move, which may free capacity.
     const route = stepsTo(search, fleet, unit, nextPlacement)
@@ -65,7 +66,7 @@ export function takeSteps(
     if (moveCount + routeMoves > maximumMoves) continue
 
     for (const step of route) steps.push(applyStep(search, step))
-    spentBytes += copiedBytes(unit, current, nextPlacement)
+    spentBytes += routeBytes
     moveCount += routeMoves
     if (isSamePlacement(nextPlacement, targetByUnit.get(unit)!)) targetByUnit.delete(unit)
 
@@ -181,7 +182,7 @@ function bestWaypoint(
   const { searchState, allowedPlacements } = search
   const current = searchState.places[unit.row]!
   const currentScore = searchState.score()
-  const spentBytes = bytesToCopy(search, unit, current)
+  const currentBytes = bytesToCopy(search, unit, current)
   const groups = groupReplicaChanges(poolNode, current, target)
   let best: MoveCandidate | undefined
 
@@ -190,18 +191,18 @@ function bestWaypoint(
     const gain = currentScore - searchState.probe(place)
     if (gain === Number.NEGATIVE_INFINITY) return
 
-    const bytes = bytesToCopy(search, unit, place) - spentBytes
-    const rank = rankByGainPerByte(gain, bytes)
+    const extraBytes = bytesToCopy(search, unit, place) - currentBytes
+    const rank = rankByGainPerByte(gain, extraBytes)
     if (!best || rank > best.rank) best = { unit, place, rank }
   }
 
   // Remove the unit's own load while candidates are evaluated; `put` restores it afterward.
   searchState.lift(unit)
 
-  // Going straight to the target is an option only if there are few enough groups to try all
-  // orders.
+  // The route to the target is found by trying the groups in every order, so there must be few.
   if (groups.length <= MAX_GROUPS_PER_ROUTE) consider(target)
 
+  // With several groups, the unit can also go part of the way by moving one of them.
   if (groups.length > 1) {
     for (const group of groups) {
       const pools = withReplicaChanges(current.pools, [group])
@@ -217,6 +218,6 @@ function bestWaypoint(
 
 /** The nodes that a placement uses: the VM's node and failover node, if any, and replica nodes. */
 function nodesOf(poolNode: Int32Array, { node, pools, failoverNode }: UnitPlacement): number[] {
-  const replicaNodes = pools.flatMap((rows) => rows.map((pool) => poolNode[pool]!))
-  return [node, failoverNode, ...replicaNodes].filter((node) => node >= 0)
+  const replicaNodes = pools.flatMap((replicaPools) => replicaPools.map((pool) => poolNode[pool]!))
+  return [node, failoverNode, ...replicaNodes].filter((nodeOrNone) => nodeOrNone >= 0)
 }

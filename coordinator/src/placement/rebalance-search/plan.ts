@@ -14,7 +14,13 @@ import type { Objective } from './objective.ts'
 import { takeSteps } from './order.ts'
 import { createRebalanceState } from './search-state.ts'
 import { moveCostBytes, type RebalanceSearch } from './targets.ts'
-import { buildMoveUnits, type MoveRules, writePlacement } from './units.ts'
+import {
+  buildMoveUnits,
+  type MoveRules,
+  type MoveUnit,
+  type UnitPlacement,
+  writePlacement,
+} from './units.ts'
 
 /** The objective and limits of a rebalance search. */
 export interface RebalanceOptions {
@@ -91,8 +97,8 @@ export function planRebalance(
   ]
 
   const steps: RebalanceStep[] = []
-  for (const [stage, penalty] of copyPenalties.entries()) {
-    runStage(context, steps, { thrift: penalty, stagesLeft: copyPenalties.length - stage })
+  for (const [stage, copyPenalty] of copyPenalties.entries()) {
+    runStage(context, steps, { copyPenalty, stagesLeft: copyPenalties.length - stage })
   }
 
   return {
@@ -167,24 +173,24 @@ function createSearchContext(fleet: Fleet, rules: MoveRules, options: RebalanceO
       options.evaluations ??
       Math.min(EVALUATIONS_PER_PAIR * movable.length * fleet.nodeCount, MAXIMUM_EVALUATIONS),
     /** Places the lifted unit. Also updates the fleet, if dynamic rules read it. */
-    put(unit: RebalanceSearch['units'][number], placement: RebalanceSearch['start'][number]): void {
+    put(unit: MoveUnit, placement: UnitPlacement): void {
       searchState.put(placement)
       if (hasDynamicRules) writePlacement(fleet, unit, placement)
     },
-    /** The score cost of a copied byte when `thrift` is 1; set after the first greedy descent. */
-    unitPrice: undefined as number | undefined,
+    /** The price of a copied byte at a copy penalty of 1; set after the first greedy descent. */
+    basePrice: undefined as number | undefined,
   }
 }
 
 /**
  * Runs one stage of the rebalance search: finds better placements, applies the worthwhile steps
- * toward them and appends these to `steps`. `thrift` scales the penalty for copying data. The
+ * toward them and appends these to `steps`. `copyPenalty` scales the price of a copied byte. The
  * remaining evaluations are shared among `stagesLeft` stages, including this stage.
  */
 function runStage(
   context: SearchContext,
   steps: RebalanceStep[],
-  { stagesLeft, thrift }: { readonly thrift: number; readonly stagesLeft: number },
+  { stagesLeft, copyPenalty }: { readonly copyPenalty: number; readonly stagesLeft: number },
 ): void {
   const { searchState, random, evaluations, fleet, movable, options } = context
   const spentBytes = steps.reduce((sum, step) => sum + step.copiedBytes, 0)
@@ -199,15 +205,15 @@ function runStage(
   const remainingEvaluations = evaluations - searchState.probes()
   if (movable.length === 0 || remainingEvaluations <= 0) return
 
-  // First improve the score greedily, as if copying were free.
+  // First improve the score greedily, as if copying were free, with up to half of the evaluations.
   runGreedyDescent(unpricedSearch, movable, remainingEvaluations / 2)
 
   // Then refine by annealing, with a price per copied byte. The base price is set once, such that
   // copying all data would cost as much as the whole remaining score.
   const provisionedBytes = fleet.poolProvisioned.reduce((sum, bytes) => sum + bytes, 0)
-  context.unitPrice ??= provisionedBytes > 0 ? Math.abs(searchState.score()) / provisionedBytes : 0
+  context.basePrice ??= provisionedBytes > 0 ? Math.abs(searchState.score()) / provisionedBytes : 0
 
-  const search = { ...unpricedSearch, price: context.unitPrice * thrift }
+  const search = { ...unpricedSearch, price: context.basePrice * copyPenalty }
   const annealingEvaluations = (evaluations - searchState.probes()) / stagesLeft
   anneal(search, movable, annealingEvaluations, random)
 
@@ -252,19 +258,19 @@ function countUsefulSteps(
   steps: readonly RebalanceStep[],
   initialScore: number,
 ): number {
-  const costByUnit = new Map<RebalanceStep['unit'], number>()
-  let cost = 0
-  let best = { total: initialScore, steps: 0 }
+  const costByUnit = new Map<MoveUnit, number>()
+  let costBytes = 0
+  let best = { total: initialScore, stepCount: 0 }
   for (const [index, { score, to, unit }] of steps.entries()) {
-    // A workload's cost is measured from its starting placement, so it replaces the cost of any
-    // earlier step of the same workload.
+    // The cost of a unit (VM or volume) is measured from its starting placement, so it replaces the
+    // cost of any earlier step of the same unit.
     const unitCost = moveCostBytes(search, unit, to)
-    cost += unitCost - (costByUnit.get(unit) ?? 0)
+    costBytes += unitCost - (costByUnit.get(unit) ?? 0)
     costByUnit.set(unit, unitCost)
 
-    const total = score + search.price * cost
-    if (total < best.total - SMALLEST_GAIN) best = { total, steps: index + 1 }
+    const total = score + search.price * costBytes
+    if (total < best.total - SMALLEST_GAIN) best = { total, stepCount: index + 1 }
   }
 
-  return best.steps
+  return best.stepCount
 }

@@ -56,7 +56,7 @@ interface Waypoint {
   readonly place: UnitPlacement
   /** A bit mask of the replica groups that have moved. */
   readonly movedGroups: number
-  readonly before: Waypoint | undefined
+  readonly previous: Waypoint | undefined
 }
 
 /**
@@ -72,14 +72,16 @@ export function findShortestRoute(
   move: { readonly unit: MoveUnit; readonly from: UnitPlacement; readonly to: UnitPlacement },
 ): readonly UnitPlacement[] | undefined {
   const { from, to, unit } = move
-  /** The VM passes only through its initial and final nodes and failover nodes. */
+
+  // On the way, the VM may run only on the nodes and failover nodes of `from` and `to`.
   const transitNodes = [from.node, from.failoverNode, to.node, to.failoverNode]
   const visited = new Set<string>()
-  const queue: Waypoint[] = [{ place: from, movedGroups: 0, before: undefined }]
+  const queue: Waypoint[] = [{ place: from, movedGroups: 0, previous: undefined }]
   for (const waypoint of queue) {
     if (isSamePlacement(waypoint.place, to)) return pathTo(waypoint)
 
     for (const next of nextWaypoints(allowedPlacements, groups, unit, waypoint)) {
+      // `movedGroups` determines the pools, so the key identifies the whole placement.
       const key = `${next.place.node} ${next.place.failoverNode} ${next.movedGroups}`
       if (visited.has(key)) continue
 
@@ -109,7 +111,7 @@ function* nextWaypoints(
 
   // Either change the VM's node or failover node, and leave the replicas in place.
   for (const vmNodes of allowedPlacements.vmNodePairs(unit, place, place.pools)) {
-    yield { place: { ...vmNodes, pools: place.pools }, movedGroups, before: waypoint }
+    yield { place: { ...vmNodes, pools: place.pools }, movedGroups, previous: waypoint }
   }
 
   // Or move one more group of replicas, while the VM stays on its node.
@@ -130,7 +132,7 @@ function* nextWaypoints(
       yield {
         place: { ...vmNodes, pools },
         movedGroups: movedGroups | groupBit,
-        before: waypoint,
+        previous: waypoint,
       }
     }
   }
@@ -139,7 +141,11 @@ function* nextWaypoints(
 /** The placements that lead to a waypoint, in order, excluding the starting placement. */
 function pathTo(waypoint: Waypoint): readonly UnitPlacement[] {
   const placements: UnitPlacement[] = []
-  for (let current: Waypoint | undefined = waypoint; current?.before; current = current.before) {
+  for (
+    let current: Waypoint | undefined = waypoint;
+    current?.previous;
+    current = current.previous
+  ) {
     placements.unshift(current.place)
   }
 

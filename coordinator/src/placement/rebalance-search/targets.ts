@@ -140,7 +140,10 @@ export interface MoveDirection {
   readonly to: number
 }
 
-/** The nodes that lose and gain replicas between two placements; undefined if there are none. */
+/**
+ * The node that has replicas only `before` a step, and the node that has them only `after` it.
+ * Undefined unless there are both.
+ */
 export function findMoveDirection(
   { allowedPlacements }: RebalanceSearch,
   before: UnitPlacement,

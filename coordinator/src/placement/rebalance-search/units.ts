@@ -66,23 +66,24 @@ export function buildMoveUnits(
   fleet: Fleet,
   rules: MoveRules,
 ): { units: MoveUnit[]; places: UnitPlacement[] } {
-  const vms = namesOf(fleet.vms)
-  const vmsByVolume = groupVmsByVolume(fleet, vms)
+  const vmNames = namesOf(fleet.vms)
+  const vmsByVolume = groupVmsByVolume(fleet, vmNames)
   const belongsToOneVm = (volume: string) => vmsByVolume.get(volume)?.length === 1
   const standaloneVolumes = namesOf(fleet.volumes).filter((name) => !belongsToOneVm(name))
 
   // A row is an index into `units`: VMs come first, then the standalone volumes.
-  const volumeRows = new Map(standaloneVolumes.map((name, index) => [name, vms.length + index]))
-  const vmRows = new Map(vms.map((name, row) => [name, row]))
+  const volumeRows = new Map(standaloneVolumes.map((name, index) => [name, vmNames.length + index]))
+  const vmRows = new Map(vmNames.map((name, row) => [name, row]))
 
-  const volumesOf = (vm: string) =>
+  const existingVolumesOf = (vm: string) =>
     fleet.vms.get(vm)!.volumes.filter((volume) => fleet.volumes.has(volume))
 
-  const ownVolumesOf = (vm: string) => volumesOf(vm).filter(belongsToOneVm)
-  const sharedVolumesOf = (vm: string) => volumesOf(vm).filter((volume) => !belongsToOneVm(volume))
+  const ownVolumesOf = (vm: string) => existingVolumesOf(vm).filter(belongsToOneVm)
+  const sharedVolumesOf = (vm: string) =>
+    existingVolumesOf(vm).filter((volume) => !belongsToOneVm(volume))
 
   const units: MoveUnit[] = [
-    ...vms.map(
+    ...vmNames.map(
       (name, row): MoveUnit => ({
         row,
         vm: fleet.vms.get(name)!,
@@ -172,12 +173,13 @@ export function writePlacement(
 export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: UnitPlacement): number {
   let bytes = 0
   for (let volume = 0; volume < volumes.length; volume++) {
-    const before = from.pools[volume]!
-    const after = to.pools[volume]!
-    if (before === after) continue
+    const fromPools = from.pools[volume]!
+    const toPools = to.pools[volume]!
+    if (fromPools === toPools) continue
 
-    for (let i = 0; i < after.length; i++) {
-      if (!before.includes(after[i]!)) bytes += volumes[volume]!.sizeBytes
+    for (let i = 0; i < toPools.length; i++) {
+      const isNewReplica = !fromPools.includes(toPools[i]!)
+      if (isNewReplica) bytes += volumes[volume]!.sizeBytes
     }
   }
 
@@ -187,18 +189,20 @@ export function copiedBytes({ volumes }: MoveUnit, from: UnitPlacement, to: Unit
 /** Whether two placements are equal, including the order of their replicas. */
 export function isSamePlacement(a: UnitPlacement, b: UnitPlacement): boolean {
   if (a.node !== b.node || a.failoverNode !== b.failoverNode) return false
-  return a.pools.every((rows, volume) => {
-    const others = b.pools[volume]!
-    return rows === others || rows.every((row, index) => row === others[index])
+  return a.pools.every((poolsInA, volume) => {
+    const poolsInB = b.pools[volume]!
+    return poolsInA === poolsInB || poolsInA.every((pool, index) => pool === poolsInB[index])
   })
 }
 
 /** Reorders the replicas of `to`, so that those that do not move keep their index in `from`. */
 export function alignReplicaOrder(from: UnitPlacement, to: UnitPlacement): UnitPlacement {
-  const pools = to.pools.map((rows, volume) => {
-    const before = from.pools[volume]!
-    const added = rows.filter((row) => !before.includes(row))
-    return before.map((row) => (rows.includes(row) ? row : added.shift()!))
+  const pools = to.pools.map((toPools, volume) => {
+    const fromPools = from.pools[volume]!
+    const addedPools = toPools.filter((pool) => !fromPools.includes(pool))
+
+    // A rebalance keeps the number of replicas, so there is an added pool for each dropped one.
+    return fromPools.map((pool) => (toPools.includes(pool) ? pool : addedPools.shift()!))
   })
 
   return { ...to, pools }
