@@ -6,6 +6,7 @@ import type { Fleet } from '../fleet/index.ts'
  * with all nodes on its first call.
  */
 export function createIncrementalUpdater({ changes }: Fleet, update: (nodes: Int32Array) => void) {
+  // For -1, `changes.since` returns all nodes.
   let lastChangeCount = -1
 
   return (): void => {
@@ -25,10 +26,11 @@ export interface LruCache<T> {
 /** Keeps up to `capacity` entries; 0 disables caching. */
 export function createLruCache<T>(capacity: number): LruCache<T> {
   const entries = new Map<string, T>()
-  let newest: { readonly key: string; readonly thing: T } | undefined
+  let newest: { readonly key: string; readonly value: T } | undefined
   return {
     get(key, create) {
-      if (newest?.key === key) return newest.thing
+      // A repeated key is already the most recently used, so the Map needs no update.
+      if (newest?.key === key) return newest.value
 
       const value = entries.get(key) ?? create()
       if (capacity === 0) return value
@@ -36,8 +38,13 @@ export function createLruCache<T>(capacity: number): LruCache<T> {
       // A Map iterates in insertion order, so reinserting marks the key as most recently used.
       entries.delete(key)
       entries.set(key, value)
-      newest = { key, thing: value }
-      if (entries.size > capacity) entries.delete(entries.keys().next().value!)
+      newest = { key, value }
+
+      if (entries.size > capacity) {
+        const oldestKey = entries.keys().next().value!
+        entries.delete(oldestKey)
+      }
+
       return value
     },
   }

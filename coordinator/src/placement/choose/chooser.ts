@@ -30,31 +30,28 @@ export interface ChooserOptions {
 
 /**
  * Creates a chooser, which finds the lowest-cost placement for a VM or for a standalone volume.
- * Per-node costs are cached for up to `shapes` kinds of request.
+ * Per-node costs are cached for up to `cacheCapacity` request shapes (equal sizes and rules).
  */
 export function createChooser(
   fleet: Fleet,
   weights?: ChooseWeights,
-  { shapes }: ChooserOptions = { shapes: 64 },
+  { shapes: cacheCapacity }: ChooserOptions = { shapes: 64 },
 ): Chooser {
   const costs = createCosts(fleet, weights)
   const context = createSearchContext(fleet, costs)
-  const cache = createShapeCache(fleet, costs, shapes)
+  const vmCache = createShapeCache(fleet, costs, cacheCapacity)
 
   // Standalone volumes are priced with different weights, so they need their own cache.
-  const volumeOnlyCache = createShapeCache(
-    fleet,
-    createCosts(fleet, standaloneVolumeWeights(weights)),
-    shapes,
-  )
+  const volumeOnlyCosts = createCosts(fleet, standaloneVolumeWeights(weights))
+  const volumeOnlyCache = createShapeCache(fleet, volumeOnlyCosts, cacheCapacity)
 
   return {
     choose(request) {
-      const choice = searchCheapestChoice(context, request, cache.get(request))
+      const choice = searchCheapestChoice(context, request, vmCache.get(request))
       return choice && { ...choice, cost: costFromSteps(choice.cost) }
     },
     chooseVolume(request, seed) {
-      // The cache takes only VM requests, so wrap the volume in an otherwise empty VM.
+      // The cache takes only VM requests, so make this the only volume of an empty VM.
       const replicaSearch = volumeOnlyCache.get(volumeOnlyRequest(request, seed)).volumes[0]!
       replicaSearch.begin(seed)
 

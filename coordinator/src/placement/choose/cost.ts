@@ -97,10 +97,12 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
 
         const scale = scales[column]!
         const utilization = utilizationAfterAdding(scale, failoverNode, added)
-        const share = added / scale.typical
+        const addedShare = added / scale.typical
+
+        // Reserved capacity pays the scarcity and holes terms of used capacity, times `standby`.
         cost +=
-          weights.reserve * share +
-          weights.standby * weights.scarcity * share * utilization +
+          weights.reserve * addedShare +
+          weights.standby * weights.scarcity * addedShare * utilization +
           weights.standby * weights.holes * fragmentationCost(scale, failoverNode, added)
       }
 
@@ -160,8 +162,8 @@ function scarcityCost(
   let sum = 0
   for (let i = 0; i < amounts.length; i++) {
     const { amount, column } = amounts[i]!
-    sum +=
-      (amount / scales[column]!.typical) * utilizationAfterAdding(scales[column]!, node, amount)
+    const scale = scales[column]!
+    sum += (amount / scale.typical) * utilizationAfterAdding(scale, node, amount)
   }
 
   return sum
@@ -193,11 +195,17 @@ function rareResourceCost(
 ): number {
   let sum = 0
   for (let column = 0; column < scales.length; column++) {
-    const { capacity, rarity } = scales[column]!
-    if (rarity === 0 || !(capacity[node]! > 0)) continue
-    if (amounts.some((demand) => demand.column === column)) continue
+    const scale = scales[column]!
+    if (scale.rarity === 0) continue
 
-    sum += rarity * Math.max(0, 1 - utilizationAfterAdding(scales[column]!, node, 0))
+    const nodeHasResource = scale.capacity[node]! > 0
+    if (!nodeHasResource) continue
+
+    const vmNeedsResource = amounts.some((demand) => demand.column === column)
+    if (vmNeedsResource) continue
+
+    const currentUtilization = utilizationAfterAdding(scale, node, 0)
+    sum += scale.rarity * Math.max(0, 1 - currentUtilization)
   }
 
   return sum
@@ -220,11 +228,16 @@ function strandedPoolCost(
   let rareFreeShare = 0
   for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
     const pool = poolRows[offset]!
-    if (rarity[pool] === 0 || !(poolCapacity[pool]! > 0)) continue
+    if (rarity[pool] === 0) continue
 
-    rareFreeShare += rarity[pool]! * Math.max(0, 1 - poolProvisioned[pool]! / poolCapacity[pool]!)
+    const hasCapacity = poolCapacity[pool]! > 0
+    if (!hasCapacity) continue
+
+    const freeShare = Math.max(0, 1 - poolProvisioned[pool]! / poolCapacity[pool]!)
+    rareFreeShare += rarity[pool]! * freeShare
   }
 
+  // Only a shortcut: the product below would be 0.
   if (rareFreeShare === 0) return 0
 
   let vmShare = 0
@@ -262,6 +275,7 @@ function strandedMemoryCost(
   sizeBytes: number,
   pool: number,
 ): number {
+  // An empty replica strands nothing, and would divide by zero on a node without free space.
   if (!(sizeBytes > 0)) return 0
 
   const { poolCapacity, poolProvisioned, poolRows, poolStarts } = fleet
@@ -269,11 +283,14 @@ function strandedMemoryCost(
 
   let freeBytes = 0
   for (let offset = poolStarts[node]!; offset < poolStarts[node + 1]!; offset++) {
-    freeBytes += poolCapacity[poolRows[offset]!]! - poolProvisioned[poolRows[offset]!]!
+    const nodePool = poolRows[offset]!
+    freeBytes += poolCapacity[nodePool]! - poolProvisioned[nodePool]!
   }
 
   const replicaShare = sizeBytes / typicalBytes
   const freeMemoryShare = Math.max(0, freeCapacity(memory, node)) / memory.typical
+
+  // Full or overfull pools can bring `freeBytes` to 0 or below, so count at least the replica.
   const freeSpaceShare = Math.max(replicaShare, freeBytes / typicalBytes)
   return replicaShare * Math.min(MAX_MEMORY_TO_SPACE_RATIO, freeMemoryShare / freeSpaceShare)
 }
@@ -292,7 +309,10 @@ function addedReserve(
 ): number {
   const reserve = columns[column]!.reserve
   if (!reserve) return 0
-  return Math.max(0, reserve.inbound(failoverNode, domain) + amount - reserve.byNode[failoverNode]!)
+
+  const loadFromDomain = reserve.inbound(failoverNode, domain) + amount
+  const currentReserve = reserve.byNode[failoverNode]!
+  return Math.max(0, loadFromDomain - currentReserve)
 }
 
 /**

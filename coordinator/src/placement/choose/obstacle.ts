@@ -66,9 +66,12 @@ export function canReserveFailover(
 
   for (const { amount, column } of amounts) {
     const { capacity, reserve, used } = fleet.columns[column]!
+
+    // Only some resources are reserved for failover.
     if (!reserve) continue
     if (remainingForFailover(fleet, failoverNode, domain, column) < amount) return false
 
+    // The VM fits if its own domain fails, but the node may already lack room for another domain.
     const overcommitted =
       used[failoverNode]! + reserve.byNode[failoverNode]! > capacity[failoverNode]!
     if (overcommitted) return false
@@ -111,8 +114,8 @@ function localityObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
     const fitsInSomePool = obstacles.includes(null)
     if (fitsInSomePool) continue
 
-    const has = Math.max(0, ...obstacles.map((obstacle) => obstacle!.has))
-    return { rule: 'space', needs: volume.sizeBytes, has, volume: volume.name }
+    const largestFreeBytes = Math.max(0, ...obstacles.map((obstacle) => obstacle!.has))
+    return { rule: 'space', needs: volume.sizeBytes, has: largestFreeBytes, volume: volume.name }
   }
 
   return null
@@ -131,7 +134,10 @@ function failoverObstacle(fleet: Fleet, request: VmRequest, node: number): Capac
   const largestRemaining = amounts.map(() => 0)
   for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
     const isForbidden = request.nodes?.[candidate] === 0
-    if (isForbidden || fleet.lossDomains[candidate] === domain) continue
+    if (isForbidden) continue
+
+    const wouldFailWithVm = fleet.lossDomains[candidate] === domain
+    if (wouldFailWithVm) continue
     if (canReserveFailover(fleet, amounts, candidate, domain)) return null
 
     for (let i = 0; i < amounts.length; i++) {
@@ -158,6 +164,8 @@ function failoverShortage(
   // If each resource is available on some node, but no node has them all, report memory.
   const shortIndex = amounts.findIndex(({ amount }, index) => largestRemaining[index]! < amount)
   const reportedIndex = Math.max(0, shortIndex) // Memory is the first of a VM's amounts.
+
+  // The defaults apply only to a request without any amounts.
   const { amount: needs = 0, column = MEMORY } = amounts[reportedIndex] ?? {}
   const has = largestRemaining[reportedIndex] ?? 0
 

@@ -59,7 +59,10 @@ export function createRanking(count: number): Ranking {
     return block * BLOCK_SIZE + ((offset + rotation) % BLOCK_SIZE)
   }
 
-  /** The offset of the first row in a block that has the block's minimum cost. */
+  /**
+   * The offset of the first cheapest row in a block that has yielded no row yet. For such a block,
+   * `nextCosts` holds its minimum cost.
+   */
   function firstCheapestOffset(block: number): number {
     let offset = 0
     while (costs[rowAt(block, offset)] !== nextCosts[block]) offset++
@@ -72,24 +75,24 @@ export function createRanking(count: number): Ranking {
    * block gets an infinite cost.
    */
   function advance(block: number, yieldedOffset: number): void {
-    const cost = nextCosts[block]!
-    let nextCost = Infinity
-    let nextOffset = -1
+    const yieldedCost = nextCosts[block]!
+    let higherCost = Infinity
+    let higherOffset = -1
     for (let offset = 0; offset < BLOCK_SIZE; offset++) {
       const rowCost = costs[rowAt(block, offset)]!
-      if (rowCost === cost && offset > yieldedOffset) {
+      if (rowCost === yieldedCost && offset > yieldedOffset) {
         nextOffsets[block] = offset
         return
       }
 
-      if (rowCost > cost && rowCost < nextCost) {
-        nextCost = rowCost
-        nextOffset = offset
+      if (rowCost > yieldedCost && rowCost < higherCost) {
+        higherCost = rowCost
+        higherOffset = offset
       }
     }
 
-    nextCosts[block] = nextCost
-    nextOffsets[block] = nextOffset
+    nextCosts[block] = higherCost
+    nextOffsets[block] = higherOffset
   }
 
   /**
@@ -98,10 +101,12 @@ export function createRanking(count: number): Ranking {
    */
   function cheapestBlock(): number {
     let cheapest = -1
-    let cost = Infinity
+    let lowestCost = Infinity
     for (let scanned = 0, block = firstBlock; scanned < blockCount; scanned++, block++) {
       if (block === blockCount) block = 0
-      if (!(nextCosts[block]! < cost)) continue
+
+      const mightWin = nextCosts[block]! < lowestCost
+      if (!mightWin) continue
 
       // A stale minimum can only be too low, so it is recomputed only when the block might win.
       if (stale[block] === 1) {
@@ -110,8 +115,8 @@ export function createRanking(count: number): Ranking {
         nextCosts[block] = minCosts[block]!
       }
 
-      if (nextCosts[block]! < cost) {
-        cost = nextCosts[block]!
+      if (nextCosts[block]! < lowestCost) {
+        lowestCost = nextCosts[block]!
         cheapest = block
       }
     }
@@ -120,7 +125,7 @@ export function createRanking(count: number): Ranking {
   }
 
   /**
-   * Sets a candidate's cost, and maintains the cached minimum of its block. If the candidate held
+   * Sets a row's cost, and maintains the cached minimum of its block. If the row's old cost was
    * that minimum, the block is marked stale, to be rescanned when needed.
    */
   function set(row: number, cost: number): void {

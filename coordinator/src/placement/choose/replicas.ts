@@ -38,9 +38,9 @@ export function poolsFound({
   found: replicaNodes,
   pools: cheapestPoolByNode,
 }: VolumeView): number[] {
-  const rows: number[] = []
-  for (let i = 0; i < replicaNodes.length; i++) rows.push(cheapestPoolByNode[replicaNodes[i]!]!)
-  return rows
+  const pools: number[] = []
+  for (let i = 0; i < replicaNodes.length; i++) pools.push(cheapestPoolByNode[replicaNodes[i]!]!)
+  return pools
 }
 
 /** The cost of each replica beyond the preferred maximum in a failure domain. */
@@ -75,7 +75,7 @@ interface ViewContents {
 interface Partners {
   /** Excludes the forced nodes; includes penalties. */
   readonly cost: number
-  readonly rows: readonly number[]
+  readonly nodes: readonly number[]
 }
 
 /**
@@ -101,9 +101,9 @@ function viewOf(contents: ViewContents): VolumeView {
   /**
    * Extends the first `count` nodes in `chosen`, which cost `cost`, to a full replica set, using
    * the candidates from `startRank` onward. Records any set cheaper than `bestCost` in `found`. The
-   * first `forcedCount` nodes in `chosen` were set by the caller, and are not picked again.
+   * first `excludedCount` nodes in `chosen` are not picked again.
    */
-  function search(startRank: number, count: number, cost: number, forcedCount: number): void {
+  function search(startRank: number, count: number, cost: number, excludedCount: number): void {
     if (count === replicas) {
       bestCost = cost
       found.set(chosen)
@@ -119,8 +119,9 @@ function viewOf(contents: ViewContents): VolumeView {
       const minTotalCost = cost + (replicas - count) * nodes.costs[candidateNode]!
       if (minTotalCost >= bestCost) return
 
-      const isForced = chosen.lastIndexOf(candidateNode, forcedCount - 1) >= 0 && forcedCount > 0
-      if (isForced) continue
+      const isExcluded =
+        excludedCount > 0 && chosen.lastIndexOf(candidateNode, excludedCount - 1) >= 0
+      if (isExcluded) continue
 
       const addedCost =
         nodes.costs[candidateNode]! +
@@ -128,7 +129,7 @@ function viewOf(contents: ViewContents): VolumeView {
       if (cost + addedCost >= bestCost) continue
 
       chosen[count] = candidateNode
-      search(rank + 1, count + 1, cost + addedCost, forcedCount)
+      search(rank + 1, count + 1, cost + addedCost, excludedCount)
     }
   }
 
@@ -143,13 +144,17 @@ function viewOf(contents: ViewContents): VolumeView {
 
     // Start at rank 0 with cost 0, and exclude no node, so that the result holds for any forced
     // nodes with this key. The caller handles a result that repeats a forced node.
+    const excludedCount = 0
     bestCost = Infinity
-    search(0, forced.length, 0, 0)
+    search(0, forced.length, 0, excludedCount)
 
-    const rows: number[] = []
-    for (let i = forced.length; bestCost < Infinity && i < replicas; i++) rows.push(found[i]!)
+    // The search leaves its result in `bestCost` and `found`, after the forced nodes.
+    const partnerNodes: number[] = []
+    if (bestCost < Infinity) {
+      for (let i = forced.length; i < replicas; i++) partnerNodes.push(found[i]!)
+    }
 
-    const partners = { cost: bestCost, rows }
+    const partners = { cost: bestCost, nodes: partnerNodes }
     partnersByKey.set(key, partners)
     return partners
   }
@@ -170,8 +175,8 @@ function viewOf(contents: ViewContents): VolumeView {
     floor(count) {
       let sum = 0
       for (let rank = 0; rank < count; rank++) {
-        const row = shortlist.at(rank)
-        sum += row < 0 ? Infinity : nodes.costs[row]!
+        const node = shortlist.at(rank)
+        sum += node < 0 ? Infinity : nodes.costs[node]!
       }
 
       return sum
@@ -179,36 +184,40 @@ function viewOf(contents: ViewContents): VolumeView {
     complete(forced, limit) {
       if (forced.length > replicas) return Infinity
 
-      // Price the forced nodes, and encode their classes as the digits of the cache key.
-      let cost = 0
+      // Put the forced nodes in `chosen`, and encode their classes as the digits of the cache key.
+      let forcedCost = 0
       let key = 0
       for (let count = 0; count < forced.length; count++) {
-        const row = forced[count]!
+        const node = forced[count]!
+        const lacksRequiredLabel = classOf[node]! < 0
 
-        // Reject a node that lacks a required label, or that is forced twice.
-        if (classOf[row]! < 0 || (count > 0 && row === forced[0])) return Infinity
+        // At most two nodes are forced: the VM's node and its failover node.
+        const isForcedTwice = count > 0 && node === forced[0]
+        if (lacksRequiredLabel || isForcedTwice) return Infinity
 
-        cost += nodes.costs[row]! + spreadPenalty(rules, chosen, count, row, penalties.spread)
-        key = key * (classCount + 1) + classOf[row]! + 1
-        chosen[count] = row
+        const penalty = spreadPenalty(rules, chosen, count, node, penalties.spread)
+        forcedCost += nodes.costs[node]! + penalty
+        key = key * (classCount + 1) + classOf[node]! + 1
+        chosen[count] = node
       }
 
-      if (cost >= limit) return Infinity
+      if (forcedCost >= limit) return Infinity
 
       const partners = bestPartners(forced, key)
-      if (cost + partners.cost >= limit) return Infinity
+      if (forcedCost + partners.cost >= limit) return Infinity
 
-      for (let count = 0; count < forced.length; count++) chosen[count] = forced[count]!
-
-      if (!partners.rows.some((row) => forced.includes(row))) {
+      const repeatsForcedNode = partners.nodes.some((node) => forced.includes(node))
+      if (!repeatsForcedNode) {
+        // The result is the forced nodes, which are still at the start of `chosen`, then partners.
         found.set(chosen)
-        found.set(partners.rows, forced.length)
-        return cost + partners.cost
+        found.set(partners.nodes, forced.length)
+        return forcedCost + partners.cost
       }
 
-      // The cached partners include a forced node, so search again without the forced nodes.
+      // A node cannot hold two replicas, so search again with the forced nodes excluded.
+      const excludedCount = forced.length
       bestCost = limit
-      search(0, forced.length, cost, forced.length)
+      search(0, forced.length, forcedCost, excludedCount)
       return bestCost < limit ? bestCost : Infinity
     },
   }
@@ -240,14 +249,17 @@ function spreadPenalty(
       if (domains[chosen[i]!] === domain) replicasInDomain++
     }
 
+    const isDomainFull = replicasInDomain >= maximumPerDomain
     if (mode === 'Different') {
-      if (replicasInDomain >= maximumPerDomain) return Infinity
-    } else if (domain < 0) {
-      // The node lacks the label, so it may or may not share a domain with another replica.
-      cost += excessCost / 2
-    } else if (replicasInDomain >= maximumPerDomain) {
-      cost += excessCost
+      if (isDomainFull) return Infinity
+      continue
     }
+
+    // The remaining mode is 'PreferDifferent'. A node without the label pays half, because it may
+    // or may not share a domain with another replica.
+    const lacksLabel = domain < 0
+    if (lacksLabel) cost += excessCost / 2
+    else if (isDomainFull) cost += excessCost
   }
 
   return cost
@@ -264,23 +276,25 @@ function createShortlist(
   nodes: Ranking,
   { quota: spreadLimitPerClass, classCount, classOf }: SpreadRules,
   replicas: number,
-): { begin(): void; at(nextRank: number): number } {
+): { begin(): void; at(rank: number): number } {
   const listed: number[] = []
   const maxPerClass = Math.min(spreadLimitPerClass, replicas)
   const countByClass = new Uint8Array(classCount)
-  let nextRank = 0
+  let nodesScanned = 0
   let unfilledClasses = classCount
 
   return {
     begin() {
       for (const node of listed) countByClass[classOf[node]!] = 0
       listed.length = 0
-      nextRank = 0
+      nodesScanned = 0
       unfilledClasses = classCount
     },
     at(rank) {
       while (listed.length <= rank) {
-        const node = unfilledClasses === 0 ? -1 : nodes.at(nextRank++)
+        if (unfilledClasses === 0) return -1
+
+        const node = nodes.at(nodesScanned++)
         if (node < 0) return -1
 
         // Skip nodes that lack a required label (class -1), and nodes whose class is full.

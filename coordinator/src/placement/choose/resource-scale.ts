@@ -40,30 +40,33 @@ export function getResourceScales(fleet: Fleet): readonly ResourceScale[] {
  * node.
  */
 function createResourceScales(fleet: Fleet): readonly ResourceScale[] {
-  const scales = scalesOf(fleet)
+  const statistics = statisticsByColumn(fleet)
   return fleet.columns.map(({ capacity, reserve: failover, used }, column) => {
     const reserve = failover?.byNode ?? new Float64Array(fleet.nodeCount)
-    const { largest, rarity, typical } = scales[column]!
+    const { largest, rarity, typical } = statistics[column]!
     return { capacity, used, reserve, typical, largest, rarity }
   })
 }
 
-type Scale = Pick<ResourceScale, 'typical' | 'largest' | 'rarity'>
+type Statistics = Pick<ResourceScale, 'typical' | 'largest' | 'rarity'>
 
-const declaredScales = new WeakMap<Fleet['nodes'], Map<string, Scale>>()
+const statisticsCache = new WeakMap<Fleet['nodes'], Map<string, Statistics>>()
 
 /**
  * The statistics that normalize the costs of each resource, cached for a fleet and its clones. They
  * use the nodes' declared capacities, because a failure or cordon temporarily zeroes the current
  * capacities, which must not change prices. Only memory counts toward fragmentation.
  */
-function scalesOf({ columns, nodes }: Fleet): readonly Scale[] {
-  const scaleByColumn = declaredScales.get(nodes) ?? new Map<string, Scale>()
-  declaredScales.set(nodes, scaleByColumn)
+function statisticsByColumn({ columns, nodes }: Fleet): readonly Statistics[] {
+  // Clones share the `nodes` array, which makes it the cache key.
+  const cachedByName = statisticsCache.get(nodes) ?? new Map<string, Statistics>()
+  statisticsCache.set(nodes, cachedByName)
+
   return columns.map(({ name }, column) => {
-    const scale = scaleByColumn.get(name) ?? scaleOf(nodes, name, column === MEMORY)
-    scaleByColumn.set(name, scale)
-    return scale
+    const countsFragmentation = column === MEMORY
+    const statistics = cachedByName.get(name) ?? statisticsOf(nodes, name, countsFragmentation)
+    cachedByName.set(name, statistics)
+    return statistics
   })
 }
 
@@ -72,7 +75,12 @@ function scalesOf({ columns, nodes }: Fleet): readonly Scale[] {
  * `typical` and `largest` are the mean and the highest capacity of the nodes that have it. `rarity`
  * is the fraction of nodes without it.
  */
-function scaleOf(nodes: Fleet['nodes'], name: string, countsFragmentation: boolean): Scale {
+function statisticsOf(
+  nodes: Fleet['nodes'],
+  name: string,
+  countsFragmentation: boolean,
+): Statistics {
+  // `UNLIMITED` is a placeholder in link columns, not a real capacity.
   const capacities = nodes
     .map((node) => node.capacity[name] ?? 0)
     .filter((capacity) => capacity > 0 && capacity < UNLIMITED)
@@ -135,8 +143,9 @@ function poolRarity(pools: Fleet['pools'], nodeCount: number): Float64Array {
   }
 
   return Float64Array.from(pools, ({ name }) => {
-    const { size } = nodesByPoolName.get(name)!
-    return 1 - (size > 1 ? size : nodesWithUniquePool.size) / nodeCount
+    const nodesWithName = nodesByPoolName.get(name)!
+    const nodesWithType = nodesWithName.size > 1 ? nodesWithName : nodesWithUniquePool
+    return 1 - nodesWithType.size / nodeCount
   })
 }
 
@@ -153,6 +162,8 @@ export function utilizationAfterAdding(
   amount: number,
 ): number {
   const taken = used[node]! + reserve[node]! + amount
+
+  // Avoids 0 / 0 on a node that lacks the resource.
   return taken > 0 ? taken / capacity[node]! : 0
 }
 
@@ -168,6 +179,7 @@ export function freeCapacity({ capacity, reserve, used }: ResourceScale, node: n
  * destroyed holes, over a range of VM sizes.
  */
 export function fragmentationCost(scale: ResourceScale, node: number, amount: number): number {
+  // `largest` is 0 for the resources whose fragmentation is ignored.
   const { largest } = scale
   if (amount <= 0 || largest === 0) return 0
 
@@ -186,6 +198,7 @@ export function fragmentationCost(scale: ResourceScale, node: number, amount: nu
     amount / intermediate,
   )
 
+  // `lostIntermediates` is a share of `intermediate`, so convert it to a share of `largest`.
   return lostHalves + Math.SQRT1_2 * lostIntermediates
 }
 

@@ -28,23 +28,25 @@ export function createSearchContext(fleet: Fleet, costs: Costs): SearchContext {
  * How often one search may branch because volumes do not fit in a pool together. After that,
  * placements with such a conflict are skipped.
  */
-const MAX_SPLITS = 1000
+const MAX_POOL_CONFLICT_RETRIES = 1000
 
 const NO_FAILOVER_NODE = -1
+const NO_POOL = -1
 
 /** The state of one search. */
 interface Search {
   readonly context: SearchContext
   readonly request: VmRequest
   readonly shape: PricedShape
-  /** Nodes ranked by the lower bound on the cost of choosing them, excluding `floor`. */
+  /** Nodes ranked by the lower bound on the cost of choosing them, without other replicas. */
   readonly nodes: Ranking
   readonly failoverNodes: Ranking
   /** Lower bound on the cost of replicas other than those on the VM's node and failover node. */
-  readonly floor: number
-  readonly budget: { splits: number }
-  /** Nodes equivalent to one for which no failover node was found can be skipped. */
-  readonly hopeless: Set<string>
+  readonly minOtherReplicaCost: number
+  /** The remaining retries after several new volumes chose a pool that cannot hold them all. */
+  readonly budget: { retriesLeft: number }
+  /** Identifies the groups of equivalent nodes for which no failover node exists. */
+  readonly keysWithoutFailover: Set<string>
 }
 
 /**
@@ -82,18 +84,15 @@ export function searchCheapestChoice(
   nodes.begin(request.seed)
   failoverNodes.begin(request.seed)
 
-  // `splits` limits the retries after several new volumes chose a pool that cannot hold them all.
-  // `hopeless` will collect the groups of nodes for which no failover node exists.
-  const budget = { splits: MAX_SPLITS }
   return bestChoice({
     context,
     request,
     shape,
     nodes,
     failoverNodes,
-    floor: minOtherReplicaCost,
-    budget,
-    hopeless: new Set(),
+    minOtherReplicaCost,
+    budget: { retriesLeft: MAX_POOL_CONFLICT_RETRIES },
+    keysWithoutFailover: new Set(),
   })
 }
 
@@ -107,6 +106,7 @@ function nodeOrder(
   { attached, locality, failoverMode }: VmRequest,
   { vm: vmCosts, together: vmWithLocalReplicas, volumes }: PricedShape,
 ): Ranking {
+  // With no existing volume to rule out nodes, the cached ranking is already the answer.
   if (locality === 'Required' && attached.length === 0) return vmWithLocalReplicas
 
   // To price a local replica, each new volume needs two lower bounds: on the cost of `all` its
@@ -172,23 +172,23 @@ function failoverNodeOrder(
  * their cost, and stops when no remaining node can beat the best placement so far.
  */
 function bestChoice(search: Search): PlacementChoice | null {
-  const { floor: minOtherReplicaCost, nodes, request, failoverNodes } = search
+  const { minOtherReplicaCost, nodes, request, failoverNodes } = search
   const needsFailover = request.failoverMode !== 'None'
   const cheapestFailover = needsFailover ? failoverNodes.at(0) : NO_FAILOVER_NODE
   if (needsFailover && cheapestFailover < 0) return null
 
-  // On any node, the remote replicas and the failover node add at least this much.
-  const minOtherCosts =
-    minOtherReplicaCost + (cheapestFailover < 0 ? 0 : failoverNodes.costs[cheapestFailover]!)
+  // On any node, the other replicas and the failover node add at least this much.
+  const minFailoverCost = needsFailover ? failoverNodes.costs[cheapestFailover]! : 0
+  const minAddedCost = minOtherReplicaCost + minFailoverCost
 
   let best: PlacementChoice | null = null
   for (let rank = 0; ; rank++) {
     const node = nodes.at(rank)
-    const limit: number = best?.cost ?? Infinity
+    const costToBeat: number = best?.cost ?? Infinity
     const hasTriedAll = node < 0
-    if (hasTriedAll || nodes.costs[node]! + minOtherCosts >= limit) return best
+    if (hasTriedAll || nodes.costs[node]! + minAddedCost >= costToBeat) return best
 
-    best = bestChoiceOnNode(search, node, limit) ?? best
+    best = bestChoiceOnNode(search, node, costToBeat) ?? best
 
     // If the first node failed because a volume fits nowhere, all other nodes would fail too.
     if (rank === 0 && !best && search.shape.volumes.some(isUnplaceable)) return null
@@ -220,13 +220,11 @@ function bestChoiceOnNode(search: Search, node: number, limit: number): Placemen
 
   if (request.failoverMode === 'Any') {
     // The failover node needs no replicas, so it can be chosen independently of them.
-    const failoverNode = cheapestFailoverNode(search, node)
-    return (
-      failoverNode &&
-      withReplicas(search, node, failoverNode.row, baseCost + failoverNode.cost, limit)
-    )
+    const failover = cheapestFailoverNode(search, node)
+    return failover && withReplicas(search, node, failover.node, baseCost + failover.cost, limit)
   }
 
+  // The remaining failover mode is 'Replica'.
   return bestChoiceWithReplicaFailover(search, node, baseCost, limit)
 }
 
@@ -241,18 +239,19 @@ function bestChoiceWithReplicaFailover(
   baseCost: number,
   limit: number,
 ): PlacementChoice | null {
-  const { context, floor: minOtherReplicaCost, nodes, request, shape, failoverNodes } = search
+  const { context, minOtherReplicaCost, nodes, request, shape, failoverNodes } = search
   const { costs, fleet } = context
-  const minCost = minCostOnNode(search, node, baseCost)
-  if (minCost === Infinity) return null
+  const minCostWithoutFailover = minCostOnNode(search, node, baseCost)
+  if (minCostWithoutFailover === Infinity) return null
 
   // Nodes in the same failure domains have the same possible failover nodes. Skip this node if such
   // an equivalent node found none.
   const domain = fleet.lossDomains[node]!
-  const equivalenceKey = `${domain},${shape.volumes.map(({ spread }) => spread.classOf[node])}`
-  if (search.hopeless.has(equivalenceKey)) return null
+  const spreadClassByVolume = shape.volumes.map(({ spread }) => spread.classOf[node])
+  const equivalenceKey = `${domain},${spreadClassByVolume}`
+  if (search.keysWithoutFailover.has(equivalenceKey)) return null
 
-  const { splits: conflictRetriesBefore } = search.budget
+  const retriesLeftBefore = search.budget.retriesLeft
   let best: PlacementChoice | null = null
   for (let rank = 0; ; rank++) {
     const failoverNode = failoverNodes.at(rank)
@@ -262,8 +261,8 @@ function bestChoiceWithReplicaFailover(
       // Equivalent nodes will fail too, unless this node failed only because of a cost limit, or
       // because its volumes competed for one pool.
       const failedAtAnyCost = costToBeat === Infinity
-      const hadPoolConflict = search.budget.splits !== conflictRetriesBefore
-      if (failedAtAnyCost && !hadPoolConflict) search.hopeless.add(equivalenceKey)
+      const hadPoolConflict = search.budget.retriesLeft !== retriesLeftBefore
+      if (failedAtAnyCost && !hadPoolConflict) search.keysWithoutFailover.add(equivalenceKey)
 
       return best
     }
@@ -275,8 +274,9 @@ function bestChoiceWithReplicaFailover(
     const wouldFailWithVm = fleet.lossDomains[failoverNode] === domain
     if (wouldFailWithVm) continue
 
+    // The ranking assumed no failover load from the VM's domain, so check the exact cost too.
     const failoverCost = costs.failoverCost(request.amounts, failoverNode, domain)
-    if (minCost + failoverCost >= costToBeat) continue
+    if (minCostWithoutFailover + failoverCost >= costToBeat) continue
 
     best = withReplicas(search, node, failoverNode, baseCost + failoverCost, costToBeat) ?? best
   }
@@ -293,32 +293,38 @@ function minCostOnNode({ request, shape }: Search, node: number, baseCost: numbe
   return sum
 }
 
+interface FailoverChoice {
+  readonly node: number
+  readonly cost: number
+}
+
 /**
- * The index (`row`) and cost of the cheapest failover node for a VM on `node` that needs no
- * replicas there; null if no node qualifies.
+ * The cheapest failover node for a VM on `vmNode` that needs no replicas there; null if no node
+ * qualifies.
  */
 function cheapestFailoverNode(
   { context, request, failoverNodes }: Search,
-  node: number,
-): { readonly row: number; readonly cost: number } | null {
+  vmNode: number,
+): FailoverChoice | null {
   const { costs, fleet } = context
-  const domain = fleet.lossDomains[node]!
-  let best: { readonly row: number; readonly cost: number } | null = null
+  const domain = fleet.lossDomains[vmNode]!
+  let best: FailoverChoice | null = null
   for (let rank = 0; ; rank++) {
-    const row = failoverNodes.at(rank)
-    const bound: number = best?.cost ?? Infinity
+    const candidate = failoverNodes.at(rank)
+    const costToBeat: number = best?.cost ?? Infinity
+    const hasTriedAll = candidate < 0
 
     // Candidates are ranked by a lower bound on their cost, so no later one can be cheaper.
-    if (row < 0 || failoverNodes.costs[row]! >= bound) return best
+    if (hasTriedAll || failoverNodes.costs[candidate]! >= costToBeat) return best
 
-    const cost = costs.failoverCost(request.amounts, row, domain)
-    if (cost < bound) best = { row, cost }
+    const cost = costs.failoverCost(request.amounts, candidate, domain)
+    if (cost < costToBeat) best = { node: candidate, cost }
   }
 }
 
 /**
- * Completes a choice of node and failover node with the cheapest replicas; null unless the total is
- * below `limit`.
+ * Completes a choice of node and failover node, which together cost `baseCost`, with the cheapest
+ * replicas of the VM's new volumes. Returns null unless the total is below `limit`.
  */
 function withReplicas(
   search: Search,
@@ -361,9 +367,9 @@ function placeVolumes(
     pools.push(poolsFound(view))
   }
 
-  // The volumes were placed independently, so together they may overfill a pool (-1 if not).
-  const overfull = views.length > 1 ? overfullPool(search.context.fleet, views, pools) : -1
-  if (overfull < 0) return { pools, cost }
+  // Each volume fits in its pools, but several together may overfill one.
+  const overfull = views.length > 1 ? overfullPool(search.context.fleet, views, pools) : NO_POOL
+  if (overfull === NO_POOL) return { pools, cost }
   return splitVolumes(search, views, node, failoverNode, limit, { overfull, pools })
 }
 
@@ -394,12 +400,13 @@ function placeVolume(
   const remoteCost =
     replicaSearch.complete(requiredNodes, costToBeat - remotePenalty) + remotePenalty
   if (remoteCost < localCost) return remoteCost
+
   if (localReplicaSet) replicaSearch.found.set(localReplicaSet)
   return localCost
 }
 
 /**
- * Finds a pool that cannot hold all the new replicas assigned to it; -1 if there is none.
+ * Finds a pool that cannot hold all the new replicas assigned to it, or else `NO_POOL`.
  * `poolsByVolume` has the chosen pools for each volume in `views`.
  */
 function overfullPool(
@@ -410,15 +417,15 @@ function overfullPool(
   const bytesByPool = new Map<number, number>()
   for (const [index, replicaPools] of poolsByVolume.entries()) {
     for (const pool of replicaPools) {
-      const sum =
-        (bytesByPool.get(pool) ?? poolProvisioned[pool]!) + views[index]!.request.sizeBytes
-      if (sum > poolCapacity[pool]!) return pool
+      const bytesBefore = bytesByPool.get(pool) ?? poolProvisioned[pool]!
+      const bytesAfter = bytesBefore + views[index]!.request.sizeBytes
+      if (bytesAfter > poolCapacity[pool]!) return pool
 
-      bytesByPool.set(pool, sum)
+      bytesByPool.set(pool, bytesAfter)
     }
   }
 
-  return -1
+  return NO_POOL
 }
 
 /**
@@ -440,17 +447,17 @@ function splitVolumes(
   )
 
   let best: Replicas | null = null
-  for (const excluded of competingVolumes) {
-    if (budget.splits-- <= 0) return best
+  for (const bannedVolume of competingVolumes) {
+    if (budget.retriesLeft-- <= 0) return best
 
     const trialViews = views.map((view, index) =>
-      index === excluded
+      index === bannedVolume
         ? viewWithout(context.fleet, context.costs, view, overfull, request.seed)
         : view,
     )
 
-    const bound: number = best?.cost ?? limit
-    best = placeVolumes(search, trialViews, node, failoverNode, bound) ?? best
+    const costToBeat: number = best?.cost ?? limit
+    best = placeVolumes(search, trialViews, node, failoverNode, costToBeat) ?? best
   }
 
   return best

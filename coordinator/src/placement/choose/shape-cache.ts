@@ -83,7 +83,8 @@ function createVolumePart(fleet: Fleet, costs: Costs, request: VolumeRequest): V
   const view = { pools, request, without: undefined }
   const refresh = createIncrementalUpdater(fleet, (changed) => {
     for (let i = 0; i < changed.length; i++) {
-      nodes.set(changed[i]!, priceReplica(fleet, costs, view, changed[i]!))
+      const node = changed[i]!
+      nodes.set(node, priceReplica(fleet, costs, view, node))
     }
   })
 
@@ -169,13 +170,13 @@ function createShape(
     }
   }
 
-  const primaryTerms = [vm.running, ...replicaCosts]
+  const togetherTerms = [vm.running, ...replicaCosts]
   const failoverTerms = failoverNeedsReplicas
     ? [vm.failoverCosts, ...replicaCosts]
     : [vm.failoverCosts]
 
   const refresh = createIncrementalUpdater(fleet, (changed) => {
-    update(together, primaryTerms, changed)
+    update(together, togetherTerms, changed)
     if (needsFailover) update(failoverNodes, failoverTerms, changed)
   })
 
@@ -207,8 +208,8 @@ export interface ShapeCache {
 export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): ShapeCache {
   const keys = createShapeKeys()
   const shapes = createLruCache<PricedShape>(capacity)
-  const vms = createLruCache<VmPart>(2 * capacity)
-  const volumes = createLruCache<VolumePart>(2 * capacity)
+  const vmParts = createLruCache<VmPart>(2 * capacity)
+  const volumeParts = createLruCache<VolumePart>(2 * capacity)
   const spreads = createLruCache<SpreadRules>(2 * capacity)
 
   /**
@@ -217,7 +218,10 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
    * (`part`), which the caller must refresh before each search.
    */
   function viewOf(request: VolumeRequest): { view: VolumeView; part: VolumePart } {
-    const part = volumes.get(keys.volume(request), () => createVolumePart(fleet, costs, request))
+    const part = volumeParts.get(keys.volume(request), () =>
+      createVolumePart(fleet, costs, request),
+    )
+
     const spread = spreads.get(keys.spread(request), () =>
       createSpreadRules(request.spread, request.replicas, fleet.nodeCount),
     )
@@ -230,20 +234,16 @@ export function createShapeCache(fleet: Fleet, costs: Costs, capacity: number): 
    * updates those parts first, and then their sums.
    */
   function priceShape(request: VmRequest): PricedShape {
-    const vm = vms.get(keys.vm(request), () => createVmPart(fleet, costs, request))
-    const views = request.volumes.map(viewOf)
-    const shape = createShape(
-      fleet,
-      request,
-      vm,
-      views.map(({ view }) => view),
-    )
+    const vm = vmParts.get(keys.vm(request), () => createVmPart(fleet, costs, request))
+    const volumes = request.volumes.map(viewOf)
+    const views = volumes.map(({ view }) => view)
+    const shape = createShape(fleet, request, vm, views)
 
     return {
       ...shape,
       refresh() {
         vm.refresh()
-        for (const { part } of views) part.refresh()
+        for (const { part } of volumes) part.refresh()
         shape.refresh()
       },
     }

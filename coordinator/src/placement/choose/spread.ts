@@ -27,6 +27,7 @@ export function createSpreadRules(
   replicas: number,
   nodeCount: number,
 ): SpreadRules {
+  // A single replica has nothing to spread, so it may even use a node without the labels.
   const applicable = replicas > 1 ? spread : []
 
   // Start with all nodes in class 0, and let each rule split the classes further.
@@ -42,15 +43,14 @@ export function createSpreadRules(
     if (mode === 'Different') maxReplicasPerClass = Math.min(maxReplicasPerClass, maximumPerDomain)
   }
 
-  if (rules.length === applicable.length) {
-    return { rules, classOf, classCount, quota: maxReplicasPerClass }
-  }
+  const keptAllRules = rules.length === applicable.length
+  if (keptAllRules) return { rules, classOf, classCount, quota: maxReplicasPerClass }
 
   // Fewer rules give coarser classes, so split again from class 0. Nodes in class -1 stay there,
   // even if the rule that excluded them was dropped.
-  const coarse = classOf.map((nodeClass) => Math.min(nodeClass, 0))
-  for (const rule of rules) classCount = splitClasses(coarse, rule)
-  return { rules, classOf: coarse, classCount, quota: maxReplicasPerClass }
+  const coarseClassOf = classOf.map((nodeClass) => Math.min(nodeClass, 0))
+  for (const rule of rules) classCount = splitClasses(coarseClassOf, rule)
+  return { rules, classOf: coarseClassOf, classCount, quota: maxReplicasPerClass }
 }
 
 /**
@@ -61,17 +61,19 @@ export function createSpreadRules(
  * rule is excluded, as class -1. Returns the new number of classes.
  */
 function splitClasses(classOf: Int32Array, { domains, mode }: DomainRule): number {
+  const nodeCount = classOf.length
+  const isMandatory = mode !== 'PreferDifferent'
   const classByKey = new Map<number, number>()
-  for (let node = 0; node < classOf.length; node++) {
+  for (let node = 0; node < nodeCount; node++) {
     if (classOf[node]! < 0) continue
 
-    if (mode !== 'PreferDifferent' && domains[node]! < 0) {
+    if (isMandatory && domains[node]! < 0) {
       classOf[node] = -1
       continue
     }
 
-    // Encodes the pair (old class, domain) as one number.
-    const key = classOf[node]! * (classOf.length + 1) + domains[node]! + 1
+    // Encodes the pair (old class, domain) as one number. Domains range from -1 to nodeCount - 1.
+    const key = classOf[node]! * (nodeCount + 1) + domains[node]! + 1
     let nodeClass = classByKey.get(key)
     if (nodeClass === undefined) {
       nodeClass = classByKey.size

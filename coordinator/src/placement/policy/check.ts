@@ -81,7 +81,8 @@ function checkGuarantees({ guarantees }: PlacementPolicy): void {
 /** Validates a guarantee's label and number of losses. Raises INVALID_ARGUMENT. */
 export function checkOneGuarantee(guarantee: Guarantee): void {
   const { failureDomain, losses } = guarantee
-  if (failureDomain !== '') checkLabelKey(failureDomain)
+  const isAboutSingleNodes = failureDomain === ''
+  if (!isAboutSingleNodes) checkLabelKey(failureDomain)
   if (Number.isInteger(losses) && losses >= 1 && losses <= MAX_LOSSES) return
 
   const domain = describeDomain(guarantee)

@@ -60,7 +60,10 @@ export function effectivePolicy(state: StateView, subject: PolicySubject = {}): 
   ])
 }
 
-/** Merges policies so that the narrowest scope wins. Fields that none of them sets get defaults. */
+/**
+ * Merges policies. Each setting comes from the narrowest scope that has it, or else gets its
+ * default. Guarantees are the exception: the strictest wins, whatever its scope.
+ */
 export function mergePolicies(
   widestFirst: readonly (PlacementPolicy | undefined)[],
 ): EffectivePolicy {
@@ -69,7 +72,9 @@ export function mergePolicies(
     policies.findLast((policy) => policy[key] !== undefined)?.[key]
 
   const narrowest = policies.at(-1)
-  const limits = policies[0]?.rebalanceLimits
+
+  // Only the cluster's policy may limit rebalancing, and it is the widest.
+  const rebalanceLimits = policies[0]?.rebalanceLimits
   return {
     scope: narrowest?.scope ?? 'Cluster',
     name: narrowest?.name ?? '',
@@ -85,7 +90,7 @@ export function mergePolicies(
       narrowestValue('minFreeMetadataPercent') ?? DEFAULT_MIN_FREE_METADATA_PERCENT,
     maxWearPercent: narrowestValue('maxWearPercent') ?? DEFAULT_MAX_WEAR_PERCENT,
     missingLabelAction: narrowestValue('missingLabelAction') ?? 'Refuse',
-    ...(limits && { rebalanceLimits: limits }),
+    ...(rebalanceLimits && { rebalanceLimits }),
   }
 }
 

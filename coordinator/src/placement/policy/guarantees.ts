@@ -47,7 +47,10 @@ export function enforcedForVms(state: StateView): string[] {
  * domain is lost, with or without a tiebreaker.
  */
 export function maxReplicasPerDomain(replicas: number): number {
-  return Math.max(1, Math.floor((replicas - 1) / 2))
+  const largestMinority = Math.floor((replicas - 1) / 2)
+
+  // For one or two replicas that is 0, which would forbid every placement.
+  return Math.max(1, largestMinority)
 }
 
 /**
