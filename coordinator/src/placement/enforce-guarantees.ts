@@ -74,13 +74,14 @@ export function createBreachCheck(
   fleet: Fleet,
   { policy, request }: CompiledVm,
 ): BreachCheck {
-  const crossing = crossingLabels(view, fleet)
-  const enforcedLabels = request.failoverMode === 'None' ? [] : guaranteedLabels(policy, 'Enforce')
+  const labelsToCheck = crossingLabels(view, fleet)
+  const canFailOver = request.failoverMode !== 'None'
+  const labelsCoveringVm = canFailOver ? guaranteedLabels(policy, 'Enforce') : []
 
   // Guarantees that cover this VM are checked in full. For those that cover only other VMs, it is
   // enough that this VM takes none of their failover capacity.
-  const ownLabels = crossing.filter((label) => enforcedLabels.includes(label))
-  const otherLabels = crossing.filter((label) => !ownLabels.includes(label))
+  const ownLabels = labelsToCheck.filter((label) => labelsCoveringVm.includes(label))
+  const otherLabels = labelsToCheck.filter((label) => !ownLabels.includes(label))
 
   return (choice) => [
     ...breachesOfChoice(fleet, request, choice, ownLabels).map(({ reason }) => reason),
@@ -110,11 +111,15 @@ function cutsAcross(fleet: Fleet, label: string): boolean {
   const { lossDomains, lossLabel } = fleet
   if (label === '' || label === lossLabel) return false
 
-  const lossDomainByDomain = new Map<number, number>()
-  return fleet.domainsOf(label).some((domain, node) => {
-    const firstLossDomain = lossDomainByDomain.get(domain) ?? lossDomains[node]!
-    lossDomainByDomain.set(domain, firstLossDomain)
-    return firstLossDomain !== lossDomains[node]
+  // Compare each node's loss domain with that of the first node in the same domain of `label`.
+  const firstLossDomainIn = new Map<number, number>()
+  return fleet.domainsOf(label).some((labelDomain, node) => {
+    const lossDomain = lossDomains[node]!
+    const firstLossDomain = firstLossDomainIn.get(labelDomain)
+    if (firstLossDomain !== undefined) return lossDomain !== firstLossDomain
+
+    firstLossDomainIn.set(labelDomain, lossDomain)
+    return false
   })
 }
 
@@ -128,21 +133,19 @@ function withOtherFailoverNode(
   choice: PlacementChoice,
   findBreaches: BreachCheck,
 ): PlacementChoice | undefined {
-  const { amounts, attached, failoverMode: mode } = request
-  if (mode === 'None') return undefined
+  const { amounts, attached: existingVolumeNodes, failoverMode } = request
+  if (failoverMode === 'None') return undefined
 
-  const domain = fleet.lossDomains[choice.node]!
-  const replicaNodesByVolume = [
-    ...attached,
-    ...choice.pools.map((pools) => pools.map((pool) => fleet.poolNode[pool]!)),
-  ]
+  const vmDomain = fleet.lossDomains[choice.node]!
+  const newVolumeNodes = choice.pools.map((pools) => pools.map((pool) => fleet.poolNode[pool]!))
+  const replicaNodesByVolume = [...existingVolumeNodes, ...newVolumeNodes]
 
   for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
     const isAllowed = mask.open[candidate] !== 0
-    if (!isAllowed || !canReserveFailover(fleet, amounts, candidate, domain)) continue
+    if (!isAllowed || !canReserveFailover(fleet, amounts, candidate, vmDomain)) continue
 
     const lacksRequiredReplica =
-      mode === 'Replica' &&
+      failoverMode === 'Replica' &&
       !replicaNodesByVolume.every((replicaNodes) => replicaNodes.includes(candidate))
     if (lacksRequiredReplica) continue
 

@@ -71,20 +71,15 @@ export function explainVolume(
     // Report on the current pools, if any, and remark on pools that would be chosen instead today.
     const currentPools = existing ? poolRowsOf(view, existing) : []
     const isPlaced = currentPools.length > 0
-    const fitsNow = bestPoolsNow !== null
     const reportedPools = isPlaced ? currentPools : (bestPoolsNow ?? [])
-    const betterPoolIndexes = (bestPoolsNow ?? []).filter((row) => !reportedPools.includes(row))
-    const betterPools = betterPoolIndexes.map((row) => poolName(fleet, row))
+    const changeRemark = isPlaced ? compareWithBestPools(fleet, currentPools, bestPoolsNow) : ''
     const tiebreakerRemark = existing
       ? describeTiebreaker(existing)
       : createTiebreakerChooser(view).choose(demand, volume.seed, nodesOf(fleet, reportedPools))
           .remark
 
-    const changeRemark = existing && describeIfPlacedNow(fitsNow, betterPools, isPlaced)
-
-    const remark = [reportedPools.length > 0 ? tiebreakerRemark : '', changeRemark ?? '']
-      .filter(Boolean)
-      .join('; ')
+    const hasPools = reportedPools.length > 0
+    const remark = [hasPools ? tiebreakerRemark : '', changeRemark].filter(Boolean).join('; ')
 
     const options = { explain: true, full }
     const report = volumeReport(view, fleet, volume, reportedPools, options, {
@@ -159,16 +154,29 @@ function compareWithBestNode(
 
   const fitsNow = best !== null
   const betterNodes = best && best.node !== currentNode ? [fleet.nodes[best.node]!.name] : []
-  return describeIfPlacedNow(fitsNow, betterNodes, isPlaced)
+  return describeIfPlacedNow(fitsNow, betterNodes)
 }
 
-/** Describes how the placement would differ if it were made now. */
+/**
+ * Remarks on how the best pools today (null if the volume would not fit) differ from a volume's
+ * current pools. Undefined if it already uses them all.
+ */
+function compareWithBestPools(
+  fleet: Fleet,
+  currentPools: readonly number[],
+  bestPools: readonly number[] | null,
+): string | undefined {
+  const fitsNow = bestPools !== null
+  const betterPools = (bestPools ?? []).filter((pool) => !currentPools.includes(pool))
+  const betterPoolNames = betterPools.map((pool) => poolName(fleet, pool))
+  return describeIfPlacedNow(fitsNow, betterPoolNames)
+}
+
+/** Describes how the placement would differ if it were made now; undefined if it would not. */
 function describeIfPlacedNow(
   fits: boolean,
   betterLocations: readonly string[],
-  isPlaced: boolean,
 ): string | undefined {
-  if (!isPlaced) return undefined
   if (!fits) return 'it would not fit if placed now'
   return betterLocations.length > 0
     ? `if placed now it would go to ${betterLocations.join(', ')}`
@@ -197,8 +205,8 @@ function describeTiebreaker({ status }: Volume): string {
   return tiebreaker ? `tie-breaker on ${tiebreaker.node}` : ''
 }
 
-function nodesOf({ poolNode }: Fleet, rows: readonly number[]): number[] {
-  return rows.map((row) => poolNode[row]!)
+function nodesOf({ poolNode }: Fleet, pools: readonly number[]): number[] {
+  return pools.map((pool) => poolNode[pool]!)
 }
 
 /** The indexes of the pools that hold a volume's diskful replicas. Unknown pools are left out. */
@@ -209,8 +217,8 @@ function poolRowsOf(view: FleetView, { status }: Volume): number[] {
   })
 }
 
-function poolName({ nodes, pools }: Fleet, row: number): string {
-  const { node, name } = pools[row]!
+function poolName({ nodes, pools }: Fleet, pool: number): string {
+  const { node, name } = pools[pool]!
   return `${nodes[node]!.name}/${name}`
 }
 

@@ -94,11 +94,12 @@ export function revalidateFailoverNodes(
   for (const { vm } of applicableChanges) fleet.putVm({ ...fleet.vms.get(vm)!, failoverNode: -1 })
 
   const unprotected: PlacedVm[] = []
-  const failoverNodes = applicableChanges.map(({ vm: name, standbyNode }): FailoverNodeChange => {
+  const revalidated = applicableChanges.map((change): FailoverNodeChange => {
+    const { vm: name, standbyNode: plannedNodeName } = change
     const vm = fleet.vms.get(name)!
     if (rules.vm(name).failoverMode === 'None') return { vm: name, standbyNode: '' }
 
-    const failoverNode = confirmOrReplace(fleet, rules, vm, fleet.nodeRow(standbyNode))
+    const failoverNode = confirmOrReplace(fleet, rules, vm, fleet.nodeRow(plannedNodeName))
     const isProtected = failoverNode >= 0
     if (!isProtected) {
       unprotected.push(vm)
@@ -109,7 +110,7 @@ export function revalidateFailoverNodes(
     return { vm: name, standbyNode: fleet.nodes[failoverNode]!.name }
   })
 
-  return { failoverNodes, shortages: describeShortages(fleet, rules, unprotected) }
+  return { failoverNodes: revalidated, shortages: describeShortages(fleet, rules, unprotected) }
 }
 
 /**
@@ -158,13 +159,14 @@ function maskOutsideDomains(
   labels: readonly string[],
   vmNode: number,
 ): Uint8Array {
-  const domains = labels.map((label) => fleet.domainsOf(label))
-  const nodes = mask?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
-  for (let row = 0; row < fleet.nodeCount; row++) {
-    if (domains.some((domainByNode) => domainByNode[row] === domainByNode[vmNode])) nodes[row] = 0
+  const domainsPerLabel = labels.map((label) => fleet.domainsOf(label))
+  const narrowedMask = mask?.slice() ?? new Uint8Array(fleet.nodeCount).fill(1)
+  for (let node = 0; node < fleet.nodeCount; node++) {
+    const sharesDomain = domainsPerLabel.some((domains) => domains[node] === domains[vmNode])
+    if (sharesDomain) narrowedMask[node] = 0
   }
 
-  return nodes
+  return narrowedMask
 }
 
 /** Returns the planned failover node if it still qualifies, or else the best one; -1 if none. */
@@ -175,13 +177,13 @@ function confirmOrReplace(
   plannedNode: number,
 ): number {
   const { amounts, node } = vm
-  const domain = fleet.lossDomains[node]!
-  const fits =
+  const vmDomain = fleet.lossDomains[node]!
+  const stillQualifies =
     plannedNode >= 0 &&
     isAllowedFailoverNode(fleet, rules, vm, plannedNode) &&
-    canReserveFailover(fleet, amounts, plannedNode, domain)
+    canReserveFailover(fleet, amounts, plannedNode, vmDomain)
 
-  return fits ? plannedNode : bestFailoverNode(fleet, rules, vm, rules.offline!)
+  return stillQualifies ? plannedNode : bestFailoverNode(fleet, rules, vm, rules.offline!)
 }
 
 /** Maximum domains reported. */
@@ -199,10 +201,12 @@ function describeShortages(
   if (unprotected.length === 0) return []
 
   const { lossLabel } = fleet
+
+  // `domains.of` maps each node to the index of its domain in `domains.list`.
   const domains = createDomains(fleet, rules, lossLabel)
-  const affectedDomains = [...new Set(unprotected.map(({ node }) => domains.of[node]!))]
-  return affectedDomains.slice(0, MAX_REPORTED_DOMAINS).map((index) => {
-    const domain = domains.list[index]!
+  const affectedIndexes = [...new Set(unprotected.map(({ node }) => domains.of[node]!))]
+  return affectedIndexes.slice(0, MAX_REPORTED_DOMAINS).map((domainIndex) => {
+    const domain = domains.list[domainIndex]!
     const { holds: survivesLoss, summary } = evaluateLoss(
       fleet,
       rules,
@@ -211,7 +215,7 @@ function describeShortages(
     if (!survivesLoss) return summary
 
     // The simulated loss of the domain shows no shortage, so name a VM that got no reservation.
-    const vm = unprotected.find(({ node }) => domains.of[node] === index)!
+    const vm = unprotected.find(({ node }) => domains.of[node] === domainIndex)!
     const location = `outside ${domainName(lossLabel, domain.value)}`
     return `no node ${location} can reserve ${describeVmNeeds(fleet, vm)} for vm/${vm.name}`
   })

@@ -16,18 +16,20 @@ export function oversubscribedLinks(
   reservations: readonly NetworkReservation[],
   node: number,
 ): string[] {
+  // The fleet counts each link's bandwidth as a resource (column), like memory.
   return linkAmounts(state, fleet, links, reservations).flatMap(({ column }) => {
-    const { capacity, name, used } = fleet.columns[column]!
+    const { capacity, name: columnName, used } = fleet.columns[column]!
     if (used[node]! <= capacity[node]!) return []
 
-    const link = `link ${fleet.nodes[node]!.links?.[name]} of ${fleet.nodes[node]!.name}`
+    const { links: linkNameByColumn, name: nodeName } = fleet.nodes[node]!
+    const link = `link ${linkNameByColumn?.[columnName]} of ${nodeName}`
     if (capacity[node] === 0) {
       return `${link} is down, but ${formatBitRate(used[node]!)} are reserved`
     }
 
     const { numbers, unit } = inOneUnit(used[node]!, capacity[node]!)
-    const [reserved, speed] = numbers
-    return `${link} has a capacity of ${speed} ${unit}, but ${reserved} are reserved`
+    const [usedInUnit, capacityInUnit] = numbers
+    return `${link} has a capacity of ${capacityInUnit} ${unit}, but ${usedInUnit} are reserved`
   })
 }
 
@@ -42,59 +44,63 @@ export function checkBandwidthInPlace(
   reservations: readonly NetworkReservation[],
 ): void {
   const { fleet, links, state } = view
-  const before = networkReservations(state.virtualMachines.get(vm)?.spec.interfaces ?? [])
-  if (reservations.length === 0 || sameData(reservations, before)) return
+  const oldReservations = networkReservations(state.virtualMachines.get(vm)?.spec.interfaces ?? [])
+  if (reservations.length === 0 || sameData(reservations, oldReservations)) return
 
-  const requested = linkAmounts(state, fleet, links, reservations)
-  const placed = fleet.vms.get(vm)
-  const migration = fleet.vms.get(migrationName(vm))
-  for (const placement of [placed, migration]) {
+  const bandwidthPerLink = linkAmounts(state, fleet, links, reservations)
+
+  // A migrating VM has a second entry in the fleet, on its target node.
+  const current = fleet.vms.get(vm)
+  const migrationTarget = fleet.vms.get(migrationName(vm))
+  for (const placement of [current, migrationTarget]) {
     if (!placement) continue
 
     for (const reservation of reservations) {
-      const problem = linkRule(view, reservation).check(placement.node)
-      if (problem !== null) refuse(problem)
+      const unknownLinkReason = linkRule(view, reservation).check(placement.node)
+      if (unknownLinkReason !== null) refuse(unknownLinkReason)
     }
 
-    checkLinks(view, placement, placement.node, requested, (column) =>
+    checkLinks(view, placement, placement.node, bandwidthPerLink, (column) =>
       remainingCapacity(fleet, placement.node, column),
     )
   }
 
-  if (!placed || placed.failoverNode < 0) return
+  if (!current || current.failoverNode < 0) return
 
   // The failover node limits only those links on which failover bandwidth is reserved.
-  const domain = fleet.lossDomains[placed.node]!
-  checkLinks(view, placed, placed.failoverNode, requested, (column) =>
+  const vmDomain = fleet.lossDomains[current.node]!
+  checkLinks(view, current, current.failoverNode, bandwidthPerLink, (column) =>
     fleet.columns[column]!.reserve
-      ? remainingForFailover(fleet, placed.failoverNode, domain, column)
+      ? remainingForFailover(fleet, current.failoverNode, vmDomain, column)
       : Infinity,
   )
 }
 
 /**
- * Raises RESOURCE_EXHAUSTED if a VM's `requested` bandwidth does not fit on a link of `node`. Each
+ * Raises RESOURCE_EXHAUSTED if a VM's requested bandwidth does not fit on a link of `node`. Each
  * column identifies a link, and `remaining` gives its unreserved bandwidth. The VM may always keep
  * the bandwidth that it has already reserved.
  */
 function checkLinks(
   { fleet }: FleetView,
-  { amounts }: PlacedVm,
+  { amounts: reservedByVm }: PlacedVm,
   node: number,
-  requested: readonly Amount[],
+  bandwidthPerLink: readonly Amount[],
   remaining: (column: number) => number,
 ): void {
-  for (const { amount, column } of requested) {
-    const alreadyReserved = amounts.find((demand) => demand.column === column)?.amount ?? 0
-    const free = Math.max(0, remaining(column) + alreadyReserved)
-    if (amount <= alreadyReserved || amount <= free) continue
+  for (const { amount: requested, column } of bandwidthPerLink) {
+    const alreadyReserved = reservedByVm.find((entry) => entry.column === column)?.amount ?? 0
+    const available = Math.max(0, remaining(column) + alreadyReserved)
+    if (requested <= alreadyReserved || requested <= available) continue
 
-    const { links, name } = fleet.nodes[node]!
+    const { links: linkNameByColumn, name: nodeName } = fleet.nodes[node]!
     const { capacity, name: columnName } = fleet.columns[column]!
-    const { numbers, unit } = inOneUnit(free, capacity[node]!, amount)
-    const [available, total, needed] = numbers
+    const { numbers, unit } = inOneUnit(available, capacity[node]!, requested)
+    const [availableInUnit, capacityInUnit, requestedInUnit] = numbers
     refuse(
-      `not enough bandwidth on link ${links?.[columnName]} of node ${name}: ${available} of ${total} ${unit} available, ${needed} ${needed === 1 ? 'is' : 'are'} requested`,
+      `not enough bandwidth on link ${linkNameByColumn?.[columnName]} of node ${nodeName}: ` +
+        `${availableInUnit} of ${capacityInUnit} ${unit} available, ` +
+        `${requestedInUnit} ${requestedInUnit === 1 ? 'is' : 'are'} requested`,
     )
   }
 }

@@ -32,6 +32,8 @@ export function chooseWithMutualAffinity(
   let refusal: string | undefined
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const result = chooseWithinGuarantees(view, fleet, chooser, { ...vm, request })
+
+    // If no node is left, an earlier affinity violation takes precedence as the reason.
     if (!result.choice) return refusal === undefined ? result : { choice: null, refusal }
 
     const violation = firstViolation(view, vm, subjectsOf(result.choice))
@@ -48,7 +50,7 @@ export function chooseWithMutualAffinity(
   return { choice: null, refusal: refusal! }
 }
 
-/** Describes the first affinity rule between the VM and its new volumes that is violated. */
+/** Describes the first violated affinity rule among `subjects`: the VM and its new volumes. */
 function firstViolation(
   view: FleetView,
   { policy }: CompiledVm,
@@ -57,7 +59,9 @@ function firstViolation(
   const hasAffinityRules = subjects.some(
     ({ rules }) => rules.affinities.length + rules.groups.length > 0,
   )
-  if (subjects.length < 2 || !hasAffinityRules) return undefined
+
+  const hasNewVolumes = subjects.length > 1
+  if (!hasNewVolumes || !hasAffinityRules) return undefined
 
   const allowsMissingLabels = policy.missingLabelAction === 'Warn'
   for (const subject of subjects) {

@@ -80,11 +80,12 @@ export function findVolumePlaces(
     }
   }
 
-  const nodes = chosenPools.map((pool) => fleet.poolNode[pool]!)
-  const { node, remark } = createTiebreakerChooser(view).choose(demand, volume.seed, nodes)
+  const replicaNodes = chosenPools.map((pool) => fleet.poolNode[pool]!)
+  const tiebreaker = createTiebreakerChooser(view).choose(demand, volume.seed, replicaNodes)
+  const { remark } = tiebreaker
   return {
     places: chosenPools.map((pool) => poolLocationOf(fleet, pool)),
-    tieBreaker: node,
+    tieBreaker: tiebreaker.node,
     buildReport: () => volumeReport(view, fleet, volume, chosenPools, options, { remark }),
   }
 }
@@ -156,7 +157,7 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
     } catch (error) {
       if (!(error instanceof KeelsonError)) throw error
 
-      placements[index] = refusal(view, requests[index]!.subject, error.message)
+      placements[index] = rejectedPlacement(view, requests[index]!.subject, error.message)
     }
   }
 
@@ -174,6 +175,7 @@ export function placeVms(state: StateView, requests: readonly VmToPlace[]): read
     }
   }
 
+  // A `position` refers to `independent`, and an `index` to `requests`.
   const { choices, order } = placeIndependent(fleet, independent)
   for (const position of order) {
     const { index, vm } = independent[position]!
@@ -223,6 +225,7 @@ function createChooserCache(fleet: Fleet): (vm: CompiledVm) => Chooser {
 function placeIndependent(fleet: Fleet, independent: readonly { readonly vm: CompiledVm }[]) {
   if (independent.length === 0) return { choices: [], order: [] }
 
+  // The solver takes one seed and one set of weights, so the first VM's apply to the whole batch.
   const firstVm = independent[0]!.vm
 
   // Leave out the VMs whose rules contradict each other.
@@ -238,11 +241,11 @@ function placeIndependent(fleet: Fleet, independent: readonly { readonly vm: Com
 
   // Translate the solver's indexes back to positions in `independent`.
   const choices: (PlacementChoice | null)[] = independent.map(() => null)
-  for (const [index, position] of satisfiablePositions.entries()) {
-    choices[position] = batch.choices[index]!
+  for (const [solverIndex, position] of satisfiablePositions.entries()) {
+    choices[position] = batch.choices[solverIndex]!
   }
 
-  return { choices, order: batch.order.map((index) => satisfiablePositions[index]!) }
+  return { choices, order: batch.order.map((solverIndex) => satisfiablePositions[solverIndex]!) }
 }
 
 /** Whether a VM depends on the rest of a batch through NUMA or affinity, not just capacity. */
@@ -258,8 +261,8 @@ function isSatisfiable({ contradictions }: CompiledVolume | CompiledVm): boolean
   return contradictions.length === 0
 }
 
-function poolLocationOf({ nodes, pools }: Fleet, row: number): PoolLocation {
-  const { node, name } = pools[row]!
+function poolLocationOf({ nodes, pools }: Fleet, poolRow: number): PoolLocation {
+  const { node, name } = pools[poolRow]!
   return { node: nodes[node]!.name, pool: name }
 }
 
@@ -297,14 +300,14 @@ export function decisionToPlacement(
     }
   }
 
-  const tiebreakers = createTiebreakerChooser(view)
+  const tiebreakerChooser = createTiebreakerChooser(view)
 
   // `demand` may have been narrowed to the replica nodes. Tiebreakers need other nodes, so use the
   // original request (`asked`) if there is one.
   const { newVolumes } = options.asked ?? demand
   const tiebreakerChoices = choice.pools.map((poolIndexes, index) => {
     const nodes = poolIndexes.map((pool) => fleet.poolNode[pool]!)
-    return tiebreakers.choose(newVolumes[index]!, vm.request.seed, nodes)
+    return tiebreakerChooser.choose(newVolumes[index]!, vm.request.seed, nodes)
   })
 
   const volumeRemarks = tiebreakerChoices.map(({ remark }) => remark)
@@ -335,16 +338,16 @@ function reservationOf(
   if (needsNoPinning) return base
 
   // Choose from the CPUs and devices that other VMs, existing or planned, have not taken.
-  const { name } = vm.request
-  const assigned = assignmentsOn(view, node, name, others)
-  const fit =
+  const { name: vmName } = vm.request
+  const taken = assignmentsOn(view, node, vmName, others)
+  const numaFit =
     numaPolicy === 'Any'
-      ? { cells: assignCpus(view, node, compute, assigned) }
-      : fitNuma(view, node, compute, cpuOvercommitPercent, name, others)
+      ? { cells: assignCpus(view, node, compute, taken) }
+      : fitNuma(view, node, compute, cpuOvercommitPercent, vmName, others)
 
-  // The result has no `cells` if the VM does not fit the node's NUMA layout.
-  const numaNodes = 'cells' in fit ? fit.cells : []
-  return { ...base, numaNodes, devices: assignDevices(view, node, compute, assigned) }
+  // `fitNuma` returns no `cells` if the VM does not fit the node's NUMA layout.
+  const cells = 'cells' in numaFit ? numaFit.cells : []
+  return { ...base, numaNodes: cells, devices: assignDevices(view, node, compute, taken) }
 }
 
 /**
@@ -375,7 +378,7 @@ function affinitySubjectsOf(
       tenant: volume.tenant,
       labels: {},
       rules: volume.rules,
-      nodes: pools[index]!.map((row) => fleet.poolNode[row]!),
+      nodes: pools[index]!.map((pool) => fleet.poolNode[pool]!),
     })),
   ]
 }
@@ -384,7 +387,11 @@ function affinitySubjectsOf(
  * The result for a VM that is rejected with an error, such as an invalid rule. Its report has the
  * `summary` but no details on nodes or filters.
  */
-function refusal({ state }: FleetView, { name }: PlacementSubject, summary: string): VmPlacement {
+function rejectedPlacement(
+  { state }: FleetView,
+  { name }: PlacementSubject,
+  summary: string,
+): VmPlacement {
   const report: PlacementReport = {
     subject: `vm/${name}`,
     placeable: false,

@@ -11,39 +11,42 @@ import { fleetView, migrationName, vmCapacity, vmsReservedOn } from './view/inde
  */
 export function podMemoryLimitBytes(
   state: StateView,
-  name: string,
+  nodeName: string,
   hasNoPod: (vm: VirtualMachine) => boolean,
 ): number | undefined {
-  const node = state.nodes.get(name)
-  const vms = vmsReservedOn(state, name).filter((id) => hasNoPod(state.virtualMachines.get(id)!))
-  if (!node || vms.length === 0) return undefined
+  const node = state.nodes.get(nodeName)
+  const vmNames = vmsReservedOn(state, nodeName).filter((vmName) =>
+    hasNoPod(state.virtualMachines.get(vmName)!),
+  )
+  if (!node || vmNames.length === 0) return undefined
 
   const { facts, fleet } = fleetView(state)
-  const row = fleet.nodeRow(name)
+  const nodeRow = fleet.nodeRow(nodeName)
 
   // A migrating VM has a second entry in the fleet, on its target node.
-  const placements = vms
-    .flatMap((id) => [id, migrationName(id)])
-    .flatMap((id) => fleet.vms.get(id) ?? [])
+  const placements = vmNames
+    .flatMap((vmName) => [vmName, migrationName(vmName)])
+    .flatMap((vmName) => fleet.vms.get(vmName) ?? [])
 
   let usedBytes = 0
-  const failoverBytes = new Map<number, number>()
+  const failoverBytesByDomain = new Map<number, number>()
   for (const placed of placements) {
     const bytes = placed.amounts.find(({ column }) => column === MEMORY)?.amount ?? 0
-    const domain = fleet.lossDomains[placed.node]!
-    if (placed.node === row) usedBytes += bytes
+    const vmDomain = fleet.lossDomains[placed.node]!
+    if (placed.node === nodeRow) usedBytes += bytes
 
-    if (placed.failoverNode === row) {
-      failoverBytes.set(domain, (failoverBytes.get(domain) ?? 0) + bytes)
+    if (placed.failoverNode === nodeRow) {
+      failoverBytesByDomain.set(vmDomain, (failoverBytesByDomain.get(vmDomain) ?? 0) + bytes)
     }
   }
 
   // Only one failure domain is lost at a time, so only the largest failover load is reserved.
-  const takenBytes = usedBytes + Math.max(0, ...failoverBytes.values())
+  const takenBytes = usedBytes + Math.max(0, ...failoverBytesByDomain.values())
   if (takenBytes === 0) return undefined
 
   // `vmCapacity` would subtract the current pod usage, which must not lower the pods' own limit.
-  const { podUse: _, ...status } = node.status
-  const totalBytes = vmCapacity({ ...node, status }, facts(row))?.memory ?? 0
+  const { podUse: _, ...statusWithoutPodUse } = node.status
+  const capacity = vmCapacity({ ...node, status: statusWithoutPodUse }, facts(nodeRow))
+  const totalBytes = capacity?.memory ?? 0
   return Math.max(0, totalBytes - takenBytes)
 }

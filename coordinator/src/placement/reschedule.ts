@@ -46,15 +46,15 @@ export function rescheduleFailedVm(
   if (isPlaced) return firstAttempt
 
   const view = fleetView(state)
-  const current = view.fleet.vms.get(subject.name)
+  const failedVm = view.fleet.vms.get(subject.name)
   const compiled = compileVm(view, subject, demand, [])
-  const canRetryHelp =
-    compiled.contradictions.length === 0 && compiled.request.failoverMode !== 'None'
-  if (!current || !canRetryHelp) return firstAttempt
+  const neededFailoverNode = compiled.request.failoverMode !== 'None'
+  const canRetryHelp = compiled.contradictions.length === 0 && neededFailoverNode
+  if (!failedVm || !canRetryHelp) return firstAttempt
 
   // Retry without a failover node, on a scratch copy in which the VM can use its reserved capacity.
   const fleet = view.fleet.clone()
-  releaseSharedReserve(fleet, current)
+  releaseSharedReserve(fleet, failedVm)
   removeVmFromFleet(fleet, subject.name)
 
   const vm: CompiledVm = { ...compiled, request: { ...compiled.request, failoverMode: 'None' } }
@@ -120,7 +120,9 @@ export function rescheduleVmOn(
       currentFailoverNode,
       satisfiesGuarantees,
     )
-    if (failoverNode !== undefined) {
+
+    const isFailoverSatisfied = failoverNode !== undefined // Includes -1: none is needed.
+    if (isFailoverSatisfied) {
       const choice = { ...onTarget, failoverNode }
       return decisionToPlacement({ view, fleet, vm, demand, choice, others: [] }, options)
     }
@@ -133,7 +135,7 @@ export function rescheduleVmOn(
 
 /** Copies a compiled VM so that it may run only on `node`, and reserves no failover capacity. */
 function restrictToNodeWithoutFailover(vm: CompiledVm, node: number): CompiledVm {
-  const nodes = vm.mask.open.map((isAllowed, row) => (row === node ? isAllowed : 0))
+  const nodes = vm.mask.open.map((isAllowed, candidate) => (candidate === node ? isAllowed : 0))
   return { ...vm, request: { ...vm.request, nodes, failoverMode: 'None' } }
 }
 
@@ -151,7 +153,7 @@ function chooseFailoverNode(
   const { amounts, attached: replicaNodesByVolume, failoverMode } = request
   if (failoverMode === 'None') return -1
 
-  const domain = fleet.lossDomains[node]!
+  const vmDomain = fleet.lossDomains[node]!
   const { capacity, reserve, used } = fleet.columns[MEMORY]!
   const freeMemory = (candidate: number) =>
     capacity[candidate]! - used[candidate]! - (reserve?.byNode[candidate] ?? 0)
@@ -159,14 +161,14 @@ function chooseFailoverNode(
   let best: number | undefined
   for (let candidate = 0; candidate < fleet.nodeCount; candidate++) {
     const isRejectedByRules = mask.open[candidate] === 0
-    const wouldFailWithVm = fleet.lossDomains[candidate] === domain
+    const wouldFailWithVm = fleet.lossDomains[candidate] === vmDomain
     if (isRejectedByRules || wouldFailWithVm) continue
 
     const lacksRequiredReplica =
       failoverMode === 'Replica' &&
       !replicaNodesByVolume.every((replicaNodes) => replicaNodes.includes(candidate))
     if (lacksRequiredReplica) continue
-    if (!canReserveFailover(fleet, amounts, candidate, domain)) continue
+    if (!canReserveFailover(fleet, amounts, candidate, vmDomain)) continue
     if (!satisfiesGuarantees(candidate)) continue
 
     if (candidate === currentFailoverNode) return candidate
@@ -224,6 +226,7 @@ export function brokenRules(state: StateView, vm: VirtualMachine): readonly stri
       ? [...broken, ...describeRemoteDisks(state, vm)]
       : broken
   } catch (error) {
+    // Rules that no longer compile count as broken.
     if (error instanceof KeelsonError) return [error.message]
     throw error
   }

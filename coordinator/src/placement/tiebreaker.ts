@@ -47,14 +47,14 @@ export function createTiebreakerChooser(view: FleetView): TiebreakerChooser {
   return {
     choose(demand, seed, replicaNodes) {
       const request = compileTiebreaker(view, demand)
-      if (!request || !replicaNodes.every((row) => supportsQuorum(view, row))) return NOT_NEEDED
+      if (!request || !replicaNodes.every((node) => supportsQuorum(view, node))) return NOT_NEEDED
 
-      const row = bestNode(view, request, seed, replicaNodes, chosenPerNode)
-      if (row < 0) return NO_ELIGIBLE_NODE
+      const best = bestNode(view, request, seed, replicaNodes, chosenPerNode)
+      if (best < 0) return NO_ELIGIBLE_NODE
 
-      const node = view.fleet.nodes[row]!.name
-      chosenPerNode.set(node, (chosenPerNode.get(node) ?? 0) + 1)
-      return { node, remark: remarkOf(view, request, replicaNodes, row) }
+      const { name } = view.fleet.nodes[best]!
+      chosenPerNode.set(name, (chosenPerNode.get(name) ?? 0) + 1)
+      return { node: name, remark: remarkOf(view, request, replicaNodes, best) }
     },
   }
 }
@@ -96,15 +96,15 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   const demand = { ...demandOfVolume(volume), replicas: diskful.length }
   const request = compileTiebreaker(view, demand)
   const replicaNodes = diskful.map(({ node }) => view.fleet.nodeRow(node))
-  const currentRow = view.fleet.nodeRow(tiebreaker.node)
-  const isCurrentNodeKnown = currentRow >= 0
+  const currentNode = view.fleet.nodeRow(tiebreaker.node)
+  const isCurrentNodeKnown = currentNode >= 0
   if (!request || !isCurrentNodeKnown) return ''
   if (!replicaNodes.every((node) => supportsQuorum(view, node))) return ''
 
   // Crowding measures how badly a node suits the volume's failure domain rules; 0 is ideal.
   const crowdingOf = (node: number) =>
     request.spread.reduce((sum, rule) => sum + crowding(rule, replicaNodes, node), 0)
-  if (crowdingOf(currentRow) === 0) return ''
+  if (crowdingOf(currentNode) === 0) return ''
 
   // Exclude the nodes that already have another diskless replica of this volume.
   const occupiedNodes = activeReplicas
@@ -116,7 +116,7 @@ export function betterTiebreaker(state: StateView, volume: Volume): string {
   const seed = seedFromUid(meta.uid)
   const best = bestNode(view, narrowedRequest, seed, replicaNodes, noPendingChoices)
 
-  const isImprovement = best >= 0 && crowdingOf(best) < crowdingOf(currentRow)
+  const isImprovement = best >= 0 && crowdingOf(best) < crowdingOf(currentNode)
   return isImprovement ? view.fleet.nodes[best]!.name : ''
 }
 
@@ -127,7 +127,7 @@ function excludeNodes(request: TiebreakerRequest, nodes: ReadonlySet<number>): T
 }
 
 /** A node's penalties, most significant first; the node with the lowest is chosen. */
-type Penalties = readonly [domains: number, disliked: number, volumes: number]
+type Penalties = readonly [domainPenalty: number, taintPenalty: number, volumeCount: number]
 
 /** Penalty-free nodes to compare; the one with the fewest volumes is chosen. */
 const MAX_CANDIDATES = 64
@@ -138,7 +138,8 @@ const MAX_CANDIDATES = 64
  * 2. whether a PreferNoSchedule taint discourages the node,
  * 3. the node's number of volumes, including the pending tiebreakers in `chosenPerNode`.
  *
- * To save time, the scan stops after MAX_CANDIDATES nodes without the first two penalties.
+ * The scan starts at a node that `seed` selects, so that ties fall differently for each volume. To
+ * save time, it stops after MAX_CANDIDATES nodes without the first two penalties.
  */
 function bestNode(
   { fleet, state }: FleetView,
@@ -160,7 +161,8 @@ function bestNode(
     if (endangersQuorum(request, replicaNodes, node)) continue
 
     const domainPenalty = spread.reduce((sum, rule) => sum + crowding(rule, replicaNodes, node), 0)
-    if (bestPenalties && domainPenalty > bestPenalties[0]) continue
+    const hasWorseDomainPenalty = bestPenalties !== undefined && domainPenalty > bestPenalties[0]
+    if (hasWorseDomainPenalty) continue
 
     const taintPenalty = shouldAvoid(node) ? 1 : 0
     if (domainPenalty + taintPenalty === 0) penaltyFreeCount++
@@ -178,23 +180,27 @@ function bestNode(
 }
 
 /**
- * Whether a tiebreaker on `node` would make a two-replica volume less available than no tiebreaker.
- * Two replicas alone run without quorum, so either survives the loss of the other. A tiebreaker
- * turns quorum on: if it shares a failure domain with one replica, losing that domain takes two of
- * three votes and stops the volume. `guarded` has each node's domain (-1 if unknown) for every
- * enforced guarantee.
+ * Whether a tiebreaker on `node` would make a volume less available than no tiebreaker. Up to two
+ * replicas run with quorum off, so one survivor is enough. A tiebreaker turns quorum on: if its
+ * failure domain has as many replicas inside as outside (one each), losing that domain takes the
+ * majority of votes and stops the volume. `guarded` has each node's domain (-1 if unknown) for
+ * every enforced guarantee.
  */
 function endangersQuorum(
   { guarded }: TiebreakerRequest,
   replicaNodes: readonly number[],
   node: number,
 ): boolean {
-  if (replicaNodes.length > 2) return false
+  const isQuorumAlreadyOn = replicaNodes.length > 2
+  if (isQuorumAlreadyOn) return false
 
   return guarded.some((domains) => {
     const isDomainKnown = domains[node]! >= 0
-    const halfOfReplicas = replicaNodes.length / 2
-    return isDomainKnown && replicasInDomain(domains, replicaNodes, node) === halfOfReplicas
+    if (!isDomainKnown) return false
+
+    const replicasInside = replicasInDomain(domains, replicaNodes, node)
+    const replicasOutside = replicaNodes.length - replicasInside
+    return replicasInside === replicasOutside
   })
 }
 
@@ -249,7 +255,8 @@ function remarkOf(
   // Each replica has a vote, and so has the tiebreaker.
   const totalVotes = replicaNodes.length + 1
 
-  // Find a rule (such as "different racks") in whose terms the tiebreaker's domain is critical.
+  // Find a rule, such as "different racks", under which the votes outside the tiebreaker's domain
+  // are no majority. A 'Same' rule asks for a single domain, so it needs no warning.
   const riskyRule = spread.find(({ domains, mode }) => {
     const isDomainKnown = domains[node]! >= 0
     const votesOutsideDomain = replicaNodes.length - replicasInDomain(domains, replicaNodes, node)

@@ -60,12 +60,12 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
     )
 
     const misplaced = replicas.flatMap(({ node, pool }): BrokenRule[] => {
-      const row = view.poolRow(poolId(node, pool))
-      const isUnknownPool = row < 0
+      const poolRow = view.poolRow(poolId(node, pool))
+      const isUnknownPool = poolRow < 0
       if (isUnknownPool) return []
 
       // Each check returns null if it passes. Report only the first failure.
-      const [why] = rules.flatMap(({ check }) => check(row) ?? [])
+      const [why] = rules.flatMap(({ check }) => check(poolRow) ?? [])
       return why === undefined ? [] : [{ why: `its replica on ${node}: ${why}`, nodes: [node] }]
     })
 
@@ -74,6 +74,7 @@ export function brokenVolumeRules(state: StateView, volume: Volume): readonly Br
     const domainViolations = domainRules.flatMap((rule) => brokenSpread(view, rule, nodes) ?? [])
     return [...misplaced, ...domainViolations]
   } catch (error) {
+    // Rules that no longer compile, as with a missing storage class, count as broken.
     if (error instanceof KeelsonError) return [{ why: error.message, nodes: [] }]
     throw error
   }
@@ -87,15 +88,17 @@ export function brokenTenantRule(state: StateView, { meta, status }: Volume): st
   const { name, tenant = '' } = meta
   const view = fleetView(state)
   const { nodeSelector } = restrictToTenantNodes(state, { tenant, rules: NO_RULES }).rules
-  const [isolation] = volumeIsolation(view, { name, tenant })
+
+  // There is at most one isolation rule, and none if no tenant is isolated.
+  const [isolationRule] = volumeIsolation(view, { name, tenant })
 
   for (const { node, pool } of status.replicas.filter(isDiskful)) {
-    if (!parseSelector(nodeSelector)(state.nodes.get(node)!.meta.labels)) {
-      return `tenant "${tenant}" may not use their nodes`
-    }
+    const mayUseNode = parseSelector(nodeSelector)(state.nodes.get(node)!.meta.labels)
+    if (!mayUseNode) return `tenant "${tenant}" may not use their nodes`
 
-    const row = view.poolRow(poolId(node, pool))
-    const why = row < 0 ? undefined : isolation?.check(row)
+    const poolRow = view.poolRow(poolId(node, pool))
+    const isKnownPool = poolRow >= 0
+    const why = isKnownPool ? isolationRule?.check(poolRow) : undefined
     if (why) return why
   }
 
@@ -113,9 +116,11 @@ function brokenSpread(
   nodes: readonly string[],
 ): BrokenRule | undefined {
   const { failureDomain, maximumPerDomain, mode } = rule
-  if (mode === 'PreferDifferent' || failureDomain === '' || nodes.length < 2) return undefined
+  const isMandatory = mode !== 'PreferDifferent'
+  const hasDomainLabel = failureDomain !== ''
+  if (!isMandatory || !hasDomainLabel || nodes.length < 2) return undefined
 
-  // Nodes without the label count as one failure domain.
+  // Nodes without the label count as one failure domain, and unknown nodes as another (-1).
   const mergeUnlabelled = true
   const { domains } = domainRule(view, rule, mergeUnlabelled)
   const nodesByDomain = new Map<number, string[]>()
@@ -131,14 +136,14 @@ function brokenSpread(
   // The domain with the most replicas decides: under 'Same', the replicas outside it are misplaced,
   // and under 'Different', it must not exceed the limit.
   const groups = [...nodesByDomain.values()].sort((a, b) => b.length - a.length)
-  const [largestGroup = [], ...others] = groups
+  const [largestGroup = [], ...otherGroups] = groups
   if (mode === 'Same') {
-    if (others.length === 0) return undefined
+    if (otherGroups.length === 0) return undefined
 
     const names = groups.map(domainNameOf).join(' and ')
     return {
       why: `its replicas are in ${labelName} ${names}, but must share one`,
-      nodes: others.flat(),
+      nodes: otherGroups.flat(),
     }
   }
 

@@ -39,20 +39,20 @@ export function vmWarnings(
   state: StateView,
   subject: PlacementSubject,
   demand: VirtualMachineDemand,
-  newVolumes: readonly string[],
+  newVolumeNames: readonly string[],
   placement: Pick<VmPlacement, 'node' | 'standbyNode' | 'volumes'>,
 ): readonly string[] {
   const view = fleetView(state)
   const labels = guaranteedLabels(view.policy(demand), 'Warn')
-  const newVolumeWarnings = demand.newVolumes.flatMap((volume, index) => {
+  const newVolumeWarnings = demand.newVolumes.flatMap((volumeDemand, index) => {
     const nodes = placement.volumes[index]?.map(({ node }) => node) ?? []
-    return volumeWarnings(state, newVolumes[index]!, volume, nodes)
+    return volumeWarnings(state, newVolumeNames[index]!, volumeDemand, nodes)
   })
 
   const isPlaced = placement.node !== ''
   if (labels.length === 0 || !isPlaced) return newVolumeWarnings
 
-  const after = simulatePlacement(view, subject, demand, newVolumes, placement)
+  const after = simulatePlacement(view, subject, demand, newVolumeNames, placement)
   return [...newVolumeWarnings, ...labels.flatMap((label) => newlyBroken(view, after, label))]
 }
 
@@ -71,13 +71,13 @@ function simulatePlacement(
   view: FleetView,
   subject: PlacementSubject,
   demand: VirtualMachineDemand,
-  newVolumes: readonly string[],
+  newVolumeNames: readonly string[],
   { node, standbyNode, volumes }: Pick<VmPlacement, 'node' | 'standbyNode' | 'volumes'>,
 ): SimulatedPlacement {
   const { name } = subject
-  const vm = compileVm(view, subject, demand, newVolumes)
+  const vm = compileVm(view, subject, demand, newVolumeNames)
   const fleet = view.fleet.clone()
-  removeVmFromFleet(fleet, name)
+  removeVmFromFleet(fleet, name) // An existing VM gives up its current placement.
 
   const choice: PlacementChoice = {
     node: fleet.nodeRow(node),
@@ -92,7 +92,7 @@ function simulatePlacement(
 
   // `applyChoice` lists only the VM's new volumes, so add the existing ones.
   const placed = fleet.vms.get(name)!
-  fleet.putVm({ ...placed, volumes: [...demand.volumes, ...newVolumes] })
+  fleet.putVm({ ...placed, volumes: [...demand.volumes, ...newVolumeNames] })
 
   const rules = placedRules(view)
   const vmRules: VmRules = {
@@ -122,7 +122,8 @@ function newlyBroken(
   { fleet, node, rules }: SimulatedPlacement,
   label: string,
 ): string[] {
-  // In both results, `list` has the domains with their VMs, and `of` maps a node to its list index.
+  // `list` has the domains with their VMs, and `of` maps a node to its index in `list`. Both fleets
+  // have the same nodes, so an index means the same domain before and after.
   const after = createDomains(fleet, rules, label)
   const before = createDomains(view.fleet, rules, label)
   const vmDomain = after.of[node]!

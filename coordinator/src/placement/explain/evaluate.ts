@@ -61,6 +61,7 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
   const requestForAnyPool = { ...request, pools: undefined }
   let costs: Costs | undefined
   const steps = [...rules.map(({ name }) => name), 'space']
+  const spaceStep = rules.length
 
   return {
     rowCount: fleet.poolCount,
@@ -76,7 +77,7 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
         // `mask.failed` numbers the rules from 1, so this is -1 if the pool passes them all.
         const failedRule = mask.failed[row]! - 1
         const lacksSpace = failedRule < 0 && poolProvisioned[row]! + sizeBytes > poolCapacity[row]!
-        failedStepByRow[row] = lacksSpace ? rules.length : failedRule
+        failedStepByRow[row] = lacksSpace ? spaceStep : failedRule
       }
 
       return failedStepByRow
@@ -84,7 +85,7 @@ export function createPoolEvaluator(fleet: Fleet, volume: CompiledVolume): Candi
     obstacle: (row) => volumeObstacle(fleet, requestForAnyPool, row),
     missing: (row) => request.sizeBytes - (poolCapacity[row]! - poolProvisioned[row]!),
     reason(row, step) {
-      if (step < rules.length) return rules[step]!.check(row)
+      if (step < spaceStep) return rules[step]!.check(row)
 
       const obstacle = volumeObstacle(fleet, requestForAnyPool, row)
       return obstacle && spaceReason(obstacle)
@@ -161,8 +162,8 @@ export function createNodeEvaluator(fleet: Fleet, vm: CompiledVm): CandidateEval
         (replicaNodes) => !replicaNodes.includes(row),
       ).length
 
-      const penalty = request.locality === 'Ignored' ? 0 : remoteVolumes * costs.locality
-      return costs.vm(request, row) + penalty
+      const localityPenalty = request.locality === 'Ignored' ? 0 : remoteVolumes * costs.locality
+      return costs.vm(request, row) + localityPenalty
     },
     scores: (row) => ({
       costs: withoutPreference(vmScoreParts(fleet, request, row, weights)),
@@ -222,28 +223,31 @@ function createFailoverCheck(fleet: Fleet, request: VmRequest): (node: number) =
 const NO_DOMAIN = -1
 
 /**
- * Runs only the named capacity check on a node, and returns the shortage or null. `name` is a
+ * Runs only the named capacity check on a node, and returns the shortage or null. `checkName` is a
  * resource such as "memory", or "locality", "space" or "standby" (failover capacity).
  */
 function obstacleOfCheck(
   fleet: Fleet,
   request: VmRequest,
   node: number,
-  name: string,
+  checkName: string,
 ): CapacityObstacle | null {
-  // `vmObstacle` stops at the first failure, so strip the request of all other demands.
-  const column = fleet.columnRow(name)
+  // `vmObstacle` stops at the first failure, so strip the request of all other demands. The
+  // failover check needs all amounts, and the space check runs only as part of the locality check.
+  const column = fleet.columnRow(checkName)
   const reducedRequest: VmRequest = {
     ...request,
-    amounts: request.amounts.filter((amount) => name === 'standby' || amount.column === column),
-    locality: name === 'locality' || name === 'space' ? request.locality : 'Ignored',
-    failoverMode: name === 'standby' ? request.failoverMode : 'None',
-    volumes: name === 'space' ? request.volumes : [],
-    attached: name === 'locality' ? request.attached : [],
+    amounts: request.amounts.filter(
+      (amount) => checkName === 'standby' || amount.column === column,
+    ),
+    locality: checkName === 'locality' || checkName === 'space' ? request.locality : 'Ignored',
+    failoverMode: checkName === 'standby' ? request.failoverMode : 'None',
+    volumes: checkName === 'space' ? request.volumes : [],
+    attached: checkName === 'locality' ? request.attached : [],
   }
 
   const obstacle = vmObstacle(fleet, reducedRequest, node)
-  return obstacle?.rule === name ? obstacle : null
+  return obstacle?.rule === checkName ? obstacle : null
 }
 
 /** Describes a VM's failed capacity check on a node, with the needed and available amounts. */
@@ -280,19 +284,21 @@ function vmReason({ column = 'memory', has, needs, rule, volume }: CapacityObsta
 function linkReason(
   fleet: Fleet,
   node: number,
-  { has: available, needs, rule: resourceName }: CapacityObstacle,
+  { has: left, needs: requested, rule: resourceName }: CapacityObstacle,
 ): string | undefined {
-  const { links, name } = fleet.nodes[node]!
-  const link = links?.[resourceName]
+  const { links: linkNameByResource, name: nodeName } = fleet.nodes[node]!
+  const link = linkNameByResource?.[resourceName]
   if (link === undefined) return undefined
 
   const capacity = fleet.columns[fleet.columnRow(resourceName)]!.capacity[node]!
-  if (capacity === 0) return `link ${link} of ${name} is down`
+  if (capacity === 0) return `link ${link} of ${nodeName} is down`
 
-  const { numbers, unit } = inOneUnit(Math.max(0, available), capacity, needs)
-  const [left, total, requested] = numbers
-  const demand = `${requested} ${requested === 1 ? 'is' : 'are'} requested`
-  return `link ${link} of ${name} has ${left} of ${total} ${unit} left, ${demand}`
+  const { numbers, unit } = inOneUnit(Math.max(0, left), capacity, requested)
+  const [leftInUnit, capacityInUnit, requestedInUnit] = numbers
+  return (
+    `link ${link} of ${nodeName} has ${leftInUnit} of ${capacityInUnit} ${unit} left, ` +
+    `${requestedInUnit} ${requestedInUnit === 1 ? 'is' : 'are'} requested`
+  )
 }
 
 function formatCpus(millis: number): string {
@@ -318,6 +324,8 @@ function localityPart(
   if (locality !== 'Preferred' || attached.length === 0) return []
 
   const localVolumes = attached.filter((replicaNodes) => replicaNodes.includes(node)).length
+
+  // The locality weight applies per volume, so scale it up to match the fraction.
   const weight = (weights.locality ?? 1) * attached.length
   return [{ name: 'locality', value: localVolumes / attached.length, weight }]
 }

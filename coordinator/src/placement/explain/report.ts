@@ -112,7 +112,8 @@ function funnelOf({ rowCount, steps }: CandidateEvaluator, failedSteps: Int32Arr
   let remaining = rowCount
   for (const [step, filter] of steps.entries()) {
     remaining -= rejected[step]!
-    if (funnel.at(-1)!.filter === filter) funnel.pop()
+    const repeatsPreviousFilter = funnel.at(-1)!.filter === filter
+    if (repeatsPreviousFilter) funnel.pop()
 
     funnel.push({ filter, remaining })
   }
@@ -125,10 +126,12 @@ function funnelOf({ rowCount, steps }: CandidateEvaluator, failedSteps: Int32Arr
  * fail the same check. It is 0 if the candidate failed a rule or the failover ('standby') check.
  */
 function relativeShortfall(evaluator: CandidateEvaluator, row: number, failedStep: number): number {
+  if (!isCapacityStep(evaluator, failedStep)) return 0
+
   // A shortage of failover capacity is cluster-wide, and expensive to compute.
   if (evaluator.steps[failedStep] === 'standby') return 0
 
-  const obstacle = isCapacityStep(evaluator, failedStep) ? evaluator.obstacle(row) : null
+  const obstacle = evaluator.obstacle(row)
   return obstacle && obstacle.needs > 0 ? evaluator.missing(row) / obstacle.needs : 0
 }
 
@@ -145,8 +148,7 @@ export function closestRejected(evaluator: CandidateEvaluator, failedSteps: Int3
     const failedEarlierThanBest = best >= 0 && failedStep < failedSteps[best]!
     if (failedStep < 0 || failedEarlierThanBest) continue
 
-    const lacksCapacity = isCapacityStep(evaluator, failedStep)
-    const shortfall = lacksCapacity ? relativeShortfall(evaluator, row, failedStep) : 0
+    const shortfall = relativeShortfall(evaluator, row, failedStep)
     const isNoCloser = best >= 0 && failedStep === failedSteps[best]! && shortfall >= bestShortfall
     if (isNoCloser) continue
 
@@ -192,7 +194,8 @@ function describeClosestMiss(
 ): string {
   const obstacle = isCapacityStep(evaluator, failedStep) ? evaluator.obstacle(row) : null
   const pool = evaluator.pool(row)
-  if (obstacle?.rule === 'space' && pool !== '') {
+  const isPoolCandidate = pool !== ''
+  if (obstacle?.rule === 'space' && isPoolCandidate) {
     return `${evaluator.node(row)} lacks ${formatSize(evaluator.missing(row))} in pool ${pool}`
   }
 
@@ -200,8 +203,13 @@ function describeClosestMiss(
     return `${evaluator.node(row)} lacks ${formatSize(evaluator.missing(row))} of memory`
   }
 
-  const where = pool === '' ? evaluator.node(row) : `${evaluator.node(row)}/${pool}`
-  return `${where}: ${truncate(evaluator.reason(row, failedStep) ?? '')}`
+  return `${candidateName(evaluator, row)}: ${truncate(evaluator.reason(row, failedStep) ?? '')}`
+}
+
+/** "n1" for a candidate node, "n1/fast" for a candidate pool. */
+function candidateName(evaluator: CandidateEvaluator, row: number): string {
+  const pool = evaluator.pool(row)
+  return pool === '' ? evaluator.node(row) : `${evaluator.node(row)}/${pool}`
 }
 
 const NO_SCORES = { costs: [], merits: [] }
@@ -251,8 +259,12 @@ function shownRows(
 ): readonly number[] {
   const { also: extraRows, chosen } = frame
   const maxVerdicts = maxVerdictsOf(frame)
-  if (chosen.length > 0 && !explain) return chosen
-  if (full || (explain && failedSteps.length <= maxVerdicts)) return Array.from(failedSteps.keys())
+  const isPlaced = chosen.length > 0
+  if (isPlaced && !explain) return chosen
+
+  const candidateCount = failedSteps.length
+  const showsAll = full || (explain && candidateCount <= maxVerdicts)
+  if (showsAll) return Array.from(failedSteps.keys())
 
   const shown = new Set([...chosen, ...(extraRows ?? [])])
 
@@ -294,23 +306,24 @@ function rowsWithFailedStep(failedSteps: Int32Array, failedStep: number): number
   return rows
 }
 
-/** Groups the rejected candidates by the step that they fail, largest group first. */
+/** Groups the rejected candidates by the filter that they fail, largest group first. */
 function groupsOf(evaluator: CandidateEvaluator, failedSteps: Int32Array): VerdictGroup[] {
-  const rowsByStep = new Map<string, number[]>()
+  const rowsByFilter = new Map<string, number[]>()
   for (const [row, failedStep] of failedSteps.entries()) {
     if (failedStep < 0) continue
 
-    const name = evaluator.steps[failedStep]!
-    const rows = rowsByStep.get(name)
+    const filter = evaluator.steps[failedStep]!
+    const rows = rowsByFilter.get(filter)
     if (rows) rows.push(row)
-    else rowsByStep.set(name, [row])
+    else rowsByFilter.set(filter, [row])
   }
 
-  const groups = [...rowsByStep].map(([filter, rows]): VerdictGroup => {
+  const groups = [...rowsByFilter].map(([filter, rows]): VerdictGroup => {
     // Each group quotes one candidate's reason: for a capacity check, that of the nearest miss.
-    const example = isCapacityStep(evaluator, failedSteps[rows[0]!]!)
+    const firstRow = rows[0]!
+    const exampleRow = isCapacityStep(evaluator, failedSteps[firstRow]!)
       ? rowWithLeastShortfall(evaluator, rows, failedSteps)
-      : rows[0]!
+      : firstRow
 
     const nodes = new Set<string>()
     for (const row of rows) {
@@ -319,7 +332,7 @@ function groupsOf(evaluator: CandidateEvaluator, failedSteps: Int32Array): Verdi
       nodes.add(evaluator.node(row))
     }
 
-    const reason = truncate(evaluator.reason(example, failedSteps[example]!) ?? '')
+    const reason = truncate(evaluator.reason(exampleRow, failedSteps[exampleRow]!) ?? '')
     return { filter, count: rows.length, example: reason, nodes: [...nodes] }
   })
 
@@ -354,19 +367,21 @@ function summaryOf(
   failedSteps: Int32Array,
   frame: ReportFrame,
 ): string {
-  const { candidates, chosen, contradictions, shortage, want: demand, warnings } = frame
+  const {
+    candidates: candidateKind,
+    chosen,
+    contradictions,
+    shortage,
+    want: demand,
+    warnings,
+  } = frame
   if (chosen.length > 0) {
-    const where = chosen.map((row) =>
-      evaluator.pool(row) === ''
-        ? evaluator.node(row)
-        : `${evaluator.node(row)}/${evaluator.pool(row)}`,
-    )
-
+    const where = chosen.map((row) => candidateName(evaluator, row))
     return [`${demand} on ${where.join(', ')}`, ...warnings].join('; ')
   }
 
   if (evaluator.rowCount === 0) {
-    const missingKind = candidates === 'nodes' ? 'nodes' : 'storage pools'
+    const missingKind = candidateKind === 'nodes' ? 'nodes' : 'storage pools'
     return `${demand} cannot be placed: there are no ${missingKind}`
   }
 
@@ -380,7 +395,8 @@ function summaryOf(
     if (failedSteps[row]! < 0) fittingNodes.add(evaluator.nodeOf(row))
   }
 
-  const detail = shortage === '' || fittingNodes.size === 0 ? '' : `, ${shortage}`
-  const share = `${fittingNodes.size} of ${allNodes.size} ${candidates}`
+  // `shortage` says why the fitting nodes are not enough, so it applies only if there are some.
+  const detail = shortage !== '' && fittingNodes.size > 0 ? `, ${shortage}` : ''
+  const share = `${fittingNodes.size} of ${allNodes.size} ${candidateKind}`
   return `${demand} cannot be placed: ${share} fit${detail}`
 }

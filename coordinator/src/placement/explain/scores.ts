@@ -21,17 +21,19 @@ export function normalizeScores(candidates: readonly RawScores[]): ScorePart[][]
   const scales = new Map<string, number>()
   for (const { costs } of candidates) {
     for (const { name, value } of costs) {
-      const needed = value < -1 ? 2 ** Math.ceil(Math.log2(-value)) : 1
-      scales.set(name, Math.max(scales.get(name) ?? 1, needed))
+      const cost = -value
+      const neededScale = cost > 1 ? 2 ** Math.ceil(Math.log2(cost)) : 1
+      scales.set(name, Math.max(scales.get(name) ?? 1, neededScale))
     }
   }
 
   // The score is 1 - cost / scale. Multiplying the weight by the scale makes all weighted totals
   // shift equally, which preserves their order and differences.
   return candidates.map(({ costs, merits }) => [
-    ...costs.map(({ name, value, weight }) => {
+    ...costs.map(({ name, value: negatedCost, weight }) => {
       const scale = scales.get(name)!
-      return { name, value: Math.min(1, Math.max(0, 1 + value / scale)), weight: weight * scale }
+      const score = Math.min(1, Math.max(0, 1 + negatedCost / scale))
+      return { name, value: score, weight: weight * scale }
     }),
     ...merits,
   ])

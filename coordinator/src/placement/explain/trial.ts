@@ -32,7 +32,7 @@ export function vmFits(fleet: Fleet, vm: CompiledVm, nodes: Uint8Array): boolean
 }
 
 /**
- * Simulates waiving the rule named `step` for the node or pool at index `row`. Returns a copy of
+ * Simulates waiving the rule `waivedRule` for the node or pool at index `row`. Returns a copy of
  * `mask` (1 for each allowed candidate) that also allows that candidate, or undefined if another
  * rule would still reject it.
  */
@@ -40,53 +40,55 @@ export function maskWithRowAllowed(
   mask: Uint8Array,
   evaluator: CandidateEvaluator,
   row: number,
-  step: string,
+  waivedRule: string,
 ) {
-  for (let i = 0; i < evaluator.ruleCount; i++) {
-    if (evaluator.steps[i] !== step && evaluator.reason(row, i) !== null) return undefined
+  for (let step = 0; step < evaluator.ruleCount; step++) {
+    const isWaived = evaluator.steps[step] === waivedRule
+    if (!isWaived && evaluator.reason(row, step) !== null) return undefined
   }
 
-  const open = mask.slice()
-  open[row] = 1
-  return open
+  const relaxedMask = mask.slice()
+  relaxedMask[row] = 1
+  return relaxedMask
 }
 
 /**
- * Suggests moving an existing volume out of `pool`, which lacks `missingBytes` for the new
- * `volume`. Simulates moving the smallest volumes that would free enough, and describes the first
- * move after which the new volume fits. Returns an empty string if none helps.
+ * Suggests moving an existing volume out of `sourcePool`, which lacks `missingBytes` for
+ * `newVolume`. Simulates moving the smallest volumes that would free enough, and describes the
+ * first move after which the new volume fits. Returns an empty string if none helps.
  */
 export function volumeToMove(
   view: FleetView,
   fleet: Fleet,
-  volume: CompiledVolume,
-  pool: number,
+  newVolume: CompiledVolume,
+  sourcePool: number,
   missingBytes: number,
 ): string {
   const movable = fleet.volumes
     .byName(
       ({ pinned, pools, sizeBytes }) =>
-        sizeBytes >= missingBytes && !pinned && pools.includes(pool),
+        sizeBytes >= missingBytes && !pinned && pools.includes(sourcePool),
     )
     .sort((a, b) => a.sizeBytes - b.sizeBytes)
   if (movable.length === 0) return ''
 
   const trial = fleet.clone()
-  for (const placed of movable.slice(0, MAX_TRIALS)) {
-    const targetPool = findOtherPool(view, trial, placed, pool)
+  for (const existingVolume of movable.slice(0, MAX_TRIALS)) {
+    const targetPool = findOtherPool(view, trial, existingVolume, sourcePool)
     if (targetPool < 0) continue
 
     trial.putVolume({
-      ...placed,
-      pools: placed.pools.map((row) => (row === pool ? targetPool : row)),
+      ...existingVolume,
+      pools: existingVolume.pools.map((pool) => (pool === sourcePool ? targetPool : pool)),
     })
 
-    const fits = volumeFits(trial, volume, volume.request)
-    trial.putVolume(placed) // Undo the move.
+    const fits = volumeFits(trial, newVolume, newVolume.request)
+    trial.putVolume(existingVolume) // Undo the move.
     if (!fits) continue
 
-    const from = fleet.nodes[fleet.poolNode[pool]!]!.name
-    return `moving volume/${placed.name} away from ${from} frees ${formatSize(placed.sizeBytes)}`
+    const from = fleet.nodes[fleet.poolNode[sourcePool]!]!.name
+    const freed = formatSize(existingVolume.sizeBytes)
+    return `moving volume/${existingVolume.name} away from ${from} frees ${freed}`
   }
 
   return ''
@@ -108,15 +110,15 @@ function findOtherPool(
   const { request } = compileVolume(view, record.meta, demandOfVolume(record))
   const { poolCapacity, poolNode, poolProvisioned } = fleet
   const otherReplicaNodes = placed.pools
-    .filter((row) => row !== sourcePool)
-    .map((row) => poolNode[row]!)
+    .filter((pool) => pool !== sourcePool)
+    .map((pool) => poolNode[pool]!)
 
-  for (let row = 0; row < fleet.poolCount; row++) {
-    const node = poolNode[row]!
-    const isForbidden = request.pools?.[row] === 0
-    if (row === sourcePool || isForbidden || otherReplicaNodes.includes(node)) continue
-    if (poolProvisioned[row]! + placed.sizeBytes > poolCapacity[row]!) continue
-    if (satisfiesSpread(request, [...otherReplicaNodes, node])) return row
+  for (let pool = 0; pool < fleet.poolCount; pool++) {
+    const node = poolNode[pool]!
+    const isForbidden = request.pools?.[pool] === 0
+    if (pool === sourcePool || isForbidden || otherReplicaNodes.includes(node)) continue
+    if (poolProvisioned[pool]! + placed.sizeBytes > poolCapacity[pool]!) continue
+    if (satisfiesSpread(request, [...otherReplicaNodes, node])) return pool
   }
 
   return -1
@@ -127,14 +129,17 @@ function satisfiesSpread({ spread }: VolumeRequest, nodes: readonly number[]): b
   return spread.every(({ domains, maximumPerDomain, mode }) => {
     if (mode === 'PreferDifferent' || nodes.length < 2) return true
 
-    const counts = new Map<number, number>()
-    for (const node of nodes) counts.set(domains[node]!, (counts.get(domains[node]!) ?? 0) + 1)
+    const replicasPerDomain = new Map<number, number>()
+    for (const node of nodes) {
+      const domain = domains[node]!
+      replicasPerDomain.set(domain, (replicasPerDomain.get(domain) ?? 0) + 1)
+    }
 
     // Domain -1 stands for nodes that lack the rule's label.
-    if (counts.has(-1)) return false
+    if (replicasPerDomain.has(-1)) return false
     return mode === 'Same'
-      ? counts.size === 1
-      : [...counts.values()].every((count) => count <= maximumPerDomain)
+      ? replicasPerDomain.size === 1
+      : [...replicasPerDomain.values()].every((count) => count <= maximumPerDomain)
   })
 }
 
@@ -170,10 +175,10 @@ export function vmToMove(
   return ''
 }
 
-function amountText(column: string, amount: number): string {
-  if (column === 'cpu') return `${amount / 1000} CPUs`
-  if (column.startsWith(LINK_COLUMN)) return formatBitRate(amount)
-  return column.startsWith('device/') ? `${amount}` : formatSize(amount)
+function amountText(resourceName: string, amount: number): string {
+  if (resourceName === 'cpu') return `${amount / 1000} CPUs`
+  if (resourceName.startsWith(LINK_COLUMN)) return formatBitRate(amount)
+  return resourceName.startsWith('device/') ? `${amount}` : formatSize(amount)
 }
 
 /**
@@ -196,21 +201,21 @@ function fitsAfterDisplacement(
   let fitsElsewhere = false
   if (choice) {
     // Add the new VM and its volumes.
-    const { amounts, name, volumes } = newVm.request
-    for (const [index, { name: volume, sizeBytes }] of volumes.entries()) {
-      trial.putVolume({ name: volume, sizeBytes, pools: choice.pools[index]!, pinned: false })
+    const { amounts, name: newVmName, volumes } = newVm.request
+    for (const [index, { name: volumeName, sizeBytes }] of volumes.entries()) {
+      trial.putVolume({ name: volumeName, sizeBytes, pools: choice.pools[index]!, pinned: false })
     }
 
     const { node, failoverNode } = choice
-    trial.putVm({ name, amounts, volumes: [], pinned: false, node, failoverNode })
+    trial.putVm({ name: newVmName, amounts, volumes: [], pinned: false, node, failoverNode })
 
-    // Look for a place for the displaced VM, excluding its previous node.
-    const displaced = compileVm(view, record.meta, demandOfVm(record), [])
-    const allowedNodes = displaced.mask.open.slice()
+    // Look for a place for the existing VM, excluding its previous node.
+    const { mask, request } = compileVm(view, record.meta, demandOfVm(record), [])
+    const allowedNodes = mask.open.slice()
     allowedNodes[existingVm.node] = 0
-    fitsElsewhere = chooser.choose({ ...displaced.request, nodes: allowedNodes }) !== null
+    fitsElsewhere = chooser.choose({ ...request, nodes: allowedNodes }) !== null
 
-    trial.removeVm(name)
+    trial.removeVm(newVmName)
     for (const volume of volumes) trial.removeVolume(volume.name)
   }
 

@@ -62,6 +62,7 @@ export function vmReport(
       ? 'but not together with its volumes'
       : 'but none with failover capacity elsewhere'
 
+  const mayHaveFix = !choice && contradictions.length === 0
   const reportContents: ReportFrame = {
     ...extra,
     subject,
@@ -73,7 +74,7 @@ export function vmReport(
     contradictions: [...contradictions, ...describeUnplaceableVolumes(volumeReports)],
     warnings,
     shortage,
-    suggestedFix: choice || contradictions.length > 0 ? '' : suggestFix(view, fleet, vm, evaluator),
+    suggestedFix: mayHaveFix ? suggestFix(view, fleet, vm, evaluator) : '',
     parts: volumeReports,
   }
 
@@ -103,9 +104,11 @@ function suggestFix(
   const closestNode = closestRejected(evaluator, failedSteps)
   if (closestNode < 0) return ''
 
-  const failedCheck = evaluator.steps[failedSteps[closestNode]!]!
-  const rejectedByRule = failedSteps[closestNode]! < evaluator.ruleCount
+  const failedStep = failedSteps[closestNode]!
+  const rejectedByRule = failedStep < evaluator.ruleCount
   const obstacle = rejectedByRule ? null : evaluator.obstacle(closestNode)
+
+  // Only resources such as memory have a column; the locality, space and failover checks have none.
   const shortResource = obstacle ? fleet.columnRow(obstacle.rule) : -1
   const lacksResource = shortResource >= 0
   if (lacksResource) {
@@ -119,24 +122,24 @@ function suggestFix(
   }
 
   // Otherwise suggest lifting the rule that rejected the node, as by uncordoning it.
-  return suggestLiftingRule(fleet, vm, evaluator, closestNode, failedCheck)
+  return suggestLiftingRule(fleet, vm, evaluator, closestNode, evaluator.steps[failedStep]!)
 }
 
 /**
- * Suggests how to lift the rule named `step`, which rejected the node at index `row`. Empty if the
- * VM still would not fit, or if the rule has no simple fix.
+ * Suggests how to lift the rule that rejected the node at index `nodeRow`. Empty if the VM
+ * still would not fit, or if the rule has no simple fix.
  */
 function suggestLiftingRule(
   fleet: Fleet,
   vm: CompiledVm,
   evaluator: CandidateEvaluator,
-  row: number,
-  step: string,
+  nodeRow: number,
+  ruleName: string,
 ): string {
-  const node = evaluator.node(row)
-  const relaxedMask = maskWithRowAllowed(vm.mask.open, evaluator, row, step)
+  const node = evaluator.node(nodeRow)
+  const relaxedMask = maskWithRowAllowed(vm.mask.open, evaluator, nodeRow, ruleName)
   if (!relaxedMask || !vmFits(fleet, vm, relaxedMask)) return ''
-  if (step === 'node-schedulable') return `keelson node uncordon ${node}`
-  if (step === 'selected-node' || step === 'excluded-node') return `allow node ${node}`
-  return step === 'taint' ? `tolerate the taint of node ${node}` : ''
+  if (ruleName === 'node-schedulable') return `keelson node uncordon ${node}`
+  if (ruleName === 'selected-node' || ruleName === 'excluded-node') return `allow node ${node}`
+  return ruleName === 'taint' ? `tolerate the taint of node ${node}` : ''
 }

@@ -80,14 +80,19 @@ function describeShortage(
       continue
     }
 
+    // The mode is 'Different': each domain may hold at most `maximumPerDomain` replicas.
     const neededDomains = Math.ceil(replicas / maximumPerDomain)
     if (domainSizes.length < neededDomains) {
       return `in ${domainSizes.length} of the ${neededDomains} domains of ${label} that are needed`
     }
 
-    const usable = domainSizes.reduce((sum, size) => sum + Math.min(size, maximumPerDomain), 0)
-    if (usable < replicas) {
-      return `enough for ${usable} replicas with at most ${maximumPerDomain} in one domain of ${label}`
+    const possibleReplicas = domainSizes.reduce(
+      (sum, size) => sum + Math.min(size, maximumPerDomain),
+      0,
+    )
+    if (possibleReplicas < replicas) {
+      const limit = `at most ${maximumPerDomain} in one domain of ${label}`
+      return `enough for ${possibleReplicas} replicas with ${limit}`
     }
   }
 
@@ -129,8 +134,9 @@ function labelOf(view: FleetView, domains: Int32Array): string {
 /** Describes the replica spread that enforced guarantees require, a possible cause of rejection. */
 function guaranteeText({ guaranteed, replicas }: CompiledVolume): string {
   const limits = guaranteed.map(({ failureDomain: label, maximumPerDomain }) => {
-    const domain = label.slice(label.lastIndexOf('/') + 1)
-    return `at most ${maximumPerDomain} of ${replicas} replicas in one ${domain} (label ${label})`
+    const unprefixedLabel = label.slice(label.lastIndexOf('/') + 1)
+    const domain = `${unprefixedLabel} (label ${label})`
+    return `at most ${maximumPerDomain} of ${replicas} replicas in one ${domain}`
   })
 
   return `an enforced guarantee allows ${limits.join(' and ')}`
@@ -157,7 +163,7 @@ function suggestFix(
 }
 
 /**
- * Suggests how to make the pool at index `row` pass the check that rejected it (`failedStep`).
+ * Suggests how to make the pool at `poolRow` pass the check that rejected it (`failedStep`).
  * Returns an empty string if there is no simple fix, or if the volume still would not fit.
  */
 function suggestPoolFix(
@@ -165,23 +171,28 @@ function suggestPoolFix(
   fleet: Fleet,
   volume: CompiledVolume,
   evaluator: CandidateEvaluator,
-  row: number,
+  poolRow: number,
   failedStep: number,
 ): string {
   const { mask, request } = volume
-  const node = evaluator.node(row)
-  const step = evaluator.steps[failedStep]!
-  if (step === 'space') return suggestSpaceFix(view, fleet, volume, evaluator, row)
+  const node = evaluator.node(poolRow)
+  const checkName = evaluator.steps[failedStep]!
+  if (checkName === 'space') return suggestSpaceFix(view, fleet, volume, evaluator, poolRow)
 
   // Simulate waiving the failed rule for this pool. That is no use if another rule rejects it too.
-  const relaxedMask = maskWithRowAllowed(mask.open, evaluator, row, step)
+  const relaxedMask = maskWithRowAllowed(mask.open, evaluator, poolRow, checkName)
   if (!relaxedMask) return ''
-  if (step === 'failure-domain') return suggestLabelFix(fleet, volume, relaxedMask, evaluator, row)
+
+  // A missing failure domain label needs its own simulation, which also gives the node a domain.
+  if (checkName === 'failure-domain') {
+    return suggestLabelFix(fleet, volume, relaxedMask, evaluator, poolRow)
+  }
+
   if (!volumeFits(fleet, volume, { ...request, pools: relaxedMask })) return ''
-  if (step === 'node-schedulable') return `keelson node uncordon ${node}`
-  if (step === 'pool-kind') return `allow ${view.pools[row]!.pool.spec.kind} in the class`
-  if (step === 'selected-node' || step === 'excluded-node') return `allow node ${node}`
-  return step === 'taint' ? `tolerate the taint of node ${node}` : ''
+  if (checkName === 'node-schedulable') return `keelson node uncordon ${node}`
+  if (checkName === 'pool-kind') return `allow ${view.pools[poolRow]!.pool.spec.kind} in the class`
+  if (checkName === 'selected-node' || checkName === 'excluded-node') return `allow node ${node}`
+  return checkName === 'taint' ? `tolerate the taint of node ${node}` : ''
 }
 
 /** Suggests moving a volume out of a pool that almost fits, or else growing the pool at `row`. */
@@ -225,7 +236,8 @@ function suggestLabelFix(
     if (rule.domains[node]! >= 0) return rule
 
     const domains = rule.domains.slice()
-    domains[node] = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
+    const highestDomain = domains.reduce((highest, domain) => Math.max(highest, domain), -1)
+    domains[node] = highestDomain + 1
     return { ...rule, domains }
   })
 

@@ -32,14 +32,14 @@ export function whyNot(
 ): WhyNot {
   const candidates = rows.flatMap((row) => {
     const verdict = report.nodes.find(
-      (candidate) => candidate.node === node && candidate.pool === evaluator.pool(row),
+      (reported) => reported.node === node && reported.pool === evaluator.pool(row),
     )
 
     return verdict ? [{ row, verdict }] : []
   })
 
   const checksPassed = ({ chosen, rejectedBy }: NodeVerdict) => {
-    if (chosen) return Infinity
+    if (chosen) return Infinity // A chosen candidate ranks first, even if it now fails a check.
     return rejectedBy === '' ? evaluator.steps.length : evaluator.steps.indexOf(rejectedBy)
   }
 
@@ -82,7 +82,7 @@ function withoutPools(node: string): WhyNot {
  * Says in one sentence why a candidate node or pool was or was not chosen. A candidate that fits
  * but lost is compared with the lowest-scoring chosen candidate.
  */
-function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict): string {
+function summaryOf({ nodes: verdicts, placeable }: PlacementReport, verdict: NodeVerdict): string {
   const { chosen, reason, rejectedBy } = verdict
   const where = candidateName(verdict)
   const isRejected = rejectedBy !== ''
@@ -90,7 +90,7 @@ function summaryOf({ nodes, placeable }: PlacementReport, verdict: NodeVerdict):
   if (chosen) return `${where} was chosen`
   if (!placeable) return `${where} fits by itself`
 
-  const worstChosen = nodes
+  const worstChosen = verdicts
     .filter((candidate) => candidate.chosen && candidate.rejectedBy === '')
     .sort((a, b) => a.totalScore - b.totalScore)[0]
   if (!worstChosen) return `${where} fits`
@@ -138,13 +138,14 @@ function formatScore(score: number): string {
  * empty string if it loses in none.
  */
 function describeScoreGap(better: readonly ScorePart[], worse: readonly ScorePart[]): string {
-  const parts = better.flatMap(({ name, value, weight }) => {
-    const other = worse.find((part) => part.name === name)
-    const lost = value * weight - (other ? other.value * other.weight : 0)
+  const losses = better.flatMap(({ name, value, weight }) => {
+    const worsePart = worse.find((part) => part.name === name)
+    const worsePoints = worsePart ? worsePart.value * worsePart.weight : 0
+    const lost = value * weight - worsePoints
     return lost > 0 ? [{ name, lost }] : []
   })
 
-  parts.sort((a, b) => b.lost - a.lost)
-  const named = parts.slice(0, 3).map(({ lost, name }) => `${name} ${formatScore(lost)}`)
+  losses.sort((a, b) => b.lost - a.lost)
+  const named = losses.slice(0, 3).map(({ lost, name }) => `${name} ${formatScore(lost)}`)
   return named.length > 0 ? ` (${named.join(', ')})` : ''
 }
