@@ -24,34 +24,35 @@ const LOG_SIZE = 4096
  */
 export function createNodeChanges(nodeCount: number): NodeChanges & { add(node: number): void } {
   const log = new Int32Array(LOG_SIZE)
-  /** The slot in the ring buffer of each row's latest change. */
+  /** The slot in the ring buffer of each node's latest change. */
   const latestSlots = new Uint16Array(nodeCount)
 
   /** Result buffers, allocated on first use and reused by every call of `since`. */
-  let rows: { readonly all: Int32Array; readonly some: Int32Array } | undefined
+  let buffers: { readonly allNodes: Int32Array; readonly changedNodes: Int32Array } | undefined
 
   const changes = {
     count: 0,
-    since(first: number): Int32Array {
-      rows ??= {
-        all: new Int32Array(nodeCount).map((_, row) => row),
-        some: new Int32Array(nodeCount),
+    since(earlierCount: number): Int32Array {
+      buffers ??= {
+        allNodes: new Int32Array(nodeCount).map((_, node) => node),
+        changedNodes: new Int32Array(nodeCount),
       }
 
       const { count } = changes
-      if (first < 0 || count - first > LOG_SIZE) return rows.all
+      const isBeforeLog = earlierCount < 0 || count - earlierCount > LOG_SIZE
+      if (isBeforeLog) return buffers.allNodes
 
-      const { some: changedRows } = rows
+      const { changedNodes } = buffers
       let length = 0
-      for (let change = first; change < count; change++) {
+      for (let change = earlierCount; change < count; change++) {
         const slot = change % LOG_SIZE
         const node = log[slot]!
 
         // List each node only once, at its latest change.
-        if (latestSlots[node] === slot) changedRows[length++] = node
+        if (latestSlots[node] === slot) changedNodes[length++] = node
       }
 
-      return changedRows.subarray(0, length)
+      return changedNodes.subarray(0, length)
     },
     add(node: number): void {
       const slot = changes.count++ % LOG_SIZE

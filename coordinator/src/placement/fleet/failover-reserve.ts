@@ -32,43 +32,43 @@ type Sums = Map<number, Map<number, number>>
 /**
  * Tracks how much of one resource each node must keep free for failover. Only one failure domain is
  * assumed to fail at a time, so a node that would take over 8 GiB from rack A or 12 GiB from rack B
- * has a `reserve` of 12 GiB. `byDomain` and `byNode` hold those loads, indexed both ways.
+ * has a `reserve` of 12 GiB. The two maps hold the same loads, by domain and by node.
  */
-function reserveOf(reserve: Float64Array, byDomain: Sums, byNode: Sums): FailoverReserve {
+function reserveOf(reserve: Float64Array, loadsByDomain: Sums, loadsByNode: Sums): FailoverReserve {
   /** Sets an entry of a sparse two-level map, which stores neither zeros nor empty inner maps. */
   function set(sums: Sums, outer: number, inner: number, amount: number): void {
-    const row = sums.get(outer) ?? new Map<number, number>()
-    if (amount === 0) row.delete(inner)
-    else row.set(inner, amount)
+    const innerMap = sums.get(outer) ?? new Map<number, number>()
+    if (amount === 0) innerMap.delete(inner)
+    else innerMap.set(inner, amount)
 
-    if (row.size === 0) sums.delete(outer)
-    else sums.set(outer, row)
+    if (innerMap.size === 0) sums.delete(outer)
+    else sums.set(outer, innerMap)
   }
 
   return {
     byNode: reserve,
-    inbound: (node, domain) => byDomain.get(domain)?.get(node) ?? 0,
-    fromDomain: (domain) => byDomain.get(domain) ?? NO_LOAD,
-    toNode: (node) => byNode.get(node) ?? NO_LOAD,
+    inbound: (node, domain) => loadsByDomain.get(domain)?.get(node) ?? 0,
+    fromDomain: (domain) => loadsByDomain.get(domain) ?? NO_LOAD,
+    toNode: (node) => loadsByNode.get(node) ?? NO_LOAD,
     add(node, domain, amount) {
-      const before = byDomain.get(domain)?.get(node) ?? 0
+      const before = loadsByDomain.get(domain)?.get(node) ?? 0
       const after = before + amount
-      set(byDomain, domain, node, after)
-      set(byNode, node, domain, after)
+      set(loadsByDomain, domain, node, after)
+      set(loadsByNode, node, domain, after)
 
       if (after >= reserve[node]!) {
         reserve[node] = after
       } else if (before === reserve[node]) {
         // The largest load shrank, so another domain may now determine the reserve.
         let largest = 0
-        for (const sum of byNode.get(node)?.values() ?? []) {
-          if (sum > largest) largest = sum
+        for (const load of loadsByNode.get(node)?.values() ?? []) {
+          if (load > largest) largest = load
         }
 
         reserve[node] = largest
       }
     },
-    clone: () => reserveOf(reserve.slice(), copyOf(byDomain), copyOf(byNode)),
+    clone: () => reserveOf(reserve.slice(), copyOf(loadsByDomain), copyOf(loadsByNode)),
   }
 }
 

@@ -224,10 +224,10 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
   }
 
   /** Adds a volume's size to the pool of each replica, or subtracts it if `sign` is -1. */
-  function accountVolume({ pools: rows, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
-    for (const row of rows) {
-      poolProvisioned[row]! += sign * sizeBytes
-      markChanged(poolNode[row]!)
+  function accountVolume({ pools: replicaPools, sizeBytes }: PlacedVolume, sign: 1 | -1): void {
+    for (const pool of replicaPools) {
+      poolProvisioned[pool]! += sign * sizeBytes
+      markChanged(poolNode[pool]!)
     }
   }
 
@@ -281,14 +281,16 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
       poolCapacity[pool] = capacityBytes
       markChanged(poolNode[pool]!)
     },
-    adopt(from, rows) {
-      vms = from.vms.copy((vm) => remapVm(vm, rows))
-      volumes = from.volumes.copy((volume) => remapVolume(volume, rows))
+    adopt(from, newRows) {
+      // Replace the maps both for these methods and for callers, who read the fleet's fields.
+      vms = from.vms.copy((vm) => remapVm(vm, newRows))
+      volumes = from.volumes.copy((volume) => remapVolume(volume, newRows))
       Object.assign(fleet, { vms, volumes })
-      copyRemapped(from.poolProvisioned, poolProvisioned, rows.pools)
+
+      copyRemapped(from.poolProvisioned, poolProvisioned, newRows.pools)
 
       for (const [column, { used }] of columns.entries()) {
-        copyRemapped(from.columns[column]!.used, used, rows.nodes)
+        copyRemapped(from.columns[column]!.used, used, newRows.nodes)
       }
 
       if (options.failoverColumns.length === 0) return
@@ -296,8 +298,8 @@ function fleetOf(contents: Contents, layout = buildFleetLayout(contents.options)
       // Rebuild the failover reserves from the VMs, because the failure domains may have changed.
       reserveFailoverCapacity(columns, vms.values(), lossDomains)
     },
-    describedAs: (rows) =>
-      fleetOf({ ...contents, vms, volumes, options: { ...options, ...rows } }, layout),
+    describedAs: (descriptions) =>
+      fleetOf({ ...contents, vms, volumes, options: { ...options, ...descriptions } }, layout),
     clone: () =>
       fleetOf(
         {
@@ -340,10 +342,10 @@ function reserveFailoverCapacity(
  * Translates a VM's node indexes to those of a rebuilt fleet, where -1 means none or removed.
  * Returns undefined if the VM's own node was removed.
  */
-function remapVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
+function remapVm(vm: PlacedVm, { nodes: newRows }: RowMapping): PlacedVm | undefined {
   const { amounts, name, pinned, volumes } = vm
-  const node = nodes[vm.node]!
-  const failoverNode = vm.failoverNode < 0 ? -1 : nodes[vm.failoverNode]!
+  const node = newRows[vm.node]!
+  const failoverNode = vm.failoverNode < 0 ? -1 : newRows[vm.failoverNode]!
   if (node === vm.node && failoverNode === vm.failoverNode) return vm
   return node < 0 ? undefined : { name, node, failoverNode, amounts, volumes, pinned }
 }
@@ -352,22 +354,21 @@ function remapVm(vm: PlacedVm, { nodes }: RowMapping): PlacedVm | undefined {
  * Translates a volume's pool indexes to those of a rebuilt fleet, and drops the replicas whose pool
  * was removed (mapped to -1).
  */
-function remapVolume(volume: PlacedVolume, rows: RowMapping): PlacedVolume {
+function remapVolume(volume: PlacedVolume, { pools: newRows }: RowMapping): PlacedVolume {
   const { name, pinned, sizeBytes } = volume
-  if (volume.pools.every((row) => rows.pools[row] === row)) return volume
+  if (volume.pools.every((row) => newRows[row] === row)) return volume
 
-  const pools = volume.pools.map((row) => rows.pools[row]!)
-  return {
-    name,
-    sizeBytes,
-    pools: pools.includes(-1) ? pools.filter((row) => row >= 0) : pools,
-    pinned,
-  }
+  const pools = volume.pools.map((row) => newRows[row]!)
+
+  // Filter only if a pool was removed, to avoid a second copy.
+  const remainingPools = pools.includes(-1) ? pools.filter((row) => row >= 0) : pools
+  return { name, sizeBytes, pools: remainingPools, pinned }
 }
 
-/** Copies each value to the new index that `rows` gives for it, unless that is -1 (removed). */
-function copyRemapped(from: Float64Array, to: Float64Array, rows: readonly number[]): void {
+/** Copies each value to the index that `newRows` gives for it, unless that is -1 (removed). */
+function copyRemapped(from: Float64Array, to: Float64Array, newRows: readonly number[]): void {
   for (let row = 0; row < from.length; row++) {
-    if (rows[row]! >= 0) to[rows[row]!] = from[row]!
+    const newRow = newRows[row]!
+    if (newRow >= 0) to[newRow] = from[row]!
   }
 }

@@ -46,7 +46,7 @@ export function createNameMap<T extends Named>(): NameMap<T> {
  */
 function nameMapOf<T extends Named>(
   entries: (T | undefined)[],
-  count: number,
+  initialSize: number,
   shared: NameIndex,
   own: NameIndex,
 ): NameMap<T> {
@@ -54,7 +54,7 @@ function nameMapOf<T extends Named>(
   const entryAt = (index: number) => (index < 0 ? undefined : entries[index])
   const values = () => entries.filter((entry) => entry !== undefined)
 
-  /** Closes the gaps that removed entries left, and rebuilds the name index as a private one. */
+  /** Closes the gaps that removed entries left, and rebuilds the whole name index in `own`. */
   function compact(): void {
     const all = values()
     entries = all
@@ -64,7 +64,7 @@ function nameMapOf<T extends Named>(
   }
 
   const map: NameMap<T> & { size: number } = {
-    size: count,
+    size: initialSize,
     values,
     byName: (test = () => true) =>
       (entries.filter((entry) => entry !== undefined && test(entry)) as T[]).sort((a, b) =>
@@ -78,7 +78,8 @@ function nameMapOf<T extends Named>(
       if (previous) {
         entries[index] = entry
       } else {
-        if (entries.length > 2 * map.size + SLACK) compact()
+        const gapCount = entries.length - map.size
+        if (gapCount > map.size + SLACK) compact()
 
         own.set(entry.name, entries.push(entry) - 1)
         map.size++
@@ -91,16 +92,18 @@ function nameMapOf<T extends Named>(
       const previous = entryAt(index)
       if (!previous) return undefined
 
+      // `shared` may keep the name, which then leads to this gap.
       entries[index] = undefined
       own.delete(name)
       map.size--
       return previous
     },
     copy(change) {
-      // Each copy duplicates the private index, so rebuild once it has grown large.
+      // Each copy duplicates `own`. Once that is large, compact, so that the next step shares all
+      // the names.
       if (shared.size > 0 && own.size > map.size / 4 + SLACK) compact()
 
-      // If no index is shared yet, the private index becomes the shared one.
+      // If no index is shared yet, `own` becomes the shared one.
       if (shared.size === 0) {
         shared = own
         own = new Map()

@@ -1,7 +1,12 @@
 /**
  * Updates the scheduler's capacity model from the cluster state, one changed resource at a time.
  */
-import { type Node, sameData, type VirtualMachine } from '@keelson/shared/model'
+import {
+  type Node,
+  type PlacementRules,
+  sameData,
+  type VirtualMachine,
+} from '@keelson/shared/model'
 import type { Change, StateView } from '../../state/index.ts'
 import { incomingCompute, poolId, reservedSpaceOf } from '../../state/index.ts'
 import type { Fleet, PlacedVm } from '../fleet/index.ts'
@@ -61,6 +66,7 @@ export function cloneViewDataForTrial(trial: StateView, viewData: ViewData): Vie
     fleet: viewData.fleet.clone(),
     nodeNames: viewData.nodeNames,
     poolRows,
+    // A pool that the trial has deleted still has a row, which keeps the original's entry.
     pools: Array.from(poolRows, ([id, row]) => trial.nodeIndex.candidate(id) ?? pools[row]!),
     nodes: [...viewData.nodes],
     facts: [...viewData.facts],
@@ -166,37 +172,52 @@ function updatePoolCapacity({ fleet, pools }: ViewData, row: number): void {
 }
 
 /**
+ * Keeps a workload in `constrainingWorkloads` for as long as its group or anti-affinity rules
+ * restrict where others may go. `rules` is undefined if it has none, or was deleted.
+ */
+function updateConstrainingWorkloads(
+  { bound: constrainingWorkloads }: ViewData,
+  kind: 'volume' | 'vm',
+  name: string,
+  rules: PlacementRules | undefined,
+): void {
+  if (rules && constrainsOthers(rules)) {
+    constrainingWorkloads.add(`${kind}/${name}`)
+  } else if (constrainingWorkloads.size > 0) {
+    // The size check is only an optimization: it avoids building a key for an empty set.
+    constrainingWorkloads.delete(`${kind}/${name}`)
+  }
+}
+
+/**
  * Updates the scheduler's model after a volume was created, changed or deleted, including the
  * capacity of the pools that held or now hold its replicas.
  */
 function updateVolume(viewData: ViewData, name: string): void {
-  const { bound: constrainingWorkloads, fleet, poolRows, state } = viewData
+  const { fleet, poolRows, state } = viewData
   const volume = state.volumes.get(name)
   const previous = fleet.volumes.get(name)
 
   const rules = volume?.spec.rules
+  updateConstrainingWorkloads(viewData, 'volume', name, rules)
 
-  // Track whether the volume's group or anti-affinity rules restrict where other workloads may go.
-  if (rules && constrainsOthers(rules)) constrainingWorkloads.add(`volume/${name}`)
-  else if (constrainingWorkloads.size > 0) constrainingWorkloads.delete(`volume/${name}`)
-
-  const pools: number[] = []
+  const replicaPools: number[] = []
   for (const { node, pool, role } of volume?.status.replicas ?? []) {
     const row = role === 'Diskful' ? poolRows.get(poolId(node, pool)) : undefined
-    if (row !== undefined) pools.push(row)
+    if (row !== undefined) replicaPools.push(row)
   }
 
   if (volume) {
     const pinned = rules?.pinned === true || volume.meta.deletionRequestedAt !== undefined
     // Copied because an array that grew by push() holds memory for many more elements.
-    const placed = { name, sizeBytes: volume.spec.sizeBytes, pools: pools.slice(), pinned }
+    const placed = { name, sizeBytes: volume.spec.sizeBytes, pools: replicaPools.slice(), pinned }
     if (!sameData(previous, placed)) fleet.putVolume(placed)
   } else {
     fleet.removeVolume(name)
   }
 
   for (const row of previous?.pools ?? []) updatePoolCapacity(viewData, row)
-  for (const row of pools) updatePoolCapacity(viewData, row)
+  for (const row of replicaPools) updatePoolCapacity(viewData, row)
 }
 
 /** Updates the capacity of a snapshot's pools after it was created, changed or deleted. */
@@ -243,12 +264,9 @@ export function removeVmFromFleet(fleet: Fleet, vm: string): void {
  * node and on its migration target, and the pool space that its running operation reserves.
  */
 function updateVm(viewData: ViewData, name: string): void {
-  const { bound: constrainingWorkloads, fleet, state } = viewData
+  const { fleet, state } = viewData
   const vm = state.virtualMachines.get(name)
-  const rules = vm?.spec.rules
-  // Track whether the VM's group or anti-affinity rules restrict where other workloads may go.
-  if (rules && constrainsOthers(rules)) constrainingWorkloads.add(`vm/${name}`)
-  else if (constrainingWorkloads.size > 0) constrainingWorkloads.delete(`vm/${name}`)
+  updateConstrainingWorkloads(viewData, 'vm', name, vm?.spec.rules)
 
   putOrRemoveVm(fleet, name, vm && placedVm(viewData, vm))
   putOrRemoveVm(fleet, migrationName(name), vm && placedMigration(viewData, vm))
@@ -281,11 +299,14 @@ function placedVm(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined 
 }
 
 /**
- * Models the capacity that a migrating VM reserves on its target node, as a second, immovable VM
- * without volumes or a failover node (-1). Returns undefined if the VM has no target node.
+ * Models the capacity that a VM reserves on the target node of its migration, clone or restore, as
+ * a second, immovable VM without volumes or a failover node (-1). Undefined if there is no target.
  */
 function placedMigration(viewData: ViewData, vm: VirtualMachine): PlacedVm | undefined {
   const { meta, status } = vm
+
+  // `incoming` is undefined for a migration that has recorded no reservation on its target. The
+  // VM then takes as much there as on its current node.
   const incoming = incomingCompute(vm)
   const node = viewData.fleet.nodeRow(incoming?.node ?? status.targetNode)
   if (node < 0) return undefined

@@ -103,7 +103,8 @@ function findEgressPaths(
   bridges: ReadonlyMap<string, BridgeSpec>,
   mapped: LinkColumns['mapped'],
 ): NodeEgressPaths {
-  const wiring: NodeWiring = { links: new Map(links.map((link) => [link.name, link])), bridges }
+  const linksByName = new Map(links.map((link) => [link.name, link]))
+  const wiring: NodeWiring = { links: linksByName, bridges }
 
   // First find the device of each path. Every reported or managed bridge is a path of its own.
   const deviceByPath = new Map<EgressPath, string | undefined>()
@@ -114,10 +115,13 @@ function findEgressPaths(
 
   for (const name of bridges.keys()) deviceByPath.set(name, name)
 
-  // Node labels and bridge mappings can name the bridge for a network.
+  // Node labels and bridge mappings can name a network's bridge. A label takes precedence over a
+  // bridge that is named like the network, and an empty label stands for that bridge.
   for (const [label, bridge] of Object.entries(labels)) {
-    const name = label.slice(NETWORK_LABEL_PREFIX.length)
-    if (label.startsWith(NETWORK_LABEL_PREFIX)) deviceByPath.set(name, bridge || name)
+    if (!label.startsWith(NETWORK_LABEL_PREFIX)) continue
+
+    const network = label.slice(NETWORK_LABEL_PREFIX.length)
+    deviceByPath.set(network, bridge || network)
   }
 
   for (const [path, spec] of mapped) deviceByPath.set(path, bridgeTo(spec, labels))
@@ -140,7 +144,7 @@ function findEgressPaths(
 interface CountedLinks {
   readonly links: LinkColumns
   /** A node's capacity, with a column for each link. */
-  withLinks(row: number, nodeCapacity: NodeInput['capacity']): Pick<NodeInput, 'capacity' | 'links'>
+  withLinks(nodeRow: number, capacity: NodeInput['capacity']): Pick<NodeInput, 'capacity' | 'links'>
 }
 
 /**
@@ -158,9 +162,12 @@ export function buildLinkColumns(
 ): CountedLinks {
   const networkNames = state.table('network').sortedIds()
   const pathByNetwork = new Map(networkNames.map((name) => [name, networkEgressPath(state, name)]))
-  const trackedPaths = limitToCommonPaths(pathsByNode)
+  const trackedPathsByNode = limitToCommonPaths(pathsByNode)
+
+  // Collect the columns of all nodes. A column is named after its paths, so nodes that have the
+  // same column set it to equal lists.
   const pathsByColumn = new Map<string, readonly EgressPath[]>()
-  for (const nodePaths of trackedPaths) {
+  for (const nodePaths of trackedPathsByNode) {
     for (const [column, { paths }] of linksByColumn(nodePaths)) pathsByColumn.set(column, paths)
   }
 
@@ -172,19 +179,28 @@ export function buildLinkColumns(
 
   return {
     links: { nodes: pathsByNode, columnsByPath, mapped, pathByNetwork },
-    withLinks(row, nodeCapacity) {
+    withLinks(nodeRow, nodeCapacity) {
       const capacity: Record<string, number> = { ...nodeCapacity }
-      const links: Record<string, string> = {}
+      const uplinkNames: Record<string, string> = {}
       for (const column of pathsByColumn.keys()) {
-        // A column that describes only other nodes' wiring must not limit this node.
-        const uplink = linksByColumn(trackedPaths[row]!).get(column)?.uplink
-        capacity[column] = uplink ? (uplink.bitsPerSecond ?? 0) : UNLIMITED
-        if (uplink) links[column] = uplink.name
+        const uplink = linksByColumn(trackedPathsByNode[nodeRow]!).get(column)?.uplink
+        if (uplink) {
+          capacity[column] = reservableBitsPerSecond(uplink)
+          uplinkNames[column] = uplink.name
+        } else {
+          // The column describes only other nodes' wiring, so it must not limit this node.
+          capacity[column] = UNLIMITED
+        }
       }
 
-      return { capacity, links }
+      return { capacity, links: uplinkNames }
     },
   }
+}
+
+/** A link of unknown speed cannot guarantee any bandwidth, so none can be reserved on it. */
+function reservableBitsPerSecond(uplink: Uplink): number {
+  return uplink.bitsPerSecond ?? 0
 }
 
 /** The maximum number of egress paths whose bandwidth is tracked. */
@@ -222,25 +238,25 @@ interface SharedLink {
  * the egress paths that share the link. If several links carry the same paths, the slowest is used.
  */
 const linksByColumn = memoizeBySection(
-  (paths: NodeEgressPaths): ReadonlyMap<string, SharedLink> => {
-    const links = new Map<string, SharedLink>()
-    for (const [path, uplinks] of paths) {
+  (nodePaths: NodeEgressPaths): ReadonlyMap<string, SharedLink> => {
+    const linksByName = new Map<string, SharedLink>()
+    for (const [path, uplinks] of nodePaths) {
       for (const uplink of uplinks) {
-        const sharedLink = links.get(uplink.name)
-        if (!sharedLink) links.set(uplink.name, { uplink, paths: [path] })
-        else if (!sharedLink.paths.includes(path)) sharedLink.paths.push(path)
+        const link = linksByName.get(uplink.name)
+        if (!link) linksByName.set(uplink.name, { uplink, paths: [path] })
+        else if (!link.paths.includes(path)) link.paths.push(path)
       }
     }
 
-    const speedOf = ({ uplink }: SharedLink) => uplink.bitsPerSecond ?? 0
-    const columns = new Map<string, SharedLink>()
-    for (const link of links.values()) {
+    const speedOf = ({ uplink }: SharedLink) => reservableBitsPerSecond(uplink)
+    const slowestByColumn = new Map<string, SharedLink>()
+    for (const link of linksByName.values()) {
       const column = `${LINK_COLUMN}${link.paths.sort().join('+')}`
-      const slowest = columns.get(column)
-      if (!slowest || speedOf(link) < speedOf(slowest)) columns.set(column, link)
+      const slowest = slowestByColumn.get(column)
+      if (!slowest || speedOf(link) < speedOf(slowest)) slowestByColumn.set(column, link)
     }
 
-    return columns
+    return slowestByColumn
   },
 )
 
@@ -254,12 +270,15 @@ export function linkAmounts(
   { columnsByPath }: LinkColumns,
   reservations: readonly NetworkReservation[],
 ): Amount[] {
-  const sums = new Map<string, number>()
+  const totals = new Map<string, number>()
   for (const { bitsPerSecond, network } of reservations) {
-    for (const column of columnsByPath.get(networkEgressPath(state, network)) ?? []) {
-      sums.set(column, (sums.get(column) ?? 0) + bitsPerSecond)
+    for (const columnName of columnsByPath.get(networkEgressPath(state, network)) ?? []) {
+      totals.set(columnName, (totals.get(columnName) ?? 0) + bitsPerSecond)
     }
   }
 
-  return [...sums].map(([name, amount]) => ({ column: fleet.columnRow(name), amount }))
+  return [...totals].map(([columnName, amount]) => ({
+    column: fleet.columnRow(columnName),
+    amount,
+  }))
 }

@@ -64,19 +64,21 @@ function firstFailedRule(rules: readonly Rule[], row: number): number {
 export function createRowChanges(): RowChanges {
   const retainedCount = 4096
   let rows: number[] = []
-  let dropped = 0
+  let droppedCount = 0
   return {
     get position() {
-      return dropped + rows.length
+      return droppedCount + rows.length
     },
     note(row) {
       rows.push(row)
       if (rows.length < 2 * retainedCount) return
 
+      // Drop the older half at once, so that the log is rarely copied.
       rows = rows.slice(retainedCount)
-      dropped += retainedCount
+      droppedCount += retainedCount
     },
-    since: (position) => (position < dropped ? undefined : rows.slice(position - dropped)),
+    since: (position) =>
+      position < droppedCount ? undefined : rows.slice(position - droppedCount),
   }
 }
 

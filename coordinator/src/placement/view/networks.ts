@@ -9,7 +9,8 @@ export type Labels = Readonly<Record<string, string>>
 /**
  * The bridge that connects a node to the physical network of a VLAN or flat network. If the network
  * has bridge mappings, the first that matches the node's labels decides. Otherwise the node's
- * network label names the bridge, which defaults to the name of the physical network.
+ * network label names the bridge, which defaults to the name of the physical network. Undefined if
+ * the node is not connected: no mapping matches, or the label is "false".
  */
 export function bridgeTo(
   { bridgeMappings, physicalNetwork }: RecordTypes['network']['spec'],

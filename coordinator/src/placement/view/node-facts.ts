@@ -48,6 +48,8 @@ export const NETWORK_LABEL_PREFIX = 'network.keelson.io/'
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' }
 /** The kernel driver that devices are bound to for PCI passthrough. */
 const PASSTHROUGH_DRIVER = 'vfio-pci'
+/** Limits the list that is allocated for a device label, whose value can be any number. */
+const MAX_DEVICES_PER_LABEL = 1024
 
 /** The scheduler's resource name for hugepages of a size; undefined unless it is 2 MiB or 1 GiB. */
 export function hugepageColumn(pageBytes: number): string | undefined {
@@ -100,11 +102,11 @@ export function memoizeBySection<K extends object, V>(
 ): (sectionFacts: K) => V {
   const cache = new WeakMap<K, V>()
 
-  return (section) => {
-    let value = cache.get(section)
+  return (sectionFacts) => {
+    let value = cache.get(sectionFacts)
     if (value === undefined) {
-      value = read(section)
-      cache.set(section, value)
+      value = read(sectionFacts)
+      cache.set(sectionFacts, value)
     }
 
     return value
@@ -122,6 +124,7 @@ const cellsOf = memoizeBySection((numa: FactsBySection['numa']): readonly NumaCe
 /** Maps the address of each passthrough device to all devices in its IOMMU group. */
 const iommuGroupsOf = memoizeBySection(
   (devices: readonly PciDevice[]): NodeFacts['iommuGroups'] => {
+    // A device without an IOMMU group forms a group of its own.
     const keyOf = ({ address, iommuGroup }: PciDevice): number | string => iommuGroup ?? address
     const groups = Map.groupBy(devices, keyOf)
     const passthroughDevices = devices.filter(({ driver }) => driver === PASSTHROUGH_DRIVER)
@@ -187,7 +190,7 @@ function devicesOf(
 
     // A label gives only a count, so each of its devices gets an empty address.
     const column = `device/${label.slice(DEVICE_LABEL_PREFIX.length)}`
-    devices.set(column, new Array<string>(Math.min(count, 1024)).fill(''))
+    devices.set(column, new Array<string>(Math.min(count, MAX_DEVICES_PER_LABEL)).fill(''))
   }
 
   return devices
@@ -205,29 +208,30 @@ export function vmCapacity(
   node: Node | undefined,
   { devices, hugepages }: NodeFacts,
 ): Readonly<Record<string, number>> | undefined {
-  const columns: Record<string, number> = {}
-  for (const [column, addresses] of devices) columns[column] = addresses.length
+  const devicesAndHugepages: Record<string, number> = {}
+  for (const [column, addresses] of devices) devicesAndHugepages[column] = addresses.length
 
   let hugepageBytes = 0
   for (const [pageBytes, bytes] of hugepages) {
     hugepageBytes += bytes
     const column = hugepageColumn(pageBytes)
-    if (column !== undefined) columns[column] = bytes
+    if (column !== undefined) devicesAndHugepages[column] = bytes
   }
 
-  const { allocatable, capacity, podUse = NO_PODS } = node?.status ?? {}
-  const minusPodUsage = (memoryBytes: number, cpuMillis: number) => ({
-    ...columns,
+  const { allocatable, capacity: totals, podUse = NO_PODS } = node?.status ?? {}
+  const capacityAfterPods = (memoryBytes: number, cpuMillis: number) => ({
+    ...devicesAndHugepages,
     memory: Math.max(0, memoryBytes - podUse.memoryBytes),
     cpu: Math.max(0, cpuMillis - podUse.cpuMillis),
   })
 
-  if (allocatable) return minusPodUsage(allocatable.memoryBytes, allocatable.cpuMillis)
-  if (!capacity || capacity.memoryBytes <= 0 || capacity.cpuMillis <= 0) return undefined
+  if (allocatable) return capacityAfterPods(allocatable.memoryBytes, allocatable.cpuMillis)
+  if (!totals || totals.memoryBytes <= 0 || totals.cpuMillis <= 0) return undefined
 
-  const hostReservedBytes = Math.max(GIB, Math.ceil(capacity.memoryBytes * 0.05))
-  return minusPodUsage(
-    capacity.memoryBytes - hostReservedBytes - hugepageBytes,
-    capacity.cpuMillis - 1000,
+  const hostReservedBytes = Math.max(GIB, Math.ceil(totals.memoryBytes * 0.05))
+  const hostReservedCpuMillis = 1000
+  return capacityAfterPods(
+    totals.memoryBytes - hostReservedBytes - hugepageBytes,
+    totals.cpuMillis - hostReservedCpuMillis,
   )
 }

@@ -9,11 +9,13 @@ import {
 /** The VMs that have CPU and memory reserved on the node: those on it, and incoming VMs. */
 export function vmsReservedOn({ nodeIndex, virtualMachines }: StateView, node: string): string[] {
   const present = nodeIndex.vmsOn(node)
-  const expected = [...nodeIndex.vmsExpectedOn(node)].filter(
+
+  // An expected VM may have reserved only pool space on the node, which does not count here.
+  const incoming = [...nodeIndex.vmsExpectedOn(node)].filter(
     (name) => !present.has(name) && incomingCompute(virtualMachines.get(name)!)?.node === node,
   )
 
-  return [...present, ...expected]
+  return [...present, ...incoming]
 }
 
 /** The pool space that the operations of these VMs have reserved. */

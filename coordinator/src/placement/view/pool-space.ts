@@ -19,10 +19,10 @@ export type PoolSpace = Pick<
  * allocations; thin pools apply their overcommit ratio.
  */
 export function provisionableBytes(pool: PoolSpace): number {
-  const { allocatedBytes, freeBytes, overcommitPercent, promisedBytes, thin } = pool
+  const { allocatedBytes, freeBytes, overcommitPercent, thin } = pool
+  const { promisedBytes: provisionedBytes, unmadeBytes: pendingBytes } = pool
 
-  // `promisedBytes` is the size already provisioned, and `unmadeBytes` is not allocated yet.
-  const capacityBytes = Math.min(pool.totalBytes, freeBytes + allocatedBytes)
-  if (!thin) return Math.min(capacityBytes - promisedBytes, freeBytes - pool.unmadeBytes)
-  return Math.floor((capacityBytes * overcommitPercent) / 100) - promisedBytes
+  const sizeBytes = Math.min(pool.totalBytes, freeBytes + allocatedBytes)
+  if (thin) return Math.floor((sizeBytes * overcommitPercent) / 100) - provisionedBytes
+  return Math.min(sizeBytes - provisionedBytes, freeBytes - pendingBytes)
 }

@@ -39,6 +39,8 @@ export function dedicatedCpus({ cpuPolicy, isolateEmulatorThread, vcpus }: Compu
 export function cpuMillis(compute: ComputeDemand, overcommitPercent: number): number {
   const dedicated = dedicatedCpus(compute)
   if (dedicated > 0) return dedicated * 1000
+
+  // 100,000 is 1,000 millicores per vCPU, times 100 because the ratio is a percentage.
   return Math.ceil((compute.vcpus * 100_000) / overcommitPercent)
 }
 
@@ -82,6 +84,7 @@ export function reservationByColumn(
   }
 
   if (reserved.hugepageBytes > 0) {
+    // An unsupported page size is reported as missing: no column is named plain "hugepages".
     add(hugepageColumn(reserved.hugepageSizeBytes) ?? 'hugepages', reserved.hugepageBytes)
   }
 

@@ -52,24 +52,24 @@ export function readStructure(state: StateView, reusable?: ReusableStructure): V
   const nodeRows = rowsByName(nodeNames)
 
   // Each node's row in the earlier structure; -1 if the node is new or changed, and must be read.
-  const before = reusable?.before
-  const rowsBefore = nodeNames.map((name) =>
-    before && !reusable.changed.has(name) ? before.fleet.nodeRow(name) : -1,
+  const earlier = reusable?.before
+  const earlierRows = nodeNames.map((name) =>
+    earlier && !reusable.changed.has(name) ? earlier.fleet.nodeRow(name) : -1,
   )
 
   /** A node's entry in a list of the earlier structure; undefined for a new or changed node. */
   const earlierValue = <T>(earlierList: readonly T[] | undefined, row: number) => {
-    const earlierRow = rowsBefore[row]!
+    const earlierRow = earlierRows[row]!
     return earlierRow < 0 ? undefined : earlierList?.[earlierRow]
   }
 
   const facts = nodeNames.map(
-    (name, row) => earlierValue(before?.facts, row) ?? readNodeFacts(state, name),
+    (name, row) => earlierValue(earlier?.facts, row) ?? readNodeFacts(state, name),
   )
 
   const capacities = nodeNames.map(
     (name, row) =>
-      earlierValue(before?.capacities, row) ?? vmCapacity(state.nodes.get(name), facts[row]!),
+      earlierValue(earlier?.capacities, row) ?? vmCapacity(state.nodes.get(name), facts[row]!),
   )
 
   // Add network bandwidth to each node's capacity. An egress path is a bridge or tunnel device
@@ -77,13 +77,13 @@ export function readStructure(state: StateView, reusable?: ReusableStructure): V
   const mapped = mappedEgressPaths(state)
   const egressPaths = nodeNames.map(
     (name, row) =>
-      earlierValue(before?.links.nodes, row) ?? readNodeEgressPaths(state, name, mapped),
+      earlierValue(earlier?.links.nodes, row) ?? readNodeEgressPaths(state, name, mapped),
   )
 
   const { links, withLinks } = buildLinkColumns(state, egressPaths, mapped)
   const nodes = nodeNames.map(
     (name, row): NodeInput =>
-      earlierValue(before?.fleet.nodes, row) ?? {
+      earlierValue(earlier?.fleet.nodes, row) ?? {
         name,
         labels: state.nodes.get(name)?.meta.labels ?? {},
         ...withLinks(row, capacities[row] ?? {}),
@@ -207,7 +207,8 @@ export function keepsStructure(structure: ViewStructure, { kind, id }: Change): 
       return keepsEgressPath(structure, id)
     case 'ovsBridge': {
       const row = fleet.nodeRow(nodeOfSection(id))
-      return row < 0 || keepsLinks(structure, row)
+      const isUnknownNode = row < 0
+      return isUnknownNode || keepsLinks(structure, row)
     }
     default:
       return true

@@ -71,8 +71,8 @@ interface SwitchPort {
 }
 
 /** The uplink ports of an Open vSwitch bridge: from its spec or, if unmanaged, as reported. */
-function switchPorts({ bridges, links }: NodeWiring, name: string): readonly SwitchPort[] {
-  const spec = bridges.get(name)
+function switchPorts({ bridges, links }: NodeWiring, bridge: string): readonly SwitchPort[] {
+  const spec = bridges.get(bridge)
   if (spec) {
     return [
       ...spec.ports.map((port) => ({ name: port, links: [port], balances: false })),
@@ -85,16 +85,21 @@ function switchPorts({ bridges, links }: NodeWiring, name: string): readonly Swi
   }
 
   // Unmanaged bridge: group its reported links by port, leaving out its internal interfaces.
-  const ports = new Map<string, string[]>()
+  const linksByPort = new Map<string, string[]>()
   for (const { kind, name: link, ovs } of links.values()) {
-    if (ovs?.bridge !== name || kind === 'OVS_INTERNAL' || link === name) continue
+    const isInternal = kind === 'OVS_INTERNAL' || link === bridge
+    if (ovs?.bridge !== bridge || isInternal) continue
 
     const port = ovs.port ?? link
-    ports.set(port, [...(ports.get(port) ?? []), link])
+    linksByPort.set(port, [...(linksByPort.get(port) ?? []), link])
   }
 
-  // Reports omit the mode of such a bond; by default, Open vSwitch uses one link.
-  return [...ports].map(([port, members]) => ({ name: port, links: members, balances: false }))
+  // Reports omit the mode of a bonded port; by default, Open vSwitch uses one link at a time.
+  return [...linksByPort].map(([port, members]) => ({
+    name: port,
+    links: members,
+    balances: false,
+  }))
 }
 
 /** Modes of the kernel's bonds that use all links at once. */
@@ -108,7 +113,7 @@ const BALANCING_MODES: ReadonlySet<string> = new Set([
 
 /**
  * A bond as an uplink. A balancing bond has the total speed of its members. Any other has the speed
- * of the active member or, if that is unknown, of the slowest member that is up.
+ * of the active member or, if that is unknown or down, of the slowest member that is up.
  */
 function bondUplink(
   { links }: NodeWiring,

@@ -151,7 +151,7 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
 
   // Caches, filled on first use.
   const policies = new Map<string, EffectivePolicy>()
-  const sharedDomains = new Map<string, Int32Array>()
+  const mergedDomainsByLabel = new Map<string, Int32Array>()
   let drbdVersions: Int32Array | undefined
   let areDrbdVersionsCurrent = false
 
@@ -178,8 +178,8 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       const hasNodesToMerge = mergeUnlabelled && labelledDomains.includes(UNLABELLED_DOMAIN)
       if (!hasNodesToMerge) return labelledDomains
 
-      const merged = sharedDomains.get(label) ?? withSharedDomain(labelledDomains)
-      sharedDomains.set(label, merged)
+      const merged = mergedDomainsByLabel.get(label) ?? mergeUnlabelledNodes(labelledDomains)
+      mergedDomainsByLabel.set(label, merged)
       return merged
     },
     modules() {
@@ -207,8 +207,8 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
 
       // Nodes, pools or policies changed: carry the placements over to a new view.
       if (structuralChanges.length > 0) {
-        const next = remapViewData(viewData, changes)
-        return next && viewOf(next)
+        const remapped = remapViewData(viewData, changes)
+        return remapped && viewOf(remapped)
       }
 
       // Otherwise update in place. Only a changed node or pool size needs a new view object.
@@ -216,8 +216,8 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       for (const change of changes) applyRecordChange(viewData, change)
       if (changes.some(({ kind }) => kind === 'node')) areDrbdVersionsCurrent = false
 
-      const next = resizeFleet(viewData, changes)
-      return next === fleet ? view : viewOf({ ...viewData, fleet: next })
+      const resizedFleet = resizeFleet(viewData, changes)
+      return resizedFleet === fleet ? view : viewOf({ ...viewData, fleet: resizedFleet })
     },
   }
 
@@ -254,11 +254,11 @@ function drbdModulesOf(
     return profile ? Number(profile.quorum) : -1
   })
 
-  return previous?.every((module, node) => module === current[node]) ? previous : current
+  return previous?.every((drbdClass, row) => drbdClass === current[row]) ? previous : current
 }
 
-/** Puts all nodes without a failure domain into one additional domain. */
-function withSharedDomain(domains: Int32Array): Int32Array {
-  const shared = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
-  return domains.map((domain) => (domain < 0 ? shared : domain))
+/** Puts all nodes without a failure domain (-1) into one additional domain. */
+function mergeUnlabelledNodes(domains: Int32Array): Int32Array {
+  const extraDomain = domains.reduce((largest, domain) => Math.max(largest, domain), -1) + 1
+  return domains.map((domain) => (domain < 0 ? extraDomain : domain))
 }
