@@ -44,46 +44,48 @@ export function placeBatch(
   requests: readonly VmRequest[],
   { effort = 1, seed, weights }: BatchOptions,
 ): BatchPlacement {
-  const hardest = hardestFirst(fleet, requests)
+  const hardestFirstOrder = hardestFirst(fleet, requests)
 
   const placeInOrder = (order: readonly number[]): Attempt => {
     const workspace = createBatchWorkspace(fleet, requests, { weights })
     for (const index of order) workspace.place(index)
-    return { board: workspace, order }
+    return { workspace, order }
   }
 
-  // Start with the requests that are hardest to fit.
-  let best = placeInOrder(hardest)
-  if (best.board.count < requests.length && effort > 0) {
+  let best = placeInOrder(hardestFirstOrder)
+  if (best.workspace.count < requests.length && effort > 0) {
     // Some requests did not fit: also try easiest first, and the caller's order.
-    for (const order of [hardest.toReversed(), [...requests.keys()]]) {
+    for (const order of [hardestFirstOrder.toReversed(), [...requests.keys()]]) {
       const other = placeInOrder(order)
-      if (isBetter(other.board, best.board)) best = other
+      if (isBetter(other.workspace, best.workspace)) best = other
     }
 
     // Rearrange the batch's own placements to fit the remaining requests.
     improve(fleet, best, effort, { seed, weights })
   }
 
-  const { choices } = best.board
+  const { choices } = best.workspace
   return { choices: [...choices], order: best.order.filter((index) => choices[index]) }
 }
 
 /** The result of placing a batch in one particular order. */
 interface Attempt {
-  readonly board: BatchWorkspace
+  readonly workspace: BatchWorkspace
   readonly order: readonly number[]
 }
 
 /**
- * Whether the first result is better than `other`: it places more requests or, on a tie, it places
+ * Whether `candidate` is better than `best`: it places more requests or, on a tie, it places
  * the earliest request that only one of the two results places.
  */
-function isBetter({ choices, count }: BatchWorkspace, other: BatchWorkspace): boolean {
-  if (count !== other.count) return count > other.count
+function isBetter(candidate: BatchWorkspace, best: BatchWorkspace): boolean {
+  if (candidate.count !== best.count) return candidate.count > best.count
 
-  const firstDifference = choices.findIndex((choice, index) => !choice !== !other.choices[index])
-  return firstDifference >= 0 && choices[firstDifference] !== null
+  const firstPlacedByOnlyOne = candidate.choices.findIndex(
+    (choice, index) => Boolean(choice) !== Boolean(best.choices[index]),
+  )
+
+  return firstPlacedByOnlyOne >= 0 && candidate.choices[firstPlacedByOnlyOne] !== null
 }
 
 /** Finds the requests that would not fit even if nothing else of the batch were placed. */
@@ -96,10 +98,9 @@ function findInfeasible(
   const emptyWorkspace = createBatchWorkspace(fleet, requests, { weights })
   return new Set(
     indexes.filter((index) => {
-      if (!emptyWorkspace.place(index)) return true
-
-      emptyWorkspace.unplace(index)
-      return false
+      const fitsAlone = emptyWorkspace.place(index)
+      if (fitsAlone) emptyWorkspace.unplace(index)
+      return !fitsAlone
     }),
   )
 }
@@ -110,7 +111,7 @@ function findInfeasible(
  */
 function improve(
   fleet: Fleet,
-  { board: workspace, order }: Attempt,
+  { workspace, order }: Attempt,
   effort: number,
   { seed, weights }: BatchOptions,
 ): void {
@@ -120,8 +121,8 @@ function improve(
   const feasible = order.filter((index) => !infeasible.has(index))
 
   // First try local search, which rearranges a few placements at a time.
-  const retryCount = feasible.length - workspace.count
-  const attempts = Math.ceil(effort * Math.min(MAX_ATTEMPTS, ATTEMPTS_PER_REQUEST * retryCount))
+  const leftoverCount = feasible.length - workspace.count
+  const attempts = Math.ceil(effort * Math.min(MAX_ATTEMPTS, ATTEMPTS_PER_REQUEST * leftoverCount))
   repairBatch(workspace, {
     attempts,
     random: createSeededRandom(seed).next,

@@ -24,12 +24,12 @@ export function placeByBranching(
   { branches, nodes: maxSteps }: BranchOptions,
 ): void {
   let stepsLeft = maxSteps
-  let best: (PlacementChoice | null)[] = indexes.map(() => null)
+  let bestChoices: (PlacementChoice | null)[] = indexes.map(() => null)
   let bestCount = -1
 
   /**
    * Tries placements for the requests from `indexes[depth]` onward, given that `placedCount` of the
-   * earlier requests are placed. Records the fullest result in `best`, and undoes its own
+   * earlier requests are placed. Records the fullest result in `bestChoices`, and undoes its own
    * placements before it returns.
    */
   function search(depth: number, placedCount: number): void {
@@ -41,7 +41,7 @@ export function placeByBranching(
     if (index === undefined) {
       // All requests are decided, and the check above shows that this result is the best so far.
       bestCount = placedCount
-      best = indexes.map((placed) => workspace.choices[placed] ?? null)
+      bestChoices = indexes.map((requestIndex) => workspace.choices[requestIndex] ?? null)
       return
     }
 
@@ -49,7 +49,9 @@ export function placeByBranching(
     const triedNodes = new Set<number>()
     for (let branch = 0; branch < branches && stepsLeft > 0; branch++) {
       stepsLeft--
-      if (!workspace.place(index, nodeBias)) break
+
+      const fits = workspace.place(index, nodeBias)
+      if (!fits) break
 
       const { node } = workspace.choices[index]!
       if (triedNodes.has(node)) {
@@ -64,6 +66,7 @@ export function placeByBranching(
       if (bestCount === indexes.length) return
 
       // The node is penalized, not forbidden, so that another is chosen if there is one.
+      // The bias is copied, because the chooser caches costs by array identity.
       nodeBias = nodeBias?.slice() ?? new Float64Array(workspace.fleet.nodeCount)
       nodeBias[node] = -TRIED_NODE_PENALTY
     }
@@ -75,6 +78,6 @@ export function placeByBranching(
   search(0, 0)
 
   for (const [depth, index] of indexes.entries()) {
-    if (best[depth]) workspace.put(index, best[depth])
+    if (bestChoices[depth]) workspace.put(index, bestChoices[depth])
   }
 }

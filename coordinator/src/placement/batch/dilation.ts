@@ -27,7 +27,7 @@ const MIN_SLOPE_LENGTH = 1e-9
  */
 export function createDilation(size: number): Dilation {
   const matrix = new Float64Array(size * size)
-  for (let row = 0; row < size; row++) matrix[row * (size + 1)] = 1
+  for (let row = 0; row < size; row++) matrix[row * size + row] = 1
 
   const transformed = new Float64Array(size)
   const contractionAxis = new Float64Array(size)
@@ -42,11 +42,12 @@ export function createDilation(size: number): Dilation {
     transformed.fill(0)
 
     for (let row = 0; row < size; row++) {
-      const value = slope[row]!
-      if (value === 0) continue
+      // Skipping zeros only saves work.
+      const component = slope[row]!
+      if (component === 0) continue
 
       for (let column = 0; column < size; column++) {
-        transformed[column]! += matrix[row * size + column]! * value
+        transformed[column]! += matrix[row * size + column]! * component
       }
     }
 
@@ -71,13 +72,15 @@ export function createDilation(size: number): Dilation {
   return {
     direct,
     shorten(vector) {
-      if (!direct(vector, contractionAxis)) return
+      // `direct` fills both `contractionAxis` and `transformed`.
+      const hasAxis = direct(vector, contractionAxis)
+      if (!hasAxis) return
 
-      // Rank-one update of the matrix, from the two vectors that `direct` has just computed.
+      // matrix -= (1 - CONTRACTION_FACTOR) × contractionAxis × transpose(transformed)
       for (let row = 0; row < size; row++) {
-        const share = (1 - CONTRACTION_FACTOR) * contractionAxis[row]!
+        const rowFactor = (1 - CONTRACTION_FACTOR) * contractionAxis[row]!
         for (let column = 0; column < size; column++) {
-          matrix[row * size + column]! -= share * transformed[column]!
+          matrix[row * size + column]! -= rowFactor * transformed[column]!
         }
       }
     },

@@ -50,8 +50,9 @@ function emptiestNode(problem: PairProblem, plan: PairPlan, group: number): numb
   const { groupCount, nodeCount, replicas: replicaCapacity, vmSlots: vmCapacityAfterLoss } = problem
   const { backups: slotsByNodeAndGroup, slotsByNode, running } = plan
 
-  let best = -1
+  // Starting at 0 rules out the nodes that have no space for a replica.
   let mostSpare = 0
+  let bestNode = -1
   for (let node = 0; node < nodeCount; node++) {
     // Each running VM and each failover slot on the node takes the space of one replica.
     const spareReplicas = replicaCapacity[node]! - running[node]! - slotsByNode[node]!
@@ -59,15 +60,17 @@ function emptiestNode(problem: PairProblem, plan: PairPlan, group: number): numb
 
     // If the group fails, the node must run its own VMs and those that it takes over.
     const cell = node * groupCount + group
-    if (slotsByNodeAndGroup[cell]! + running[node]! >= vmCapacityAfterLoss[cell]!) continue
+    const vmsAfterLoss = slotsByNodeAndGroup[cell]! + running[node]!
+    if (vmsAfterLoss >= vmCapacityAfterLoss[cell]!) continue
 
-    best = node
+    bestNode = node
     mostSpare = spareReplicas
   }
 
-  return best
+  return bestNode
 }
 
+/** Marks in the search tree: not reached yet, and a group at which a path starts. */
 const UNSEEN = -2
 const START = -1
 
@@ -83,16 +86,15 @@ function createAugmenter({
   replicas: replicaCapacity,
   vmSlots: vmCapacityAfterLoss,
 }: PairProblem): Augmenter {
-  // The search tree: the group from which each node was reached, and the node from which each group
-  // was reached.
-  const nodeFrom = new Int32Array(nodeCount)
-  const groupFrom = new Int32Array(groupCount)
+  // The search tree, whose levels alternate between groups and nodes.
+  const groupBeforeNode = new Int32Array(nodeCount)
+  const nodeBeforeGroup = new Int32Array(groupCount)
   const queue = new Int32Array(groupCount)
 
   /**
    * Searches breadth first for an augmenting path, which alternates between failure groups and
-   * nodes and is recorded in `nodeFrom` and `groupFrom`. Returns the end of the path, a node with
-   * space for one more replica, or -1 if there is no path.
+   * nodes and is recorded in `groupBeforeNode` and `nodeBeforeGroup`. Returns the end of the path,
+   * a node with space for one more replica, or -1 if there is no path.
    */
   function search({
     backups: slotsByNodeAndGroup,
@@ -101,15 +103,15 @@ function createAugmenter({
     running,
     runningByGroup,
   }: PairPlan): number {
-    nodeFrom.fill(UNSEEN)
-    groupFrom.fill(UNSEEN)
+    groupBeforeNode.fill(UNSEEN)
+    nodeBeforeGroup.fill(UNSEEN)
 
     // Start from every group that runs more VMs than it has failover slots.
     let queueLength = 0
     for (let group = 0; group < groupCount; group++) {
       if (slotsByGroup[group]! >= runningByGroup[group]!) continue
 
-      groupFrom[group] = START
+      nodeBeforeGroup[group] = START
       queue[queueLength++] = group
     }
 
@@ -117,23 +119,24 @@ function createAugmenter({
       const group = queue[next]!
       for (let node = 0; node < nodeCount; node++) {
         const nodeOffset = node * groupCount
-        if (nodeFrom[node]! !== UNSEEN) continue
+        if (groupBeforeNode[node]! !== UNSEEN) continue
 
         // Skip the node if it could not run one more VM when this group fails.
         const vmsAfterLoss = slotsByNodeAndGroup[nodeOffset + group]! + running[node]!
         if (vmsAfterLoss >= vmCapacityAfterLoss[nodeOffset + group]!) continue
 
-        nodeFrom[node] = group
+        groupBeforeNode[node] = group
         const hasSpaceForReplica = slotsByNode[node]! + running[node]! < replicaCapacity[node]!
         if (hasSpaceForReplica) return node
 
         // The node has no space left, but a group with a slot here might move that slot elsewhere.
         for (let other = 0; other < groupCount; other++) {
-          if (groupFrom[other]! !== UNSEEN || slotsByNodeAndGroup[nodeOffset + other] === 0) {
-            continue
-          }
+          if (nodeBeforeGroup[other]! !== UNSEEN) continue
 
-          groupFrom[other] = node
+          const hasSlotHere = slotsByNodeAndGroup[nodeOffset + other] !== 0
+          if (!hasSlotHere) continue
+
+          nodeBeforeGroup[other] = node
           queue[queueLength++] = other
         }
       }
@@ -149,9 +152,9 @@ function createAugmenter({
     // Walk the path backward. Each group gains a slot on the next node and gives up its slot on the
     // previous node, so only the group at the start ends with one slot more.
     for (;;) {
-      const group = nodeFrom[node]!
+      const group = groupBeforeNode[node]!
       plan.addFailoverSlots(node, group, 1)
-      node = groupFrom[group]!
+      node = nodeBeforeGroup[group]!
       if (node === START) return true
 
       plan.addFailoverSlots(node, group, -1)

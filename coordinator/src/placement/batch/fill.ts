@@ -7,7 +7,11 @@ import { type PairSearchResult, searchPairs } from './pair-search.ts'
 import { pairPlanToChoices, toPairProblem } from './pair-shape.ts'
 import type { PairProblem } from './pairs.ts'
 import { repairBatch } from './repair.ts'
-import { type BatchWorkspace, createBatchWorkspace } from './workspace.ts'
+import {
+  type BatchWorkspace,
+  type BatchWorkspaceOptions,
+  createBatchWorkspace,
+} from './workspace.ts'
 
 export interface FillOptions {
   /** Maximum copies. Required for a request that uses no resources, which would fit endlessly. */
@@ -59,8 +63,8 @@ export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOpt
   const { effort = 1, limit = Infinity, seed, within } = options
   assert(limit < Infinity || usesResources(request), 'copies that take nothing need a limit')
 
-  const toFillResult = (pairs: PairProblem, { bound, plan }: PairSearchResult): FillResult => ({
-    choices: pairPlanToChoices(fleet, request, pairs, plan).slice(0, limit),
+  const toFillResult = (problem: PairProblem, { bound, plan }: PairSearchResult): FillResult => ({
+    choices: pairPlanToChoices(fleet, request, problem, plan).slice(0, limit),
     bound,
   })
 
@@ -69,27 +73,28 @@ export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOpt
   const pairProblem = toPairProblem(fleet, request, within, effort * MAX_CELLS)
 
   // Without a limit, try the pair search first: a plan that reaches the bound is optimal.
-  let pairResult =
-    pairProblem && options.limit === undefined
-      ? searchPairs(pairProblem, random, { effort })
-      : undefined
-  if (pairProblem && pairResult && pairResult.plan.total >= pairResult.bound) {
-    return toFillResult(pairProblem, pairResult)
+  let pairResult: PairSearchResult | undefined
+  if (pairProblem && options.limit === undefined) {
+    pairResult = searchPairs(pairProblem, random, { effort })
+    if (pairResult.plan.total >= pairResult.bound) return toFillResult(pairProblem, pairResult)
   }
 
-  const placed = placeOneByOne(fleet, request, options, {
+  // Place one by one. Rearranging the copies is the fallback where there is no pair search.
+  const oneByOne = placeOneByOne(fleet, request, options, {
     limit,
     effort,
     random,
     rearranges: !pairProblem,
   })
-  if (!pairProblem || placed.length >= limit) return { choices: placed, bound: undefined }
+  if (!pairProblem || oneByOne.length >= limit) return { choices: oneByOne, bound: undefined }
 
+  // The pair search may fit more. Run it now, unless it ran above.
   pairResult ??= searchPairs(pairProblem, random, { effort })
 
   // If one-by-one placement did better, repeat the pair search with that result as its baseline.
-  if (pairResult.plan.total < placed.length) {
-    pairResult = searchPairs(pairProblem, random, { effort, start: vmCountsByNode(fleet, placed) })
+  if (pairResult.plan.total < oneByOne.length) {
+    const start = vmCountsByNode(fleet, oneByOne)
+    pairResult = searchPairs(pairProblem, random, { effort, start })
   }
 
   return toFillResult(pairProblem, pairResult)
@@ -102,7 +107,7 @@ export function fillWithBound(fleet: Fleet, request: VmRequest, options: FillOpt
 function placeOneByOne(
   fleet: Fleet,
   request: VmRequest,
-  options: FillOptions,
+  workspaceOptions: BatchWorkspaceOptions,
   {
     limit,
     effort,
@@ -110,7 +115,7 @@ function placeOneByOne(
     rearranges,
   }: { limit: number; effort: number; random: () => number; rearranges: boolean },
 ): PlacementChoice[] {
-  const workspace = createBatchWorkspace(fleet, [], options)
+  const workspace = createBatchWorkspace(fleet, [], workspaceOptions)
   while (workspace.count < limit) {
     const copyFits = workspace.place(workspace.add(request))
     if (!copyFits) break
@@ -214,9 +219,11 @@ function fillByRepair(
     const previousCount = workspace.count
 
     // The repair needs an unplaced copy to work on. The first round has the copy that did not fit.
-    if (workspace.choices.every((choice) => choice !== null)) workspace.add(request)
+    const allPlaced = workspace.choices.every((choice) => choice !== null)
+    if (allPlaced) workspace.add(request)
 
-    const attempts = Math.ceil(Math.min(maxAttempts, ATTEMPTS_PER_COPY * (previousCount + 1)))
+    const targetCount = previousCount + 1
+    const attempts = Math.ceil(Math.min(maxAttempts, ATTEMPTS_PER_COPY * targetCount))
     repairBatch(workspace, { attempts, random, identical: true })
     madeProgress = workspace.count > previousCount
   }

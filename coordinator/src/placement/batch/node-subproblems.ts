@@ -43,30 +43,31 @@ export function createNodeSubproblems({
   const excess = new Float64Array(groupCount)
   const groupsByPrice = Int32Array.from(prices.keys())
   const maxVmsByGroup = new Float64Array(groupCount)
-
-  /** For each VM, a node may have forgone earnings below the tolerance. */
-  const toleranceMargin = TOLERANCE * maxVmsByNode.reduce((sum, count) => sum + count, 0)
   for (let node = 0; node < nodeCount; node++) maxVmsByGroup[groupOf[node]!]! += maxVmsByNode[node]!
 
+  // `bestVmCount` ignores gains of up to TOLERANCE per VM. Adding them back keeps the bound valid.
+  const toleranceMargin = TOLERANCE * maxVmsByNode.reduce((sum, count) => sum + count, 0)
+
   /**
-   * A node's value in the Lagrangian bound if it runs `count` VMs. Each running VM earns 1 minus
+   * A node's value in the Lagrangian bound if it runs `vmCount` VMs. Each running VM earns 1 minus
    * the price of the node's failure group. The spare capacity covers (reserves failover for) VMs of
-   * other groups, highest price first, and each earns its group's price. With `TALLY`, the covered
-   * VMs are also added to `excess`.
+   * other groups, highest price first, and each earns its group's price. If `tally` is 1, the
+   * covered VMs are also added to `excess`.
    */
-  function earnings(node: number, count: number, tally: 0 | 1): number {
-    let spareReplicas = replicaCapacity[node]! - count
-    let sum = (1 - prices[groupOf[node]!]!) * count
+  function earnings(node: number, vmCount: number, tally: 0 | 1): number {
+    let spareReplicas = replicaCapacity[node]! - vmCount
+    let sum = (1 - prices[groupOf[node]!]!) * vmCount
     const nodeOffset = node * groupCount
-    for (let next = 0; next < groupCount && spareReplicas > 0; next++) {
-      const group = groupsByPrice[next]!
+    for (let rank = 0; rank < groupCount && spareReplicas > 0; rank++) {
+      // Prices fall with the rank, so after a group that pays nothing, no other pays.
+      const group = groupsByPrice[rank]!
       if (prices[group]! <= 0) break
 
       // Limited by the node's storage, the VMs that the group can run, and the node's compute.
       const covered = Math.min(
         spareReplicas,
         maxVmsByGroup[group]!,
-        vmCapacityAfterLoss[nodeOffset + group]! - count,
+        vmCapacityAfterLoss[nodeOffset + group]! - vmCount,
       )
       if (covered <= 0) continue
 
@@ -105,10 +106,12 @@ export function createNodeSubproblems({
       excess.fill(0)
       let sum = toleranceMargin
       for (let node = 0; node < nodeCount; node++) {
-        const count = bestVmCount(node)
-        running[node] = count
-        sum += earnings(node, count, TALLY)
-        excess[groupOf[node]!]! -= count
+        const vmCount = bestVmCount(node)
+        running[node] = vmCount
+
+        // `excess` is covered minus running VMs by group, and `earnings` adds the covered ones.
+        sum += earnings(node, vmCount, TALLY)
+        excess[groupOf[node]!]! -= vmCount
       }
 
       return sum

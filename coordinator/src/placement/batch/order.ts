@@ -18,7 +18,8 @@ function dominantShare(fleet: Fleet, { amounts, nodes: allowedNodes, volumes }: 
     const { capacity, reserve, used } = columns[column]!
     let free = 0
     for (let node = 0; node < nodeCount; node++) {
-      if (allowedNodes?.[node] !== 0) {
+      const isAllowed = allowedNodes?.[node] !== 0
+      if (isAllowed) {
         free += Math.max(0, capacity[node]! - used[node]! - (reserve?.byNode[node] ?? 0))
       }
     }
@@ -37,7 +38,8 @@ function spaceShare(
 ): number {
   let free = 0
   for (let pool = 0; pool < poolCount; pool++) {
-    if (allowedPools?.[pool] !== 0) {
+    const isAllowed = allowedPools?.[pool] !== 0
+    if (isAllowed) {
       free += Math.max(0, poolCapacity[pool]! - poolProvisioned[pool]!)
     }
   }

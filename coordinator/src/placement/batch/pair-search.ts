@@ -66,12 +66,15 @@ export function searchPairs(
   }
 
   // Local search: make small random changes to the best plan, and sometimes tighten the bound.
-  const trials = effort * Math.min(MAX_TRIALS, Math.ceil(MAX_CELLS / plan.backups.length))
-  for (let count = 1; count <= trials && plan.total < prices.bound; count++) {
+  const cellsPerTrial = plan.backups.length
+  const maxTrials = effort * Math.min(MAX_TRIALS, Math.ceil(MAX_CELLS / cellsPerTrial))
+  for (let trialNumber = 1; trialNumber <= maxTrials && plan.total < prices.bound; trialNumber++) {
     trial.copyFrom(plan)
     perturb(problem, trial, random)
     adoptUnlessWorse(plan, trial, assignFailover)
-    if (count % TRIALS_PER_REFINEMENT === 0) prices.refine(EVALUATIONS_PER_ROUND, plan.total + 1)
+    if (trialNumber % TRIALS_PER_REFINEMENT === 0) {
+      prices.refine(EVALUATIONS_PER_ROUND, plan.total + 1)
+    }
   }
 
   return { plan, bound: prices.bound }
@@ -96,8 +99,8 @@ function perturb(problem: PairProblem, trial: PairPlan, random: () => number): v
   const { nodeCount, primaries: maxVmsByNode } = problem
   for (let changesLeft = 1 + Math.floor(random() * MAX_CHANGES); changesLeft > 0; changesLeft--) {
     const node = Math.floor(random() * nodeCount)
-    const delta = changesLeft === 1 || random() < 0.5 ? 1 : -1
-    const running = trial.running[node]! + delta
-    if (running >= 0 && running <= maxVmsByNode[node]!) trial.run(node, running)
+    const addsVm = changesLeft === 1 || random() < 0.5
+    const vmCount = trial.running[node]! + (addsVm ? 1 : -1)
+    if (vmCount >= 0 && vmCount <= maxVmsByNode[node]!) trial.run(node, vmCount)
   }
 }

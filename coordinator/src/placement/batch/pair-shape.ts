@@ -24,8 +24,12 @@ export function toPairProblem(
   within?: Uint8Array,
   maxCells = MAX_CELLS,
 ): PairProblem | undefined {
-  if (!isPairRequest(request) || request.amounts.some(({ amount }) => amount <= 0)) return undefined
+  if (!isPairRequest(request)) return undefined
 
+  // Free capacity is divided by each amount to count copies.
+  if (request.amounts.some(({ amount }) => amount <= 0)) return undefined
+
+  // A pair request has one volume or none.
   const [volume] = request.volumes
   const groupOf = groupsOf(fleet, request, volume)
   if (!groupOf) return undefined
@@ -49,8 +53,8 @@ export function toPairProblem(
       maxVmsByNode[node] = maxRunningVms(fleet, request.amounts, node, replicaSlots)
     }
 
-    if (!pairChecks.keep(node)) {
-      // The node cannot be the second node of a pair, so it stores only its own VMs' replicas.
+    if (!pairChecks.canBeSecond(node)) {
+      // The node stores only its own VMs' replicas, and its capacity after any loss stays 0.
       replicaCapacity[node] = maxVmsByNode[node]!
       continue
     }
@@ -60,7 +64,7 @@ export function toPairProblem(
     for (let group = 0; group < groupCount; group++) {
       // The nodes of a group are interchangeable, so one node stands for the whole group.
       const representative = representatives[group]!
-      if (!pairChecks.pair(representative, node)) continue
+      if (!pairChecks.canPair(representative, node)) continue
 
       vmCapacityAfterLoss[node * groupCount + group] =
         request.failoverMode === 'None'
@@ -92,8 +96,12 @@ export function isPairRequest({
   failoverMode,
   volumes,
 }: VmRequest): boolean {
+  // The pair model has no notion of existing volumes or NUMA cells.
   if (attached.length > 0 || numa) return false
+
+  // Without volumes, only resource amounts can limit the number of copies.
   if (volumes.length === 0) return failoverMode === 'Any' && amounts.length > 0
+
   return (
     volumes.length === 1 &&
     volumes[0]!.replicas === 2 &&
@@ -124,41 +132,45 @@ function groupsOf(
 
   const groupOf = fleet.lossDomains
   for (const { domains, mode, maximumPerDomain } of strictRules(volume)) {
-    const domainByGroup = new Map<number, number>()
+    const allowsSharedDomain = mode === 'Different' && maximumPerDomain > 1
+
+    // Compare each node's domain with that of the previous node of its group.
+    const lastDomainByGroup = new Map<number, number>()
     for (const [node, group] of groupOf.entries()) {
       const domain = domains[node]!
-      const groupSpansDomains = (domainByGroup.get(group) ?? domain) !== domain
-      if (groupSpansDomains) {
+      const lastDomain = lastDomainByGroup.get(group)
+      if (lastDomain !== undefined && lastDomain !== domain) {
         // Harmless if the rule lets two replicas share a domain and both nodes have its label.
-        const allowsAnyPair = mode === 'Different' && maximumPerDomain > 1
-        const eitherLacksLabel = domain < 0 || domainByGroup.get(group)! < 0
-        if (!allowsAnyPair || eitherLacksLabel) return undefined
+        const eitherLacksLabel = domain < 0 || lastDomain < 0
+        if (!allowsSharedDomain || eitherLacksLabel) return undefined
       }
 
-      domainByGroup.set(group, domain)
+      lastDomainByGroup.set(group, domain)
     }
   }
 
   return groupOf
 }
 
-/** One representative node per group. To a failover node, all nodes of a group are equivalent. */
+/** The first node of each group. To a failover node, all nodes of a group are equivalent. */
 function representativesOf(groupOf: Int32Array, groupCount: number): Int32Array {
-  const members = new Int32Array(groupCount)
-  for (let node = groupOf.length - 1; node >= 0; node--) members[groupOf[node]!] = node
-  return members
+  const firstNodes = new Int32Array(groupCount)
+
+  // Go backward, so that each group's first node is written last.
+  for (let node = groupOf.length - 1; node >= 0; node--) firstNodes[groupOf[node]!] = node
+  return firstNodes
 }
 
 /**
  * Creates the checks for a VM's second node, which holds its other replica or its failover
- * capacity. `keep(node)` tells whether a node is eligible for that role at all. `pair(node, other)`
- * tells whether failure domains and replica spread rules allow these two nodes together.
+ * capacity. `canBeSecond` tells whether a node is eligible for that role at all. `canPair` tells
+ * whether failure domains and replica spread rules allow two nodes together.
  */
 function createPairChecks(
   { columns, nodeCount, lossDomains }: Fleet,
   { amounts, nodes: allowedNodes, failoverMode }: VmRequest,
   volume: VolumeRequest | undefined,
-): { keep(node: number): boolean; pair(node: number, other: number): boolean } {
+): { canBeSecond(node: number): boolean; canPair(node: number, other: number): boolean } {
   const rules = strictRules(volume)
 
   // Without failover, the second node only stores a replica, so every node is eligible.
@@ -171,8 +183,8 @@ function createPairChecks(
   }
 
   return {
-    keep: (node) => eligible[node] === 1,
-    pair(node, other) {
+    canBeSecond: (node) => eligible[node] === 1,
+    canPair(node, other) {
       if (node === other) return false
       if (failoverMode !== 'None' && lossDomains[node] === lossDomains[other]) return false
       return rules.every(({ domains, maximumPerDomain, mode }) => {
@@ -182,13 +194,18 @@ function createPairChecks(
         // A node that lacks the rule's label cannot satisfy the rule.
         if (domain < 0 || otherDomain < 0) return false
         if (mode === 'Same') return domain === otherDomain
-        return maximumPerDomain > 1 || (maximumPerDomain === 1 && domain !== otherDomain)
+
+        const mayShareDomain = maximumPerDomain > 1
+        return mayShareDomain || (maximumPerDomain === 1 && domain !== otherDomain)
       })
     },
   }
 }
 
-/** Whether usage plus failover reserve exceeds the node's capacity in any requested resource. */
+/**
+ * Whether usage plus failover reserve exceeds the node's capacity in any requested resource. Only
+ * resources with a failover reserve count.
+ */
 function isOvercommitted(
   columns: Fleet['columns'],
   amounts: readonly Amount[],
@@ -269,9 +286,10 @@ export function pairPlanToChoices(
   { groupCount, groupOf }: PairProblem,
   plan: PairPlan,
 ): PlacementChoice[] {
+  // A pair request has one volume or none.
   const [volume] = request.volumes
-  const unmatchedVms = plan.running.slice()
-  const replicaSlots = Float64Array.from(fleet.poolCapacity, (_, pool) =>
+  const unmatchedVmsByNode = plan.running.slice()
+  const replicaSlotsByPool = Float64Array.from(fleet.poolCapacity, (_, pool) =>
     volume ? replicaSlotsInPool(fleet, volume, pool) : 0,
   )
 
@@ -282,26 +300,26 @@ export function pairPlanToChoices(
   function takeEmptiestPool(node: number): number {
     const pools = fleet.poolsOf(node)
     const pool = pools.reduce((best, other) =>
-      replicaSlots[other]! > replicaSlots[best]! ? other : best,
+      replicaSlotsByPool[other]! > replicaSlotsByPool[best]! ? other : best,
     )
 
-    replicaSlots[pool]!--
+    replicaSlotsByPool[pool]!--
     return pool
   }
 
   // `backups` is a flattened node × failure group table of failover slots. Match each slot with a
-  // VM that runs on a node of the slot's group.
+  // VM that runs on a node of the slot's group. A group never has more slots than running VMs.
   const choices: PlacementChoice[] = []
-  for (const [cell, count] of plan.backups.entries()) {
-    const failoverNode = Math.floor(cell / groupCount)
+  for (const [cell, slotCount] of plan.backups.entries()) {
+    const secondNode = Math.floor(cell / groupCount)
     const groupNodes = nodesByGroup[cell % groupCount]!
-    for (let copy = 0; copy < count; copy++) {
-      const node = groupNodes.find((member) => unmatchedVms[member]! > 0)!
-      unmatchedVms[node]!--
+    for (let slot = 0; slot < slotCount; slot++) {
+      const node = groupNodes.find((member) => unmatchedVmsByNode[member]! > 0)!
+      unmatchedVmsByNode[node]!--
       choices.push({
         node,
-        failoverNode: request.failoverMode === 'None' ? -1 : failoverNode,
-        pools: volume ? [[takeEmptiestPool(node), takeEmptiestPool(failoverNode)]] : [],
+        failoverNode: request.failoverMode === 'None' ? -1 : secondNode,
+        pools: volume ? [[takeEmptiestPool(node), takeEmptiestPool(secondNode)]] : [],
         cost: 0,
       })
     }

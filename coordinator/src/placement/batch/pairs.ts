@@ -90,9 +90,10 @@ export function createPairPlan(problem: PairProblem): PairPlan {
         const group = groupOf[node]!
 
         // Remove VMs until the node's group runs no more VMs than it has failover slots.
-        const surplus = Math.min(running[node]!, runningByGroup[group]! - slotsByGroup[group]!)
-        running[node]! -= surplus
-        runningByGroup[group]! -= surplus
+        const vmsWithoutSlot = runningByGroup[group]! - slotsByGroup[group]!
+        const removed = Math.min(running[node]!, vmsWithoutSlot)
+        running[node]! -= removed
+        runningByGroup[group]! -= removed
       }
     },
     copyFrom(other) {
@@ -132,7 +133,8 @@ function dropSlotsOverCapacity(
     const excess = slotsByNode[node]! + running[node]! - replicaCapacity[node]!
     if (excess <= 0) return
 
-    plan.addFailoverSlots(node, group, -Math.min(excess, slotsByNodeAndGroup[nodeOffset + group]!))
+    const dropped = Math.min(excess, slotsByNodeAndGroup[nodeOffset + group]!)
+    plan.addFailoverSlots(node, group, -dropped)
   }
 }
 
@@ -150,10 +152,7 @@ function dropUnneededSlots(
     const excess = slotsByGroup[group]! - runningByGroup[group]!
     if (excess <= 0) return
 
-    plan.addFailoverSlots(
-      node,
-      group,
-      -Math.min(excess, slotsByNodeAndGroup[node * groupCount + group]!),
-    )
+    const dropped = Math.min(excess, slotsByNodeAndGroup[node * groupCount + group]!)
+    plan.addFailoverSlots(node, group, -dropped)
   }
 }

@@ -55,13 +55,13 @@ export function createLagrangianPrices(
   const { groupCount, nodeCount } = problem
   const subproblems = createNodeSubproblems(problem)
 
-  // `solve` reads `prices`. It writes each node's VM count to `running`, and the subgradient of the
-  // bound to `excess`.
-  const { excess, prices, running } = subproblems
+  // `solve` reads `prices`, and writes each node's VM count (`running`) and the bound's
+  // subgradient: for each group, the failover slots offered minus the VMs that run.
+  const { excess: subgradient, prices, running } = subproblems
   const best = new Int32Array(nodeCount)
   const average = new Float64Array(nodeCount)
   const direction = new Float64Array(groupCount)
-  const slopeChange = new Float64Array(groupCount)
+  const subgradientChange = new Float64Array(groupCount)
   let dilation: Dilation | undefined
   let lowestBound = Number.POSITIVE_INFINITY
   let stepSize = INITIAL_STEP_SIZE
@@ -71,14 +71,14 @@ export function createLagrangianPrices(
    * VM count. If the bound is the lowest so far, records it with its VM counts.
    */
   function evaluate(): void {
-    const totalEarnings = subproblems.solve()
+    const currentBound = subproblems.solve()
     for (let node = 0; node < nodeCount; node++) {
       average[node]! += (running[node]! - average[node]!) * SMOOTHING
     }
 
-    if (totalEarnings >= lowestBound) return
+    if (currentBound >= lowestBound) return
 
-    lowestBound = totalEarnings
+    lowestBound = currentBound
     best.set(running)
   }
 
@@ -97,8 +97,11 @@ export function createLagrangianPrices(
 
       evaluate()
 
-      // The subgradient (`excess`) along the direction: positive while the bound still falls.
-      const descentRate = excess.reduce((sum, slope, group) => sum + slope * direction[group]!, 0)
+      // Positive while the bound still falls.
+      const descentRate = subgradient.reduce(
+        (sum, slope, group) => sum + slope * direction[group]!,
+        0,
+      )
       if (descentRate <= 0 || steps === MAX_STEPS) {
         if (steps === 1) stepSize *= STEP_SHRINK
         return steps
@@ -123,28 +126,32 @@ export function createLagrangianPrices(
         evaluate()
 
         // Bisect: if nodes offer more failover slots than they run VMs, the price is too high.
-        if (excess.reduce((sum, value) => sum + value, 0) > 0) high = middle
+        const surplusSlots = subgradient.reduce((sum, surplus) => sum + surplus, 0)
+        if (surplusSlots > 0) high = middle
         else low = middle
       }
 
       average.set(best)
     },
     refine(evaluations, target) {
-      // At equal prices the bound has many subgradients. A tiny perturbation selects one.
+      // The first call starts from equal prices, at which the bound has many subgradients. A tiny
+      // perturbation selects one.
       if (!dilation) {
         for (let group = 0; group < groupCount; group++) prices[group]! += random() * MARGIN
+        dilation = createDilation(groupCount)
       }
 
-      dilation ??= createDilation(groupCount)
-
       for (let used = 0; used < evaluations && bound() >= target; ) {
-        if (!dilation.direct(excess, direction)) return
+        const hasDirection = dilation.direct(subgradient, direction)
+        if (!hasDirection) return
 
         // Descend, then contract the space along the change in the subgradient to damp zigzagging.
-        slopeChange.set(excess)
+        subgradientChange.set(subgradient)
         used += descend()
-        for (let group = 0; group < groupCount; group++) slopeChange[group]! -= excess[group]!
-        dilation.shorten(slopeChange)
+        for (let group = 0; group < groupCount; group++) {
+          subgradientChange[group]! -= subgradient[group]!
+        }
+        dilation.shorten(subgradientChange)
       }
     },
   }

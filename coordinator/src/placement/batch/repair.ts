@@ -39,7 +39,8 @@ export function repairBatch(workspace: BatchWorkspace, options: RepairOptions): 
 
     // Squaring the random number favors the earlier, more important requests.
     const target = unplaced[Math.floor(random() ** 2 * unplaced.length)]!
-    tryRearranging(workspace, [target, ...sampleNeighbors(workspace, placed, random)], options)
+    const displaced = sampleNeighbors(workspace, placed, random)
+    tryRearranging(workspace, [target, ...displaced], options)
   }
 }
 
@@ -52,22 +53,20 @@ function sampleNeighbors(
   placed: readonly number[],
   random: () => number,
 ): number[] {
-  const draw = () => placed[Math.floor(random() * placed.length)]!
-  const firstPick = draw()
+  const pickAtRandom = () => placed[Math.floor(random() * placed.length)]!
+  const firstPick = pickAtRandom()
   const sampled = new Set([firstPick])
-  const nodes = new Set(nodesOf(workspace, workspace.choices[firstPick]!))
+  const firstPickNodes = new Set(nodesOf(workspace, workspace.choices[firstPick]!))
   const sampleSize = Math.min(placed.length, 1 + Math.floor(random() * MAX_REMOVED))
-  for (
-    let attempt = 0;
-    attempt < sampleSize * DRAWS_PER_SAMPLE && sampled.size < sampleSize;
-    attempt++
-  ) {
-    const other = draw()
-    const sharesNode = nodesOf(workspace, workspace.choices[other]!).some((node) => nodes.has(node))
+  const maxDraws = sampleSize * DRAWS_PER_SAMPLE
+  for (let draws = 0; draws < maxDraws && sampled.size < sampleSize; draws++) {
+    const other = pickAtRandom()
+    const otherNodes = nodesOf(workspace, workspace.choices[other]!)
+    const sharesNode = otherNodes.some((node) => firstPickNodes.has(node))
 
     // Periodically accept any request, so that the sample also grows if there are no neighbors.
-    const isLastDraw = attempt % DRAWS_PER_SAMPLE === DRAWS_PER_SAMPLE - 1
-    if (sharesNode || isLastDraw) sampled.add(other)
+    const acceptsAny = draws % DRAWS_PER_SAMPLE === DRAWS_PER_SAMPLE - 1
+    if (sharesNode || acceptsAny) sampled.add(other)
   }
 
   return [...sampled].sort((a, b) => a - b)
@@ -105,6 +104,7 @@ function tryRearranging(
     return
   }
 
+  // The result is worse, so roll back.
   for (const index of indexes) {
     if (workspace.choices[index]) workspace.unplace(index)
   }
@@ -124,16 +124,16 @@ function losesEarlier(
   indexes: readonly number[],
   before: readonly (PlacementChoice | null)[],
 ): boolean {
-  let earliest = Infinity
-  let lost = false
+  let earliestChanged = Infinity
+  let earliestWasPlaced = false
   for (const [position, index] of indexes.entries()) {
     const isPlaced = workspace.choices[index] !== null
     const wasPlaced = before[position] !== null
-    if (isPlaced === wasPlaced || index > earliest) continue
+    if (isPlaced === wasPlaced || index > earliestChanged) continue
 
-    earliest = index
-    lost = wasPlaced
+    earliestChanged = index
+    earliestWasPlaced = wasPlaced
   }
 
-  return lost
+  return earliestWasPlaced
 }

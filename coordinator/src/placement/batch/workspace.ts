@@ -51,7 +51,7 @@ export function createBatchWorkspace(
   const chooser: Chooser = createChooser(fleet, weights)
   const requests: VmRequest[] = []
   const choices: (PlacementChoice | null)[] = []
-  const preferences = new Map<Float64Array | undefined, Float64Array>()
+  const penalizedByPreference = new Map<Float64Array | undefined, Float64Array>()
   let count = 0
 
   /**
@@ -60,7 +60,11 @@ export function createBatchWorkspace(
    */
   function toWorkspaceRequest(request: VmRequest, index: number): VmRequest {
     const name = `/${index}`
-    const volumes = request.volumes.map((volume, row) => ({ ...volume, name: `${name}/${row}` }))
+    const volumes = request.volumes.map((volume, position) => ({
+      ...volume,
+      name: `${name}/${position}`,
+    }))
+
     return { ...request, name, volumes, preference: preferenceOf(request) }
   }
 
@@ -72,12 +76,12 @@ export function createBatchWorkspace(
   function preferenceOf({ preference }: VmRequest): Float64Array | undefined {
     if (!within) return preference
 
-    let penalized = preferences.get(preference)
+    let penalized = penalizedByPreference.get(preference)
     penalized ??= Float64Array.from(
       within,
       (allowed, node) => (preference?.[node] ?? 0) - (allowed ? 0 : EXCLUDED_NODE_PENALTY),
     )
-    preferences.set(preference, penalized)
+    penalizedByPreference.set(preference, penalized)
     return penalized
   }
 
@@ -106,7 +110,10 @@ export function createBatchWorkspace(
     put,
     place(index, nodeBias) {
       const choice = chooser.choose(withNodeBias(requests[index]!, nodeBias))
-      if (!choice || within?.[choice.node] === 0) return false
+      if (!choice) return false
+
+      // Nodes outside `within` are only penalized, so the chooser picks one if no other fits.
+      if (within?.[choice.node] === 0) return false
 
       put(index, choice)
       return true

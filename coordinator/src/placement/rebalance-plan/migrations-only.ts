@@ -36,13 +36,15 @@ export function limitedToTargets(rules: MoveRules, targets: MigrationTargets): M
     ...rules,
     vmNodes(name, fleet) {
       const allowedByRules = rules.vmNodes(name, fleet)
-      const { node } = fleet.vms.get(name)!
+      const { node: currentNode } = fleet.vms.get(name)!
       const targetNames = Object.hasOwn(targets, name) ? targets[name]! : []
+      const targetNodes = targetNames.map((target) => fleet.nodeRow(target))
 
-      // 1 marks an allowed node. A target must still pass the VM's own rules, if it has any.
+      // 1 marks an allowed node. Each must still pass the VM's own rules, if it has any.
       const mask = new Uint8Array(fleet.nodeCount)
-      for (const row of [node, ...targetNames.map((target) => fleet.nodeRow(target))]) {
-        if (row >= 0) mask[row] = allowedByRules?.[row] ?? 1
+      for (const node of [currentNode, ...targetNodes]) {
+        const isInFleet = node >= 0
+        if (isInFleet) mask[node] = allowedByRules?.[node] ?? 1
       }
 
       return mask

@@ -25,9 +25,11 @@ export function moveRules(view: FleetView): MoveRules {
   const volumeCache = new Map<string, CompiledVolume>()
 
   function compiledVm(name: string): CompiledVm | undefined {
-    const record = state.virtualMachines.get(name)
     const cached = vmCache.get(name)
-    if (cached || !record) return cached
+    if (cached) return cached
+
+    const record = state.virtualMachines.get(name)
+    if (!record) return undefined
 
     const compiled = compileVm(view, record.meta, demandOfVm(record), [])
     vmCache.set(name, compiled)
@@ -35,9 +37,11 @@ export function moveRules(view: FleetView): MoveRules {
   }
 
   function compiledVolume(name: string): CompiledVolume | undefined {
-    const record = state.volumes.get(name)
     const cached = volumeCache.get(name)
-    if (cached || !record) return cached
+    if (cached) return cached
+
+    const record = state.volumes.get(name)
+    if (!record) return undefined
 
     const compiled = compileVolume(view, record.meta, demandOfVolume(record))
     volumeCache.set(name, compiled)
@@ -80,15 +84,17 @@ function usesLocalReplicas(state: StateView, name: string): boolean {
 export function withImmovablePinned({ fleet, state }: FleetView): Fleet {
   const clone = fleet.clone()
   for (const volume of fleet.volumes.values()) {
+    if (volume.pinned) continue
+
     const record = state.volumes.get(volume.name)
-    if (!volume.pinned && !(record && canMoveVolume(state, record))) {
-      clone.putVolume({ ...volume, pinned: true })
-    }
+    if (!record || !canMoveVolume(state, record)) clone.putVolume({ ...volume, pinned: true })
   }
 
   for (const vm of fleet.vms.values()) {
+    if (vm.pinned) continue
+
     const record = state.virtualMachines.get(vm.name)
-    if (!vm.pinned && !(record && canMoveVm(record))) clone.putVm({ ...vm, pinned: true })
+    if (!record || !canMoveVm(record)) clone.putVm({ ...vm, pinned: true })
   }
 
   return clone
@@ -97,17 +103,18 @@ export function withImmovablePinned({ fleet, state }: FleetView): Fleet {
 /** Whether a volume's replicas may move: all are ready, and no move, snapshot or resize runs. */
 function canMoveVolume(state: StateView, volume: Volume): boolean {
   const { spec, status } = volume
+  if (status.move !== undefined) return false
+
   const isSnapshotPending = (name: string) => state.snapshots.get(name)?.status.phase === 'Pending'
-  const diskful = status.replicas.filter(({ role }) => role === 'Diskful')
-  return (
-    status.move === undefined &&
-    ![...state.nodeIndex.snapshotsOf(volume.meta.name)].some(isSnapshotPending) &&
-    status.actualSizeBytes === spec.sizeBytes &&
-    diskful.every(({ drbdNodeId, node, phase }) => {
-      const usesDrbd = drbdNodeId !== undefined
-      return phase === 'Ready' && (usesDrbd || canMoveOffline(state, volume, node))
-    })
-  )
+  if ([...state.nodeIndex.snapshotsOf(volume.meta.name)].some(isSnapshotPending)) return false
+
+  const isResizing = status.actualSizeBytes !== spec.sizeBytes
+  if (isResizing) return false
+
+  return status.replicas.filter(isDiskful).every(({ drbdNodeId, node, phase }) => {
+    const usesDrbd = drbdNodeId !== undefined
+    return phase === 'Ready' && (usesDrbd || canMoveOffline(state, volume, node))
+  })
 }
 
 /**
@@ -129,5 +136,6 @@ function canMoveVm({ spec, status }: VirtualMachine): boolean {
     ({ status: conditionStatus, type }) => type === 'LiveMigratable' && conditionStatus === 'False',
   )
 
-  return phase !== 'Running' || !cannotLiveMigrate
+  const needsLiveMigration = phase === 'Running'
+  return !(needsLiveMigration && cannotLiveMigrate)
 }

@@ -54,6 +54,8 @@ const COST_OF_RULES = 6
  */
 export function planMoves(state: StateView, request: PlanRequest): Omit<RebalancePlan, 'id'> {
   const view = fleetView(state)
+
+  // Planning modifies `fleet`. The moves are replayed from `initialFleet` to describe them.
   const initialFleet = withImmovablePinned(view)
   const fleet = initialFleet.clone()
   const nodes = participatingNodes(view, request.labelSelector)
@@ -73,31 +75,32 @@ export function planMoves(state: StateView, request: PlanRequest): Omit<Rebalanc
   const hasMovesLeft = repairs.length < maximumMoves
 
   // Improve the objective with the moves and bytes that the repairs have left over.
-  const { after, before, moves } = planRebalance(fleet, rules, {
+  const search = planRebalance(fleet, rules, {
     objective: resolveObjective(view, objective, loads),
     nodes,
     seed,
     maximumMoves: maximumMoves - repairs.length,
     evaluations: hasMovesLeft ? evaluationsFor(fleet.vms.size + fleet.volumes.size) : 0,
+    // Migration targets override `evaluations`.
     ...(targets && searchOptionsFor(targets)),
     ...(request.budgetBytes > 0 && { budgetBytes: budgetBytes - repairBytes }),
   })
 
-  const describedMoves = describeMoves(view, initialFleet, [...repairs, ...moves], loads)
+  const describedMoves = describeMoves(view, initialFleet, [...repairs, ...search.moves], loads)
   const copiedBytes = describedMoves.reduce((sum, move) => sum + move.copiedBytes, 0)
   const searchSummary = summaryOf(
     objective,
     describedMoves.slice(repairs.length),
     copiedBytes - repairBytes,
-    [before.score, after.score],
+    [search.before.score, search.after.score],
   )
 
   return {
     objective,
     moves: describedMoves,
     copiedBytes,
-    imbalanceBefore: before.score,
-    imbalanceAfter: after.score,
+    imbalanceBefore: search.before.score,
+    imbalanceAfter: search.after.score,
     summary:
       repairs.length > 0 ? `${repairsText(repairs.length)}; ${searchSummary}` : searchSummary,
     resourceVersion: state.revision,
@@ -139,7 +142,8 @@ function describeMoves(
   const simulatedFleet = fleet.clone()
   const describedMoves: Move[] = []
   for (const move of planned) {
-    if (move.kind !== 'Standby') {
+    const changesOnlyFailoverNode = move.kind === 'Standby'
+    if (!changesOnlyFailoverNode) {
       const described = describeMove(view, simulatedFleet, move, loads)
       describedMoves.push({
         ...described,
@@ -165,30 +169,22 @@ function describeMove(
   planned: PlannedMove | Repair,
   loads: VmCpuLoads,
 ): Omit<Move, 'number' | 'after'> {
-  const {
-    copiedBytes,
-    fromNode: fromRow,
-    fromPool,
-    gain,
-    kind,
-    memoryBytes,
-    subject,
-    toNode: toRow,
-    toPool,
-  } = planned
+  const { copiedBytes, fromNode, fromPool, gain, kind, memoryBytes, subject, toNode, toPool } =
+    planned
 
-  const fromNode = fleet.nodes[fromRow]!.name
-  const toNode = fleet.nodes[toRow]!.name
+  const fromName = fleet.nodes[fromNode]!.name
+  const toName = fleet.nodes[toNode]!.name
 
   const percent = (fraction: number) => `${(fraction * 100).toFixed(1)} %`
   const compareUsage = (share: (node: number) => number, resource: string) =>
-    `${fromNode} has ${percent(share(fromRow))} of its ${resource} in use, ${toNode} ${percent(share(toRow))}`
+    `${fromName} has ${percent(share(fromNode))} of its ${resource} in use, ` +
+    `${toName} ${percent(share(toNode))}`
 
   if (kind === 'Replica') {
     return {
       kind,
-      fromNode,
-      toNode,
+      fromNode: fromName,
+      toNode: toName,
       copiedBytes,
       gain,
       subject: `volume/${subject}`,
@@ -202,11 +198,13 @@ function describeMove(
     }
   }
 
+  // The subject is a VM. Only a running one migrates live, which copies its memory.
   const isLive = state.virtualMachines.get(subject)?.status.phase === 'Running'
+  const loadCpus = (loads.get(subject) ?? 0) / 1_000
   return {
     kind: isLive ? 'Migrate' : 'Restart',
-    fromNode,
-    toNode,
+    fromNode: fromName,
+    toNode: toName,
     fromPool: '',
     toPool: '',
     gain,
@@ -214,7 +212,7 @@ function describeMove(
     copiedBytes: isLive ? memoryBytes : 0,
     reason:
       loads.size > 0
-        ? `${compareUsage(cpuLoadShare(fleet, loads), 'CPU time')}: moves ${(loads.get(subject) ?? 0) / 1_000} CPUs of load`
+        ? `${compareUsage(cpuLoadShare(fleet, loads), 'CPU time')}: moves ${loadCpus} CPUs of load`
         : `${compareUsage(memoryShare(fleet), 'memory')}: moves ${formatSize(memoryBytes)}`,
   }
 }
@@ -281,7 +279,9 @@ function summaryOf(
   [before, after]: readonly [number, number],
 ): string {
   const formatScore = (score: number) => score.toFixed(4)
-  const movesText = `${moves.length} move${moves.length > 1 ? 's' : ''} copying ${formatSize(copiedBytes)}`
+  const noun = moves.length > 1 ? 'moves' : 'move'
+  const movesText = `${moves.length} ${noun} copying ${formatSize(copiedBytes)}`
+
   // The capacity score means nothing to users and can be negative, so it is not shown.
   if (objective === 'Capacity') {
     return moves.length === 0

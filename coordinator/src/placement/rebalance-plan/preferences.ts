@@ -28,7 +28,7 @@ export interface PreferenceLimits {
  * soft rules would be higher than it is now. Peers are the other workloads in its affinity rules.
  */
 export function preferenceLimits(view: FleetView): PreferenceLimits {
-  const relations = Map.groupBy(preferredRelations(view), ({ subject }) =>
+  const relationsBySubject = Map.groupBy(preferredRelations(view), ({ subject }) =>
     affinitySubjectId(subject),
   )
 
@@ -37,7 +37,7 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
   /** Returns a function that gives the workload's total penalty for soft rules on a node. */
   function penaltyFunction(workload: Workload, fleet: Fleet): (node: number) => number {
     const { tolerations } = findAffinitySubject(view, workload.kind, workload.name)!.rules
-    const ownRelations = relations.get(affinitySubjectId(workload)) ?? []
+    const ownRelations = relationsBySubject.get(affinitySubjectId(workload)) ?? []
     const terms = ownRelations.map((relation) => relationPenalty(view, fleet, relation))
 
     for (const { satisfaction, weight } of taintPreferences(view, tolerations)) {
@@ -52,25 +52,26 @@ export function preferenceLimits(view: FleetView): PreferenceLimits {
    * locations where the workload would satisfy its soft rules worse than before the rebalance.
    */
   function narrowMask(workload: Workload, allowed: Uint8Array, plannedFleet: Fleet): Uint8Array {
-    // Any of the replicas may move, so the replica with the lowest penalty sets the limit.
-    const currentPenalty = Math.min(
-      ...nodesOf(view.fleet, workload).map(penaltyFunction(workload, view.fleet)),
-    )
+    const { fleet: currentFleet } = view
+    const currentPenaltyOn = penaltyFunction(workload, currentFleet)
+    const plannedPenaltyOn = penaltyFunction(workload, plannedFleet)
 
-    const penaltyOn = penaltyFunction(workload, plannedFleet)
+    // Any of a volume's replicas may move, so the one with the lowest penalty sets the limit.
+    const maxPenalty = Math.min(...nodesOf(currentFleet, workload).map(currentPenaltyOn))
 
-    return allowed.map((isAllowed, row) => {
-      const node = workload.kind === 'Volume' ? plannedFleet.poolNode[row]! : row
-      return isAllowed && Number(penaltyOn(node) <= currentPenalty)
+    return allowed.map((isAllowed, poolOrNode) => {
+      const node = workload.kind === 'Volume' ? plannedFleet.poolNode[poolOrNode]! : poolOrNode
+      return isAllowed && Number(plannedPenaltyOn(node) <= maxPenalty)
     })
   }
 
   return {
-    hasPeers: (workload) => relations.has(affinitySubjectId(workload)),
+    hasPeers: (workload) => relationsBySubject.has(affinitySubjectId(workload)),
     narrow(workload, allowed, fleet) {
       const id = affinitySubjectId(workload)
-      const ownRelations = relations.get(id) ?? []
-      if (!allowed || (ownRelations.length === 0 && view.tainted.size === 0)) return allowed
+      const ownRelations = relationsBySubject.get(id) ?? []
+      const mayHavePenalties = ownRelations.length > 0 || view.tainted.size > 0
+      if (!allowed || !mayHavePenalties) return allowed
 
       // Cached by the peers' nodes: the search needs the mask many times between two peer moves.
       const peerNodes = String(
@@ -96,21 +97,25 @@ function relationPenalty(
 ): (node: number) => number {
   const mergeUnlabelled = true
   const domains = view.domains(failureDomain, mergeUnlabelled)
-  const peersByDomain = new Map<number, number>()
 
+  // A peer counts once in a domain, even if it has several replicas there.
+  const peersByDomain = new Map<number, number>()
   for (const peer of peers) {
-    for (const domain of new Set(nodesOf(fleet, peer).map((node) => domains[node]!))) {
+    const peerDomains = new Set(nodesOf(fleet, peer).map((node) => domains[node]!))
+    for (const domain of peerDomains) {
       peersByDomain.set(domain, (peersByDomain.get(domain) ?? 0) + 1)
     }
   }
 
   return (node) => {
     const peerCount = peersByDomain.get(domains[node]!) ?? 0
+    if (relation === 'Apart') {
+      const countWithWorkload = peerCount + 1
+      return weight * Math.max(0, countWithWorkload - maximumPerDomain)
+    }
 
-    // Apart: the number of workloads above the domain's limit, counting this workload. Together: 1
-    // if the domain has no peer.
-    const excess = relation === 'Apart' ? peerCount + 1 - maximumPerDomain : 1 - peerCount
-    return weight * Math.max(0, excess)
+    // An affinity is violated if the domain has no peer.
+    return weight * Number(peerCount === 0)
   }
 }
 

@@ -37,7 +37,10 @@ export function planRepairs(view: FleetView, fleet: Fleet, limits: RepairLimits)
     if (!move) continue
 
     remainingBytes -= move.copiedBytes
-    repairs.push({ ...move, number: repairs.length + 1, step: repairs.length + 1 })
+
+    // Each repair is a step of its own.
+    const number = repairs.length + 1
+    repairs.push({ ...move, number, step: number })
   }
 
   return repairs
@@ -52,6 +55,7 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
   const rules = placedRules(view)
   const finder = createPoolFinder(fleet)
   const { poolNode } = fleet
+  const nodeNameOf = (pool: number) => fleet.nodes[poolNode[pool]!]!.name
   const isOnParticipatingNode = (pool: number) => participating[poolNode[pool]!] === 1
 
   return (record: Volume): Omit<Repair, 'number' | 'step'> | undefined => {
@@ -62,8 +66,8 @@ function createRepairer(view: FleetView, fleet: Fleet, participating: Uint8Array
     const [violation] = brokenVolumeRules(view.state, record)
     if (!violation) return undefined
 
-    for (const { node } of replicasInMoveOrder(record, violation.nodes)) {
-      const fromPool = volume.pools.find((pool) => fleet.nodes[poolNode[pool]!]!.name === node)
+    for (const { node: nodeName } of replicasInMoveOrder(record, violation.nodes)) {
+      const fromPool = volume.pools.find((pool) => nodeNameOf(pool) === nodeName)
       if (fromPool === undefined || !isOnParticipatingNode(fromPool)) continue
 
       const otherReplicaNodes = volume.pools
