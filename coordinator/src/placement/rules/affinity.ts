@@ -54,9 +54,13 @@ interface GradedRule extends Rule {
 function satisfactionOf({ check, surplus }: GradedRule, node: number): number {
   if (check(node) === null) return 1
 
-  const count = surplus?.(node) ?? Infinity
-  return 1 / (1 + count) ** 2
+  // A violated pass/fail rule has no `surplus`, and scores 0.
+  const excessWorkloads = surplus?.(node) ?? Infinity
+  return 1 / (1 + excessWorkloads) ** 2
 }
+
+/** The weight of a preferred group, and of a preferred affinity that leaves its own unset (0). */
+const DEFAULT_WEIGHT = 1
 
 const NO_AFFINITY_RULES: AffinityRules = { rules: [], preferences: [] }
 
@@ -78,13 +82,12 @@ export function compileAffinityRules(
   others: readonly PlacedAffinitySubject[] = [],
 ): AffinityRules {
   const { affinities, groups } = subject.rules
-  const constrainingOthers = others.filter(({ rules }) => constrainsOthers(rules))
+  const plannedConstraining = others.filter(({ rules }) => constrainsOthers(rules))
 
-  // Usually there is nothing to do: the subject has no rules, and no existing workload
-  // (`view.bound`) or planned workload has a rule that constrains others.
-  if (affinities.length + groups.length + view.bound.size + constrainingOthers.length === 0) {
-    return NO_AFFINITY_RULES
-  }
+  // Usually there is nothing to do. `view.bound` lists the existing constraining workloads.
+  const hasOwnRules = affinities.length + groups.length > 0
+  const hasConstrainingWorkloads = view.bound.size + plannedConstraining.length > 0
+  if (!hasOwnRules && !hasConstrainingWorkloads) return NO_AFFINITY_RULES
 
   const rules: Rule[] = []
   const preferences: Preference[] = []
@@ -101,7 +104,7 @@ export function compileAffinityRules(
   const isOtherWorkload = (workload: AffinitySubject) =>
     affinitySubjectId(workload) !== affinitySubjectId(subject)
 
-  const constraining = [...constrainingWorkloads(view), ...constrainingOthers].filter(
+  const constraining = [...constrainingWorkloads(view), ...plannedConstraining].filter(
     isOtherWorkload,
   )
 
@@ -109,7 +112,7 @@ export function compileAffinityRules(
   for (const affinity of affinities) {
     const targets = targetsOf(view, affinity, others).filter(isOtherWorkload)
     const rule = affinityRule(view, affinity, targets, mergeUnlabelled)
-    if (rule) addFilterOrPreference(rule, affinity.strength, affinity.weight || 1)
+    if (rule) addFilterOrPreference(rule, affinity.strength, affinity.weight || DEFAULT_WEIGHT)
   }
 
   // The required anti-affinities of other workloads that select the subject.
@@ -127,7 +130,7 @@ export function compileAffinityRules(
   for (const group of groups) {
     const members = membersOf(constraining, subject, group)
     const rule = groupRule(view, group, members, mergeUnlabelled)
-    if (rule) addFilterOrPreference(rule, group.strength, 1)
+    if (rule) addFilterOrPreference(rule, group.strength, DEFAULT_WEIGHT)
   }
 
   return { rules, preferences }
@@ -159,12 +162,12 @@ export function* preferredRelations(view: FleetView): Generator<PreferredRelatio
         ...group,
         subject,
         peers: membersOf(constraining, subject, group).filter(isOther),
-        weight: 1,
+        weight: DEFAULT_WEIGHT,
       }
     }
 
     for (const affinity of affinities.filter(({ strength }) => strength !== 'Required')) {
-      const rule = { ...affinity, maximumPerDomain: 1, weight: affinity.weight || 1 }
+      const rule = { ...affinity, maximumPerDomain: 1, weight: affinity.weight || DEFAULT_WEIGHT }
       const peers = targetsOf(view, affinity, []).filter(isOther)
 
       yield { ...rule, subject, peers }
@@ -235,8 +238,9 @@ function findVolumeSubject(
   const incomingNodes = spaceReservedBy(state, state.nodeIndex.vmsOf(name))
     .filter(({ volume }) => volume === name)
     .map(({ node }) => fleet.nodeRow(node))
+    .filter(isKnownNode)
 
-  return { ...subject, nodes: [...nodesOf(name), ...incomingNodes.filter((row) => row >= 0)] }
+  return { ...subject, nodes: [...nodesOf(name), ...incomingNodes] }
 }
 
 /** Looks up a VM for affinity checks, with the indexes of its node and of any migration target. */
@@ -248,11 +252,17 @@ function findVmSubject(
   if (!record) return undefined
 
   // A migrating VM counts on both nodes until the migration ends.
-  const nodes = [record.status.node, incomingCompute(record)?.node ?? record.status.targetNode]
-    .map((node) => fleet.nodeRow(node))
-    .filter((node) => node >= 0)
+  const targetNode = incomingCompute(record)?.node ?? record.status.targetNode
+  const nodes = [record.status.node, targetNode]
+    .map((nodeName) => fleet.nodeRow(nodeName))
+    .filter(isKnownNode)
 
   return { kind: 'VirtualMachine', ...identityOf(record.meta), rules: record.spec.rules, nodes }
+}
+
+/** `fleet.nodeRow` returns -1 for an empty or unknown node name. */
+function isKnownNode(nodeRow: number): boolean {
+  return nodeRow >= 0
 }
 
 /** The workload on the nodes that it will occupy once its running move, if any, has finished. */
@@ -300,8 +310,8 @@ function targetsOf(
 ): PlacedAffinitySubject[] {
   const { labelSelector, names, target } = rule
   const plannedTargets = others.filter((workload) => isTarget(rule, workload))
-  const find = (kind: AffinitySubject['kind'], ids: Iterable<string>) =>
-    [...ids].flatMap((name) => findAffinitySubject(view, kind, name) ?? [])
+  const find = (kind: AffinitySubject['kind'], workloadNames: Iterable<string>) =>
+    [...workloadNames].flatMap((name) => findAffinitySubject(view, kind, name) ?? [])
 
   const { virtualMachines, volumes } = view.state
   let candidates: PlacedAffinitySubject[]
@@ -408,8 +418,8 @@ function sameDomainRule(
   const targetSets = needsEveryTarget ? targets.map((workload) => [workload]) : [targets]
 
   const requirements = targetSets.map((workloads) => ({
-    things: workloads,
-    domains: domainsOccupiedBy(workloads, domains),
+    workloads,
+    occupiedDomains: domainsOccupiedBy(workloads, domains),
   }))
 
   return {
@@ -417,16 +427,16 @@ function sameDomainRule(
     check(node) {
       const domain = domains[node]!
       const unmet = requirements.find(
-        (requirement) => domain < 0 || !requirement.domains.has(domain),
+        ({ occupiedDomains }) => domain < 0 || !occupiedDomains.has(domain),
       )
       if (!unmet) return null
 
-      const domainNames = unmet.things.flatMap(({ nodes }) =>
-        nodes.map((row) => domainName(view, label, row)),
+      const domainNames = unmet.workloads.flatMap(({ nodes }) =>
+        nodes.map((targetNode) => domainName(view, label, targetNode)),
       )
 
       const locations = abbreviateNames([...new Set(domainNames)], 3)
-      const targetIds = abbreviateNames(unmet.things.map(affinitySubjectId), 3)
+      const targetIds = abbreviateNames(unmet.workloads.map(affinitySubjectId), 3)
       return `affinity with ${targetIds}, which is on ${locations}`
     },
   }

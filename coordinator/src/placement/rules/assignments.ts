@@ -30,15 +30,17 @@ export function assignmentsOn(
   vm: string,
   planned: readonly PlacedAffinitySubject[],
 ): Assignments {
-  const node = fleet.nodes[nodeRow]!.name
+  const nodeName = fleet.nodes[nodeRow]!.name
 
   // A VM's reservation on this node, whether the VM is already here or is moving here.
   const reservationOnNode = (vmRecord: VmRecord): HostReservation | undefined => {
-    const placement = vmRecord.status.node === node ? vmRecord.status : incomingCompute(vmRecord)
-    return placement?.node === node ? placement.reserved : undefined
+    const placement =
+      vmRecord.status.node === nodeName ? vmRecord.status : incomingCompute(vmRecord)
+
+    return placement?.node === nodeName ? placement.reserved : undefined
   }
 
-  const otherVms = vmsReservedOn(state, node)
+  const otherVms = vmsReservedOn(state, nodeName)
     .filter((name) => name !== vm)
     .map((name): VmRecord => state.virtualMachines.get(name)!)
 
@@ -52,11 +54,11 @@ export function assignmentsOn(
 
   // A binding lists the CPUs and devices that a running guest holds until it restarts. They are
   // taken even if the VM's reservation no longer includes them.
-  const bindings = otherVms.flatMap(({ binding }) => (binding?.node === node ? binding : []))
+  const bindings = otherVms.flatMap(({ binding }) => (binding?.node === nodeName ? binding : []))
   const numaReservations = otherReservations.flatMap(({ numaNodes }) => numaNodes)
-  const record = state.virtualMachines.get(vm)
+  const ownRecord = state.virtualMachines.get(vm)
   return {
-    own: record && reservationOnNode(record),
+    own: ownRecord && reservationOnNode(ownRecord),
     others: otherReservations,
     cpuIds: new Set([...numaReservations, ...bindings].flatMap(({ cpuIds }) => cpuIds)),
     pciAddresses: new Set(
@@ -83,9 +85,10 @@ function availableOwnFirst<T>(
 /** The candidate CPUs that no other VM has, starting with those that the VM already has. */
 export function freeCpus(
   candidates: readonly number[],
-  { cpuIds, own }: Assignments,
+  { cpuIds: otherVmCpus, own }: Assignments,
 ): readonly number[] {
-  return availableOwnFirst(candidates, own?.numaNodes.flatMap((cell) => cell.cpuIds) ?? [], cpuIds)
+  const ownCpus = own?.numaNodes.flatMap((cell) => cell.cpuIds) ?? []
+  return availableOwnFirst(candidates, ownCpus, otherVmCpus)
 }
 
 /**
@@ -103,6 +106,7 @@ export function assignCpus(
   const fittingCell = cells.find(({ cpuIds }) => freeCpus(cpuIds, assigned).length >= count)
 
   // Offer the CPUs of a cell that fits the whole VM first, and the other cells' CPUs after them.
+  // That lists the fitting cell twice, but `freeCpus` drops duplicates.
   const cellsByPreference = fittingCell ? [fittingCell, ...cells] : cells
   const candidates = cellsByPreference.flatMap(({ cpuIds }) => cpuIds)
   const chosen = freeCpus(candidates, assigned).slice(0, count)
@@ -112,6 +116,7 @@ export function assignCpus(
     .map(({ cpuIds, id }) => ({
       numaNode: id,
       cpuIds: chosen.filter((cpu) => cpuIds.includes(cpu)),
+      // Without a NUMA policy, the VM's memory is not reserved in any one cell.
       memoryBytes: 0,
     }))
     .filter(({ cpuIds }) => cpuIds.length > 0)
@@ -125,19 +130,19 @@ export function assignCpus(
 export function assignDevices(
   { facts }: FleetView,
   node: number,
-  { devices }: ComputeDemand,
+  { devices: deviceDemands }: ComputeDemand,
   { own: currentReservation, pciAddresses: otherVmAddresses }: Assignments,
 ): readonly DeviceReservation[] {
   // Exclude the devices of other VMs, and devices whose IOMMU group cannot be passed through.
   const taken = new Set(otherVmAddresses)
-  const { iommuGroups } = facts(node)
+  const { devices: addressesByType, iommuGroups } = facts(node)
   for (const [address, group] of iommuGroups) {
     if (whyGroupUnusable(group, otherVmAddresses)) taken.add(address)
   }
 
   const preferred = currentReservation ? [...addressesOf(currentReservation)] : []
-  return devices.flatMap((demand, demandIndex) => {
-    const candidates = facts(node).devices.get(deviceColumn(demand)) ?? []
+  return deviceDemands.flatMap((demand, demandIndex) => {
+    const candidates = addressesByType.get(deviceColumn(demand)) ?? []
     return Array.from({ length: demand.count }, () => {
       const [pciAddress = ''] = availableOwnFirst(candidates, preferred, taken)
 
@@ -156,7 +161,7 @@ export function iommuObstacle(
   compute: ComputeDemand,
   assigned: Assignments,
 ): string | null {
-  const { devices, iommuGroups } = view.facts(node)
+  const { devices: addressesByType, iommuGroups } = view.facts(node)
 
   // Try the assignment. A request that cannot be met gets an empty address.
   const unmetRequests = assignDevices(view, node, compute, assigned).filter(
@@ -167,7 +172,7 @@ export function iommuObstacle(
   const { pciAddresses: otherVmAddresses } = assigned
   for (const { demandIndex } of unmetRequests) {
     const deviceType = deviceColumn(compute.devices[demandIndex]!)
-    for (const address of devices.get(deviceType) ?? []) {
+    for (const address of addressesByType.get(deviceType) ?? []) {
       if (otherVmAddresses.has(address)) continue
 
       const conflict = whyGroupUnusable(iommuGroups.get(address) ?? [], otherVmAddresses)

@@ -63,8 +63,8 @@ export function vmRules(
   const { labels = {}, name } = subject
   const { rules: ownRules, tenant } = demand
   const workload = { kind: 'VirtualMachine', name, tenant, labels, rules: ownRules } as const
-  const allowsMissingLabels = missingLabelAction === 'Warn'
-  const affinity = compileAffinityRules(view, workload, allowsMissingLabels, others)
+  const mergeUnlabelled = missingLabelAction === 'Warn'
+  const affinity = compileAffinityRules(view, workload, mergeUnlabelled, others)
 
   return {
     staticRules: staticVmRules(view, demand, usesLibvirt(view.state, subject)),
@@ -97,7 +97,7 @@ export function compileVm(
   const { name, uid } = subject
   const { compute, networkReservations: bandwidth = [], rules: ownRules } = demand
 
-  const rules = vmRules(view, subject, demand, others)
+  const ruleSet = vmRules(view, subject, demand, others)
   const { cpuOvercommitPercent } = policy
   const { amounts, missing: missingResources } = reservationByColumn(
     fleet,
@@ -118,7 +118,7 @@ export function compileVm(
   // which do not depend on other workloads, are cached.
   const createsReplicatedVolume = volumes.some(({ replicas }) => replicas > 1)
   const staticRules = [
-    ...rules.staticRules,
+    ...ruleSet.staticRules,
     ...missingResources.map(missingResourceRule),
     ...(createsReplicatedVolume ? [drbdAccessRule(view)] : []),
   ]
@@ -128,14 +128,14 @@ export function compileVm(
     view.nodeMasks,
     maskKey,
     staticRules,
-    rules.dynamicRules,
+    ruleSet.dynamicRules,
     fleet.nodeCount,
   )
 
   // Score the nodes by the preferred rules, including closeness to the VM's data.
-  const locality = localityRules(view, demand, volumes, policy.weights.locality ?? 1)
+  const dataAccess = localityRules(view, demand, volumes, policy.weights.locality ?? 1)
   const preferences = weighPreferences(
-    [...rules.preferences, ...locality.preferences],
+    [...ruleSet.preferences, ...dataAccess.preferences],
     fleet.nodeCount,
   )
 
@@ -150,8 +150,8 @@ export function compileVm(
     amounts: amountsWithBandwidth,
     nodes: mask.open,
     volumes: volumes.map((volume) => volume.request),
-    attached: locality.attached,
-    locality: locality.locality,
+    attached: dataAccess.attached,
+    locality: dataAccess.locality,
     // A VM that shares a replicated volume with another VM cannot fail over on its own.
     failoverMode: sharesVolume(view.state, name) ? 'None' : failoverModeOf(view, demand, volumes),
     numa: numaRequest(compute, cpuOvercommitPercent),
@@ -162,7 +162,7 @@ export function compileVm(
   return {
     subject: `vm/${name}`,
     policy,
-    rules: [...staticRules, ...rules.dynamicRules],
+    rules: [...staticRules, ...ruleSet.dynamicRules],
     mask,
     contradictions: [
       ...ruleContradictions(ownRules),
@@ -231,11 +231,11 @@ interface LocalityRules {
  */
 function localityRules(
   view: FleetView,
-  { volumeLocality, volumes: names }: VirtualMachineDemand,
+  { volumeLocality, volumes: existingVolumes }: VirtualMachineDemand,
   newVolumes: readonly CompiledVolume[],
   weight: number,
 ): LocalityRules {
-  const attached = names.map((volume) => upToDateNodes(view, volume))
+  const attached = existingVolumes.map((volume) => upToDateNodes(view, volume))
 
   // New volumes must be local, whatever the VM requests, if they may be unreachable from other
   // nodes: a volume has a single replica, or some node cannot be a diskless DRBD client.
@@ -248,8 +248,8 @@ function localityRules(
 
   // The forced locality must not apply to the existing volumes, so they are left out of `attached`.
   // If the VM prefers to be near them, that becomes a node preference instead.
-  const preferredNodes = volumeLocality === 'Preferred' ? attached : []
-  const preferences = preferredNodes.map((replicaNodes) => ({
+  const replicaNodesByVolume = volumeLocality === 'Preferred' ? attached : []
+  const preferences = replicaNodesByVolume.map((replicaNodes) => ({
     weight,
     satisfaction: (node: number) => Number(replicaNodes.includes(node)),
   }))
@@ -266,8 +266,9 @@ function anyNodeNeedsLocalReplica({ nodes }: FleetView): boolean {
 function upToDateNodes({ fleet, state }: FleetView, volume: string): number[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
   return replicas.flatMap(({ node, phase, role }) => {
-    const row = fleet.nodeRow(node)
-    return role === 'Diskful' && phase === 'Ready' && row >= 0 ? [row] : []
+    const nodeRow = fleet.nodeRow(node)
+    const isKnownNode = nodeRow >= 0
+    return role === 'Diskful' && phase === 'Ready' && isKnownNode ? [nodeRow] : []
   })
 }
 

@@ -51,60 +51,55 @@ export interface ResolvedVolumeDemand extends VolumeDemand {
 export function compileVolume(
   view: FleetView,
   subject: PlacementSubject,
-  requested: VolumeDemand,
+  demand: VolumeDemand,
   options: CompileOptions = {},
 ): CompiledVolume {
   const { replicated: joinsExistingReplicas = false } = options
-  const ruleSet = volumeRules(view, subject, requested, options)
-  const {
-    demand,
-    dynamicRules,
-    neighbours: affinity,
-    policy,
-    shared: mergeUnlabelled,
-    staticRules,
-    wanted: resolved,
-  } = ruleSet
-
   const { name, uid } = subject
-  const ownRules = demand.rules
   const { nodeCount, poolCount, poolNode } = view.fleet
 
+  const ruleSet = volumeRules(view, subject, demand, options)
+  const { dynamicRules, policy, shared: mergeUnlabelled, staticRules } = ruleSet
+  const affinityPreferences = ruleSet.neighbours.preferences
+
+  // `wanted` is the demand with the tenant's node selectors and the storage class applied.
+  const { replicaRules, replicas, rules: ownRules, sizeBytes } = ruleSet.wanted
+
   // The mask flags the pools that pass all rules.
-  const maskKey = staticRulesCacheKey(view, demand, joinsExistingReplicas)
+  const maskKey = staticRulesCacheKey(view, ruleSet, joinsExistingReplicas)
   const mask = buildRuleMask(view.poolMasks, maskKey, staticRules, dynamicRules, poolCount)
   const preferences = weighPreferences(
-    [...taintPreferences(view, ownRules.tolerations), ...affinity.preferences],
+    [...taintPreferences(view, ownRules.tolerations), ...affinityPreferences],
     nodeCount,
   )
 
   const spread = [
-    ...resolved.replicaRules.map((rule) => domainRule(view, rule, mergeUnlabelled)),
-    ...sameDrbdVersionRule(view, resolved.replicas),
+    ...replicaRules.map((rule) => domainRule(view, rule, mergeUnlabelled)),
+    ...sameDrbdVersionRule(view, replicas),
   ]
 
-  const isUnreplicated = resolved.replicas === 1 && !joinsExistingReplicas
+  const isUnreplicated = replicas === 1 && !joinsExistingReplicas
 
   return {
     subject: `volume/${name}`,
     policy,
     rules: [...staticRules, ...dynamicRules],
     mask,
-    contradictions: ruleContradictions(ownRules, resolved.replicaRules),
+    contradictions: ruleContradictions(ownRules, replicaRules),
     warnings: [
-      ...(mergeUnlabelled ? labelWarnings(view, resolved.replicaRules, mask.open, poolNode) : []),
+      ...(mergeUnlabelled ? labelWarnings(view, replicaRules, mask.open, poolNode) : []),
       ...(isUnreplicated && isEnforced(policy)
         ? [`volume/${name} has 1 replica: no guarantee covers it`]
         : []),
     ],
-    guaranteed: guaranteeRules(policy, resolved.replicas),
+    guaranteed: guaranteeRules(policy, replicas),
     preferences,
-    replicas: resolved.replicas,
+    replicas,
     seed: seedFromUid(uid) % Math.max(1, nodeCount),
     request: {
       name,
-      sizeBytes: demand.sizeBytes,
-      replicas: resolved.replicas,
+      sizeBytes,
+      replicas,
       pools: mask.open,
       spread,
       preference: preferences?.byNode,
@@ -118,7 +113,7 @@ export function compileVolume(
  */
 function staticRulesCacheKey(
   view: FleetView,
-  demand: VolumeDemand,
+  { demand }: ReturnType<typeof volumeRules>,
   joinsExistingReplicas: boolean,
 ): string {
   const classMeta = classOf(view, demand)?.meta
@@ -134,18 +129,20 @@ function staticRulesCacheKey(
 export function volumeRules(
   view: FleetView,
   { name, labels = {} }: PlacementSubject,
-  requested: VolumeDemand,
-  { copyBytes = 0, others, replicated = false }: CompileOptions = {},
+  demand: VolumeDemand,
+  { copyBytes = 0, others, replicated: joinsExistingReplicas = false }: CompileOptions = {},
 ) {
-  const demand = restrictToTenantNodes(view.state, requested)
-  const resolved = withClass(view, demand)
-  const policy = view.policy(demand)
+  const demandBeforeClass = restrictToTenantNodes(view.state, demand)
+  const resolved = withClass(view, demandBeforeClass)
+  const policy = view.policy(resolved)
+
   // With 'Warn', nodes that lack a failure domain label count as one domain, and are not rejected.
   const mergeUnlabelled = policy.missingLabelAction === 'Warn'
-  const { rules, tenant } = demand
+  const { rules, tenant } = resolved
   const workload = { kind: 'Volume', name, tenant, labels, rules } as const
   const affinity = compileAffinityRules(view, workload, mergeUnlabelled, others)
-  const staticRules = staticVolumeRules(view, resolved, policy, replicated)
+
+  const staticRules = staticVolumeRules(view, resolved, policy, joinsExistingReplicas)
   const dynamicRules = [
     ...affinity.rules.map((rule) => nodeRuleForPools(view, rule)),
     ...volumeIsolation(view, workload),
@@ -153,13 +150,15 @@ export function volumeRules(
   ]
 
   return {
-    demand,
+    /** The demand with the tenant's node selectors applied. */
+    demand: demandBeforeClass,
+    /** The demand with the storage class applied as well. */
+    wanted: resolved,
     dynamicRules,
     neighbours: affinity,
     policy,
     shared: mergeUnlabelled,
     staticRules,
-    wanted: resolved,
   }
 }
 
@@ -187,8 +186,8 @@ const NO_CLASS: StorageClassSpec = {
  * sources apply together. Raises NOT_FOUND if the class does not exist.
  */
 export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolumeDemand {
-  const { failureDomain, failureDomainMode, poolKinds, poolSelector, replication, ...classSpec } =
-    classOf(view, demand)?.spec ?? NO_CLASS
+  const classSpec = classOf(view, demand)?.spec ?? NO_CLASS
+  const { failureDomain, failureDomainMode, replication } = classSpec
 
   const classRule = { failureDomain, mode: failureDomainMode, maximumPerDomain: 1 }
   const replicas = demand.replicas || classSpec.replicas
@@ -199,8 +198,8 @@ export function withClass(view: FleetView, demand: VolumeDemand): ResolvedVolume
     ...demand,
     replicas,
     pool: demand.pool || classSpec.pool,
-    poolKinds: demand.poolKinds.length > 0 ? demand.poolKinds : poolKinds,
-    poolSelector,
+    poolKinds: demand.poolKinds.length > 0 ? demand.poolKinds : classSpec.poolKinds,
+    poolSelector: classSpec.poolSelector,
     encryptionRequiredBy: classSpec.encrypted ? 'class' : encryptionByVolume,
     replicaRules: [
       classRule,
@@ -246,13 +245,15 @@ function staticVolumeRules(
   const isReplicated =
     joinsExistingReplicas || resolved.replicas > 1 || resolved.replication?.always === true
 
+  const limitsWear = policy.maxWearPercent > 0
+
   const toPoolRule = (nodeRule: Rule) => nodeRuleForPools(view, nodeRule)
   return [
     ...selectionRules(view, rules).map(toPoolRule),
     ...poolSelectionRules(view, resolved),
     ...nodeRules(view, rules.tolerations).map(toPoolRule),
     ...poolConditionRules(view, policy),
-    ...(policy.maxWearPercent > 0 ? [wearRule(view, policy)] : []),
+    ...(limitsWear ? [wearRule(view, policy)] : []),
     ...(isReplicated ? [replicationRule(view, resolved)] : []).map(toPoolRule),
     ...labelRules(view, resolved, policy).map(toPoolRule),
   ]
@@ -262,14 +263,14 @@ function staticVolumeRules(
  * The filters for the pool name, kind, encryption and labels that a volume or its class requires.
  */
 function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand): Rule[] {
-  const { pool: name, poolKinds, poolSelector } = resolved
+  const { pool: poolName, poolKinds, poolSelector } = resolved
   const rules: Rule[] = []
-  if (name !== '') {
+  if (poolName !== '') {
     rules.push({
       name: 'pool-name',
-      check(row) {
-        const { pool } = pools[row]!
-        return pool.meta.name === name ? null : `pool is "${pool.meta.name}", needs "${name}"`
+      check(poolRow) {
+        const { name } = pools[poolRow]!.pool.meta
+        return name === poolName ? null : `pool is "${name}", needs "${poolName}"`
       },
     })
   }
@@ -277,8 +278,8 @@ function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand
   if (poolKinds.length > 0) {
     rules.push({
       name: 'pool-kind',
-      check(row) {
-        const { kind } = pools[row]!.pool.spec
+      check(poolRow) {
+        const { kind } = pools[poolRow]!.pool.spec
         if (poolKinds.includes(kind)) return null
         return `pool kind is ${kind}, needs ${poolKinds.join(' or ')}`
       },
@@ -288,8 +289,8 @@ function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand
   if (resolved.encryptionRequiredBy) {
     rules.push({
       name: 'pool-encrypted',
-      check: (row) =>
-        pools[row]!.pool.spec.encryption
+      check: (poolRow) =>
+        pools[poolRow]!.pool.spec.encryption
           ? null
           : `pool is not encrypted, which the ${resolved.encryptionRequiredBy} requires`,
     })
@@ -299,8 +300,8 @@ function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand
     const selects = parseSelector(poolSelector)
     rules.push({
       name: 'pool-labels',
-      check: (row) =>
-        selects(pools[row]!.pool.meta.labels)
+      check: (poolRow) =>
+        selects(pools[poolRow]!.pool.meta.labels)
           ? null
           : `pool labels do not match "${poolSelector}" of the class`,
     })
@@ -311,15 +312,18 @@ function poolSelectionRules({ pools }: FleetView, resolved: ResolvedVolumeDemand
 
 /** Requires a pool with enough physical space for `copyBytes` of existing data. */
 function copySpaceRule({ pools }: FleetView, policy: EffectivePolicy, copyBytes: number): Rule {
-  return { name: 'copy-space', check: (row) => whyCopyDoesNotFit(pools[row]!, policy, copyBytes) }
+  return {
+    name: 'copy-space',
+    check: (poolRow) => whyCopyDoesNotFit(pools[poolRow]!, policy, copyBytes),
+  }
 }
 
 /** Rejects a pool whose disk wear exceeds the policy's limit. A pool with unknown wear passes. */
 function wearRule({ pools }: FleetView, { maxWearPercent }: EffectivePolicy): Rule {
   return {
     name: 'pool-wear',
-    check(row) {
-      const { wearPercent = 0 } = pools[row]!.pool.status
+    check(poolRow) {
+      const { wearPercent = 0 } = pools[poolRow]!.pool.status
       if (wearPercent <= maxWearPercent) return null
       return `a disk has used ${wearPercent} % of its endurance, maxWearPercent is ${maxWearPercent}`
     },
@@ -335,8 +339,8 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
   return [
     {
       name: 'pool-ready',
-      check(row) {
-        const { conditions, phase } = pools[row]!.pool.status
+      check(poolRow) {
+        const { conditions, phase } = pools[poolRow]!.pool.status
         if (phase === 'Ready') return null
 
         const detail = conditions.find((condition) => condition.type === 'Ready')?.message
@@ -345,20 +349,20 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
     },
     {
       name: 'pool-sound',
-      check(row) {
-        const { conditions } = pools[row]!.pool.status
+      check(poolRow) {
+        const { conditions } = pools[poolRow]!.pool.status
         const health = conditions.find(({ type }) => type === SOUND_CONDITION)
         return health?.status === 'False' ? health.message : null
       },
     },
     {
       name: 'pool-open',
-      check: (row) => whyPoolClosed(pools[row]!.pool) ?? null,
+      check: (poolRow) => whyPoolClosed(pools[poolRow]!.pool) ?? null,
     },
     {
       name: 'data-floor',
-      check(row) {
-        const { freeBytes, thin, totalBytes } = pools[row]!
+      check(poolRow) {
+        const { freeBytes, thin, totalBytes } = pools[poolRow]!
         const minFreePercent = thin ? minFreeDataPercent : minFreeThickPercent
         if (freeBytes * 100 >= totalBytes * minFreePercent) return null
         return `${formatSize(freeBytes)} of ${formatSize(totalBytes)} physically free, the minimum is ${minFreePercent} %`
@@ -366,8 +370,9 @@ function poolConditionRules({ pools }: FleetView, policy: EffectivePolicy): Rule
     },
     {
       name: 'metadata-floor',
-      check(row) {
-        const { metadataFreeBytes = 0, metadataTotalBytes = 0 } = pools[row]!.pool.status
+      check(poolRow) {
+        // A pool that reports no metadata space passes, with 0 of 0 bytes free.
+        const { metadataFreeBytes = 0, metadataTotalBytes = 0 } = pools[poolRow]!.pool.status
         if (metadataFreeBytes * 100 >= metadataTotalBytes * minFreeMetadataPercent) return null
 
         const freeOfTotal = `${formatSize(metadataFreeBytes)} of ${formatSize(metadataTotalBytes)}`
@@ -421,16 +426,20 @@ function labelRules(
 ): Rule[] {
   if (resolved.replicas <= 1 || policy.missingLabelAction === 'Warn') return []
 
-  const labels = resolved.replicaRules
+  const requiredLabels = resolved.replicaRules
     .filter(({ mode }) => mode !== 'PreferDifferent')
     .map(({ failureDomain }) => failureDomain)
-  if (labels.length === 0) return []
+  if (requiredLabels.length === 0) return []
 
   const { nodes } = view.fleet
   const hasLabelsRule: Rule = {
     name: 'failure-domain',
     check(node) {
-      const missing = labels.find((label) => label !== '' && !(label in nodes[node]!.labels))
+      // An empty label makes each node its own failure domain, so no node can lack it.
+      const missing = requiredLabels.find(
+        (label) => label !== '' && !(label in nodes[node]!.labels),
+      )
+
       return missing === undefined ? null : `node has no label ${missing}`
     },
   }
@@ -459,12 +468,14 @@ function labelWarnings(
   poolNode: Int32Array,
 ): string[] {
   return rules.flatMap(({ failureDomain: label, mode }) => {
-    if (label === '' || mode === 'PreferDifferent') return []
+    const needsLabel = label !== '' && mode !== 'PreferDifferent'
+    if (!needsLabel) return []
 
-    const domains = fleet.domainsOf(label)
+    const domainOfNode = fleet.domainsOf(label)
     const unlabelledNodes = new Set<number>()
-    for (const [row, node] of poolNode.entries()) {
-      if (allowedPools[row] === 1 && domains[node]! < 0) unlabelledNodes.add(node)
+    for (const [poolRow, node] of poolNode.entries()) {
+      const lacksLabel = domainOfNode[node]! < 0
+      if (allowedPools[poolRow] === 1 && lacksLabel) unlabelledNodes.add(node)
     }
 
     if (unlabelledNodes.size === 0) return []

@@ -109,6 +109,7 @@ export function buildRuleMask(
   const staticMask = cache.get(key, staticRules)
   if (dynamicRules.length === 0) return staticMask
 
+  // Merge into the new dynamic mask, because the cached static mask must not change.
   const mask = computeMask(dynamicRules, rowCount)
   for (let row = 0; row < rowCount; row++) {
     // A static failure takes precedence. Dynamic rules are numbered after the static rules.

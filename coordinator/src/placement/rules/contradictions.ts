@@ -108,12 +108,10 @@ function domainContradictions(
     const domainSizes = countNodesPerDomain(nodesWithPools, domains)
     const label = labelOf(view, domains)
     if (mode === 'Different') return whyCannotSpread(replicas, maximumPerDomain, domainSizes, label)
+    if (mode === 'Same') return whyCannotShareDomain(replicas, domainSizes, label)
 
-    const largestDomainSize = Math.max(0, ...domainSizes)
-    if (mode !== 'Same' || largestDomainSize >= replicas) return []
-    return [
-      `${replicas} replicas in one ${label} need ${replicas} nodes there, the largest has ${largestDomainSize}`,
-    ]
+    // The remaining mode, PreferDifferent, never prevents a placement.
+    return []
   })
 }
 
@@ -151,6 +149,19 @@ function whyCannotSpread(
   ]
 }
 
+/** Returns a message if no domain has a node for each replica. `domainSizes` are node counts. */
+function whyCannotShareDomain(
+  replicas: number,
+  domainSizes: readonly number[],
+  label: string,
+): string[] {
+  const largestDomainSize = Math.max(0, ...domainSizes)
+  if (largestDomainSize >= replicas) return []
+  return [
+    `${replicas} replicas in one ${label} need ${replicas} nodes there, the largest has ${largestDomainSize}`,
+  ]
+}
+
 /**
  * Finds the name of a kind of failure domain for messages, such as "rack", from the array of each
  * node's domain. The view caches these arrays, so they can be compared by identity.
@@ -160,8 +171,8 @@ function labelOf(view: FleetView, domains: Int32Array): string {
   const drbdVersionOfNode = view.modules()
   if (domains === drbdVersionOfNode) return 'version of DRBD'
 
-  const labels = new Set(view.fleet.nodes.flatMap(({ labels }) => Object.keys(labels)))
-  for (const label of labels) {
+  const allLabels = new Set(view.fleet.nodes.flatMap(({ labels }) => Object.keys(labels)))
+  for (const label of allLabels) {
     // A label has two arrays: with (true) and without (false) a common domain for unlabelled nodes.
     if (view.domains(label, true) === domains || view.domains(label, false) === domains) {
       return shortLabel(label)
@@ -177,21 +188,21 @@ function labelOf(view: FleetView, domains: Int32Array): string {
  */
 function sizeContradictions(
   { fleet }: FleetView,
-  { pools: allowed, sizeBytes }: CompiledVolume['request'],
+  { pools: poolMask, sizeBytes }: CompiledVolume['request'],
 ): string[] {
-  const allRows = [...fleet.poolCapacity.keys()]
-  const allowedRows = allRows.filter((row) => allowed?.[row] !== 0)
-  const comparedRows = allowedRows.length > 0 ? allowedRows : allRows
-  const capacityOf = (row: number) => Math.max(0, fleet.poolCapacity[row]!)
-  const [largest] = comparedRows.toSorted((a, b) => capacityOf(b) - capacityOf(a))
+  const allPools = [...fleet.poolCapacity.keys()]
+  const allowedPools = allPools.filter((pool) => poolMask === undefined || poolMask[pool] !== 0)
+  const comparedPools = allowedPools.length > 0 ? allowedPools : allPools
+  const capacityOf = (pool: number) => Math.max(0, fleet.poolCapacity[pool]!)
+  const [largest] = comparedPools.toSorted((a, b) => capacityOf(b) - capacityOf(a))
   if (largest === undefined || sizeBytes <= capacityOf(largest)) return []
 
   // For example: "3 TiB is more than the largest pool can provision, n1/ssd with 2 TiB; all pools
   // together have 6 TiB, but a replica must fit in one pool".
   const { node, name } = fleet.pools[largest]!
   const largestPool = `${fleet.nodes[node]!.name}/${name} with ${formatSize(capacityOf(largest))}`
-  const coversAllPools = comparedRows.length === allRows.length
-  const totalBytes = comparedRows.reduce((bytes, row) => bytes + capacityOf(row), 0)
+  const coversAllPools = comparedPools.length === allPools.length
+  const totalBytes = comparedPools.reduce((bytes, pool) => bytes + capacityOf(pool), 0)
   const totalHint =
     sizeBytes <= totalBytes
       ? `; all ${coversAllPools ? 'pools' : 'of these'} together have ${formatSize(totalBytes)}, but a replica must fit in one pool`

@@ -57,6 +57,7 @@ function whyCapabilitiesInsufficient(
     return 'libvirt does not respond; install libvirt-daemon-system and qemu-system-x86'
   }
 
+  // KubeVirt brings its own QEMU, so it can emulate without the node's libvirt.
   const hasEmulator = hasLibvirt || !isLibvirt
   if (view.facts(node).kvm || (mayEmulate && hasEmulator)) return null
   if (!hasLibvirt) return 'node cannot run VMs (no KVM)'

@@ -23,13 +23,10 @@ export function whyMtuTooLarge(
   const nics = state.inventory.get(`${node.meta.name}/nics`)?.facts as NicFacts | undefined
   const links = nics?.links ?? []
   const isOverlay = spec.kind === 'Geneve'
-  const bridge = isOverlay ? undefined : bridgeTo(spec, node.meta.labels)
-  const link = isOverlay ? tunnelLink(node, links) : links.find(({ name }) => name === bridge)
-  const isIpv6Underlay = tunnelAddressOf(node).split(':').length > 2
-  const geneveBytes = GENEVE_OVERHEAD_BYTES[isIpv6Underlay ? 'ipv6' : 'ipv4']
-  const neededBytes = spec.mtuBytes + (isOverlay ? geneveBytes : 0)
+  const link = isOverlay ? tunnelLink(node, links) : bridgeLink(node, spec, links)
   if (link?.mtu === undefined) return undefined
 
+  const geneveBytes = isOverlay ? geneveOverheadBytes(node) : 0
   if (isOverlay && isEncrypted) {
     const maxBytes = mtuInsideWireguard(link.mtu) - geneveBytes
     if (spec.mtuBytes > maxBytes) {
@@ -37,8 +34,24 @@ export function whyMtuTooLarge(
     }
   }
 
+  const neededBytes = spec.mtuBytes + geneveBytes
   if (link.mtu >= neededBytes) return undefined
   return `MTU ${spec.mtuBytes} needs a link MTU of ${neededBytes}, and ${link.name} has ${link.mtu}`
+}
+
+function geneveOverheadBytes(node: Node): number {
+  const isIpv6Underlay = tunnelAddressOf(node).split(':').length > 2
+  return GENEVE_OVERHEAD_BYTES[isIpv6Underlay ? 'ipv6' : 'ipv4']
+}
+
+/** The bridge that carries a VLAN or flat network on the node. */
+function bridgeLink(
+  node: Node,
+  spec: NetworkSpec,
+  links: readonly NetworkLink[],
+): NetworkLink | undefined {
+  const bridge = bridgeTo(spec, node.meta.labels)
+  return links.find(({ name }) => name === bridge)
 }
 
 /** The link that tunnels use or, if that is not known, the NIC with the largest MTU. */

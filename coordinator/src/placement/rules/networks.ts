@@ -16,7 +16,7 @@ import {
 import { whyMtuTooLarge } from './mtu.ts'
 
 /** The capability of agents that can connect VMs to Keelson networks. */
-const CAPABILITY = 'network'
+const NETWORK_CAPABILITY = 'network'
 /** The node label for the owner of its Open vSwitch, set by the Kubernetes layer. */
 export const SWITCH_LABEL = 'csi.keelson.io/open-vswitch'
 /** The label value that allows two OVN instances on one switch. */
@@ -52,7 +52,9 @@ export function networkRule(view: FleetView, name: string): Rule {
 export function reachingNodes(state: StateView, name: string): readonly string[] {
   const view = fleetView(state)
   const { check } = networkRule(view, name)
-  return view.nodes.flatMap((node, row) => (node && check(row) === null ? node.meta.name : []))
+  return view.nodes.flatMap((node, nodeRow) =>
+    node && check(nodeRow) === null ? node.meta.name : [],
+  )
 }
 
 /** Why a node does not reach the network; undefined if it does. */
@@ -67,14 +69,17 @@ function whyManagedNetworkUnreachable(
   { meta, spec }: RecordTypes['network'],
   node: number,
 ): string | null {
+  const { labels } = fleet.nodes[node]!
+  const nodeRecord = nodes[node]
+
   // The label names other software that controls the node's Open vSwitch, if there is any.
-  const switchOwner = fleet.nodes[node]!.labels[SWITCH_LABEL] ?? SHARED_SWITCH
+  const switchOwner = labels[SWITCH_LABEL] ?? SHARED_SWITCH
   if (switchOwner !== SHARED_SWITCH) {
     return `node cannot carry network "${meta.name}" (${switchOwner} controls its Open vSwitch)`
   }
 
-  if (!nodes[node]?.status.capabilities.includes(CAPABILITY)) {
-    const reason = isTalos(nodes[node]?.status.os)
+  if (!nodeRecord?.status.capabilities.includes(NETWORK_CAPABILITY)) {
+    const reason = isTalos(nodeRecord?.status.os)
       ? 'the agent runs no OVN on Talos; use the pod network'
       : 'Open vSwitch or OVN is not responding'
 
@@ -82,16 +87,16 @@ function whyManagedNetworkUnreachable(
   }
 
   const isRouted = spec.routedRanges ?? spec.ipv6From ?? spec.slaac
-  if (isRouted && !nodes[node].status.capabilities.includes(ROUTED_NETWORKS)) {
+  if (isRouted && !nodeRecord.status.capabilities.includes(ROUTED_NETWORKS)) {
     return `node cannot carry network "${meta.name}" (its agent does not support routed networks)`
   }
 
-  const mtuProblem = whyMtuTooLarge(state, nodes[node], spec)
+  const mtuProblem = whyMtuTooLarge(state, nodeRecord, spec)
   if (mtuProblem) return `node cannot carry network "${meta.name}" (${mtuProblem})`
   if (spec.kind === 'Geneve') return null
 
   // Unlike an overlay, a VLAN or flat network needs a bridge to its physical network.
-  const bridge = bridgeTo(spec, fleet.nodes[node]!.labels)
+  const bridge = bridgeTo(spec, labels)
   if (bridge !== undefined && facts(node).links.has(bridge)) return null
 
   const reason = bridge === undefined ? 'no bridge is mapped to it' : `no bridge ${bridge}`
@@ -125,10 +130,9 @@ export function linkRule(
   return {
     name: 'link-speed',
     check(node) {
-      // The egress path is the bridge or tunnel device that carries the network. A path whose
-      // bandwidth is not tracked (absent from `columnsByPath`) is treated as having no uplinks.
-      const uplinks =
-        (links.columnsByPath.has(egressPath) && links.nodes[node]!.get(egressPath)) || []
+      // The egress path is the bridge or tunnel device that carries the network.
+      const isBandwidthTracked = links.columnsByPath.has(egressPath)
+      const uplinks = isBandwidthTracked ? (links.nodes[node]!.get(egressPath) ?? []) : []
 
       const { name } = fleet.nodes[node]!
       if (uplinks.length === 0) {

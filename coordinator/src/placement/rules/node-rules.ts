@@ -19,12 +19,12 @@ export interface Preference {
 
 /** Filters nodes by the demand's allowed nodes, excluded nodes and label selector. */
 export function selectionRules(view: FleetView, rules: PlacementRules): Rule[] {
-  const { excludedNodes, nodeSelector, nodes } = rules
+  const { excludedNodes, nodeSelector, nodes: allowedNodes } = rules
   const { nodes: fleetNodes } = view.fleet
   const filters: Rule[] = []
-  if (nodes.length > 0) {
-    const allowed = new Set(nodes)
-    const reason = `only ${abbreviateNames(nodes)} may be used`
+  if (allowedNodes.length > 0) {
+    const allowed = new Set(allowedNodes)
+    const reason = `only ${abbreviateNames(allowedNodes)} may be used`
     filters.push({
       name: 'selected-node',
       check: (node) => (allowed.has(fleetNodes[node]!.name) ? null : reason),
@@ -57,10 +57,10 @@ export function nodeRules({ nodes }: FleetView, tolerations: readonly Toleration
   return [
     {
       name: 'node-online',
-      check(row) {
-        const node = nodes[row]
-        if (node?.status.phase === 'Online') return null
-        return node ? `node is ${node.status.phase}` : 'node is gone'
+      check(node) {
+        const record = nodes[node]
+        if (record?.status.phase === 'Online') return null
+        return record ? `node is ${record.status.phase}` : 'node is gone'
       },
     },
     {
@@ -118,6 +118,7 @@ export function taintPreferences(
     : [{ weight: 1, satisfaction: (node) => Number(!avoided.has(node)) }]
 }
 
+/** In a toleration, an empty key and an absent value or effect match every taint. */
 function isTolerated(taint: Taint, tolerations: readonly Toleration[]): boolean {
   return tolerations.some(
     ({ effect, key, value }) =>

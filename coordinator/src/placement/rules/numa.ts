@@ -20,8 +20,8 @@ interface FreeCell {
 export type NumaFit = { readonly cells: readonly NumaReservation[] } | { readonly reason: string }
 
 /**
- * Fits a VM with the NUMA policy Single or Spread to the cells of a node. Accounts for all VMs in
- * the state except `vmName` itself, and for `others`, which are not in the state yet.
+ * Fits a VM with the NUMA policy Single or Spread to a node's cells (NUMA nodes). Accounts for all
+ * VMs in the state except `vmName` itself, and for `others`, which are not in the state yet.
  */
 export function fitNuma(
   view: FleetView,
@@ -35,8 +35,8 @@ export function fitNuma(
   if (cells.length === 0) return { reason: "the node's NUMA topology is not known" }
 
   // With hugepages, only guest memory counts, because the hypervisor's overhead uses normal pages.
-  const memoryBytes =
-    compute.memoryBytes + (compute.hugepageSizeBytes > 0 ? 0 : overheadBytes(compute))
+  const usesHugepages = compute.hugepageSizeBytes > 0
+  const memoryBytes = compute.memoryBytes + (usesHugepages ? 0 : overheadBytes(compute))
 
   const pinsCpus = dedicatedCpus(compute) > 0
   const cpus = Math.ceil(cpuMillis(compute, overcommitPercent) / 1000)
@@ -45,10 +45,11 @@ export function fitNuma(
     return fit ?? { reason: whyNoCellFits(cells, memoryBytes, cpus) }
   }
 
-  // Spread: use the fewest NUMA nodes, at least two, that divide the vCPUs and hugepages evenly.
+  // Spread: use the fewest cells, at least two, that divide the vCPUs and any hugepages evenly.
   for (let cellCount = 2; cellCount <= cells.length; cellCount++) {
-    const pages = compute.hugepageSizeBytes > 0 ? memoryBytes / compute.hugepageSizeBytes : 0
-    if (compute.vcpus % cellCount !== 0 || pages % cellCount !== 0) continue
+    const hugepageCount = usesHugepages ? memoryBytes / compute.hugepageSizeBytes : 0
+    const dividesEvenly = compute.vcpus % cellCount === 0 && hugepageCount % cellCount === 0
+    if (!dividesEvenly) continue
 
     const fit = chooseCells(
       cells,
@@ -91,7 +92,7 @@ function freeCells(
       cpuIds: freeCpus(cpuIds, assigned),
       memoryBytes: otherReservations
         .filter(isInCell)
-        .reduce((free, cell) => free - cell.memoryBytes, totalBytes),
+        .reduce((freeBytes, reservation) => freeBytes - reservation.memoryBytes, totalBytes),
       isOwn: assigned.own?.numaNodes.some(isInCell) ?? false,
     }
   })
@@ -108,16 +109,16 @@ function chooseCells(
   cpus: number,
   pinsCpus: boolean,
 ): NumaFit | undefined {
-  const fitting = cells
+  const chosen = cells
     .filter((cell) => cell.memoryBytes >= memoryBytes && cell.cpuIds.length >= cpus)
     .sort(
       (a, b) => Number(b.isOwn) - Number(a.isOwn) || a.memoryBytes - b.memoryBytes || a.id - b.id,
     )
     .slice(0, cellCount)
     .sort((a, b) => a.id - b.id)
-  if (fitting.length < cellCount) return undefined
+  if (chosen.length < cellCount) return undefined
   return {
-    cells: fitting.map(({ cpuIds, id }) => ({
+    cells: chosen.map(({ cpuIds, id }) => ({
       numaNode: id,
       cpuIds: pinsCpus ? cpuIds.slice(0, cpus) : [],
       memoryBytes,

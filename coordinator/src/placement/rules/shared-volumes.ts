@@ -12,7 +12,8 @@ import type { FleetView, Rule } from '../view/index.ts'
  */
 function vmsSharing(state: StateView, vm: string, volume: string): VirtualMachine[] {
   const replicas = state.volumes.get(volume)?.status.replicas ?? []
-  if (replicas.every(({ drbdMinor }) => drbdMinor === undefined)) return []
+  const usesDrbd = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
+  if (!usesDrbd) return []
   return [...state.nodeIndex.vmsOf(volume)]
     .filter((name) => name !== vm)
     .sort()
@@ -54,7 +55,7 @@ export function sharedVolumeRule(
   volume: string,
 ): Rule | undefined {
   const check = sharedVolumeCheck(state, vm, volume)
-  return check && { name: 'shared-volume', check: (row) => check(fleet.nodes[row]!.name) ?? null }
+  return check && { name: 'shared-volume', check: (node) => check(fleet.nodes[node]!.name) ?? null }
 }
 
 /** Whether a VM shares a replicated volume with another VM, and so cannot fail over on its own. */

@@ -99,6 +99,7 @@ export function volumeIsolation(
   { pools, state }: FleetView,
   { name, tenant }: { readonly name: string; readonly tenant: string },
 ): Rule[] {
+  // A cached image is exempt, because it only serves the volumes that are created from it.
   if (state.tenancy.isolated.size === 0 || isImageCopy(name)) return []
 
   // Two tenants may share a pool only if their isolation keys are equal.
@@ -106,8 +107,8 @@ export function volumeIsolation(
   return [
     {
       name: 'tenant-isolation',
-      check(row) {
-        const { meta, spec } = pools[row]!.pool
+      check(poolRow) {
+        const { meta, spec } = pools[poolRow]!.pool
         const foreignVolumes = volumesUsingPool(state, spec.node, meta.name).filter((volume) => {
           // A temporary copy belongs to the tenant of the volume that it was made for.
           const owner = ownerVolumeOf(state, volume).meta

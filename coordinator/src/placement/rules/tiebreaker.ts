@@ -38,9 +38,9 @@ export function compileTiebreaker(
   view: FleetView,
   demand: VolumeDemand,
 ): TiebreakerRequest | undefined {
-  const resolved = withClass(view, demand)
-  const { replicaRules, replicas, rules, tieBreakerMode } = resolved
-  if (tieBreakerMode === 'Never' || replicas < 2 || replicas % 2 === 1) return undefined
+  const { replicaRules, replicas, rules, tieBreakerMode } = withClass(view, demand)
+  const replicasCanTie = replicas >= 2 && replicas % 2 === 0
+  if (tieBreakerMode === 'Never' || !replicasCanTie) return undefined
 
   const { nodeSelector, nodes, excludedNodes, tolerations } = rules
   const maskKey = JSON.stringify(['tie-breaker', nodeSelector, nodes, excludedNodes, tolerations])
@@ -61,6 +61,7 @@ export function compileTiebreaker(
       label: rule.failureDomain,
     })),
     // The failure domains whose loss the volume must survive under an enforced guarantee.
+    // Unlabelled nodes are never merged here (false), so their domain is -1.
     guarded: guarantees.flatMap(({ failureDomain, mode }) =>
       mode === 'Enforce' ? view.domains(failureDomain, false) : [],
     ),

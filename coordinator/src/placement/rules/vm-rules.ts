@@ -57,7 +57,7 @@ export function staticVmRules(
 
 /** The node filters for a VM's CPU architecture, model, physical address width and features. */
 function cpuRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): Rule[] {
-  const { architecture: requested, cpuFeatures, cpuModel } = compute
+  const { cpuFeatures, cpuModel } = compute
   const cpuOf = (node: number): NodeCpuInfo => nodeCpuInfo(view, node, isLibvirt)
   const rules: Rule[] = [
     {
@@ -65,18 +65,21 @@ function cpuRules(view: FleetView, compute: ComputeDemand, isLibvirt: boolean): 
       check(node) {
         // A node that has not reported yet is assumed to have the most common architecture.
         const { architecture = 'amd64' } = view.facts(node)
-        const needed = requested || 'amd64'
+        const needed = compute.architecture || 'amd64'
         return architecture === needed ? null : `node is ${architecture}, needs ${needed}`
       },
     },
   ]
-  if (!['', 'host-model', 'host-passthrough'].includes(cpuModel)) {
+
+  const needsNamedModel = !['', 'host-model', 'host-passthrough'].includes(cpuModel)
+  if (needsNamedModel) {
     rules.push({
       name: 'cpu-model',
       check: (node) => whyCpuModelUnsupported(cpuModel, cpuOf(node)),
     })
   }
 
+  // Undefined if QEMU's default address width is enough for the VM's memory.
   const neededBits = addressBitsFor(compute.memoryBytes)
   if (neededBits !== undefined && isLibvirt) {
     rules.push({
@@ -145,6 +148,8 @@ export function dynamicVmRules(
 ): Rule[] {
   const { compute } = demand
   const rules = demand.volumes.flatMap((volume) => volumeAccessRule(view, volume) ?? [])
+
+  // Devices that are requested by resource name, and not by PCI ID, are chosen by KubeVirt.
   if (compute.devices.some(({ pciId }) => pciId !== '')) {
     rules.push({
       name: 'iommu-group',
@@ -181,13 +186,14 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
   const usesDrbd = replicas.some(({ drbdMinor }) => drbdMinor !== undefined)
 
   // A DRBD version without quorum (8.4) does not support diskless clients either.
-  const legacyDrbdProfile = replicas
+  const legacyPeerDrbd = replicas
     .map(({ node }) => replicationProfileOf(state.nodes.get(node)))
     .find((profile) => profile?.quorum === false)
 
-  const liveReplicas = replicas.filter(({ phase }) => usesDrbd || phase !== 'Deleting')
+  // Without DRBD, a replica that is being deleted, such as the source of a move, gives no access.
+  const usableReplicas = replicas.filter(({ phase }) => usesDrbd || phase !== 'Deleting')
   const diskfulNodes = new Set(
-    liveReplicas.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])),
+    usableReplicas.flatMap(({ node, role }) => (role === 'Diskful' ? [node] : [])),
   )
 
   // A node whose replica is in a failed pool cannot access the volume at all: it cannot open the
@@ -206,7 +212,7 @@ function volumeAccessRule({ fleet, nodes, state }: FleetView, name: string): Rul
 
       if (diskfulNodes.has(nodeName)) return null
       if (!usesDrbd) return `volume "${name}" is only on ${[...diskfulNodes].join(', ')}`
-      return whyCannotAttachDiskless(nodes[node], name, diskfulNodes, legacyDrbdProfile)
+      return whyCannotAttachDiskless(nodes[node], name, diskfulNodes, legacyPeerDrbd)
     },
   }
 }
