@@ -57,12 +57,13 @@ function tryMigrate(
   fleet.putVm(withoutFailover)
 
   const vmRules = rules.vm(vm.name)
-  const localVolumes = volumesMovingWithVm(simulation, vm)
-  const request = migrationRequest(simulation, withoutFailover, localVolumes, vmRules.nodes)
+  const movingVolumes = volumesMovingWithVm(simulation, vm)
+  const request = migrationRequest(simulation, withoutFailover, movingVolumes, vmRules.nodes)
 
-  // Try with a failover node first, then without. If both fail, restore the VM's reservation.
   // In a drain, any node may be the failover node, even if it has no replica of the VM's volumes.
   const failoverMode = vmRules.failoverMode === 'Replica' ? 'Any' : vmRules.failoverMode
+
+  // Try with a failover node first, then without. If both fail, restore the VM's reservation.
   const choice = chooser.choose({ ...request, failoverMode }) ?? chooser.choose(request)
   if (!choice) {
     fleet.putVm(vm)
@@ -70,14 +71,16 @@ function tryMigrate(
   }
 
   // Record the replica moves first, because the migration has to wait for them.
-  const replicaMoveNumbers = localVolumes.map((volume, index) => {
-    const pool = choice.pools[index]![0]!
-    fleet.putVolume({ ...volume, pools: [pool] })
+  const replicaMoveNumbers = movingVolumes.map((volume, index) => {
+    // A moving volume has a single replica. `choice.pools` is in the order of `movingVolumes`.
+    const sourcePool = volume.pools[0]!
+    const targetPool = choice.pools[index]![0]!
+    fleet.putVolume({ ...volume, pools: [targetPool] })
     return addReplicaMove(
       simulation,
       volume,
-      volume.pools[0]!,
-      pool,
+      sourcePool,
+      targetPool,
       'its VM requires a local replica',
       effects,
     )
@@ -161,17 +164,18 @@ function moveReplicas(
   let missingBytes = 0
   const isOnNode = (pool: number) => fleet.poolNode[pool] === node
   for (const volume of fleet.volumes.byName(({ pools }) => pools.some(isOnNode))) {
-    const index = volume.pools.findIndex(isOnNode)
-    const sourcePool = volume.pools[index]!
+    const replicaIndex = volume.pools.findIndex(isOnNode)
+    const sourcePool = volume.pools[replicaIndex]!
     const targetPool = findTargetPool(simulation, finder, volume, sourcePool)
     const mustStay = targetPool < 0
     if (mustStay) {
       remaining.push(volume)
+      // More storage would not let a pinned volume move.
       if (!volume.pinned) missingBytes += volume.sizeBytes
       continue
     }
 
-    fleet.putVolume({ ...volume, pools: volume.pools.with(index, targetPool) })
+    fleet.putVolume({ ...volume, pools: volume.pools.with(replicaIndex, targetPool) })
     finder.changed(targetPool)
     addReplicaMove(
       simulation,

@@ -155,11 +155,13 @@ function createLossTolerantFleet(view: FleetView, lossLabel: string): LossFleet 
   const { columns, nodes, vms, poolCapacity, pools, volumes } = view.fleet
   const columnNames = columns.map(({ name }) => name)
   const fleet = createFleet({
-    nodes: nodes.map((node, row) => ({
+    nodes: nodes.map((node, nodeIndex) => ({
       ...node,
-      capacity: Object.fromEntries(columns.map(({ capacity, name }) => [name, capacity[row]!])),
+      capacity: Object.fromEntries(
+        columns.map(({ capacity, name }) => [name, capacity[nodeIndex]!]),
+      ),
     })),
-    pools: pools.map((pool, row) => ({ ...pool, capacityBytes: poolCapacity[row]! })),
+    pools: pools.map((pool, poolIndex) => ({ ...pool, capacityBytes: poolCapacity[poolIndex]! })),
     // The first two resources, memory and CPU, are built into every fleet.
     columns: columnNames.slice(2),
     failoverColumns: columnNames,
@@ -190,7 +192,9 @@ function countWithLoss(
   }
 
   const isVolumeOnly = request.amounts.length === 0
-  const failoverMode: FailoverMode = request.locality === 'Required' ? 'Replica' : 'Any'
+  const vmFailoverMode: FailoverMode = request.locality === 'Required' ? 'Replica' : 'Any'
+  const failoverMode: FailoverMode = isVolumeOnly ? 'None' : vmFailoverMode
+
   const domains = fleet.domainsOf(label)
   const volumes = request.volumes.map((volume) => {
     // To keep quorum, no domain may hold more than half of the replicas. Exactly half is safe,
@@ -200,11 +204,7 @@ function countWithLoss(
     return { ...volume, spread: [...volume.spread, lossRule] }
   })
 
-  const lossTolerantRequest = {
-    ...request,
-    volumes,
-    failoverMode: isVolumeOnly ? ('None' as const) : failoverMode,
-  }
+  const lossTolerantRequest = { ...request, volumes, failoverMode }
 
   const unprotectedRemark =
     vmsWithoutFailoverNode > 0
@@ -249,8 +249,8 @@ function toCount(
   remark = '',
 ): CapacityCount {
   // A flavor that uses no resources has an infinite bound.
-  const upperBound = Number.isFinite(bound) ? bound : Number.MAX_SAFE_INTEGER
-  const proof = count === bound ? 'and no more' : `proven upper bound ${upperBound}`
+  const finiteBound = Number.isFinite(bound) ? bound : Number.MAX_SAFE_INTEGER
+  const proof = count === bound ? 'and no more' : `proven upper bound ${finiteBound}`
   const limitText =
     bindingResource === ''
       ? ''
@@ -258,7 +258,7 @@ function toCount(
 
   return {
     count,
-    upperBound,
+    upperBound: finiteBound,
     bindingResource,
     summary: `${count} fit, ${proof}${limitText}${remark}`,
   }
@@ -300,23 +300,23 @@ function capacityByDomain(
   label: string,
   options: CapacityOptions,
 ): DomainCapacity[] {
-  const domains = fleet.domainsOf(label)
+  const domainByNode = fleet.domainsOf(label)
 
   // The domains share the search time (`effort`) equally.
-  const effortPerDomain = (options.effort ?? 1) / Math.max(1, new Set(domains).size)
+  const effortPerDomain = (options.effort ?? 1) / Math.max(1, new Set(domainByNode).size)
   const capacities = countByDomain(fleet, request, label, options).map(
     ({ count, domain, upperBound }): DomainCapacity => {
       const domainRequest = restrictToDomain(fleet, request, label, domain)
-      const limitingResource = bindingResourceName(
+      const bindingResource = bindingResourceName(
         bindingResources(fleet, domainRequest, upperBound, effortPerDomain),
       )
 
-      return { domain, capacity: toCount(count, upperBound, limitingResource) }
+      return { domain, capacity: toCount(count, upperBound, bindingResource) }
     },
   )
 
   // Nodes without the label (domain -1) are reported together, under the empty domain name.
-  if (domains.includes(-1)) {
+  if (domainByNode.includes(-1)) {
     capacities.push({
       domain: '',
       capacity: countIn(fleet, restrictToDomain(fleet, request, label, ''), options),

@@ -38,27 +38,27 @@ export interface AffectedWorkloads {
 }
 
 /**
- * Finds the VMs on the nodes marked 1 in `nodes`, and volumes with a replica or tiebreaker there.
+ * Finds the VMs on the nodes marked 1 in `mask`, and volumes with a replica or tiebreaker there.
  */
 export function findAffectedWorkloads(
   { fleet, rules }: WhatIfSimulation,
-  nodes: Uint8Array,
+  mask: Uint8Array,
 ): AffectedWorkloads {
   const vms: PlacedVm[] = []
   const volumes: PlacedVolume[] = []
   for (const vm of fleet.vms.values()) {
-    if (nodes[vm.node] === 1) vms.push(vm)
+    if (mask[vm.node] === 1) vms.push(vm)
   }
 
   const withTiebreaker = new Set<PlacedVolume>()
-  for (const [node, isSelected] of nodes.entries()) {
+  for (const [node, isSelected] of mask.entries()) {
     if (isSelected === 1) {
       for (const volume of tiebreakerVolumesOn(fleet, rules, node)) withTiebreaker.add(volume)
     }
   }
 
   for (const volume of fleet.volumes.values()) {
-    const hasReplica = volume.pools.some((pool) => nodes[fleet.poolNode[pool]!] === 1)
+    const hasReplica = volume.pools.some((pool) => mask[fleet.poolNode[pool]!] === 1)
     if (hasReplica || withTiebreaker.has(volume)) volumes.push(volume)
   }
 
@@ -130,9 +130,9 @@ function restartAll(
   const restartable: DisplacedVm[] = []
   for (const displaced of inRestartOrder(simulation, vms, countedColumns(simulation.fleet))) {
     const { vm } = displaced
-    const volume = vm.volumes.find((name) => unusable.has(name))
-    if (volume !== undefined) {
-      stopVm(simulation, vm, `it needs volume/${volume}, which is not usable`, effects)
+    const unusableVolume = vm.volumes.find((name) => unusable.has(name))
+    if (unusableVolume !== undefined) {
+      stopVm(simulation, vm, `it needs volume/${unusableVolume}, which is not usable`, effects)
     } else if (vm.pinned) {
       stopVm(simulation, vm, 'it is pinned to its node', effects)
     } else {
@@ -140,8 +140,8 @@ function restartAll(
     }
   }
 
-  const { left: unplaced, places, shortages } = planRestarts(simulation, restartable)
-  for (const { node, vm, why } of places) restartVm(simulation, vm, node, why, effects)
+  const { restarts, shortages, unplaced } = planRestarts(simulation, restartable)
+  for (const { node, vm, why } of restarts) restartVm(simulation, vm, node, why, effects)
 
   for (const displaced of unplaced) {
     stopVm(
@@ -162,14 +162,14 @@ interface Restart {
 }
 
 interface RestartPlan {
-  readonly places: readonly Restart[]
-  readonly left: readonly DisplacedVm[]
+  readonly restarts: readonly Restart[]
+  readonly unplaced: readonly DisplacedVm[]
   readonly shortages: readonly Shortage[]
 }
 
 /**
- * Chooses a node for each VM that lost its node. Returns the restarts (`places`), the VMs that fit
- * nowhere (`left`) and the capacity that these lack. The fleet is unchanged on return.
+ * Chooses a node for each VM that lost its node. Returns the restarts, the VMs that fit nowhere and
+ * the capacity that these lack. The fleet is unchanged on return.
  */
 function planRestarts(
   simulation: WhatIfSimulation,
@@ -177,7 +177,7 @@ function planRestarts(
 ): RestartPlan {
   const { down, fleet } = simulation
   const { restarts, spareCapacity, unplaced } = planPreferredRestarts(simulation, restartable)
-  if (unplaced.length === 0) return { places: restarts, left: unplaced, shortages: [] }
+  if (unplaced.length === 0) return { restarts, unplaced, shortages: [] }
 
   // Some VMs are left over. Pack all VMs again from scratch, and use that result if more fit.
   const noLocation = ''
@@ -185,7 +185,7 @@ function planRestarts(
   const repackingFitsMore = packing.unplaced.length < unplaced.length
   if (!repackingFitsMore) {
     const shortages = computeShortages(fleet, spareCapacity, unplaced, noLocation)
-    return { places: restarts, left: unplaced, shortages }
+    return { restarts, unplaced, shortages }
   }
 
   const repackedRestarts = restartable.flatMap(({ vm }): Restart[] => {
@@ -193,11 +193,12 @@ function planRestarts(
     return node === undefined ? [] : [{ vm, node, why: USES_OTHER_RESERVATIONS }]
   })
 
+  // `freeCapacity` is undefined only if every VM fits on its failover node.
   const shortages = freeCapacity
     ? computeShortages(fleet, freeCapacity, packing.unplaced, noLocation)
     : []
 
-  return { places: repackedRestarts, left: packing.unplaced, shortages }
+  return { restarts: repackedRestarts, unplaced: packing.unplaced, shortages }
 }
 
 /**
@@ -234,13 +235,13 @@ function planPreferredRestarts(simulation: WhatIfSimulation, restartable: readon
 
   // Third choice: use those reservations, because running now matters more than a later failure.
   const spareCapacity = capacityAfterLoss(fleet, down, resources)
-  const { nodes, unplaced } = repackVms(spareCapacity, leftAfterSecondChoice)
+  const { nodes: nodeByVm, unplaced } = repackVms(spareCapacity, leftAfterSecondChoice)
   for (const displaced of leftAfterSecondChoice) {
-    const node = nodes.get(displaced.vm.name)
+    const node = nodeByVm.get(displaced.vm.name)
     if (node !== undefined) assign(displaced, node, USES_OTHER_RESERVATIONS)
   }
 
-  // Undo the tentative placements.
+  // Undo the tentative placements: each `vm` still has its original node.
   for (const { vm } of plannedRestarts) fleet.putVm(vm)
   return { restarts: plannedRestarts, spareCapacity, unplaced }
 }
@@ -325,15 +326,15 @@ export function vmPlacementRequest(
   }
 }
 
-/** Returns a node mask with 1 for only those nodes in `rows` that `mask` also allows. */
+/** Returns a node mask with 1 for only those of `nodes` that `mask` also allows. */
 function restrictMask(
   { fleet }: WhatIfSimulation,
-  rows: readonly number[],
+  nodes: readonly number[],
   mask: Uint8Array | undefined,
 ) {
   const restricted = new Uint8Array(fleet.nodeCount)
-  for (const row of rows) {
-    if (maskAllows(mask, row)) restricted[row] = 1
+  for (const node of nodes) {
+    if (maskAllows(mask, node)) restricted[node] = 1
   }
 
   return restricted
@@ -388,6 +389,7 @@ function stopVmsUsing(
   unusable: UnusableVolumes,
   effects: StepEffects,
 ): void {
+  // Only saves the scan of all VMs.
   if (unusable.size === 0) return
 
   for (const vm of simulation.fleet.vms.values()) {

@@ -60,29 +60,29 @@ function policyOverlay(state: StateView, policy: PlacementPolicy): Overlay {
  */
 export function placedRules(view: FleetView): PlacedRules {
   const { fleet, nodes, state } = view
-  const vms = new Map<string, VmRules>()
-  const votes = new Map<string, VolumeVotes>()
+  const rulesByVm = new Map<string, VmRules>()
+  const votesByVolume = new Map<string, VolumeVotes>()
   const vmMasks = createCompileCache()
+  const volumeMasks = createCompileCache()
 
   // Without diskless clients, each VM's nodes depend on where its own replicas are.
   const lacksDisklessClients = nodes.some(needsLocalReplica)
-  const volumeMasks = createCompileCache()
   return {
-    offline: Uint8Array.from(fleet.nodes, (_, row) =>
-      Number(nodes[row]?.status.phase !== 'Online'),
+    offline: Uint8Array.from(fleet.nodes, (_, node) =>
+      Number(nodes[node]?.status.phase !== 'Online'),
     ),
     vm(name) {
       const record = state.virtualMachines.get(name)
       const rules =
-        vms.get(name) ??
+        rulesByVm.get(name) ??
         (record ? vmRules(view, record, vmMasks, lacksDisklessClients) : UNCONSTRAINED)
 
-      vms.set(name, rules)
+      rulesByVm.set(name, rules)
       return rules
     },
     votes(name) {
-      const volumeVotes = votes.get(name) ?? votesOf(state, view, state.volumes.get(name))
-      votes.set(name, volumeVotes)
+      const volumeVotes = votesByVolume.get(name) ?? votesOf(state, view, state.volumes.get(name))
+      votesByVolume.set(name, volumeVotes)
       return volumeVotes
     },
     replicaConstraints: (name) => replicaConstraintsOf(view, state.volumes.get(name), volumeMasks),
@@ -144,13 +144,11 @@ function vmRules(
 
   const maskKeyParts = nodeRequirementsOf(view.state, record, multiReplicaVolumes)
 
-  const compile = () =>
-    compileVm(
-      view,
-      { name, uid, labels },
-      { ...demandOfVm(record), volumes: multiReplicaVolumes },
-      [],
-    )
+  const compile = () => {
+    const demand = { ...demandOfVm(record), volumes: multiReplicaVolumes }
+    const newVolumeNames: string[] = []
+    return compileVm(view, { name, uid, labels }, demand, newVolumeNames)
+  }
 
   // If capacity is reserved, a VM that needs local data must fail over to a node with its replicas.
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve !== undefined)
@@ -223,10 +221,11 @@ function votesOf(state: StateView, view: FleetView, record: Volume | undefined):
     if (role === 'TieBreaker' && nodeRow >= 0) tiebreakers = [...tiebreakers, nodeRow]
 
     // The replica state on an offline node is unknown; offline nodes are checked elsewhere.
-    if (role !== 'Diskful' || phase === 'Ready' || phase === 'Unknown') continue
+    const isStale = role === 'Diskful' && phase !== 'Ready' && phase !== 'Unknown'
+    if (!isStale) continue
 
-    const row = view.poolRow(poolId(node, pool))
-    if (row >= 0) stale = [...stale, row]
+    const poolRow = view.poolRow(poolId(node, pool))
+    if (poolRow >= 0) stale = [...stale, poolRow]
   }
 
   return { tiebreakers, stale, quorumMode: record ? quorumModeOf(state, record) : 'Auto' }
@@ -268,13 +267,17 @@ export function compileFlavor(view: FleetView, { demand }: Flavor, name: string)
       possible: volume.contradictions.length === 0,
       request: volume.request,
       seed: volume.seed,
-      report: (fleet, choice) => volumeReport(view, fleet, volume, choice?.pools[0] ?? [], BRIEF),
+      report(fleet, choice) {
+        // A choice lists the pools of each new volume, and this flavor has just one volume.
+        const replicaPools = choice?.pools[0] ?? []
+        return volumeReport(view, fleet, volume, replicaPools, BRIEF)
+      },
     }
   }
 
   const { compute, newVolumes } = demand.virtualMachine
-  const names = newVolumes.map((_, index) => `${name}-${index}`)
-  const vm = compileVm(view, subject, demand.virtualMachine, names)
+  const newVolumeNames = newVolumes.map((_, index) => `${name}-${index}`)
+  const vm = compileVm(view, subject, demand.virtualMachine, newVolumeNames)
   return {
     type: 'Machine',
     possible: vm.contradictions.length === 0,

@@ -20,8 +20,10 @@ export function simulateNodeReturn(
 ): void {
   // A node that was offline before the simulation is rejected by the model's own rules, so switch
   // to a model in which the node is online.
-  if (simulation.model.rules.offline?.[simulation.model.fleet.nodeRow(node)] === 1) {
-    switchClusterModel(simulation, simulation.model.change({ type: 'ReturnNode', node }))
+  const oldModel = simulation.model
+  const wasOfflineAtStart = oldModel.rules.offline?.[oldModel.fleet.nodeRow(node)] === 1
+  if (wasOfflineAtStart) {
+    switchClusterModel(simulation, oldModel.change({ type: 'ReturnNode', node }))
   }
 
   const row = simulation.fleet.nodeRow(node)
@@ -66,17 +68,18 @@ function moveReplicasBack(simulation: WhatIfSimulation, effects: StepEffects): v
     fleet.putVolume(original)
     originalVolumes.delete(name)
 
-    for (const [index, pool] of original.pools.entries()) {
-      const from = current.pools[index]!
-      if (from === pool) continue
+    // A moved replica keeps its position in `pools`, so the two lists line up.
+    for (const [replicaIndex, originalPool] of original.pools.entries()) {
+      const currentPool = current.pools[replicaIndex]!
+      if (currentPool === originalPool) continue
 
       addMove(effects, {
         kind: 'Replica',
         subject: `volume/${name}`,
-        fromNode: fleet.nodes[fleet.poolNode[from]!]!.name,
-        fromPool: fleet.pools[from]!.name,
-        toNode: fleet.nodes[fleet.poolNode[pool]!]!.name,
-        toPool: fleet.pools[pool]!.name,
+        fromNode: fleet.nodes[fleet.poolNode[currentPool]!]!.name,
+        fromPool: fleet.pools[currentPool]!.name,
+        toNode: fleet.nodes[fleet.poolNode[originalPool]!]!.name,
+        toPool: fleet.pools[originalPool]!.name,
         reason: 'the replica is back; only what changed since has to be copied',
       })
     }
@@ -129,11 +132,11 @@ function resumeStoppedVms(simulation: WhatIfSimulation, effects: StepEffects): v
     const vm = fleet.vms.get(name)
     if (!vm || down[vm.node] === 1) continue
 
-    const usable = vm.volumes.every((volume) => {
+    const areVolumesUsable = vm.volumes.every((volume) => {
       const placed = fleet.volumes.get(volume)
       return !placed || evaluateVolumeSurvival(fleet, placed, rules.votes(volume), down).usable
     })
-    if (!usable) continue
+    if (!areVolumesUsable) continue
 
     stopped.delete(name)
 

@@ -34,12 +34,13 @@ export function overlayState(state: StateView, overlay: Overlay): StateView {
 
   const added = [...(pools?.values() ?? [])].map((pool) => candidateOf(pool, nodes))
   const candidates = [...existing, ...added]
-  const byId = new Map(candidates.map((candidate) => [idOf(candidate.pool), candidate]))
+  const candidatesById = new Map(candidates.map((candidate) => [idOf(candidate.pool), candidate]))
 
-  const poolsOn = new Map<string, Set<string>>()
+  // For each node that gains a pool, the IDs of its existing and added pools.
+  const poolIdsByNode = new Map<string, Set<string>>()
   for (const [id, { spec }] of pools ?? []) {
-    const ids = poolsOn.get(spec.node) ?? new Set(state.nodeIndex.poolsOn(spec.node))
-    poolsOn.set(spec.node, ids.add(id))
+    const ids = poolIdsByNode.get(spec.node) ?? new Set(state.nodeIndex.poolsOn(spec.node))
+    poolIdsByNode.set(spec.node, ids.add(id))
   }
 
   return {
@@ -51,8 +52,8 @@ export function overlayState(state: StateView, overlay: Overlay): StateView {
     nodeIndex: {
       ...state.nodeIndex,
       candidates: () => candidates,
-      candidate: (id) => byId.get(id),
-      poolsOn: (node) => poolsOn.get(node) ?? state.nodeIndex.poolsOn(node),
+      candidate: (id) => candidatesById.get(id),
+      poolsOn: (node) => poolIdsByNode.get(node) ?? state.nodeIndex.poolsOn(node),
     },
   }
 }

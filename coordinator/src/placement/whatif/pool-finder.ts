@@ -34,7 +34,6 @@ interface PoolOrder {
  */
 export function createPoolFinder(fleet: Fleet): PoolFinder {
   const { poolCapacity, poolCount, poolNode, poolProvisioned } = fleet
-  // If failover capacity is reserved for the loss of a domain, data should survive that loss too.
   const reservesFailover = fleet.columns.some(({ reserve }) => reserve)
   const oneVoterPerDomain: DomainRule = {
     domains: fleet.lossDomains,
@@ -70,9 +69,10 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
      * else the least full that violates only preferred rules, or else -1.
      */
     find({ sizeBytes }, { pools: mask, spread }, replicaNodes, tiebreakers) {
-      // The nodes with a quorum vote, whose failure domains the new replica should avoid.
-      const voters =
-        reservesFailover || tiebreakers.length > 0 ? [...replicaNodes, ...tiebreakers] : []
+      // If failover capacity is reserved for the loss of a domain, or the volume has a tiebreaker,
+      // the new replica should avoid the domains of the nodes that have a quorum vote.
+      const spreadsVoters = reservesFailover || tiebreakers.length > 0
+      const votersToAvoid = spreadsVoters ? [...replicaNodes, ...tiebreakers] : []
 
       const order = poolsByFullness(mask)
       if (sizeBytes >= order.tooLargeBytes) return -1
@@ -81,14 +81,14 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
       order.ranking.begin(tieBreakSeed)
 
       let fallbackPool = -1
-      let hasSpace = false
+      let anyPoolHasSpace = false
       for (let rank = 0; ; rank++) {
         const pool = order.ranking.at(rank)
         const isEndOfRanking = pool < 0
         if (isEndOfRanking) break
         if (poolProvisioned[pool]! + sizeBytes > poolCapacity[pool]!) continue
 
-        hasSpace = true
+        anyPoolHasSpace = true
 
         const node = poolNode[pool]!
         const fit = replicaNodes.includes(node) ? 'No' : domainFit(spread, replicaNodes, node)
@@ -96,13 +96,13 @@ export function createPoolFinder(fleet: Fleet): PoolFinder {
         if (breaksRequiredRule) continue
 
         const meetsAllPreferences =
-          fit === 'Well' && domainFit([oneVoterPerDomain], voters, node) === 'Well'
+          fit === 'Well' && domainFit([oneVoterPerDomain], votersToAvoid, node) === 'Well'
         if (meetsAllPreferences) return pool
         if (fallbackPool < 0) fallbackPool = pool
       }
 
       // Remember that this size fits nowhere, so that later calls can skip the scan.
-      if (!hasSpace) order.tooLargeBytes = sizeBytes
+      if (!anyPoolHasSpace) order.tooLargeBytes = sizeBytes
       return fallbackPool
     },
     changed(pool) {
@@ -129,13 +129,17 @@ function domainFit(
       if (domains[other] === domain) replicasInDomain++
     }
 
-    if (mode === 'Same') {
-      if (domain < 0 || replicasInDomain < replicaNodes.length) return 'No'
-    } else if (domain < 0 || replicasInDomain >= maximumPerDomain) {
-      if (mode === 'Different') return 'No'
+    const breaksRule =
+      domain < 0 ||
+      (mode === 'Same'
+        ? replicasInDomain < replicaNodes.length
+        : replicasInDomain >= maximumPerDomain)
+    if (!breaksRule) continue
 
-      fit = 'Poorly'
-    }
+    const isRequired = mode === 'Same' || mode === 'Different'
+    if (isRequired) return 'No'
+
+    fit = 'Poorly'
   }
 
   return fit

@@ -48,13 +48,13 @@ function rebuildVolume(
   const isUp = (node: number) => down[node] !== 1
   const constraints = rules.replicaConstraints(volume.name)
   const { tiebreakers } = rules.votes(volume.name)
-  const pools = [...volume.pools]
-  const replicaNodes = pools.map((pool) => fleet.poolNode[pool]!).filter(isUp)
+  const poolsAfterRebuild = [...volume.pools]
+  const replicaNodes = volume.pools.map((pool) => fleet.poolNode[pool]!).filter(isUp)
 
-  const rebuiltPools: string[] = []
+  const newPoolNames: string[] = []
   let missingCount = 0
-  for (const [index, pool] of volume.pools.entries()) {
-    const oldNode = fleet.poolNode[pool]!
+  for (const [replicaIndex, oldPool] of volume.pools.entries()) {
+    const oldNode = fleet.poolNode[oldPool]!
     if (isUp(oldNode)) continue
 
     const targetPool = finder.find(volume, constraints, replicaNodes, tiebreakers)
@@ -63,22 +63,22 @@ function rebuildVolume(
       continue
     }
 
-    pools[index] = targetPool
+    poolsAfterRebuild[replicaIndex] = targetPool
     replicaNodes.push(fleet.poolNode[targetPool]!)
 
     const cause = `the replica on ${fleet.nodes[oldNode]!.name} is lost`
-    rebuiltPools.push(recordNewReplica(fleet, volume, targetPool, cause, effects))
+    newPoolNames.push(recordNewReplica(fleet, volume, targetPool, cause, effects))
   }
 
-  if (rebuiltPools.length > 0) {
+  if (newPoolNames.length > 0) {
     rememberOriginalPlacement(volumesBefore, volume)
-    fleet.putVolume({ ...volume, pools })
-    for (const pool of [...pools, ...volume.pools]) finder.changed(pool)
+    fleet.putVolume({ ...volume, pools: poolsAfterRebuild })
+    for (const pool of [...poolsAfterRebuild, ...volume.pools]) finder.changed(pool)
   }
 
-  const lostCount = rebuiltPools.length + missingCount
+  const lostCount = newPoolNames.length + missingCount
   if (lostCount > 0) {
-    effects.impacts.push(redundancyImpact(volume, replicaNodes.length, rebuiltPools, missingCount))
+    effects.impacts.push(redundancyImpact(volume, replicaNodes.length, newPoolNames, missingCount))
   }
 
   return missingCount
@@ -117,16 +117,18 @@ function recordNewReplica(
 function redundancyImpact(
   { name, pools, sizeBytes }: PlacedVolume,
   replicaCount: number,
-  rebuiltPools: readonly string[],
+  newPoolNames: readonly string[],
   missingCount: number,
 ): Impact {
   const subject = `volume/${name}`
   const size = formatSize(sizeBytes)
   if (missingCount === 0) {
+    const survivorCount = replicaCount - newPoolNames.length
+    const targets = newPoolNames.join(' and ')
     return {
       subject,
       kind: 'RedundancyReduced',
-      reason: `${replicaCount - rebuiltPools.length} of ${pools.length} replicas until ${size} are copied to ${rebuiltPools.join(' and ')}`,
+      reason: `${survivorCount} of ${pools.length} replicas until ${size} are copied to ${targets}`,
     }
   }
 

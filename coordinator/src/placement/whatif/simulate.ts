@@ -85,23 +85,23 @@ function failingChecks(
 export function checkGuarantee(
   fleet: Fleet,
   rules: PlacedRules,
-  { failureDomain, losses, ...guarantee }: Guarantee,
+  { failureDomain, losses, ...otherSettings }: Guarantee,
   timeBudgetShare = 1,
 ): GuaranteeCheck[] {
   const { checks, sets: combinationCount } = verifyLoss(fleet, rules, failureDomain, losses, {
     share: timeBudgetShare,
   })
 
-  const setCountText =
+  const combinationCountText =
     combinationCount < Number.MAX_SAFE_INTEGER ? `${combinationCount}` : 'very many'
 
   const samplingRemark =
     checks.length < combinationCount
-      ? ` (one of the ${checks.length} fullest of ${setCountText} sets)`
+      ? ` (one of the ${checks.length} fullest of ${combinationCountText} sets)`
       : ''
 
   return checks.map(({ breaks, domains, holds, shortages, summary }) => ({
-    guarantee: { failureDomain, losses, ...guarantee },
+    guarantee: { failureDomain, losses, ...otherSettings },
     domains,
     holds,
     summary: summary + samplingRemark,

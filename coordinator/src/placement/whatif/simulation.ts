@@ -109,12 +109,12 @@ export function markNodeFailed(simulation: WhatIfSimulation, node: number): void
   simulation.down[node] = 1
 }
 
-/** Marks a node as up and schedulable again, and restores its own and its pools' capacity. */
+/** Marks a node as up and no longer `closed`, and restores its own and its pools' capacity. */
 export function restoreNodeCapacity(
-  { closed: unschedulable, down, fleet, model }: WhatIfSimulation,
+  { closed, down, fleet, model }: WhatIfSimulation,
   node: number,
 ): void {
-  unschedulable[node] = 0
+  closed[node] = 0
   down[node] = 0
 
   for (const [column, { capacity }] of model.fleet.columns.entries()) {
@@ -156,12 +156,12 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
   const newFleet = model.fleet.clone()
 
   // Nodes have different indexes in the new fleet. This list maps each old index to the new index.
-  const nodeRows = oldFleet.nodes.map(({ name }) => newFleet.nodeRow(name))
-  carryOverPlacements(simulation, newFleet, nodeRows)
+  const newNodeIndexes = oldFleet.nodes.map(({ name }) => newFleet.nodeRow(name))
+  carryOverPlacements(simulation, newFleet, newNodeIndexes)
 
   const remapNodeFlags = (flags: Uint8Array) => {
     const remapped = new Uint8Array(newFleet.nodeCount)
-    for (const [row, value] of flags.entries()) remapped[nodeRows[row]!] = value
+    for (const [oldNode, flag] of flags.entries()) remapped[newNodeIndexes[oldNode]!] = flag
     return remapped
   }
 
@@ -174,44 +174,45 @@ export function switchClusterModel(simulation: WhatIfSimulation, model: ClusterM
 
   // The new fleet has full capacity everywhere, so cordon the `closed` nodes again: those that are
   // down, drained or removed.
-  for (const [row, isClosed] of simulation.closed.entries()) {
-    if (isClosed === 1) markNodeCordoned(simulation, row)
+  for (const [node, isClosed] of simulation.closed.entries()) {
+    if (isClosed === 1) markNodeCordoned(simulation, node)
   }
 }
 
 /**
  * Copies the simulated VMs and volumes into `newFleet`, in which nodes, pools and resources have
- * different indexes. `nodeRows` maps each old node index to the new index, or to -1 if it has none.
+ * different indexes. `newNodeIndexes` maps each old node index to the new one, or to -1 for none.
  */
 function carryOverPlacements(
   simulation: WhatIfSimulation,
   newFleet: Fleet,
-  nodeRows: readonly number[],
+  newNodeIndexes: readonly number[],
 ): void {
   const { fleet: oldFleet } = simulation
 
   // Build the same mapping for pools and for resources (columns), by name.
-  const poolRows = oldFleet.pools.map(({ node, name }) => {
-    const row = nodeRows[node]!
-    return row < 0 ? -1 : newFleet.poolsOf(row).find((pool) => newFleet.pools[pool]!.name === name)!
+  const newPoolIndexes = oldFleet.pools.map(({ node: oldNode, name }) => {
+    const newNode = newNodeIndexes[oldNode]!
+    if (newNode < 0) return -1
+    return newFleet.poolsOf(newNode).find((pool) => newFleet.pools[pool]!.name === name)!
   })
 
-  const columns = oldFleet.columns.map(({ name }) => newFleet.columnRow(name))
+  const newColumnIndexes = oldFleet.columns.map(({ name }) => newFleet.columnRow(name))
   const remapVm = (placed: PlacedVm): PlacedVm => ({
     ...placed,
-    node: nodeRows[placed.node]!,
-    failoverNode: placed.failoverNode < 0 ? -1 : nodeRows[placed.failoverNode]!,
+    node: newNodeIndexes[placed.node]!,
+    failoverNode: placed.failoverNode < 0 ? -1 : newNodeIndexes[placed.failoverNode]!,
     amounts: placed.amounts.flatMap(({ amount, column }) => {
       // Drop amounts of a resource that no longer exists. This happens to link bandwidth, whose
       // columns depend on how all nodes are wired.
-      const row = columns[column]!
-      return row < 0 ? [] : { amount, column: row }
+      const newColumn = newColumnIndexes[column]!
+      return newColumn < 0 ? [] : { amount, column: newColumn }
     }),
   })
 
   const remapVolume = (placed: PlacedVolume): PlacedVolume => ({
     ...placed,
-    pools: placed.pools.map((pool) => poolRows[pool]!),
+    pools: placed.pools.map((pool) => newPoolIndexes[pool]!),
   })
 
   // Carry over the current placements, and those remembered from before the failures.

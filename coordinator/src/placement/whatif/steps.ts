@@ -105,13 +105,13 @@ function failNodes(
     throw new KeelsonError('FAILED_PRECONDITION', `${displayName} has already failed`)
   }
 
-  const mask = new Uint8Array(simulation.fleet.nodeCount)
+  const failingMask = new Uint8Array(simulation.fleet.nodeCount)
   for (const row of failing) {
-    mask[row] = 1
+    failingMask[row] = 1
     markNodeFailed(simulation, row)
   }
 
-  simulateHealing(simulation, findAffectedWorkloads(simulation, mask), effects)
+  simulateHealing(simulation, findAffectedWorkloads(simulation, failingMask), effects)
   return { headline: `${displayName} fails` }
 }
 
@@ -164,8 +164,8 @@ function whyVmStays(
  */
 function removeNode(simulation: WhatIfSimulation, node: string, effects: StepEffects): StepOutcome {
   const row = requireNodeRow(simulation, node)
-  const failed = simulation.down[row] === 1
-  const leftovers = failed
+  const wasAlreadyDown = simulation.down[row] === 1
+  const leftovers = wasAlreadyDown
     ? workloadsOn(simulation, row)
     : simulateNodeDrain(simulation, row, effects)
 
@@ -182,7 +182,7 @@ function removeNode(simulation: WhatIfSimulation, node: string, effects: StepEff
     effects.impacts.push({ subject: `vm/${vm.name}`, kind: 'Stops', reason })
   }
 
-  return { headline: `${node} is removed${failed ? ' after it failed' : ''}` }
+  return { headline: `${node} is removed${wasAlreadyDown ? ' after it failed' : ''}` }
 }
 
 /** The VMs on a node, and the volumes with a diskful replica (not just a tiebreaker) there. */
@@ -224,8 +224,11 @@ function recordReplicaRemoval(
     return
   }
 
-  const { replicas, usable } = evaluateVolumeSurvival(fleet, volume, votes, down)
-  const reason = `${replicas} of ${totalReplicas} replicas are left, and there is no capacity for another`
+  const { replicas: replicasLeft, usable } = evaluateVolumeSurvival(fleet, volume, votes, down)
+  const reason =
+    `${replicasLeft} of ${totalReplicas} replicas are left, ` +
+    'and there is no capacity for another'
+
   effects.impacts.push({ subject, kind: usable ? 'RedundancyLost' : 'Unavailable', reason })
 }
 
@@ -238,10 +241,10 @@ function addNodes(
   { count, labels, profile }: Extract<WhatIfStep, { type: 'AddNodes' }>,
   effects: StepEffects,
 ): StepOutcome {
-  const prefix = profile.replace(/^like:/, '')
+  const templateName = profile.replace(/^like:/, '')
   const names = Array.from({ length: count }, () => {
     let name: string
-    do name = nextName(simulation, `${prefix}-new`)
+    do name = nextName(simulation, `${templateName}-new`)
     while (simulation.fleet.nodeRow(name) >= 0)
     return name
   })
@@ -252,10 +255,11 @@ function addNodes(
   )
   retryUnplaced(simulation, effects)
 
-  const profileText = profile.startsWith('like:') ? `like ${prefix}` : prefix
-  const ellipsis = count > 4 ? ', …' : ''
-  const headline = `${plural(count, 'node')} ${profileText} added: ${names.slice(0, 4).join(', ')}${ellipsis}`
-  return { headline }
+  const profileText = profile.startsWith('like:') ? `like ${templateName}` : templateName
+  const maxListedNames = 4
+  const listedNames = names.slice(0, maxListedNames).join(', ')
+  const ellipsis = count > maxListedNames ? ', …' : ''
+  return { headline: `${plural(count, 'node')} ${profileText} added: ${listedNames}${ellipsis}` }
 }
 
 function nextName({ counts }: WhatIfSimulation, prefix: string): string {
@@ -273,7 +277,7 @@ function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number
   const chooser = createChooser(fleet)
   let placedCount = 0
   let report: PlacementReport | undefined
-  while (placedCount < count && report?.placeable !== false) {
+  while (placedCount < count) {
     const compiled = model.compile(flavor, nextName(simulation, flavor.name))
     const choice = choose(chooser, compiled)
     const isLastAttempt = !choice || placedCount === count - 1
@@ -284,7 +288,9 @@ function placeFlavor(simulation: WhatIfSimulation, flavor: Flavor, count: number
       applyChoice(fleet, compiled.request, choice)
     } else {
       const { name, sizeBytes } = compiled.request
-      fleet.putVolume({ name, sizeBytes, pools: choice.pools[0]!, pinned: false })
+      // A choice lists the pools of each new volume, and a volume flavor has just one volume.
+      const replicaPools = choice.pools[0]!
+      fleet.putVolume({ name, sizeBytes, pools: replicaPools, pinned: false })
     }
 
     placedCount++
