@@ -67,7 +67,7 @@ export function canReserveFailover(
   for (const { amount, column } of amounts) {
     const { capacity, reserve, used } = fleet.columns[column]!
 
-    // Only some resources are reserved for failover.
+    // A resource has a reserve only if the fleet enforces failover.
     if (!reserve) continue
     if (remainingForFailover(fleet, failoverNode, domain, column) < amount) return false
 

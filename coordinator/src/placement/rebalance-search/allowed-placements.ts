@@ -142,7 +142,7 @@ export function createAllowedPlacements(options: AllowedPlacementOptions): Allow
     const mask = vmMask(unit)
     const isAllowed = (node: number) => participates(node) && (!mask || mask[node] === 1)
 
-    // For a step that moves no replica, callers pass the placement's own array.
+    // Callers pass the placement's own array to ask for steps that leave the replicas in place.
     const replicasStay = pools === placement.pools
 
     const pairs: VmNodePair[] = []
