@@ -17,8 +17,6 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { withdrawClearOutdatedOrder } from '../../storage/replica/all-outdated.ts'
-import { isOutdatedAndDisconnected } from '../../storage/replica/connections.ts'
 import { withCurrent } from '../../storage/replica/current-replicas.ts'
 import { withNewEpoch } from '../../storage/replica/epochs.ts'
 import { wasRemovedAfterBackup, withFormerPeer } from '../../storage/replica/former-peers.ts'
@@ -66,9 +64,6 @@ export function decideRecoverReplica(
     volume = withFormerPeer(volume, node, peer, stamp.now)
     volume = withOutdatedPeer(state, volume, peer)
   }
-
-  // A restored order rests on reports from before the backup.
-  volume = withdrawClearOutdatedOrder(draft, volume)
 
   volume = detachObsoleteAttachments(draft, stored, volume, { node, report })
   if (volume !== stored) putVolume(draft, volume)
@@ -279,16 +274,12 @@ function mayBeAheadOfRecord(
 /** The reporting node's DRBD peers that the restored record lacks, and that may be writing. */
 function unrecordedPeersThatMayWrite(
   volume: Volume,
-  replication: ReplicationState,
+  { peers, quorum: hasQuorum, role }: ReplicationState,
 ): readonly string[] {
-  const { peers, quorum: hasQuorum, role } = replication
-
   // A disconnected peer's role is unknown. It is ruled out as a writer if this node has quorum or,
-  // where DRBD reports no quorum state, if this node is the Primary. Outdated replicas can have
-  // quorum among themselves, so their quorum rules out nothing.
+  // where DRBD reports no quorum state, if this node is the Primary.
   const isPrimary = role === 'Primary'
-  const mayDisconnectedPeerWrite =
-    !(hasQuorum ?? isPrimary) || isOutdatedAndDisconnected({ replication })
+  const mayDisconnectedPeerWrite = !(hasQuorum ?? isPrimary)
 
   return peers
     .filter((peer) => !findReplica(volume, peer.node))

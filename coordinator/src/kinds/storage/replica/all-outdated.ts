@@ -3,50 +3,81 @@
  * reaches the tiebreaker first: the replica with the newest data sees a primary that it cannot
  * reach, and outdates itself. The later resync leaves both Outdated, and DRBD promotes neither.
  */
-import { isLinked, type Replica, setCondition, type Volume } from '@keelson/shared/model'
+import {
+  type Condition,
+  isLinked,
+  type Replica,
+  setCondition,
+  type Volume,
+} from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { isFresh } from './epochs.ts'
 import { dataReplicas } from './preconditions.ts'
-import { hasUnrecordedWriter, mayHaveDisk } from './unrecorded-writers.ts'
 
 /** Prefix of a condition type, followed by the node that marks the data UpToDate. */
 const ALL_OUTDATED = 'AllOutdated.'
 
+/** Prefix of a condition type, followed by a node that has not been UpToDate since a restore. */
+const UNCONFIRMED_REPLICA = 'UnconfirmedReplica.'
+
 /** Whether `node` has the order to mark its Outdated data as UpToDate. */
-export function shouldClearOutdated({ status }: Volume, node: string): boolean {
-  return status.conditions.some(({ type }) => type === ALL_OUTDATED + node)
+export function shouldClearOutdated(volume: Volume, node: string): boolean {
+  return hasCondition(volume, ALL_OUTDATED + node)
 }
 
-/** Gives, moves or withdraws that order as the reports require, and notifies the nodes concerned. */
+/** Gives, moves or withdraws that order as the reports require, and notifies the nodes. */
 export function updateClearOutdatedOrder(draft: Draft, volume: Volume): Volume {
-  const node = isNewestDataOutdated(draft.state, volume) ? chooseNode(volume) : undefined
-  if (node !== undefined && shouldClearOutdated(volume, node)) return volume
+  const chosenNode = isNewestDataOutdated(draft.state, volume) ? chooseNode(volume) : undefined
 
-  const withdrawn = withdrawClearOutdatedOrder(draft, volume)
-  if (node === undefined) return withdrawn
-
-  const message = `all replicas are Outdated but in sync, so ${node} marks their data UpToDate`
-  const conditions = setCondition(
-    withdrawn.status.conditions,
-    { type: ALL_OUTDATED + node, status: 'True', reason: 'InSync', message },
-    draft.stamp.now,
-  )
-
-  draft.touchNode(node)
-  return { ...withdrawn, status: { ...withdrawn.status, conditions } }
-}
-
-/** Removes the order and notifies its node. Returns the same object if there is no order. */
-export function withdrawClearOutdatedOrder(draft: Draft, volume: Volume): Volume {
-  const { conditions, replicas } = volume.status
-  const remaining = conditions.filter(({ type }) => !type.startsWith(ALL_OUTDATED))
-  if (remaining.length === conditions.length) return volume
-
-  for (const { node } of replicas) {
-    if (shouldClearOutdated(volume, node)) draft.touchNode(node)
+  for (const { node } of volume.status.replicas) {
+    const hasChanged = shouldClearOutdated(volume, node) !== (node === chosenNode)
+    if (hasChanged) draft.touchNode(node)
   }
 
-  return { ...volume, status: { ...volume.status, conditions: remaining } }
+  const isReplaced = (type: string): boolean =>
+    type.startsWith(ALL_OUTDATED) && type !== ALL_OUTDATED + chosenNode
+
+  const updated = withoutConditions(volume, isReplaced)
+  if (chosenNode === undefined) return updated
+
+  const message = `all replicas are Outdated but in sync, so ${chosenNode} marks their data UpToDate`
+  return withCondition(draft, updated, ALL_OUTDATED + chosenNode, { reason: 'InSync', message })
+}
+
+/**
+ * After a cluster restore, marks the data replicas of a node as unconfirmed, and drops the node's
+ * restored orders. The newest data may be on a replica that was added after the backup, and then
+ * the Outdated state of the recorded ones is all that keeps them from use.
+ */
+export function markReplicasUnconfirmed(draft: Draft, node: string): void {
+  const message = `the replica on ${node} has not been UpToDate since the cluster restore`
+
+  for (const name of draft.state.nodeIndex.volumesOn(node)) {
+    const volume = draft.get('volume', name)!
+    const replica = dataReplicas(volume).find((candidate) => candidate.node === node)
+    if (replica?.drbdNodeId === undefined) continue
+
+    const withoutOrder = withoutConditions(volume, (type) => type === ALL_OUTDATED + node)
+    const details = { reason: 'Restored', message }
+    draft.put(
+      'volume',
+      name,
+      withCondition(draft, withoutOrder, UNCONFIRMED_REPLICA + node, details),
+    )
+  }
+}
+
+/** Removes the mark of a replica that has just reported UpToDate data, or is no longer a member. */
+export function confirmReportedReplica(volume: Volume, reported: Replica): Volume {
+  const isUpToDate = reported.replication?.disk === 'UpToDate'
+  const stillUnconfirmed = dataReplicas(volume)
+    .filter(({ node }) => node !== reported.node || !isUpToDate)
+    .map(({ node }) => UNCONFIRMED_REPLICA + node)
+
+  return withoutConditions(
+    volume,
+    (type) => type.startsWith(UNCONFIRMED_REPLICA) && !stillUnconfirmed.includes(type),
+  )
 }
 
 /** Whether all data replicas are Outdated, although no node can have newer data than theirs. */
@@ -57,16 +88,14 @@ function isNewestDataOutdated(state: StateView, volume: Volume): boolean {
   if (replicas.length < 2) return false
 
   // Every acknowledged write is on some data replica, and a resync copies the newest data. Replicas
-  // that are all in sync therefore have every write.
-  if (!replicas.every((replica) => isOutdatedAndInSync(replica, replicas))) return false
+  // that are all in sync therefore have every write, unless a restore has hidden another replica.
+  const isConfirmed = ({ node }: Replica): boolean =>
+    !state.table('node').get(node)?.awaitsReport &&
+    !hasCondition(volume, UNCONFIRMED_REPLICA + node)
 
-  // After a cluster restore, the newest data can be on a node that the record lacks, or lists as a
-  // tiebreaker. The first reports reveal such a node.
-  const hasReported = (replica: Replica): boolean =>
-    isFresh(state, replica) && !state.table('node').get(replica.node)?.awaitsReport
-
-  return (
-    volume.status.replicas.filter(mayHaveDisk).every(hasReported) && !hasUnrecordedWriter(volume)
+  return replicas.every(
+    (replica) =>
+      isOutdatedAndInSync(replica, replicas) && isFresh(state, replica) && isConfirmed(replica),
   )
 }
 
@@ -93,4 +122,27 @@ function chooseNode(volume: Volume): string | undefined {
   const nodes = dataReplicas(volume).map(({ node }) => node)
   const attached = volume.status.attachments?.find(({ node }) => nodes.includes(node))
   return attached?.node ?? nodes[0]
+}
+
+function hasCondition({ status }: Volume, type: string): boolean {
+  return status.conditions.some((condition) => condition.type === type)
+}
+
+function withCondition(
+  { stamp }: Draft,
+  volume: Volume,
+  type: string,
+  details: Pick<Condition, 'reason' | 'message'>,
+): Volume {
+  const condition = { type, status: 'True', ...details } as const
+  const conditions = setCondition(volume.status.conditions, condition, stamp.now)
+  return { ...volume, status: { ...volume.status, conditions } }
+}
+
+/** Returns the same volume object if no condition is selected. */
+function withoutConditions(volume: Volume, isSelected: (type: string) => boolean): Volume {
+  const conditions = volume.status.conditions.filter(({ type }) => !isSelected(type))
+  if (conditions.length === volume.status.conditions.length) return volume
+
+  return { ...volume, status: { ...volume.status, conditions } }
 }

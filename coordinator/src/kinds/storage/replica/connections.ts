@@ -25,7 +25,7 @@ export function outOfSyncBytes({ replication }: Replica, node: string): number {
  * Whether the replica is Outdated and not connected to any UpToDate peer. With such a connection,
  * DRBD would resync it shortly.
  */
-export function isOutdatedAndDisconnected({ replication }: Pick<Replica, 'replication'>): boolean {
+export function isOutdatedAndDisconnected({ replication }: Replica): boolean {
   if (replication?.disk !== 'Outdated') return false
   return !replication.peers.some((peer) => isLinked(peer) && peer.disk === 'UpToDate')
 }

@@ -417,25 +417,14 @@ describe('when all data replicas are Outdated', () => {
       (node) => deriveDesiredState(state, node).replicas[0]!.replication!.clearOutdated,
     )
 
-  function restoreFromBackup(cluster: ModelCluster): ModelCluster {
-    const { now, records } = cluster.save()
+  /** Restores a backup of the cluster. The nodes, one letter each, then end their recovery. */
+  function restoreFromBackup(original: ModelCluster, nodes: string): ModelCluster {
+    const { now, records } = original.save()
     const restored = Object.entries(records).map(([key, text]) => [key, asRestored(key, text)])
-    return loadCluster({ now, records: Object.fromEntries(restored) })
-  }
+    const cluster = loadCluster({ now, records: Object.fromEntries(restored) })
 
-  /** Records a node's first report after a restore. Its data and that of its peers is Outdated. */
-  function recover({ run, state }: ModelCluster, node: string, unknownPeers: string[] = []): void {
-    const desired = deriveDesiredState(state, node).replicas[0]!
-    const seen = replicationState(desired, { quorum: true })!
-    const peers = [
-      ...seen.peers.map((peer) => ({ ...peer, disk: peer.disk.replace('UpToDate', 'Outdated') })),
-      ...unknownPeers.map((peer) => ({ ...seen.peers[0]!, node: peer, connection: 'Connecting' })),
-    ]
-
-    const replication = { ...seen, disk: seen.disk.replace('UpToDate', 'Outdated'), peers }
-    const observed = { ...nextReport(state, node).replicas[0]!, replication }
-    run('RecoverReplica', node, { node, report: observed })
-    run('EndNodeRecovery', node, { node, data: [], segments: [] })
+    for (const node of nodes) cluster.run('EndNodeRecovery', node, { node, data: [], segments: [] })
+    return cluster
   }
 
   it('orders one replica to mark the data UpToDate, and withdraws the order afterwards', async () => {
@@ -467,30 +456,36 @@ describe('when all data replicas are Outdated', () => {
     expect(orderedNodes(cluster)).toEqual([])
   })
 
-  it('withdraws a restored order until the tiebreaker, which may have got a disk, has reported', async () => {
+  it.each(['b', 'abc'])(
+    'drops a restored order when the nodes "%s" have recovered',
+    async (nodes) => {
+      const original = await prepareCluster({ layout: 'two replicas', prepare: [] })
+      report(original, 'ab', { disk: 'Outdated' })
+      expect(orderedNodes(restoreFromBackup(original, nodes))).toEqual([])
+    },
+  )
+
+  it('gives no order after a cluster restore until each replica has been UpToDate', async () => {
     const original = await prepareCluster({ layout: 'two replicas', prepare: [] })
-    report(original, 'ab', { disk: 'Outdated' })
-
-    const cluster = restoreFromBackup(original)
-    recover(cluster, 'a')
-    expect(orderedNodes(cluster)).toEqual([])
-
-    recover(cluster, 'b')
+    const cluster = restoreFromBackup(original, 'abc')
     report(cluster, 'ab', { disk: 'Outdated' })
     expect(orderedNodes(cluster)).toEqual([])
 
-    recover(cluster, 'c')
-    report(cluster, 'c', { without: 'b' })
+    report(cluster, 'a')
+    report(cluster, 'a', { disk: 'Outdated' })
+    expect(orderedNodes(cluster)).toEqual([])
+
+    report(cluster, 'b')
+    report(cluster, 'b', { disk: 'Outdated' })
     expect(orderedNodes(cluster)).toEqual(['b'])
   })
 
-  it('gives no order after a cluster restore if they know a peer that the backup lacks', async () => {
-    const cluster = restoreFromBackup(await prepareCluster({ layout: 'two replicas', prepare: [] }))
-    recover(cluster, 'a', ['z'])
-    recover(cluster, 'b')
-    recover(cluster, 'c')
+  it('leaves no condition on a healthy volume after a cluster restore', async () => {
+    const original = await prepareCluster({ layout: 'two replicas', prepare: [] })
+    const cluster = restoreFromBackup(original, 'abc')
+    cluster.settle()
 
-    report(cluster, 'ab', { disk: 'Outdated' })
-    expect(orderedNodes(cluster)).toEqual([])
+    const conditionsIn = ({ state }: ModelCluster) => state.volumes.get('v')!.status.conditions
+    expect(conditionsIn(cluster)).toEqual(conditionsIn(original))
   })
 })

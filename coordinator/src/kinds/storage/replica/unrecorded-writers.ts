@@ -7,6 +7,7 @@ import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { hasVoterWithoutDisk } from './connections.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
+import { withStatus } from './volume-record.ts'
 
 /** Prefix of a condition type, followed by the node's name. */
 const UNRECORDED_WRITER = 'UnrecordedWriter.'
@@ -21,8 +22,7 @@ export function withUnrecordedWriter(volume: Volume, node: string, now: number):
     message,
   } as const
 
-  const conditions = setCondition(volume.status.conditions, condition, now)
-  return { ...volume, status: { ...volume.status, conditions } }
+  return withStatus(volume, { conditions: setCondition(volume.status.conditions, condition, now) })
 }
 
 /** Whether any node is marked as a possible writer that the restored state has no replica for. */
@@ -41,7 +41,7 @@ export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
     node ? type !== UNRECORDED_WRITER + node : !type.startsWith(UNRECORDED_WRITER),
   )
 
-  return { ...volume, status: { ...volume.status, conditions } }
+  return withStatus(volume, { conditions })
 }
 
 /**
