@@ -35,7 +35,7 @@ export function downloadBytes(disks: readonly ManifestDisk[]): number {
 
 /**
  * Streams one layer (a qcow2 image) of a backed-up disk from restic. Throws a LayerError if restic
- * finds damage or, after the last chunk, if the checksum differs from the manifest's.
+ * finds damage (Corrupt) or, after the last chunk, if the manifest has another checksum (Invalid).
  */
 export async function* downloadLayer(
   repository: Repository,

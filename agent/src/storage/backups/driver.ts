@@ -95,7 +95,8 @@ export function createBackupDriver(
 
     const onProgress: JobContext['onProgress'] = (message, doneBytes, totalBytes) => {
       progress = { doneBytes, totalBytes }
-      if (doneBytes > 0 && clock.now() - reportedAt < PROGRESS_MS) return
+      const isWithinPhase = doneBytes > 0
+      if (isWithinPhase && clock.now() - reportedAt < PROGRESS_MS) return
 
       reportedAt = clock.now()
       reports.set(uid, { phase: 'Pending', message, status: progress })
@@ -170,6 +171,7 @@ export function createBackupDriver(
       }
     },
     volumesChanged() {
+      // The timer is set while a job waits, possibly for its volume or snapshot.
       if (queueTimer) wake()
     },
     async apply() {
@@ -204,6 +206,7 @@ export function createBackupDriver(
  * a deletion. This also applies to a cancelled job, which holds its restic lock for a moment.
  */
 function conflicts(a: JobSpec['task'], b: JobSpec['task']): boolean {
+  // A scan covers the whole target, and names no repository.
   if (a.type === 'Scan' || b.type === 'Scan') return false
   return a.repository.name === b.repository.name && (a.type === 'Delete' || b.type === 'Delete')
 }

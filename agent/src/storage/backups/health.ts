@@ -54,7 +54,7 @@ export function healthOf(
 export async function throwWithHealth(repository: Repository, error: unknown): Promise<never> {
   if (!isFailure(error, 'Damaged', 'WrongKey', 'Other')) throw error
 
-  // A missing repository can cause any of these failures, so check for that first.
+  // A missing target or repository can cause any of these failures, so check for those first.
   await requireTarget(repository.target, repository.options.signal)
 
   // Report a missing repository as having no backups at all.
@@ -67,6 +67,7 @@ export async function throwWithHealth(repository: Repository, error: unknown): P
     )
   }
 
+  // The repository exists, so the other two failures say nothing about its data.
   if (error.failure !== 'Damaged') throw error
 
   // Look for further damage; if that fails, throw the original error. The survey reads only a

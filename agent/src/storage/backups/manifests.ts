@@ -71,12 +71,12 @@ export async function readManifest(
   snapshots: readonly ResticSnapshot[],
   backup: string,
 ): Promise<BackupManifest> {
-  const copies = snapshots.filter(
+  const manifestsOldestFirst = snapshots.filter(
     (snapshot) => snapshot.file === MANIFEST_FILE && backupOf(snapshot) === backup,
   )
 
   let failure = new BackupError('Damaged', "the backup's manifest is missing from the target")
-  for (const { id } of copies.toReversed()) {
+  for (const { id } of manifestsOldestFirst.toReversed()) {
     try {
       return parseManifest(await text(repository.read(id, MANIFEST_FILE)))
     } catch (error) {

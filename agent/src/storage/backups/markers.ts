@@ -116,11 +116,12 @@ export async function requireDurable(
  * file, which sets space aside so that backups can still be deleted when the target is full.
  */
 export async function testWrite(target: BackupTargetAccess, { signal }: JobContext): Promise<void> {
+  // A small target gets a smaller reserve.
   const shareBytes = Math.floor((await targetBytes(target, signal)) * RESERVE_SHARE)
   const wantedBytes = Math.min(RESERVE_BYTES, shareBytes)
   const reservedBytes = (await listFiles(target, MARKER_REPOSITORY, signal)).get(RESERVE) ?? 0
 
-  // Zeros would take no space on a file system that compresses.
+  // The data is random, because zeros would take no space on a file system that compresses.
   if (reservedBytes < wantedBytes) {
     await writeFile(target, pathOf(RESERVE), randomBytes(wantedBytes), signal)
   }

@@ -57,8 +57,8 @@ export async function restoreDisk(
   allClusters.mark('Data', 0, disk.sizeBytes)
 
   if (!task.erasesFirst) {
-    // If the volume is known to read as zeros, start with an empty map, so that only the written
-    // ranges are read back.
+    // If the volume is known to read as zeros, start with an empty map. `writeAndCompare` adds the
+    // ranges that it writes, so only those are read back.
     const rangesToVerify = task.isZeroed ? createClusterMap(disk.sizeBytes) : allClusters
     if (await writeAndCompare(repository, disk, device, rangesToVerify, context)) return
 
@@ -150,6 +150,8 @@ async function writeLayers(
   for (let index = disk.layers.length - 1; index >= 0; index--) {
     const chunks = downloadLayer(repository, disk, index, addProgress)
     const { clusterBytes, data, zero } = await readQcow2(chunks, disk.sizeBytes, write)
+
+    // Layer 0 is the oldest, so there is nothing left for it to hide.
     if (index === 0) break
 
     // Whatever this layer stores or zeroes hides the same blocks of the older layers.
@@ -193,8 +195,8 @@ async function* readDevice(
 function uncoveredParts(extent: Extent, covered: Bitmap): Extent[] {
   const firstBlock = extent.offsetBytes / BLOCK_BYTES
   const endBlock = firstBlock + extent.data.length / BLOCK_BYTES
-  const isCovered = false
-  const uncoveredRuns = covered.runs(isCovered, firstBlock, endBlock)
+  const clearBit = false
+  const uncoveredRuns = covered.runs(clearBit, firstBlock, endBlock)
   return Array.from(uncoveredRuns, ([start, end]) =>
     slice(extent, (start - firstBlock) * BLOCK_BYTES, (end - firstBlock) * BLOCK_BYTES),
   )
@@ -242,5 +244,6 @@ function slice({ data, offsetBytes }: Extent, start: number, end: number): Exten
 }
 
 function isZero(data: Buffer): boolean {
+  // The first byte rules out most data without a full comparison.
   return !data[0] && data.compare(ZEROS, 0, data.length) === 0
 }

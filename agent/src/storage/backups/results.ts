@@ -30,6 +30,8 @@ export function openResultStore(directory: string): ResultStore {
     read: (uid) => readJsonFile<JobReport>(join(directory, fileName(uid))),
     async write(uid, report) {
       await mkdir(directory, { recursive: true, mode: 0o700 })
+
+      // The directory may be new, and its entry in the parent must survive a power cut too.
       await syncDirectory(dirname(directory))
       await writeFileDurably(join(directory, fileName(uid)), JSON.stringify(report))
     },

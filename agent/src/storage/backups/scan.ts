@@ -102,6 +102,7 @@ export async function scanTarget(
   const isPageFull = (): boolean =>
     found.length >= PAGE_BACKUPS || JSON.stringify([found, health]).length >= PAGE_BYTES
 
+  // Set by `readOrRecordProblem` on each failure, even when `problems` is full.
   let lastError = ''
 
   /**
@@ -118,6 +119,7 @@ export async function scanTarget(
       context.signal.throwIfAborted()
       if (isFailure(error, 'Unreachable')) throw error
 
+      // A target that has vanished must fail the scan instead of counting as one problem.
       await requireTarget(target, context.signal)
       lastError = describeError(error)
       if (problems.length < MAX_PROBLEMS) problems.push(`${subject}: ${lastError}`)
@@ -134,9 +136,10 @@ export async function scanTarget(
       surveyAndReindex(repository, task, context),
     )
 
+    // If the survey has failed, `lastError` is its error.
     const unreadable = { repository: name, intact: [], damaged: [], error: lastError }
-    const state = survey ? healthOf(repository, survey) : unreadable
-    health.push({ ...state, isSourceDeleted: deletedSources.has(name) })
+    const repositoryHealth = survey ? healthOf(repository, survey) : unreadable
+    health.push({ ...repositoryHealth, isSourceDeleted: deletedSources.has(name) })
     return survey
   }
 
@@ -213,6 +216,7 @@ async function listRepositories(
   target: BackupTargetAccess,
   { signal }: JobContext,
 ): Promise<string[]> {
-  const names = await listTarget(target, '', signal)
+  const rootDirectory = ''
+  const names = await listTarget(target, rootDirectory, signal)
   return names.filter((name) => SOURCE_REPOSITORY.test(name)).sort()
 }

@@ -53,6 +53,7 @@ function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobRep
 
   switch (task.type) {
     case 'Check':
+      // The first check initializes the target with its key.
       target.password ??= task.repository.password
 
       if (target.password !== task.repository.password) {
@@ -73,6 +74,7 @@ function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobRep
 
       return ready({})
     case 'Delete':
+      // Only a commit stores anything here, so there are no partial backups to delete.
       if (task.partialOnly) return ready({})
 
       for (const backup of task.backups) target.backups.delete(backup)

@@ -38,13 +38,14 @@ export async function uploadLayer(
   context.onProgress('checking the target', 0, 0)
 
   // Find the stored layers that are intact, because an incremental layer may build only on those.
-  const hasDamage = await repairRepository(repository, task.readData ? 'All' : 'Sample')
-  const storedIds = hasDamage ? await intactSnapshots(repository) : await repository.snapshotIds()
+  // A repair cannot bring back lost data, so snapshots can still be damaged after it.
+  const hadDamage = await repairRepository(repository, task.readData ? 'All' : 'Sample')
+  const intactIds = hadDamage ? await intactSnapshotIds(repository) : await repository.snapshotIds()
 
   let result: JobResult = {}
   await snapshot.read(async (path) => {
     const plan =
-      (await planIncremental(snapshot, task, storedIds, context)) ??
+      (await planIncremental(snapshot, task, intactIds, context)) ??
       (await planFull(snapshot, task, context))
 
     const layer = await storeLayer(repository, task.backup, path, plan, context)
@@ -53,19 +54,20 @@ export async function uploadLayer(
 
   // An incremental upload that found no damage and read only a sample has no health to report.
   const isIncremental = result.layers!.length > 1
-  if (isIncremental && !hasDamage && !task.readData) return result
+  if (isIncremental && !hadDamage && !task.readData) return result
 
   // Report the health of earlier backups: they may be lost, or repaired by the chunks just stored.
-  if (hasDamage) {
+  if (hadDamage) {
     const survey = await surveyRepository(repository, 'Sample')
     return { ...result, health: [healthOf(repository, survey)] }
   }
 
-  const snapshots = storedIds.size > 0 ? await listSnapshots(repository) : []
+  // A repository that was empty before this upload has no earlier backups to list.
+  const snapshots = intactIds.size > 0 ? await listSnapshots(repository) : []
   return { ...result, health: [healthOf(repository, { snapshots, defects: new Map() })] }
 }
 
-async function intactSnapshots(repository: Repository): Promise<ReadonlySet<string>> {
+async function intactSnapshotIds(repository: Repository): Promise<ReadonlySet<string>> {
   const { defects, snapshots } = await surveyRepository(repository, 'Sample')
   return new Set(snapshots.map(({ id }) => id).filter((id) => !defects.has(id)))
 }
@@ -81,13 +83,15 @@ async function intactSnapshots(repository: Repository): Promise<ReadonlySet<stri
 async function planIncremental(
   snapshot: SnapshotSource,
   { base, sizeBytes }: Upload,
-  storedIds: ReadonlySet<string>,
+  intactIds: ReadonlySet<string>,
   context: JobContext,
 ): Promise<LayerPlan | undefined> {
   if (!base || base.sizeBytes > sizeBytes || base.layers.length >= MAX_LAYERS) return undefined
-  if (!base.layers.every(({ id }) => storedIds.has(id))) return undefined
+  if (!base.layers.every(({ id }) => intactIds.has(id))) return undefined
 
   const { signal } = context
+
+  // Small clusters keep scattered changes from inflating the layer.
   const preferredClusterBytes = 4096
   const map = createClusterMap(sizeBytes, clusterSizeFor(sizeBytes, preferredClusterBytes))
 
@@ -135,6 +139,8 @@ async function planFull(
 /** Logs why an upload falls back to reading more data. Throws instead if the job was cancelled. */
 function logFallback(error: unknown, message: string, { log, signal }: JobContext): void {
   signal.throwIfAborted()
+
+  // The pool cannot list ranges, or a snapshot that the scan needs is gone.
   const isExpected = isCode(error, 'UNIMPLEMENTED') || isCode(error, 'NOT_FOUND')
   log[isExpected ? 'debug' : 'warn']({ err: error }, message)
 }

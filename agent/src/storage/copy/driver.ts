@@ -107,6 +107,7 @@ export function createCopyDriver({
   }
 }
 
+/** Throws FAILED_PRECONDITION if anything, such as a mount or a process, is using the device. */
 async function requireClosed(device: string): Promise<void> {
   const [holder] = await findHolders(await realpath(device))
   if (holder) throw new KeelsonError('FAILED_PRECONDITION', `the volume is in use: ${holder}`)

@@ -116,6 +116,8 @@ export function createSparseWriter(
     for (const { end, start } of allocateChanges(wanted, current, offsetBytes)) {
       // Flag the region before the write, because even a failed write may have changed the device.
       mayHoldData[region] = 1
+
+      // Direct I/O needs aligned memory, so the data is written from `buffer`.
       writtenBytes += wanted.copy(buffer, start, start, end)
       await device.write(buffer.subarray(start, end), offsetBytes + start)
     }
@@ -141,6 +143,8 @@ export function createSparseWriter(
         if (!mayHoldData[region]) continue
 
         await writeInRegion(zeros.subarray(0, end - start), start)
+
+        // Only a region that was zeroed in full is known to be blank.
         if (end - start === REGION_BYTES) mayHoldData[region] = 0
       }
     },

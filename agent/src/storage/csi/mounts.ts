@@ -82,6 +82,8 @@ export async function prepareFilesystem(
     await wrapSystemErrors(`read ${device}`, () => handle.read(Buffer.alloc(4096), 0, 4096, 0))
 
     const type = requestedType || (await probeSignatureType(runner, device))
+
+    // ext4 is the default. `ensureFilesystem` refuses a device that holds anything else.
     const filesystem = type === 'xfs' ? 'xfs' : 'ext4'
     await ensureFilesystem(runner, device, filesystem)
     return filesystem

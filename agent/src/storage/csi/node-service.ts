@@ -53,8 +53,8 @@ export interface NodeServiceOptions {
 const MAX_CONCURRENT_VOLUMES = 8
 
 /**
- * Mounts a volume's file system at its staging path. If it is mounted there already, only grows it
- * to the size of the device.
+ * Mounts a volume's file system at its staging path, which needs a Ready volume. If it is mounted
+ * there already, only grows it to the size of the device, provided that it is Ready and writable.
  */
 async function ensureStaged(
   runner: CommandRunner,
@@ -158,7 +158,8 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         if (access.as === 'Device') {
           const device = requireReadyDevice(name, volume)
           const mountPoint = await requireMountPath(target)
-          if (await findMountAt(mountPoint)) return
+          const existingPublication = await findMountAt(mountPoint)
+          if (existingPublication) return
 
           // Record the pod as a user of the device, or refuse it as a second writer of a VM's disk.
           const pod = request.volumeContext['csi.storage.k8s.io/pod.name'] ?? ''
@@ -222,6 +223,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
         )
       }
 
+      // A block volume has no file system to grow.
       if (!(await stat(mountPoint)).isBlockDevice()) {
         await runExclusive(name, () =>
           growFilesystem(runner, requireReadyDevice(name, volume), mountPoint),
@@ -237,6 +239,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
 
     nodeGetInfo: async () => ({
       nodeId: node,
+      // In CSI, 0 means that the plugin sets no limit.
       maxVolumesPerNode: 0n,
       accessibleTopology: { segments: { [NODE_SEGMENT]: node } },
     }),
@@ -307,6 +310,7 @@ async function publishDirectory(
     await mount(runner, ['--bind', stagingPath, mountPoint])
   }
 
+  // This is a separate step, so that a retry also fixes a mount that was left writable.
   if (isReadonly) await mount(runner, ['-o', 'remount,bind,ro', mountPoint])
 }
 

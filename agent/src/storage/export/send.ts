@@ -37,19 +37,20 @@ export function sendSnapshot(
       .catch(() => allocated.mark('Data', 0, sizeBytes))
 
     const nonZero = await withoutZeros(allocated, device, context)
-    const { chunks, lengthBytes } = writeQcow2(nonZero, device)
+    const { chunks, lengthBytes: fileBytes } = writeQcow2(nonZero, device)
 
+    // Both are positions in the qcow2 file: the start of the chunk, and the receiver's end.
     let offsetBytes = 0
     let receivedBytes = 0
     for await (const chunk of chunks) {
-      reportProgress(context, 'copying', offsetBytes / lengthBytes)
+      reportProgress(context, 'copying', offsetBytes / fileBytes)
       const endBytes = offsetBytes + chunk.length
 
       // Send the part of this chunk that the receiver does not have yet.
       while (receivedBytes < endBytes) {
         const sentFrom = receivedBytes
         const data = chunk.subarray(sentFrom - offsetBytes)
-        receivedBytes = await write({ data, offsetBytes: sentFrom, sizeBytes: lengthBytes })
+        receivedBytes = await write({ data, offsetBytes: sentFrom, sizeBytes: fileBytes })
 
         // No progress means that the receiver has lost its partial file, as after a leader change.
         if (receivedBytes <= sentFrom) {

@@ -56,6 +56,7 @@ export function openImageFileCache(directory: string): ImageFileCache {
         () => false,
       ),
     async read() {
+      // A name with a leading dot is the temporary file of an unfinished write.
       const recordFiles = (await listFiles()).filter(
         (name) => name.endsWith(RECORD_SUFFIX) && !name.startsWith('.'),
       )
@@ -82,6 +83,7 @@ export function openImageFileCache(directory: string): ImageFileCache {
     },
     async evict(keepUids) {
       for (const name of await listFiles()) {
+        // This also matches the temporary file of a record that is being written.
         const isRecord = name.includes(RECORD_SUFFIX)
         if (!isRecord && !keepUids.has(uidOf(name))) await removeIfExists(join(directory, name))
       }

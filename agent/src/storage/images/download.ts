@@ -35,7 +35,7 @@ const STEP_PERCENT = 10
  */
 export async function download(request: Download): Promise<void> {
   const { checksum, onProgress, path, signal } = request
-  const url = request.url ? displayUrl(request.url) : 'the uploaded file'
+  const sourceName = request.url ? displayUrl(request.url) : 'the uploaded file'
 
   // Abort the transfer if no data arrives for `STALL_MS`. Each received chunk restarts the timer.
   const stall = new AbortController()
@@ -64,6 +64,7 @@ export async function download(request: Download): Promise<void> {
       receivedBytes += chunk.length
       requireFreeSpace(receivedBytes, freeBytes)
 
+      // `totalBytes` is 0 if the server has not given a size.
       const percent = totalBytes > 0 ? Math.floor((100 * receivedBytes) / totalBytes) : 0
       if (percent < reportedPercent + STEP_PERCENT) continue
 
@@ -79,14 +80,14 @@ export async function download(request: Download): Promise<void> {
     const isStalled = stall.signal.aborted
     const why = isStalled ? `no data received for ${STALL_MS / 1_000} s` : (error as Error).message
     const progress = receivedBytes > 0 ? ` after ${formatSize(receivedBytes)}` : ''
-    throw new KeelsonError('UNAVAILABLE', `${url} cannot be read${progress}: ${why}`)
+    throw new KeelsonError('UNAVAILABLE', `${sourceName} cannot be read${progress}: ${why}`)
   } finally {
     clearTimeout(stallTimer)
   }
 
   const actualChecksum = hash.digest('hex')
   if (actualChecksum === checksum) return
-  throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${url} has ${actualChecksum}`, {
+  throw new KeelsonError('DATA_LOSS', `checksum mismatch: ${sourceName} has ${actualChecksum}`, {
     details: [`expected ${checksum}`, `${receivedBytes} bytes were read`],
   })
 }

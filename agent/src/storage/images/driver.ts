@@ -58,11 +58,12 @@ export function createImageDriver(
       desiredUids = new Set(items.keys())
 
       // Abort the work on a deleted image, so that it does not delay other images.
-      for (const [uid, step] of running) {
-        if (!items.has(uid)) step.abort()
+      for (const [uid, cancel] of running) {
+        if (!items.has(uid)) cancel.abort()
       }
     },
     async scan() {
+      // The absolute value keeps a clock that was set back from suspending the sweeps.
       if (Math.abs(clock.now() - sweptAt) < SWEEP_MS) return
 
       sweptAt = clock.now()

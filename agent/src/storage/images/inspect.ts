@@ -84,6 +84,7 @@ export function sizeLimit(
 
 /** Throws INVALID_ARGUMENT for a disk that is empty or too large. */
 export function checkSize(sizeBytes: number, limit: SizeLimit): void {
+  // The negation also rejects NaN.
   if (!(sizeBytes > 0)) throw invalidImageError('its disk is empty')
 
   if (sizeBytes > limit.bytes) {
@@ -111,6 +112,8 @@ export function inspectImage(head: Buffer, fileBytes: number): ImageHeader {
 
   const isQcow2 = firstSector.startsWith('QFI\xfb')
   const facts = isQcow2 ? inspectQcow2(head) : inspectRaw(head, fileBytes)
+
+  // This is only the general limit. The caller checks the image's own.
   checkSize(facts.sizeBytes, sizeLimit())
   return facts
 }

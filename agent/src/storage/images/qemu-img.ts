@@ -54,6 +54,7 @@ export async function convertImage(
   await using target = await openForSandbox(input.runner, device)
 
   // The sandboxed qemu-img inherits the image as descriptor 3, and the target as descriptor 4.
+  // `-n` writes to the existing target, and `-t none` bypasses the page cache.
   const args = ['convert', '-n', '-t', 'none', '-O', 'raw', sourceOf(input), '/proc/self/fd/4']
   const result = await runQemuImg(input, args, sizeBytes, [target.fd])
   if (result.exitCode !== 0) {
@@ -92,6 +93,7 @@ async function runQemuImg(
     signal,
     timeoutMs: timeLimitMs(sizeBytes),
     acceptExitCodes: [0, 1, CORRUPT, LEAKS],
+    // A command with an output can fail because of that device. Otherwise the image is at fault.
     failureCode: outputs.length > 0 ? 'UNAVAILABLE' : 'DATA_LOSS',
   })
 
@@ -114,6 +116,8 @@ async function openForSandbox(runner: CommandRunner, device: string): Promise<Fi
   try {
     await runner.run({ file: 'cp', args: ['--archive', device, path], timeoutMs: 60_000 })
     const file = await open(path, 'r+')
+
+    // Unlink the node before the sandbox user owns it, so that only the descriptor leads to it.
     await rm(path)
     await file.chown(SANDBOX_ID, SANDBOX_ID)
     return file

@@ -46,7 +46,7 @@ const PERMANENT = ['DATA_LOSS', 'INVALID_ARGUMENT'] as const
  * Returns the path of the uncompressed image, and its format, size and original compression.
  */
 async function decompressAndValidate(
-  node: ImageStepDeps,
+  deps: ImageStepDeps,
   { originalPath, partPath }: { readonly originalPath: string; readonly partPath: string },
   limit: SizeLimit,
   context: StepContext,
@@ -57,7 +57,7 @@ async function decompressAndValidate(
   }
 
   const uncompressedPath = compression ? partPath : originalPath
-  const facts = { ...(await validateImage(node, uncompressedPath, limit, context)), compression }
+  const facts = { ...(await validateImage(deps, uncompressedPath, limit, context)), compression }
   return { uncompressedPath, facts }
 }
 
@@ -73,12 +73,12 @@ function isPermanentFailure(error: unknown, isDownloaded: boolean): boolean {
  * file itself is unusable, a refusal is recorded instead. Errors that a retry may fix are thrown.
  */
 export async function fetchImage(
-  node: ImageStepDeps,
+  deps: ImageStepDeps,
   uid: string,
   source: ImageSource,
   context: StepContext,
 ): Promise<void> {
-  const { clock, cache } = node
+  const { clock, cache } = deps
   const { checksum } = source
 
   // ".part" is a file that is being written, and ".original" the complete download.
@@ -94,6 +94,7 @@ export async function fetchImage(
 
   await mkdir(dirname(partPath), { recursive: true, mode: 0o700 })
 
+  // An earlier attempt may have left a complete download, whose checksum it has verified.
   let isDownloaded = await stat(originalPath).then(Boolean, () => false)
   try {
     if (!isDownloaded) {
@@ -102,7 +103,7 @@ export async function fetchImage(
 
       await download({
         ...source,
-        readUpload: node.readUpload,
+        readUpload: deps.readUpload,
         path: partPath,
         signal: context.signal,
         onProgress,
@@ -113,7 +114,7 @@ export async function fetchImage(
 
     const paths = { originalPath, partPath }
     const { uncompressedPath, facts } = await decompressAndValidate(
-      node,
+      deps,
       paths,
       source.limit,
       context,
@@ -151,6 +152,8 @@ async function validateImage(
   const sizeBytes = header.sizeBytes ?? (await readVirtualSize(input))
 
   checkSize(sizeBytes, limit)
+
+  // A raw image has no structure that could be checked.
   if (format !== 'raw') await verifyImage(input, sizeBytes)
   return { format, sizeBytes }
 }
@@ -172,15 +175,15 @@ export async function writeImage(
   { onProgress, signal }: StepContext,
 ): Promise<void> {
   const record = (await cache.read()).get(uid)!
-  const device = join(deviceDirectory, volume.name)
-  const target = await realpath(device).catch(() => '')
-  if (target === '') throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume.name}`)
+  const link = join(deviceDirectory, volume.name)
+  const device = await realpath(link).catch(() => '')
+  if (device === '') throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume.name}`)
 
-  if (!(await stat(target)).isBlockDevice()) {
-    throw new KeelsonError('FAILED_PRECONDITION', `${device} is not a block device`)
+  if (!(await stat(device)).isBlockDevice()) {
+    throw new KeelsonError('FAILED_PRECONDITION', `${link} is not a block device`)
   }
 
-  const [holder] = await findHolders(target)
+  const [holder] = await findHolders(device)
   if (holder !== undefined) {
     throw new KeelsonError('UNAVAILABLE', `volume ${volume.name} is in use: ${holder}`)
   }
@@ -188,6 +191,6 @@ export async function writeImage(
   onProgress(`being written to ${volume.name}`)
 
   const { format, sizeBytes } = record.facts!
-  await convertImage({ runner, path: cache.pathOf(uid), format, signal }, sizeBytes, target)
+  await convertImage({ runner, path: cache.pathOf(uid), format, signal }, sizeBytes, device)
   await cache.write(uid, { ...record, written: [...record.written, volume.uid] })
 }

@@ -55,6 +55,8 @@ export function createClusterMap(
       // `start` and `end` are in clusters, and fractional if the range is not aligned.
       const start = offsetBytes / clusterBytes
       const endBytes = offsetBytes + lengthBytes
+
+      // A range that reaches the end of the disk covers all of the last cluster, even a short one.
       const end = endBytes >= sizeBytes ? clusterCount : endBytes / clusterBytes
       if (kind === 'Data') return data.add(Math.floor(start), Math.ceil(end))
 

@@ -119,6 +119,7 @@ function encodeHeader(
 ): Buffer {
   // The refcount table fills the clusters between the header and the refcount blocks.
   const { l1: l1StartCluster, refcountBlocks: refcountBlocksStartCluster } = layout
+  const refcountTableOffset = clusterBytes
   const refcountTableClusters = refcountBlocksStartCluster - HEADER_CLUSTERS
   const bitsPerRefcount = 8 * REFCOUNT_BYTES
 
@@ -129,7 +130,7 @@ function encodeHeader(
   buffer.writeBigUInt64BE(BigInt(sizeBytes), HEADER_OFFSETS.size)
   buffer.writeUInt32BE(layout.l1Entries, HEADER_OFFSETS.l1Entries)
   buffer.writeBigUInt64BE(BigInt(l1StartCluster * clusterBytes), HEADER_OFFSETS.l1Offset)
-  buffer.writeBigUInt64BE(BigInt(clusterBytes), HEADER_OFFSETS.refcountTableOffset)
+  buffer.writeBigUInt64BE(BigInt(refcountTableOffset), HEADER_OFFSETS.refcountTableOffset)
   buffer.writeUInt32BE(refcountTableClusters, HEADER_OFFSETS.refcountTableClusters)
   buffer.writeUInt32BE(Math.log2(bitsPerRefcount), HEADER_OFFSETS.refcountOrder)
   buffer.writeUInt32BE(HEADER_BYTES, HEADER_OFFSETS.headerLength)

@@ -31,6 +31,7 @@ export async function openBlockDevice(
   const flags = OPEN_FLAGS[mode]
   const file = await wrapSystemErrors(`open ${path}`, () =>
     open(path, flags | constants.O_DIRECT).catch((error) => {
+      // A file system without direct I/O refuses O_DIRECT with EINVAL.
       if (errnoOf(error) !== 'EINVAL') throw error
       return open(path, flags)
     }),

@@ -40,7 +40,8 @@ export function createSender(transfer: DesiredTransfer, source: TransferSource):
 
     const sendFrom = async (path: string) => {
       await using device = await openBlockDevice(path, 'read')
-      // The snapshot of a replicated volume ends with DRBD metadata, which is not sent.
+      // The snapshot of a replicated volume ends with DRBD metadata, which is not sent. In all
+      // other cases, `dataBytes` is undefined and the whole device is sent.
       const dataBytes = replicated ? snapshotSizesBytes[snapshotUids.indexOf(uid)] : undefined
       await sendBlocks(frames, device, dataBytes ?? (await device.sizeBytes()))
     }

@@ -112,7 +112,7 @@ export function createTlsTransport(options: TlsTransportOptions): TransferTransp
 async function pull(
   { clock, proof: getCredentials, runner }: TlsTransportOptions,
   { device: path, grow, isThin, transfer, uid }: PullRequest,
-  { onProgress, signal = AbortSignal.any([]) }: CallOptions,
+  { onProgress, signal = AbortSignal.any([]) /* never aborts */ }: CallOptions,
 ): Promise<void> {
   await using device = await openBlockDevice(path, 'write')
   const source = { ...transfer.source, port: TRANSFER_PORT }
@@ -133,6 +133,7 @@ async function pull(
   socket.setNoDelay().setTimeout(STALL_MS, () => socket.destroy())
 
   async function discard(offsetBytes: number, lengthBytes: number): Promise<void> {
+    // Only a thin pool gets space back from a discard.
     if (!isThin) return
 
     const args = ['--force', '--offset', `${offsetBytes}`, '--length', `${lengthBytes}`, path]

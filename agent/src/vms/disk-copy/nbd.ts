@@ -71,6 +71,8 @@ export async function serveNbd(accepted: Socket, disk: NbdExport): Promise<void>
   /** Executes a request, recycles the buffer of a write, and sends the success reply. */
   async function answer(request: Request): Promise<void> {
     await execute(request, disk)
+
+    // `data` may be a view of a larger buffer, all of which is recycled.
     if (request.command === COMMAND.write) spareBuffers.push(Buffer.from(request.data.buffer))
 
     // A reply has 4 bytes of magic, 4 for the error code (0), and the request's 8-byte cookie.

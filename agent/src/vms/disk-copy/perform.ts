@@ -32,7 +32,11 @@ export async function performDiskCopy(
   { clock, firmware, libvirt, records, system }: PerformOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  // The record comes first, because the cleanup runs after the request has been withdrawn.
   const { id, source, target } = record.diskCopy ?? wanted!.diskCopy!
+
+  // Undefined if QEMU does not have the source open, as for the firmware volume or after a switch.
+  // `disk.target` is libvirt's name for the disk, such as "vda", and not the target volume.
   const disk = findOpenDisk(observed, source)
   const jobs = disk && blockJobsOf(libvirt, uid, disk.target, signal)
   const servers = system.copyServers
@@ -87,6 +91,7 @@ export async function performDiskCopy(
     if (isSparse) return startSparseJob(jobs, hasEarlierJob)
     if (hasEarlierJob) return
 
+    // A leftover device node in QEMU's private /dev would make libvirt refuse the target.
     await system.removeStaleNode(uid, targetPath)
     await jobs.mirrorToDevice(targetPath, wanted!.diskCopy!.bytesPerSecond)
   }
@@ -106,6 +111,8 @@ export async function performDiskCopy(
     // Without a record of an earlier attempt, the target has never been written and reads as zeros.
     const isNew = record.diskCopy === undefined
     const socket = await servers!.start(uid, { path: targetPath, isNew, limitBytes })
+
+    // QEMU opens the device itself at the switch, which a leftover device node would prevent.
     await system.removeStaleNode(uid, targetPath)
     await jobs.mirrorToSocket(socket, bytesPerSecond)
   }
@@ -119,6 +126,7 @@ export async function performDiskCopy(
     if (!disk?.hasOverlay) await jobs?.unthrottle()
 
     if (observed?.power.is !== 'Paused') {
+      // The cleanup resumes only a guest that is recorded as paused by the copy.
       await updateCopyRecord({ isPaused: true })
       await libvirt.call(signal, 'suspend', uid)
     }
@@ -142,6 +150,7 @@ export async function performDiskCopy(
       )
     }
 
+    // There is no job if an interrupted attempt has already switched the disk.
     await jobs?.pivot()
 
     if (!findOpenDisk(await libvirt.inspect(uid, signal), target)) {
@@ -157,6 +166,7 @@ export async function performDiskCopy(
    * overlay remains, records that, so that the planner powers the VM off.
    */
   async function revertOverlay(): Promise<void> {
+    // Other errors are ignored, because the inspection below decides the outcome.
     await jobs!.commitOverlay().catch(rethrowIfTransient)
 
     // virsh can end without an error although the job has failed.

@@ -91,6 +91,7 @@ function planCleanup({ observed, wanted }: VmPlanInput, copyRecord: DiskCopyReco
   const disk = findOpenDisk(observed, source)
 
   // First end the mirror job, then remove the temporary qcow2 overlay of an unfinished switch.
+  // `isStuckOnOverlay` means that this removal has already failed.
   if (disk?.mirror) return { ...RUNNING, step: { type: 'AbortDiskCopy' } }
   if (disk?.hasOverlay && !isStuckOnOverlay) return { ...RUNNING, step: { type: 'RevertDiskCopy' } }
 
@@ -159,7 +160,8 @@ function statusOfUnfinishedCopy(
 
   const needsStart = !copyRecord.isStarted || hasLostServer(input, copyRecord)
   if (mirror === 'Copying' || needsStart) {
-    // Starting over during the switch would keep the guest paused for a whole new copy.
+    // A sparse copy would have to start over, which during the switch would keep the guest paused
+    // for a whole new copy. The job of a full copy survives an agent restart.
     return copyRecord.isSparse && isSwitching
       ? failed('the agent restarted just before the switch; repeat the migration')
       : { id, state: 'Copying' }

@@ -124,8 +124,8 @@ async function listen(
 
   // Give the socket to QEMU's user, who owns the directory. QEMU could have replaced the socket
   // with a symlink, which lchown does not follow.
-  const { gid, uid } = await stat(forAgent)
-  await lchown(path, uid, gid)
+  const { gid: qemuGroup, uid: qemuUser } = await stat(forAgent)
+  await lchown(path, qemuUser, qemuGroup)
 }
 
 /**

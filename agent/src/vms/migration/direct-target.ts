@@ -59,6 +59,7 @@ export async function reserveDirectMigration(
     }
 
     const release = (): Promise<void> => {
+      // Only frees the port and stops the timer; nothing takes the port over.
       claim()
       return lease.release()
     }

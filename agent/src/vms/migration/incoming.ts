@@ -115,7 +115,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     throw new KeelsonError('PERMISSION_DENIED', 'the target node does not expect this VM yet')
   }
 
-  async function openVswitchInterfaces({ interfaces }: VmSpec): Promise<VmSpec['interfaces']> {
+  /** The VM's interfaces on Open vSwitch bridges, as opposed to Linux kernel bridges. */
+  async function interfacesOnOvs({ interfaces }: VmSpec): Promise<VmSpec['interfaces']> {
     const bridges = await system.kernelBridges(interfaces)
     return interfaces.filter(({ bridge }) => !bridges.has(bridge))
   }
@@ -135,6 +136,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
       throw new KeelsonError('ALREADY_EXISTS', 'the VM is already running on the target node')
     }
 
+    // `until` ends the period in which both nodes may use the volumes.
     if (clock.now() >= (order.until ?? Number.POSITIVE_INFINITY)) {
       throw new KeelsonError(
         'UNAVAILABLE',
@@ -155,8 +157,10 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     for (const disk of spec.disks) await system.prepareIncomingDisk(disk)
     await system.createConsoleDirectory()
 
-    const nics = await openVswitchInterfaces(spec)
+    const nics = await interfacesOnOvs(spec)
     await switchPorts.plug(nics, shutdown.signal)
+
+    // `links` lists the tap devices whose switch ports must be cleaned up later.
     await records.write(uid, { arrival: { from: order.peer.node }, links: nics.map(tapDeviceName) })
     return { sizesBytes: Object.fromEntries(await system.volumeSizes(volumesOf(spec))) }
   }
@@ -191,7 +195,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     })
 
     // The handover is complete, so it must not wait for Open vSwitch or fail because of it.
-    void openVswitchInterfaces(spec)
+    void interfacesOnOvs(spec)
       .then((interfaces) => switchPorts.setUp(interfaces, shutdown.signal))
       .catch(warn)
   }
@@ -262,7 +266,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
 
     // QEMU may listen for a direct transfer only if a port is still reserved for it.
     const allowsDirect = reservation?.claim()
-    return { stream: socket, look: createRpcFilter(allowsDirect) }
+    const callFilter = createRpcFilter(allowsDirect)
+    return { stream: socket, look: callFilter }
   }
 
   /**
@@ -271,6 +276,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
    */
   async function answerPeer(node: string, path: string): Promise<object> {
     const [guest, action] = authorizeRequest(node, path)
+
+    // An offer changes neither the domain nor the VM's record, so it needs no lock.
     if (action === 'direct') return offerDirect(guest)
 
     const handlers: Record<string, (guest: IncomingVm) => Promise<object | undefined>> = {
@@ -330,6 +337,8 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
         if (!guest.isOver) continue
 
         guest.relayReason = undefined
+
+        // An open connection releases its reservation itself, at the latest when it closes.
         if (guest.connectionCount === 0) void guest.reservation?.release()
         if (!isIncoming(uid)) guests.delete(uid)
       }

@@ -96,13 +96,13 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
         return await options.sockets.callPeer(peer, `/machines/${uid}/${action}`, callOptions)
       } catch (error) {
         signal.throwIfAborted()
-        const refusal = KeelsonError.from(error)
-        if (isFinal(refusal, clock.now() - startedAt)) throw refusal
+        const failure = KeelsonError.from(error)
+        if (isFinal(failure, clock.now() - startedAt)) throw failure
 
         // "take" and "taken" follow the transfer, when no node is known to run the guest. The word
         // "paused" in the status message makes the VM count as not Ready.
         const state = action === 'expect' ? 'waits' : `paused unless ${peer.node} has taken over`
-        reportState(uid, migration, { is: 'UnderWay', message: `${state}: ${refusal.message}` })
+        reportState(uid, migration, { is: 'UnderWay', message: `${state}: ${failure.message}` })
         await sleep(clock, backoffMs(failures, RETRY, rng), signal)
       }
     }
@@ -152,6 +152,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     const { peer, cancel } = migration
     const observed = await inspectDomain(uid)
     if (!hasMigratedAway(observed, await records.read(uid))) {
+      // Only a running VM is migrated. The planner decides what happens to any other.
       if (observed?.power.is !== 'Running') return forget(uid)
 
       // Have the target prepare its volumes and switch ports.
@@ -183,7 +184,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
     }
 
     // The VM has left this node. Only the handover remains, in which the target resumes it.
-    const isFinal = ({ code }: KeelsonError, elapsedMs: number) =>
+    const shouldGiveUp = ({ code }: KeelsonError, elapsedMs: number) =>
       code === 'NOT_FOUND' || elapsedMs > HANDOVER_TIMEOUT_MS
 
     const signal = AbortSignal.any([shutdown.signal, migration.released.signal])
@@ -191,7 +192,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
       // If a volume is not replicating to the target, the last writes may exist only here. The VM
       // must then not resume there, so only ask whether it already has ("taken").
       const isDisconnected = (await options.findApart(uid, peer.node)) !== undefined
-      await callTarget(uid, migration, isDisconnected ? 'taken' : 'take', signal, isFinal)
+      await callTarget(uid, migration, isDisconnected ? 'taken' : 'take', signal, shouldGiveUp)
     } catch (cause) {
       // The VM is reported as lost. That is safe even if the target did resume it, because the
       // coordinator lets no other node start it meanwhile.
@@ -231,6 +232,7 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
 
       migrations.set(uid, migration)
       migration.done = runMigration(uid, migration).catch((error) => {
+        // `runMigration` throws this if the VM has left but the handover has failed.
         if (isCode(error, 'NOT_FOUND')) {
           return reportState(uid, migration, { is: 'Lost', message: '' })
         }

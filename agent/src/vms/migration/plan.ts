@@ -87,6 +87,8 @@ function planAfterTakeover(input: VmPlanInput): VmPlan | undefined {
   }
 
   const running: VmPlan = { phase: 'Ready', state: 'Running', message: '' }
+
+  // Until the coordinator has learned of the handover, only report the VM as running.
   const isMigrationStillRequested = migrationRequest?.role === 'Arrives'
   if (isMigrationStillRequested) return running
 
@@ -117,6 +119,7 @@ function planActiveOnSource(input: VmPlanInput, power: DomainPowerState): VmPlan
   // The target is recorded before a transfer. As the VM is still here, that transfer has failed.
   const { leaving: attemptedTarget } = input.record
   if (attemptedTarget) {
+    // libvirt pauses the guest for the switchover. A pause for any other reason is not undone here.
     const isLeftPaused = power.is === 'Paused' && power.by === 'Libvirt'
     if (isLeftPaused) {
       return { ...migrating('resuming on the source node'), step: { type: 'Resume' } }
@@ -171,6 +174,7 @@ function planInactiveOnSource(input: VmPlanInput): VmPlan | undefined {
   // The target has yet to confirm. Repeating the "Depart" step continues with the handover.
   const hasHandoverFailed = lastAttempt?.is === 'Lost'
   if (isTransferred && !hasHandoverFailed) {
+    // Only a "Leaves" request has a migration ID.
     const id = request.role === 'Leaves' ? request.id : ''
     return { ...migrating(`left for ${target.node}`), step: { type: 'Depart', peer: target, id } }
   }

@@ -74,7 +74,8 @@ async function install(
 
   // QEMU must be able to enter new directories whatever the agent's umask.
   for (const path of [join(directory, '..'), directory]) {
-    if (await mkdir(path, { recursive: true })) await chmod(path, 0o755)
+    const createdPath = await mkdir(path, { recursive: true })
+    if (createdPath) await chmod(path, 0o755)
   }
 
   // Clear out the files of an earlier migration. Any PEM file that remains is the administrator's.
@@ -111,6 +112,8 @@ function checkSettings(config: string): void {
     if (!setting) continue
 
     const [, key, value = ''] = setting
+
+    // A directory may be written with a trailing slash.
     if (value.replace(/\/$/, '') !== required) {
       throw new KeelsonError('FAILED_PRECONDITION', `${key} in ${CONFIG} is not ${required}`)
     }

@@ -81,8 +81,10 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
    * proxy.
    */
   async function migrate(route?: DirectRoute): Promise<void> {
-    const path = join(options.directory, `${uid}.way`)
+    const proxyPath = join(options.directory, `${uid}.way`)
     const { pid } = await records.read(uid)
+
+    // The early handover waits for this process to exit. A stale PID would look like that exit.
     const isPidCurrent = pid !== undefined && (await system.isProcess(uid, pid))
 
     // To shorten the downtime, the handover starts as soon as the target reports that it has the
@@ -94,7 +96,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     }
 
     const proxy = await sockets.openMigrationProxy(
-      path,
+      proxyPath,
       async () => sockets.openPeerStream(peer, `/machines/${uid}/rpc`, await callOptions()),
       startEarlyHandover,
     )
@@ -112,7 +114,13 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     try {
       await cancelIfDisconnected()
       cancel.signal.throwIfAborted()
-      await libvirt.migrate(uid, path, route?.flags ?? ['--tunnelled'], transfer.isLive, signal)
+      await libvirt.migrate(
+        uid,
+        proxyPath,
+        route?.flags ?? ['--tunnelled'],
+        transfer.isLive,
+        signal,
+      )
     } finally {
       cancel.signal.removeEventListener('abort', abort)
       attemptEnded.abort()
@@ -159,8 +167,8 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
    * about 200 ms before libvirt notices the exit.
    */
   async function handOver(pid: number): Promise<void> {
-    // The request is sent only after this callback has succeeded, so the VM never runs on both
-    // nodes.
+    // `callPeer` connects, runs the callback, and sends the request only if that succeeds. So the
+    // VM never runs on both nodes.
     await sockets.callPeer(peer, `/machines/${uid}/take`, await callOptions(), async () => {
       for (let waitedMs = 0; await system.isProcess(uid, pid); waitedMs += EXIT_POLL.intervalMs) {
         if (waitedMs >= EXIT_POLL.timeoutMs) {
@@ -170,6 +178,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
         await sleep(clock, EXIT_POLL.intervalMs, signal)
       }
 
+      // Record that the VM has left, because libvirt may not report that yet.
       const recordWritten = records.write(uid, { ...(await records.read(uid)), hasLeft: true })
       await Promise.all([checkVolumes(), recordWritten])
     })
@@ -196,7 +205,8 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
     // If memory was flowing, the route works and the relay would do no better.
     if (cancel.signal.aborted || hasProgress) throw error
 
-    // If a direct attempt was started, the target must discard it before the relayed attempt.
+    // If a direct attempt was started, the target must discard it before the relayed attempt. If
+    // that is unsafe or fails, the direct attempt's error stands.
     if (route && !(await prepareRetry().catch(() => false))) throw error
 
     log.warn({ err: error, uid }, 'relaying a live migration through the agents')
