@@ -78,6 +78,8 @@ export function surveyLoad(
       .filter(({ meta, status }) => {
         const hasEnoughSamples = (seriesByUid.get(meta.uid)?.samplesOnNode ?? 0) >= sampleCount
         const relief = loadPercentOf(node) - loadPercentOf(node, -(millicoresByVm[meta.name] ?? 0))
+
+        // `vmsOn` also lists the VMs that migrate to the node, or have it as their failover node.
         return status.node === node && hasEnoughSamples && relief >= minimumGain
       })
       .filter((vm) => mayMoveAutomatically(state, vm, now))

@@ -112,6 +112,7 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
 
   return {
     data: hasData ? summarize(volumeExposures) : EMPTY,
+    // A VM that has no node can be down too, so exposures count even if no VM is placed.
     vms: hasPlacedVms || vmExposures.length > 0 ? summarize(vmExposures) : EMPTY,
     controlPlane: summarize(controlPlaneExposures),
     ...(kubernetesEtcdVoters.length > 0 && { kubernetes: summarize(kubernetesExposures) }),

@@ -41,9 +41,11 @@ export function decideRecordNodeTrust(
   state: StateView,
   { node, stamp, trust }: CommandOf<'RecordNodeTrust'>,
 ): Decision {
-  const key = requireFound(state.hostKeys.get(node), 'node', node)
+  const hostKey = requireFound(state.hostKeys.get(node), 'node', node)
   const draft = createDraft(state, stamp)
-  if (!sameData(key.trust, trust)) draft.put('machine', node, { ...key, trust })
+
+  // Host keys are stored under the record kind "machine".
+  if (!sameData(hostKey.trust, trust)) draft.put('machine', node, { ...hostKey, trust })
   return draft.decision({ name: node })
 }
 

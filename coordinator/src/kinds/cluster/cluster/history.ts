@@ -23,6 +23,7 @@ const surplusEvents = createSurplusFinder<Event>({
 })
 
 const surplusOperations = createSurplusFinder<Operation>({
+  // Running operations are never pruned. Others count per tenant, or per kind if they have none.
   shareOf: ({ kind, meta, phase }) => (phase === 'Running' ? undefined : meta.tenant || `/${kind}`),
   orderOf: ({ finishedAt = 0 }) => finishedAt,
 })

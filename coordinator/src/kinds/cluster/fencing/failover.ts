@@ -56,8 +56,8 @@ export function verdictOnLoss(
 
   // The VM may restart only once the old guest can no longer write. Either power fencing or the
   // loss of DRBD quorum ensures that.
-  const noFencingReason = whyNoFencing(state, node, lostNodes)
-  if (!noFencingReason) {
+  const fencingObstacle = whyNoFencing(state, node, lostNodes)
+  if (!fencingObstacle) {
     return { automatic: true, reason: 'Fencing', message: `after ${node} is fenced` }
   }
 
@@ -65,7 +65,7 @@ export function verdictOnLoss(
     return { automatic: true, reason: 'Quorum', message: `after ${node} has lost DRBD quorum` }
   }
 
-  return noFailover('NoFencing', `${noFencingReason}, and DRBD quorum does not protect the VM`)
+  return noFailover('NoFencing', `${fencingObstacle}, and DRBD quorum does not protect the VM`)
 }
 
 function noFailover(reason: string, message: string): FailoverVerdict {

@@ -105,6 +105,7 @@ export function isBooting({ status }: Node, now: number): boolean {
   const poweredOnAt = status.power?.poweredOnAt
   if (poweredOnAt === undefined || Math.abs(now - poweredOnAt) > BOOT_MINUTES * 60_000) return false
 
+  // The boot is over once the node has become Ready after it was powered on.
   const ready = status.conditions.find(({ type }) => type === 'Ready')
   return !(ready?.status === 'True' && ready.lastTransitionAt > poweredOnAt)
 }

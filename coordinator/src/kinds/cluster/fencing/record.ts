@@ -59,7 +59,8 @@ export function decideBeginPowerChange(
     return draft.decision({ name })
   }
 
-  if (action !== 'On' && !force && isNodeAlive(state, name)) {
+  const cutsPower = action !== 'On'
+  if (cutsPower && !force && isNodeAlive(state, name)) {
     refuseOccupied(
       `node "${name}" ${isOnline(state, name) ? 'is Online' : 'still replicates with other nodes'}: ` +
         'cutting its power stops its workloads without a shutdown',

@@ -79,6 +79,8 @@ export function decideReportDelivery(
 ): Decision {
   const draft = createDraft(state, stamp)
   const target = draft.get('notificationTarget', name)
+
+  // The target may have been deleted or recreated during the delivery attempt.
   if (target?.meta.uid !== targetUid) return draft.decision({ name })
 
   const queue = draft.get('notificationQueue', name)!

@@ -61,6 +61,7 @@ export function decideUpdateTarget(
   const draft = createDraft(state, stamp)
   if (sameData(spec, stored)) return draft.decision({ name })
 
+  // A heartbeat target gets no messages about changes, so its cursor does not advance either.
   const resetsQueue = spec.heartbeatSeconds > 0 || stored.heartbeatSeconds > 0
   if (resetsQueue) draft.put('notificationQueue', name, emptyQueue(state))
 

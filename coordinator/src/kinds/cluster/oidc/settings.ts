@@ -44,6 +44,8 @@ export function decideSetOidcSettings(
   }
 
   const clientSecret = command.clientSecret ?? before?.clientSecret ?? ''
+
+  // Check only new mappings, so that an old one for a deleted tenant does not block the change.
   const added = settings.groups.filter((group) => !before || !hasGroup(before.settings, group))
   for (const { tenant } of added) {
     if (tenant !== '') requireFound(state.table('tenant').get(tenant), 'tenant', tenant)

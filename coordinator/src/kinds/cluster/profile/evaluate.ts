@@ -209,6 +209,8 @@ function allocatableResources(
   if (!capacity) return undefined
 
   const section = sections.find(({ name }) => name === 'memory')
+
+  // The name is tested again only to narrow the type of `facts`.
   const pages = section?.name === 'memory' ? (section.facts?.hugePages ?? []) : []
   const hugePageBytes = pages.reduce((sum, { pageBytes, total }) => sum + pageBytes * total, 0)
   return {

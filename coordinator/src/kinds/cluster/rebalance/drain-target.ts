@@ -106,6 +106,7 @@ function volumesWithSnapshotOn(state: StateView, node: string, pool?: string): s
  * the node is not online.
  */
 export function unreleasedVm(state: StateView, record: RebalanceRecord): string | undefined {
+  // An ordinary rebalance drains no node. Its empty node name is never online.
   const { node = '', vmsOnly: isMaintenanceMode } = drainTargetOf(record) ?? {}
   if (!isOnline(state, node)) return undefined
 

@@ -82,6 +82,7 @@ function whyAwaitingDependencies(
   { after: prerequisites }: Move,
   statuses: ReadonlyMap<number, MoveStatus>,
 ): string | undefined {
+  // A prerequisite that is not in the plan counts as done.
   const unfinished = prerequisites.filter(
     (number) => !ENDED_PHASES.has(statuses.get(number)?.phase ?? 'Done'),
   )
@@ -154,12 +155,12 @@ export function awaitedReport(state: StateView, move: Move): Wait | undefined {
 
 /** Whether a node still uses a volume whose VMs are now on other nodes. */
 function isBeingReleased(state: StateView, volume: Volume, node: string): boolean {
-  const nodes = [...state.nodeIndex.vmsOf(volume.meta.name)].flatMap(
+  const vmNodes = [...state.nodeIndex.vmsOf(volume.meta.name)].flatMap(
     (name) => state.virtualMachines.get(name)?.status.node || [],
   )
 
   return (
-    isOnline(state, node) && isUsedOn(volume, node) && nodes.length > 0 && !nodes.includes(node)
+    isOnline(state, node) && isUsedOn(volume, node) && vmNodes.length > 0 && !vmNodes.includes(node)
   )
 }
 
@@ -417,7 +418,8 @@ function createLimits(
       countMove(move.fromNode, move.toNode)
 
       if (copiesVolume(move) && bandwidthAt(limits, now) !== Number.POSITIVE_INFINITY) {
-        debtBytes += move.copiedBytes
+        const plannedBytes = move.copiedBytes
+        debtBytes += plannedBytes
       }
     },
   }

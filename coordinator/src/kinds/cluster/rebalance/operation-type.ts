@@ -126,8 +126,10 @@ function waitingFor(state: StateView, record: RebalanceRecord): readonly Wait[] 
 
   // With no move running or waiting, a drain can only be waiting for its node to release volumes.
   const runningAndNextSubjects = [...subjectsIn('Running'), ...subjectsIn('Waiting').slice(0, 1)]
-  const vm = runningAndNextSubjects.length === 0 && unreleasedVm(state, record)
-  if (vm && node) return [{ reason: `${node} to release the volumes of VM "${vm}"`, node }]
+  const vmToRelease = runningAndNextSubjects.length === 0 && unreleasedVm(state, record)
+  if (vmToRelease && node) {
+    return [{ reason: `${node} to release the volumes of VM "${vmToRelease}"`, node }]
+  }
 
   return [
     ...waitsOfMoves(state, record, runningAndNextSubjects),

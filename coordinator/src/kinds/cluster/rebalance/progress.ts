@@ -54,6 +54,7 @@ function progressOf(
   draft: Draft,
   { moves, plan }: RebalanceRecord,
 ): { readonly doneShare: number; readonly leftBytes: number } {
+  // In a plan and its moves, `copiedBytes` is the planned size, not the progress.
   const weightOf = (move: Move) => (plan.copiedBytes > 0 ? move.copiedBytes : 1)
   let done = 0
   let total = 0

@@ -85,12 +85,12 @@ function withRefusedMovesSkipped(
   )
 
   const moves = record.plan.moves.map((move): MoveStatus => {
-    const { after, number } = move
+    const { after: prerequisites, number } = move
 
     // Starting the move in a throwaway draft returns the reason if it would be refused.
     const why =
       skipReasons.get(number) ??
-      (after.length > 0 ? undefined : beginMove(createDraft(state, stamp), move))
+      (prerequisites.length > 0 ? undefined : beginMove(createDraft(state, stamp), move))
 
     return why === undefined
       ? waitingStatus(number)

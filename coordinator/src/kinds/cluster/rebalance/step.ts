@@ -103,7 +103,7 @@ type MoveResult = Pick<MoveStatus, 'phase' | 'copiedBytes' | 'message'>
 
 /** The result of a started replica move; undefined while it runs. */
 function replicaMoveResult(state: StateView, move: Move): MoveResult | undefined {
-  const { copiedBytes, fromNode, subject, toNode } = move
+  const { copiedBytes: plannedBytes, fromNode, subject, toNode } = move
   const volume = state.volumes.get(moveSubjectName(move))
   if (!volume || volume.meta.deletionRequestedAt !== undefined) {
     return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
@@ -115,7 +115,7 @@ function replicaMoveResult(state: StateView, move: Move): MoveResult | undefined
   // The move has ended. A move without a destination only had to clear snapshots off the node.
   const hasMoved =
     toNode === '' ? snapshotsOn(state, volume, fromNode).length === 0 : hasArrived(replicas, move)
-  if (hasMoved) return { phase: 'Done', copiedBytes, message: '' }
+  if (hasMoved) return { phase: 'Done', copiedBytes: plannedBytes, message: '' }
 
   const message = lastOperationMessage(state, 'VolumeMove', subject)
 
@@ -142,13 +142,13 @@ function hasArrived(replicas: readonly Replica[], { fromNode, toNode }: Move): b
 
 /** The result of a started VM migration; undefined while it runs. */
 function migrationResult(state: StateView, move: Move): MoveResult | undefined {
-  const { copiedBytes, fromNode, subject } = move
+  const { copiedBytes: plannedBytes, fromNode, subject } = move
   const status = state.virtualMachines.get(moveSubjectName(move))?.status
   if (!status) return { phase: 'Failed', copiedBytes: 0, message: `${subject} was deleted` }
 
   const isStillMigrating = status.targetNode !== ''
   if (isStillMigrating) return undefined
-  if (status.node !== fromNode) return { phase: 'Done', copiedBytes, message: '' }
+  if (status.node !== fromNode) return { phase: 'Done', copiedBytes: plannedBytes, message: '' }
 
   // The migration has ended with the VM still on its source node. Its operation has the reason.
   const message = lastOperationMessage(state, 'VirtualMachineMove', subject)
@@ -174,9 +174,9 @@ function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
   const { state, stamp } = draft
   const { skip: obsoleteMoves, start: startableMoves } = nextMoves(state, record, stamp.now)
   const statusChanges = new Map<number, Partial<MoveStatus>>(
-    obsoleteMoves.map(({ number, why: refusal }) => [
+    obsoleteMoves.map(({ number, why: skipReason }) => [
       number,
-      { phase: 'Skipped', message: refusal },
+      { phase: 'Skipped', message: skipReason },
     ]),
   )
 
@@ -195,7 +195,10 @@ function beginNextMove(draft: Draft, record: RebalanceRecord): RebalanceRecord {
 
     // No pending destination means that the move is already complete, as for a stopped VM.
     const phase = toNode === undefined ? 'Done' : 'Running'
-    const copiedBytes = phase === 'Done' ? move.copiedBytes : 0
+
+    // The move's planned size counts as copied only once the move is done.
+    const plannedBytes = move.copiedBytes
+    const copiedBytes = phase === 'Done' ? plannedBytes : 0
     statusChanges.set(move.number, { phase, copiedBytes })
 
     // Charge the copy's size against the bandwidth limit, which delays the next copy.
@@ -219,10 +222,14 @@ function debtAfterStarting(
   now: number,
 ): RebalanceRecord['owed'] {
   const debt = remainingDebt(storedDebt, limits, now)
-  return { ...debt, bytes: debt.bytes + move.copiedBytes }
+  const plannedBytes = move.copiedBytes
+  return { ...debt, bytes: debt.bytes + plannedBytes }
 }
 
-/** The destination of a move that has just started; undefined if the move completed at once. */
+/**
+ * The destination of a move that has just started; undefined if a VM has moved at once. A replica
+ * move always counts as pending, and a later step records its result.
+ */
 function pendingDestination(draft: Draft, move: Move): string | undefined {
   const name = moveSubjectName(move)
   if (move.kind === 'Replica') return draft.get('volume', name)?.status.move?.toNode ?? move.toNode

@@ -44,7 +44,8 @@ export function relocateVmRecord(
   // If the backup has the VM as Halted, a user must have started it since, so the run policy is
   // updated. The exception is a reinstall or rescue, which halts and restarts the VM by itself.
   const wasStarted = spec.runPolicy === 'Halted' && !before.bootChange?.halted
-  const phase = found.claim === 'Running' ? 'Running' : 'Starting'
+  const guestState = found.claim
+  const phase = guestState === 'Running' ? 'Running' : 'Starting'
   const vm: VmRecord = {
     ...ended,
     spec: wasStarted ? { ...spec, runPolicy: 'Always' } : spec,
@@ -84,7 +85,8 @@ function attachWhereFound(draft: Draft, volume: Volume, node: string, found: Fou
 
 /**
  * Returns the volume's record if a VM that was found on `node` after a cluster restore can use the
- * volume there, through a recorded replica or a diskless client. Otherwise returns undefined.
+ * volume there, and otherwise undefined. If the record has no replica on the node, the result
+ * includes the diskless client that the node reports.
  */
 function usableOn(
   state: StateView,
@@ -95,8 +97,8 @@ function usableOn(
   if (!volume || volume.status.rollback) return undefined
 
   const { replicas } = volume.status
-  const local = replicas.find((replica) => replica.node === node)
-  if (local) return local.phase === 'Deleting' ? undefined : volume
+  const localReplica = replicas.find((replica) => replica.node === node)
+  if (localReplica) return localReplica.phase === 'Deleting' ? undefined : volume
 
   return withReportedClient(state, volume, node, clients)
 }
@@ -124,8 +126,9 @@ function withReportedClient(
     state.nodeIndex.portsOn(node).has(drbdPort)
   if (isTaken || !isReplicated(volume)) return undefined
 
-  const blank = newReplica(state, { node, pool: '' }, drbdNodeId)
-  const client: Replica = { ...blank, role: 'Diskless', drbdMinor, drbdPort }
+  // A diskless client has no pool. It keeps the minor and port that it already uses on the node.
+  const defaults = newReplica(state, { node, pool: '' }, drbdNodeId)
+  const client: Replica = { ...defaults, role: 'Diskless', drbdMinor, drbdPort }
   return withStatus(volume, { replicas: [...replicas, client] })
 }
 

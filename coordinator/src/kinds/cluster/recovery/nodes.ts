@@ -55,7 +55,8 @@ function markVm(stored: VmRecord): VmRecord {
 
   // If no engine has reported on the VM yet, it counts as KubeVirt's if Kubernetes manages it.
   const isKubeVirt = vm.status.engine ? vm.status.engine.name !== LIBVIRT : vm.meta.kubernetes
-  return isKubeVirt || vm.recovery ? vm : { ...vm, recovery: 'Unconfirmed' }
+  const existingMark = vm.recovery
+  return isKubeVirt || existingMark ? vm : { ...vm, recovery: 'Unconfirmed' }
 }
 
 /**

@@ -27,6 +27,8 @@ const onNodes: TrackedOnNodes<'machine'> = {
   observed(draft, assignment, report) {
     const { name, node, uid } = assignment
     if (report.status.state === 'Running' && draft.get('virtualMachine', name)?.recovery) {
+      // This report lacks the start count, ports and diskless clients. Empty values add nothing
+      // to the record.
       recoverVm(draft, node, { uid, name, claim: 'Running', starts: 0, ports: [], clients: [] })
     }
 

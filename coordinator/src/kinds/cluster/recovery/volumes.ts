@@ -311,11 +311,11 @@ function unrecordedCopiesInUse(
 
   // Skip a peer whose recorded replica was being deleted. Only that peer's own report can show
   // whether it still has the old replica or has been given a new one.
-  const unrecorded = unlistedPeers.filter(
+  const peersNotBeingDeleted = unlistedPeers.filter(
     (peer) => findReplica(volume, peer.node)?.phase !== 'Deleting',
   )
 
-  return [{ node, disk }, ...unrecorded]
+  return [{ node, disk }, ...peersNotBeingDeleted]
     .filter((replica) => replica.disk === 'UpToDate')
     .map((replica) => replica.node)
 }

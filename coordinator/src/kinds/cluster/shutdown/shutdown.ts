@@ -85,6 +85,7 @@ export function decideStartCluster(
   const draft = createDraft(state, stamp)
   if (!isShutDown(state)) return draft.decision({ name: '' })
 
+  // Pending nodes have never connected, so the start does not wait for them.
   const accounted = new Set([...connectedNodes, ...withoutNodes])
   const missing = [...state.nodes.values()]
     .filter(({ meta, status }) => status.phase !== 'Pending' && !accounted.has(meta.name))

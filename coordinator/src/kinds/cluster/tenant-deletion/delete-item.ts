@@ -40,6 +40,7 @@ export function decideDeleteItem(
       type: 'DeleteVirtualMachine',
       ...target,
       keepVolumes: true,
+      // Force also skips the wait for the engine, so it is passed only for Kubernetes' VMs.
       force: force && item.meta.kubernetes !== undefined,
     })
   }
@@ -62,11 +63,12 @@ function clearRulesOrDeleteGroup(state: StateView, target: Target): Decision {
     return decideDeleteGroup(state, { type: 'DeleteSecurityGroup', ...target })
   }
 
+  const anyVersion = 0
   return decideUpdateGroup(state, {
     type: 'UpdateSecurityGroup',
     ...target,
     spec: { ...spec, rules: [] },
-    expectedResourceVersion: 0,
+    expectedResourceVersion: anyVersion,
   })
 }
 

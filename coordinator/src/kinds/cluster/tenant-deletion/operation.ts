@@ -164,6 +164,7 @@ function cancel(
 function deleteItems(draft: Draft, tenant: TenantRecord, items: readonly Item[]): void {
   let writeCount = 0
   for (const item of items) {
+    // An earlier deletion in this transaction may have removed the item too.
     if (!draft.get(item.kind, item.meta.name)) continue
 
     // Try the deletion on the stored state first, to learn whether it is allowed and how many
@@ -215,6 +216,8 @@ function waitingFor(state: StateView, tenant: TenantRecord): readonly Wait[] {
 
   // Resources are deleted in waves, so that none is deleted before the resources that use it.
   const wave = currentWave(items)
+
+  // A tenant's own deletion mark comes from this operation, and waits for no node.
   const deleting = wave.filter(
     (item) => item.kind !== 'tenant' && item.meta.deletionRequestedAt !== undefined,
   )

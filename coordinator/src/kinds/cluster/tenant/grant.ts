@@ -152,6 +152,7 @@ function fairShareOf(
   const reservedForApiRequests = heldBack(state, owner, key, now)
   const distributable = freeQuota + unusedByOthers - reservedForApiRequests
 
+  // A stored grant shows that a tenant has a namespace. `tenant` may be getting its first grant.
   const tenantsWithNamespace = tenantsSharingQuota(state, owner, key).filter(
     (name) => name === tenant || state.table('tenant').get(name)?.status.kubernetesGrant,
   )

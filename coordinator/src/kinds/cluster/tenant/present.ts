@@ -64,6 +64,7 @@ export function withUsageTotals(tenant: Tenant, state: StateView): Tenant {
     ...(suspension && { suspension }),
     phase: isDeleting ? 'Deleting' : 'Active',
     conditions: conditionsOf(tenant, state),
+    // From the root down to the parent.
     ancestors: tenantAncestry(name).slice(1).reverse(),
     used: amountsToResources(shownAmounts(used)),
     usedInTree: amountsToResources(shownAmounts(usedInTree)),
@@ -91,6 +92,7 @@ function effectiveSuspension(
   return nearest && inherited?.stopVms ? { ...nearest, stopVms: true } : nearest
 }
 
+/** Adds the usage of all the tenant's descendants to `sum`, in place. */
 function addDescendantUsage(state: StateView, name: string, sum: Map<string, number>): void {
   for (const child of state.tenancy.childrenOf(name)) {
     addAmounts(sum, totalOwnUsage(state.tenancy.standing(child)), 1)
@@ -128,7 +130,8 @@ export function effectiveIsolation(state: StateView, name: string): IsolationLev
  */
 function conditionsOf({ meta, spec }: Tenant, state: StateView): readonly Condition[] {
   const excesses = [...amountsOf(spec.quota)].flatMap(([key, quota]) => {
-    const surplus = state.tenancy.load(meta.name, key) - quota
+    const usage = state.tenancy.load(meta.name, key)
+    const surplus = usage - quota
     return surplus > 0 ? `${formatQuotaAmount(key, surplus)} of ${quotaKeyLabel(key)}` : []
   })
 

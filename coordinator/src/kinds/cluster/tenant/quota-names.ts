@@ -78,9 +78,10 @@ function quotaKeysInTree(
 export function shownAmounts(amounts: Amounts): Amounts {
   // Built-in keys such as "cpuMillis" name no class or device. They count as 0, and always stay.
   const lengthOf = (key: string): number => (customNameIn(key) === undefined ? 0 : key.length)
-  if ([...amounts.keys()].reduce((sum, key) => sum + key.length, 0) <= MAX_SHOWN_LENGTH) {
-    return amounts
-  }
+
+  // The full key lengths are an upper bound, so if they fit, nothing needs trimming.
+  const totalKeyLength = [...amounts.keys()].reduce((sum, key) => sum + key.length, 0)
+  if (totalKeyLength <= MAX_SHOWN_LENGTH) return amounts
 
   const shown = new Map<string, number>()
   let length = 0

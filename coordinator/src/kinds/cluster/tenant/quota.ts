@@ -135,7 +135,10 @@ function isOverQuota({ tenancy }: StateView, tenant: string, key: string): boole
   )
 }
 
-/** Whether the volume counts toward a quota that is exceeded. */
+/**
+ * Whether the volume counts toward a quota that is exceeded. Only its `direct` usage is checked,
+ * not the part that comes out of the quota granted to a Kubernetes namespace.
+ */
 export function exceedsQuota(state: StateView, volume: Volume): boolean {
   const usage = quotaUsedByRecord({ kind: 'volume', value: volume })
   if (!usage) return false

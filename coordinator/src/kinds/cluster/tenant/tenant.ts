@@ -133,17 +133,18 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
   checkClasses(state, spec)
 
   const draft = createDraft(state, stamp)
-  const isChanged = !sameData(before.spec, spec)
-  const generation = before.meta.generation + (isChanged ? 1 : 0)
+  const isSpecChanged = !sameData(before.spec, spec)
+  const generation = before.meta.generation + (isSpecChanged ? 1 : 0)
   const meta = { ...before.meta, labels, generation, ...(kubernetes && { kubernetes }) }
-  if (!isChanged && describeDifferences(before.meta, meta).length === 0) {
+  if (!isSpecChanged && describeDifferences(before.meta, meta).length === 0) {
     return draft.decision({ name })
   }
 
   putTenant(draft, { ...before, meta, spec })
 
   const excesses = [...newQuota].flatMap(([key, quota]) => {
-    const excess = state.tenancy.load(name, key) - quota
+    const usage = state.tenancy.load(name, key)
+    const excess = usage - quota
     return excess > 0
       ? `usage of ${quotaKeyLabel(key)} exceeds the quota by ${formatQuotaAmount(key, excess)}`
       : []

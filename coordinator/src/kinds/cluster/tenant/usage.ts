@@ -138,6 +138,7 @@ function billedUsage(state: StateView, tenant: string): Map<string, number> {
   for (const vm of awaitingStart(state.table('virtualMachine'))) {
     if (vm.meta.tenant !== tenant) continue
 
+    // A VM's CPU and memory are in the `drawn` part of its usage.
     const { drawn: reserved } = quotaUsedByRecord({ kind: 'virtualMachine', value: vm })!
     subtract(reserved)
   }
@@ -162,6 +163,8 @@ function meterUntilNow(
 
   // Continue from the last count. If the tenant has used nothing since, there is no time to bill.
   const hasUnbilledTime = isUsing && lastRecord?.isUsing
+
+  // The last count is in the future if the clock has gone back since.
   let from = hasUnbilledTime ? Math.min(lastRecord.countedUntil, stamp.now) : stamp.now
 
   // Split the period at each midnight (UTC). The loop runs at least once, to store `countedUntil`.
