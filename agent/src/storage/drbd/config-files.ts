@@ -55,6 +55,7 @@ export function createConfigFiles(directory: string, tools: DrbdTools): ConfigFi
       await writeFileDurably(draft, `global { usage-count no; }\n${text}`)
 
       try {
+        // `-d` makes this a dry run, which changes nothing in the kernel.
         await tools.adm(draft, ['-d', 'up', name], { signal, failureCode: 'INVALID_ARGUMENT' })
       } catch (error) {
         if (!(error instanceof KeelsonError) || error.code !== 'INVALID_ARGUMENT') throw error

@@ -39,7 +39,10 @@ async function prepareDiskAndPort(resource: ResourceContext, isPlainUp: boolean)
   if (config.disk !== undefined && config.discardsZeros) await limitDiscards(config.disk)
 }
 
-/** Saves the configuration that the kernel now runs with in the resource's record. */
+/**
+ * Saves the configuration that the kernel now runs with in the resource's record. The recorded size
+ * never decreases, because a device must not shrink.
+ */
 function recordAppliedConfig(resource: ResourceContext, configHash: string): Promise<void> {
   const { config, record } = resource
   const { twoPrimariesUntil = 0 } = config.replication
@@ -75,6 +78,8 @@ export async function configureResource(resource: ResourceContext): Promise<void
   if (hasUserOptions && text !== previousText) await files.check(config.name, text, signal)
 
   if (removedPeers.length > 0) await removeFormerPeers(resource, removedPeers)
+
+  // On DRBD 8.4, removing a peer overwrites the file, so even an unchanged text is written again.
   if (text !== previousText || removedPeers.length > 0) await files.write(config.name, text)
 
   try {
@@ -203,6 +208,7 @@ async function forgetPeer(resource: ResourceContext, nodeId: string): Promise<vo
     return
   }
 
+  // Edit a detached disk's metadata directly. `meta` returns undefined if drbdmeta fails.
   const deviceArgs = [String(config.minor), 'v09', config.disk as string, 'internal']
   const args = ['--node-id', nodeId, ...deviceArgs, 'forget-peer']
   if ((await context.tools.meta(args, { signal })) !== undefined) return
@@ -287,6 +293,7 @@ async function releaseDevice(
     await tools.setup(['secondary', record.name, '--force=yes'], { signal })
   }
 
+  // A Secondary can still be open after an earlier forced demotion (`forcesIoFailures`).
   if (kernel.role === 'Primary' || kernel.forcesIoFailures) await requireClosed(context, record)
 }
 

@@ -37,6 +37,8 @@ export async function makeMetadata(resource: ResourceContext): Promise<void> {
   }
 
   resource.hasSeenMetadata = true
+
+  // `origin` marks metadata that was written empty here, which a restarted initial sync may reset.
   await resource.remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
 }
 
@@ -47,7 +49,8 @@ export async function resetMetadata(resource: ResourceContext): Promise<void> {
   const deviceArgs = [String(config.minor), FORMATS.Full, disk, 'internal']
 
   // Mark the replica as empty before `create-md` clears the bitmap. A crash could otherwise leave
-  // the old UUID with a cleared bitmap, and the next resync would skip blocks.
+  // the old UUID with a cleared bitmap, and the next resync would skip blocks. `set-gi` needs a
+  // peer's node ID, but any peer will do: the current UUID is the same for all.
   const peerId = String(config.replication.peers[0]!.nodeId)
   const args = ['--node-id', peerId, ...deviceArgs, 'set-gi', JUST_CREATED_UUID]
   if ((await context.tools.meta(args, { signal })) === undefined) {

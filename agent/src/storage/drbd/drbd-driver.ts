@@ -97,10 +97,10 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
   }
 
   // Let the host's own drbdadm find the agent's resource files.
-  const problem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
-  if (problem) warn(problem)
+  const includeProblem = hostInclude && (await writeHostInclude(hostInclude, stateDirectory))
+  if (includeProblem) warn(includeProblem)
 
-  const links = await watchLinkSpeeds(clock, node.readLinkSpeeds, warn)
+  const linkSpeedWatch = await watchLinkSpeeds(clock, node.readLinkSpeeds, warn)
   const watch = watchKernel({
     tools,
     clock,
@@ -124,7 +124,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
     get hostName() {
       return node.name
     },
-    linkSpeeds: links.speeds,
+    linkSpeeds: linkSpeedWatch.speeds,
     deviceDirectory,
     tools,
     toolsForSuspend: (minor) => prepareToolsForSuspend({ profile, runner, tools }, minor),
@@ -140,7 +140,7 @@ export async function createDrbdDriver(options: DrbdDriverOptions): Promise<Repl
 
   const suspensions = createSuspensions(context)
   await watch.until(() => watch.isComplete(), KERNEL_STATE_TIMEOUT_MS)
-  return assembleDriver(context, suspensions, links.stop)
+  return assembleDriver(context, suspensions, linkSpeedWatch.stop)
 }
 
 /**
@@ -177,6 +177,7 @@ function assembleDriver(
     backingBytes: (sizeBytes) => backingBytes(profile.kind, sizeBytes),
     list: () => (watch.isComplete() ? listResources(context) : undefined),
     pendingChange(config) {
+      // An unsupported configuration counts as pending, so that `ensureResource` runs and throws.
       if (whyUnsupported(profile, config) !== undefined) return whyUnsupported(profile, config)
       return watch.isComplete() ? planNextStep(context, config)?.text : undefined
     },

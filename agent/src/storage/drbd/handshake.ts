@@ -16,6 +16,8 @@ import { findDisputedPeer } from './kernel/index.ts'
  */
 export async function confirmFirstSync(resource: ResourceContext): Promise<void> {
   const [peer] = resource.kernel()?.peers.filter(isLinked) ?? []
+
+  // Without a connected peer, the old connection is already closed, which is all that is needed.
   if (peer) await repeatHandshake(resource, peer.nodeId)
 
   await resource.remember({ needsHandshake: false })
@@ -96,6 +98,8 @@ async function protectUnsentWrites(resource: ResourceContext): Promise<void> {
   const { config, context, kernel } = resource
   // Not needed on DRBD 9 (`Full`), or when the reconnect only confirms a skipped initial sync.
   if (context.profile.kind === 'Full' || resource.record().needsHandshake) return
+
+  // A Primary may write at any moment, so only a Secondary can be shown to have no unsent writes.
   if (kernel()?.role !== 'Primary' && (await isUnwritten(resource))) return
 
   await context.tools.setup(['new-current-uuid', String(config.minor)])

@@ -221,8 +221,8 @@ function startedVerifyToken(
 
   // On DRBD 8.4 either node may start the verify, so any running verify fulfills the request.
   const isDrbd84 = profile.kind !== 'Full'
-  const isStartedByPeer = isDrbd84 && kernel?.peers.some(isVerifying)
-  return isStartedByPeer ? verifyToken : record.verifyToken
+  const isFulfilledByRunningVerify = isDrbd84 && kernel?.peers.some(isVerifying)
+  return isFulfilledByRunningVerify ? verifyToken : record.verifyToken
 }
 
 function planRecordUpdate(input: ResourcePlanInput): PendingResourceStep | undefined {
@@ -295,12 +295,13 @@ function planConnections(input: ResourcePlanInput): PendingResourceStep | undefi
   const desiredPeers = peersToConnect(config)
   const peers = kernel?.peers ?? []
   if (desiredPeers.length === 0) {
-    const isWaiting = peers.some((peer) => peer.connection !== 'StandAlone')
-    return isWaiting
+    const hasActivePeer = peers.some((peer) => peer.connection !== 'StandAlone')
+    return hasActivePeer
       ? { step: 'disconnect', text: 'is waiting for a peer that it does not have' }
       : undefined
   }
 
+  // Until the discard has happened, plan no plain reconnect: DRBD would refuse it as split brain.
   if (config.replication.discardChanges && !record?.discarded) {
     const text = 'has split-brain changes to discard'
     return isDue('discard') ? { step: 'discard', text } : undefined
@@ -392,8 +393,8 @@ function planFirstSync({
   if (record === undefined || record.wasUpToDate) return undefined
 
   const peers = diskfulPeers(config, kernel)
-  const areReady = peers.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
-  if (!areReady || peers.some((peer) => peer?.replication !== 'Established')) return undefined
+  const areAllEmpty = peers.every((peer) => peer && isLinked(peer) && peer.disk === 'Inconsistent')
+  if (!areAllEmpty || peers.some((peer) => peer?.replication !== 'Established')) return undefined
   return { step: 'firstSync', text: 'has not started its initial sync' }
 }
 
@@ -473,16 +474,16 @@ function activePeersOf(kernel: KernelResource | undefined): readonly KernelPeer[
 
 /** Plans pausing or resuming the resync, if any peer is not in the requested state. */
 function planResyncPause({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
-  const { syncPaused } = config.replication
+  const { syncPaused: shouldBePaused } = config.replication
 
-  // Includes disconnected peers, so that no resync starts when they reconnect.
+  // Includes peers that are still connecting, so that no resync starts once they connect.
   const activePeers = activePeersOf(kernel)
-  const paused = activePeers.filter(isSyncPaused)
-  if (syncPaused && paused.length < activePeers.length) {
+  const pausedPeers = activePeers.filter(isSyncPaused)
+  if (shouldBePaused && pausedPeers.length < activePeers.length) {
     return { step: 'pauseSync', text: 'needs its resync paused' }
   }
 
-  if (!syncPaused && paused.length > 0) {
+  if (!shouldBePaused && pausedPeers.length > 0) {
     return { step: 'resumeSync', text: 'needs its resync resumed' }
   }
 

@@ -114,7 +114,7 @@ async function recover(
 
 /**
  * Reconnects to one peer or, for the `restart` remedy, takes the resource down and up again.
- * `whileDisconnected` runs between the two halves.
+ * `whileDisconnected` runs between the two halves. Only a restart has no `nodeId`, and needs none.
  */
 async function applyRemedy(
   context: DrbdContext,

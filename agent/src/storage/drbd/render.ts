@@ -176,7 +176,10 @@ function peerHost({ node }: DesiredPeer, { hostName }: RenderContext): string {
   return node === hostName ? `${node}.peer` : node
 }
 
-/** Renders the lines of one node's `on` section in a DRBD resource file. */
+/**
+ * Renders the lines of one node's `on` section in a DRBD resource file. On DRBD 9, the address is
+ * in the `connection` sections instead.
+ */
 function renderHost({ profile }: RenderContext, section: HostSection): string[] {
   const isDrbd9 = profile.kind === 'Full'
   const hasMetadata = section.disk !== 'none'

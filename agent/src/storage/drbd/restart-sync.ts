@@ -48,6 +48,7 @@ export async function restartInitialSync(resource: ResourceContext): Promise<voi
 
   for (const { nodeId } of disconnectedPeers) await drbdsetup('connect', config.name, nodeId)
 
+  // An UpToDate disk means that the sync has not only started, but already finished.
   const hasSyncStarted = (): boolean =>
     kernel()?.device?.disk === 'UpToDate' ||
     disconnectedPeers.some(({ nodeId }) => isSyncTarget(findPeer(kernel(), nodeId)))

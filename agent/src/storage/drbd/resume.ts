@@ -71,7 +71,7 @@ export function createIoResumer(
 
       // DRBD 8.4 completes requests that were in flight at `suspend-io` only if it is resumed while
       // disconnected. A crash after the disconnect is safe: the next agent still finds I/O
-      // suspended.
+      // suspended. Two primaries stay connected, because a disconnect would cause a split brain.
       const needsReconnect = hasStuckRequests(profile, kernel) && !isDualPrimary(kernel)
       await resumeIo(name, minor, needsReconnect)
       return true

@@ -64,6 +64,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
 
 type Kernel = ReturnType<ResourceContext['kernel']>
 
+/** Whether the resource is up, and has no peer that is connected or trying to connect. */
 const isStandAlone = (kernel: Kernel) =>
   !!kernel?.peers.every((peer) => peer.connection === 'StandAlone')
 
@@ -196,7 +197,8 @@ async function discard(resource: ResourceContext): Promise<boolean> {
 
 /**
  * Makes the disk of a new volume UpToDate. If requested and safe, skips the initial sync by
- * declaring all replicas identical. Otherwise a forced promotion makes this node the sync source.
+ * declaring all replicas identical. Otherwise, or if there is no other replica, a forced promotion
+ * declares this node's data current, which makes it the sync source.
  */
 async function firstSync(resource: ResourceContext): Promise<void> {
   const { context, config, signal } = resource
@@ -243,6 +245,8 @@ async function resize(resource: ResourceContext): Promise<boolean> {
   const needsTemporaryPrimary = !roles.includes('Primary')
   const diskfulPeers = config.replication.peers.filter(({ role }) => role === 'Diskful')
   const lowestNodeId = Math.min(config.nodeId, ...diskfulPeers.map(({ nodeId }) => nodeId))
+
+  // Leave the resize to the node with the lowest ID, so that only one node promotes itself.
   if (needsTemporaryPrimary && lowestNodeId !== config.nodeId) return false
 
   if (needsTemporaryPrimary) await drbdadm(resource, 'primary')
@@ -259,6 +263,7 @@ async function resize(resource: ResourceContext): Promise<boolean> {
     if (needsTemporaryPrimary) await drbdadm(resource, 'secondary')
   }
 
+  // The size is one of the polled counters, so read it now instead of waiting for an event.
   await context.watch.refresh()
   return resource.settle((state) => (state?.device?.sizeBytes ?? 0) >= config.sizeBytes)
 }

@@ -132,8 +132,8 @@ export function requireDrbdSupport(profile: DrbdProfile, config: ResourceConfig)
 export function whyUnsupported(profile: DrbdProfile, config: ResourceConfig): string | undefined {
   const { replication, disk } = config
   const { moduleVersion, maximumReplicas } = profile.abilities
-  const peerCount = replication.peers.filter((peer) => peer.role === 'Diskful').length
-  const replicaCount = peerCount + (disk === undefined ? 0 : 1)
+  const diskfulPeerCount = replication.peers.filter((peer) => peer.role === 'Diskful').length
+  const replicaCount = diskfulPeerCount + (disk === undefined ? 0 : 1)
   if (replicaCount > maximumReplicas) {
     return `cannot have ${replicaCount} replicas: DRBD ${moduleVersion} supports ${maximumReplicas}`
   }

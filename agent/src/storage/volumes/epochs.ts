@@ -21,6 +21,7 @@ export function withEpoch(
 ): StorageItemPlan<ObservedReplica> {
   if (!replica.replication) return plan
 
+  // After a cluster restore, this shows the coordinator a configuration newer than its backup.
   const knownPeers = {
     epoch: replica.replication.epoch ?? NO_EPOCH,
     nodes: replica.replication.peers.map(({ node }) => node),

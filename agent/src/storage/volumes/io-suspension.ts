@@ -90,6 +90,8 @@ export function createIoSuspender(options: {
   return {
     offer(desiredHolds) {
       const desiredByUid = new Map(desiredHolds.map((hold) => [hold.uid, hold]))
+
+      // A released suspension is kept to report its outcome, until it leaves the desired state.
       for (const [uid, hold] of holds) {
         if (desiredByUid.get(uid)?.intent !== 'Present') void release(uid, hold)
         if (!desiredByUid.has(uid)) holds.delete(uid)

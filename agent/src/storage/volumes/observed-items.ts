@@ -141,10 +141,10 @@ function dampenPool(previous: ObservedPool, current: ObservedPool): ObservedPool
   const isSmallChange =
     Math.abs(freeBytes - previous.freeBytes) < current.totalBytes * MIN_SPACE_FRACTION
 
-  const isSameCapacity =
+  const keepsPreviousValue =
     previous.totalBytes === current.totalBytes && previous.phase === current.phase && isSmallChange
 
-  return { ...current, freeBytes: isSameCapacity ? previous.freeBytes : freeBytes }
+  return { ...current, freeBytes: keepsPreviousValue ? previous.freeBytes : freeBytes }
 }
 
 /**

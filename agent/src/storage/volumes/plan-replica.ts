@@ -192,7 +192,8 @@ function planPresence(
     // `provisioned` means that the volume's creation has been durably recorded.
     if (replica.provisioned) return plan
 
-    // The plan's `created` field asks the node to write that record. Report Pending until then.
+    // The plan's `created` field asks the node to write that record. Report Pending until then,
+    // but keep any step of the plan.
     const created = { kind: 'Replica', uid: volume.uid, poolUid: replica.poolUid } as const
     return {
       ...plan,
@@ -264,14 +265,14 @@ function planExisting(
   volume: VolumeState,
 ): StorageItemPlan<ObservedReplica> {
   const { devicePath, kernelDevice = '', sizeBytes, allocatedBytes } = volume
-  const base = { ...minimalReplicaPlan(replica, 'Ready', ''), item: replicaItemKey(replica) }
-  const status = { ...base.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
+  const readyPlan = { ...minimalReplicaPlan(replica, 'Ready', ''), item: replicaItemKey(replica) }
+  const status = { ...readyPlan.observed, devicePath, kernelDevice, sizeBytes, allocatedBytes }
 
-  if (replica.offline) return planOffline(replica, pool, volume, { ...base, observed: status })
+  if (replica.offline) return planOffline(replica, pool, volume, { ...readyPlan, observed: status })
 
   if (!volume.ready) {
     return {
-      ...base,
+      ...readyPlan,
       observed: { ...status, phase: 'Pending', message: 'being attached' },
       step: ensureReplicaStep(replica, pool, 'it is not attached'),
     }
@@ -282,15 +283,16 @@ function planExisting(
     // The volume is usable while it grows, so it stays Ready. Its size shows the progress.
     const reason = `it has ${formatSize(sizeBytes)}, but ${formatSize(requestedBytes)} is requested`
     return {
-      ...base,
+      ...readyPlan,
       observed: { ...status, message: `growing to ${formatSize(requestedBytes)}` },
       step: { ...ensureReplicaStep(replica, pool, reason), grows: true },
     }
   }
 
+  // `repair` describes a defect that the driver can fix while the volume stays usable.
   const observed = { ...status, message: volume.warnings.join('; ') }
-  if (volume.repair === undefined) return { ...base, observed }
-  return { ...base, observed, step: ensureReplicaStep(replica, pool, volume.repair) }
+  if (volume.repair === undefined) return { ...readyPlan, observed }
+  return { ...readyPlan, observed, step: ensureReplicaStep(replica, pool, volume.repair) }
 }
 
 /**

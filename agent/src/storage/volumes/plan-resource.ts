@@ -41,6 +41,8 @@ export function backingOf(replica: Replicated, replication: ReplicationView): De
  */
 export function withAttainableSize(replica: Replicated, replication: ReplicationView): Replicated {
   const state = replication.list()?.get(replica.volumeUid)
+
+  // Without a DRBD resource, only a new replica may grow: a provisioned one already has metadata.
   const canGrow = state ? hasDisk(state) : !replica.provisioned
   if (canGrow) return replica
   // Volumes never shrink, so a size of 0 leaves the backing device as it is.
@@ -190,7 +192,8 @@ function asNewReplica(
 
 /**
  * Plans a due promotion or demotion at the device's current size, so that it need not wait for a
- * resize. Returns undefined if the role is already as desired, or no step can run now.
+ * resize. Returns undefined if the role is already as desired, the device has no size yet, or no
+ * step can run now.
  */
 export function planRoleChange(
   context: PlanContext,
@@ -225,8 +228,9 @@ function resourceConfig(
   // Only a primary can create the file system; no consumer may use the volume before that.
   const primary = (needsFormat || replication.primary) && mayBePrimary(context, replica)
 
-  // Without a coordinator, the volume may have got a replica with newer data since this order.
-  const isOrderStale = replication.clearOutdated && context.isUnconfirmed
+  // `clearOutdated` orders this node to declare its Outdated data current. Ignore it without a
+  // coordinator, because the volume may since have got a replica with newer data.
+  const mayOrderBeStale = replication.clearOutdated && context.isUnconfirmed
 
   return {
     uid,
@@ -244,7 +248,7 @@ function resourceConfig(
     // Has a value only if the disk was restored from a snapshot smaller than the disk.
     ...(isNewReplica && { snapshotBytes: snapshotBytesOf(context, replica) }),
     provisioned,
-    replication: { ...replication, primary, ...(isOrderStale && { clearOutdated: false }) },
+    replication: { ...replication, primary, ...(mayOrderBeStale && { clearOutdated: false }) },
   }
 }
 
@@ -256,6 +260,8 @@ function resourceConfig(
 function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Replicated): boolean {
   // The desired state is unconfirmed unless it came from a coordinator that is still connected.
   const isConfirmedByCoordinator = !context.isUnconfirmed
+
+  // Separately, the coordinator flags a diskless node until it is known to reach current data.
   const mayReachOnlyStaleData = replication.unconfirmed
 
   // DRBD's quorum stops a stale promotion, but only on a diskful node. A diskless node can have
@@ -288,10 +294,12 @@ function snapshotBytesOf(context: PlanContext, replica: Replicated): number | un
   const view = context.pool(replica.poolUid)?.view
   if (view?.kind !== 'Listed') return undefined
 
-  const { sizeBytes = 0 } = view.listing.snapshots.get(replica.sourceSnapshotUid) ?? {}
+  const { sizeBytes: snapshotBytes = 0 } =
+    view.listing.snapshots.get(replica.sourceSnapshotUid) ?? {}
+
   const backing = view.listing.volumes.get(replica.volumeUid)
-  const isLargerThanSnapshot = backing && sizeBytes > 0 && sizeBytes < backing.sizeBytes
-  return isLargerThanSnapshot ? sizeBytes : undefined
+  const isLargerThanSnapshot = backing && snapshotBytes > 0 && snapshotBytes < backing.sizeBytes
+  return isLargerThanSnapshot ? snapshotBytes : undefined
 }
 
 /** Whether the replica's pool is thin-provisioned, so that discarded blocks read as zeros. */

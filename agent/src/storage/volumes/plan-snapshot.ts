@@ -31,6 +31,7 @@ export function planSnapshot(
   if (snapshot.intent === 'Absent') return planRemoval(snapshot, pool.config, existing)
 
   if (existing === undefined) {
+    // A snapshot that a transfer brings from another node is received instead of taken.
     const incoming = planIncomingSnapshot(context, snapshot, pool.config, listing)
     if (incoming) return { ...minimalPlan(snapshot, 'Pending', ''), ...incoming }
     return planCreation(context, snapshot, pool, listing)
@@ -121,6 +122,7 @@ function keyOf({ uid }: DesiredSnapshot): ItemKey {
   return `snapshot/${uid}`
 }
 
+/** The Ready status of a snapshot. Only the `Copy` method copies data, and it copies all of it. */
 function observedOf(existing: SnapshotState): ObservedSnapshot {
   const { uid, method, sizeBytes, allocatedBytes } = existing
   const copiedBytes = method === 'Copy' ? sizeBytes : 0

@@ -55,7 +55,7 @@ export function planMovingReplica(
   const awaitsSnapshot = snapshotIndex !== NO_SNAPSHOT
 
   // The target writes each snapshot into this volume in turn. Volumes cannot shrink, so the volume
-  // has the size of the next snapshot, and gets its full size only after the last snapshot.
+  // has the size of the next snapshot, and its full size once there is none (`NO_SNAPSHOT`).
   const sizeBytes = transfer.snapshotSizesBytes[snapshotIndex] ?? replica.sizeBytes
   const volume: VolumeConfig = {
     uid,

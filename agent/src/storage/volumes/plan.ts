@@ -186,7 +186,7 @@ function planPool(context: PlanContext, pool: DesiredPool): StorageItemPlan<Obse
   const poolView = view.get(pool.uid)
 
   // Capacity and orphans (content outside the desired state) are known only after a successful scan
-  // of the pool, which makes its view `Listed`.
+  // (`Listed`). The free space of an inactive pool is unknown even then.
   const buildStatus = (phase: ObservedPool['phase'], message: string): ObservedPool => ({
     uid: pool.uid,
     phase,

@@ -48,6 +48,8 @@ function shareOf(
   if (pools.length < 2) return { totalBytes, freeBytes }
 
   const unusedBytes = totalBytes - pools.reduce((sum, pool) => sum + usedBytes(pool), 0)
+
+  // The pools can disagree on the free space, as when scanned at different times. Use the lowest.
   const leastFreeBytes = Math.min(...pools.map(({ state }) => state.freeBytes))
   return {
     totalBytes: usedBytes(listing) + Math.floor(Math.max(0, unusedBytes) / pools.length),

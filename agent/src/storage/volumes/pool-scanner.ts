@@ -219,12 +219,12 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       const removedUids = [...records.keys()].filter((uid) => !desiredUids.has(uid))
       for (const uid of removedUids) records.delete(uid)
 
-      const isDue = [...desiredUids]
+      const hasRunningOrDueScan = [...desiredUids]
         .map(recordOf)
         .some((record) => record.runningScan || needsScan(record))
 
       await Promise.all(pools.map((pool) => awaitScan(pool, recordOf(pool.uid))))
-      return isDue || removedUids.length > 0
+      return hasRunningOrDueScan || removedUids.length > 0
     },
     view() {
       const entries = [...records].flatMap(([uid, record]) => {
@@ -247,6 +247,8 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       }
 
       if (step.type === 'RemovePool') record.view = { kind: 'Removed' }
+
+      // These two change the pool as a whole, such as its free space, which only a scan updates.
       if (step.type === 'PreparePool' || step.type === 'Reclaim') record.isStale = true
 
       // Update the cached listing now, and later also the listing that a running scan returns.

@@ -179,6 +179,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
 
   /** Logs a finished step, stores its result for the planner, and schedules a new plan. */
   function onSettled(step: Step, outcome: StepOutcome): void {
+    // Even a failed cleanup counts, so that it is next tried at the regular interval.
     if (step.type === 'Reclaim') lastTrashCleanupAt.set(step.pool.uid, clock.now())
 
     logOutcome(step, outcome)
@@ -187,6 +188,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
       filesystemByVolumeUid.set(step.uid, step.filesystem)
     }
 
+    // A `Receive` without a snapshot copies the volume's own data, which is a transfer's last part.
     if (step.type === 'Receive' && !step.snapshot && outcome.ok) {
       receivedTransfers.add(step.transfer.id)
     }

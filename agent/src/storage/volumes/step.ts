@@ -148,9 +148,10 @@ function lockKeysOf(step: Step): readonly string[] {
       // These steps need no keys, because `locksOf` gives them the whole pool exclusively.
       return []
     case 'EnsureReplica': {
-      const source = step.creates ? step.volume.sourceSnapshotUid : undefined
+      // A restore also locks its source snapshot, so that it is not removed during the copy.
+      const sourceSnapshotUid = step.creates ? step.volume.sourceSnapshotUid : undefined
       const keys = [`volume/${step.volume.uid}`]
-      return source ? [...keys, `snapshot/${source}`] : keys
+      return sourceSnapshotUid ? [...keys, `snapshot/${sourceSnapshotUid}`] : keys
     }
     case 'RemoveReplica':
       return [`volume/${step.volumeUid}`]

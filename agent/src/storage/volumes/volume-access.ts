@@ -28,6 +28,7 @@ export function volumeAccessByName(
     const usesDrbd = drbdNodeId !== undefined
     const isBeingRemoved = !access.has(volume)
     if (usesDrbd && isBeingRemoved) {
+      // Only a replica with data counts as replaced, not a diskless client or a tiebreaker.
       access.set(volume, { ...BEING_REMOVED, isReplaced: role === 'Diskful' })
     }
   }

@@ -112,19 +112,19 @@ function findPeerSymptom(
   isAnyResyncRunning: boolean,
 ): Symptom | undefined {
   const { name: resource, device } = kernel
-  const { name, nodeId, connection, outOfSyncBytes, replication, syncSuspended } = peer
+  const { name: peerName, nodeId, connection, outOfSyncBytes, replication, syncSuspended } = peer
 
   // Disconnecting two primaries would cause a split brain.
   const isDualPrimary = kernel.role === 'Primary' && peer.role === 'Primary'
   const reconnectIfSafe = isDualPrimary ? {} : ({ remedy: 'reconnect', nodeId } as const)
 
   if (TRANSIENT_CONNECTION_STATES.has(connection)) {
-    const text = `has a stalled connection to ${name}: ${connection}`
+    const text = `has a stalled connection to ${peerName}: ${connection}`
     return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS }
   }
 
   if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
-    const text = `has blocks marked out of sync with ${name}, but no resync is running`
+    const text = `has blocks marked out of sync with ${peerName}, but no resync is running`
     if (canClearOutOfSyncBlocks(kernel, peer)) {
       return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS, progress: outOfSyncBytes }
     }
@@ -134,12 +134,12 @@ function findPeerSymptom(
   }
 
   if (syncSuspended.includes('dependency') && !isAnyResyncRunning) {
-    const text = `has a resync with ${name} queued, but no other resync is running`
+    const text = `has a resync with ${peerName} queued, but no other resync is running`
     return { resource, text, ...reconnectIfSafe, graceMs: 2 * MINUTE_MS }
   }
 
   if (peer === findIdleSyncSource(kernel)) {
-    const text = `is Inconsistent, but no resync from ${name} is running`
+    const text = `is Inconsistent, but no resync from ${peerName} is running`
     // An Inconsistent primary reads its data through this connection, so it must not reconnect.
     return {
       resource,
@@ -150,7 +150,7 @@ function findPeerSymptom(
   }
 
   if (BEFORE_RESYNC.test(replication)) {
-    const text = `is stuck in ${replication} with ${name}`
+    const text = `is stuck in ${replication} with ${peerName}`
     // The bitmap that is exchanged grows with the volume.
     const tebibytes = Math.floor((device?.sizeBytes ?? 0) / 2 ** 40)
     return { resource, text, ...reconnectIfSafe, graceMs: (1 + tebibytes) * MINUTE_MS }
@@ -158,7 +158,7 @@ function findPeerSymptom(
 
   if (!isResyncing(peer)) return undefined
 
-  const text = `has a stalled resync with ${name}`
+  const text = `has a stalled resync with ${peerName}`
   return { resource, text, ...reconnectIfSafe, graceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
 }
 

@@ -50,6 +50,7 @@ const REFRESH_MS = 2_000
 /** Helper events can overtake others. An event that is still missing after this time is lost. */
 const REORDER_MS = 1_000
 
+/** Reads one resource from a one-time dump of the kernel's state, outside the event stream. */
 async function readResource(tools: DrbdTools, name: string): Promise<KernelResource | undefined> {
   const state = createKernelState()
   const output = await tools.setup(['events2', '--now', '--statistics', name])
@@ -168,10 +169,14 @@ export function watchKernel(options: WatchOptions): KernelWatch {
     const event = parseEvent(line)
     if (event === undefined) return reloadState(`drbdsetup printed an unknown line: ${line}`)
     if (event.kind === 'skipped') return noteSkipped(event.count)
+
+    // An event can omit a peer's counters, such as out-of-sync bytes, so poll them afterwards.
     if (event.kind === 'change' && event.object === 'peer-device') areCountersStale = true
 
     state.apply(event)
     if (event.kind === 'complete') options.onComplete()
+
+    // A `call` event (the kernel ran a helper) and an `other` event leave the state unchanged.
     if (event.kind === 'call') options.onHelper(event.resource, event.helper)
     else if (event.kind !== 'other' && state.isComplete()) notify()
   }
@@ -195,13 +200,14 @@ export function watchKernel(options: WatchOptions): KernelWatch {
 
     if (stopped) return
 
+    // Without a stream the state would go stale, so replace it with an empty, incomplete one.
     state = createKernelState()
     restartTimer = clock.after(RESTART_MS, () => {
-      running = followEvents()
+      following = followEvents()
     })
   }
 
-  let running = followEvents()
+  let following = followEvents()
 
   /** Polls the kernel's counters, and applies them unless the state was discarded meanwhile. */
   const refresh = async () => {
@@ -249,7 +255,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
       throttledOnChange.cancel()
       gapTimer?.cancel()
       stream?.stop()
-      await Promise.all([running, refreshing])
+      await Promise.all([following, refreshing])
     },
   }
 }
