@@ -149,6 +149,7 @@ function requireAddAllowed(state: StateView, volume: Volume, intent: 'add-replic
     refuseVolume(volume, `already has the maximum of ${diskful.length} replicas`)
   }
 
+  // Healing is exempt, so that it can restore a second replica. Placement refuses a third.
   if (intent !== 'heal' && volume.spec.replicas > 2 && isLimitedToTwoNodes(state, volume)) {
     refuseVolume(
       volume,
@@ -221,11 +222,13 @@ function finishWhenSynced(draft: Draft, volume: Volume): StepResult<Volume> {
 }
 
 /**
- * Cancels the add by removing the new replica. Raises FAILED_PRECONDITION if that replica is
- * already in use, or if the volume needs its vote for quorum.
+ * Cancels the add by removing the new replica, and returns the volume to store. Raises
+ * FAILED_PRECONDITION if that replica is already in use, or if the volume needs its quorum vote.
  */
 function cancelAdd(draft: Draft, volume: Volume, operation: Operation): StepResult<Volume> {
   const added = addedReplica(volume)
+
+  // A rollback is already deleting the replicas, so there is nothing to undo.
   if (!added) return [volume]
   if (isUsedOn(volume, added.node)) refuseVolumeInUse(volume, `is used on ${added.node} already`)
 
@@ -252,7 +255,10 @@ function onNodeLost(
 
   // The node will not return. The add needs its new replica, and a replica to sync from.
   if (cause === 'deleted') {
-    return added.node === node || syncSources.length === 0
+    const cannotFinish = added.node === node || syncSources.length === 0
+
+    // The caller removes the deleted node's replica afterwards, so the volume is unchanged here.
+    return cannotFinish
       ? { action: 'fail', record: volume, message }
       : { action: 'continue', record: volume }
   }

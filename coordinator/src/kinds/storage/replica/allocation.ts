@@ -62,9 +62,10 @@ export function newReplicas(
 ): Replica[] {
   const usesDrbd = alwaysUseDrbd || places.length > 1
   const replicas = places.map((place, id) => newReplica(state, place, usesDrbd ? id : undefined))
+  const nextDrbdNodeId = places.length
   return tiebreaker === ''
     ? replicas
-    : [...replicas, newTiebreaker(state, tiebreaker, places.length)]
+    : [...replicas, newTiebreaker(state, tiebreaker, nextDrbdNodeId)]
 }
 
 /** The record of a new tiebreaker on this node. */
@@ -110,6 +111,7 @@ export function newReplica(
 /**
  * Appends a new diskful replica. If its node has a tiebreaker or diskless client, the new replica
  * replaces that and keeps the DRBD node ID, minor and port, which the node has already configured.
+ * Returns the new replica as `copy`, and the updated list.
  */
 export function withNewDataReplica(
   state: UsedDrbdNumbers,

@@ -113,17 +113,20 @@ export function unsentBytes(replica: Replica, node: string): number {
 }
 
 /**
- * Whether any data replica has lost its disk, according to its own report or a peer's. DRBD still
- * counts such a replica for quorum, although it has no data that could expose a stale peer.
+ * Whether any data replica has lost its disk, according to its own report or a peer's. Such a
+ * replica still votes in DRBD's quorum, and so can give quorum to a stale peer. Tiebreakers never
+ * have a disk, and are not meant here.
  */
 export function hasVoterWithoutDisk(volume: Volume): boolean {
   const replicas = dataReplicas(volume)
 
-  return replicas.some(
-    ({ node, phase, replication }) =>
-      (phase === 'Failed' && replication?.disk !== 'UpToDate') ||
-      replicas.some((peer) => linkTo(peer, node)?.disk === 'Diskless'),
-  )
+  return replicas.some(({ node, phase, replication }) => {
+    // A replica can be Failed for another reason, and still have an UpToDate disk.
+    const reportsOwnDiskLost = phase === 'Failed' && replication?.disk !== 'UpToDate'
+
+    // A connected peer sees a data replica that has lost its disk as Diskless.
+    return reportsOwnDiskLost || replicas.some((peer) => linkTo(peer, node)?.disk === 'Diskless')
+  })
 }
 
 /** The replica's view of its peer on `node`; undefined without a working replication link. */

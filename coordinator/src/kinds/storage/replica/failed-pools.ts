@@ -17,11 +17,13 @@ export function longFailedPools(state: StateView, now: number): readonly Storage
   if (!heal || isShutDown(state)) return []
 
   return failedPools(state.pools).filter(({ spec, status }) => {
-    const { maintenanceUntil = now, phase } = state.nodes.get(spec.node)?.status ?? {}
-    const since = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt ?? now
+    const { maintenanceUntil = now, phase: nodePhase } = state.nodes.get(spec.node)?.status ?? {}
+
+    // Without a Ready condition to date the failure, it counts as new.
+    const failedAt = status.conditions.find(({ type }) => type === 'Ready')?.lastTransitionAt ?? now
 
     const isInMaintenance = now < maintenanceUntil
-    const failedForMs = now - since
-    return phase === 'Online' && !isInMaintenance && failedForMs >= healAfterMs
+    const failedForMs = now - failedAt
+    return nodePhase === 'Online' && !isInMaintenance && failedForMs >= healAfterMs
   })
 }

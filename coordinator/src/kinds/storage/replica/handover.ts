@@ -84,7 +84,8 @@ function mayTakeOver(state: StateView, volume: Volume, node: string): boolean {
   const target = diskful.find((replica) => replica.node === node)
   if (target) return canContinueFrom(state, volume, target, source)
 
-  // A diskless target reads from the newest replica that it reaches.
+  // A diskless target reads from the newest replica that it reaches, so one with every write is
+  // enough. If no replica reports a connection to the target, all of them are considered.
   const connected = diskful.filter((replica) => isConnected(replica, node))
   const candidates = connected.length > 0 ? connected : diskful
   return candidates.some(

@@ -32,6 +32,8 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
   const { fromNode, toNode, transfer } = volume.status.move!
   const movesOnlySnapshots = toNode === ''
   const isSenderOrReceiver = node === fromNode || node === transfer?.target.node
+
+  // A move of snapshots alone does not need the volume's other nodes.
   if (movesOnlySnapshots && !isSenderOrReceiver) {
     return { action: 'continue', record: volume }
   }
@@ -66,6 +68,8 @@ function onDeletedWhileSyncing(
   // Another peer was deleted. DRBD 8.4 connects only two nodes, so the source was disconnected
   // for the move and rejoins now. If the target has synced, the source must resync from it.
   const isSourceBehind = hasSynced(findSourceAndTarget(volume).target)
+
+  // The move goes on, so the same record is both the one to examine and the one to update.
   const record = isSourceBehind ? withSourceOutdated(draft.state, volume, volume) : volume
   return { action: 'continue', record }
 }
@@ -154,6 +158,9 @@ export function onLossWhileDropping(
   { cause, message, node }: NodeLoss,
 ): Reaction<Volume> {
   const move = volume.status.move!
+
+  // The data has moved, so only the deletion of the target fails the move. The caller removes the
+  // deleted node's replica afterwards.
   if (cause === 'deleted') {
     const isTargetGone = node === move.toNode
     return isTargetGone

@@ -36,6 +36,7 @@ export function findMovableReplica(state: StateView, volume: Volume, fromNode: s
     refuseVolume(volume, `is a diskless client on ${fromNode}: there is no replica to move`)
   }
 
+  // A tiebreaker has no data, so the remaining checks do not apply to it.
   if (!isDiskful(leaving)) return leaving
 
   if (actualSizeBytes === 0) {

@@ -110,9 +110,9 @@ function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedM
   // The replica of an offline node is replaced from its peers. Its snapshots wait for its return.
   if (!isOnline(state, fromNode)) return beginMove(draft, volume, leaving, request)
 
-  const user = describeAttachedUse(state, volume, fromNode)
-  if (user && request.requireDetached) {
-    refuseVolumeInUse(volume, user.problem, `fix: ${user.remedy}`)
+  const attachedUse = describeAttachedUse(state, volume, fromNode)
+  if (attachedUse && request.requireDetached) {
+    refuseVolumeInUse(volume, attachedUse.problem, `fix: ${attachedUse.remedy}`)
   }
 
   const snapshots = snapshotsToTransfer(state, volume, fromNode)

@@ -199,6 +199,8 @@ function findPlace(
   // A volume without DRBD moves offline. It needs no DRBD on the target and, with its single
   // replica, has no failure domain rules.
   const isOfflineMove = leaving !== undefined && leaving.drbdNodeId === undefined
+
+  // `problemOn` adds DRBD compatibility to `whyUnfit`. `placeByDomainRules` checks that itself.
   const whyUnfit = (node: string) => whyOccupied(state, volume, node) ?? needs?.problemOn(node)
   const problemOn = (node: string) =>
     (isOfflineMove ? undefined : whyReplicationIncompatible(state, remaining, node)) ??
@@ -391,7 +393,7 @@ function placeAmong(
   if (nodes.length === 0) return undefined
 
   // Place it like a volume with a single replica. The caller has already applied the rules between
-  // replicas when it chose the candidates.
+  // replicas when it chose the candidates. The request's UID seeds the choice among the pools.
   return placeVolume(
     state,
     { ...volume.meta, uid: stamp.uid },

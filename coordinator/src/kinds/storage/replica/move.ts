@@ -68,6 +68,7 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   ...VOLUME_OPERATION_SUBJECT,
   kind: 'VolumeMove',
   stageOf({ status: { move, replicas } }) {
+    // A move of snapshots alone has no source replica, so its transfer shows the stage.
     if (move?.toNode === '') return move.transfer ? 'Copying' : 'Dropping'
 
     const hasSource = replicas.some(
@@ -90,7 +91,8 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   onNodeLost: { Copying: onLossWhileCopying, Dropping: onLossWhileDropping },
   nodeTimeoutMs({ status }, node) {
     const { source, target } = status.move?.transfer ?? {}
-    return node === source?.node || node === target?.node ? TRANSFER_TIMEOUT_MS : undefined
+    const isSenderOrReceiver = node === source?.node || node === target?.node
+    return isSenderOrReceiver ? TRANSFER_TIMEOUT_MS : undefined
   },
   advance,
   percentOf(volume, state) {
@@ -99,6 +101,7 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
     const transferPercent = transferProgress(state, volume)?.percent
     if (transferPercent === undefined) return copiedPercent(target)
 
+    // If a DRBD sync runs beside the transfer, show whichever is further behind.
     const isSyncing = target?.replication !== undefined && target.phase !== 'Ready'
     return isSyncing ? Math.min(transferPercent, copiedPercent(target)) : transferPercent
   },
@@ -235,15 +238,21 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
 
   // Show the transfer's progress or, after the copy, the VM or attachment that still uses the
   // source.
-  const sourceUse = move.awaitsDetach ? blockingUser(state, volume) : undefined
+  const sourceUse = move.awaitsDetach ? describeSourceUse(state, volume) : undefined
   const message =
     transferProgress(state, volume)?.message ??
     (sourceUse && `copied; waiting for a detach, because the volume ${sourceUse.problem}`)
   if (message !== undefined) recordProgress(draft, operation.meta.name, { message })
 }
 
-/** The VM or attachment that still uses the source replica after the target is complete. */
-function blockingUser(state: StateView, volume: Volume): ReturnType<typeof describeAttachedUse> {
+/**
+ * Describes the VM or attachment that still uses the source replica. Undefined if there is none,
+ * the target is still incomplete, or the source node is offline.
+ */
+function describeSourceUse(
+  state: StateView,
+  volume: Volume,
+): ReturnType<typeof describeAttachedUse> {
   const { source, target } = findSourceAndTarget(volume)
   if (!isComplete(volume, target) || !isOnline(state, source.node)) return undefined
   return describeAttachedUse(state, volume, source.node)
@@ -326,7 +335,7 @@ function whyMoveMustBeUndone(state: StateView, volume: Volume): string | undefin
 function whySourceNowInUse(state: StateView, volume: Volume, source: Replica): string | undefined {
   // A move that began with the source attached waits for the detach instead of failing.
   const wasAttachedAtStart = volume.status.move?.awaitsDetach
-  const use = wasAttachedAtStart ? undefined : blockingUser(state, volume)
+  const use = wasAttachedAtStart ? undefined : describeSourceUse(state, volume)
   if (use) return `the volume ${use.problem} now; ${use.remedy}`
 
   // A VM matters only once nothing else prevents the deletion.
@@ -337,8 +346,8 @@ function whySourceNowInUse(state: StateView, volume: Volume, source: Replica): s
 }
 
 /**
- * Ends the copy stage of a move by marking the source replica for deletion. Returns undefined while
- * data is still being copied, or the source is still needed.
+ * Ends the copy stage of a move by marking the source replica for deletion. Returns the volume to
+ * store, or undefined while data is still being copied or the source is still needed.
  */
 function dropSource(draft: Draft, volume: Volume): StepResult<Volume> {
   const { state } = draft
@@ -432,6 +441,8 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
   const move = volume.status.move!
   const { source, target } = findSourceAndTarget(volume)
   const movesOnlySnapshots = move.toNode === ''
+
+  // `transferPool` is set if the move had a transfer, and stays set after that has ended.
   const copiedWithoutDrbd = move.offline || move.transferPool !== undefined
 
   if (!movesOnlySnapshots && source) {
@@ -445,6 +456,7 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
     ]
   }
 
+  // The target of an offline move is kept Pending during the copy, and has to report once more.
   const awaitsTargetReady = move.offline && target.phase === 'Pending'
   if (awaitsTargetReady) return undefined
 
@@ -457,8 +469,8 @@ function finishWhenDropped(draft: Draft, volume: Volume): StepResult<Volume> {
 }
 
 /**
- * Cancels a move by removing its target replica. Raises FAILED_PRECONDITION if an attachment, a VM
- * or the volume's quorum already depends on the target.
+ * Cancels a move by removing its target replica, and returns the volume to store. Raises
+ * FAILED_PRECONDITION if an attachment, a VM or the volume's quorum already depends on the target.
  */
 function cancelMove(draft: Draft, volume: Volume): StepResult<Volume> {
   const { toNode } = volume.status.move!

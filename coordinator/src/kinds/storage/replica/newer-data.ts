@@ -46,8 +46,8 @@ export function replicasNewerThan(
   // The peers for which a difference cannot be ruled out. Even a replica that is marked as current
   // may still owe a report after a recent detach.
   const possible = isCurrent(assessed)
-    ? awaitedProof(volume, assessed)
-    : missingProof(state, volume, assessed)
+    ? peersPendingReport(volume, assessed)
+    : peersNotRuledOut(state, volume, assessed)
 
   return [
     ...reported,
@@ -117,7 +117,11 @@ function describeReportedWrites(
  * For a replica that is not known to have every acknowledged write, lists the peers that may hold
  * the writes that it lacks.
  */
-function missingProof(state: StateView, volume: Volume, replica: Replica): readonly NewerReplica[] {
+function peersNotRuledOut(
+  state: StateView,
+  volume: Volume,
+  replica: Replica,
+): readonly NewerReplica[] {
   const others = otherDataReplicas(volume, replica)
   const uncompared = others.filter(
     ({ node }) => !isFresh(state, replica) || !hasComparedWith(replica, node),
@@ -140,7 +144,7 @@ function missingProof(state: StateView, volume: Volume, replica: Replica): reado
  * Lists all other data replicas as possibly newer if a writer has detached, and no report shows yet
  * whether `replica` received its last writes. Empty otherwise.
  */
-function awaitedProof(volume: Volume, replica: Replica): readonly NewerReplica[] {
+function peersPendingReport(volume: Volume, replica: Replica): readonly NewerReplica[] {
   const writer = volume.status.writers?.find(
     (entry) => entry.stage === 'Released' && !isJudgedAfter(volume, replica, entry),
   )

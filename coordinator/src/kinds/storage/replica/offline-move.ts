@@ -45,7 +45,8 @@ export function requireOfflineMove(
     )
   }
 
-  // Kubernetes does not let the node affinity of a PersistentVolume change.
+  // Kubernetes does not let the node affinity of a PersistentVolume change. So only a user who
+  // names the target may move it, and not a drain or rebalance.
   if (isPersistentVolume(volume) && !isTargetNamed) {
     refuseVolume(
       volume,
@@ -73,15 +74,19 @@ export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNe
   let followingBytes = 0
 
   for (const vm of vmsOf(state, volume)) {
-    // The clone operation has already chosen one node for all the VM's disks.
-    const isUnfinishedClone = Boolean(vm.relocation)
-    if (isUnfinishedClone) continue
+    // Only a VM that is still being cloned has a `relocation`: a plan that has already chosen its
+    // node and the pools of its disks. Such a VM adds no requirements.
+    const hasPlannedPlacement = Boolean(vm.relocation)
+    if (hasPlannedPlacement) continue
 
     // The VM's placement rules, evaluated without its volumes, must allow the node.
     const { name } = vm.meta
     const demand = { ...demandOfVm(vm), volumes: [] }
-    const { open: allowedByNodeIndex } = compileVm(view, vm.meta, demand, []).mask
-    const isAllowed = (node: string) => allowedByNodeIndex[view.fleet.nodeRow(node)]
+    const newVolumeNames: readonly string[] = []
+
+    // The mask has one row per node: 1 if the node passes all the rules, and 0 if not.
+    const { open: passesRulesByRow } = compileVm(view, vm.meta, demand, newVolumeNames).mask
+    const isAllowed = (node: string) => passesRulesByRow[view.fleet.nodeRow(node)]
     checks.push((node) =>
       isAllowed(node) ? undefined : `the rules of VM "${name}" exclude ${node}`,
     )
@@ -89,7 +94,7 @@ export function vmNeeds(state: StateView, volume: Volume, source: Replica): VmNe
     // A stopped VM that moves along with the volume also needs capacity there.
     if (followsItsDisks(state, vm)) {
       const problem = `VM "${name}" does not fit on`
-      checks.push((node) => (placeHeldVm(state, vm, node) ? undefined : `${problem} ${node}`))
+      checks.push((node) => (placeStoppedVm(state, vm, node) ? undefined : `${problem} ${node}`))
     }
 
     // Another unreplicated disk of the VM dictates the target if it is already on another node. If
@@ -147,7 +152,7 @@ export function moveHeldVms(draft: Draft, volume: Volume, node: string): void {
     const { meta, status } = vm
     if (status.node === node || !followsItsDisks(draft.state, vm)) continue
 
-    const { reserved, standbyNode } = placeHeldVm(draft.state, vm, node)!
+    const { reserved, standbyNode } = placeStoppedVm(draft.state, vm, node)!
     const placed = { ...status, node, reserved: reserved!, standbyNode }
     draft.put('virtualMachine', meta.name, { ...vm, status: placed })
     draft.event(
@@ -163,7 +168,7 @@ export function moveHeldVms(draft: Draft, volume: Volume, node: string): void {
  * The placement of a stopped VM on `node`; undefined if it does not fit there. Its unreplicated
  * disks are ignored, because they are about to move to that node.
  */
-function placeHeldVm(state: StateView, vm: VmRecord, node: string): VmPlacement | undefined {
+function placeStoppedVm(state: StateView, vm: VmRecord, node: string): VmPlacement | undefined {
   const demand = { ...demandOfVm(vm), volumes: replicatedDisks(state, vm) }
   const placement = rescheduleVmOn(state, vm.meta, demand, node, { explain: false })
   return placement.node === node ? placement : undefined

@@ -70,7 +70,8 @@ export function whyNotRemovable(
   // A diskless replica has no data to lose. But removing an established tiebreaker can turn quorum
   // off, which would let a stale replica be promoted.
   if (!isDiskful(replica)) {
-    return isNew || replica.role === 'Diskless' ? undefined : whyMembershipFrozen(state, volume)
+    const isNewOrNonVoting = isNew || replica.role === 'Diskless'
+    return isNewOrNonVoting ? undefined : whyMembershipFrozen(state, volume)
   }
 
   if (mayStillWrite(state, volume, node)) {
@@ -120,13 +121,18 @@ function whyDataReplicaNeeded(
   )
 }
 
-/** A new replica must stay if its vote counts, or if it may have synced since its last report. */
+/**
+ * Why a new replica that has not reported its sync must stay: its quorum vote is needed, or it may
+ * have synced since and hold the only copy of some writes. Undefined if neither applies.
+ */
 function whyUnsyncedReplicaNeeded(
   state: StateView,
   volume: Volume,
   added: Replica,
 ): RemovalObstacle | undefined {
   const voteObstacle = whyVoteNeeded(state, volume)
+
+  // Without a vote obstacle or unreported writes, this returns undefined.
   if (voteObstacle || !mayHaveUnreportedWrites(state, volume, added)) return voteObstacle
 
   const { node } = added
@@ -302,13 +308,14 @@ function whyLastCurrent(
     return { problem: `${healthy[0].node} may have just failed`, remedy: 'try again shortly' }
   }
 
+  // Its changes are being discarded, so no other replica needs to have them.
   if (volume.status.discardingNode === node) return undefined
 
   const problem = `${node} has changes that ${healthy[0].node} lacks`
   const mayLackWritesOfLeaving = (replica: Replica): boolean =>
     replicasNewerThan(state, volume, replica).some((newer) => newer.node === node)
   if (healthy.every(mayLackWritesOfLeaving)) {
-    return whyUnproven(state, volume, leaving) ?? { problem }
+    return whyOfflineWriterBlocks(state, volume, leaving) ?? { problem }
   }
 
   // Even if no peer is behind, the DRBD bitmap of `leaving` may show blocks that no peer received.
@@ -329,7 +336,7 @@ function whyLastCurrent(
  * Until that node returns or is fenced, no peer can be proven to have every write. Undefined if
  * there is no such node, or if the node of `leaving` is offline itself.
  */
-function whyUnproven(
+function whyOfflineWriterBlocks(
   state: StateView,
   volume: Volume,
   leaving: Replica,

@@ -84,6 +84,7 @@ function phaseOf(replica: Replica, report: ObservedReplica): Pick<Replica, 'phas
     return { phase: 'Pending', message: cause || 'being set up' }
   }
 
+  // The size is the divisor of the resync progress, so it must not be 0.
   const drbdStatus = isDiskful(replica)
     ? diskfulStatus(replication, Math.max(report.sizeBytes, 1))
     : disklessStatus(replication)
@@ -114,6 +115,7 @@ function diskfulStatus({ disk, peers }: ReplicationState, sizeBytes: number): Ph
     return { phase: 'Failed', message: 'its backing disk failed and was detached' }
   }
 
+  // The peer that this replica resyncs from, in the DRBD state SyncTarget or PausedSyncT.
   const source = peers.find(({ replication }) => /^(Paused)?Sync(Target|T)$/.test(replication))
   if (!source) return { phase: 'Pending', message: `its data is ${disk}` }
 

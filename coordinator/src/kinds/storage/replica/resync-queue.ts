@@ -195,6 +195,7 @@ export function decideUpdateResync(
   const nextPriority = priority ?? resyncPriority
   if (isPaused === resyncPaused && nextPriority === resyncPriority) return draft.decision({ name })
 
+  // The defaults, false and 0, are stored as absent fields.
   const requested = {
     resyncPaused: isPaused || undefined,
     resyncPriority: nextPriority || undefined,

@@ -132,6 +132,8 @@ export function acceptAsCurrent(volume: Volume, replica: Replica): Volume {
 function recordReconfiguration(state: StateView, volume: Volume): Volume {
   const stored = state.volumes.get(volume.meta.name)
   if (stored === volume) return volume
+
+  // A new volume's quorum proves nothing until its replicas are in sync.
   if (!stored) return withQuorumTrust(volume, { isTrusted: false })
 
   const newAttachments = (volume.status.attachments ?? []).filter(
@@ -198,9 +200,11 @@ function updateWriters(state: StateView, before: Volume): Volume {
       volume = withNewEpoch(state, volume, ({ node }) => node === writer.node)
     }
 
-    // A replica that the writer does not report as in sync must report again, because its last
-    // report may be older than the last write.
-    if (previous && writer.stage === 'Released') {
+    // `findWriter` skips Released entries, so `previous` is set only for a node that could write.
+    const isJustReleased = previous && writer.stage === 'Released'
+    if (isJustReleased) {
+      // A replica that the writer does not report as in sync must report again, because its last
+      // report may be older than the last write.
       const unverified = dataReplicas(volume).filter(
         (replica) => !isVouchedFor(volume, replica, writer),
       )

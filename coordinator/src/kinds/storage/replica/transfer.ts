@@ -249,6 +249,7 @@ export function transferProgress(
   const target = volume.status.move?.transfer?.target.node
   const step = `transferring ${current.subject} to ${target} (${done.length + 1} of ${items.length})`
   return {
+    // An item is still unverified, even if all bytes have been copied.
     percent: Math.min(99, percent),
     message: current.message === '' ? step : `${step}: ${current.message}`,
   }

@@ -22,6 +22,8 @@ export function mayHaveUnreportedWrites(
     (replica) => replica.node !== added.node && hasSynced(replica),
   )
 
+  // Nothing is lost if the replica never existed, had no source to sync from, or if a source is
+  // known to have every acknowledged write.
   const wasNeverCreated = added.phase === 'Failed' && !wasProvisioned(added)
   if (wasNeverCreated || sources.length === 0 || sources.some(isCurrent)) return false
 

@@ -94,9 +94,8 @@ export const volumeVerify: OperationType<Volume, 'Comparing'> = {
       })),
   onNodeLost: {
     Comparing(draft, volume, { message, node }) {
-      if (dataReplicas(volume).every((replica) => replica.node !== node)) {
-        return { action: 'continue', record: volume }
-      }
+      const hasNoDataToCompare = dataReplicas(volume).every((replica) => replica.node !== node)
+      if (hasNoDataToCompare) return { action: 'continue', record: volume }
 
       return {
         action: 'fail',
@@ -118,6 +117,7 @@ function stopVerify(draft: Draft, volume: Volume): Volume {
  * Such a change normally ends the verify at once, but not if a coordinator before 0.4.0 made it.
  */
 function failIfReplicasChanged(draft: Draft, volume: Volume): StepResult<Volume> {
+  // Operations that change the replicas refuse healing, so a conflict with 'heal' reveals them.
   const hasChanged =
     dataReplicas(volume).length < 2 || findConflict(draft.state, volumeSubject(volume), 'heal')
 

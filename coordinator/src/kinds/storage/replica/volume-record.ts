@@ -92,8 +92,10 @@ export function advanceVolumeOperation(
   const operation = runningOperation(draft, type.kind, `volume/${volume.meta.name}`)
   if (!operation) return volume
 
-  const operationSubject = type.find(draft, operation)
-  return operationSubject ? takeStep(draft, type, operation, volume) : volume
+  // The stored record only shows that the operation still applies. The step gets `volume`, which
+  // may be newer.
+  const stored = type.find(draft, operation)
+  return stored ? takeStep(draft, type, operation, volume) : volume
 }
 
 /** Merges changes into the volume's status. A field that is set to undefined is removed. */

@@ -40,8 +40,8 @@ export function withUsableReplica(
   const hasLocalData = localReplica !== undefined && isDiskful(localReplica)
   if (!hasLocalData) refuseStaleDataSource(draft.state, volume, node)
 
-  // A move that is still removing snapshots would mistake a new diskless client on its source node
-  // for the old replica.
+  // A move can outlast its source replica, and would mistake a new diskless client on that node for
+  // the replica. A move of snapshots alone (empty `toNode`) has no source replica.
   const isLeaving = localReplica
     ? localReplica.phase === 'Deleting'
     : move?.fromNode === node && move.toNode !== ''
@@ -94,9 +94,9 @@ function requireLocalDataUsable(
   const { node } = localReplica
   const isOutdated = isOutdatedAndDisconnected(localReplica)
 
-  // A replica that is not Ready is still usable if it is already open, or if it is merely Outdated
-  // and the attach is forced.
-  if (localReplica.phase !== 'Ready' && !isOutdated && !isInUse(localReplica)) {
+  // A replica that is not Ready is still usable if it is already open. One that is merely Outdated
+  // is refused further down, unless the attach is forced.
+  if (localReplica.phase !== 'Ready' && !isOutdated && !isStillPrimary(localReplica)) {
     refuseUnready(volume, localReplica)
   }
 
@@ -210,7 +210,7 @@ function forceHint(
 }
 
 /** Whether the node still has the device open after a detach; it can then be reattached. */
-function isInUse({ replication }: Replica): boolean {
+function isStillPrimary({ replication }: Replica): boolean {
   return replication?.role === 'Primary' && replication.disk === 'UpToDate'
 }
 

@@ -54,6 +54,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     return draft.decision({ name })
   }
 
+  // A node without quorum needs an override, so its request is never a mere repetition.
   const overridesQuorum = lacksQuorumOn(state, volume, node)
   if (!overridesQuorum && isRepeatedAttach(volume, command)) {
     // If a diskless node is still waiting for up-to-date data, report that instead of success.
@@ -132,6 +133,8 @@ function grantAttachment(
   const usable = withUsableReplica(draft, accepted, command, fencedWriters)
 
   const expiresAt = isDualPrimary ? { expiresAt: stamp.now + sharedMs } : {}
+
+  // The agent recognizes a quorum override by its `attachedAt`, so each override gets a new time.
   const granted: Attachment = overridesQuorum
     ? { node, attachedAt: stamp.now, overridesQuorum }
     : { node, attachedAt: existing?.attachedAt ?? stamp.now, ...expiresAt }
@@ -214,7 +217,7 @@ export function decideDetachVolume(
   { node, stamp, volume: name }: CommandOf<'DetachVolume'>,
 ): Decision {
   const volume = findVolume(state, name)
-  if (node !== '') findNode(state, node)
+  if (node !== '') findNode(state, node) // Raises NOT_FOUND.
 
   const draft = createDraft(state, stamp)
   const isSelected = (entry: { readonly node: string }) => node === '' || entry.node === node
@@ -293,6 +296,8 @@ export function decideExpireAttachments(
   for (const name of volumes) {
     const volume = state.volumes.get(name)
     const expired = expiredAttachment(volume, stamp.now)
+
+    // An offline node could not confirm the detach.
     if (!volume || !expired || !isOnline(state, expired.node)) continue
     if (findConflict(state, volumeSubject(volume), 'detach')) continue
 

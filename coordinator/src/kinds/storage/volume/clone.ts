@@ -363,6 +363,7 @@ function continueWithoutNode(
       !volume.status.initialized ||
       dataReplicas(volume).some((replica) => replica.node !== node && hasSynced(replica))
 
+    // The caller removes the deleted node's replica afterwards, so the volume is unchanged here.
     return hasSource
       ? { action: 'continue', record: volume }
       : { action: 'fail', record: volume, message }
@@ -395,6 +396,8 @@ function cancelCopy(draft: Draft, volume: Volume): StepResult<Volume> {
   refuseInUse(draft.state, volume.meta.name)
   refuseAttached(draft.state, volume)
   markDeleting(draft, volume)
+
+  // `markDeleting` has stored the volume. Returning the old record leaves nothing more to store.
   return [volume]
 }
 

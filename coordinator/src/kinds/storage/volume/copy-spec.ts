@@ -95,6 +95,7 @@ export function isRepeatedCopy(
   { encrypted: _encrypted, nodes: _nodes, rules: _rules, ...requested }: Volume['spec'],
   tenant: string,
 ): boolean {
+  // The fields that are not compared keep their existing values, and so always match.
   return isRepeatedCreate<object>('volume', existing, { ...existing?.spec, ...requested }, tenant)
 }
 

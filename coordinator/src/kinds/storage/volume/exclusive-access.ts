@@ -34,7 +34,8 @@ export function requireUnused(
     // An offline writer needs no fencing if its changes are already being discarded.
     if (writer === splitBrainVictim) continue
 
-    // Nor does it if it has lost quorum and a peer has all of its writes.
+    // Nor does it if it has lost quorum and a peer has all of its writes. A forced attach may use a
+    // replica that lacks those writes, so it lists the writer regardless.
     if (!force && areWritesReplicated(state, volume, writer)) continue
 
     if (!force && !isConfirmedOff(state, volume, writer)) {

@@ -64,6 +64,7 @@ export function whyNotHealing(state: StateView): string | undefined {
  * or until its maintenance window ends if that is later. Infinite while healing is off or paused.
  */
 export function healingDelayMs(state: StateView, node: string): number {
+  // For a node that is not offline, the defaults make the maintenance window add nothing.
   const { maintenanceUntil = 0, offlineSince = maintenanceUntil } =
     state.nodes.get(node)?.status ?? {}
 
@@ -300,6 +301,7 @@ function isHealingDue(state: StateView, volume: string, node: string, now: numbe
   return isLost && replaceableVolumes(state, node).includes(volume)
 }
 
+/** Raises FAILED_PRECONDITION if a peer still replicates with the offline node. */
 function requireLost(state: StateView, volume: Volume, node: string): void {
   if (isNodeLost(state, volume, node)) return
 
@@ -369,6 +371,7 @@ function withoutFencedWriter(state: StateView, volume: Volume, node: string): Vo
   const writer = findWriter(volume, node)
   if (!writer || writesNeedQuorum(state, volume, writer)) return detached
 
+  // Only one node can be marked, and an earlier mark stays.
   return withStatus(detached, { discardingNode: volume.status.discardingNode ?? node })
 }
 

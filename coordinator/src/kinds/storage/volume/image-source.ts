@@ -53,10 +53,11 @@ function createCacheVolume(draft: Draft, image: Image, name: string, place: Pool
   const sizeBytes = alignUp(image.status.sizeBytes, VOLUME_ALIGNMENT_BYTES)
   requirePoolCapacity(state, place, sizeBytes)
 
+  const labels = {}
   const noTiebreaker = ''
   const alwaysUseDrbd = false
   putVolume(draft, {
-    meta: newMeta(name, {}, draft.stamp),
+    meta: newMeta(name, labels, draft.stamp),
     spec: {
       sizeBytes,
       storageClass: '',

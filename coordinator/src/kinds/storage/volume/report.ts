@@ -147,9 +147,9 @@ function recordDeletionDelay(
   draft: Draft,
   volume: Volume,
   replica: Replica,
-  item: ObservedReplica,
+  report: ObservedReplica,
 ): void {
-  const message = item.phase === 'Failed' ? item.message : ''
+  const message = report.phase === 'Failed' ? report.message : ''
   if (message === replica.message) return
 
   const replicas = volume.status.replicas.map((other) =>

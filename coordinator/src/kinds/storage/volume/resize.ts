@@ -94,18 +94,21 @@ function finishWhenGrown(_: Draft, before: Volume): StepResult<Volume> {
   return [volume, `grown to ${formatSize(actualSizeBytes)}`]
 }
 
-/** Restores the previous size, which is possible only while no replica has grown. */
+/**
+ * Cancels a resize, and returns the volume with its previous size. Raises FAILED_PRECONDITION if a
+ * replica has already grown, or has not been created yet.
+ */
 function cancelResize(draft: Draft, volume: Volume): StepResult<Volume> {
-  const { actualSizeBytes: sizeBytes, replicas } = volume.status
+  const { actualSizeBytes: previousBytes, replicas } = volume.status
   const largestBytes = Math.max(...replicas.map((replica) => replica.sizeBytes))
-  if (sizeBytes === 0) {
+  if (previousBytes === 0) {
     refuseVolume(
       volume,
       'is not created on every node yet, so there is no earlier size to return to',
     )
   }
 
-  if (largestBytes > sizeBytes) {
+  if (largestBytes > previousBytes) {
     refuseVolume(
       volume,
       `has a replica of ${formatSize(largestBytes)} already, growing cannot be undone`,
@@ -113,5 +116,5 @@ function cancelResize(draft: Draft, volume: Volume): StepResult<Volume> {
   }
 
   touchNodes(draft, volume)
-  return [{ ...volume, spec: { ...volume.spec, sizeBytes } }]
+  return [{ ...volume, spec: { ...volume.spec, sizeBytes: previousBytes } }]
 }

@@ -13,6 +13,7 @@ export const volumes = defineResource({
   isInternal: ({ meta, status }) => status.temporaryFor !== undefined || isImageCopy(meta.name),
   convergence: volumeCheck,
   selects({ node = '' }, state) {
+    // A request that names no node needs no filter.
     if (node === '') return undefined
 
     const names = state.nodeIndex.volumesOn(findNode(state, node).meta.name)
