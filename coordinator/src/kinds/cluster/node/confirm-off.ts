@@ -72,6 +72,7 @@ function refuseStillReachable(state: StateView, { meta, status }: Node): void {
  * DRBD quorum stops it. A failover to another replica would discard those writes.
  */
 export function volumesAtRiskOn(state: StateView, node: string): readonly string[] {
+  // Repeating a confirmation puts nothing more at risk.
   if (currentOffConfirmation(state.nodes.get(node))) return []
 
   return [...state.nodeIndex.volumesOn(node)].filter((name) => {

@@ -87,7 +87,8 @@ export function createDrainTrial(
 
 /**
  * Why an approved plan can no longer run as the user saw it; undefined if it can. Workloads that
- * the plan lists as blocked stay on the node, even if they could move by now.
+ * the plan lists as blocked stay on the node, even if they could move by now. With `isEvicted`, the
+ * check assumes that the node's pods are gone and its volumes are detached.
  */
 export function whyDrainPlanStale(
   state: StateView,
@@ -108,12 +109,12 @@ export function whyDrainPlanStale(
 
   // Second, replay the moves on the scratch state. Each must still work exactly as planned.
   for (const move of plan.moves) {
-    const { copiedBytes, subject, toNode } = move
+    const { copiedBytes: plannedBytes, subject, toNode } = move
     if (!workloads.includes(subject)) return `${subject} is no longer on the node`
 
-    const bytes = dataBytesOn(trial, subject, source.node)
-    if (move.kind === 'Replica' && bytes !== copiedBytes) {
-      return `${subject} has ${formatSize(bytes)} to copy, not ${formatSize(copiedBytes)}`
+    const currentBytes = dataBytesOn(trial, subject, source.node)
+    if (move.kind === 'Replica' && currentBytes !== plannedBytes) {
+      return `${subject} has ${formatSize(currentBytes)} to copy, not ${formatSize(plannedBytes)}`
     }
 
     const moveOrRefusal = tryMove(trial, stamp, source, move, { isDestinationFixed: true })
@@ -226,8 +227,8 @@ export function simulateDrain(
     }
   }
 
-  const copiedBytes = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
-  return { moves, blockers, copiedBytes }
+  const bytesToCopy = moves.reduce((sum, move) => sum + move.copiedBytes, 0)
+  return { moves, blockers, copiedBytes: bytesToCopy }
 }
 
 /**
@@ -300,7 +301,7 @@ export function cordonWrite(state: StateView, { node: name, pool }: DrainTarget)
  * Builds a placeholder move of a VM or volume off `fromNode`. Its destination is left empty for the
  * scheduler to choose, and its number in the plan is assigned by the caller.
  */
-export function moveWithoutTarget(subject: string, fromNode: string, copiedBytes: number): Move {
+export function moveWithoutTarget(subject: string, fromNode: string, bytesToCopy: number): Move {
   return {
     number: 0,
     kind: subject.startsWith('vm/') ? 'Migrate' : 'Replica',
@@ -309,7 +310,7 @@ export function moveWithoutTarget(subject: string, fromNode: string, copiedBytes
     fromPool: '',
     toNode: '',
     toPool: '',
-    copiedBytes,
+    copiedBytes: bytesToCopy,
     gain: 0,
     reason: '',
     after: [],
@@ -368,9 +369,9 @@ function tryMove(
 
   // If a VM takes its unreplicated disks along, their bytes count toward the VM's move.
   const toNode = destinationOf(draft, move)
-  const takesDisks = vm && draft.get('virtualMachine', vm.meta.name)?.diskMoves
-  const diskWrites = takesDisks ? planDiskMoves(trial, stamp, vm, toNode) : []
-  const copiedBytes = diskWrites.reduce(
+  const hasDiskMoves = vm && draft.get('virtualMachine', vm.meta.name)?.diskMoves
+  const diskWrites = hasDiskMoves ? planDiskMoves(trial, stamp, vm, toNode) : []
+  const bytesToCopy = diskWrites.reduce(
     (sum, { id }) => sum + dataBytesOn(trial, `volume/${id}`, move.fromNode),
     move.copiedBytes,
   )
@@ -378,7 +379,7 @@ function tryMove(
   trial.apply([...completionWrites(draft, move), ...diskWrites], trial.revision)
 
   const warning = diskWrites.flatMap((disk) => disk.warning ?? []).join('; ')
-  return { ...move, toNode, copiedBytes, ...(warning && { warning }) }
+  return { ...move, toNode, copiedBytes: bytesToCopy, ...(warning && { warning }) }
 }
 
 /**

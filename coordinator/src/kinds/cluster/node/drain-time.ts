@@ -73,14 +73,15 @@ export function estimateDrainTime(
     const dependencyEnds = move.after.map((number) => endMsByMove.get(number) ?? 0)
     const startMs = Math.max(slotFreeAtMs[earliestSlot]!, throttledUntilMs, ...dependencyEnds)
 
-    const diskSizes = vm ? sizesOfDisksMovedWith(state, vm) : [move.copiedBytes]
+    const plannedBytes = move.copiedBytes
+    const diskSizes = vm ? sizesOfDisksMovedWith(state, vm) : [plannedBytes]
     const diskMs = diskSizes.reduce((sum, bytes) => sum + copyTimeMs('VolumeMove', bytes), 0)
     const memoryMs = vm ? copyTimeMs('VirtualMachineMove', vm.spec.compute.memoryBytes) : 0
     const endMs = startMs + diskMs + memoryMs
 
     slotFreeAtMs[earliestSlot] = endMs
     endMsByMove.set(move.number, endMs)
-    if (!vm) earlierVolumeBytes += move.copiedBytes
+    if (!vm) earlierVolumeBytes += plannedBytes
   }
 
   return { durationMs: Math.round(Math.max(0, ...slotFreeAtMs)), isAssumed }

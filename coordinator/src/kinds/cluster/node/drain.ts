@@ -70,6 +70,8 @@ export function decideDrainPool(state: StateView, command: CommandOf<'DrainPool'
   if (!pool.spec.cordoned) {
     const cordoned = { ...pool, spec: { ...pool.spec, cordoned: true } }
     draft.put('pool', id, cordoned)
+
+    // The text says that the pool is cordoned, and how to undo that. It is always defined here.
     draft.event('Normal', 'PoolCordoned', `pool/${id}`, whyPoolClosed(cordoned) ?? '')
   }
 
@@ -166,9 +168,12 @@ function requirePlanStillValid(
   refusePrecondition(`${subject} has changed since this was planned: ${staleReason}`, 'plan again')
 }
 
-function summarizeDrain(source: DrainTarget, { copiedBytes, moves }: DrainPlan): string {
+function summarizeDrain(
+  source: DrainTarget,
+  { copiedBytes: bytesToCopy, moves }: DrainPlan,
+): string {
   const name = drainTargetName(source)
-  return `draining ${name}: ${moves.length} moves, ${formatSize(copiedBytes)} to copy`
+  return `draining ${name}: ${moves.length} moves, ${formatSize(bytesToCopy)} to copy`
 }
 
 /** The initial plan of a node with pods. Its moves are planned after the eviction. */
@@ -219,7 +224,7 @@ export function decideReportEviction(
  * skipped, so that the drain's final message can give their reasons.
  */
 function toRebalanceMoves(
-  { blockers, copiedBytes, moves }: DrainPlan,
+  { blockers, copiedBytes: bytesToCopy, moves }: DrainPlan,
   source: DrainTarget,
 ): Pick<RebalanceRecord, 'moves' | 'plan'> {
   const blocked = blockers.slice(0, MAXIMUM_MOVES - moves.length)
@@ -243,7 +248,7 @@ function toRebalanceMoves(
       id: drainPlanId(source),
       objective: 'Spread',
       moves: [...moves, ...skippedMoves],
-      copiedBytes,
+      copiedBytes: bytesToCopy,
       // The remaining fields are placeholders, because a drain is not planned for balance.
       imbalanceBefore: 0,
       imbalanceAfter: 0,

@@ -116,7 +116,10 @@ function* planDrains(
 
     const { blockers, copiedBytes, moves } = simulateDrain(trial, stamp, { node })
     const reasons = blockers.map(({ reason, subject }) => `${subject} cannot be moved: ${reason}`)
-    const { durationMs, isAssumed } = estimateDrainTime(liveState, moves, {})
+
+    // Omit a duration that rests on an assumed speed instead of on recent moves.
+    const defaultLimits = {}
+    const { durationMs, isAssumed } = estimateDrainTime(liveState, moves, defaultLimits)
     yield { ...EMPTY_STEP, nodes: [node], reasons, copiedBytes, ...(!isAssumed && { durationMs }) }
   }
 }

@@ -53,7 +53,8 @@ export function decideEnrollNode(state: StateView, command: CommandOf<'EnrollNod
   draft.put('node', name, newNode(command))
   draft.event('Normal', 'NodeEnrolled', `node/${name}`, `joined with token ${token.id}`)
 
-  // Store the hash of the node's key, by which a repeated enrollment is recognized.
+  // Store the hash of the node's key, by which a repeated enrollment is recognized. A token that
+  // was issued for this node alone is recorded, so that it is deleted with the node.
   draft.put('machine', name, {
     machineKeySha256: command.machineKeySha256,
     ...(token.node === name && { joinTokenId: token.id }),
@@ -230,6 +231,8 @@ function withReachableAddress(hello: Hello, node: Node | undefined, connectedFro
 /** Returns the node with the versions, capacity and addresses from its agent's hello message. */
 function withHello(node: Node, hello: Hello, address: string): Node {
   const { agentVersion, capabilities, os, simulated, bootId, cpuCount, memoryBytes } = hello
+
+  // `storageBytes` is derived from the node's pools when the API reads the node.
   const capacity = { cpuMillis: cpuCount * 1000, memoryBytes, storageBytes: 0 }
 
   // Strip the optional fields, so that a value that the agent no longer reports does not linger.
@@ -242,8 +245,8 @@ function withHello(node: Node, hello: Hello, address: string): Node {
 
   // A restarted agent connects before it has probed libvirt, so its hello may lack the hypervisor.
   // Keep the previous details if the agent's version and the node's boot are the same.
-  const isRestart = agentVersion === status.agentVersion && bootId === status.bootId
-  const hypervisor = hello.hypervisor ?? (isRestart ? previousHypervisor : undefined)
+  const isAgentRestart = agentVersion === status.agentVersion && bootId === status.bootId
+  const hypervisor = hello.hypervisor ?? (isAgentRestart ? previousHypervisor : undefined)
   const allCapabilities = [...new Set([...capabilities, ...(hello.itemKinds ?? [])])]
 
   return {
@@ -358,6 +361,8 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
   const profileChanged = profile !== node.spec.profile
   const isUnchanged =
     schedulable === node.spec.schedulable && !labelsChanged && !taintsChanged && !profileChanged
+
+  // The draft may still hold a change of the witness role.
   if (isUnchanged) return draft.decision({ name })
 
   // An empty list of taints is stored as an absent field. Uncordoning also ends maintenance mode.
@@ -368,7 +373,8 @@ export function decideUpdateNode(state: StateView, command: CommandOf<'UpdateNod
     spec: { ...spec, profile, schedulable, ...(taints.length > 0 && { taints }) },
   })
 
-  if (schedulable && node.status.maintenanceUntil !== undefined) {
+  const endsMaintenance = schedulable && node.status.maintenanceUntil !== undefined
+  if (endsMaintenance) {
     endDrain(draft, `node/${name}`, 'Cancelled', `${name} is back in service`)
   }
 

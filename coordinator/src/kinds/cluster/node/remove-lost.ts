@@ -107,8 +107,8 @@ function isLastRestoreSource(state: StateView, volume: Volume, node: string): bo
 }
 
 /**
- * The snapshots whose last copy is on the node or pool, as "snapshot/NAME". Snapshots of
- * `lostVolumes` are left out.
+ * The snapshots whose last copy is on the node or pool, as "snapshot/NAME". Internal (hidden)
+ * snapshots and those of `lostVolumes` are left out.
  */
 export function snapshotsLostWith(
   state: StateView,
@@ -142,7 +142,8 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   const node = findNode(state, name)
   const draft = createDraft(state, stamp)
   const losses = nodeLossImpact(state, name)
-  if (node.meta.deletionRequestedAt !== undefined) return draft.decision({ name, losses })
+  const isAlreadyMarkedLost = node.meta.deletionRequestedAt !== undefined
+  if (isAlreadyMarkedLost) return draft.decision({ name, losses })
 
   if (node.status.phase === 'Online') {
     throw new KeelsonError(
@@ -158,6 +159,7 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   // The node's VMs restart elsewhere at once, and would run twice if the node were still alive.
   refuseStillReplicating(state, name)
 
+  // A dry run lists the data that would be lost, instead of being refused over it.
   const { degraded, lost } = losses
   if (lost.length > 0 && !acceptDataLoss && command.dryRun !== true) {
     throw new KeelsonError(
@@ -233,6 +235,8 @@ export function decideForgetNode(
     for (const id of state.nodeIndex.poolsOn(name)) draft.remove('pool', id)
     deleteInventory(draft, name)
     draft.remove('node', name)
+
+    // The "machine" record identifies the node's key. It is not a VM.
     draft.remove('machine', name)
     draft.event(
       'Normal',
@@ -272,6 +276,8 @@ function removeNextBatch(draft: Draft, node: string): boolean {
 
   const volumes = nextBatch(new Set([...volumesOn(node)].filter(canRemoveReplica)))
   for (const id of volumes) removeLostReplica(draft, state.volumes.get(id)!, node)
+
+  // This is the state before the batch, and includes the replicas that could not be removed.
   return volumesOn(node).size === 0
 }
 

@@ -201,6 +201,7 @@ function admitDisks(
     refuseField('spec.disks', 'at most one disk can use the bus FIRMWARE, and it must be writable')
   }
 
+  // The firmware disk, which the coordinator may have added, does not count toward the limit.
   const newDisks = disks.filter(
     ({ bus, source }) => source.type === 'NewVolume' && bus !== 'Firmware',
   )

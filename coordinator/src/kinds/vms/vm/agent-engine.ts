@@ -46,8 +46,8 @@ function canRunLibvirt({ nodes }: StateView): boolean {
 export function isRunByAgent(state: StateView, vm: VirtualMachine): boolean {
   const { engine, node } = vm.status
   const { capabilities = [] } = state.nodes.get(node)?.status ?? {}
-  return (
-    engineOf(state, vm) === LIBVIRT &&
-    (engine !== undefined || capabilities.includes(VM_CAPABILITY))
-  )
+
+  // A VM that its agent has already reported counts even if the node has lost the capability.
+  const isReported = engine !== undefined
+  return engineOf(state, vm) === LIBVIRT && (isReported || capabilities.includes(VM_CAPABILITY))
 }

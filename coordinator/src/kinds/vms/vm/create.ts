@@ -101,7 +101,8 @@ function placeAndStoreVm(
   const storedPlacement = isHalted ? NO_PLACEMENT : placement
   if (!isHalted) refuseAttachedElsewhere(state, placement.node, spec)
 
-  // Add warnings about the chosen locations to the placement report.
+  // Add warnings about the chosen locations to the placement report. For a halted VM, `placed` has
+  // the locations of its volumes, but no node.
   const volumeNames = newVolumesOf(spec).map((volume) => volume.name)
   const demand = newVmDemand(spec, tenant)
   const placed = { ...placement, ...storedPlacement }

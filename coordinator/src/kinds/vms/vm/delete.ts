@@ -48,7 +48,8 @@ export function decideDeleteVirtualMachine(
   const draft = createDraft(state, stamp)
   const volumes = requireVolumesToDelete(state, vm, command)
 
-  if (vm.diskImport) {
+  const isUnfinishedImport = Boolean(vm.diskImport)
+  if (isUnfinishedImport) {
     if (keepVolumes) {
       refusePrecondition(`the volumes of VM "${name}" cannot be kept: their import is incomplete`)
     }
@@ -75,7 +76,8 @@ export function decideDeleteVirtualMachine(
     return draft.decision({ name, volumes })
   }
 
-  // A repeated request: the engine has removed the VM, but its volumes are still attached.
+  // A repeated request: the engine has removed the VM, but its volumes are still attached. Keep
+  // waiting, unless this request forces the deletion or keeps those volumes.
   const isWaiting = vm.meta.deletionRequestedAt !== undefined && !canFinishVmDeletion(state, vm)
   if (isWaiting && !force && !keepVolumes) return draft.decision({ name, volumes })
 

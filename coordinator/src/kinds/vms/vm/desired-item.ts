@@ -115,11 +115,11 @@ function desiredInterfaces(
 
 /** Host CPUs to pin: first for the vCPUs (evenly per NUMA node if spread), then the emulator. */
 function pinnedCpus({ spec: { compute }, status }: VirtualMachine): readonly number[] {
-  const cells = status.reserved?.numaNodes.map(({ cpuIds }) => cpuIds) ?? []
-  if (compute.numaPolicy !== 'Spread') return cells.flat()
+  const cpusByNumaNode = status.reserved?.numaNodes.map(({ cpuIds }) => cpuIds) ?? []
+  if (compute.numaPolicy !== 'Spread') return cpusByNumaNode.flat()
 
-  const vcpusPerCell = compute.vcpus / cells.length
-  const guestCpus = cells.flatMap((ids) => ids.slice(0, vcpusPerCell))
-  const emulatorCpus = cells.flatMap((ids) => ids.slice(vcpusPerCell))
+  const vcpusPerNumaNode = compute.vcpus / cpusByNumaNode.length
+  const guestCpus = cpusByNumaNode.flatMap((ids) => ids.slice(0, vcpusPerNumaNode))
+  const emulatorCpus = cpusByNumaNode.flatMap((ids) => ids.slice(vcpusPerNumaNode))
   return guestCpus.concat(emulatorCpus)
 }

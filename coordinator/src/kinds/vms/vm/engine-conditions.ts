@@ -135,6 +135,8 @@ export function hasStaleDiskCondition(state: StateView, name: string): boolean {
   if (hasStaleQuorumCondition(state, name)) return true
 
   const vm = state.virtualMachines.get(name)
+
+  // NoQuorum takes precedence in the Ready condition, so an unavailable disk would not be shown.
   if (!vm || showsNoQuorum(vm)) return false
 
   const isShown = vm.status.conditions.some(({ reason }) => reason === DISK_UNAVAILABLE)

@@ -56,6 +56,7 @@ function storeEngineSetting(draft: Draft, next: ClusterInfo, cause: string): voi
  * An engine reports a VM before it starts the guest, so this keeps the VM from running twice.
  */
 export function refuseSecondEngine(state: StateView, vm: VirtualMachine, engine: string): void {
+  // A VM that has no engine yet belongs to libvirt only if the setting says so, not under "auto".
   if (engine !== LIBVIRT && (boundEngine(vm) ?? vmEngineStatus(state).setting) === LIBVIRT) {
     refusePrecondition(`VM "${vm.meta.name}" belongs to libvirt, so ${engine} must not run it`)
   }

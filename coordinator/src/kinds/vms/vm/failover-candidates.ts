@@ -12,13 +12,14 @@ import { nodesForStrandedVm } from './stranded.ts'
  * powered off, or they have no node, because it was removed while no other node had capacity.
  */
 export function vmsNeedingFailover(state: StateView): readonly string[] {
-  const onOffNodes = confirmedOffNodes(state.nodes).flatMap(({ meta: { name: node } }) =>
+  // `vmsOn` also lists the VMs for which the node is only the migration target or failover node.
+  const vmsOnPoweredOffNodes = confirmedOffNodes(state.nodes).flatMap(({ meta: { name: node } }) =>
     [...state.nodeIndex.vmsOn(node)]
       .map((name) => state.virtualMachines.get(name)!)
       .filter(({ status }) => status.node === node),
   )
 
-  return candidatesByPriority([...unplacedVms(state.virtualMachines), ...onOffNodes])
+  return candidatesByPriority([...unplacedVms(state.virtualMachines), ...vmsOnPoweredOffNodes])
 }
 
 /**

@@ -67,7 +67,10 @@ export function withVmAtRest(state: StateView, name: string): StateView {
   const vm = state.virtualMachines.get(name)!
   const { engine: _engine, rollback: _rollback, ...status } = vm.status
   const halted: VmRecord = { ...vm, spec: { ...vm.spec, runPolicy: 'Halted' }, status }
-  const value = withoutPlacement(state, halted, vm.meta.createdAt)
+
+  // The time only stamps the conditions of the simulated record, so any value will do.
+  const anyTime = vm.meta.createdAt
+  const value = withoutPlacement(state, halted, anyTime)
 
   const trial = createTrialState(state)
   trial.apply([{ kind: 'virtualMachine', id: name, value }], state.revision)
@@ -145,6 +148,7 @@ function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerSta
     const attempt = createDraft(state, draft.stamp)
     attempt.put('virtualMachine', name, vm)
 
+    // An update cannot set `poweredOn`, which says that a VM with the run policy Manual should run.
     const updated = updateKeepingNode(attempt, name, { runPolicy })
     const value = poweredOn ? { ...updated, status: { ...updated.status, poweredOn } } : updated
 

@@ -82,7 +82,10 @@ export function whyQemuTooOld(
   node: string,
 ): string | undefined {
   const newest = newestMachineType(state.nodes.get(node))
-  return versionOf(newest) < versionOf(machineType)
+
+  // An unknown or distribution-specific type has the version NaN, which makes this false.
+  const isTooOld = versionOf(newest) < versionOf(machineType)
+  return isTooOld
     ? `its QEMU supports machine types up to ${newest}, and the VM has ${machineType}`
     : undefined
 }
@@ -115,7 +118,7 @@ export function recordLayout(
   if (isOutdated) return
 
   const { binding: _, ...vm } = before
-  const { machineType: previous = machineType, node } = vm.status
+  const { machineType: previousType = machineType, node } = vm.status
   const after: VmRecord = {
     ...vm,
     status: { ...vm.status, machineType },
@@ -126,12 +129,12 @@ export function recordLayout(
 
   draft.put('virtualMachine', name, after)
 
-  if (previous !== machineType) {
+  if (previousType !== machineType) {
     draft.event(
       'Warning',
       'MachineTypeChanged',
       `vm/${name}`,
-      `from ${previous} to ${machineType} on ${node}`,
+      `from ${previousType} to ${machineType} on ${node}`,
     )
   }
 }

@@ -59,8 +59,8 @@ export function migrationOverrides(
     return { isRunning: true, move: { role: 'Waits', peer: { node: target } } }
   }
 
-  const id = state.runningOperation('VirtualMachineMove', `vm/${name}`)?.meta.name ?? ''
-  return { isRunning: true, move: { role: 'Leaves', peer: endpointOf(target), id } }
+  const migrationId = state.runningOperation('VirtualMachineMove', `vm/${name}`)?.meta.name ?? ''
+  return { isRunning: true, move: { role: 'Leaves', peer: endpointOf(target), id: migrationId } }
 }
 
 /**
@@ -130,12 +130,15 @@ export function takeoverOf(
   name: string,
   node: string,
 ): ItemSpec<'machine'>['takeover'] {
-  const unfenced = takeoversByVm(state.table('hostItem'), name).filter(
+  const unconfirmedFailovers = takeoversByVm(state.table('hostItem'), name).filter(
     (assignment) =>
       assignment.node !== node && !currentOffConfirmation(state.nodes.get(assignment.node)),
   )
 
-  const newestFirst = unfenced.map(({ takeover }) => takeover!).sort((a, b) => b.at - a.at)
+  const newestFirst = unconfirmedFailovers
+    .map(({ takeover }) => takeover!)
+    .sort((a, b) => b.at - a.at)
+
   return newestFirst[0]
 }
 
@@ -176,7 +179,7 @@ export function migrationArrivalNode(
   report: Report<'machine'>,
 ): string | undefined {
   const vm = draft.get('virtualMachine', name)
-  const { movedTo, state } = report.status
+  const { movedTo, state: guestState } = report.status
   if (!vm) return undefined
 
   const { node: source, targetNode } = vm.status
@@ -196,7 +199,7 @@ export function migrationArrivalNode(
   const isTargetOfOfflineSource =
     holderOf(draft.state, { name, node: source }) === node && !isOnline(draft.state, source)
 
-  return state === 'Running' && (isCurrentTarget || isTargetOfOfflineSource) ? node : undefined
+  return guestState === 'Running' && (isCurrentTarget || isTargetOfOfflineSource) ? node : undefined
 }
 
 /**

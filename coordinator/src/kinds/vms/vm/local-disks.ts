@@ -132,7 +132,9 @@ export function describeSnapshotsLeftBy(state: StateView, moves: readonly Write[
 export function currentDiskMove(state: StateView, vm: VmRecord): Operation | undefined {
   const lastMove = state.operations.get(vm.diskMoves?.operation ?? '')
   const [nextVolume] = localVolumesOf(state, vm)
-  if (!nextVolume || (lastMove && lastMove.phase !== 'Succeeded')) return lastMove
+  const isLastMoveRunningOrAborted = lastMove && lastMove.phase !== 'Succeeded'
+  if (!nextVolume || isLastMoveRunningOrAborted) return lastMove
+
   return (
     findConflict(state, `volume/${nextVolume.meta.name}`, 'move-replica')?.operation ?? lastMove
   )
@@ -177,6 +179,8 @@ function startDiskMove(draft: Draft, vm: VmRecord, volume: Volume): void {
 
   try {
     const plan = planDiskMove(released, stamp, volume, vm.status.targetNode)
+
+    // `beginMigration` takes only the bandwidth limit from `diskMoves`.
     diskMoves = { ...diskMoves, operation: beginMigration(draft, volume, plan, diskMoves) }
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error

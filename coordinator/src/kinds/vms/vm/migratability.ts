@@ -103,9 +103,8 @@ export function incompatibleMigrationTargets(
 
   const incompatible = new Map<string, string>()
   for (const [name, { status }] of state.nodes.entries()) {
-    const reason = status.capabilities.includes('machine')
-      ? whyCannotReceive(state, vm, name)
-      : 'it cannot run VMs now'
+    const canRunVms = status.capabilities.includes('machine')
+    const reason = canRunVms ? whyCannotReceive(state, vm, name) : 'it cannot run VMs now'
     if (reason !== undefined) incompatible.set(name, reason)
   }
 

@@ -73,6 +73,7 @@ function withoutMigration({ stamp, state }: Draft, vm: VmRecord): VmRecord {
   return withDerivedStatus(state, withoutTarget(vm), stamp.now)
 }
 
+/** Returns the step's result: a tuple with the VM to store, which stays on its source node. */
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   return [withoutMigration(draft, vm)]
 }
@@ -89,6 +90,7 @@ function onNodeLost(draft: Draft, vm: VmRecord, { message, node }: NodeLoss): Re
   return { action: 'fail', record: withoutMigration(draft, vm), message }
 }
 
+/** Returns [VM to store, final message] if a disk could not move; otherwise undefined. */
 function failIfDiskMoveFailed(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   const failure = whyDiskMoveFailed(draft.state, vm)
   return failure === undefined ? undefined : [withoutMigration(draft, vm), failure]
@@ -96,7 +98,7 @@ function failIfDiskMoveFailed(draft: Draft, vm: VmRecord): StepResult<VmRecord> 
 
 /**
  * Advances from moving the local disks to migrating the guest, by clearing `diskMoves` once all
- * disks have left the source node. Returns undefined until the last move has ended.
+ * disks have left the source node. Returns [VM to store], or undefined to keep waiting.
  */
 function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResult<VmRecord> {
   const { state } = draft
@@ -109,6 +111,7 @@ function endDiskMoves(draft: Draft, vm: VmRecord, { meta }: Operation): StepResu
     return [{ ...vm, diskMoves: { ...diskMoves!, error: 'it can no longer be migrated live' } }]
   }
 
+  // The last disk is on the target already, but its storage migration has yet to finish.
   if (currentDiskMove(state, vm)?.phase === 'Running') return undefined
 
   recordProgress(draft, meta.name, {

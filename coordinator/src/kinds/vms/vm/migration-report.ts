@@ -32,6 +32,8 @@ export function applyMigrationReport(
   }
 
   const runsOnTarget = engine?.phase === 'Running' && engine.node === targetNode
+
+  // A guest that has failed does not count as stopped: it fails the migration at the end.
   const hasStopped = !hasGuest(vm) && engine?.phase !== 'Failed'
 
   // A live migration should have kept the guest running, so it fails. The VM still changes nodes.
@@ -91,6 +93,8 @@ function whyMigrationFailed(
 function completeMigration(draft: Draft, vm: VirtualMachine): VirtualMachine {
   const { node: from, targetNode: to } = vm.status
   const remark = relayRemark(draft, vm.meta.name)
+
+  // The returned VM is not used, because it lacks the target that `placedOnTarget` needs.
   endMigration(draft, vm, 'Succeeded', `moved from ${from} to ${to}${remark}`)
   return placedOnTarget(draft, vm)
 }

@@ -110,9 +110,9 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
 
   const isAutomaticFailover = request.isOutvoted === true
 
-  // The node is fenced if it has provably lost quorum, or is confirmed to be powered off.
-  const hasLostQuorum = isAutomaticFailover && !whyNoQuorumFailover(state, vm)
-  const isFenced = hasLostQuorum || currentOffConfirmation(state.nodes.get(node)) !== undefined
+  // An unreachable node is fenced if it has provably lost quorum, or is confirmed to be off.
+  const isFencedByQuorum = isAutomaticFailover && !whyNoQuorumFailover(state, vm)
+  const isFenced = isFencedByQuorum || currentOffConfirmation(state.nodes.get(node)) !== undefined
 
   requireNoConflict(state, `vm/${name}`, 'migrate', 'cannot be moved')
   requireMovable(vm, toNode, isFenced)
@@ -124,7 +124,8 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
       refuseLiveMigration(name, `: it has no quorum on ${node}`)
     }
 
-    return restartElsewhere(draft, vm, request, nodesWithoutQuorum(state, vm), 'quorum')
+    const excludedNodes = nodesWithoutQuorum(state, vm)
+    return restartElsewhere(draft, vm, request, excludedNodes, 'quorum')
   }
 
   // The VM cannot start on its node, because only other nodes have usable replicas.
@@ -140,7 +141,7 @@ export function migrateVm(draft: Draft, request: MigrationRequest): StartedMigra
   // A failover that is no longer needed must not turn into a live migration.
   if (isAutomaticFailover && !isFenced) refuseVm(name, `does not need to fail over from ${node}`)
 
-  return moveToBestNode(draft, vm, request, { hasLostQuorum, isFenced })
+  return moveToBestNode(draft, vm, request, { isFencedByQuorum, isFenced })
 }
 
 /**
@@ -169,13 +170,16 @@ function refuseIfTiedToDisks(
  * be live unless the request allows a restart. Any other VM is reassigned at once.
  *
  * `isFenced` means that the VM's node can no longer run the guest: it is confirmed to be powered
- * off, or has been without quorum for the whole failover delay (`hasLostQuorum`).
+ * off, or has been without quorum for the whole failover delay (`isFencedByQuorum`).
  */
 function moveToBestNode(
   draft: Draft,
   vm: VirtualMachine,
   request: MigrationRequest,
-  { hasLostQuorum, isFenced }: { readonly hasLostQuorum: boolean; readonly isFenced: boolean },
+  {
+    isFencedByQuorum,
+    isFenced,
+  }: { readonly isFencedByQuorum: boolean; readonly isFenced: boolean },
 ): StartedMigration {
   const { allowRestart = false, dryRun = false, name, toNode } = request
   const { state } = draft
@@ -203,7 +207,7 @@ function moveToBestNode(
 
   if (isRunning) return startMigration(draft, vm, placement)
 
-  if (hasLostQuorum) recordQuorumLoss(draft, vm)
+  if (isFencedByQuorum) recordQuorumLoss(draft, vm)
   return reassignNode(draft, vm, placement, request)
 }
 
@@ -309,11 +313,11 @@ function migrateWithDisks(
   if (reason !== undefined) refuseVm(vm.meta.name, `cannot be migrated live: ${reason}`)
 
   const { moves, placement } = findTargetWithDisks(draft, vm, vmWithoutDisks, request)
-  const notes = describeSnapshotsLeftBy(state, moves)
-  if (notes.length > 0 && !request.leaveSnapshots) {
+  const leftSnapshots = describeSnapshotsLeftBy(state, moves)
+  if (leftSnapshots.length > 0 && !request.leaveSnapshots) {
     refuseVm(
       request.name,
-      `has snapshots that cannot move with its disks (${notes.join('; ')})`,
+      `has snapshots that cannot move with its disks (${leftSnapshots.join('; ')})`,
       `fix: keelson vm migrate ${request.name} --with-local-disks --leave-snapshots`,
     )
   }
@@ -321,7 +325,7 @@ function migrateWithDisks(
   const reservedSpace = moves.flatMap((move) => move.reservedSpace)
   const withDisks = { ...vm, diskMoves: { bandwidthBytesPerSecond, reservedSpace } }
   const warnings = moves.flatMap(({ warning }) => warning ?? [])
-  return { ...startMigration(draft, withDisks, placement), notes: [...notes, ...warnings] }
+  return { ...startMigration(draft, withDisks, placement), notes: [...leftSnapshots, ...warnings] }
 }
 
 /**
@@ -458,7 +462,8 @@ export function recordVmPlacementWarnings(
   placement: VmPlacement,
 ): PlacementReport {
   const { meta } = vm
-  const warnings = vmWarnings(draft.state, meta, demandOfVm(vm), [], placement)
+  const noNewVolumes: string[] = []
+  const warnings = vmWarnings(draft.state, meta, demandOfVm(vm), noNewVolumes, placement)
   return recordPlacementWarnings(draft, `vm/${meta.name}`, placement.report, warnings)
 }
 
@@ -483,7 +488,8 @@ function requireMovable(
     )
   }
 
-  if (status.phase === 'Unknown' && !isFenced) {
+  const isNodeOffline = status.phase === 'Unknown'
+  if (isNodeOffline && !isFenced) {
     refuse(
       `is on ${node}, which is offline: it may still run there`,
       `if ${node} is powered off: keelson node confirm-off ${node}`,

@@ -139,7 +139,7 @@ function recordAgentReport(
   report: Report<'machine'>,
 ): void {
   const { name, node } = assignment
-  const { gaveUp: failedMigrationId, relayReason, startedAt, state } = report.status
+  const { gaveUp: failedMigrationId, relayReason, startedAt, state: guestState } = report.status
 
   recordFailoverRevision(draft, assignment, report.status.failoverRevision)
   if (report.status.diskCopy) recordCopyStatus(draft, node, report.status.diskCopy)
@@ -172,9 +172,9 @@ function recordAgentReport(
   if (draft.get('virtualMachine', name)?.status.node !== node) return
 
   // The target's report is outdated: the source has already reported the finished migration.
-  if (state === 'Arriving') return
+  if (guestState === 'Arriving') return
 
-  recordGuestStatus(draft, assignment, report, state ?? phaseWithoutGuestState(report))
+  recordGuestStatus(draft, assignment, report, guestState ?? phaseWithoutGuestState(report))
 }
 
 /** The VM's phase if its agent reports no state for the guest. */

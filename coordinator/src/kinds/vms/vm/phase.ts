@@ -30,7 +30,8 @@ export function isActiveOnNode({ status }: VirtualMachine): boolean {
 /** Whether a guest runs or is starting on a known node, so that a move must involve the engine. */
 export function hasGuest(vm: VirtualMachine): boolean {
   const { engine } = vm.status
-  return isActiveOnNode(vm) && !(engine?.phase === 'Starting' && engine.node === '')
+  const isStartingWithoutNode = engine?.phase === 'Starting' && engine.node === ''
+  return isActiveOnNode(vm) && !isStartingWithoutNode
 }
 
 /**
@@ -61,7 +62,8 @@ export function isOff({ poweredOn, runPolicy }: PowerState): boolean {
 /** Whether the VM has a guest and a node, and the engine reports the guest on no other node. */
 export function runsOnAssignedNode(vm: VirtualMachine): boolean {
   const { engine, node } = vm.status
-  return hasGuest(vm) && node !== '' && (engine?.node || node) === node
+  const guestNode = engine?.node || node
+  return hasGuest(vm) && node !== '' && guestNode === node
 }
 
 /** Derives the phase from the VM's spec, its node's availability and the engine's report. */
@@ -97,5 +99,7 @@ function enginePhase(
   // The previous node was lost, and the engine has yet to start the VM on the new node.
   if (phase === 'Running' && node !== '' && node !== status.node) return 'Starting'
   if (phase === 'Running' && status.targetNode !== '') return 'Migrating'
-  return phase === 'Stopped' && spec.runPolicy === 'Always' ? 'Starting' : phase
+
+  const willRestart = phase === 'Stopped' && spec.runPolicy === 'Always'
+  return willRestart ? 'Starting' : phase
 }

@@ -70,6 +70,7 @@ export function placeNewVm(
     seedFitsOnNode(state, node, name, spec) && !whyAgentTooOld(state, spec, tenant, node)
 
   if (plan) {
+    // `asked` passes the unrestricted demand, so that tiebreakers can go on nodes outside the plan.
     const narrowed = restrictToPlan(demand, plan)
     const planned = placeVm(state, subject, narrowed, volumes, { ...options, asked: demand })
     if (planned.node !== '' && isSuitable(planned.node)) return planned
@@ -118,8 +119,8 @@ function restrictToPlan(demand: VirtualMachineDemand, plan: VmPlan): VirtualMach
     ...demand,
     rules: { ...demand.rules, nodes },
     newVolumes: demand.newVolumes.map((volume, index) => {
-      const nodes = plan.volumes[index]!.map(({ node }) => node)
-      return { ...volume, rules: { ...volume.rules, nodes } }
+      const replicaNodes = plan.volumes[index]!.map(({ node }) => node)
+      return { ...volume, rules: { ...volume.rules, nodes: replicaNodes } }
     }),
   }
 }
@@ -141,6 +142,8 @@ export function placeExistingVm(
 ): VmPlacement {
   const { meta, spec, status } = vm
   const { nodes = spec.rules.nodes, excludedNodes = [] } = limits
+
+  // `onlyNode` comes from the caller alone, whereas `staysOnNode` can also follow from the spec.
   const onlyNode = limits.nodes?.length === 1 ? limits.nodes[0] : undefined
   const staysOnNode = status.node !== '' && nodes.length === 1 && nodes[0] === status.node
 
@@ -276,7 +279,8 @@ function conditionsWithGuarantee(
   const { conditions, standbyNode } = vm.status
   if (!isCovered(state, vm)) {
     const others = conditions.filter(({ type }) => type !== GUARANTEED_CONDITION)
-    return others.length < conditions.length ? others : conditions
+    const hadGuaranteed = others.length < conditions.length
+    return hadGuaranteed ? others : conditions
   }
 
   if (standbyNode === '') return conditions
@@ -302,6 +306,8 @@ function placedCondition({ relocation, spec, status }: VmRecord) {
   })
 
   if (status.node !== '') return condition('True', 'Placed', `on ${status.node}`)
+
+  // Only a clone whose disks are still moving to its node has a `relocation`.
   if (relocation) return condition('False', 'Cloning', `its disks are moving to ${relocation.node}`)
 
   if (!needsPlacement(spec)) {

@@ -37,6 +37,7 @@ export function decidePowerVirtualMachine(state: StateView, command: PowerComman
   const stopsGuest = action !== 'Start'
   const vmWithGrace = setStopGrace(draft, vm, command.graceSeconds, stopsGuest)
 
+  // `poweredOn` stays set when a guest shuts itself down, and such a VM can be started again.
   const isAlreadyStarted = action === 'Start' && poweredOn && hasGuest(vm)
   const isAlreadyStopped = action === 'Stop' && !poweredOn
   if (isAlreadyStarted || isAlreadyStopped) return draft.decision({ name })
@@ -90,6 +91,7 @@ export function statusForRunPolicy(
 ): VirtualMachine['status'] {
   if (runPolicy === before.spec.runPolicy) return before.status
 
+  // `poweredOn` applies only to the run policy Manual, so it does not survive a change of policy.
   const { poweredOn: _, ...status } = before.status
   if (status.engine?.name !== LIBVIRT) return status
 

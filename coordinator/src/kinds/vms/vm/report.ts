@@ -93,6 +93,8 @@ function reconcilePlacement(
 
   const vm = applyMigrationReport(draft, reported, previousReport)
   const { node } = vm.status
+
+  // Empty unless the guest is running. An empty name never counts as an online node.
   const reportedNode = engine?.phase === 'Running' ? engine.node : ''
 
   // If the guest runs on another online node than the assigned one, the record follows the guest.
@@ -153,12 +155,14 @@ function emitStatusEvents(draft: Draft, before: VirtualMachine, after: VirtualMa
     draft.event('Normal', 'VirtualMachineMoved', subject, `from ${from} to ${node}`)
   }
 
+  // A crash that leaves the VM Failed is reported below, as VirtualMachineFailed.
   if (phase !== 'Failed' && hasCrashed(after) && !hasCrashed(before)) {
     draft.event('Warning', 'VirtualMachineCrashed', subject, engine!.message)
   }
 
   if (phase === before.status.phase || !engine) return
 
+  // The end of a migration does not count as a start.
   if (phase === 'Running' && before.status.phase !== 'Migrating') {
     draft.event('Normal', 'VirtualMachineRunning', subject, `on ${node}`)
   }

@@ -77,6 +77,7 @@ export function withoutExpiredGrace(vm: VmRecord): VmRecord {
   const { stopGrace, ...rest } = vm
   if (!stopGrace) return vm
 
+  // Once the guest has started again, `stopSecondsOf` returns the default instead.
   const stillApplies = isActiveOnNode(vm) && stopSecondsOf(vm) === stopGrace.seconds
   return stillApplies ? vm : rest
 }

@@ -42,6 +42,8 @@ function cloudInitWarnings(before: VmRecord, after: VmRecord): string[] {
   if (!old || !hasBooted) return []
 
   const { name } = before.meta
+
+  // Removing the cloud-init data warns about the SSH keys only, so the user data counts as equal.
   const next: CloudInit = after.spec.cloudInit ?? { sshKeys: [], userData: old.userData }
   const warnings: string[] = []
 

@@ -70,6 +70,7 @@ export function decideUpdateVirtualMachine(
   const isSpecChanged = !sameData(spec, before.spec)
   const isOwnerChanged = !sameData(kubernetes, before.meta.kubernetes)
   if (!isSpecChanged && !isOwnerChanged && sameData(labels, before.meta.labels)) {
+    // The draft may still hold a new grace period.
     return draft.decision({ name })
   }
 
@@ -93,13 +94,16 @@ export function decideUpdateVirtualMachine(
 
   checkRules(state, vm.meta, demandOfVm(vm))
 
+  const explain = command.dryRun === true
+
   // Undefined if the update needs no new placement. An empty node means that the VM does not fit.
-  const placement = placementFor(state, before, vm, command.dryRun === true)
+  const placement = placementFor(state, before, vm, explain)
   if (placement?.node === '') throw notPlaceable(placement.report)
 
   const next = withNodeAfterUpdate(state, before, vm, placement, command)
   draft.put('virtualMachine', name, next)
 
+  // Only a whole new spec can add or remove disks and interfaces, or change other settings.
   if (command.spec) {
     requireFloatingIpInterfaces(draft, before)
     checkHotplug(state, before, next)
@@ -195,6 +199,7 @@ function kubernetesOwnerAfterUpdate(
   return removesOwner ? undefined : kubernetes
 }
 
+/** Raises ABORTED if the VM has changed since the client read it. 0 skips the check. */
 function checkResourceVersion({ meta }: VirtualMachine, expected: number): void {
   if (expected === 0 || expected === meta.resourceVersion) return
 
@@ -234,6 +239,7 @@ function changedSpec(
   const currentVolumes = new Set(before.spec.disks.map(volumeOf))
   for (const disk of completed.disks) refuseNewVolume(state, before, disk)
 
+  // A disk that the VM already has is checked again if it is writable: it may have been read-only.
   const writableOrAddedDisks = completed.disks.filter(
     (disk) => !disk.readOnly || !currentVolumes.has(volumeOf(disk)),
   )
@@ -359,7 +365,8 @@ function placePreferringLastNode(
     if (fits) return onLastNode
   }
 
-  return placeExistingVm(state, vm, {}, explain)
+  const anyNode = {}
+  return placeExistingVm(state, vm, anyNode, explain)
 }
 
 /**

@@ -16,6 +16,8 @@ export function freeName(taken: { has(id: string): boolean }, vm: string, role: 
   const shortRole = role.slice(0, MAX_ROLE_LENGTH).replace(/-+$/, '')
   for (let attempt = 1; ; attempt++) {
     const suffix = attempt === 1 ? `-${shortRole}` : `-${shortRole}-${attempt}`
+
+    // The limit applies to the name without its tenant prefix, which `localName` strips.
     const excess = Math.max(0, localName(vm).length + suffix.length - MAX_NAME_LENGTH)
     const name = vm.slice(0, vm.length - excess).replace(/-+$/, '') + suffix
     if (!taken.has(name)) return name

@@ -74,9 +74,9 @@ export function checkAttachable(
       )
     }
 
-    for (const user of state.nodeIndex.vmsOf(name)) {
-      if (state.virtualMachines.get(user)?.status.rescue?.volume === name) {
-        refuseVolumeInUse(volume, `is the rescue disk of VM "${user}"`)
+    for (const usingVm of state.nodeIndex.vmsOf(name)) {
+      if (state.virtualMachines.get(usingVm)?.status.rescue?.volume === name) {
+        refuseVolumeInUse(volume, `is the rescue disk of VM "${usingVm}"`)
       }
     }
 
@@ -173,10 +173,12 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
 
     createdReplicas.push(...replicas)
 
-    const meta = newMeta(name, {}, stamp, origin)
+    const noLabels = {}
+    const meta = newMeta(name, noLabels, stamp, origin)
+    const firstReplicaPool = places[index]![0]!
     putVolume(draft, {
       meta,
-      spec: prepareVolumeFromImage(draft, { meta, spec: volumeSpec }, places[index]![0]!),
+      spec: prepareVolumeFromImage(draft, { meta, spec: volumeSpec }, firstReplicaPool),
       status: { phase: 'Pending', conditions: [], replicas, actualSizeBytes: 0 },
     })
     for (const { node } of replicas) draft.touchNode(node)
@@ -191,7 +193,8 @@ const RESERVED_WRITES = 12
 
 /** FAILED_PRECONDITION if the transaction cannot take another new volume. */
 export function requireTransactionSpace(draft: Draft, replicas: number): void {
-  if (draft.decision({}).writes.length + replicas + RESERVED_WRITES > MAXIMUM_WRITES) {
+  const writesSoFar = draft.decision({}).writes.length
+  if (writesSoFar + replicas + RESERVED_WRITES > MAXIMUM_WRITES) {
     refusePrecondition(
       'the VM has too many disks and replicas for one request',
       'use fewer replicas, or create some of the volumes first',
