@@ -40,6 +40,7 @@ export function createStorageByKind(
         await driverFor(pool).removePool(pool, options)
       } catch (error) {
         const { code, reason } = KeelsonError.from(error)
+        // `in-use` has a permanent error's code, but lasts only until the storage is released.
         if (!PERMANENT_ERROR_CODES.has(code) || reason === 'in-use') throw error
 
         const wasPrepared = (await readPoolRecord(stateDirectory, pool)) !== undefined

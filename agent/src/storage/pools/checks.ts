@@ -99,12 +99,12 @@ export function checkSpace(
 export function lostVolumeError(
   pool: PoolConfig,
   uid: string,
-  details: readonly string[],
+  recoveryHints: readonly string[],
 ): KeelsonError {
   return new KeelsonError(
     'DATA_LOSS',
     `the data of volume ${uid} is gone from pool ${pool.name}; it is not created again`,
-    { details },
+    { details: recoveryHints },
   )
 }
 

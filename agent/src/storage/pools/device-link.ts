@@ -28,7 +28,9 @@ export async function readDeviceLink(path: string): Promise<string | undefined> 
   } catch (error) {
     const errno = errnoOf(error)
     if (errno === 'ENOENT') return undefined
-    if (errno !== 'EINVAL') throw error
+
+    const isOtherFileType = errno === 'EINVAL'
+    if (!isOtherFileType) throw error
     throw new KeelsonError('FAILED_PRECONDITION', `${path} is in the way: it is not a symlink`)
   }
 }

@@ -92,7 +92,8 @@ export async function wipeWithPartitions(
   const partitions = (await listPartitions(device)).map((name) => join(dirname(device), name))
 
   // Check every device before erasing any. A VM does not open its disk exclusively, so any process
-  // that keeps a device open, even read-only, blocks the wipe.
+  // that keeps a device open, even read-only, blocks the wipe. The checks take each path twice: as
+  // the name for messages, and as the device.
   for (const path of [device, ...partitions]) {
     await checkUnclaimed(path, path)
     const openers = await findLastingOpeners(systemClock, path)
@@ -125,8 +126,8 @@ const REREAD_ATTEMPTS = 10
 const REREAD_PAUSE_MS = 200
 
 /**
- * Makes the kernel forget the partitions of an erased disk. It refuses while a partition is open,
- * even for a probe, so the rescan that wipefs requests may have failed, and so may these.
+ * Makes the kernel forget the partitions of an erased disk, in case wipefs's own rescan failed.
+ * Retries, because the kernel refuses a rescan while a partition is open, even for a probe.
  */
 async function dropStalePartitions(
   runner: CommandRunner,
@@ -291,6 +292,7 @@ async function listPartitions(device: string): Promise<string[]> {
   for (const entry of entries) {
     if (!entry.startsWith(basename(device))) continue
 
+    // Only a partition has this sysfs attribute, which holds its number.
     const number = await readFile(`${directory}/${entry}/partition`, 'utf8').catch(() => undefined)
     if (number !== undefined) partitions.push(entry)
   }

@@ -30,17 +30,17 @@ export async function ensureFilesystem(
   const hasRequestedXfs = existingType === 'xfs' && filesystem === 'xfs'
 
   // An XFS whose mkfs was interrupted holds no user data, so mkfs is forced to overwrite it.
-  const isIncomplete = hasRequestedXfs && (await isXfsIncomplete(runner, device, signal))
-  if (existingType === filesystem && !isIncomplete) return
+  const isIncompleteXfs = hasRequestedXfs && (await isXfsIncomplete(runner, device, signal))
+  if (existingType === filesystem && !isIncompleteXfs) return
 
-  if (existingType !== undefined && !isIncomplete) {
+  if (existingType !== undefined && !isIncompleteXfs) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `cannot create ${filesystem} on ${device}: it already contains ${existingType}`,
     )
   }
 
-  const args = [...MKFS_OPTIONS[filesystem], ...(isIncomplete ? ['-f'] : []), device]
+  const args = [...MKFS_OPTIONS[filesystem], ...(isIncompleteXfs ? ['-f'] : []), device]
   await runner.run({
     file: `mkfs.${filesystem}`,
     args,
@@ -64,6 +64,8 @@ export async function probeSignatureType(
     signal,
   })
   if (exitCode === NOTHING_FOUND) return undefined
+
+  // blkid prints TYPE for content such as a file system, and PTTYPE for a partition table.
   return /^(?:PT)?TYPE=(.*)$/m.exec(stdout)?.[1] ?? 'something unknown'
 }
 

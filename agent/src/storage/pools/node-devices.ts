@@ -4,7 +4,7 @@ import { ifExists } from './errno.ts'
 import { findLoops } from './file/loop.ts'
 
 const VOLUME_FILE = /\/volumes\/[a-z0-9-]+\.[a-z0-9-]+\.img$/
-const LOGICAL_VOLUME = /[-.](volume|snap|cow)\.[a-z0-9-]+$/m
+const GUEST_DATA_LV = /[-.](volume|snap|cow)\.[a-z0-9-]+$/m
 
 /** Loop devices that are volumes of FILE pools. */
 export function findVolumeLoopPaths(): string[] {
@@ -27,7 +27,7 @@ export async function listNodeDevices(): Promise<Set<string>> {
     if (isOnVolumeLoop) continue
 
     const mapperName = await ifExists(readFile(`/sys/class/block/${name}/dm/name`, 'utf8'))
-    if (!LOGICAL_VOLUME.test(mapperName ?? '')) devices.add(`/dev/${name}`)
+    if (!GUEST_DATA_LV.test(mapperName ?? '')) devices.add(`/dev/${name}`)
   }
 
   return devices

@@ -24,8 +24,8 @@ export async function findAddedDisks(
 
   const addedDisks: string[] = []
   for (const [device, disk] of specDiskByDevice) {
-    const isNewDevice = device !== undefined && !memberDevices.has(device)
-
+    const isPresent = device !== undefined
+    const isNewDevice = isPresent && !memberDevices.has(device)
     const isNameReliable = areAllMembersInSpec || disk.startsWith(STABLE_PATH_PREFIX)
     if (isNewDevice && isNameReliable) addedDisks.push(disk)
   }

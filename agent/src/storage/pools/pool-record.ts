@@ -86,5 +86,6 @@ export async function readJsonFile<T extends object>(path: string): Promise<T | 
     cause = error
   }
 
+  // Valid JSON that is not an object is damage too, and has no `cause`.
   throw new KeelsonError('DATA_LOSS', `${path} is damaged`, { cause })
 }

@@ -10,6 +10,7 @@ export async function makePublicDirectory(path: string): Promise<void> {
   const topmostCreated = await mkdir(path, { recursive: true })
   if (topmostCreated === undefined) return
 
+  // Walk up from `path`, and stop at the first directory that already existed.
   for (let created = path; created.startsWith(topmostCreated); created = dirname(created)) {
     await chmod(created, 0o755)
   }

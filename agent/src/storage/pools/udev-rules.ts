@@ -45,8 +45,9 @@ export async function installUdevRules(
   // /run is writable on every node, and shared with an agent in a container.
   await writeRules(join(sysroot, 'run/udev/rules.d'))
 
-  // A second copy in /etc survives a reboot, so it applies before the agent starts. An agent in a
-  // pod reaches the node's /etc through the root of process 1.
+  // A second copy in /etc survives a reboot, so it applies before the agent starts. It overrides
+  // the copy in /run, so only a change to it needs a reload. An agent in a pod reaches the node's
+  // /etc through the root of process 1.
   const needsReload = await writeRules(join(sysroot, 'proc/1/root/etc/udev/rules.d')).catch(
     (error: unknown) => {
       warn(error)

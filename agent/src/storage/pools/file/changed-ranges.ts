@@ -77,7 +77,8 @@ export async function* parseExtents(
   lines: AsyncIterable<string> | Iterable<string>,
 ): AsyncGenerator<FileExtent, undefined> {
   for await (const line of lines) {
-    if (!/^ *\d+:/.test(line)) continue
+    const startsWithExtentNumber = /^ *\d+:/.test(line)
+    if (!startsWithExtentNumber) continue
 
     const match = EXTENT_LINE.exec(line)
     if (!match) throw new KeelsonError('INTERNAL', `unexpected output of filefrag: ${line}`)

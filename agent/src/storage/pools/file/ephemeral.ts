@@ -26,6 +26,7 @@ export async function isEphemeral(path: string, stateDirectory: string): Promise
 
 /** Whether a path is on a container's root file system, in memory, or in an emptyDir volume. */
 export function isOnEphemeralMount(mountinfo: string, path: string): boolean {
+  // A path that is below no other mount point is on the container's root file system.
   if (path === '/') return true
 
   // Walk up to the nearest mount point. Of several mounts at one path, the last is the visible one.
@@ -39,6 +40,8 @@ export function isOnEphemeralMount(mountinfo: string, path: string): boolean {
  */
 async function hasOwnRoot(): Promise<boolean> {
   const ownRoot = await stat('/')
+
+  // If the root of process 1 is unreadable, assume that it is the same.
   const initRoot = await stat('/proc/1/root').catch(() => ownRoot)
   return ownRoot.dev !== initRoot.dev || ownRoot.ino !== initRoot.ino
 }

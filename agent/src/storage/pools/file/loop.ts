@@ -77,6 +77,7 @@ function readLoop(name: string): LoopDevice | undefined {
   if (backing === undefined || texts.includes(undefined)) return undefined
   return {
     ...backing,
+    // The two paths differ only after `findPoolLoops` has corrected `backingFile`.
     kernelPath: backing.backingFile,
     path: `/dev/${name}`,
     sizeBytes: (size ?? 0) * SECTOR_BYTES,
@@ -159,7 +160,9 @@ export async function growLoop(
 export async function claimDevice(loop: LoopDevice): Promise<FileHandle | 'in-use' | 'gone'> {
   const claim = await openExclusively(loop.path)
   if (claim === undefined) return 'in-use'
-  if (readLoopAt(loop.path)?.kernelPath === loop.kernelPath) return claim
+
+  const hasSameFile = readLoopAt(loop.path)?.kernelPath === loop.kernelPath
+  if (hasSameFile) return claim
 
   await claim.close()
   return 'gone'
@@ -199,7 +202,8 @@ export async function detachLoop(
 
   for (let waits = 0; waits < 100; waits++) {
     const current = readLoopAt(loop.path)
-    if (current?.kernelPath !== loop.kernelPath) return true
+    const isDetachedOrReused = current?.kernelPath !== loop.kernelPath
+    if (isDetachedOrReused) return true
 
     await sleep(clock, 20, signal)
   }

@@ -130,6 +130,7 @@ export async function removePoolDirectory(
   const record = await readPoolRecord(context.stateDirectory, pool)
   const marker = await readMarker(pool)
   if (marker === undefined) {
+    // A marker is expected only if the pool was prepared and its removal has not begun.
     const hasVanished = record !== undefined && record.phase !== 'removing'
     if (hasVanished && !lost) throw vanishedPoolError(pool)
     return deletePoolRecord(context.stateDirectory, pool)

@@ -46,15 +46,15 @@ export async function findPoolLoops(
       return isRecorded && loop.backingFile.endsWith(loop.kernelPath)
     }
 
-    const inode = await inodeOf(loop.backingFile)
-    if (inode === undefined) return false
+    const poolFileInode = await inodeOf(loop.backingFile)
+    if (poolFileInode === undefined) return false
 
     const kernelPathInode = await inodeOf(loop.kernelPath)
-    if (kernelPathInode !== undefined) return kernelPathInode === inode
+    if (kernelPathInode !== undefined) return kernelPathInode === poolFileInode
 
     // The kernel's path does not exist here, so ask losetup for the inode, once for all devices.
     backingInodes ??= readBackingInodes(runner)
-    return (await backingInodes).get(loop.path) === inode
+    return (await backingInodes).get(loop.path) === poolFileInode
   }
 
   const candidates = findLoops((file) => isWanted(toPoolPath(file))).map((loop) => ({

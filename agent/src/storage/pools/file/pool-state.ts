@@ -124,7 +124,8 @@ export async function readCapabilities(
   } catch (error) {
     context.capabilities.delete(directory.root)
 
-    // A full or read-only pool must still be listed. The next call probes again.
+    // A full or read-only pool must still be listed, so assume values that promise no reflinks and
+    // cause no direct I/O warning. The next call probes again.
     if (UNWRITABLE_ERRNOS.includes(errnoOf(error) ?? '')) {
       return { supportsReflink: false, supportsDirectIo: true }
     }

@@ -78,6 +78,7 @@ async function checkPoolUnused(
   const listIfExists = async (subdirectory: (typeof SUBDIRECTORIES)[number]) =>
     (await ifExists(readdir(directory[subdirectory]))) ?? []
 
+  // A foreign file gives no UID, and does not keep the pool in use.
   const volumeUids = (await listIfExists('volumes')).map((name) => parseVolumeFileName(name)?.uid)
   const snapshots = (await listIfExists('snapshots')).filter(parseSnapshotFileName)
 

@@ -94,6 +94,8 @@ async function createSnapshotFile(
   if (method === 'Reflink') {
     return createImage(async (path) => {
       for (const loop of loops) await flushDevice(loop)
+
+      // Undefined if no file system is mounted from the volume.
       const freezingRunner = await createFreezingRunner(context.runner, pathsOf(loops))
       await reflink(volume.path, path, freezingRunner)
 

@@ -77,6 +77,8 @@ export async function emptyTrash(
   for (const path of candidates) {
     signal?.throwIfAborted()
     const image = await readImage(path)
+
+    // Check `busy` again: a retried creation may have reused an abandoned file's path by now.
     if (image === undefined || attached.has(path) || context.busy.has(path)) continue
 
     await wrapSystemErrors(`remove ${path}`, () => ifExists(unlink(path)))

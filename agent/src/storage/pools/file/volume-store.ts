@@ -138,7 +138,9 @@ export async function describeVolume(
   ])
 
   const { devicePath, linked: linkedLoop } = backingLink.linked ? backingLink : consumerLink
-  const loop = linkedLoop ?? loops.find(isUsableLoop)
+
+  // An unlinked volume still reports its kernel device, but is not `ready`.
+  const reportedLoop = linkedLoop ?? loops.find(isUsableLoop)
 
   // If the file has several loop devices, the symlink must point to the device that is in use.
   const preferredLoop = linkedLoop && (await chooseLoop(loops, linkedLoop.path))
@@ -150,13 +152,13 @@ export async function describeVolume(
     sizeBytes: image.sizeBytes,
     allocatedBytes: image.allocatedBytes,
     devicePath,
-    kernelDevice: loop?.path,
+    kernelDevice: reportedLoop?.path,
     ready: linkedLoop?.sizeBytes === image.sizeBytes,
     ...(needsPreallocation(pool, image) && { repair: describeDiscardedSpace(image) }),
     ...(isWrongLoopLinked && {
       repair: `${preferredLoop?.path} is in use, but a duplicate is linked`,
     }),
-    warnings: loopWarnings(loop, loops),
+    warnings: loopWarnings(reportedLoop, loops),
   }
 }
 

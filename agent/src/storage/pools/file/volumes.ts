@@ -92,12 +92,12 @@ async function createVolume(
   const source = await findSource(pool, directory, volume)
   const { supportsReflink } = await readCapabilities(context, directory)
 
-  // A preallocated volume owns every block, so it never shares those of its source.
+  // A thick (FILE) volume owns every block, so it never shares those of its source.
   const sharesBlocks = supportsReflink && pool.kind === 'FILE_THIN'
-  const copiedBytes = sharesBlocks ? 0 : (source?.allocatedBytes ?? 0)
+  const bytesToCopy = sharesBlocks ? 0 : (source?.allocatedBytes ?? 0)
   const request = {
     what: `volume ${volume.name}`,
-    neededBytes: pool.kind === 'FILE' ? volume.sizeBytes : copiedBytes,
+    neededBytes: pool.kind === 'FILE' ? volume.sizeBytes : bytesToCopy,
     state: await readPoolCapacity(context, pool, directory),
   }
 
@@ -230,7 +230,8 @@ export async function removeVolume(
     context.step('volume unlinked')
 
     const fileName = volumeFileName(image)
-    await ifExists(unlink(incomingPath(directory, fileName)))
+    const incompleteFile = incomingPath(directory, fileName)
+    await ifExists(unlink(incompleteFile))
     await moveToTrash(context, directory, 'volume', fileName)
   }
 
@@ -274,6 +275,7 @@ async function detachVolume(
 
   context.step('device claimed')
 
+  // A process that opened the device without O_EXCL allows the claim, but delays the detach.
   if (!(await detachLoop(context.runner, context.clock, loop, heldDevice, options.signal))) {
     throw await inUseError()
   }

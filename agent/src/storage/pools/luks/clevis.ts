@@ -17,13 +17,20 @@ export async function createSealedKey(
   signal?: AbortSignal,
 ): Promise<string> {
   // The key also serves as the recovery key, so it is written as eight groups of hex digits.
-  const input = Array.from({ length: 8 }, () => randomBytes(4).toString('hex')).join('-')
+  const key = Array.from({ length: 8 }, () => randomBytes(4).toString('hex')).join('-')
   const [pin, config] = clevisPinFor(encryption)
   const args = ['encrypt', pin, JSON.stringify(config)]
   try {
     if (encryption.tpm) await requireTool('clevis-encrypt-tpm2')
 
-    const result = await runner.run({ file: 'clevis', args, input, timeoutMs: TIMEOUT_MS, signal })
+    const result = await runner.run({
+      file: 'clevis',
+      args,
+      input: key,
+      timeoutMs: TIMEOUT_MS,
+      signal,
+    })
+
     return result.stdout.trim()
   } catch (cause) {
     const hint = encryption.tpm ? 'the node needs a TPM 2.0' : 'check the URL and the thumbprint'

@@ -72,6 +72,7 @@ export async function addMember(
   // disk can be missing from the record if it was unplugged while a lost record was rebuilt.
   const needsFormat = !hasPoolHeader || wasFormatInterrupted
   if (needsFormat) {
+    // An interrupted attempt may have left the disk unlocked, which would count as in use.
     await closeDisk(runner, member.uuid)
 
     // The pool's `wipe` option covers only the disks that the pool was created with.

@@ -79,6 +79,8 @@ async function preparePool(
   }
 
   const state = await inner.preparePool(innerPoolConfig(pool, record), callOptions)
+
+  // Clearing `initialDisks` marks the creation as complete, so the disks are not wiped again.
   await saveRecord(context, pool, { ...record, initialDisks: undefined })
   return state
 }
@@ -164,6 +166,8 @@ async function removePool(
   callOptions: RemovePoolOptions,
 ): Promise<void> {
   let record = await loadRecord(context, pool)
+
+  // Without a record, there are no decrypted devices to give the wrapped driver as its disks.
   if (!record) return context.inner.removePool({ ...pool, disks: [] }, callOptions)
 
   // Once `isErasing` is saved, the record lists only the disks to erase. A removal that resumes
@@ -173,8 +177,8 @@ async function removePool(
       if (!callOptions.lost) throw error
     })
     await context.inner.removePool(innerPoolConfig(pool, record), callOptions)
-    const members = await findEmpty(context.runner, record)
-    record = await saveRecord(context, pool, { ...record, members, isErasing: true })
+    const emptyMembers = await findEmpty(context.runner, record)
+    record = await saveRecord(context, pool, { ...record, members: emptyMembers, isErasing: true })
   }
 
   for (const member of record.members) await eraseMember(context, member)
@@ -187,7 +191,8 @@ async function removePool(
  */
 function innerPoolConfig(pool: PoolConfig, { initialDisks, members }: LuksRecord): PoolConfig {
   const disks = members.map(({ uuid }) => decryptedDevicePath(uuid))
-  return { ...pool, disks, wipe: initialDisks !== undefined }
+  const isBeingCreated = initialDisks !== undefined
+  return { ...pool, disks, wipe: isBeingCreated }
 }
 
 function lockedPoolError({ name }: PoolConfig, cause?: unknown): KeelsonError {

@@ -79,6 +79,7 @@ export async function createThinSnapshot(
   volume: Omit<NewVolume, 'deviceBytes'> & { readonly isActive: boolean },
   options: CallOptions,
 ): Promise<void> {
+  // Both get the activation skip flag, which `NO_AUTOACTIVATION` overrides for this command.
   const activation = volume.isActive
     ? [...NO_AUTOACTIVATION, '--activate', 'y']
     : ['--setactivationskip', 'y', '--activate', 'n']
@@ -105,7 +106,8 @@ export async function createThinSnapshot(
 
 /**
  * Creates a thick volume under a temporary name, calls `fill` to write it, and then renames it.
- * Meanwhile `reclaim` leaves the incomplete volume alone. A failure removes it.
+ * Meanwhile `reclaim` leaves the incomplete volume alone. A failure removes it. `volume.isActive`
+ * says whether it stays active afterwards.
  */
 export async function createFilledVolume(
   context: LvmContext,
@@ -159,7 +161,8 @@ export async function withTemporaryVolume<T>(
   } finally {
     context.busy.delete(key)
 
-    // If this cleanup fails, `reclaim` removes the volume later.
+    // The LV's state is unknown, so `isActive` has it deactivated before its removal. If this
+    // cleanup fails, `reclaim` removes the LV later.
     const incomplete = [{ name, isActive: true }]
     if (!hasSucceeded) {
       await destroyLogicalVolumes(context, pool, group, incomplete).catch(() => undefined)

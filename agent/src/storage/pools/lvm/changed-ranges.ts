@@ -63,9 +63,11 @@ export async function scanSnapshot(
   // Device mapper names an LV `<group>-<lv>`, and doubles the hyphens within each part.
   const mapperName = [group.name, thinPool.name].map((name) => name.replaceAll('-', '--')).join('-')
   const tool = baseUid === undefined ? 'thin_dump' : 'thin_delta'
-  const id = await readThinId(uid)
+  const thinId = await readThinId(uid)
   const selection =
-    baseUid === undefined ? ['--dev-id', id] : ['--snap1', await readThinId(baseUid), '--snap2', id]
+    baseUid === undefined
+      ? ['--dev-id', thinId]
+      : ['--snap1', await readThinId(baseUid), '--snap2', thinId]
 
   const args = ['--metadata-snap', ...selection, `/dev/mapper/${mapperName}_tmeta`]
 
@@ -91,7 +93,8 @@ async function withMetadataSnapshot(
   const marker = join(stateDirectory, `${mapperName}.metadata-snapshot`)
 
   async function sendToThinPool(message: string, acceptExitCodes: number[] = [0]): Promise<void> {
-    const args = ['message', `${mapperName}-tpool`, '0', message]
+    const sector = '0'
+    const args = ['message', `${mapperName}-tpool`, sector, message]
     await runner.run({
       file: 'dmsetup',
       args,

@@ -71,7 +71,8 @@ export function explainFailure(argv: readonly string[], stderr: string): Keelson
   const relevantLines = allLines.filter((text) => !NOISE.test(text))
   const lines = relevantLines.length > 0 ? relevantLines : allLines
   const command = `command: ${argv.join(' ')}`
-  if (/device-mapper (driver|is)|device-mapper target/.test(stderr)) {
+  const lacksDeviceMapper = /device-mapper (driver|is)|device-mapper target/.test(stderr)
+  if (lacksDeviceMapper) {
     return new KeelsonError(
       'FAILED_PRECONDITION',
       'the kernel lacks the device-mapper support that LVM needs',

@@ -49,6 +49,7 @@ export async function createVolume(
   const volume = { name, marks: tags, deviceBytes }
   await enableZeroing(context, contents, options)
 
+  // A thin volume takes no space until it is written.
   const isThin = contents.thinPool !== undefined
   const request = { what: `volume ${desired.name}`, neededBytes: isThin ? 0 : deviceBytes }
   return withSpace(context, pool, contents, request, async () => {
@@ -107,14 +108,15 @@ async function createThick(
   const group = contents.group.name
 
   const fill = async (path: string) => {
-    const copiedBytes = source?.volume.sizeBytes ?? 0
+    const sourceBytes = source?.volume.sizeBytes ?? 0
     if (source !== undefined) {
       await withActiveSnapshot(context, group, source.volume.name, (sourcePath) =>
-        copyDevice(context, sourcePath, path, copiedBytes, options),
+        copyDevice(context, sourcePath, path, sourceBytes, options),
       )
     }
 
-    const remainder = { offsetBytes: copiedBytes, sizeBytes: volume.deviceBytes }
+    // `sizeBytes` is where the zeroing ends, not its length.
+    const remainder = { offsetBytes: sourceBytes, sizeBytes: volume.deviceBytes }
     await zeroDevice(context, path, remainder, options)
   }
 

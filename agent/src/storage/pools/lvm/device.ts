@@ -31,10 +31,10 @@ export async function readKernelDevice(group: string, name: string): Promise<str
 /** The error for a volume in use, with the holders in the details. */
 export async function deviceInUse(
   group: string,
-  name: string,
+  lvName: string,
   volumeName: string,
 ): Promise<KeelsonError> {
-  const device = await readKernelDevice(group, name)
+  const device = await readKernelDevice(group, lvName)
   return new KeelsonError('FAILED_PRECONDITION', `volume ${volumeName} is in use`, {
     reason: 'in-use',
     details: device === undefined ? [] : await describeHolders(device),
@@ -60,14 +60,17 @@ export async function isClaimed(group: string, name: string): Promise<boolean> {
 export async function zeroDevice(
   context: LvmContext,
   path: string,
-  { offsetBytes, sizeBytes }: { readonly offsetBytes: number; readonly sizeBytes: number },
+  {
+    offsetBytes,
+    sizeBytes: endBytes,
+  }: { readonly offsetBytes: number; readonly sizeBytes: number },
   options: CallOptions,
 ): Promise<void> {
-  if (offsetBytes >= sizeBytes) return
+  if (offsetBytes >= endBytes) return
 
-  const range = ['--offset', String(offsetBytes), '--length', String(sizeBytes - offsetBytes)]
+  const range = ['--offset', String(offsetBytes), '--length', String(endBytes - offsetBytes)]
   const args = ['--zeroout', '--step', String(ZERO_STEP_BYTES), ...range, path]
-  const totalBytes = sizeBytes - offsetBytes
+  const totalBytes = endBytes - offsetBytes
 
   const onProgress = (progress: CopyProgress): void => {
     const note = `zeroed ${formatSize(progress.copiedBytes)} of ${formatSize(totalBytes)}`
@@ -83,7 +86,7 @@ export async function zeroDevice(
   await device.sync()
 }
 
-/** Durably copies a device to the start of another. */
+/** Durably copies a whole device to the start of another. `sizeBytes` only scales the progress. */
 export async function copyDevice(
   context: LvmContext,
   source: string,

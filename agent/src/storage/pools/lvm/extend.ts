@@ -109,14 +109,15 @@ async function extendThinPool(
     await context.change(group.name, command, options)
   }
 
-  const { extentBytes, sizeBytes } = group
-  const { metadataBytes } = planThinPool({ freeBytes: sizeBytes, extentBytes })
-  const addedMetadataBytes = metadataBytes - (thinPool?.metadataBytes ?? 0)
+  const { extentBytes, sizeBytes: groupBytes } = group
+  const { metadataBytes: wantedBytes } = planThinPool({ freeBytes: groupBytes, extentBytes })
+  const addedMetadataBytes = wantedBytes - (thinPool?.metadataBytes ?? 0)
   if (addedMetadataBytes > 0) {
     await extend('--poolmetadatasize', addedMetadataBytes)
     context.step('metadata of the thin pool extended')
   }
 
+  // Read the group again, because the metadata may have taken some of the free space.
   const remainingDisks = unusedDisks(pool, await openPool(context, pool))
   const remainingBytes = remainingDisks.reduce((sum, { freeBytes }) => sum + freeBytes, 0)
   await extend('--size', remainingBytes)

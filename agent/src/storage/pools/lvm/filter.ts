@@ -98,6 +98,7 @@ function rejectsDrbd(patterns: readonly string[]): boolean {
     try {
       return new RegExp(pattern.slice(2, end)).test(SAMPLE_DRBD_DEVICE)
     } catch {
+      // A pattern that JavaScript cannot parse counts as not matching.
       return false
     }
   })

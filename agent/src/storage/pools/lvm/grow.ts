@@ -24,6 +24,8 @@ export async function growVolume(
   const { volume, marks: tags } = item
   const deviceBytes = alignUp(sizeBytes, group.extentBytes)
   const addedBytes = deviceBytes - volume.sizeBytes
+
+  // Growth within the LV's last extent changes only the size tag.
   if (addedBytes > 0) {
     const purpose = `growing volume ${tags.name} to ${formatSize(sizeBytes)}`
     const neededBytes = thinPool === undefined ? addedBytes : 0
@@ -96,29 +98,32 @@ async function extendWithZeroedExtents(
   options: CallOptions,
 ): Promise<void> {
   const group = contents.group.name
-  const name = zeroedName(uid)
-  await withTemporaryVolume(context, pool, contents, name, async () => {
+  const temporaryName = zeroedName(uid)
+  await withTemporaryVolume(context, pool, contents, temporaryName, async () => {
     const ownerTags = { pool: tags.pool, cluster: tags.cluster }
-    const temporary = { name, marks: ownerTags, deviceBytes: addedBytes }
+    const temporary = { name: temporaryName, marks: ownerTags, deviceBytes: addedBytes }
     await allocateThickVolume(context, group, temporary, options)
     await zeroDevice(
       context,
-      devicePath(group, name),
+      devicePath(group, temporaryName),
       { offsetBytes: 0, sizeBytes: addedBytes },
       options,
     )
     context.step('space zeroed')
 
-    const zeroedVolume = (await context.readGroup(group))?.volumes.find((lv) => lv.name === name)
+    const zeroedVolume = (await context.readGroup(group))?.volumes.find(
+      (lv) => lv.name === temporaryName,
+    )
+
     const ranges = zeroedVolume?.ranges ?? []
 
     // Without explicit ranges, lvextend could pick other extents, which may hold old data.
-    assert(ranges.length > 0, `LVM does not say where ${group}/${name} lies`)
+    assert(ranges.length > 0, `LVM does not say where ${group}/${temporaryName} lies`)
 
     // Free the zeroed extents and give them to the volume, with no other allocation in between.
     await context.changeTogether(group, async (run) => {
-      await run(['lvchange', '--activate', 'n', `${group}/${name}`])
-      await run(['lvremove', `${group}/${name}`])
+      await run(['lvchange', '--activate', 'n', `${group}/${temporaryName}`])
+      await run(['lvremove', `${group}/${temporaryName}`])
       const size = ['--size', `+${addedBytes}b`]
       await run(['lvextend', ...size, `${group}/${volume.name}`, ...ranges])
     })

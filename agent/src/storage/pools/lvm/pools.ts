@@ -128,12 +128,15 @@ export async function removePool(
     // interrupted. Otherwise the storage has vanished, and the caller must declare the pool `lost`.
     const hasVanished = record !== undefined && record.phase !== 'removing'
     if (hasVanished && !options.lost) throw vanishedPoolError(pool)
+
+    // A lost pool's storage is left untouched: only the node's records of it are dropped.
     if (!hasVanished) await finishRemoval(context, pool, contents)
     return deleteRecords(context, pool)
   }
 
   checkPoolTags(pool, contents)
 
+  // A recorded volume counts even if its LV is lost.
   const recordedVolumeUids = await listRecords(context, pool)
   const uids = new Set([...contents.volumes.map((volume) => volume.uid), ...recordedVolumeUids])
   checkPoolEmpty(pool, uids.size, contents.snapshots.length)

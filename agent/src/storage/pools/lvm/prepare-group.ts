@@ -36,7 +36,7 @@ export async function preparePoolLocation(
 
     await context.change(location.group, ['vgchange', ...addTagArgs(tags), location.group], options)
   } else {
-    // A thin pool's ownership tags go on the thin pool LV.
+    // A thin pool's ownership tags go on the thin pool LV, so a new group gets no `pool` tag.
     if (existing === undefined) {
       const tags = { cluster: pool.clusterId, made: pool.uid }
       await createVolumeGroup(context, pool, tags, options)
@@ -98,6 +98,7 @@ async function createThinPool(
     })
   }
 
+  // The caller found no thin pool of this name, so any LV that has it is of another type.
   if (group.volumes.some((volume) => volume.name === thinPool)) {
     throw new KeelsonError('FAILED_PRECONDITION', `${pool.path} is not a thin pool`)
   }

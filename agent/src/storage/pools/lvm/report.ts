@@ -123,6 +123,8 @@ function parseJson(text: string): {
 function parseVolume(row: Row, segments: readonly Row[]): LogicalVolume {
   const layout = splitList(row.lv_layout)
   const health = row.lv_health_status ?? ''
+
+  // LVM prints a false flag as an empty string, and one that it cannot determine as "unknown".
   const needsCheck = row.lv_check_needed !== '' && row.lv_check_needed !== 'unknown'
   return {
     name: row.lv_name ?? '',

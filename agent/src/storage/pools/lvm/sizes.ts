@@ -64,6 +64,8 @@ export function describePool(
   // `metadataShare` is the used fraction. Unknown usage, as in an inactive pool, counts as full.
   const metadataFree = Math.floor(metadataBytes * (1 - (thinPool?.metadataShare ?? 1)))
   const exposesOldData = thinPool && !thinPool.zeroes
+
+  // Activation is needed only to learn the data usage (`dataShare`), which gives the free space.
   const needsActivation = thinPool && !thinPool.isActive && thinPool.dataShare === undefined
 
   return {
@@ -71,7 +73,7 @@ export function describePool(
     freeBytes: freeBytes(contents),
     trashBytes: trashBytes(contents),
     filesystem: '', // LVs are not stored on a file system.
-    supportsReflink: pool.kind === 'LVM_THIN',
+    supportsReflink: pool.kind === 'LVM_THIN', // Thin snapshots share blocks with their volume.
     ...(thinPool && { metadata: { totalBytes: metadataBytes, freeBytes: metadataFree } }),
     ...(exposesOldData && { unzeroed: true }),
     ...(needsActivation && { inactive: true }),

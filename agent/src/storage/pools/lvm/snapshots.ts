@@ -74,6 +74,7 @@ export async function createSnapshot(
     await copyVolume(context, pool, contents, source, { uid: snapshot.uid, marks }, options)
   }
 
+  // The snapshot's LV has its source's size, so the group need not be read again.
   const created = { uid: snapshot.uid, marks, volume: { ...source.volume, name } }
   return describeSnapshot(contents, created)
 }
@@ -181,6 +182,7 @@ async function checkCowSnapshotValid(
   const hasSpaceLeft = cowSnapshot?.dataShare !== undefined && cowSnapshot.dataShare < 1
   if (hasSpaceLeft && cowSnapshot?.isActive) return
 
+  // A missing or inactive snapshot cannot be verified, and is reported as an overflow too.
   const problem = `more than ${formatSize(cowBytes)} were written while the volume was copied`
   throw new KeelsonError('RESOURCE_EXHAUSTED', problem)
 }

@@ -51,7 +51,8 @@ export async function emptyTrash(
   const contents = await openPool(context, pool)
   const expired = contents.trash.filter((item) => item.removedAt <= removedUntil)
 
-  // A temporary LV that no running call has marked as busy was left by a crash or a failure.
+  // A temporary LV that no running call has marked as busy was left by a crash or a failure. Its
+  // space is computed from the LV alone, without tags (`marks`).
   const abandoned = contents.unfinished
     .filter(({ name }) => !context.busy.has(`${contents.group.name}/${name}`))
     .map((volume) => ({ volume, takenBytes: allocatedBytesOf({ marks: {}, volume }) }))

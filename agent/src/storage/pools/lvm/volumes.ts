@@ -74,18 +74,18 @@ async function attachVolume(
     context.step('volume activated')
   }
 
-  const backing = isBacking ? 'yes' : undefined
+  const backingTag = isBacking ? 'yes' : undefined
   const needsLink = !isBacking && !unlinked
   if (!needsLink) await removeDeviceLink(context.deviceDirectory, linkOwner)
 
-  await changeVolumeTag(context, contents, item, 'backing', backing)
+  await changeVolumeTag(context, contents, item, 'backing', backingTag)
 
   if (needsLink) {
     await ensureDeviceLink(context.deviceDirectory, linkOwner, devicePath(group, volume.name))
   }
 
   context.step('volume linked')
-  return { uid, marks: { ...tags, backing }, volume: { ...volume, isActive: true } }
+  return { uid, marks: { ...tags, backing: backingTag }, volume: { ...volume, isActive: true } }
 }
 
 /** The volume's name from its LV tags, falling back on the UID. */
@@ -153,15 +153,17 @@ async function detachVolume(
   { group }: LvmPoolContents,
   item: StoredItem,
 ): Promise<void> {
-  const { name } = item.volume
-  if (await isClaimed(group.name, name)) throw await deviceInUse(group.name, name, nameOf(item))
+  const { name: lvName } = item.volume
+  if (await isClaimed(group.name, lvName)) throw await deviceInUse(group.name, lvName, nameOf(item))
 
   try {
     // LVM retries for a few seconds, which covers brief openers such as udev.
-    await context.change(group.name, ['lvchange', '--activate', 'n', `${group.name}/${name}`])
+    await context.change(group.name, ['lvchange', '--activate', 'n', `${group.name}/${lvName}`])
   } catch (error) {
     if (!isCode(error, 'FAILED_PRECONDITION') || error.reason !== 'in-use') throw error
-    throw await deviceInUse(group.name, name, nameOf(item))
+
+    // Replace LVM's error with one that names the holders.
+    throw await deviceInUse(group.name, lvName, nameOf(item))
   }
 
   context.step('volume deactivated')

@@ -37,6 +37,7 @@ export async function runZfsTool(
   args: readonly string[],
   { timeoutMs = 120_000, ...options }: RunOptions = {},
 ): Promise<string> {
+  // Accept failures (1) and usage errors (2), so that their stderr can be classified below.
   const acceptExitCodes = [0, 1, 2]
   const result = await runner.run({ file, args, timeoutMs, acceptExitCodes, ...options })
   if (result.exitCode === 0) return result.stdout

@@ -32,7 +32,7 @@ export async function createVolume(
   // If the coordinator (`provisioned`) or the node's records say that the volume has existed, its
   // data is lost. An empty replacement would hide that loss.
   if (volume.provisioned || (await listRecords(context, pool)).includes(volume.uid)) {
-    throw lostVolumeError(pool, volume.uid, [])
+    throw lostVolumeError(pool, volume.uid, /* recoveryHints */ [])
   }
 
   const target = `${baseOf(pool)}/${volumeName(volume.uid)}`
@@ -43,12 +43,12 @@ export async function createVolume(
     return
   }
 
-  const properties = assignments.flatMap((assignment) => ['-o', assignment])
+  const propertyArgs = assignments.flatMap((assignment) => ['-o', assignment])
   const neededBytes = isThin(pool.kind) ? 0 : reservationBytes(volume.sizeBytes)
   await withSpace(context, pool, contents, { what: `volume ${volume.name}`, neededBytes }, () =>
     volume.sourceSnapshotUid === undefined
-      ? createEmpty(context, pool, volume, [...properties, target], options)
-      : cloneSource(context, pool, contents, volume, { properties, target }, options),
+      ? createEmpty(context, pool, volume, [...propertyArgs, target], options)
+      : cloneSource(context, pool, contents, volume, { properties: propertyArgs, target }, options),
   )
   context.step('volume created')
 }

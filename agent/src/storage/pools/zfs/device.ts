@@ -76,6 +76,7 @@ async function retriggerUdev({ runner }: ZfsContext): Promise<void> {
 async function isDeviceOf(context: ZfsContext, device: string, dataset: Dataset): Promise<boolean> {
   if (context.knownDevices.get(dataset.guid) === device) return true
 
+  // A failure prints no matching dataset name, so it counts as a mismatch.
   const acceptExitCodes = [0, 1, 2]
   const command = { file: ZVOL_ID_TOOL, args: [device], timeoutMs: 30_000, acceptExitCodes }
   const { stdout } = await context.runner.run(command)
@@ -96,6 +97,8 @@ export async function whileUnused<T>(
   action: () => Promise<T>,
 ): Promise<T> {
   const device = await readKernelDevice(volume.datasetName)
+
+  // Without its /dev/zvol link, there is no known device to check or hold.
   if (device === undefined) return action()
 
   const inUseError = (details: readonly string[]) =>

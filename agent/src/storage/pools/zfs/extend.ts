@@ -50,15 +50,16 @@ export async function extendZpool(
 
   // An earlier attempt that crashed may have left ZFS partitions on the new disks. Remove them, or
   // the disks would not count as free.
-  const devices = await Promise.all(newDisks.map((disk) => realpath(disk)))
+  const newKernelPaths = await Promise.all(newDisks.map((disk) => realpath(disk)))
   const disksOfEarlierAttempt = await unfinishedDisks(context, pool)
   await releaseDisks(
     context.runner,
-    disksOfEarlierAttempt.filter((disk) => devices.includes(disk)),
+    disksOfEarlierAttempt.filter((disk) => newKernelPaths.includes(disk)),
   )
 
-  const freeDevices = await checkDisksFree(context.runner, newDisks, { wipe: false, signal })
-  await recordDisks(context, pool, freeDevices, zpool.facts.guid)
+  // The record holds the disks' kernel paths, while ZFS gets the paths from the spec.
+  const freeKernelPaths = await checkDisksFree(context.runner, newDisks, { wipe: false, signal })
+  await recordDisks(context, pool, freeKernelPaths, zpool.facts.guid)
   context.step('new disks recorded')
 
   const args = ['add', '-o', 'ashift=12', name, ...newDisks]

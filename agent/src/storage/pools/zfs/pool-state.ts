@@ -16,6 +16,7 @@ export async function readPoolState(
   pool: PoolConfig,
   contents: ZfsPoolContents,
 ): Promise<PoolState> {
+  // Undefined only if the zpool has been exported or destroyed since `contents` was read.
   const zpool = await readZpool(context, zpoolOf(pool.path))
 
   // Disks in the spec that the zpool lacks are reported as a repair for `preparePool` to make.
@@ -26,7 +27,7 @@ export async function readPoolState(
     freeBytes,
     trashBytes: trashBytes(contents),
     filesystem: 'zfs',
-    supportsReflink: true,
+    supportsReflink: true, // Snapshots share blocks with their volume.
     // Pools with the same value here draw on the same free space.
     sharedSpace: `zpool ${zpoolOf(pool.path)}`,
     ...(repair && { repair }),

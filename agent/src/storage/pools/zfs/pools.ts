@@ -61,8 +61,9 @@ export async function preparePool(
     contents = await openPool(context, pool)
   }
 
-  const guid = (await readZpoolRecord(context, pool))?.guid
-  if (guid === undefined) await recordZpoolGuid(context, pool)
+  // The node keeps two records: the zpool's GUID for later imports, and the pool's own `record`.
+  const recordedGuid = (await readZpoolRecord(context, pool))?.guid
+  if (recordedGuid === undefined) await recordZpoolGuid(context, pool)
   if (record?.phase !== 'prepared') await writePoolRecord(context.stateDirectory, pool, 'prepared')
 
   context.step('pool recorded')
@@ -89,6 +90,8 @@ async function ensureImported(
   // Prefer the recorded GUID to the name, which another zpool may share.
   const guid = (await readZpoolRecord(context, pool))?.guid
   const isRecorded = guid !== undefined
+
+  // Finding no zpool is not an error here, because a new pool's zpool may not exist yet.
   if (await importZpool(context, guid ?? zpool, isRecorded, signal)) {
     context.step('zpool imported')
   }
@@ -148,6 +151,7 @@ async function createPool(
     })
   }
 
+  // Properties are inherited, so any dataset inside another pool shows that pool's UID.
   if (pathDataset?.marks.pool !== undefined) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
@@ -155,6 +159,7 @@ async function createPool(
     )
   }
 
+  // In a zpool that Keelson created, a missing dataset is created along with the base.
   if (pathDataset === undefined && !wasCreatedForPool) {
     throw new KeelsonError('FAILED_PRECONDITION', `there is no dataset ${pool.path}`, {
       details: [`create it with: zfs create ${pool.path}`],
@@ -266,7 +271,7 @@ async function checkNoVolumesOrSnapshots(
 /**
  * Checks, after a pool's trash was emptied, that no deleted dataset is left to block the pool's
  * removal. Throws an `in-use` error for datasets that are still open or have unmanaged clones. A
- * dataset is ignored if it has a snapshot that was taken outside Keelson.
+ * dataset that has an unmanaged snapshot is ignored: it is left in place along with that snapshot.
  */
 function checkNothingOpen(pool: PoolConfig, contents: ZfsPoolContents): void {
   // `husks` are deleted volumes that were kept for their snapshots. `orphans` are the names of

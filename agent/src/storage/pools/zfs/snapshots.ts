@@ -109,7 +109,7 @@ export async function readSnapshot(
     const clone = volumes.find((volume) => volume.uid === cloneUid)
     if (clone === undefined) throw missingSnapshotError(pool, uid)
 
-    await read(await waitForDevice(context, clone.dataset, undefined))
+    await read(await waitForDevice(context, clone.dataset, /* signal */ undefined))
   } finally {
     await cloneQueue.run(key, async () => {
       const otherReaders = readers.get(key)! - 1
@@ -119,7 +119,7 @@ export async function readSnapshot(
       }
 
       readers.delete(key)
-      await removeVolume(context, pool, cloneUid, {})
+      await removeVolume(context, pool, cloneUid, /* options */ {})
     })
   }
 }
@@ -140,7 +140,7 @@ async function ensureClone(
   const clone = { uid: cloneUid, name: cloneUid, sizeBytes, sourceSnapshotUid: snapshotUid }
 
   // The clone is never written, so it needs no reservation in a thick pool either.
-  await createVolume(context, { ...pool, kind: 'ZFS_THIN' }, contents, clone, {})
+  await createVolume(context, { ...pool, kind: 'ZFS_THIN' }, contents, clone, /* options */ {})
 }
 
 /** Moves a snapshot to the trash by renaming it. Succeeds if the snapshot does not exist. */

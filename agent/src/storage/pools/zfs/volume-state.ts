@@ -51,12 +51,12 @@ export async function describeVolume(
 ): Promise<VolumeState> {
   const { dataset, uid } = volume
   const name = datasetVolumeName(volume)
-  const device = zvolPath(dataset.name)
+  const zvolDevice = zvolPath(dataset.name)
 
   // A volume that backs a DRBD device needs no symlink, because DRBD uses the zvol's own path.
   const isBacking = dataset.marks.backing === 'yes'
-  const devicePath = isBacking ? device : devicePathOf(context.deviceDirectory, name)
-  const isLinked = isBacking || (await readDeviceLink(devicePath)) === device
+  const devicePath = isBacking ? zvolDevice : devicePathOf(context.deviceDirectory, name)
+  const isLinked = isBacking || (await readDeviceLink(devicePath)) === zvolDevice
   const kernelDevice = await readKernelDevice(dataset.name)
   const unreservedBytes = dataset.volumeBytes - dataset.reservedBytes
   return {

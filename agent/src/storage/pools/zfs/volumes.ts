@@ -50,9 +50,8 @@ export async function ensureVolume(
     )
   }
 
-  if (await adjustVolume(context, pool, contents, stored, desired, options)) {
-    stored = await readVolume(context, pool, desired)
-  }
+  const hasChanged = await adjustVolume(context, pool, contents, stored, desired, options)
+  if (hasChanged) stored = await readVolume(context, pool, desired)
 
   await recordVolume(context, pool, desired.uid)
   context.step('volume recorded')

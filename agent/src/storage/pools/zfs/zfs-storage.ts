@@ -20,8 +20,8 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
   const context: ZfsContext = {
     ...driverContext(options),
     listTree: coalesceCalls((name) => listTree(options.runner, name)),
-    trashQueue: createKeyedQueue(Number.POSITIVE_INFINITY),
-    cloneQueue: createKeyedQueue(Number.POSITIVE_INFINITY),
+    trashQueue: createKeyedQueue(/* concurrency */ Number.POSITIVE_INFINITY),
+    cloneQueue: createKeyedQueue(/* concurrency */ Number.POSITIVE_INFINITY),
     readers: new Map(),
     knownDevices: new Map(),
     capacities: new Map(),

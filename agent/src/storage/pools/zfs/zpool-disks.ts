@@ -38,6 +38,7 @@ export async function releaseDisks(runner: CommandRunner, disks: readonly string
   for (const disk of disks) {
     const partitions = await findZfsPartitions(disk)
     if (partitions.length === 0) {
+      // ZFS did not partition this device, so any labels are on the device itself.
       await eraseLabels(runner, disk)
       continue
     }
@@ -73,7 +74,10 @@ async function findZfsPartitions(disk: string): Promise<string[]> {
   return sectors.trim() === RESERVED_SECTORS ? partitions.map((entry) => `/dev/${entry}`) : []
 }
 
-/** Erases a device's ZFS labels. Returns false, and erases nothing, if it has other signatures. */
+/**
+ * Erases a device's ZFS labels, if any, and returns true. Returns false, and erases nothing, if the
+ * device is unreadable or has other signatures.
+ */
 async function eraseLabels(runner: CommandRunner, device: string): Promise<boolean> {
   const signatures = await readSignatures(runner, device).catch(() => undefined)
   // An unreadable partition may hold other data, so its disk must keep the partition table.

@@ -93,6 +93,7 @@ export function parseZpoolStatus(text: string): ZpoolStatus {
  * vdevs.
  */
 function parseVdevs(lines: readonly string[]): Vdev[] {
+  // Data vdevs come first, in a section without a title.
   let section = ''
   const rows = lines.flatMap((line) => {
     section = SECTION.exec(line)?.[1] ?? section
@@ -147,6 +148,7 @@ export function zpoolWarnings(summary: ZpoolSummary, status: ZpoolStatus): strin
   if (health !== 'ONLINE') {
     warnings.push(`zpool ${name} is ${health}${status.explanation && `: ${status.explanation}`}`)
   } else if (status.explanation && /error|corrupt|fail/i.test(status.explanation)) {
+    // The pattern leaves out harmless notices, such as that of an available upgrade.
     warnings.push(`zpool ${name}: ${status.explanation}`)
   }
 

@@ -53,12 +53,12 @@ export async function readZpool(context: ZfsContext, zpool: string): Promise<Zpo
 
 /**
  * Imports a zpool by name or GUID, without mounting anything. Returns false if no disk has it.
- * `isRecorded` means that `zpool` is a GUID that this node recorded when it prepared the pool.
+ * `isRecorded` means that it is the GUID that this node recorded when it prepared the pool.
  * Throws FAILED_PRECONDITION if another system may be using the zpool.
  */
 export async function importZpool(
   context: ZfsContext,
-  zpool: string,
+  nameOrGuid: string,
   isRecorded: boolean,
   signal?: AbortSignal,
 ): Promise<boolean> {
@@ -66,18 +66,19 @@ export async function importZpool(
   const paths = isRecorded ? DISK_DIRECTORIES.filter(existsSync) : await listDiskPaths()
   const searchArgs = paths.flatMap((path) => ['-d', path])
   const runImport = (forceArgs: readonly string[]) =>
-    runZfsTool(context.runner, 'zpool', ['import', '-N', ...forceArgs, ...searchArgs, zpool], {
+    runZfsTool(context.runner, 'zpool', ['import', '-N', ...forceArgs, ...searchArgs, nameOrGuid], {
       signal,
       timeoutMs: IMPORT_TIMEOUT_MS,
     }).then(() => true)
 
   try {
-    return (await ifFound(runImport([]))) ?? false
+    return (await ifFound(runImport(/* forceArgs */ []))) ?? false
   } catch (error) {
     // ZFS refuses a zpool that was last used under another host ID. If this node recorded the zpool
     // and the hostname matches, only the node's host ID has changed, so force the import.
     const lastHost = error instanceof KeelsonError ? parseLastHost(error) : undefined
-    if (!isRecorded || lastHost !== hostname()) throw error
+    const wasLastUsedHere = isRecorded && lastHost === hostname()
+    if (!wasLastUsedHere) throw error
     return (await ifFound(runImport(['-f']))) ?? false
   }
 }
@@ -120,23 +121,32 @@ export async function createZpool(
   await releaseDisks(context.runner, await unfinishedDisks(context, pool))
 
   const wipe = pool.wipe ?? false
-  const devices = await checkDisksFree(context.runner, disks, { wipe, signal })
-  await recordDisks(context, pool, devices)
+
+  // The record holds the disks' kernel paths, while ZFS gets the paths from the spec.
+  const kernelPaths = await checkDisksFree(context.runner, disks, { wipe, signal })
+  await recordDisks(context, pool, kernelPaths)
   context.step('disks recorded')
 
   if (wipe) {
-    for (const device of devices) await wipeDisk(context.runner, device, signal)
+    for (const device of kernelPaths) await wipeDisk(context.runner, device, signal)
   }
 
-  const options = ['-o', 'ashift=12', '-o', 'autotrim=on']
-  const properties = [
+  const zpoolProperties = ['-o', 'ashift=12', '-o', 'autotrim=on']
+  const rootDatasetProperties = [
     'compression=lz4',
     'mountpoint=none',
     'canmount=off',
     `${PROPERTIES.madeFor}=${pool.uid}`,
   ].flatMap((property) => ['-O', property])
 
-  const args = ['create', ...options, ...properties, zpoolOf(pool.path), ...disks]
+  const args = [
+    'create',
+    ...zpoolProperties,
+    ...rootDatasetProperties,
+    zpoolOf(pool.path),
+    ...disks,
+  ]
+
   await runZfsTool(context.runner, 'zpool', args, { signal, timeoutMs: IMPORT_TIMEOUT_MS })
   context.step('zpool created')
 }
