@@ -56,15 +56,16 @@ export function createCpuAffinity(
     const usable = cpuIds.length > 0 ? cpuIds.toSorted((a, b) => a - b) : sharedCpus
     for (const thread of await readdir(join(sysroot, `proc/${pid}/task`)).catch(() => [])) {
       const status = await readOrEmpty(`proc/${pid}/task/${thread}/status`)
-      const current = parseCpuList(/^Cpus_allowed_list:\s*(\S+)/m.exec(status)?.[1] ?? '')
+      const currentCpus = parseCpuList(/^Cpus_allowed_list:\s*(\S+)/m.exec(status)?.[1] ?? '')
 
       // QEMU names its vCPU threads "CPU <index>/…". For any other thread the position is NaN.
       const vcpuIndex = /^Name:\s*CPU (\d+)\//m.exec(status)?.[1]
       const vcpuPosition = Number(vcpuIndex) / vcpus
-      const wanted = threadCpus(usable, cpusByNumaNode, vcpuPosition).join()
-      if (wanted === '' || wanted === current.join()) continue
+      const wantedCpuList = threadCpus(usable, cpusByNumaNode, vcpuPosition).join()
+      const hasNoUsableCpu = wantedCpuList === ''
+      if (hasNoUsableCpu || wantedCpuList === currentCpus.join()) continue
 
-      const args = ['--pid', '--cpu-list', wanted, thread]
+      const args = ['--pid', '--cpu-list', wantedCpuList, thread]
 
       // Exit code 1 is accepted because a worker thread may have exited meanwhile.
       await runner.run({ file: 'taskset', args, timeoutMs: 5_000, acceptExitCodes: [0, 1] })

@@ -97,18 +97,21 @@ function withUnplugStep(plan: DiskPlan, unwantedDisks: readonly ObservedVmDisk[]
 }
 
 /**
- * Plans a change to an attached disk: a resize if its volume, which has `sizeBytes`, is larger than
- * the guest sees it, or else an update of its I/O limits. Returns undefined if neither is due.
+ * Plans a change to an attached disk: a resize if its volume is larger than the guest sees it, or
+ * else an update of its I/O limits. Returns undefined if neither is due. `volumeBytes` is 0 while
+ * the volume is unavailable.
  */
 function planAttached(
   { isReadOnly, limits }: DiskSpec,
   observed: ObservedVmDisk,
-  sizeBytes = 0,
+  volumeBytes = 0,
 ): DiskStep | undefined {
   const { target } = observed
-  const hasVolumeGrown = observed.sizeBytes !== undefined && observed.sizeBytes < sizeBytes
+  const hasVolumeGrown = observed.sizeBytes !== undefined && observed.sizeBytes < volumeBytes
+
+  // QEMU cannot resize a read-only disk.
   if (!isReadOnly && hasVolumeGrown) {
-    return { type: 'Resize', target, sizeBytes }
+    return { type: 'Resize', target, sizeBytes: volumeBytes }
   }
 
   return sameData(limits, observed.limits) ? undefined : { type: 'Throttle', target, limits }

@@ -75,6 +75,7 @@ export function createVmDriver(
     for (const [uid, { desired }] of vms) {
       if (desired.refusal !== undefined) continue
 
+      // The empty ID stands for no requested migration, and so cancels any that is running.
       const requestedMigrationId = desired.order?.role === 'Leaves' ? desired.order.id : ''
       outgoingMigrations.cancelOthers(uid, requestedMigrationId)
 
@@ -110,6 +111,7 @@ export function createVmDriver(
       WATCHDOG_CAPABILITY,
       VM_TUNING,
       VM_IMPORTED_HARDWARE,
+      // The node's default machine type, once it is known.
       ...hypervisor.machineTypes.slice(0, 1),
       ...(hypervisor.hasTpm ? [TPM_CAPABILITY] : []),
     ],

@@ -75,6 +75,7 @@ export function openFirmwareStateStore({
       await using device = await open(join(deviceDirectory, volume), 'r+')
       const previous = await readNewestSlot(device, volume)
 
+      // A file that is missing on this node keeps its saved content.
       const files = { ...previous?.files }
       for (const [kind, path] of pathsOf(uid)) {
         const content = await ignoreMissing(readFile(path, 'base64'))
@@ -97,10 +98,11 @@ export function openFirmwareStateStore({
         await writeFileDurably(path, Buffer.from(content, 'base64'))
       }
 
+      // `mode` is UEFI with or without Secure Boot, and undefined for BIOS.
       if (mode === undefined || mode === saved?.mode) return
 
-      // Save the new firmware mode. If it replaces another mode, reset the UEFI variables, because
-      // they hold the Secure Boot keys.
+      // Save the new mode. If it replaces another, reset the UEFI variables, because they hold the
+      // Secure Boot keys.
       const files = { ...saved?.files }
       if (saved?.mode !== undefined) {
         delete files.uefi

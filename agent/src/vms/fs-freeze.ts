@@ -64,11 +64,11 @@ export function createFreezer(options: FreezerOptions): Freezer {
 
   return {
     holds: isFreezeRequested,
-    async hold(vms) {
-      const uids = new Set(vms)
-      freezeRequests.add(uids)
+    async hold(uids) {
+      const request = new Set(uids)
+      freezeRequests.add(request)
 
-      const freezes = vms.map((uid) =>
+      const freezes = uids.map((uid) =>
         withVmLock(uid, () => freeze(uid)).catch((err) =>
           log.warn({ item: uid, err }, 'cannot freeze the file systems of a guest for a snapshot'),
         ),
@@ -84,8 +84,8 @@ export function createFreezer(options: FreezerOptions): Freezer {
       // the snapshot takes too long.
       const release = () => {
         timer.cancel()
-        freezeRequests.delete(uids)
-        for (const uid of uids) reconcileVm(uid)
+        freezeRequests.delete(request)
+        for (const uid of request) reconcileVm(uid)
       }
 
       const timer = clock.after(MAX_FROZEN_MS, release)

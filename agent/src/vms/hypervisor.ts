@@ -54,6 +54,8 @@ export function createHypervisorProbe(
       signal.throwIfAborted()
       log.warn({ err }, 'the KVM test guest failed')
       if (isKvmFault(err)) lastVerdict = BROKEN
+
+      // This includes a BROKEN verdict that an inconclusive retest has left in place.
       if (lastVerdict === BROKEN) retestAt = clock.now() + RETEST_MS
     }
 

@@ -127,22 +127,26 @@ export async function inspectVm(
     return { report: removalReport(desired.removalId), nextAt: now + IDLE_POLL_MS }
   }
 
-  const copy = diskCopyStatusOf(input)
-  if (copy) {
+  const diskCopy = diskCopyStatusOf(input)
+  if (diskCopy) {
     // During a storage migration the guest may be paused, and its device layout may name either
     // volume. So the report repeats the last IP addresses, and leaves the layout out.
-    const percent = copy.percent ?? (await readCopyPercent(input, options.libvirt, signal))
+    const percent = diskCopy.percent ?? (await readCopyPercent(input, options.libvirt, signal))
     const { status, ...report } = buildVmReport(plan, desired.spec, record.startedAt, new Map())
-    const addresses = item.report?.status.addresses
+    const lastAddresses = item.report?.status.addresses
     return {
-      report: { ...report, status: { ...status, addresses, diskCopy: { ...copy, percent } } },
+      report: {
+        ...report,
+        status: { ...status, addresses: lastAddresses, diskCopy: { ...diskCopy, percent } },
+      },
       nextAt: now + DISK_COPY_POLL_MS,
     }
   }
 
   const hasGuestAgent = plan.state === 'Running' && observed?.hasAgent === true
   // A guest that is frozen for a snapshot does not answer, so it keeps its last report.
-  if (hasGuestAgent && record.isFrozen && input.isHeld) return { nextAt: now + ACTIVE_POLL_MS }
+  const isFrozenForSnapshot = hasGuestAgent && record.isFrozen && input.isHeld
+  if (isFrozenForSnapshot) return { nextAt: now + ACTIVE_POLL_MS }
 
   // Right after an incoming live migration, do not ask the guest agent for IP addresses. That would
   // delay the report that the migration is complete.
@@ -189,6 +193,8 @@ function runPlanners(input: VmPlanInput): VmPlan {
 /** Whether the VM's live migration to this node ended moments ago, or is yet to be reported. */
 function hasJustArrived({ arrivedAt, item }: TrackedVm, { record, now }: VmPlanInput): boolean {
   const isArrivalUnreported = record.arrival !== undefined && item.report?.phase !== 'Ready'
+
+  // The absolute value keeps a clock that was set back from making an old arrival look recent.
   return isArrivalUnreported || Math.abs(now - (arrivedAt ?? 0)) < SETTLE_MS
 }
 
@@ -204,6 +210,8 @@ function inspectionIntervalMs(
     plan.state === 'Running' && observed?.power.is === 'Paused' && observed.power.by === 'Libvirt'
 
   const lacksInformation = isPauseUnexplained || lacksDiskSizes(input) || guest.lacksAddresses
+
+  // After a live migration, the guest agent is not queried until `SETTLE_MS` has passed.
   if (lacksInformation) return guest.hasJustMigrated ? SETTLE_MS : RETRY_POLL_MS
   return guest.hasGuestAgent || plan.phase === 'Pending' ? ACTIVE_POLL_MS : IDLE_POLL_MS
 }
@@ -245,6 +253,8 @@ function withHardware(report: ItemReport<'machine'>, input: VmPlanInput): ItemRe
 /** Whether QEMU was too busy to report a disk's size, so a volume may have grown unnoticed. */
 function lacksDiskSizes({ observed }: VmPlanInput): boolean {
   if (observed?.power.is !== 'Running') return false
+
+  // A disk without a device path, such as the cloud-init seed, has no volume.
   return observed.disks.some(({ device, sizeBytes }) => device !== '' && sizeBytes === undefined)
 }
 
@@ -259,7 +269,16 @@ async function gatherPlanInput(
   options: InspectOptions,
   signal: AbortSignal,
 ): Promise<VmPlanInput> {
-  const { arrivals, clock, departures, firmware, libvirt, records, system } = options
+  const {
+    arrivals: incomingMigrations,
+    clock,
+    departures: outgoingMigrations,
+    firmware,
+    libvirt,
+    records,
+    system,
+  } = options
+
   const [observed, record, bootId, volumes, kernelBridges, firmwareStamp] = await Promise.all([
     libvirt.inspect(uid, signal),
     records.read(uid),
@@ -269,9 +288,10 @@ async function gatherPlanInput(
     wanted?.firmwareVolume && firmware.stampOf(uid),
   ])
 
+  // The ID is empty unless this node is told to migrate the VM away ("Leaves").
   const requestedMigrationId = order?.role === 'Leaves' ? order.id : ''
-  const outgoing = departures.stateOf(uid, requestedMigrationId)
-  const isIncoming = arrivals.isIncoming(uid)
+  const outgoing = outgoingMigrations.stateOf(uid, requestedMigrationId)
+  const isIncoming = incomingMigrations.isIncoming(uid)
   const now = clock.now()
 
   return {

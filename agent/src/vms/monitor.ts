@@ -73,9 +73,11 @@ export function createLibvirtMonitor(
         }
       })
 
+      // If the agent began to stop while the stream was opening, `stop` has missed this stream.
       if (signal.aborted) events.stop()
 
-      log.debug({ err: await events.ended }, 'the libvirt event stream has ended')
+      const endReason = await events.ended
+      log.debug({ err: endReason }, 'the libvirt event stream has ended')
       await sleep(clock, RECONNECT_MS, signal)
 
       // Force a new probe, because a restarted libvirtd may use another QEMU, and a rescan, because
@@ -93,6 +95,7 @@ export function createLibvirtMonitor(
     if (!(await system.hasTool('virsh'))) throw new KeelsonError('FAILED_PRECONDITION', NO_VIRSH)
 
     if (vms.size > 0) {
+      // If the listener fails, the next scan starts another.
       listening ??= listen().catch(() => {
         listening = undefined
       })

@@ -124,6 +124,8 @@ export async function performStep(
       if (!observed && wanted?.firmwareVolume) await firmware.markStale(uid)
       return libvirt.callWithXml(signal, step.xml, ['define'])
     case 'Undefine': {
+      // Without a firmware volume, the local UEFI variables are the only copy, so they stay until
+      // the VM itself is deleted. "--nvram" removes them.
       const nvram = observed?.metadata?.keepsNvram && !isDeleted ? '--keep-nvram' : '--nvram'
       const flags = ['--managed-save', '--snapshots-metadata', '--checkpoints-metadata', nvram]
 
@@ -173,7 +175,8 @@ export async function performStep(
     case 'Thaw':
       await libvirt.call(signal, 'domfsthaw', uid).catch((error) => {
         // A restarted guest has no guest agent at first, and nothing frozen.
-        if (observed?.hasAgent && !THAW_UNSUPPORTED.test(error.message)) throw error
+        const isWorthRetrying = observed?.hasAgent && !THAW_UNSUPPORTED.test(error.message)
+        if (isWorthRetrying) throw error
       })
 
       return writeRecord({ ...record, isFrozen: false })
@@ -182,14 +185,17 @@ export async function performStep(
       await firmware.save(uid, volume)
       return writeRecord({ ...record, firmware: { volume, stamp: firmwareStamp } })
     }
-    case 'Forget':
+    case 'Forget': {
       await saveFirmware()
+
       // libvirt leaves the UEFI variables on the source of a migration.
-      if (!observed && !wanted && record.leaving && record.firmware) await firmware.remove(uid)
+      const hasMigratedAway = !observed && !wanted && record.leaving
+      if (hasMigratedAway && record.firmware) await firmware.remove(uid)
 
       await switchPorts.unplug(observed?.links ?? record.links ?? [], signal)
       await removeCloudInitSeed()
       return records.remove(uid)
+    }
     case 'NoteStart': {
       // Keep the recorded start time, unless the node has rebooted or the VM has exited since.
       const isSameRun = record.bootId === bootId && record.ended === undefined
@@ -211,6 +217,8 @@ export async function performStep(
       return libvirt.call(signal, 'resume', uid)
     case 'Resume': {
       await libvirt.call(signal, 'resume', uid)
+
+      // A guest whose disk still fails is paused again almost at once.
       await sleep(clock, RESUME_CHECK_MS, signal)
 
       const domain = await libvirt.inspect(uid, signal)
@@ -235,6 +243,7 @@ export async function performStep(
     case 'Resize':
       return libvirt.call(signal, 'blockresize', uid, step.target, `${step.sizeBytes}B`)
     case 'Throttle': {
+      // To libvirt, 0 means no limit.
       const { bytesPerSecond = 0, iops = 0 } = step.limits ?? {}
       const limits = [`--total-iops-sec=${iops}`, `--total-bytes-sec=${bytesPerSecond}`]
       return libvirt.call(signal, 'blkdeviotune', uid, step.target, ...limits, '--live')
@@ -246,9 +255,11 @@ export async function performStep(
       await libvirt.callWithXml(signal, step.xml, ['attach-device', uid], ['--live'])
       return switchPorts.setUp([step.card].filter(isOnOpenVswitch), signal)
     case 'UnplugCard': {
-      const { link, macAddress, type } = step.card
+      const { link: tapDevice, macAddress, type } = step.card
+
       // Remove the switch port first, so that network access ends even if the guest keeps the NIC.
-      if (type === 'ethernet') await switchPorts.unplug([link], signal)
+      const hasOpenVswitchPort = type === 'ethernet'
+      if (hasOpenVswitchPort) await switchPorts.unplug([tapDevice], signal)
 
       await libvirt.callWithXml(signal, step.xml, ['detach-device', uid], ['--live'])
 

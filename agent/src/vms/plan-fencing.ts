@@ -63,7 +63,8 @@ export function planWait(input: VmPlanInput): VmPlan | undefined {
  *
  * After a failover, a partitioned node may still run the VM until its watchdog kills the guest. To
  * give that watchdog time, this node must first be DRBD Primary with quorum for the whole failover
- * delay. `primarySince` is infinite while this node is not Primary with quorum.
+ * delay. `primarySince` is infinite while this node is not Primary with quorum. A VM without a
+ * volume that needs quorum is never self-fenced, so it does not wait.
  */
 function whyMayRunElsewhere(
   {

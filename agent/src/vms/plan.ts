@@ -38,8 +38,9 @@ export function planVm(input: VmPlanInput): VmPlan {
     observed?.metadata?.definition !== metadata.definition ||
     wouldStartOnOtherCopy(observed, wanted)
   ) {
-    const state = observed && observed.power.is !== 'Off' ? 'Running' : 'Starting'
-    return { ...pending(wanted.isRunning ? state : 'Stopped', ''), step: { type: 'Define', xml } }
+    const activeState = observed && observed.power.is !== 'Off' ? 'Running' : 'Starting'
+    const reportedState = wanted.isRunning ? activeState : 'Stopped'
+    return { ...pending(reportedState, ''), step: { type: 'Define', xml } }
   }
 
   if (observed.power.is === 'Off') {
@@ -100,8 +101,8 @@ export function planCrash({ record, observed }: VmPlanInput): VmPlan | undefined
  * the spec's does, because the VM may have run on another node since.
  */
 export function resolveDeviceLayout(wanted: VmSpec, { host, observed }: VmPlanInput): VmLayout {
-  const layouts = [wanted.layout, observed?.layout].filter((layout) => layout !== undefined)
-  const byPrecedence = observed?.power.is === 'Off' ? layouts : layouts.reverse()
+  const specFirst = [wanted.layout, observed?.layout].filter((layout) => layout !== undefined)
+  const byPrecedence = observed?.power.is === 'Off' ? specFirst : specFirst.reverse()
   return assignLayout(wanted, byPrecedence, host.machineTypes)
 }
 
@@ -252,14 +253,16 @@ function planRunning(
 }
 
 /**
- * Whether the agent's record of a running VM must be rewritten. That is the case if the record does
- * not show the VM as running, or still has a shutdown request whose deadline has passed.
+ * Whether the agent's record of a VM that runs as desired must be rewritten: it does not show the
+ * VM as running, or still has a withdrawn shutdown request whose deadline has passed.
  */
 function mustRecordAsRunning({ bootId, record, now }: VmPlanInput, wanted: VmSpec): boolean {
   const isRecordedAsRunning =
     record.startedAt !== undefined && record.bootId === bootId && !record.ended
   if (!isRecordedAsRunning) return true
 
+  // Until the deadline, the guest may still obey the request. While the request is recorded, such
+  // a shutdown counts as requested, and the VM starts again whatever its restart policy.
   const { asked: shutdownRequest } = record
   if (!shutdownRequest) return false
   return now >= shutdownRequest.firstAt + wanted.stopSeconds * 1_000

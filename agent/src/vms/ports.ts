@@ -58,11 +58,13 @@ export function openVmSwitchPorts(runner: CommandRunner, socket: string): VmSwit
 
       const commands = interfaces.flatMap((nic) => {
         const link = tapDeviceName(nic)
-        const id = `external_ids:iface-id=${JSON.stringify(nic.port)}`
+        const ovnPortId = `external_ids:iface-id=${JSON.stringify(nic.port)}`
+        const isOnPlainBridge = nic.port === ''
         return [
+          // Repeated, because a failure of the removal above is ignored.
           ['--if-exists', 'del-port', link],
           ['add-port', nic.bridge, link],
-          ...(nic.port === '' ? [] : [['set', 'Interface', link, id]]),
+          ...(isOnPlainBridge ? [] : [['set', 'Interface', link, ovnPortId]]),
         ]
       })
 

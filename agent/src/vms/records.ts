@@ -97,6 +97,7 @@ export function openVmRecordStore(directory: string): VmRecordStore {
 /** Reads a VM's record. A missing or corrupt file gives an empty record. */
 async function readRecordFile(file: string): Promise<VmRunRecord> {
   try {
+    // Object() turns a file that holds "null" into an empty record.
     return Object(JSON.parse(await readFile(file, 'utf8')))
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT'

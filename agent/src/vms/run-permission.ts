@@ -130,6 +130,7 @@ export function createRunPermissions(
       return (
         summary && {
           ...summary,
+          // Only tests run without a `cluster`.
           isCoordinatorConnected: cluster?.isCoordinatorConnected() ?? true,
           after: spec && findHigherPriorityVm(spec),
         }

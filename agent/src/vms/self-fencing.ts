@@ -75,9 +75,10 @@ export function createSelfFencing(
     async kill(uids) {
       const killed = await host.kill(uids)
 
-      // Not awaited: the VM's queue may be stuck in a libvirt call.
+      // The watchdog marks a VM as fenced only after this returns, and may then repeat the kill.
       const newlyFenced = uids.filter((uid) => !watchdog.isFenced(uid))
       for (const uid of newlyFenced) {
+        // Not awaited: the VM's queue may be stuck in a libvirt call.
         recordFenced(uid).catch((err) => log.warn({ err, item: uid }, 'cannot record self-fencing'))
       }
 
@@ -95,6 +96,8 @@ export function createSelfFencing(
     await withVmLock(uid, async () => {
       const record = await records.read(uid)
       const hasShutDownCleanly = record.ended?.isFailure === false
+
+      // A recorded failure is overwritten, because it may be the kill, misread as a crash.
       const wasRunning = record.startedAt !== undefined && !hasShutDownCleanly
       if (wasRunning) await records.write(uid, { ...record, ended })
     })
@@ -119,6 +122,7 @@ export function createSelfFencing(
     const hasJustStalled = lease !== undefined && now - lease.writtenAt > STALL_MS
     if (hasJustStalled) stalledAt = now
 
+    // Only tests run without a `cluster`.
     const looksConnected = cluster?.isCoordinatorConnected() ?? true
     return looksConnected && now - stalledAt > SESSION_DETECTION_MS
   }
@@ -145,8 +149,8 @@ export function createSelfFencing(
       host.publish(lease)
       isPublished = true
     } catch (err) {
-      // Log only the first of consecutive failures.
-      if (isPublished || !previous) log.warn({ err }, 'cannot write the lease of the VM watchdog')
+      const isFirstFailureInARow = isPublished || !previous
+      if (isFirstFailureInARow) log.warn({ err }, 'cannot write the lease of the VM watchdog')
 
       isPublished = false
     }

@@ -91,8 +91,8 @@ export interface VmServices extends InspectOptions, VmBackends {
 
 /**
  * Wires up the VM driver's services on top of its I/O backends: outgoing and incoming live
- * migration, file system freezing, housekeeping and self-fencing. `vms` is the driver's live map,
- * by UID.
+ * migration (`departures` and `arrivals`), file system freezing, housekeeping and self-fencing.
+ * `vms` is the driver's live map, by UID.
  */
 export function createVmServices(
   node: VmDriverDeps,
@@ -112,6 +112,7 @@ export function createVmServices(
     firmware: openFirmwareStateStore(node),
     tlsDirectory: openTlsDirectory(node.libvirtRoot ?? sysroot),
     permissions: createRunPermissions(vms, cluster, clock),
+    // `onNews` triggers a reconcile of a VM, and `run` runs a task under the VM's lock.
     onNews: wake,
     run: exclusive,
   }
@@ -131,6 +132,7 @@ export function createVmServices(
     arrivals: createIncomingMigrations({
       ...common,
       libvirtUri,
+      // `standings` has the local DRBD state by volume name.
       isSecondary: (volume) => cluster?.standings().get(volume)?.isSecondary === true,
       warn: (error) => log.warn({ err: error }, 'an incoming live migration failed'),
     }),

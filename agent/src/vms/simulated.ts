@@ -55,11 +55,11 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     guest.desired = desired
     if (desired.refusal !== undefined) return
 
-    const { order, spec } = desired
-    const isOff = !spec?.isRunning && !order
+    const { order: migrationOrder, spec } = desired
+    const isOff = !spec?.isRunning && !migrationOrder
     if (isOff || (spec?.starts ?? 0) > startsBefore) guest.startedAt = undefined
 
-    if (order?.role === 'Arrives') {
+    if (migrationOrder?.role === 'Arrives') {
       guest.arrival ??= startIncomingMigration()
     } else {
       guest.arrival?.timer.cancel()
@@ -117,12 +117,14 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       }
     }
 
-    const unusable = isWaitingToStart(guest) ? findUnusableVolume(guest) : undefined
+    // Only a start waits for volumes. A running guest is unaffected by their state.
+    const unusableVolume = isWaitingToStart(guest) ? findUnusableVolume(guest) : undefined
     if (order?.role === 'Arrives') {
-      if (!arrival?.isDone || unusable) {
+      if (!arrival?.isDone || unusableVolume) {
         return plainReport('Pending', 'Arriving', `migrating from ${order.peer.node}`)
       }
 
+      // A migrated guest keeps the start time that it had on the source node.
       guest.startedAt ??= order.startedAt
       return reportRunning('Running')
     }
@@ -133,8 +135,12 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       return plainReport('Pending', 'Starting', `waiting for ${order.peer.node} to release the VM`)
     }
 
-    if (unusable) {
-      return plainReport('Pending', 'Starting', `waiting for volume ${unusable} on the VM's node`)
+    if (unusableVolume) {
+      return plainReport(
+        'Pending',
+        'Starting',
+        `waiting for volume ${unusableVolume} on the VM's node`,
+      )
     }
 
     if (order?.role !== 'Leaves') return reportRunning('Running')
@@ -162,6 +168,8 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
       for (const item of items) {
         const desired = readDesiredVm(item)
         const guest = guests.get(item.uid) ?? { desired }
+
+        // A removed VM is updated too, which cancels the timer of its incoming migration.
         update(guest, desired)
         if (item.intent === 'Absent') guests.delete(item.uid)
         else guests.set(item.uid, guest)

@@ -68,6 +68,7 @@ export function openVmSystem({ deviceDirectory, runDirectory, sysroot }: VmDirec
     async prepareIncomingDisk({ isReadOnly, seed, volume }) {
       if (seed) await writeSeed(seedPath(deviceDirectory, seed.name), seed.files)
 
+      // Open and close the device, only to test that it is accessible.
       const mode = isReadOnly ? constants.O_RDONLY : constants.O_RDWR
       const file = await open(join(deviceDirectory, volume), mode).catch(({ code }) => {
         throw new KeelsonError('UNAVAILABLE', `waits for volume ${volume} (${code})`)

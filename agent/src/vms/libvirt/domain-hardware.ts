@@ -18,6 +18,8 @@ export function readLayout(domain: XmlElement): VmLayout {
     for (const [index, device] of findAll(domain, `devices/${type}`).entries()) {
       const key = layoutKeyOf(device, index)
       const bus = Number(attributeAt(device, 'address', 'bus'))
+
+      // Bus 0 is the root bus. A layout records only devices behind a PCIe root port.
       if (attributeAt(device, 'address', 'type') === 'pci' && bus > 0) pciBuses[key] = bus
       if (type === 'disk') diskTargets[key] = attributeAt(device, 'target', 'dev')
     }

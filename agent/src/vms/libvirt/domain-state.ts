@@ -145,7 +145,8 @@ export function parseDomain(
 
   const nics = readNics(live)
 
-  // NICs on Open vSwitch have the libvirt type "ethernet". Their tap devices become `links`.
+  // NICs on Open vSwitch have the libvirt type "ethernet". Their tap devices become `links`. Both
+  // documents count, because a NIC that is being added or removed may be in only one of them.
   const openVswitchNics = [...nics, ...readNics(defined)].filter(({ type }) => type === 'ethernet')
   return {
     power: parsePowerState(stats),

@@ -200,12 +200,12 @@ function renderBody(
   layout: VmLayout,
   { consoleDirectory, kernelBridges, virtualization }: DomainNodeSettings,
 ): readonly [string, string] {
-  const { devices, interfaces } = spec
+  const { devices: passthroughDevices, interfaces } = spec
   const addressOf = (key: string): string => renderAddress(layout, key)
 
   // Each PCIe root port provides one bus, so the ports must cover the highest bus in the layout.
   const rootPortCount = Math.max(
-    BASE_PCIE_PORTS + interfaces.length + devices.length,
+    BASE_PCIE_PORTS + interfaces.length + passthroughDevices.length,
     ...Object.values(layout.pciBuses),
   )
 
@@ -217,7 +217,7 @@ function renderBody(
     `<controller type='usb' model='qemu-xhci'>${addressOf('usb/0')}</controller>`,
     `<controller type='virtio-serial'>${addressOf('virtio-serial/0')}</controller>`,
     ...interfaces.map((nic) => renderInterface(nic, spec, layout, kernelBridges)),
-    ...devices.map((address, index) =>
+    ...passthroughDevices.map((address, index) =>
       renderPciPassthrough(address, addressOf(`hostdev/${index}`)),
     ),
     spec.hasTpm ? "<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>" : '',

@@ -55,14 +55,14 @@ function pciBusRequest(key: string): AddressRequest<number> {
  * The order is that in which libvirt itself assigns buses. A stopped VM that has no saved layout
  * therefore gets the same addresses that libvirt gave it before.
  */
-function pciKeys({ devices, disks, interfaces }: VmSpec): readonly string[] {
+function pciKeys({ devices: passthroughDevices, disks, interfaces }: VmSpec): readonly string[] {
   return [
     ...interfaces.map(({ macAddress }) => interfaceKey(macAddress)),
     'scsi/0',
     'usb/0',
     'virtio-serial/0',
     ...disks.filter(({ bus }) => bus === 'Virtio').map(({ volume }) => diskKey(volume)),
-    ...devices.map((_, index) => `hostdev/${index}`),
+    ...passthroughDevices.map((_, index) => `hostdev/${index}`),
     'memballoon/0',
     'rng/0',
   ]

@@ -20,10 +20,10 @@ import { metadataResponse } from './responses.ts'
  * service and has guests on this node, it runs an HTTP server in a dedicated network namespace.
  */
 export function createMetadataDriver(
-  node: MetadataEndpointDeps,
+  deps: MetadataEndpointDeps,
   { clock, log }: Environment,
 ): BatchDriver {
-  const endpoints = openMetadataEndpoints(node)
+  const endpoints = openMetadataEndpoints(deps)
   const listeners = new Map<
     string,
     { readonly endpoint: MetadataEndpoint; readonly server: Server }
@@ -31,8 +31,8 @@ export function createMetadataDriver(
 
   let networks: ReadonlyMap<string, MetadataNetwork> = new Map()
 
-  /** Whether the endpoints of networks that no longer use the service have been removed. */
-  let isCleanedUp = false
+  /** Starts as false, because an earlier agent process may have left endpoints. */
+  let hasRemovedAllEndpoints = false
 
   function close(uid: string): void {
     listeners.get(uid)?.server.close()
@@ -45,17 +45,17 @@ export function createMetadataDriver(
     kinds: ['network', 'port', 'machine'],
     capabilities: () => [],
     accept(items) {
-      networks = findMetadataNetworks(items, node.node)
+      networks = findMetadataNetworks(items, deps.node)
     },
     async apply(signal) {
-      if (networks.size === 0 && isCleanedUp) return
+      if (networks.size === 0 && hasRemovedAllEndpoints) return
 
       for (const uid of listeners.keys()) {
         if (!networks.has(uid)) close(uid)
       }
 
       await endpoints.keepOnly([...networks.keys()], signal)
-      isCleanedUp = networks.size === 0
+      hasRemovedAllEndpoints = networks.size === 0
 
       for (const [uid, network] of networks) {
         const endpoint = await endpoints.ensure(uid, network, signal)
@@ -67,6 +67,8 @@ export function createMetadataDriver(
         close(uid)
 
         const server = await endpoint.listen({ address: METADATA_ADDRESS, port: 80 })
+
+        // The guests are looked up for each request, because the server outlives changes to them.
         serveGuests(server, clock, (request, response) =>
           respond(request, response, networks.get(uid)?.guests),
         )

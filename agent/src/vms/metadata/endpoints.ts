@@ -118,6 +118,7 @@ export function openMetadataEndpoints(node: MetadataEndpointDeps): MetadataEndpo
 
       await run(signal, 'ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)
 
+      // The metadata address is added last, so it shows that the veth pair's setup is complete.
       const addresses = await run(signal, 'ip', '-n', name, '-o', 'address', 'show')
       if (!addresses.includes(METADATA_ADDRESS)) await ensureVethPair(name, signal)
 

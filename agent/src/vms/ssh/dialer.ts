@@ -102,6 +102,7 @@ export function createSshDialer(deps: SshDialerDeps): DialSsh {
     const port = sshRelayPort(networkUid, networkKey)
     const mtu = ['mtu', String(mtuBytes)]
 
+    // An interrupted setup may have left a namespace with this name.
     await removeUnusedNamespaces()
     await run('ip', 'netns', 'add', name)
     await run('ip', 'netns', 'exec', name, 'sh', '-ec', DISABLE_ROUTING)

@@ -77,6 +77,7 @@ export function withSshRelay(
         forward(connection, socket, (data) => send({ id, data, ended: '' })),
       )
     } catch (error) {
+      // An error after the guest has accepted, or after an abort, counts as an ordinary close.
       const hasFailedToConnect = !connection.socket && !closing.signal.aborted
       if (hasFailedToConnect) {
         onError(error)

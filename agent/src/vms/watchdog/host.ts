@@ -27,6 +27,7 @@ export function createFencingHost(leasePath: string, sysroot: string): FencingHo
     now: () => Number(process.hrtime.bigint() / 1_000_000n),
     // Synchronous, because I/O on suspended volumes can occupy the whole thread pool.
     publish(lease) {
+      // An empty lease is written only to replace an earlier one, which may still list VMs.
       if (lease.vms.length === 0 && !existsSync(leasePath)) return
 
       mkdirSync(dirname(leasePath), { recursive: true, mode: 0o700 })

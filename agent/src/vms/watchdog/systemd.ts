@@ -53,7 +53,8 @@ export async function startWatchdogService(
   isConnected: () => boolean,
   { clock, log, runner }: SystemdDeps,
 ): Promise<WatchdogService | undefined> {
-  if (process.env.SYSTEMD_EXEC_PID !== String(process.pid)) return undefined
+  const isAgentSystemdService = process.env.SYSTEMD_EXEC_PID === String(process.pid)
+  if (!isAgentSystemdService) return undefined
 
   let timer: Timer | undefined
 
@@ -75,7 +76,9 @@ export async function startWatchdogService(
   }
 
   try {
-    if ((await run('systemctl', 'show', '--value', '-p', 'LoadState', UNIT)) === 'loaded') {
+    const loadState = await run('systemctl', 'show', '--value', '-p', 'LoadState', UNIT)
+    if (loadState === 'loaded') {
+      // Start the existing unit now in case it is stopped, because the restart may have to wait.
       await run('systemctl', 'start', UNIT)
       restartOnceConnected()
     } else {

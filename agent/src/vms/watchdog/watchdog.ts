@@ -180,6 +180,7 @@ export function startWatchdog(options: WatchdogOptions): Watchdog {
   }
 
   return {
+    // True in the states "Killing" and "Dead". A VM without a countdown is not fenced.
     isFenced: (uid) => (countdowns.get(uid)?.state ?? 'Counting') !== 'Counting',
     stop() {
       isStopped = true
