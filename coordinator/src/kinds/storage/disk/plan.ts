@@ -14,7 +14,7 @@ import type { DiskPlan } from '../../common/command.ts'
 import { describeDisk, diskHealthOf, diskMatchesName, disksOf } from './lookup.ts'
 
 /**
- * Previews the creation of the pool `name`. For each disk in its spec, in order, returns either
+ * Previews the creation of a pool. For each disk in its spec, in order, returns either
  * what would be done to the disk (`action`), or why it cannot be used (`problem`).
  */
 export function planDisks(state: StateView, poolName: string, spec: StoragePoolSpec): DiskPlan[] {

@@ -103,7 +103,7 @@ export function tasksOf(state: StateView, node: string): readonly DiskTask[] {
   return state.diskTasks.idsWithPrefix(`${node}/`).map((id) => state.diskTasks.get(id)!)
 }
 
-/** Records the result of a disk task that a node reports. */
+/** Records the first result that a node reports for a disk task. The phase Ready means success. */
 export function recordDiskTask(draft: Draft, node: string, report: ObservedDiskTask): void {
   const key = diskTaskId({ node, id: report.id })
   const task = draft.get('diskTask', key)
@@ -113,6 +113,8 @@ export function recordDiskTask(draft: Draft, node: string, report: ObservedDiskT
   if (phase !== 'Ready' && phase !== 'Failed') return
 
   draft.put('diskTask', key, { ...task, phase: phase === 'Ready' ? 'Done' : 'Failed', message })
+
+  // Only a wipe has events to emit and an operation to end.
   if (task.type !== 'Wipe') return
 
   draft.touchNode(node)

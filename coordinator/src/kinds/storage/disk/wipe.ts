@@ -49,9 +49,12 @@ export const diskWipe: OperationType<DiskTask, 'Wiping'> = {
     `${node} may already be wiping the disk; this cannot be cancelled`,
 }
 
-/** Ends the task's operation if the task has finished or expired. */
+/**
+ * Ends the running wipe operation of the task's disk, if the task that it tracks has finished or
+ * expired. That may be an earlier task than the given one.
+ */
 export function advanceWipe(draft: Draft, task: DiskTask): void {
   const operation = runningOperation(draft, 'DiskWipe', diskSubject(task))
-  const current = operation && diskWipe.find(draft, operation)
-  if (current) takeStep(draft, diskWipe, operation, current)
+  const trackedTask = operation && diskWipe.find(draft, operation)
+  if (trackedTask) takeStep(draft, diskWipe, operation, trackedTask)
 }

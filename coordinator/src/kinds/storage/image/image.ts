@@ -42,6 +42,7 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
     return draft.decision({ name })
   }
 
+  // Only the sandbox can safely convert a tenant's untrusted file, or enforce a size limit.
   const needsSandbox = tenant !== '' || spec.maxSizeBytes !== undefined
   const node = chooseVerifyingNode(state, needsSandbox)
 
@@ -117,6 +118,7 @@ export function decideReportImageDownload(
 
   const { meta, spec, status } = image
   if (report.phase === 'Downloaded') {
+    // Repeating the create command with the file's checksum assigns a node to verify the image.
     return decideCreateImage(state, {
       type: 'CreateImage',
       name,

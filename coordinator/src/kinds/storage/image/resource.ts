@@ -17,13 +17,14 @@ export const images = defineResource({
   convergence: imageCheck,
   selects: selectByTenant,
   present(image, { isTenant }) {
-    // Tenants see no nodes, and neither an image's source nor the locations of its copies.
+    // Tenants see neither the verifying node nor the locations of the image's copies.
     if (!isTenant) return image
 
-    const isOwnFile = image.meta.tenant !== undefined && image.spec.url === ''
-    const { volume: _, ...shared } = image.spec
-    const spec = isOwnFile ? image.spec : { ...shared, url: '' }
-    const message = isOwnFile ? image.status.message : ''
+    // The source and status message stay visible for a tenant's own image, unless it has a URL.
+    const showsSource = image.meta.tenant !== undefined && image.spec.url === ''
+    const { volume: _, ...withoutVolume } = image.spec
+    const spec = showsSource ? image.spec : { ...withoutVolume, url: '' }
+    const message = showsSource ? image.status.message : ''
     return { ...image, spec, status: { ...image.status, message, node: '', copies: [] } }
   },
   written: {

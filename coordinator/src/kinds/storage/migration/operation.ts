@@ -70,8 +70,13 @@ export const volumeMigration: OperationType<Volume, VolumeMigration['stage']> = 
   },
   nodeTimeoutMs(volume, node) {
     const { node: copyNode, stage, vm } = volume.status.migration!
+
+    // After the switch, the migration can succeed without an offline node.
     if (stage === 'Cleaning') return 0
-    return vm && node === copyNode && isReplicated(volume) ? VM_NODE_TIMEOUT_MS : undefined
+
+    // Undefined selects the default timeout, which is the healing delay.
+    const couldDelayFailover = vm && node === copyNode && isReplicated(volume)
+    return couldDelayFailover ? VM_NODE_TIMEOUT_MS : undefined
   },
   blocksWorkload: true,
   percentOf: ({ status }) => Math.min(99, status.migration?.percent ?? 0),
@@ -249,7 +254,10 @@ function requestSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   return [withMigration(volume, { stage: 'Switching' })]
 }
 
-/** Switches the volume to its new replicas once the copy is complete; undefined until then. */
+/**
+ * Switches the volume to its new replicas once the copy is complete. Returns the switched volume as
+ * the step's result, or undefined until then.
+ */
 function commitSwitch(draft: Draft, volume: Volume): StepResult<Volume> {
   const { copyState, stage } = volume.status.migration!
   // An offline copy waits until the new replicas are healthy. A live copy (stage Switching) does

@@ -76,7 +76,8 @@ export function withSnapshotsFollowing(draft: Draft, migrated: Volume): Volume {
   if (fromNode === undefined) return migrated
 
   try {
-    moveSnapshots(draft, migrated, { fromNode, toNode: '' })
+    const anyReplicaNode = ''
+    moveSnapshots(draft, migrated, { fromNode, toNode: anyReplicaNode })
     return draft.get('volume', name)!
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error

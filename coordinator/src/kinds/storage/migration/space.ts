@@ -49,11 +49,11 @@ export function planCopySpace(
   const needsSparseCopy =
     copier.vm !== undefined && !isThinWithQemu(state, volume, migrated, copier.vm)
 
-  const obstacle = needsSparseCopy ? whyNotSparse(state, migrated, copier.node) : undefined
-  const neededBytes = obstacle ? spec.sizeBytes : dataBytesOf(volume)
+  const whyNotThin = needsSparseCopy ? whyNotSparse(state, migrated, copier.node) : undefined
+  const neededBytes = whyNotThin ? spec.sizeBytes : dataBytesOf(volume)
   const warning =
-    obstacle &&
-    `the copy of volume "${meta.name}" is not thin, and needs its full ${formatSize(neededBytes)} physically free: ${obstacle}`
+    whyNotThin &&
+    `the copy of volume "${meta.name}" is not thin, and needs its full ${formatSize(neededBytes)} physically free: ${whyNotThin}`
 
   const policy = policyOf(state, migrated)
   for (const pool of pools) {
@@ -68,6 +68,7 @@ export function planCopySpace(
     )
   }
 
+  // A copy that is not thin cannot exceed its estimate, so it needs no limit.
   if (warning) return { neededBytes, warning }
   return { neededBytes, isSparse: needsSparseCopy, limitBytes: copyLimitBytes(pools, policy) }
 }

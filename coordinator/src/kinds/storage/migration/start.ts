@@ -72,6 +72,7 @@ export function decideMigrateVolume(
 
   requireReachable(state, migrated)
 
+  // A dry run only lists the snapshots that would be left behind, and needs no consent.
   const snapshotNotes = describeLeftSnapshots(state, migrated)
   if (snapshotNotes.length > 0 && !leaveSnapshots && !dryRun) {
     refuseVolume(
@@ -167,19 +168,20 @@ function addReplicaForSpec(
   // If only one replica is missing, leave it to `addReplica` to raise `spec.replicas`. Cancelling
   // the add then restores the old count.
   const isOnlyOneMissing = spec.replicas === count + 1
-  const replicas = isOnlyOneMissing ? count : spec.replicas
+  const storedCount = isOnlyOneMissing ? count : spec.replicas
 
   // `addReplica` reads the volume from the state, so give it a scratch state with the new spec.
   const trial = createTrialState(state)
   trial.apply(
-    [{ kind: 'volume', id: name, value: { ...volume, spec: { ...spec, replicas } } }],
+    [{ kind: 'volume', id: name, value: { ...volume, spec: { ...spec, replicas: storedCount } } }],
     state.revision,
   )
 
   const trialDraft = createDraft(trial, stamp)
-  const { operation } = addReplica(trialDraft, { volume: name, node: '', pool: '', stamp })
+  const anywhere = { volume: name, node: '', pool: '', stamp }
+  const { operation } = addReplica(trialDraft, anywhere)
   const notes = [trialDraft.get('operation', operation)!.message]
-  if (replicas > count) notes.push('healing adds the remaining replicas afterwards')
+  if (storedCount > count) notes.push('healing adds the remaining replicas afterwards')
   return trialDraft.decision({ name, operation, notes })
 }
 

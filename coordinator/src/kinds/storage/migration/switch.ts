@@ -84,8 +84,11 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
  */
 export function discardTarget(draft: Draft, volume: Volume): Volume {
   const target = findTarget(draft, volume)
-  const isRestored = draft.state.table('node').get(volume.status.migration!.node)?.awaitsReport
-  if (target && isRestored) keepAfterRestore(draft, volume, target)
+
+  // A node has `awaitsReport` from a restore of the cluster state until its next report.
+  const copyNode = draft.state.table('node').get(volume.status.migration!.node)
+  const isClusterJustRestored = copyNode?.awaitsReport
+  if (target && isClusterJustRestored) keepAfterRestore(draft, volume, target)
   else if (target) markDeleting(draft, target)
 
   touchNodes(draft, volume)

@@ -40,6 +40,8 @@ export function targetSpec(
   // An omitted pool or replica count keeps its value. If the class changes, it is reset instead (to
   // '' or 0), so that `completeVolumeSpec` fills it in from the new class.
   const isNewClass = !!storageClass && storageClass !== spec.storageClass
+
+  // Requested nodes replace a volume's node restriction, but never add one to a volume without it.
   const areNodesRequested = nodes.length > 0
   const isRestrictedToNodes = spec.nodes.length > 0
   const next = completeVolumeSpec(state, {

@@ -30,6 +30,8 @@ export function decideJudgePools(
 
     draft.put('pool', id, next)
 
+    // A pool that was cordoned for a drain stays cordoned when its disks recover. Its event then
+    // uses the text of `whyPoolClosed`, which reports the recovery and says how to resume the pool.
     const { message = '', status } = poolDiskHealth(next) ?? {}
     if (status === 'False') draft.event('Warning', 'PoolUnsound', `pool/${id}`, message)
     else draft.event('Normal', 'PoolSound', `pool/${id}`, whyPoolClosed(next) ?? message)

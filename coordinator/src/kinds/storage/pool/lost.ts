@@ -105,7 +105,8 @@ function requirePoolUnusable(
     )
   }
 
-  if (pool.status.phase !== 'Failed' && !isLocked(pool)) {
+  const isUnusable = pool.status.phase === 'Failed' || isLocked(pool)
+  if (!isUnusable) {
     refusePool(
       pool,
       `is ${pool.status.phase}, not lost: node ${node} still reports it`,
@@ -144,7 +145,10 @@ function snapshotsIn(state: StateView, { meta, spec }: StoragePool): string[] {
     )
 }
 
-/** The IDs of lost pools that still have replicas or snapshots on record. */
+/**
+ * The IDs of lost pools that still have replicas or snapshots on record. Only a lost pool can be
+ * Deleting and have contents, because any other pool must be empty before its deletion.
+ */
 export function lostPools(state: StateView): string[] {
   return [...state.pools.entries()].flatMap(([id, pool]) => {
     if (pool.status.phase !== 'Deleting') return []
@@ -201,8 +205,10 @@ function dropReplicaData(draft: Draft, before: Volume, replica: Replica): void {
     allocatedBytes: 0,
   }
 
-  const others = withoutNode(volume, node)
-  const next = withStatus(others, { replicas: [...others.status.replicas, diskless] })
+  const withoutReplica = withoutNode(volume, node)
+  const next = withStatus(withoutReplica, {
+    replicas: [...withoutReplica.status.replicas, diskless],
+  })
   if (!hasCopyLeft(draft.state, volume, next)) {
     // Snapshots must be deleted before their volume, which then waits for a later pass.
     const hadSnapshots = dropAllSnapshots(draft, volume)

@@ -50,6 +50,8 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
 
   refuseOverlappingPath(state, spec)
   if (spec.encryption) requireEncryptionSupport(state, spec.node)
+
+  // A dry run shows the unusable disks in its `diskPlans` instead of failing.
   if (!command.dryRun) requireUsableDisks(id, diskPlans)
 
   // If this pool replaces a deleted, encrypted pool, it must not lose the encryption by accident.

@@ -15,9 +15,9 @@ import { poolDiskHealth } from './disk-health.ts'
  */
 export function recordReplacedPool(draft: Draft, pool: StoragePool, isLost: boolean): void {
   const { cordoned, encryption, node } = pool.spec
-  const isReplaced = isLost || cordoned || poolDiskHealth(pool)?.status === 'False'
+  const isLikelyReplaced = isLost || cordoned || poolDiskHealth(pool)?.status === 'False'
   const record = draft.get('machine', node)
-  if (!encryption || !isReplaced || !record) return
+  if (!encryption || !isLikelyReplaced || !record) return
 
   const { name } = pool.meta
   const others = record.replacedPools?.filter((entry) => entry.name !== name) ?? []

@@ -70,14 +70,17 @@ function withSample(pool: StoragePool, now: number): StoragePool {
   return { ...pool, status: { ...pool.status, earlierSpace: samples } }
 }
 
-/** How long the free space lasts at the last hour's rate; undefined if unknown. */
+/**
+ * How long the free space lasts at the rate since the oldest sample in `earlierSpace`. Undefined if
+ * there is no sample old enough, or the pool is not filling.
+ */
 function remainingMs({ earlierSpace = [], freeBytes }: StoragePool['status'], now: number) {
-  const [first] = earlierSpace
-  if (!first || now - first.time < MIN_RATE_INTERVAL_MS || first.freeBytes <= freeBytes) {
+  const [oldest] = earlierSpace
+  if (!oldest || now - oldest.time < MIN_RATE_INTERVAL_MS || oldest.freeBytes <= freeBytes) {
     return undefined
   }
 
-  return (freeBytes * (now - first.time)) / (first.freeBytes - freeBytes)
+  return (freeBytes * (now - oldest.time)) / (oldest.freeBytes - freeBytes)
 }
 
 /** Formats an estimate coarsely, such as "about 3 hours". */

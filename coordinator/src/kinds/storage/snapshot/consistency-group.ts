@@ -285,7 +285,7 @@ function failIfImpossible(draft: Draft, snapshot: Snapshot): StepResult<Snapshot
 
 /**
  * Tells the nodes to take their snapshots, once every writing node has suspended its writes and so
- * has an entry in `heldMs`. Returns undefined until then.
+ * has an entry in `heldMs`. Returns the snapshot as the step's result, or undefined until then.
  */
 function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
@@ -297,8 +297,8 @@ function takeWhenSuspended(draft: Draft, snapshot: Snapshot): StepResult<Snapsho
 }
 
 /**
- * Tells the writing nodes to resume writes, once all snapshots of the group exist. Returns
- * undefined until then, or if no writes were suspended.
+ * Tells the writing nodes to resume writes, once all snapshots of the group exist. Returns the
+ * snapshot as the step's result; undefined until then, or if no writes were suspended.
  */
 function releaseWhenTaken(draft: Draft, snapshot: Snapshot): StepResult<Snapshot> {
   const group = findOpenGroup(draft, snapshot)
@@ -473,7 +473,7 @@ export function abortSnapshot(draft: Draft, snapshot: Snapshot, cause: string): 
   draft.put('operation', operation.meta.name, ended)
 }
 
-/** Deletes all snapshots of the group, and tells its nodes to resume writes. */
+/** Deletes all snapshots of the group, and sets the stage Releasing, so that writes resume. */
 function dropGroup(draft: Draft, { writers, moment, snapshots }: OpenGroup): void {
   const releasing = { ...moment, stage: 'Releasing' as const }
   for (const snapshot of snapshots) {
@@ -485,6 +485,7 @@ function dropGroup(draft: Draft, { writers, moment, snapshots }: OpenGroup): voi
 
 /** Updates the desired state of the nodes that suspended I/O for an aborted snapshot. */
 export function touchSuspendingNodes(draft: Draft, { spec, status }: Snapshot): void {
+  // Only an unfinished consistency group (`moment`) can still have writes suspended.
   if (!status.moment || status.moment.stage === 'Taken') return
 
   const volume = draft.get('volume', spec.volume)
@@ -495,5 +496,7 @@ export function touchSuspendingNodes(draft: Draft, { spec, status }: Snapshot): 
 export function consistencyGroupOperation(state: StateView, uid: string): string | undefined {
   const moment = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')?.status.moment
   if (!moment || moment.stage === 'Taken') return undefined
+
+  // One operation takes the whole group, and its subject is the group's first snapshot.
   return state.runningOperation('SnapshotCreate', `snapshot/${moment.snapshots[0]}`)?.meta.name
 }

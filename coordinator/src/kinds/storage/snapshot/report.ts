@@ -49,7 +49,9 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
 
   advanceSnapshotOperation(draft, draft.get('snapshot', name)!)
 
-  if (next.phase === 'Failed' && replica.phase !== 'Failed' && !replica.transferOperation) {
+  // The event is about taking the snapshot, so it leaves out a copy that a transfer delivers.
+  const hasJustFailed = next.phase === 'Failed' && replica.phase !== 'Failed'
+  if (hasJustFailed && !replica.transferOperation) {
     draft.event('Warning', 'SnapshotFailed', `snapshot/${name}`, `on ${node}: ${report.message}`)
   }
 }

@@ -142,6 +142,8 @@ function onLossWhileEmptying(
   volume: Volume,
   { cause, node }: NodeLoss,
 ): Reaction<Volume> {
+  // A permanent loss needs no action here: the code that removes the node or pool from the cluster
+  // also drops its replica, and deletes the volume if no other replica has the snapshot.
   if (cause === 'deleted') return { action: 'continue', record: volume }
 
   const isNeededForSnapshot =
@@ -179,6 +181,8 @@ function onLossWhileRecreating(
   const isDispensable = !isDiskful(lost) || lost.phase === 'Deleting' || others.some(hasSynced)
 
   if (cause === 'deleted') {
+    // The removal of the node or pool drops the replica itself. Until the volume is `initialized`,
+    // no replica has been reported UpToDate, so there is no progress to lose.
     const isNoDataLost = isDispensable || !volume.status.initialized
     if (isNoDataLost) return { action: 'continue', record: volume }
 
@@ -284,7 +288,7 @@ export function refuseRollback(
   requireAvailable(state, volume, 'rollback', 'cannot be rolled back')
   if (snapshot.status.phase !== 'Ready') refuse(`the snapshot is ${snapshot.status.phase}`)
 
-  // Nothing but `stoppingVm` may be using the volume.
+  // Nothing but `stoppingVm` may be using the volume, on its node or on the one that it just left.
   const usingNode = nodeUsingVolume(state, volume)
   const releasingNode = stoppingVm?.status.node || stoppingVm?.status.lastNode
   if (usingNode !== undefined && usingNode !== releasingNode) {
@@ -304,6 +308,7 @@ export function refuseRollback(
   )
   if (offline) refuse(`its replica on node ${offline.node} is offline`)
 
+  // A pending deletion must finish first, except on an offline node, where it may never do so.
   const deleting = status.replicas.find(
     (replica) =>
       isDiskful(replica) && replica.phase === 'Deleting' && isOnline(state, replica.node),

@@ -120,6 +120,7 @@ export function snapshotSourceReplicas(
 
   refuseWhileOutOfSync(state, volume)
 
+  // `only` needs just its connection to the writer. Otherwise all replicas must be connected.
   const disconnected = only
     ? disconnectedFromWriter(volume, only.node)
     : disconnectedReplicaPair(volume)
@@ -130,6 +131,7 @@ export function snapshotSourceReplicas(
     )
   }
 
+  // A DRBD Primary without an attachment could still write, but would not be told to suspend I/O.
   const detaching = volume.status.replicas.find(
     ({ node, replication }) =>
       replication?.role === 'Primary' && !writerNodes(volume).includes(node),

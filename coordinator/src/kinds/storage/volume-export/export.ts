@@ -71,7 +71,8 @@ export const volumeExportOperation: OperationType<VolumeExport, 'Snapshotting' |
  * has no stored operation if it started before all coordinators ran 0.4.0.
  */
 function operationOf(draft: Draft, { uid, volume }: VolumeExport): Operation {
-  const unstored = newOperation('VolumeExport', `volume/${volume}`, OPERATION_PREFIX + uid, 0)
+  const anyTime = 0
+  const unstored = newOperation('VolumeExport', `volume/${volume}`, OPERATION_PREFIX + uid, anyTime)
   const running = runningOperation(draft, 'VolumeExport', unstored.subject)
   return running?.meta.uid === unstored.meta.uid ? running : unstored
 }

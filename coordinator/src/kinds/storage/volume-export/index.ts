@@ -41,6 +41,7 @@ const onNodes: DirectOnNodes<'volumeExport'> = {
     } else if (phase === 'Pending') {
       if (message !== '' && message !== record.message) reportProgress(draft, record, message)
     } else if (record.image) {
+      // The node is done, yet storing the complete image would have ended the export by now.
       failExport(draft, record, 'the coordinator has lost the copy')
     } else {
       completeExport(draft, record)

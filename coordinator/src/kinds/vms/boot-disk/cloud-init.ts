@@ -61,6 +61,7 @@ export function rescueCloudInit(
   const sshKeys = vmKeys.length > 0 ? vmKeys : savedKeys(state, vm)
   const cloudInit = applyOverrides({ sshKeys, userData: '' }, image, request)
 
+  // The rescue seed is sent in place of the VM's own, so it may always be as large as that.
   const limitBytes = Math.max(RESCUE_SEED_BYTES, seedBytes(vm.spec))
   if (seedBytes({ ...vm.spec, cloudInit }) > limitBytes) {
     refuseInvalid(

@@ -142,6 +142,8 @@ function findObstacle(state: StateView, vm: VmRecord): string | undefined {
   )
   // Having no usable replica is normal while the image is still being copied.
   if (!isUsable && !imageCopyOf(state, bootChange!)) return `volume ${name} has no usable replica`
+
+  // Only a reinstall replaces the old boot volume.
   return goal.type === 'Rescue' ? undefined : whyOldVolumeBlocks(state, vm, goal, newVolume)
 }
 

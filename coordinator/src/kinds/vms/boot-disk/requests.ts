@@ -229,6 +229,7 @@ function requireChangeable(
   if (engineOf(state, vm) !== LIBVIRT) refuseVm(name, `${problem}: libvirt does not run it`)
   if (status.phase === 'Unknown') refuseVm(name, `${problem}: its node is offline`)
 
+  // Like a rollback, this halts the VM and swaps its disks, so it has the same conflicts.
   requireNoConflict(state, `vm/${name}`, 'rollback', problem)
 
   // No running operation may prevent starting the VM from a volume, opening it or updating it.

@@ -42,6 +42,7 @@ export function seedFitsOnNode(
   name: string,
   spec: VirtualMachineSpec,
 ): boolean {
+  // A VM that adds nothing always fits, even if the node is already above the limit.
   if (seedBytes(spec) === 0) return true
 
   const others = vmsSentTo(state, node).filter(({ meta }) => meta.name !== name)

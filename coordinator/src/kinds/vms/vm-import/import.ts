@@ -39,7 +39,10 @@ export function decideImportVm(
   checkImportable(spec)
 
   const existing: VmRecord | undefined = state.virtualMachines.get(name)
-  if (existing && (!existing.diskImport || existing.diskImport.isInterrupted)) {
+
+  // An import that a restore of the cluster state has interrupted cannot be resumed.
+  const isResumable = existing?.diskImport && !existing.diskImport.isInterrupted
+  if (existing && !isResumable) {
     throw new KeelsonError('ALREADY_EXISTS', `VM "${name}" exists`, {
       details: ['an import never overwrites data: choose another name'],
     })
@@ -129,6 +132,7 @@ export function decideRecordImportProgress(
   // A retry of the client's final request changes nothing.
   if (stage === 'Closing' && complete) return draft.decision({ name })
 
+  // Progress needs open volumes, which a VM without disks does not have to wait for.
   if (stage !== 'Copying' && vm.diskImport.disks.length > 0) {
     refusePrecondition(`the import of VM "${name}" is ${stage.toLowerCase()} its volumes`)
   }
@@ -143,6 +147,7 @@ export function decideRecordImportProgress(
     }
   }
 
+  // A complete import writes nothing more, so a full pool must not hold it up.
   if (!complete) requireFreeSpace(state, vm.diskImport.disks)
 
   // Merge the client's progress into the stored disks. A disk that it omits keeps its checkpoint.

@@ -42,7 +42,8 @@ export function findImport(state: StateView, name: string, session: string): Imp
 /** The import progress of the named disk. Raises NOT_FOUND if the VM has no such disk. */
 export function findImportedDisk({ diskImport }: ImportingVm, name: string): ImportedDisk {
   const found = diskImport.disks.find(({ disk }) => disk === name)
-  return requireFound(found, 'disk', name.slice(0, 64))
+  const nameForError = name.slice(0, 64)
+  return requireFound(found, 'disk', nameForError)
 }
 
 /** The VM with a change to its import. */

@@ -136,6 +136,8 @@ function whyDiskIsLost(
 function abandon(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   if (vm.diskImport.isInterrupted) clearImportState(draft, vm)
   else discardImportedVm(draft, vm)
+
+  // The step is done. Returning the same record keeps the caller from storing the VM again.
   return [vm]
 }
 
@@ -221,6 +223,7 @@ function isReleased(state: StateView, { isClosed, node, volume: name }: Imported
 function finish(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   if (!vm.diskImport.disks.every((disk) => isReleased(draft.state, disk))) return undefined
 
+  // This stores the VM. Returning the original record keeps the caller from overwriting it.
   clearImportState(draft, vm)
   return [vm, `imported ${formatSize(sumOverDisks(vm, 'sizeBytes'))}`]
 }

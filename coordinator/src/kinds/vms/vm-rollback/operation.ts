@@ -96,6 +96,7 @@ export const vmRollback: OperationType<VirtualMachine, Stage> = {
   },
 }
 
+/** Derives the stage from the fields that each stage adds to the record, the latest first. */
 function stageOf({ status: { rollback } }: VirtualMachine): Stage {
   if (rollback?.restoring) return 'Restoring'
   if (rollback?.restoreOperation) return 'Overwriting'

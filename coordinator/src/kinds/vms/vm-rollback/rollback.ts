@@ -61,6 +61,8 @@ export function decideRollbackVm(
   if (retried) return draft.decision({ name, operation: retried })
 
   const running = vm.status.rollback
+
+  // A rollback to a backup also has a `snapshot`, but that one saves the previous data.
   if (requestId === '' && running?.snapshot === command.snapshot && !running.backup) {
     return draft.decision({ name, operation: running.operation })
   }
@@ -110,7 +112,8 @@ export function decideRollbackVm(
 
 /** Raises FAILED_PRECONDITION if the rollback would stop a guest without having been asked to. */
 export function requireStopped({ meta, spec, status }: VirtualMachine, restart: boolean): void {
-  if (!needsPlacement(spec) || status.phase === 'Stopped' || restart) return
+  const isStopped = !needsPlacement(spec) || status.phase === 'Stopped'
+  if (isStopped || restart) return
 
   refuseOccupied(
     `cannot roll back VM "${meta.name}" while it is ${status.phase}`,
@@ -178,9 +181,10 @@ function updateVm(draft: Draft, vm: VirtualMachine, spec: VirtualMachineSpec): V
  */
 function placeRestored(draft: Draft, vm: VirtualMachine): void {
   const state = stateAfter(draft)
+  const noLimits = {}
   const explain = false
   const placement =
-    tryPlaceVmOnNode(state, vm, vm.status.node) ?? placeExistingVm(state, vm, {}, explain)
+    tryPlaceVmOnNode(state, vm, vm.status.node) ?? placeExistingVm(state, vm, noLimits, explain)
   if (placement.node === '') throw notPlaceable(placement.report)
 
   draft.put('virtualMachine', vm.meta.name, withPlacement(state, vm, placement, draft.stamp.now))
@@ -267,6 +271,7 @@ export function finishRollback(draft: Draft, vm: VirtualMachine): StepResult<Vir
   const { disks, rollback } = vm.status
   if (disks.some(({ volume }) => draft.get('volume', volume)?.status.rollback)) return undefined
 
+  // `failure` is set if this rollback has undone a failed backup restore.
   const { failure, snapshot } = rollback!
   return endRollback(draft, vm, `${failure ? `${failure}; ` : ''}rolled back to ${snapshot}`)
 }
@@ -281,5 +286,6 @@ export function endRollback(
   message: string,
 ): StepResult<VirtualMachine> {
   draft.put('virtualMachine', vm.meta.name, withoutRollback(vm))
-  return endInterruption(draft, vm.meta.name, vm.status.rollback!, message)
+  const savedPower: PowerState = vm.status.rollback!
+  return endInterruption(draft, vm.meta.name, savedPower, message)
 }

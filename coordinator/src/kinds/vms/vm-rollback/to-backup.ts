@@ -138,7 +138,10 @@ export function childOperationOf(
   return state.operations.get(restoreOperation ?? snapshotOperation ?? '')
 }
 
-/** Snapshots the VM once it has stopped, so that the snapshot has every write of the guest. */
+/**
+ * Snapshots the VM once it has stopped, so that the snapshot has every write of the guest. Returns
+ * undefined until then, and always for a rollback to a snapshot, which saves nothing.
+ */
 export function saveDisks(draft: Draft, vm: VirtualMachine): Result {
   const { backup, operation, snapshot } = vm.status.rollback!
   if (!backup || !isReleased(draft.state, vm)) return undefined
@@ -261,8 +264,10 @@ export function failWhileOverwriting(
 
   const { stamp, state } = draft
   const failure = restoreFailure(state, vm)
-  const endedAt = childOperationOf(state, vm)?.finishedAt ?? 0
-  if (!failure || stamp.now - endedAt < STOP_TIMEOUT_MS) return undefined
+
+  // If the restore's operation is no longer on record, the timeout counts as expired.
+  const restoreEndedAt = childOperationOf(state, vm)?.finishedAt ?? 0
+  if (!failure || stamp.now - restoreEndedAt < STOP_TIMEOUT_MS) return undefined
 
   const obstacle = whyNotUndoable(draft, vm)
   return obstacle ? endWithoutStarting(draft, vm, `${failure}; ${obstacle}`) : undefined
@@ -275,5 +280,7 @@ function endWithoutStarting(draft: Draft, vm: VirtualMachine, problem: string): 
   const message = `${problem}; the disks may be partly overwritten, so the VM was not started; to get the previous data back: ${remedy}`
 
   draft.put('virtualMachine', name, withoutRollback(vm))
+
+  // The rollback has halted the VM, so its current power state keeps it off.
   return endInterruption(draft, name, powerStateOf(vm), message)
 }

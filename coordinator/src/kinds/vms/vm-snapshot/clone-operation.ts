@@ -289,7 +289,7 @@ function isEmpty({ status }: Volume): boolean {
 function cannotHaveRun(state: StateView, vm: VmRecord): boolean {
   if (vm.status.startedAt !== undefined) return false
 
-  // A clone gets no node until its disks have moved.
+  // A clone gets no node while it has a `relocation`, the plan to move its disks to other nodes.
   if (vm.relocation) return true
 
   // A guest cannot start while one of its disks is still empty.
@@ -344,5 +344,8 @@ function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
   if (vm.spec.deletionProtection || !cannotHaveRun(draft.state, vm)) return undefined
 
   finishVmDeletion(draft, vm)
+
+  // A result accepts the cancellation. The record is unchanged, so the caller does not store the
+  // deleted VM again.
   return [vm]
 }

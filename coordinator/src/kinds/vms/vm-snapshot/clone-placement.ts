@@ -80,6 +80,8 @@ export function planRelocation(
   const replicas = plannedReplicas(state, volumes, placement)
   const reservedSpace = replicas.flatMap((location) => spaceFor(draft, location))
   const relocation: Relocation = { node, reserved, replicas, reservedSpace, moves: [] }
+
+  // The first option is no fallback if the VM did not fit there, or a volume breaks its rules.
   if (!inPlace.reserved || !volumes.every(isCompliant)) return relocation
 
   // The first option works too, so keep it as the fallback for a failed move.
@@ -90,7 +92,8 @@ export function planRelocation(
     moves: [],
   }
 
-  return replicas.length === 0 ? undefined : { ...relocation, fallback }
+  const hasNothingToMove = replicas.length === 0
+  return hasNothingToMove ? undefined : { ...relocation, fallback }
 }
 
 /**

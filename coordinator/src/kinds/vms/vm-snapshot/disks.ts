@@ -103,7 +103,8 @@ export function snapshotVmDisks(
   const suspendsWrites = isCoordinated && mayUseDisks(state, vm)
   checkPools(state, vm, items, suspendsWrites)
 
-  // DRBD suspends the writes of replicated volumes. For other volumes, the guest must be paused.
+  // DRBD suspends the writes of replicated volumes. For other volumes, the guest must be paused,
+  // unless there is only one disk, whose snapshot has no others to match.
   const needsPause = items.length > 1 && !items.every(({ volume }) => isReplicated(volume))
   const pausedNode = needsPause ? nodeToPause(state, vm) : undefined
   return {

@@ -112,6 +112,7 @@ export function decideRefreshVmSnapshot(
     draft.remove('vmSnapshot', name)
     draft.event('Normal', 'VmSnapshotDeleted', subject, 'removed from all nodes')
   } else if (phase === 'Deleting') {
+    // All its volume snapshots are being deleted, for example because taking them was aborted.
     markVmSnapshotDeleting(draft, snapshot)
   } else {
     draft.put('vmSnapshot', name, next)
