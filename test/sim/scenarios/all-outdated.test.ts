@@ -54,3 +54,61 @@ it.each(['detached', 'rebooted'])(
       await wait(3_000)
     }),
 )
+
+it('leaves both replicas Outdated if a cluster restore has come in between', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, host, run, until, wait, world } = scenario
+    const disk = (node: string) => host(node).replicated.list()[0]?.disk
+    const { old, next, startOldAgent, reachTiebreaker, reachPeer } = await failOver(scenario)
+    await run('DetachVolume', { volume: 'v', node: next })
+    await wait(1_000)
+
+    reachTiebreaker()
+    await until(() => disk(next) === 'Outdated')
+    reachPeer()
+    await wait(2_000)
+
+    faults.restore(world.disk.clone())
+    startOldAgent()
+    await wait(60_000)
+    expect([disk(old), disk(next)]).toEqual(['Outdated', 'Outdated'])
+
+    await run('AttachVolume', { ...ATTACH, node: next, force: true })
+    await until(() => scenario.state().volumes.get('v')!.status.phase === 'Ready')
+  }))
+
+it('restarts a diskless VM whose replicas were outdated by the target of its cancelled migration', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, guestsOf, host, isWriting, run, state, until, wait, world } = scenario
+    const device = (node: string) => host(node).replicated.list()[0]
+    const move = { name: 'web', withLocalDisks: false, leaveSnapshots: false, allowRestart: false }
+    await createVm('web', 2)
+
+    const [target = '', other = '', diskless = ''] = state()
+      .volumes.get('web-root')!
+      .status.replicas.map(({ node }) => node)
+
+    await run('MoveVirtualMachine', { ...move, toNode: diskless })
+    await until(() => state().runningOperations().length === 0 && isWriting('web'))
+    await wait(30_000)
+    await run('MoveVirtualMachine', { ...move, toNode: target })
+    await until(() => world.history().at(-1)?.includes(`on ${diskless} is paused`), 1)
+    await wait(100)
+
+    // The target stays Primary while it misses writes, because its agent is down.
+    const startAgent = faults.killAgent(target)
+    const reachGuest = faults.cutReplication(target)
+    const reachOther = faults.cutLink(target, other)
+    await run('CancelOperation', { name: state().runningOperations()[0]!.meta.name })
+    await wait(3_000)
+
+    reachGuest()
+    await until(() => device(other)?.disk === 'Outdated')
+    reachOther()
+    await wait(2_000)
+    expect([device(target)?.disk, device(other)?.disk]).toEqual(['Outdated', 'Outdated'])
+
+    startAgent()
+    await until(() => state().volumes.get('web-root')!.status.phase === 'Ready' && isWriting('web'))
+    expect(guestsOf('web')).toHaveLength(1)
+  }))

@@ -440,6 +440,17 @@ describe('the order to mark Outdated data as UpToDate', () => {
     expect(planResourceStep(situation(state, ordered))).toBe(undefined)
   })
 
+  it.each([
+    ['Connected Established Secondary Outdated', 'demote'],
+    ['Connected Established Secondary UpToDate', undefined],
+    ['Connecting', undefined],
+  ])('takes a diskless primary whose peer is "%s" to the step %s', (peer, step) => {
+    const config = configFixture(1, { disk: undefined }, { ...ordered, primary: true })
+    expect(planResourceStep(situation(`Primary Diskless; ${peer}`, {}, { config }))?.step).toBe(
+      step,
+    )
+  })
+
   it('is ignored while blocks are out of sync', () => {
     const peers = [{ ...kernel(inSync).peers[0]!, outOfSyncBytes: 4096 }]
     const input = situation(inSync, ordered, { kernel: kernel(inSync, { peers }) })

@@ -399,22 +399,26 @@ function planFirstSync({
 }
 
 /**
- * Plans marking Outdated data as UpToDate, on the node that the coordinator has chosen for it
- * (`clearOutdated`). The order may be late, so the node checks again that no peer has newer data.
+ * Plans this node's part in the coordinator's order to mark Outdated data as UpToDate. The order may
+ * be late, so the node checks again that all data replicas are Outdated and in sync.
  */
 function planClearOutdated({
   config,
   kernel,
   isDue,
 }: ResourcePlanInput): PendingResourceStep | undefined {
-  if (!config.replication.clearOutdated || kernel?.device?.disk !== 'Outdated') return undefined
+  if (!config.replication.clearOutdated || kernel === undefined) return undefined
 
-  // A primary, even a diskless one, may have a newer data generation.
-  if ([kernel, ...kernel.peers].some(({ role }) => role === 'Primary')) return undefined
-
-  const hasSameData = (peer: KernelPeer | undefined): boolean =>
+  const isOutdatedAndInSync = (peer: KernelPeer | undefined): boolean =>
     peer?.disk === 'Outdated' && peer.replication === 'Established' && peer.outOfSyncBytes === 0
-  if (!diskfulPeers(config, kernel).every(hasSameData) || !isDue('clearOutdated')) return undefined
+  if (!diskfulPeers(config, kernel).every(isOutdatedAndInSync)) return undefined
+
+  // A diskless primary completes no I/O on Outdated data, but blocks the promotion that clears it.
+  const isDisklessPrimary = config.disk === undefined && kernel.role === 'Primary'
+  if (isDisklessPrimary) return { step: 'demote', text: 'is primary, but all data is Outdated' }
+
+  const hasPrimary = [kernel, ...kernel.peers].some(({ role }) => role === 'Primary')
+  if (kernel.device?.disk !== 'Outdated' || hasPrimary || !isDue('clearOutdated')) return undefined
 
   return { step: 'clearOutdated', text: 'is Outdated, but no replica has newer data' }
 }

@@ -71,7 +71,7 @@ export function desiredReplication(
     ...(forced && { quorumOverride: String(forced.attachedAt) }),
     ...(replica.epoch !== undefined && { epoch: replica.epoch }),
     ...(writer?.isUnconfirmed && { unconfirmed: true }),
-    ...(shouldClearOutdated(volume, replica.node) && { clearOutdated: true }),
+    ...(shouldClearOutdated(volume, replica) && { clearOutdated: true }),
   }
 }
 

@@ -77,6 +77,10 @@ export async function recoverNode(
   try {
     const { missing, networkItems, segments, vms } = findOnNode(state, node, observed)
     await Promise.all([
+      // These go by the record, because an agent that has lost its ledger reports no replicas.
+      ...[...state.nodeIndex.volumesOn(node)].map((volume) =>
+        submit(admission.plain('MarkReplicaUnconfirmed', actor, { node, volume })),
+      ),
       ...observed.replicas.map((report) =>
         submit(admission.plain('RecoverReplica', actor, { node, report })),
       ),

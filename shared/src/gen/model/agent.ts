@@ -321,7 +321,10 @@ export interface DesiredReplication {
   readonly epoch?: number
   /** The node may reach only stale data. It is promoted only if connected to every data replica. */
   readonly unconfirmed?: boolean
-  /** All data replicas are Outdated but in sync. This node marks their data UpToDate. */
+  /**
+   * All data replicas are Outdated but in sync. A diskful node marks their data UpToDate, and a
+   * diskless primary steps down to allow that.
+   */
   readonly clearOutdated?: boolean
 }
 

@@ -7,6 +7,7 @@
 import type { ObservedReplica } from '@keelson/shared/model'
 import type { AssignedResource } from '../../common/assignment.ts'
 import { defineKind } from '../../kind.ts'
+import { decideMarkReplicaUnconfirmed } from '../../storage/replica/all-outdated.ts'
 import type { FoundVm } from './found.ts'
 import { decideBeginRecovery, decideEndNodeRecovery, decideRecoverNetworkItem } from './nodes.ts'
 import { decideUnprotectData } from './protected-data.ts'
@@ -27,6 +28,7 @@ declare module '../../common/command.ts' {
     }
     readonly RecoverVm: { readonly node: string; readonly found: FoundVm }
     readonly RecoverReplica: { readonly node: string; readonly report: ObservedReplica }
+    readonly MarkReplicaUnconfirmed: { readonly node: string; readonly volume: string }
     readonly MarkVmMissing: { readonly node: string; readonly name: string }
     readonly RecoverNetworkItem: AssignedResource & { readonly node: string; readonly uid: string }
     readonly EndNodeRecovery: {
@@ -51,6 +53,7 @@ export const recovery = defineKind({
     BeginRecovery: decideBeginRecovery,
     RecoverVm: decideRecoverVm,
     RecoverReplica: decideRecoverReplica,
+    MarkReplicaUnconfirmed: decideMarkReplicaUnconfirmed,
     MarkVmMissing: decideMarkVmMissing,
     RecoverNetworkItem: decideRecoverNetworkItem,
     EndNodeRecovery: decideEndNodeRecovery,

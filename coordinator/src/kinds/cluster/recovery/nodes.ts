@@ -15,7 +15,6 @@ import { type AssignmentRecord, assignmentRecordId } from '../../common/assignme
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
 import { failRestoredMigrations } from '../../storage/migration/on-nodes.ts'
-import { markReplicasUnconfirmed } from '../../storage/replica/all-outdated.ts'
 import { LIBVIRT } from '../../vms/vm/libvirt.ts'
 import { withProtectedData } from './protected-data.ts'
 
@@ -126,7 +125,6 @@ export function decideEndNodeRecovery(
   }: NodeRecord = findNode(state, name)
 
   failRestoredMigrations(draft, name)
-  markReplicasUnconfirmed(draft, name)
 
   // Remember the segment IDs of the node's networks that the backup does not have.
   const unmanagedSegments = [...new Set(segments.concat(node.unmanagedSegments ?? []))]

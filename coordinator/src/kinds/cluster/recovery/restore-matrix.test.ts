@@ -91,6 +91,10 @@ function reportAfterRestore({ run, state }: ModelCluster, reality: StateView, no
   }
 
   const { missing, segments, vms } = findOnNode(state, node, observed)
+  for (const volume of [...state.nodeIndex.volumesOn(node)]) {
+    run('MarkReplicaUnconfirmed', node, { node, volume })
+  }
+
   for (const report of observed.replicas) run('RecoverReplica', node, { node, report })
   for (const found of vms) run('RecoverVm', node, { node, found })
   for (const name of missing) run('MarkVmMissing', node, { node, name })

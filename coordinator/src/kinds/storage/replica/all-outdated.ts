@@ -5,12 +5,14 @@
  */
 import {
   type Condition,
+  isDiskful,
   isLinked,
   type Replica,
   setCondition,
   type Volume,
 } from '@keelson/shared/model'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
+import type { CommandOf, Decision } from '../../common/command.ts'
 import { isFresh } from './epochs.ts'
 import { dataReplicas } from './preconditions.ts'
 
@@ -20,51 +22,63 @@ const ALL_OUTDATED = 'AllOutdated.'
 /** Prefix of a condition type, followed by a node that has not been UpToDate since a restore. */
 const UNCONFIRMED_REPLICA = 'UnconfirmedReplica.'
 
-/** Whether `node` has the order to mark its Outdated data as UpToDate. */
-export function shouldClearOutdated(volume: Volume, node: string): boolean {
-  return hasCondition(volume, ALL_OUTDATED + node)
+/**
+ * Whether the replica has a part in the order to clear Outdated data. One data replica marks the
+ * data UpToDate. That takes a promotion, so diskless nodes give up the Primary role for it.
+ */
+export function shouldClearOutdated(volume: Volume, replica: Replica): boolean {
+  return isDiskful(replica)
+    ? hasCondition(volume, ALL_OUTDATED + replica.node)
+    : volume.status.conditions.some(({ type }) => isOrder(type))
 }
 
 /** Gives, moves or withdraws that order as the reports require, and notifies the nodes. */
 export function updateClearOutdatedOrder(draft: Draft, volume: Volume): Volume {
-  const chosenNode = isNewestDataOutdated(draft.state, volume) ? chooseNode(volume) : undefined
+  const node = isNewestDataOutdated(draft.state, volume) ? chooseNode(volume) : undefined
+  if (node !== undefined && hasCondition(volume, ALL_OUTDATED + node)) return volume
 
-  for (const { node } of volume.status.replicas) {
-    const hasChanged = shouldClearOutdated(volume, node) !== (node === chosenNode)
-    if (hasChanged) draft.touchNode(node)
+  let updated = withoutConditions(volume, isOrder)
+
+  if (node !== undefined) {
+    const message = `all replicas are Outdated but in sync, so ${node} marks their data UpToDate`
+    updated = withCondition(draft, updated, ALL_OUTDATED + node, { reason: 'InSync', message })
   }
 
-  const isReplaced = (type: string): boolean =>
-    type.startsWith(ALL_OUTDATED) && type !== ALL_OUTDATED + chosenNode
+  for (const replica of volume.status.replicas) {
+    const hasChanged =
+      shouldClearOutdated(volume, replica) !== shouldClearOutdated(updated, replica)
+    if (hasChanged) draft.touchNode(replica.node)
+  }
 
-  const updated = withoutConditions(volume, isReplaced)
-  if (chosenNode === undefined) return updated
-
-  const message = `all replicas are Outdated but in sync, so ${chosenNode} marks their data UpToDate`
-  return withCondition(draft, updated, ALL_OUTDATED + chosenNode, { reason: 'InSync', message })
+  return updated
 }
 
 /**
- * After a cluster restore, marks the data replicas of a node as unconfirmed, and drops the node's
- * restored orders. The newest data may be on a replica that was added after the backup, and then
- * the Outdated state of the recorded ones is all that keeps them from use.
+ * After a cluster restore, marks the node's data replica as unconfirmed, and drops the volume's
+ * restored order. The newest data may be on a replica that was added after the backup, and then the
+ * Outdated state of the recorded ones is all that keeps them from use.
  */
-export function markReplicasUnconfirmed(draft: Draft, node: string): void {
-  const message = `the replica on ${node} has not been UpToDate since the cluster restore`
+export function decideMarkReplicaUnconfirmed(
+  state: StateView,
+  { node, stamp, volume: name }: CommandOf<'MarkReplicaUnconfirmed'>,
+): Decision {
+  const draft = createDraft(state, stamp)
+  const restored = state.volumes.get(name)
+  if (!restored) return draft.decision({ name })
 
-  for (const name of draft.state.nodeIndex.volumesOn(node)) {
-    const volume = draft.get('volume', name)!
-    const replica = dataReplicas(volume).find((candidate) => candidate.node === node)
-    if (replica?.drbdNodeId === undefined) continue
+  let volume = withoutConditions(restored, isOrder)
 
-    const withoutOrder = withoutConditions(volume, (type) => type === ALL_OUTDATED + node)
-    const details = { reason: 'Restored', message }
-    draft.put(
-      'volume',
-      name,
-      withCondition(draft, withoutOrder, UNCONFIRMED_REPLICA + node, details),
-    )
+  const replica = dataReplicas(volume).find((candidate) => candidate.node === node)
+  if (replica?.drbdNodeId !== undefined) {
+    const message = `the replica on ${node} has not been UpToDate since the cluster restore`
+    volume = withCondition(draft, volume, UNCONFIRMED_REPLICA + node, {
+      reason: 'Restored',
+      message,
+    })
   }
+
+  if (volume !== restored) draft.put('volume', name, volume)
+  return draft.decision({ name })
 }
 
 /** Removes the mark of a replica that has just reported UpToDate data, or is no longer a member. */
@@ -78,6 +92,11 @@ export function confirmReportedReplica(volume: Volume, reported: Replica): Volum
     volume,
     (type) => type.startsWith(UNCONFIRMED_REPLICA) && !stillUnconfirmed.includes(type),
   )
+}
+
+/** Removes the marks of all replicas, because an administrator has accepted their data. */
+export function confirmAllReplicas(volume: Volume): Volume {
+  return withoutConditions(volume, (type) => type.startsWith(UNCONFIRMED_REPLICA))
 }
 
 /** Whether all data replicas are Outdated, although no node can have newer data than theirs. */
@@ -122,6 +141,10 @@ function chooseNode(volume: Volume): string | undefined {
   const nodes = dataReplicas(volume).map(({ node }) => node)
   const attached = volume.status.attachments?.find(({ node }) => nodes.includes(node))
   return attached?.node ?? nodes[0]
+}
+
+function isOrder(conditionType: string): boolean {
+  return conditionType.startsWith(ALL_OUTDATED)
 }
 
 function hasCondition({ status }: Volume, type: string): boolean {

@@ -423,17 +423,21 @@ describe('when all data replicas are Outdated', () => {
     const restored = Object.entries(records).map(([key, text]) => [key, asRestored(key, text)])
     const cluster = loadCluster({ now, records: Object.fromEntries(restored) })
 
-    for (const node of nodes) cluster.run('EndNodeRecovery', node, { node, data: [], segments: [] })
+    for (const node of nodes) {
+      cluster.run('MarkReplicaUnconfirmed', node, { node, volume: 'v' })
+      cluster.run('EndNodeRecovery', node, { node, data: [], segments: [] })
+    }
+
     return cluster
   }
 
-  it('orders one replica to mark the data UpToDate, and withdraws the order afterwards', async () => {
+  it('orders one data replica and the tiebreaker to recover, and withdraws the order afterwards', async () => {
     const cluster = await prepareCluster({ layout: 'two replicas', prepare: [] })
     report(cluster, 'a', { disk: 'Outdated' })
     expect(orderedNodes(cluster)).toEqual([])
 
     report(cluster, 'b', { disk: 'Outdated' })
-    expect(orderedNodes(cluster)).toEqual(['b'])
+    expect(orderedNodes(cluster)).toEqual(['b', 'c'])
 
     report(cluster, 'b')
     expect(orderedNodes(cluster)).toEqual([])
@@ -477,7 +481,7 @@ describe('when all data replicas are Outdated', () => {
 
     report(cluster, 'b')
     report(cluster, 'b', { disk: 'Outdated' })
-    expect(orderedNodes(cluster)).toEqual(['b'])
+    expect(orderedNodes(cluster)).toEqual(['b', 'c'])
   })
 
   it('leaves no condition on a healthy volume after a cluster restore', async () => {

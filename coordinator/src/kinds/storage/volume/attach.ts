@@ -9,6 +9,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findNode, findVolume, isOnline, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { confirmAllReplicas } from '../replica/all-outdated.ts'
 import { awaitsCurrentReplica } from '../replica/diskless-writers.ts'
 import { isCurrent } from '../replica/preconditions.ts'
 import { requireKnownWriters, withoutUnrecordedWriter } from '../replica/unrecorded-writers.ts'
@@ -128,8 +129,8 @@ function grantAttachment(
   const fencedWriters = isDualPrimary ? [] : requireUnused(state, volume, command)
   if (overridesQuorum) requireQuorumOverride(state, volume, node, command.force)
 
-  // `force` also dismisses the possible writers that were discovered after a cluster restore.
-  const accepted = command.force ? withoutUnrecordedWriter(volume) : volume
+  // `force` also dismisses the doubts that a cluster restore has raised about writers and replicas.
+  const accepted = command.force ? confirmAllReplicas(withoutUnrecordedWriter(volume)) : volume
   const usable = withUsableReplica(draft, accepted, command, fencedWriters)
 
   const expiresAt = isDualPrimary ? { expiresAt: stamp.now + sharedMs } : {}
