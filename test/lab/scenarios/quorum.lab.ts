@@ -179,7 +179,9 @@ describe('two replicas and a tiebreaker', () => {
     await cluster.untilVolume('pair', connectedTo(survivor, false))
     await write(host(user), 'pair', 'to be given up')
     await storage.whilePoweredOff(user, async () => {
+      // The tiebreaker misses the forced attach, and so keeps the generation that is given up.
       await host(survivor).boot()
+      isolate(lab, survivor)
       await cluster.startAgent(survivor)
       await untilNoQuorum('pair', survivor)
       await expect.poll(() => keelson(`node confirm-off ${user} --reason test`)).toBeDefined()
@@ -189,6 +191,7 @@ describe('two replicas and a tiebreaker', () => {
         .toBeDefined()
       expect(await readSum(host(survivor), 'pair')).toBe(sum)
       await write(host(survivor), 'pair', 'without quorum')
+      rejoin(lab, survivor)
     })
     await storage.expectEqualBytes('pair')
   })

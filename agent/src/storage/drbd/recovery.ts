@@ -125,8 +125,8 @@ async function applyRemedy(
   const { tools, files, findHolders } = context
   if (remedy === 'reconnect') return reconnect(context, name, nodeId, whileDisconnected)
 
-  // A restart is meant to end the I/O errors after a forced demotion. Skip it while the device is
-  // open: the kernel ends those errors itself when the last process closes the device.
+  // An open device cannot be taken down. After a forced demotion, the kernel ends the I/O errors
+  // itself when the last process closes the device.
   if ((await findHolders(`/dev/drbd${minor}`)).length > 0) return
 
   await tools.setup(['down', name])

@@ -54,6 +54,7 @@ describe('detection of stuck DRBD states', () => {
     upperPending: 0,
   }
 
+  const tiebreaker = { device: { ...device, disk: 'Diskless', isClient: true } }
   const waiting = { replication: 'PausedSyncT', syncSuspended: ['dependency'] }
   it.each<[string, KernelResource, number, string | undefined]>([
     ['ignores a healthy resource', resource({}), 0, undefined],
@@ -89,6 +90,37 @@ describe('detection of stuck DRBD states', () => {
     [
       'ignores forced I/O errors on a Primary',
       resource({}, { forcesIoFailures: true, role: 'Primary' }),
+      0,
+      undefined,
+    ],
+    [
+      'restarts a tiebreaker that connects to no peer',
+      resource({ connection: 'Connecting' }, tiebreaker),
+      1,
+      'restart',
+    ],
+    [
+      'restarts a tiebreaker that rates its peer as only Consistent',
+      resource({ disk: 'Consistent' }, tiebreaker),
+      1,
+      'restart',
+    ],
+    ['ignores a tiebreaker with an UpToDate peer', resource({}, tiebreaker), 0, undefined],
+    [
+      'ignores a tiebreaker that is connected to a Primary',
+      resource({ disk: 'Consistent', role: 'Primary' }, tiebreaker),
+      0,
+      undefined,
+    ],
+    [
+      'ignores a partitioned diskless Primary',
+      resource({ connection: 'Connecting' }, { ...tiebreaker, role: 'Primary' }),
+      0,
+      undefined,
+    ],
+    [
+      'ignores a partitioned replica that has lost its disk',
+      resource({ connection: 'Connecting' }, { device: { ...device, disk: 'Diskless' } }),
       0,
       undefined,
     ],

@@ -94,7 +94,29 @@ function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Sy
     })
   }
 
+  if (mayRejectItsPeers(resource)) {
+    symptoms.push({
+      resource: name,
+      text: 'is diskless and accepts the data of none of its peers',
+      remedy: 'restart',
+      graceMs: MINUTE_MS,
+    })
+  }
+
   return symptoms.filter((symptom) => symptom !== undefined)
+}
+
+/**
+ * Whether a diskless secondary may be holding on to a data generation that was given up, as in a
+ * forced attach. Until it restarts, DRBD then refuses the surviving replicas, or rates a connected
+ * one as merely Consistent. A refusal looks like a partition, in which a restart does no harm.
+ */
+function mayRejectItsPeers({ device, peers, role }: KernelResource): boolean {
+  if (!device?.isClient || role !== 'Secondary' || peers.length === 0) return false
+
+  // A primary or an accepted replica may owe its quorum to this node, and would not regain it.
+  const connectedPeers = peers.filter(({ connection }) => connection === 'Connected')
+  return connectedPeers.every((peer) => peer.role === 'Secondary' && peer.disk === 'Consistent')
 }
 
 /**

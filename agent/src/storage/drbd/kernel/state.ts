@@ -28,6 +28,8 @@ export interface KernelDevice {
   readonly lowerPending: number
   /** Application requests that DRBD has accepted and not completed. */
   readonly upperPending: number
+  /** This node is intentionally diskless: a client or a tiebreaker. */
+  readonly isClient?: boolean
 }
 
 /** The known state of a peer node. */
@@ -256,6 +258,7 @@ function buildDevice(device: Fields): KernelDevice {
     quorum: device.quorum === undefined ? undefined : device.quorum === 'yes',
     lowerPending: parseCount(device['lower-pending']),
     upperPending: parseCount(device['upper-pending']),
+    ...(device.client === 'yes' && { isClient: true }),
   }
 }
 
