@@ -229,6 +229,14 @@ it('shortens the shutdown grace period of a VM that is being removed to the maxS
   )
 })
 
+it('forgets a withdrawn shutdown request at its deadline, so that the next stop is graceful', () => {
+  const record = { ...STARTED, asked: { firstAt: NOW - 15_000, lastAt: NOW } }
+  const deadline = NOW + 15_000
+
+  expect(plan(ON, record).nextAt).toBe(deadline)
+  expect(plan(ON, record, {}, { now: deadline }).step?.type).toBe('NoteStart')
+})
+
 it('gives lower-priority VMs higher OOM scores, all above that of the agent', () => {
   expect([...oomScoresByPriority([0, 1_000_000, -3, 0])].flat()).toEqual([
     1_000_000, 100, 0, 550, -3, 1_000,

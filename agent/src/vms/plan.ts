@@ -249,7 +249,12 @@ function planRunning(
     return { ...running, step: { type: 'SaveFirmware' } }
   }
 
-  return planLiveChanges(input, wanted, observed, computeHash)
+  const plan = planLiveChanges(input, wanted, observed, computeHash)
+  if (!record.asked) return plan
+
+  // A withdrawn shutdown request must be forgotten at its deadline. Otherwise the next stop would
+  // find the deadline passed, and power the VM off without asking the guest.
+  return { ...plan, nextAt: record.asked.firstAt + wanted.stopSeconds * 1_000 }
 }
 
 /**
