@@ -87,7 +87,7 @@ function pauseGuest(uid: string, leaseMs: number, options: FreezerOptions): Prom
   // Reconcile the VM afterwards, so that the planner resumes it if the task has failed.
   const pauseResult = withVmLock(uid, pauseUntilReleased).finally(() => reconcileVm(uid))
 
-  // A failure before the VM is paused rejects this call. A later one rejects only `resume`.
+  // A failure before `paused` resolves rejects this call. A later one rejects only `resume`.
   pauseResult.catch(paused.reject)
   return paused.promise
 }

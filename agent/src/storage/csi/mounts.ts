@@ -83,7 +83,7 @@ export async function prepareFilesystem(
 
     const type = requestedType || (await probeSignatureType(runner, device))
 
-    // ext4 is the default. `ensureFilesystem` refuses a device that holds anything else.
+    // ext4 is the default. `ensureFilesystem` refuses content other than the chosen type.
     const filesystem = type === 'xfs' ? 'xfs' : 'ext4'
     await ensureFilesystem(runner, device, filesystem)
     return filesystem

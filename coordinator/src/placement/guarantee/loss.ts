@@ -246,7 +246,8 @@ interface LossOutcome {
 /** Summarizes in one sentence how a survivable loss of nodes affects VMs and volumes. */
 function describeSurvival({ fleet, failover, loss, vms, volumes }: LossOutcome): string {
   const parts: string[] = []
-  const { size: restartCount } = failover.packing.nodes
+  const nodeByRestartedVm = failover.packing.nodes
+  const restartCount = nodeByRestartedVm.size
   if (restartCount > 0) {
     const vmsStart = restartCount === 1 ? '1 VM starts' : `all ${restartCount} VMs start`
     parts.push(`${vmsStart} again, ${describeFullestNode(fleet, failover)}`)

@@ -44,6 +44,8 @@ export function findCopier(state: StateView, volume: Volume): Copier {
   const isLive = vm !== undefined
   const node = isLive ? nodeOfGuest(state, volume, vm) : dataReplicas(volume)[0]!.node
   const isOnVmNode = (replica: Replica) => isLive && replica.node === node
+
+  // The caller has already refused a volume with an unready replica on an offline node.
   const otherWriter = volume.status.replicas.find(
     (replica) =>
       !isOnVmNode(replica) && isOnline(state, replica.node) && isUsedOn(volume, replica.node),

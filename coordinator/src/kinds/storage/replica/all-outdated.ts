@@ -33,7 +33,7 @@ export function shouldClearOutdated(volume: Volume, replica: Replica): boolean {
 }
 
 /** Gives, moves or withdraws that order as the reports require, and notifies the nodes. */
-export function updateClearOutdatedOrder(draft: Draft, volume: Volume): Volume {
+export function updateRecoveryOrder(draft: Draft, volume: Volume): Volume {
   const node = isNewestDataOutdated(draft.state, volume) ? chooseNode(volume) : undefined
   if (node !== undefined && hasCondition(volume, ALL_OUTDATED + node)) return volume
 

@@ -46,7 +46,7 @@ export function replicasNewerThan(
   // The peers for which a difference cannot be ruled out. Even a replica that is marked as current
   // may still owe a report after a recent detach.
   const possible = isCurrent(assessed)
-    ? peersPendingReport(volume, assessed)
+    ? peersSuspectedAfterDetach(volume, assessed)
     : peersNotRuledOut(state, volume, assessed)
 
   return [
@@ -144,7 +144,7 @@ function peersNotRuledOut(
  * Lists all other data replicas as possibly newer if a writer has detached, and no report shows yet
  * whether `replica` received its last writes. Empty otherwise.
  */
-function peersPendingReport(volume: Volume, replica: Replica): readonly NewerReplica[] {
+function peersSuspectedAfterDetach(volume: Volume, replica: Replica): readonly NewerReplica[] {
   const writer = volume.status.writers?.find(
     (entry) => entry.stage === 'Released' && !isJudgedAfter(volume, replica, entry),
   )

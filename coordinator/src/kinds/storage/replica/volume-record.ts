@@ -24,7 +24,7 @@ import {
 } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
-import { updateClearOutdatedOrder } from './all-outdated.ts'
+import { updateRecoveryOrder } from './all-outdated.ts'
 import { afterReboot } from './diskless-writers.ts'
 import { pruneFormerPeers } from './former-peers.ts'
 import { settleHandover } from './handover.ts'
@@ -185,7 +185,9 @@ export function putVolume(draft: Draft, updated: Volume): void {
   announceEpochs(draft, volume)
 
   const phase = phaseOfVolume(volume)
-  const { conditions } = updateClearOutdatedOrder(draft, volume).status
+
+  // If all replicas are Outdated, a condition holds the order to recover from that.
+  const { conditions } = updateRecoveryOrder(draft, volume).status
   const relevantConditions = conditions.filter(({ type }) => {
     // A condition about a pending detach ends with that node's attachment.
     if (type.startsWith(DETACHING_FROM)) {

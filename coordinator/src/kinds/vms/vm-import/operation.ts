@@ -223,7 +223,7 @@ function isReleased(state: StateView, { isClosed, node, volume: name }: Imported
 function finish(draft: Draft, vm: ImportingVm): StepResult<ImportingVm> {
   if (!vm.diskImport.disks.every((disk) => isReleased(draft.state, disk))) return undefined
 
-  // This stores the VM. Returning the original record keeps the caller from overwriting it.
+  // This stores the VM. The caller stores only a changed record, so return the original one.
   clearImportState(draft, vm)
   return [vm, `imported ${formatSize(sumOverDisks(vm, 'sizeBytes'))}`]
 }

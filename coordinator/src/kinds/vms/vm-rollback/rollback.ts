@@ -112,8 +112,8 @@ export function decideRollbackVm(
 
 /** Raises FAILED_PRECONDITION if the rollback would stop a guest without having been asked to. */
 export function requireStopped({ meta, spec, status }: VirtualMachine, restart: boolean): void {
-  const isStopped = !needsPlacement(spec) || status.phase === 'Stopped'
-  if (isStopped || restart) return
+  const isHaltedOrStopped = !needsPlacement(spec) || status.phase === 'Stopped'
+  if (isHaltedOrStopped || restart) return
 
   refuseOccupied(
     `cannot roll back VM "${meta.name}" while it is ${status.phase}`,

@@ -148,7 +148,7 @@ function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerSta
     const attempt = createDraft(state, draft.stamp)
     attempt.put('virtualMachine', name, vm)
 
-    // An update cannot set `poweredOn`, which says that a VM with the run policy Manual should run.
+    // The update command has no `poweredOn`, which says that a Manual VM should run.
     const updated = updateKeepingNode(attempt, name, { runPolicy })
     const value = poweredOn ? { ...updated, status: { ...updated.status, poweredOn } } : updated
 

@@ -103,7 +103,8 @@ function lacksQuorum({ status }: Volume, { node, phase, replication, role }: Rep
 
   // A primary that counted toward quorum and has been replaced is left without peers. Its last
   // report is never updated, so the quorum flag below cannot be trusted for it.
-  if (phase === 'Deleting' && role !== 'Diskless' && replication.role === 'Primary') return true
+  const isReplacedVoter = phase === 'Deleting' && role !== 'Diskless'
+  if (isReplacedVoter && replication.role === 'Primary') return true
 
   if (replication.quorum === false || replication.suspended.includes('no-data')) return true
 
