@@ -72,6 +72,7 @@ export function searchPairs(
     trial.copyFrom(plan)
     perturb(problem, trial, random)
     adoptUnlessWorse(plan, trial, assignFailover)
+
     if (trialNumber % TRIALS_PER_REFINEMENT === 0) {
       prices.refine(EVALUATIONS_PER_ROUND, plan.total + 1)
     }

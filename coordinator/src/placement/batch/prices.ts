@@ -148,9 +148,11 @@ export function createLagrangianPrices(
         // Descend, then contract the space along the change in the subgradient to damp zigzagging.
         subgradientChange.set(subgradient)
         used += descend()
+
         for (let group = 0; group < groupCount; group++) {
           subgradientChange[group]! -= subgradient[group]!
         }
+
         dilation.shorten(subgradientChange)
       }
     },
