@@ -7,6 +7,8 @@ import { createCounterVolume, startVmCluster, untilCounting, VM_NODES } from './
 import { isolate, rejoin } from './partitions.ts'
 import { isEqual } from './replicas.ts'
 
+const SIGKILL_MASK = 1n << 8n
+
 const started = new AsyncDisposableStack()
 let lab: Lab
 let cluster: LabCluster
@@ -45,11 +47,26 @@ it('live-migrates a VM while its guest writes to disk', async () => {
   await expectLiveMigration(first, partitioned)
 })
 
+/**
+ * The vCPU threads whose QEMU has not received SIGKILL. A killed QEMU never runs the guest again,
+ * but any of its threads can remain in the kernel until its suspended I/O ends.
+ */
+async function countLiveVcpus(host: LabHost): Promise<number> {
+  const statuses = await host.ok(`
+    for pid in $(pgrep qemu-system); do
+      grep -sh -e ^Name -e ^ShdPnd /proc/$pid/task/*/status || true
+    done`)
+
+  const vcpus = [...statuses.matchAll(/(?:TCG|KVM)\nShdPnd:\s+(\w+)/g)]
+  return vcpus.filter(([, pending]) => (BigInt(`0x${pending}`) & SIGKILL_MASK) === 0n).length
+}
+
 /** Records the writes that the guest acknowledges on its serial console. */
 async function recordAcknowledgements(host: LabHost): Promise<void> {
   await cluster.untilVolume('root', isEqual)
   await host.ok('socat -u UNIX:$(echo /run/keelson/machines/*.console) - >/run/acks &')
   await host.waitFor('[ $(wc -l </run/acks) -gt 10 ]')
+  expect(await countLiveVcpus(host)).toBe(1)
 }
 
 /** Returns the other node on which the VM restarts, alone and with all acknowledged writes. */
@@ -57,8 +74,7 @@ async function expectFailover(from: LabHost): Promise<LabHost> {
   const isElsewhere = ({ node }: { node: string }): boolean => node !== from.name
   const to = lab.host((await untilPhase(ask, 'web', 'RUNNING', isElsewhere)).node)
 
-  // A killed QEMU waits for its suspended I/O, but has no vCPU thread any more.
-  expect(await from.ok('ps -eLo comm')).not.toMatch(/TCG|KVM/)
+  expect(await countLiveVcpus(from)).toBe(0)
 
   const last = await from.ok("grep -axE '[0-7]{11}' /run/acks | tail -n 1")
   const { bootCount, surprises } = await untilCounting(to)
