@@ -399,8 +399,8 @@ function planFirstSync({
 }
 
 /**
- * Plans this node's part in the coordinator's order to mark Outdated data as UpToDate. The order may
- * be late, so the node checks again that all data replicas are Outdated and in sync.
+ * Plans this node's part in the coordinator's order to mark Outdated data as UpToDate. The order
+ * may be late, so the node checks again that all data replicas are Outdated and in sync.
  */
 function planClearOutdated({
   config,
