@@ -93,13 +93,12 @@ async function isDeviceOf(context: ZfsContext, device: string, dataset: Dataset)
  */
 export async function whileUnused<T>(
   context: ZfsContext,
-  volume: { readonly name: string; readonly datasetName: string },
+  volume: { readonly name: string; readonly dataset: Dataset },
+  signal: AbortSignal | undefined,
   action: () => Promise<T>,
 ): Promise<T> {
-  const device = await readKernelDevice(volume.datasetName)
-
-  // Without its /dev/zvol link, there is no known device to check or hold.
-  if (device === undefined) return action()
+  // A zvol whose /dev/zvol link is missing can still be in use, so the check must not be skipped.
+  const device = await waitForDevice(context, volume.dataset, signal)
 
   const inUseError = (details: readonly string[]) =>
     new KeelsonError('FAILED_PRECONDITION', `volume ${volume.name} is in use`, {

@@ -17,7 +17,7 @@ import { runZfsTool } from './command.ts'
 import type { StoredSnapshot, ZfsPoolContents } from './contents.ts'
 import type { ZfsContext } from './context.ts'
 import { createVolume } from './create.ts'
-import { readKernelDevice, waitForDevice } from './device.ts'
+import { waitForDevice } from './device.ts'
 import { PROPERTIES, trashSnapshotName } from './names.ts'
 import { openPool } from './open-pool.ts'
 import { withSpace } from './trash.ts'
@@ -60,11 +60,10 @@ export async function createSnapshot(
 
   // A thick volume needs space to rewrite every block that the snapshot references.
   const neededBytes = isThin(pool.kind) ? 0 : dataset.referencedBytes
-  const device = await readKernelDevice(dataset.name)
-  const freezingRunner = await createFreezingRunner(
-    context.runner,
-    device === undefined ? [] : [device],
-  )
+
+  // Without the device, a mounted file system would go unnoticed and would not be flushed.
+  const device = await waitForDevice(context, dataset, options.signal)
+  const freezingRunner = await createFreezingRunner(context.runner, [device])
 
   await withSpace(context, pool, contents, { what: `snapshot ${snapshot.name}`, neededBytes }, () =>
     runZfsTool(

@@ -139,7 +139,7 @@ export async function removeVolume(
   if (stored !== undefined) {
     const { dataset } = stored
     const name = datasetVolumeName(stored)
-    await whileUnused(context, { name, datasetName: dataset.name }, async () => {
+    await whileUnused(context, { name, dataset }, options.signal, async () => {
       // Remove the link first, so that no new user opens the device by its stable path.
       await removeDeviceLink(context.deviceDirectory, { name, uid })
       context.step('volume unlinked')
