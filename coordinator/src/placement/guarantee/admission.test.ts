@@ -206,6 +206,21 @@ describe('assigning failover nodes', () => {
       { vm: 'small', failoverNode: n3 },
     ])
   })
+
+  it('leaves a VM without a failover node if it needs a replica there, and all such nodes are full', () => {
+    const fleet = createTestFleet(SIX)
+    putVolume(fleet, 'data', 10, ['n1', 'n3', 'n5'])
+    putVm(fleet, 'db', 4, 'n1', { volumes: ['data'] })
+    putVm(fleet, 'full3', 16, 'n3')
+    putVm(fleet, 'full5', 16, 'n5')
+
+    const exempt = { failoverMode: 'None' } as const
+    const vms = { db: { failoverMode: 'Replica' }, full3: exempt, full5: exempt } as const
+    expect(assignFailoverNodes(fleet, createTestRules({ vms }))).toEqual({
+      assigned: [],
+      impossible: ['db'],
+    })
+  })
 })
 
 const anyVms = fc.array(

@@ -137,7 +137,8 @@ function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void 
   )
 
   // `restarts` maps each VM that would find capacity to the node on which it would restart.
-  const { restarts } = evaluateLoss(trial, rules, { name: '', nodes, vms, volumes: [] })
+  const loss = { name: '', nodes, vms, volumes: [] }
+  const { restarts } = evaluateLoss(trial, withReplicaModeEnforced(rules), loss)
   const alreadyProtectedCount = vms.filter(
     ({ name, failoverNode }) => failoverNode >= 0 && restarts.has(name),
   ).length
@@ -154,6 +155,20 @@ function reassignDomain(trial: Fleet, rules: PlacedRules, domain: number): void 
     if (canReserveFailover(trial, vm.amounts, failoverNode, domain)) {
       trial.putVm({ ...vm, failoverNode })
     }
+  }
+}
+
+/**
+ * The rules with local replicas required for VMs in the failover mode 'Replica'. A simulated loss
+ * restarts such a VM on any node, but only a node with its replicas may be its failover node.
+ */
+function withReplicaModeEnforced(rules: PlacedRules): PlacedRules {
+  return {
+    ...rules,
+    vm(name) {
+      const vmRules = rules.vm(name)
+      return vmRules.failoverMode === 'Replica' ? { ...vmRules, locality: 'Required' } : vmRules
+    },
   }
 }
 
