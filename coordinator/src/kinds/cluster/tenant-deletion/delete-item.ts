@@ -33,13 +33,14 @@ export function decideDeleteItem(
     return decideRemoveTenant(state, { type: 'DeleteTenant', ...target, force }, ownedResources)
   }
 
-  // The VM's volumes are kept here: they may have another owner, and the tenant's own volumes are
-  // deleted later, after their snapshots.
   if (item.kind === 'virtualMachine') {
+    // The VM's volumes are kept here: they may have another owner, and the tenant's own volumes are
+    // deleted later, after their snapshots. Partly imported volumes cannot outlive their VM.
+    const isUnfinishedImport = Boolean(state.table('virtualMachine').get(target.name)?.diskImport)
     return decideDeleteVirtualMachine(state, {
       type: 'DeleteVirtualMachine',
       ...target,
-      keepVolumes: true,
+      keepVolumes: !isUnfinishedImport,
       // Force also skips the wait for the engine, so it is passed only for Kubernetes' VMs.
       force: force && item.meta.kubernetes !== undefined,
     })
