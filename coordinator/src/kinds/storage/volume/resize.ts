@@ -1,5 +1,5 @@
 /** Grows a volume on all its nodes. It can be cancelled until the first replica has grown. */
-import { formatSize, isDiskful, type Volume } from '@keelson/shared/model'
+import { formatSize, type Volume } from '@keelson/shared/model'
 import {
   type NodeLoss,
   type OperationType,
@@ -14,6 +14,7 @@ import { findVolume, refuseStillDeleting } from '../../common/lookup.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import { requireCapacityToGrow } from '../replica/allocation.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
 import { waitToRetire } from '../replica/removal.ts'
 import {
   findReplica,
@@ -46,9 +47,7 @@ export function decideResizeVolume(state: StateView, command: CommandOf<'ResizeV
   refuseWhileOutOfSync(state, volume)
 
   const growthBytes = sizeBytes - volume.spec.sizeBytes
-  for (const replica of volume.status.replicas) {
-    if (isDiskful(replica)) requireCapacityToGrow(state, replica, growthBytes)
-  }
+  for (const replica of dataReplicas(volume)) requireCapacityToGrow(state, replica, growthBytes)
 
   const meta = { ...volume.meta, generation: volume.meta.generation + 1 }
   putVolume(draft, { ...volume, meta, spec: { ...volume.spec, sizeBytes } })
