@@ -35,6 +35,12 @@ function resultOf({ settle, state }: ModelCluster, operation = ''): string {
   return `${phase}: ${message}`
 }
 
+function warningsOf({ state }: ModelCluster): string[] {
+  return [...state.table('event').values()]
+    .filter(({ reason }) => reason === 'SnapshotsLeftBehind')
+    .map(({ message }) => message)
+}
+
 describe('a storage migration', () => {
   it("keeps the volume's UID and device path, but gives its data a new content UID, which starts a new backup chain", async () => {
     const cluster = await unreplicated(VM)
@@ -143,6 +149,24 @@ describe('a storage migration', () => {
     ])
     expect([placesOf(cluster), placesOf(cluster, 'old')]).toEqual(['a/q', 'a/p'])
     expect(cluster.state.volumes.get('old')!.spec).toMatchObject({ storageClass: '', pool: '' })
+  })
+
+  it('warns of the snapshots that stay behind if the old node fails after the switch', async () => {
+    const cluster = await unreplicated(SNAPSHOT)
+    const { operation } = cluster.run('MigrateVolume', 'v', { volume: 'v', nodes: ['b'] })
+    runUntil(cluster, 'Cleaning')
+    await cluster.script('node offline a')
+
+    expect(resultOf(cluster, operation)).toBe('Succeeded: migrated to b/p; node a is offline')
+    expect(warningsOf(cluster)).toEqual([
+      'node a is offline; to try again: keelson volume replica migrate v --node a',
+    ])
+
+    cluster.run('SetNodePhase', 'a', { node: 'a', phase: 'Online', reason: '' })
+    cluster.settle()
+    await cluster.script('volume move v --from a')
+    cluster.settle()
+    expect(cluster.state.snapshots.get('s')!.status.replicas).toMatchObject([{ node: 'b' }])
   })
 
   it('refuses other uses of the source and target volumes while it runs', async () => {

@@ -36,7 +36,7 @@ import { deletionWait, replicaWaits } from '../replica/waits.ts'
 import { isReplicated } from '../volume/attach.ts'
 import { withUsableReplica } from '../volume/attach-checks.ts'
 import { activeVmsOf } from './checks.ts'
-import { withSnapshotsFollowing } from './snapshots.ts'
+import { leaveSnapshotsBehind, withSnapshotsFollowing } from './snapshots.ts'
 import { whyPoolTooFull } from './space.ts'
 import { discardTarget, findTarget, switchToTarget, withMigration } from './switch.ts'
 
@@ -293,9 +293,10 @@ function failOnNodeLoss(draft: Draft, volume: Volume, { message }: NodeLoss): Re
  * Ends a migration successfully if a node is lost while the old replicas are being deleted. The
  * temporary volume that holds them stays on record until its nodes have deleted them.
  */
-function finishWithoutNode(_: Draft, volume: Volume, { message }: NodeLoss): Reaction<Volume> {
+function finishWithoutNode(draft: Draft, volume: Volume, loss: NodeLoss): Reaction<Volume> {
   const record = withStatus(volume, { migration: undefined })
-  return { action: 'succeed', record, message: `${successMessage(volume)}; ${message}` }
+  leaveSnapshotsBehind(draft, record, loss)
+  return { action: 'succeed', record, message: `${successMessage(volume)}; ${loss.message}` }
 }
 
 function successMessage(volume: Volume): string {

@@ -8,6 +8,7 @@ import {
   snapshotCopies,
   type Volume,
 } from '@keelson/shared/model'
+import type { NodeLoss } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { moveSnapshots } from '../replica/move-start.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
@@ -82,8 +83,24 @@ export function withSnapshotsFollowing(draft: Draft, migrated: Volume): Volume {
   } catch (error) {
     if (!(error instanceof KeelsonError)) throw error
 
-    const message = `${error.message}; to try again: keelson volume replica migrate ${name} --node ${fromNode}`
-    draft.event('Warning', 'SnapshotsLeftBehind', volumeSubject(migrated), message)
+    warnLeftBehind(draft, migrated, fromNode, error.message)
     return migrated
   }
+}
+
+/** Warns of the snapshots that do not follow a volume, because a node loss ended its migration. */
+export function leaveSnapshotsBehind(draft: Draft, migrated: Volume, loss: NodeLoss): void {
+  const { fromNode } = followingSnapshots(draft.state, migrated)
+  if (fromNode === undefined) return
+
+  // The snapshot copies of a deleted node go with it, so there is nothing to try again.
+  if (loss.cause === 'deleted' && loss.node === fromNode) return
+
+  warnLeftBehind(draft, migrated, fromNode, loss.message)
+}
+
+function warnLeftBehind(draft: Draft, migrated: Volume, fromNode: string, cause: string): void {
+  const command = `keelson volume replica migrate ${migrated.meta.name} --node ${fromNode}`
+  const message = `${cause}; to try again: ${command}`
+  draft.event('Warning', 'SnapshotsLeftBehind', volumeSubject(migrated), message)
 }
