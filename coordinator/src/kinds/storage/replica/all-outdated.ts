@@ -3,16 +3,10 @@
  * reaches the tiebreaker first: the replica with the newest data sees a primary that it cannot
  * reach, and outdates itself. The later resync leaves both Outdated, and DRBD promotes neither.
  */
-import {
-  type Condition,
-  isDiskful,
-  isLinked,
-  type Replica,
-  setCondition,
-  type Volume,
-} from '@keelson/shared/model'
+import { isDiskful, isLinked, type Replica, type Volume } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
+import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
 import { isFresh } from './epochs.ts'
 import { dataReplicas } from './preconditions.ts'
 
@@ -41,7 +35,8 @@ export function updateRecoveryOrder(draft: Draft, volume: Volume): Volume {
 
   if (node !== undefined) {
     const message = `all replicas are Outdated but in sync, so ${node} marks their data UpToDate`
-    updated = withCondition(draft, updated, ALL_OUTDATED + node, { reason: 'InSync', message })
+    const order = { type: ALL_OUTDATED + node, reason: 'InSync', message }
+    updated = withCondition(updated, order, draft.stamp.now)
   }
 
   for (const replica of volume.status.replicas) {
@@ -70,11 +65,10 @@ export function decideMarkReplicaUnconfirmed(
 
   const replica = dataReplicas(volume).find((candidate) => candidate.node === node)
   if (replica?.drbdNodeId !== undefined) {
-    const message = `the replica on ${node} has not been UpToDate since the cluster restore`
-    volume = withCondition(draft, volume, UNCONFIRMED_REPLICA + node, {
-      reason: 'Restored',
-      message,
-    })
+    const remedy = `if all replicas stay Outdated, restore a later backup, or accept their data: keelson volume attach ${name} --node ${node} --force`
+    const message = `the replica on ${node} has not been UpToDate since the cluster restore; ${remedy}`
+    const mark = { type: UNCONFIRMED_REPLICA + node, reason: 'Restored', message }
+    volume = withCondition(volume, mark, stamp.now)
   }
 
   if (volume !== restored) draft.put('volume', name, volume)
@@ -145,27 +139,4 @@ function chooseNode(volume: Volume): string | undefined {
 
 function isOrder(conditionType: string): boolean {
   return conditionType.startsWith(ALL_OUTDATED)
-}
-
-function hasCondition({ status }: Volume, type: string): boolean {
-  return status.conditions.some((condition) => condition.type === type)
-}
-
-function withCondition(
-  { stamp }: Draft,
-  volume: Volume,
-  type: string,
-  details: Pick<Condition, 'reason' | 'message'>,
-): Volume {
-  const condition = { type, status: 'True', ...details } as const
-  const conditions = setCondition(volume.status.conditions, condition, stamp.now)
-  return { ...volume, status: { ...volume.status, conditions } }
-}
-
-/** Returns the same volume object if no condition is selected. */
-function withoutConditions(volume: Volume, isSelected: (type: string) => boolean): Volume {
-  const conditions = volume.status.conditions.filter(({ type }) => !isSelected(type))
-  if (conditions.length === volume.status.conditions.length) return volume
-
-  return { ...volume, status: { ...volume.status, conditions } }
 }

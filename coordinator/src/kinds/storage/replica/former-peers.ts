@@ -3,8 +3,9 @@
  * DRBD 9 begins no data generation for writes that only a former peer misses. It would take that
  * peer's data for current, and could resync from it.
  */
-import { type Replica, setCondition, type Volume } from '@keelson/shared/model'
+import type { Replica, Volume } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
+import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
 
 /** Prefix of a condition type, followed by "NODE/PEER". */
 const FORMER_PEER = 'FormerPeer.'
@@ -15,26 +16,17 @@ const FORMER_PEER = 'FormerPeer.'
  */
 export function withFormerPeer(volume: Volume, node: string, peer: string, now: number): Volume {
   const removeCommand = `keelson volume replica remove ${volume.meta.name} --node ${peer}`
-  const conditions = setCondition(
-    volume.status.conditions,
-    {
-      type: conditionType(node, peer),
-      status: 'True',
-      reason: 'Restored',
-      message: `the replica on ${peer} was removed after the restored backup, so ${node} does not connect to it; remove it again: ${removeCommand}`,
-    },
-    now,
-  )
-
-  return { ...volume, status: { ...volume.status, conditions } }
+  const message = `the replica on ${peer} was removed after the restored backup, so ${node} does not connect to it; remove it again: ${removeCommand}`
+  const mark = { type: conditionType(node, peer), reason: 'Restored', message }
+  return withCondition(volume, mark, now)
 }
 
 /**
  * Whether `node` must not connect to the replica on `peer`, because that replica was removed after
  * the backup from which the cluster state was restored.
  */
-export function isFormerPeer({ status }: Volume, node: string, peer: string): boolean {
-  return status.conditions.some(({ type }) => type === conditionType(node, peer))
+export function isFormerPeer(volume: Volume, node: string, peer: string): boolean {
+  return hasCondition(volume, conditionType(node, peer))
 }
 
 /**
@@ -80,13 +72,10 @@ function filterFormerPeers(
   volume: Volume,
   isKept: (node: string, peer: string) => boolean,
 ): Volume {
-  const conditions = volume.status.conditions.filter(({ type }) => {
-    if (!type.startsWith(FORMER_PEER)) return true
+  return withoutConditions(volume, (type) => {
+    if (!type.startsWith(FORMER_PEER)) return false
 
     const [node = '', peer = ''] = type.slice(FORMER_PEER.length).split('/')
-    return isKept(node, peer)
+    return !isKept(node, peer)
   })
-
-  if (conditions.length === volume.status.conditions.length) return volume
-  return { ...volume, status: { ...volume.status, conditions } }
 }

@@ -2,12 +2,12 @@
  * A restored cluster state does not know who has written since its backup. An attach therefore
  * waits for the nodes that could have, or for an administrator's decision.
  */
-import { contentUidOf, type Replica, setCondition, type Volume } from '@keelson/shared/model'
+import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
 import { needsQuorum, type StateView } from '../../../state/index.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
+import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
 import { hasVoterWithoutDisk } from './connections.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
-import { withStatus } from './volume-record.ts'
 
 /** Prefix of a condition type, followed by the node's name. */
 const UNRECORDED_WRITER = 'UnrecordedWriter.'
@@ -15,14 +15,8 @@ const UNRECORDED_WRITER = 'UnrecordedWriter.'
 /** Marks a volume that a node without a recorded replica may have written, or may still write. */
 export function withUnrecordedWriter(volume: Volume, node: string, now: number): Volume {
   const message = `${node} got a replica after the restored backup, and may have newer writes`
-  const condition = {
-    type: UNRECORDED_WRITER + node,
-    status: 'True',
-    reason: 'Restored',
-    message,
-  } as const
-
-  return withStatus(volume, { conditions: setCondition(volume.status.conditions, condition, now) })
+  const mark = { type: UNRECORDED_WRITER + node, reason: 'Restored', message }
+  return withCondition(volume, mark, now)
 }
 
 /** Whether any node is marked as a possible writer that the restored state has no replica for. */
@@ -31,17 +25,15 @@ export function hasUnrecordedWriter({ status }: Volume): boolean {
 }
 
 /** Whether `node` is marked as a possible writer that the restored state has no replica for. */
-export function isUnrecordedWriter({ status }: Volume, node: string): boolean {
-  return status.conditions.some(({ type }) => type === UNRECORDED_WRITER + node)
+export function isUnrecordedWriter(volume: Volume, node: string): boolean {
+  return hasCondition(volume, UNRECORDED_WRITER + node)
 }
 
 /** Removes the UnrecordedWriter condition of `node`, or of all nodes if none is given. */
 export function withoutUnrecordedWriter(volume: Volume, node?: string): Volume {
-  const conditions = volume.status.conditions.filter(({ type }) =>
-    node ? type !== UNRECORDED_WRITER + node : !type.startsWith(UNRECORDED_WRITER),
+  return withoutConditions(volume, (type) =>
+    node ? type === UNRECORDED_WRITER + node : type.startsWith(UNRECORDED_WRITER),
   )
-
-  return withStatus(volume, { conditions })
 }
 
 /**
