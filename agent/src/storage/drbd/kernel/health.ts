@@ -97,7 +97,7 @@ function findSymptoms(resource: KernelResource, isAnyResyncRunning: boolean): Sy
   if (mayRejectItsPeers(resource)) {
     symptoms.push({
       resource: name,
-      text: 'is diskless and accepts the data of none of its peers',
+      text: 'is diskless, and cannot reach its replicas or has refused their data',
       remedy: 'restart',
       graceMs: MINUTE_MS,
     })
