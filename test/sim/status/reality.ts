@@ -11,7 +11,10 @@ export function isUnavailable({ world }: Run, volume: Volume): boolean {
   return !world.hosts.some((host) => {
     const resource = host.replicated.list().find((one) => one.uid === uid)
     if (resource?.disk === 'UpToDate' && resource.quorum !== false) return true
-    return findDevice(host, storageNameOf(volume))?.isWritable() && (!resource || resource.quorum)
+
+    // After a cluster restore, the device of this name may belong to a volume without a record.
+    const device = findDevice(host, storageNameOf(volume))
+    return device?.uid === uid && device.isWritable() && (!resource || resource.quorum)
   })
 }
 
