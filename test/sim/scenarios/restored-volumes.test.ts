@@ -94,6 +94,61 @@ it("after a cluster restore, attaches a volume while the deletion of its former 
     await run('AttachVolume', { ...ATTACH, node: replicas()[1]!.node })
   }))
 
+it('after a cluster restore, attaches a volume whose replaced primary returns without a reboot', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { createVolume, faults, host, run, state, until, wait, world } = scenario
+    const replicas = () => state().volumes.get('v')!.status.replicas
+    await createVolume('v', { replicas: 3 })
+
+    const [replaced = '', other = ''] = replicas().map(({ node }) => node)
+    await run('AttachVolume', { ...ATTACH, node: replaced })
+    await wait(3_000)
+
+    const reconnect = faults.isolate(replaced)
+    await until(() => replicas()[0]!.phase === 'Deleting')
+    await wait(3_000)
+
+    faults.restore(world.disk.clone())
+    reconnect()
+    await wait(20_000)
+
+    // The deletion is held, so nothing demotes it. But it has no quorum, and cannot regain it.
+    await run('AttachVolume', { ...ATTACH, node: other })
+    await wait(20_000)
+    expect(host(replaced).replicated.list()).toMatchObject([{ role: 'Primary', quorum: false }])
+    expect(host(other).replicated.list()).toMatchObject([{ role: 'Primary', quorum: true }])
+  }))
+
+it('after a cluster restore, refuses an attach beside a primary whose restored replica is being deleted', () =>
+  runScenario({ nodes: 4 }, async (scenario) => {
+    const { attempt, createVolume, faults, run, state, until, wait, world } = scenario
+    const replicas = () => state().volumes.get('v')!.status.replicas
+    await createVolume('v', { replicas: 3 })
+
+    const [writer = '', other = ''] = replicas().map(({ node }) => node)
+    await run('MoveReplica', { volume: 'v', fromNode: writer, toNode: '', toPool: '' })
+    await until(() => replicas()[0]!.phase === 'Deleting')
+
+    const backup = world.disk.clone()
+
+    await until(() => replicas().every(({ node }) => node !== writer))
+    await run('AddReplica', { volume: 'v', node: writer, pool: '' })
+    await wait(10_000)
+    await run('AttachVolume', { ...ATTACH, node: writer })
+    await wait(3_000)
+
+    faults.restore(backup)
+    await wait(20_000)
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: other })
+    expect(refusal?.message).toContain(`${writer} got a replica after the restored backup`)
+
+    const forced = { ...ATTACH, node: other, force: true }
+    expect((await attempt('AttachVolume', forced))?.details).toEqual([
+      expect.stringContaining(`keelson cluster deletions confirm volume/v --node ${writer}`),
+    ])
+  }))
+
 it('after a cluster restore, does not rebuild from a replica without quorum while its peer has not reported', () =>
   runScenario({ nodes: 4 }, async ({ createVolume, faults, run, state, wait, world }) => {
     const status = () => state().volumes.get('v')!.status

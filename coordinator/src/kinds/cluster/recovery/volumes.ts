@@ -136,11 +136,17 @@ function mustStayAttached(replication: ReplicationState | undefined, mayBeStale:
 
 /**
  * After a cluster restore, copies the DRBD state that `node` reports into the volume's record if
- * the node has been promoted, or if a replica that is being deleted has been demoted. All other
+ * the node has been promoted, or if a replica that is being deleted can no longer write. All other
  * changes are left to the node's regular reports.
  */
-function withReportedRole(volume: Volume, node: string, { replication }: ObservedReplica): Volume {
+function withReportedRole(volume: Volume, node: string, report: ObservedReplica): Volume {
   const local = findReplica(volume, node)
+
+  // A replaced primary has no quorum and cannot regain it, because its peers have dropped it, so
+  // its DRBD state is discarded. A diskless client differs: its peers keep it while it is Primary.
+  const isReplaced = local?.role !== 'Diskless' && wasAlreadyBeingDeleted(volume, node, report)
+  const replication = isReplaced ? undefined : report.replication
+
   const isPrimary = replication?.role === 'Primary'
   const wasPrimary = local?.replication?.role === 'Primary'
   if (!local || isPrimary === wasPrimary) return volume

@@ -10,6 +10,7 @@ import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { isOutvoted } from '../replica/possible-writers.ts'
 import { applySafetyRule, findWriter } from '../replica/safety-rule.ts'
 import { connectedPeerOf, isConfirmedOff, isUsedOn } from '../replica/unreachable-node.ts'
+import { wouldHoldDeletion } from '../replica/unrecorded-writers.ts'
 
 /**
  * Raises FAILED_PRECONDITION if another node uses or might use the volume. Returns the offline
@@ -28,7 +29,7 @@ export function requireUnused(
   const fencedWriters: string[] = []
   for (const writer of writers) {
     if (state.nodes.get(writer)?.status.phase === 'Online') {
-      refuseUsed(volume, writer, attachedNodes.includes(writer))
+      refuseUsed(state, volume, writer, attachedNodes.includes(writer))
     }
 
     // An offline writer needs no fencing if its changes are already being discarded.
@@ -63,7 +64,7 @@ function nodesUsingReplicas(state: StateView, volume: Volume): readonly string[]
 }
 
 /** Raises FAILED_PRECONDITION because the node `writer` is attached, or is still detaching. */
-function refuseUsed(volume: Volume, writer: string, isAttached: boolean): never {
+function refuseUsed(state: StateView, volume: Volume, writer: string, isAttached: boolean): never {
   if (isAttached) {
     refuseVolumeInUse(
       volume,
@@ -72,7 +73,17 @@ function refuseUsed(volume: Volume, writer: string, isAttached: boolean): never 
     )
   }
 
-  const detail = volume.status.replicas.find((replica) => replica.node === writer)?.message
+  // Only the deletion demotes a removed replica, so waiting for the detach would not help.
+  const replica = volume.status.replicas.find(({ node }) => node === writer)
+  if (replica?.phase === 'Deleting' && wouldHoldDeletion(state, volume, writer)) {
+    refuseVolumeInUse(
+      volume,
+      `may still be primary on ${writer}, where deletions are held since the restore`,
+      `if its data there is not needed: keelson cluster deletions confirm volume/${volume.meta.name} --node ${writer}`,
+    )
+  }
+
+  const detail = replica?.message
   return refuseVolumeInUse(
     volume,
     `is still primary on ${writer}, being detached${detail ? `: ${detail}` : ''}`,
