@@ -20,6 +20,8 @@ export function trackConsent(world: World): RecordConsent {
   /** The nodes that were confirmed off, and the volumes on which a command was forced. */
   const overridden = new Set<string>()
   const announced = new Map<string, string | undefined>()
+  /** By subject, such as "volume/data". */
+  const latestVolumes = new Map<string, Volume>()
 
   /** Gives up the writes so far that `loser` has, and `winner` or else all other nodes lack. */
   function giveUp(volume: Volume, loser: string, winner?: string): void {
@@ -39,6 +41,8 @@ export function trackConsent(world: World): RecordConsent {
 
   world.onVolumeChange((volume) => {
     const { name } = volume.meta
+    latestVolumes.set(`volume/${name}`, volume)
+
     const { attachments, discardingNode } = volume.status
     const isNew = announced.get(name) !== discardingNode
     announced.set(name, discardingNode)
@@ -48,6 +52,15 @@ export function trackConsent(world: World): RecordConsent {
     if (overridden.has(`node/${discardingNode}`) || overridden.delete(`volume/${name}`)) {
       giveUp(volume, discardingNode, attachments?.[0]?.node)
     }
+  })
+
+  // A removed replica is never marked as discarding, so an event announces the loss.
+  world.onEvent(({ message, reason, subject }) => {
+    if (reason !== 'WritesDiscarded') return
+
+    const [node = ''] = message.split(' ')
+    const volume = latestVolumes.get(subject)
+    if (volume && overridden.has(`node/${node}`)) giveUp(volume, node)
   })
 
   return (state, command, { outcome }) => {

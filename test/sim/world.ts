@@ -57,10 +57,14 @@ export interface World {
   report(problem: string): void
   /** Calls back with each version of a volume's record that becomes durable. */
   onVolumeChange(listener: (volume: Volume) => void): void
+  /** Calls back with each event that becomes durable. */
+  onEvent(listener: EventListener): void
   note(what: string): void
   /** Ends everything. */
   close(): Promise<void>
 }
+
+type EventListener = (event: { reason: string; subject: string; message: string }) => void
 
 /** What a seed does not decide. */
 export interface WorldOptions {
@@ -104,6 +108,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
   }
 
   const volumeListeners: ((volume: Volume) => void)[] = []
+  const eventListeners: EventListener[] = []
 
   /** Reads the store instead of the feed, which misses what a crashed coordinator committed. */
   function afterCommit({ operations }: Transaction): KeelsonError | undefined {
@@ -115,6 +120,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
       if (key.startsWith('event/')) {
         const { message, reason, subject } = JSON.parse(value).r
         world.note(`  ${reason} ${subject}: ${message}`)
+        for (const listener of eventListeners) listener({ message, reason, subject })
       } else if (key.startsWith('volume/')) {
         for (const listener of volumeListeners) listener(JSON.parse(value).r)
       }
@@ -129,6 +135,7 @@ export function createWorld(seed: number, options: WorldOptions = {}): World {
     report,
     journal: createJournal(report),
     onVolumeChange: (listener) => volumeListeners.push(listener),
+    onEvent: (listener) => eventListeners.push(listener),
     storeDelayMs: 2,
     rng,
     waitsInFull: seed % 10 === 0,

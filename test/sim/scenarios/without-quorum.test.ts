@@ -81,3 +81,28 @@ it('refuses to attach on the majority side if the last writer was already partit
     await wait(2_000)
     expect((await attempt('AttachVolume', { ...attach, node: 'n2' }))?.message).toMatch('outdated')
   }))
+
+it('warns of discarded writes if a move gives up the replica of a fenced writer', () =>
+  runScenario({}, async ({ createVolume, faults, run, state, until, wait, world }) => {
+    const status = () => state().volumes.get('v')!.status
+    await run('UpdateNode', { node: 'n3', setLabels: {}, removeLabels: [], schedulable: false })
+    await createVolume('v', { replicas: 2 })
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await wait(3_000)
+
+    // The writer never learns that the move's target turns quorum on.
+    faults.cutControl('n1')
+    await run('UpdateNode', { node: 'n3', setLabels: {}, removeLabels: [], schedulable: true })
+    await run('MoveReplica', { volume: 'v', fromNode: 'n2', toNode: 'n3', toPool: '' })
+    await wait(20_000)
+    faults.cutReplication('n1')
+    await wait(5_000)
+
+    faults.powerOff('n1')
+    await run('ConfirmNodeOff', { node: 'n1', why: '' })
+    await until(() => !status().move)
+    faults.repair()
+    await wait(10_000)
+
+    expect(world.history().join('\n')).toContain('WritesDiscarded volume/v: n1 is confirmed off')
+  }))

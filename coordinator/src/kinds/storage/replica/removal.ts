@@ -21,13 +21,19 @@ import { unsentBytes } from './connections.ts'
 import { findOfflineWriter, whyMembershipFrozen, whyVoteNeeded } from './membership.ts'
 import { replicasNewerThan } from './newer-data.ts'
 import { shouldReconnectSource } from './parked-source.ts'
+import { writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas, describeReplicaPhases, hasSynced } from './preconditions.ts'
-import { mayStillWrite } from './safety-rule.ts'
+import { findWriter, mayStillWrite } from './safety-rule.ts'
 import { isTransferred } from './transfer.ts'
 import { connectedPeerOf, hasVanished, isConfirmedOff, isUsedOn } from './unreachable-node.ts'
 import { wouldHoldDeletion } from './unrecorded-writers.ts'
 import { mayHaveUnreportedWrites } from './unreported-sync.ts'
-import { touchNodes, withoutAttachment, withReplicasDeleting } from './volume-record.ts'
+import {
+  touchNodes,
+  volumeSubject,
+  withoutAttachment,
+  withReplicasDeleting,
+} from './volume-record.ts'
 
 /** The circumstances of a removal. */
 export interface RemovalOptions {
@@ -173,11 +179,27 @@ export function retireReplica(
   options?: RemovalOptions,
 ): Volume {
   requireRemovable(draft.state, volume, replica, options)
+  warnOfDiscardedWrites(draft, volume, replica)
   touchNodes(draft, volume)
   return withoutAttachment(
     withReplicasDeleting(volume, ({ node }) => node === replica.node),
     replica.node,
   )
+}
+
+/**
+ * Warns if the replica is that of a fenced node whose writes needed no quorum. It may have written
+ * alone after its last report. Fencing has accepted that loss, and the removal makes it final.
+ */
+function warnOfDiscardedWrites(draft: Draft, volume: Volume, replica: Replica): void {
+  const { state } = draft
+  const { node } = replica
+  const writer = findWriter(volume, node)
+  if (!writer || !isDiskful(replica) || !isConfirmedOff(state, volume, node)) return
+  if (writesNeedQuorum(state, volume, writer)) return
+
+  const message = `${node} is confirmed off, so its replica is removed with any writes that only it has`
+  draft.event('Warning', 'WritesDiscarded', volumeSubject(volume), message)
 }
 
 /**
