@@ -41,9 +41,9 @@ export function trackConsent(world: World): RecordConsent {
 
   world.onVolumeChange((volume) => {
     const { name } = volume.meta
+    const { attachments, discardingNode } = volume.status
     latestVolumes.set(`volume/${name}`, volume)
 
-    const { attachments, discardingNode } = volume.status
     const isNew = announced.get(name) !== discardingNode
     announced.set(name, discardingNode)
     if (!isNew || discardingNode === undefined) return

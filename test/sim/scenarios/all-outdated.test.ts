@@ -112,3 +112,29 @@ it('restarts a diskless VM whose replicas were outdated by the target of its can
     await until(() => state().volumes.get('web-root')!.status.phase === 'Ready' && isWriting('web'))
     expect(guestsOf('web')).toHaveLength(1)
   }))
+
+it('recovers if a move has copied the Outdated replica before the replaced primary returns', () =>
+  runScenario({}, async (scenario) => {
+    const { faults, host, run, state, until, wait } = scenario
+    const disk = (node: string) => host(node).replicated.list()[0]?.disk
+    const status = () => state().volumes.get('v')!.status
+    const { old, next, startOldAgent, reachTiebreaker, reachPeer } = await failOver(scenario)
+    const target = status().replicas.find(({ role }) => role === 'TieBreaker')!.node
+    await run('DetachVolume', { volume: 'v', node: next })
+    await wait(1_000)
+
+    const tellTarget = faults.cutControl(target)
+    await run('MoveReplica', { volume: 'v', fromNode: old, toNode: target, toPool: '' })
+    reachTiebreaker()
+    await until(() => disk(next) === 'Outdated')
+
+    const powerOn = faults.powerOff(old)
+    tellTarget()
+    await until(() => disk(target) === 'Outdated')
+
+    reachPeer()
+    powerOn()
+    startOldAgent()
+    await until(() => status().phase === 'Ready' && !status().move)
+    expect([disk(next), disk(target)]).toEqual(['UpToDate', 'UpToDate'])
+  }))

@@ -234,7 +234,7 @@ function updateThirdReplicaBitmaps(
     const bitmap = dirtyBlocksFor(to, node)
     const other = linkBetween(group, source, node)
     const third = other && peerOf(other, source)
-    if (third && other.up && !other.sync && isUpToDate(third) && isUpToDate(source)) {
+    if (third && other.up && !other.sync && haveSameData(source, third)) {
       // The third is equal to the source, and so to the target from now on.
       for (const staleBitmap of [
         bitmap,
@@ -256,6 +256,18 @@ function updateThirdReplicaBitmaps(
     // The target now also lacks the writes that the source has missed.
     if (third) addDirtyBlocks(bitmap, attachedMetadataOf(third)?.dirt.get(nodeOf(source)))
   }
+}
+
+/**
+ * Whether two connected replicas without a resync are equal. DRBD tells from the source's bitmap,
+ * so two Outdated replicas count too, unless one has missed writes.
+ */
+function haveSameData(source: Member, third: Member): boolean {
+  if (isUpToDate(source) && isUpToDate(third)) return true
+
+  const from = attachedMetadataOf(source)
+  const areOutdated = from?.state === 'Outdated' && attachedMetadataOf(third)?.state === 'Outdated'
+  return areOutdated && dirtyBlockBytes(from.dirt.get(nodeOf(third))) === 0
 }
 
 function finishSync(group: ReplicaGroup, link: Link): void {
