@@ -180,3 +180,42 @@ it('resyncs a write that a migration target missed when its link to the diskless
     faults.isolate(other)
     await untilWritten(scenario)
   }))
+
+it.each(['still writes', 'has detached', 'is off'])(
+  'after a cluster restore, distrusts the quorum of a restored tiebreaker if a node that wrote alone %s',
+  (kind) =>
+    runScenario({}, async (scenario) => {
+      const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
+      await createVolume('v', { replicas: 2 })
+
+      const { replicas } = state().volumes.get('v')!.status
+      const [stale = '', writer = '', tiebreaker = ''] = replicas.map(({ node }) => node)
+      const backup = world.disk.clone()
+
+      await run('RemoveReplica', { volume: 'v', node: tiebreaker })
+      await until(() => host(tiebreaker).replicated.list().length === 0)
+      await run('AttachVolume', { ...ATTACH, node: writer })
+      await untilWritten(scenario)
+
+      faults.cutLink(stale, writer)
+      await untilWritten(scenario)
+      if (kind === 'has detached') await run('DetachVolume', { volume: 'v', node: writer })
+      if (kind === 'is off') faults.powerOff(writer)
+
+      await wait(5_000)
+      faults.cutLink(writer, tiebreaker)
+      faults.restore(backup)
+      await wait(60_000)
+
+      expect(host(stale).replicated.list()[0]?.quorum).toBe(true)
+
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: stale })
+      const reason = kind === 'is off' ? 'has not reported since the restore' : 'may be outdated'
+      expect(refusal?.message).toContain(reason)
+
+      faults.repair()
+      await wait(30_000)
+      await run('AttachVolume', { ...ATTACH, node: stale })
+      await untilWritten(scenario)
+    }),
+)

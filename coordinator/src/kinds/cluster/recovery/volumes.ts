@@ -21,6 +21,7 @@ import { withCurrent } from '../../storage/replica/current-replicas.ts'
 import { withNewEpoch } from '../../storage/replica/epochs.ts'
 import { wasRemovedAfterBackup, withFormerPeer } from '../../storage/replica/former-peers.ts'
 import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
+import { withQuorumTrust } from '../../storage/replica/safety-rule.ts'
 import {
   hasUnrecordedWriter,
   withUnrecordedWriter,
@@ -48,6 +49,9 @@ export function decideRecoverReplica(
   // Record a changed DRBD role, and mark replicas that the node no longer replicates to.
   let volume = withReportedRole(stored, node, report)
   volume = markBypassedReplicasOutdated(volume, node, report)
+
+  // The volume may have been written with other voters since the backup, or without quorum.
+  if (report.replication) volume = withQuorumTrust(volume, { isTrusted: false })
 
   // Flag the nodes that may have writes that the restored record does not know of.
   const writers =

@@ -19,6 +19,7 @@ import {
   unsentBytes,
 } from './connections.ts'
 import { hasAcknowledged, isFresh, isReporting } from './epochs.ts'
+import { wasRemovedAfterBackup } from './former-peers.ts'
 import { holdsMajority, keptQuorumAlone, writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas, hasSynced, isCurrent } from './preconditions.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
@@ -135,12 +136,29 @@ function staysCurrent(
   const wroteUnrecorded = (other: Replica): boolean =>
     isCurrent(other) &&
     !volume.status.writers?.some(({ node }) => node === other.node) &&
-    reportsWritesFor(state, other, replica)
+    (reportsWritesFor(state, other, replica) ||
+      mayHaveWrittenInMinority(state, volume, other, replica))
   if (otherDataReplicas(volume, replica).some(wroteUnrecorded)) return false
 
   return otherWriters(state, volume, replica).every((writer) =>
     keepsUpWith(state, volume, replica, writer, hasReportGap),
   )
+}
+
+/**
+ * Whether the bitmap that `other` keeps for the disconnected `replica` may show acknowledged writes,
+ * even if `replica` has quorum. That is possible while quorum is untrusted.
+ */
+function mayHaveWrittenInMinority(
+  state: StateView,
+  volume: Volume,
+  other: Replica,
+  replica: Replica,
+): boolean {
+  if (!volume.status.isQuorumUntrusted || unsentBytes(other, replica.node) === 0) return false
+
+  // Wait for the replica's own report. After a restore, it can show that `other` was replaced.
+  return isFresh(state, replica) && !isConnected(replica, other.node)
 }
 
 /** Whether the replica has a full copy of the data that is neither outdated nor being discarded. */
@@ -230,9 +248,6 @@ function isProvenCurrent(state: StateView, volume: Volume, replica: Replica): bo
   if (!isFresh(state, replica) || replica.replication?.disk !== 'UpToDate') return false
   if (!hasUsableData(volume, replica)) return false
 
-  // After a restore, the report on record is as old as the backup.
-  if (state.table('node').get(replica.node)?.awaitsReport) return false
-
   // The only replica is current by definition, and so is the attached primary.
   const others = otherDataReplicas(volume, replica)
   if (others.length === 0 || isSoleActivePrimary(volume, replica)) return true
@@ -243,10 +258,11 @@ function isProvenCurrent(state: StateView, volume: Volume, replica: Replica): bo
 
   // Any one proof is enough: the replica is in sync with a current peer, DRBD has found nothing
   // newer on any other replica, or the replica has a quorum that stale data could not have.
+  const uncompared = others.filter(({ node }) => !hasComparedWith(replica, node))
   return (
     volume.status.replicas.some((peer) => isInSyncWithCurrent(state, volume, replica, peer)) ||
-    others.every(({ node }) => hasComparedWith(replica, node)) ||
-    hasTrustedQuorum(state, volume, replica)
+    uncompared.length === 0 ||
+    (mayQuorumRuleOut(volume, uncompared) && holdsQuorum(state, volume, replica))
   )
 }
 
@@ -286,22 +302,20 @@ function isInSyncWithCurrent(
 }
 
 /**
- * Whether the replica's quorum proves that it has every acknowledged write.
+ * Whether a replica's quorum proves that none of the `peers` has writes that it lacks.
  *
  * If every write reached a majority of the voters, then any later majority includes a node that saw
- * the write, so a stale replica cannot be UpToDate in it. That argument fails if a node may write
- * without quorum, or if `isQuorumUntrusted` is set, for example after a change of voters.
+ * the write, so a stale replica cannot be UpToDate in it. That argument fails while
+ * `isQuorumUntrusted` is set, for example after a change of voters or a write without quorum.
  */
-function hasTrustedQuorum(state: StateView, volume: Volume, replica: Replica): boolean {
-  const { isQuorumUntrusted, writers = [] } = volume.status
+function mayQuorumRuleOut(volume: Volume, peers: readonly Replica[]): boolean {
+  if (!volume.status.isQuorumUntrusted) return true
+
+  // A replica that only a cluster restore brought back had handed over its writes at its removal.
+  return peers.every(({ node }) => wasRemovedAfterBackup(volume, node))
+}
+
+function holdsQuorum(state: StateView, volume: Volume, replica: Replica): boolean {
   const membership = membershipOf(state, volume)
-  if (isQuorumUntrusted || !membership.hasQuorum) return false
-
-  // An outvoted writer is cut off from the majority, and does not write at all.
-  const allWritesNeedQuorum = writers.every(
-    (writer) => writer.wasOutvoted || writesNeedQuorum(state, volume, writer),
-  )
-  if (!allWritesNeedQuorum) return false
-
-  return isQuorate(state, replica) && holdsMajority(replica, [membership])
+  return membership.hasQuorum && isQuorate(state, replica) && holdsMajority(replica, [membership])
 }

@@ -25,6 +25,9 @@ export function hasAcknowledged(replica: Replica): boolean {
  * made the report after the coordinator last asked for one by raising the replica's epoch.
  */
 export function isFresh(state: StateView, replica: Replica): boolean {
+  // After a cluster restore, the report on record is as old as the backup.
+  if (state.table('node').get(replica.node)?.awaitsReport) return false
+
   return isReporting(state, replica) && hasAcknowledged(replica)
 }
 

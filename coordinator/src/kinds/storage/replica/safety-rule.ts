@@ -44,7 +44,7 @@ export function applySafetyRule(state: StateView, original: Volume, reconnected?
 
   if (volume.status.initialized) {
     // Withdraw the trust in quorum first, so that an unreliable quorum proves no replica current.
-    const staysTrusted = isQuorumTrusted(volume) && !mayWriteToMinority(volume)
+    const staysTrusted = isQuorumTrusted(volume) && !mayWriteToMinority(state, volume)
     volume = withQuorumTrust(volume, { isTrusted: staysTrusted })
     volume = updateCurrentReplicas(state, volume, reconnected)
 
@@ -230,22 +230,23 @@ function forgetReleasedWriters(volume: Volume): Volume {
 }
 
 /**
- * Whether a write could get quorum without reaching a majority of complete replicas. Each check
- * below finds a vote that has no complete data behind it.
+ * Whether a write could be acknowledged without reaching a majority of complete replicas.
  *
  * DRBD also counts the votes of empty, outdated and failed replicas. Such a voter can later form a
  * quorum with a stale replica, so having quorum then no longer proves that data is up to date.
  */
-function mayWriteToMinority(volume: Volume): boolean {
+function mayWriteToMinority(state: StateView, volume: Volume): boolean {
   const { replicas, writers = [] } = volume.status
   const members = replicas.filter(({ phase }) => phase !== 'Deleting')
 
   // A new replica votes before it has received the data.
   if (members.some(({ quorumHistory }) => quorumHistory === 'Unsynced')) return true
 
-  // A diskless writer has quorum if any one peer has, even if it reaches no other replica. Outvoted
-  // writers are ignored, because they have lost quorum and do not write.
+  // Outvoted writers are ignored, because they have lost quorum and do not write.
   const activeWriters = writers.filter(({ wasOutvoted }) => !wasOutvoted)
+  if (activeWriters.some((writer) => !writesNeedQuorum(state, volume, writer))) return true
+
+  // A diskless writer has quorum if any one peer has, even if it reaches no other replica.
   if (activeWriters.some(({ node }) => lacksOwnData(volume, node))) return true
 
   // A node may write while a voter's disk is missing, Inconsistent or Outdated.
@@ -295,7 +296,10 @@ function isQuorumTrusted({ status }: Volume): boolean {
 }
 
 /** Records whether having DRBD quorum proves that a replica has every acknowledged write. */
-function withQuorumTrust(volume: Volume, { isTrusted }: { readonly isTrusted: boolean }): Volume {
+export function withQuorumTrust(
+  volume: Volume,
+  { isTrusted }: { readonly isTrusted: boolean },
+): Volume {
   const { isQuorumUntrusted: _, ...status } = volume.status
   return { ...volume, status: isTrusted ? status : { ...status, isQuorumUntrusted: true } }
 }

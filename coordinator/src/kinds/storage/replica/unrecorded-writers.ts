@@ -3,10 +3,9 @@
  * waits for the nodes that could have, or for an administrator's decision.
  */
 import { contentUidOf, type Replica, type Volume } from '@keelson/shared/model'
-import { needsQuorum, type StateView } from '../../../state/index.ts'
+import type { StateView } from '../../../state/index.ts'
 import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
-import { hasVoterWithoutDisk } from './connections.ts'
 import { isConfirmedOff } from './unreachable-node.ts'
 
 /** Prefix of a condition type, followed by the node's name. */
@@ -50,12 +49,8 @@ export function requireKnownWriters(state: StateView, volume: Volume, node: stri
     )
   }
 
-  // With quorum, DRBD itself keeps an unreachable node from writing at the same time. But if a
-  // recorded data replica has no disk, the data may have moved to the recorded tiebreaker's node
-  // since the backup, so quorum cannot be relied on.
-  if (needsQuorum(state, volume) && !hasVoterWithoutDisk(volume)) return
-
-  // Otherwise, each node that may have data must have reported since the restore, or be fenced.
+  // Each node that may have data must have reported since the restore, or be fenced. Quorum is no
+  // substitute, because the volume may have been written with other voters since the backup.
   for (const { node: other } of volume.status.replicas.filter(mayHaveDisk)) {
     if (!state.table('node').get(other)?.awaitsReport || isConfirmedOff(state, volume, other)) {
       continue
