@@ -25,6 +25,8 @@ export interface VolumeLayout {
   /** Default: the scheduler chooses. */
   readonly nodes?: readonly string[]
   readonly tenant?: string
+  /** Default: 1 GiB, which syncs in one second. */
+  readonly sizeBytes?: number
 }
 
 /** Each call is repeated until a coordinator answers. */
@@ -99,10 +101,10 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
     sendCommand,
     nextCommand: () => next.promise,
     send: (type, fields) => sendCommand((admission) => admission.plain(type, ACTOR, fields)),
-    createVolume(name, { nodes = [], replicas, tenant = '' }) {
+    createVolume(name, { nodes = [], replicas, sizeBytes = GIB, tenant = '' }) {
       const named = { name, labels: {}, dryRun: false, tenant }
       const spec = {
-        sizeBytes: GIB,
+        sizeBytes,
         replicas,
         nodes,
         storageClass: '',

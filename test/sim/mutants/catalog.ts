@@ -50,6 +50,7 @@ export const GUARDS = {
   isProtected: { file: 'coordinator/src/nodes/dispatch/held-deletions.ts', permit: false },
   startWatchdog: agent('vms/watchdog/watchdog', { isFenced: () => false, stop: () => undefined }),
   mayBePrimary: agent('storage/volumes/plan-resource', true),
+  mayResyncFromStalePeer: agent('storage/drbd/sync-source', false),
   planWait: agent('vms/plan-fencing'),
   hasMigratedAway: agent('vms/migration/plan', true),
 } satisfies Record<string, Guard>

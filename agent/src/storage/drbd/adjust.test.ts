@@ -33,6 +33,7 @@ async function adjustFile(shown: string | undefined, wanted: string) {
         given = file
       },
     },
+    records: { all: () => [] },
     watch: { find: () => (shown === undefined ? undefined : {}) },
   }
 

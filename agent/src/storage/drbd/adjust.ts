@@ -1,5 +1,6 @@
 /** Applies a DRBD resource's configuration to the kernel, except for its size. */
 import type { DrbdContext } from './context.ts'
+import { awaitsSyncSource } from './sync-source.ts'
 
 /**
  * Runs `drbdadm adjust` without resizing the device. If the configuration file has a new size, the
@@ -8,7 +9,7 @@ import type { DrbdContext } from './context.ts'
  * fail with it.
  */
 export async function adjustResource(
-  { files, tools, watch }: Pick<DrbdContext, 'files' | 'tools' | 'watch'>,
+  { files, records, tools, watch }: Pick<DrbdContext, 'files' | 'records' | 'tools' | 'watch'>,
   name: string,
   signal?: AbortSignal,
 ): Promise<void> {
@@ -19,8 +20,13 @@ export async function adjustResource(
     : desiredText
   if (appliedText !== desiredText) await files.write(name, appliedText)
 
+  // DRBD would refuse to attach a disk that awaits a sync source, and drbdadm would then skip the
+  // connections through which that source can return.
+  const record = records.all().find((candidate) => candidate.name === name)
+  const options = awaitsSyncSource(record, watch.find(name)) ? ['--skip-disk'] : []
+
   try {
-    await tools.adm(files.pathOf(name), ['adjust', name], { signal })
+    await tools.adm(files.pathOf(name), ['adjust', ...options, name], { signal })
   } finally {
     // Restore the desired size: the device may grow before the next boot, and DRBD refuses to
     // attach a disk with a configured size below its current one.

@@ -48,6 +48,8 @@ export interface ResourceState extends ReplicationState {
   readonly verifyToken: string
   /** The initial sync is not confirmed yet, even if the disk is UpToDate. */
   readonly needsHandshake?: boolean
+  /** The node has not written to a complete disk of its own since it last depended on a resync. */
+  readonly lacksOwnData?: boolean
 }
 
 /** The features of the installed DRBD module and tools. */

@@ -73,6 +73,9 @@ function situation(
   }
 }
 
+const [PEER] = configFixture().replication.peers
+const TWO_PEERS = [PEER!, { ...PEER!, node: 'n3', nodeId: 2 }]
+
 const HEALTHY = 'Secondary UpToDate; Connected Established Secondary UpToDate'
 const FRESH = 'Secondary Inconsistent; Connected Established Secondary Inconsistent'
 
@@ -90,12 +93,11 @@ describe('the DRBD step planner', () => {
     ['Secondary UpToDate; Connecting', { primary: true }, 'promote'],
     ['Secondary Outdated; Connecting', { primary: true }, undefined],
     ['Secondary Outdated; Connecting', { primary: true, useOldData: true }, 'promote'],
-    ['Secondary Inconsistent; Connecting', { primary: true, useOldData: true }, undefined],
-    ['Secondary Inconsistent; Connecting', { primary: true }, undefined],
+    // An incomplete disk is put on record before any promotion.
     [
       'Secondary Inconsistent; Connected SyncTarget Secondary UpToDate',
       { primary: true },
-      'promote',
+      'remember',
     ],
     // Disks.
     ['Secondary Diskless; Connected Established Secondary UpToDate', {}, 'attach'],
@@ -124,6 +126,42 @@ describe('the DRBD step planner', () => {
     'in the DRBD state "%s" with the desired settings %j, plans the step %s',
     (state, wanted, step) => {
       expect(planResourceStep(situation(state, wanted))?.step).toBe(step)
+    },
+  )
+
+  it.each<[string, Wanted, string | undefined]>([
+    ['Secondary Inconsistent; Connecting', {}, undefined],
+    ['Secondary Inconsistent; Connecting', { useOldData: true }, undefined],
+    ['Secondary Inconsistent; Connected SyncTarget Secondary UpToDate', {}, 'promote'],
+    // A sole peer cannot be stale.
+    ['Primary Inconsistent; Connecting', {}, undefined],
+    ['Primary Inconsistent; Connecting; Connecting', { peers: TWO_PEERS }, 'detach'],
+    [
+      'Primary Inconsistent; Connecting; Connected SyncTarget Secondary Outdated',
+      { peers: TWO_PEERS },
+      'detach',
+    ],
+    [
+      'Primary Inconsistent; Connecting; Connected SyncTarget Secondary UpToDate',
+      { peers: TWO_PEERS },
+      undefined,
+    ],
+    ['Primary Diskless; Connecting; Connecting', { peers: TWO_PEERS }, undefined],
+    ['Primary Diskless; Connecting; StandAlone', { peers: TWO_PEERS }, 'connect'],
+    [
+      'Primary Diskless; Connecting; Connected Established Secondary UpToDate',
+      { peers: TWO_PEERS },
+      'attach',
+    ],
+    ['Secondary Diskless; Connecting; Connecting', { peers: TWO_PEERS }, 'attach'],
+    ['Primary UpToDate; Connected Established Secondary UpToDate', {}, 'remember'],
+  ])(
+    'for a writer that lacks its own data, in the state "%s" with %j, plans the step %s',
+    (state, wanted, step) => {
+      const record = { ...RECORD, lacksOwnData: true }
+      const input = situation(state, { primary: true, ...wanted }, { record })
+
+      expect(planResourceStep(input)?.step).toBe(step)
     },
   )
 

@@ -19,6 +19,7 @@ import {
 } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { peersToConnect } from './render.ts'
+import { awaitsSyncSource, lacksOwnData, mayResyncFromStalePeer } from './sync-source.ts'
 import type { DrbdProfile } from './versions.ts'
 
 /** The possible steps. `ensureResource` runs each at most once per call. */
@@ -27,6 +28,7 @@ export type StepName =
   | 'makeMetadata'
   | 'configure'
   | 'attach'
+  | 'detach'
   | 'remember'
   | 'demote'
   | 'tryDemote'
@@ -89,6 +91,7 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
   const demotion = needsForcedDemotion(input) ? planDemotion(input) : undefined
   return (
     demotion ??
+    planDetach(input) ??
     planSetup(input) ??
     planRecordUpdate(input) ??
     planHandshake(input) ??
@@ -124,6 +127,11 @@ function planYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefine
   return { step: 'yield', text: 'is still dual-primary after the allowed period' }
 }
 
+function planDetach({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
+  if (!mayResyncFromStalePeer(config, kernel)) return undefined
+  return { step: 'detach', text: 'has lost the source of its resync' }
+}
+
 /**
  * Plans whichever is missing first: metadata, the current configuration, or the attached disk.
  * Returns the step with a `text` that gives its reason, or undefined if no setup step is due.
@@ -145,7 +153,8 @@ function planSetup({
     return { step: 'configure', text: 'has an outdated configuration' }
   }
 
-  if (config.disk !== undefined && kernel.device.disk === 'Diskless' && isDue('attach')) {
+  const isDetached = config.disk !== undefined && kernel.device.disk === 'Diskless'
+  if (isDetached && !awaitsSyncSource(record, kernel) && isDue('attach')) {
     return { step: 'attach', text: 'has lost its disk' }
   }
 
@@ -182,6 +191,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   const discarded = discardChanges && (record.discarded || areAllPeersConnected(input))
   const currentFields = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
+    lacksOwnData: lacksOwnData(config, record, kernel),
     discarded,
     verifyToken: startedVerifyToken(input, record),
     twoPrimariesUntil: dualPrimaryDeadline,
@@ -190,8 +200,8 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
 
-  // A record without `wasShared` must compare equal to one where it is false.
-  const recordedFields = { wasShared: false, ...record }
+  // A record without an optional flag must compare equal to one where it is false.
+  const recordedFields = { wasShared: false, lacksOwnData: false, ...record }
   const hasChanges = (Object.keys(currentFields) as (keyof typeof currentFields)[]).some(
     (key) => currentFields[key] !== recordedFields[key],
   )

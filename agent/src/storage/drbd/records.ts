@@ -25,6 +25,11 @@ export interface ResourceRecord {
   readonly origin?: 'Created' | 'Reset'
   /** The disk has been UpToDate at some time, so it must never be treated as a blank replica. */
   readonly wasUpToDate: boolean
+  /**
+   * The node was to be Primary while its disk was Inconsistent, and has not been Primary on an
+   * UpToDate disk since. Until then, it must be kept from stale peers as a diskless node is.
+   */
+  readonly lacksOwnData?: boolean
   /** The initial sync was skipped on DRBD 8.4, and the peers have not reconnected since. */
   readonly needsHandshake?: boolean
   /** The token of the last online verify that was started. */

@@ -63,6 +63,7 @@ function stateOf(
     configHash,
     verifyToken,
     ...(record.needsHandshake && { needsHandshake: true }),
+    ...(record.lacksOwnData && { lacksOwnData: true }),
     devicePath,
     kernelDevice: `/dev/drbd${minor}`,
     sizeBytes: device?.sizeBytes ?? record.sizeBytes,

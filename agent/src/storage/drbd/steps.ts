@@ -31,6 +31,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
   makeMetadata,
   configure: configureResource,
   attach: (resource) => withBackoff(resource, 'attach', () => attach(resource)),
+  detach,
   remember: (resource) => resource.remember(findRecordUpdates(planInputOf(resource)) ?? {}),
   demote,
   // These two back off separately, so that a long-open device cannot prolong dual-primary mode.
@@ -106,7 +107,21 @@ function drbdadm(
 /** Reattaches a detached disk by reapplying the configuration. Returns whether that worked. */
 async function attach(resource: ResourceContext): Promise<boolean> {
   await configureResource(resource)
-  return resource.settle((kernel) => kernel?.device?.disk !== 'Diskless')
+  const isAttached = await resource.settle((kernel) => kernel?.device?.disk !== 'Diskless')
+
+  // Keep the backoff of an incomplete disk. A source that does not know of the disk yet drops the
+  // connection, and the disk is then detached again.
+  return isAttached && !resource.record().lacksOwnData
+}
+
+/** Detaches a primary's Inconsistent disk. Its bitmaps stay, so the resync can resume later. */
+async function detach(resource: ResourceContext): Promise<void> {
+  const { config, context, signal } = resource
+  context.warn(`detaching the disk of volume ${config.name} until its resync has a source again`)
+  await context.tools.setup(['detach', String(config.minor)], { signal })
+
+  await resource.remember({ lacksOwnData: true })
+  await resource.settle((kernel) => kernel?.device?.disk === 'Diskless')
 }
 
 /**

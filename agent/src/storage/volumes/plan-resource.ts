@@ -264,14 +264,15 @@ function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Re
   // Separately, the coordinator flags a diskless node until it is known to reach current data.
   const mayReachOnlyStaleData = replication.unconfirmed
 
-  // DRBD's quorum stops a stale promotion, but only on a diskful node. A diskless node can have
-  // quorum with peers whose data is all stale.
-  const isGuardedByQuorum = replication.quorum && role === 'Diskful'
+  // DRBD's quorum stops a stale promotion, but only on a node with its own data. One without a disk,
+  // or in the middle of a resync, can have quorum with peers whose data is all stale.
+  const state = context.replication?.list()?.get(volumeUid)
+  const hasOwnData = role === 'Diskful' && !state?.lacksOwnData
+  const isGuardedByQuorum = replication.quorum && hasOwnData
   const isDesiredStateTrusted = isConfirmedByCoordinator || isGuardedByQuorum
   if (isDesiredStateTrusted && !mayReachOnlyStaleData) return true
 
   // A node that is already Primary keeps its role.
-  const state = context.replication?.list()?.get(volumeUid)
   if (state?.role === 'Primary') return true
 
   // Otherwise every diskful peer must be connected, so that DRBD sees any newer data.
@@ -398,6 +399,11 @@ function diskfulStatusOf(
   }
 
   if (state.disk === 'UpToDate') return { phase: 'Ready', message: connectionProblem }
+
+  // The agent itself detaches the disk of a primary that has lost the source of its resync.
+  if (state.disk === 'Diskless' && state.role === 'Primary' && state.lacksOwnData) {
+    return { phase: 'Pending', message: 'its resync waits for a replica that has every write' }
+  }
 
   if (state.disk === 'Failed' || state.disk === 'Diskless') {
     return { phase: 'Failed', message: `its disk is ${state.disk}` }

@@ -67,7 +67,7 @@ export interface Member {
   quorum: boolean
   /** The result of the last vote, which DRBD also counts while quorum is turned off. */
   wonVote: boolean
-  /** The data generations that a diskless node has seen superseded. */
+  /** The data generations that the node has seen superseded while it lacked its own data. */
   readonly superseded: Set<string>
   /** Nodes that were reachable, directly or through others, after the last change. */
   reachable: ReadonlySet<string>

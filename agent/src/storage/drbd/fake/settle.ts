@@ -3,7 +3,7 @@
  * and pending writes.
  */
 import { KeelsonError } from '@keelson/shared/errors'
-import { compareGenerations } from './metadata.ts'
+import { compareGenerations, type FakeMetadata } from './metadata.ts'
 import { updateQuorum } from './quorum.ts'
 import {
   activeLinks,
@@ -58,7 +58,8 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
   })
 
   for (const member of members) {
-    if (!member.volume) outdateOlderPeers(group, member)
+    if (!isUpToDate(member)) noteSupersededData(group, member)
+    if (!member.volume && member.primary) outdateOlderPeers(group, member)
   }
 
   updateQuorum(group)
@@ -84,19 +85,24 @@ export function settleWrites(fabric: Fabric, group: ReplicaGroup): void {
   if (isResyncing || mustResend || dataStates() !== before) settleReplicaGroup(fabric, group)
 }
 
-/** A diskless primary does not accept data that is older than what it has already exposed. */
-function outdateOlderPeers(group: ReplicaGroup, member: Member): void {
-  const peers = connectedTo(group, member)
-    .filter(isUpToDate)
-    .map((peer) => attachedMetadataOf(peer)!)
-
-  for (const { ancestors } of peers) {
+/** A node that depends on its peers' data remembers which generations they have left behind. */
+function noteSupersededData(group: ReplicaGroup, member: Member): void {
+  for (const { ancestors } of upToDatePeersOf(group, member)) {
     for (const generation of ancestors) member.superseded.add(generation)
   }
+}
 
-  for (const data of peers) {
-    if (member.primary && member.superseded.has(data.generation)) data.state = 'Outdated'
+/** A diskless primary does not accept data that is older than what it has already exposed. */
+function outdateOlderPeers(group: ReplicaGroup, primary: Member): void {
+  for (const data of upToDatePeersOf(group, primary)) {
+    if (primary.superseded.has(data.generation)) data.state = 'Outdated'
   }
+}
+
+function upToDatePeersOf(group: ReplicaGroup, member: Member): FakeMetadata[] {
+  return connectedTo(group, member)
+    .filter(isUpToDate)
+    .map((peer) => attachedMetadataOf(peer)!)
 }
 
 /** Events reach the agent a moment later, several at once. */
@@ -165,7 +171,24 @@ function peerConfig(member: Member, other: Member) {
   )
 }
 
-function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): void {
+/** Connects `member` to each of the `peers` that accepts it, without the usual delay. */
+export function reconnectAtOnce(
+  fabric: Fabric,
+  group: ReplicaGroup,
+  member: Member,
+  peers: readonly Member[],
+): void {
+  const links = peers
+    .filter((peer) => mayConnect(fabric, group, member, peer))
+    .map((peer) => beginLink(fabric, group, member, peer))
+
+  for (const link of links) {
+    link.timer?.cancel()
+    if (group.links.has(link)) shakeHands(fabric, group, link)
+  }
+}
+
+function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): Link {
   const link: Link = {
     ends: [a, b],
     up: false,
@@ -175,48 +198,50 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): v
     verify: undefined,
   }
 
+  const delayMs = fabric.rng.next() * HANDSHAKE_MS
+  link.timer = fabric.clock.after(delayMs, () => shakeHands(fabric, group, link))
   group.links.add(link)
-  link.timer = fabric.clock.after(fabric.rng.next() * HANDSHAKE_MS, shakeHands)
+  return link
+}
 
-  function shakeHands(): void {
-    link.timer = undefined
+function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
+  link.timer = undefined
 
-    for (const end of link.ends) {
-      if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
-    }
-
-    if (joinsDistantPrimaries(group, a, b)) {
-      const suspended = link.ends.filter(
-        (end) => end.primary && ioSuspendReasons(group, end).length > 0,
-      )
-
-      for (const end of suspended) forceSecondary(group, end)
-      link.timer = fabric.clock.after(RETRY_MS, shakeHands)
-      settleReplicaGroup(fabric, group)
-      return
-    }
-
-    link.up = true
-
-    for (const end of link.ends) {
-      const peer = peerOf(link, end)
-      if (peer.volume) attachedMetadataOf(end)?.seen.add(nodeOf(peer))
-
-      attachedMetadataOf(end)?.outdated.delete(nodeOf(peer))
-      end.missed.delete(nodeOf(peer))
-    }
-
-    agreeOnSize(link)
-
-    if (runSyncHandshake(group, link, true) === 'refused') {
-      for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
-    } else {
-      compareNeighbours(group, link)
-      outdateBehindDisklessNode(group, link)
-    }
-
-    settleReplicaGroup(fabric, group)
+  for (const end of link.ends) {
+    if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
   }
+
+  if (joinsDistantPrimaries(group, ...link.ends)) {
+    const suspended = link.ends.filter(
+      (end) => end.primary && ioSuspendReasons(group, end).length > 0,
+    )
+
+    for (const end of suspended) forceSecondary(group, end)
+    link.timer = fabric.clock.after(RETRY_MS, () => shakeHands(fabric, group, link))
+    settleReplicaGroup(fabric, group)
+    return
+  }
+
+  link.up = true
+
+  for (const end of link.ends) {
+    const peer = peerOf(link, end)
+    if (peer.volume) attachedMetadataOf(end)?.seen.add(nodeOf(peer))
+
+    attachedMetadataOf(end)?.outdated.delete(nodeOf(peer))
+    end.missed.delete(nodeOf(peer))
+  }
+
+  agreeOnSize(link)
+
+  if (runSyncHandshake(group, link, true) === 'refused') {
+    for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
+  } else {
+    compareNeighbours(group, link)
+    outdateBehindDisklessNode(group, link)
+  }
+
+  settleReplicaGroup(fabric, group)
 }
 
 /**

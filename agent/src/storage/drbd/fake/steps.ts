@@ -16,6 +16,7 @@ import {
   overridesQuorum,
 } from '../plan-role.ts'
 import type { ResourceRecord } from '../records.ts'
+import { awaitsSyncSource } from '../sync-source.ts'
 import {
   beginGeneration,
   dirtyBlockBytes,
@@ -35,8 +36,15 @@ import {
   peerOf,
   type ReplicaGroup,
   reachableFrom,
+  reachesData,
 } from './replica-group.ts'
-import { dropLink, forceSecondary, removeMember, settleReplicaGroup } from './settle.ts'
+import {
+  dropLink,
+  forceSecondary,
+  reconnectAtOnce,
+  removeMember,
+  settleReplicaGroup,
+} from './settle.ts'
 import { beginVerify, runSyncHandshake } from './sync.ts'
 import { toKernelResource } from './view.ts'
 
@@ -62,7 +70,8 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   },
   makeMetadata: createMetadata,
   configure,
-  attach: configure,
+  attach: (resource) => configure(resource) && !resource.situation.record?.lacksOwnData,
+  detach,
   remember({ situation, remember }) {
     remember(findRecordUpdates(situation) ?? {})
     return true
@@ -166,7 +175,9 @@ function findDevice({ disk }: FakeKernel, config: ResourceConfig): FakeVolume {
 
 function configure(resource: FakeResourceContext): boolean {
   const { fabric, group, kernel, config, situation, remember } = resource
-  const volume = config.disk === undefined ? undefined : findDevice(kernel, config)
+  const isDiskless =
+    config.disk === undefined || awaitsSyncSource(situation.record, situation.kernel)
+  const volume = isDiskless ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
 
   let member = group.members.get(kernel.node)
@@ -203,19 +214,22 @@ function configure(resource: FakeResourceContext): boolean {
     throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
   }
 
-  if (member.volume !== volume) {
-    // Attaching or detaching a disk changes the data state, so all connections restart.
-    for (const link of activeLinks(group, member)) dropLink(fabric, group, link)
-    if (member.volume) member.volume.inUse = false
-    if (volume) volume.inUse = true
-
-    member.volume = volume
+  const isAttachingToPrimary = member.primary && !member.volume && volume !== undefined
+  const isIncomplete = volume && readMetadata(volume)?.state === 'Inconsistent'
+  if (isAttachingToPrimary && isIncomplete && !reachesData(group, member)) {
+    throw new KeelsonError('FAILED_PRECONDITION', 'can only attach to data with the current UUID')
   }
+
+  const connectedPeers = connectedTo(group, member)
+  if (member.volume !== volume) replaceDisk(resource, member, volume)
 
   member.config = config
   forgetPeers(member)
   trackNewPeers(member)
   if (fabric.profile.kind !== 'Full') forceResyncOnPeerChange(resource, member)
+
+  // A primary negotiates over its existing connections, so that it keeps its access to the data.
+  if (isAttachingToPrimary) reconnectAtOnce(fabric, group, member, connectedPeers)
 
   settleReplicaGroup(fabric, group)
 
@@ -229,6 +243,26 @@ function configure(resource: FakeResourceContext): boolean {
   })
 
   return true
+}
+
+function detach(resource: FakeResourceContext): boolean {
+  replaceDisk(resource, memberOf(resource), undefined)
+  resource.remember({ lacksOwnData: true })
+  settleReplicaGroup(resource.fabric, resource.group)
+  return true
+}
+
+/** Attaching or detaching a disk changes the data state, so all connections restart. */
+function replaceDisk(
+  { fabric, group }: FakeResourceContext,
+  member: Member,
+  volume: FakeVolume | undefined,
+): void {
+  for (const link of activeLinks(group, member)) dropLink(fabric, group, link)
+  if (member.volume) member.volume.inUse = false
+  if (volume) volume.inUse = true
+
+  member.volume = volume
 }
 
 /**
