@@ -177,6 +177,7 @@ function configure(resource: FakeResourceContext): boolean {
   const { fabric, group, kernel, config, situation, remember } = resource
   const isDiskless =
     config.disk === undefined || awaitsSyncSource(situation.record, situation.kernel)
+
   const volume = isDiskless ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
 
