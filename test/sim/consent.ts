@@ -19,7 +19,6 @@ export function trackConsent(world: World): RecordConsent {
 
   /** The nodes that were confirmed off, and the volumes on which a command was forced. */
   const overridden = new Set<string>()
-  const announced = new Map<string, string | undefined>()
   /** By subject, such as "volume/data". */
   const latestVolumes = new Map<string, Volume>()
 
@@ -42,10 +41,8 @@ export function trackConsent(world: World): RecordConsent {
   world.onVolumeChange((volume) => {
     const { name } = volume.meta
     const { attachments, discardingNode } = volume.status
+    const isNew = latestVolumes.get(`volume/${name}`)?.status.discardingNode !== discardingNode
     latestVolumes.set(`volume/${name}`, volume)
-
-    const isNew = announced.get(name) !== discardingNode
-    announced.set(name, discardingNode)
     if (!isNew || discardingNode === undefined) return
 
     // The coordinator cannot excuse a loss on its own.

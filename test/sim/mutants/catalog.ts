@@ -25,6 +25,7 @@ export const GUARDS = {
   requireCurrentReplica: coordinator('storage/replica/membership'),
   replicasNewerThan: coordinator('storage/replica/newer-data', []),
   keepsUpWith: coordinator('storage/replica/current-replicas', true),
+  mayHaveWrittenInMinority: coordinator('storage/replica/current-replicas', false),
   hasReleased: coordinator('storage/replica/possible-writers', true),
   mayWriteToMinority: coordinator('storage/replica/safety-rule', false),
   reachesCurrentData: coordinator('storage/replica/diskless-writers', true),

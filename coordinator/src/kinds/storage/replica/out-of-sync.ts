@@ -3,15 +3,10 @@
  * could lose them. DRBD considers both UpToDate, and its next resync can go in either direction, so
  * an administrator has to choose.
  */
-import {
-  formatSize,
-  OUT_OF_SYNC,
-  type Replica,
-  setCondition,
-  type Volume,
-} from '@keelson/shared/model'
+import { formatSize, OUT_OF_SYNC, type Replica, type Volume } from '@keelson/shared/model'
 import { type Draft, isLimitedToTwoNodes, type StateView } from '../../../state/index.ts'
 import { refuseVolume } from '../../common/refuse.ts'
+import { hasCondition, withCondition, withoutConditions } from './conditions.ts'
 
 /**
  * Describes the writes that `source` has and `target` lacks, although DRBD 8.4 shows the two as
@@ -46,25 +41,14 @@ export function describeUnsentWrites(
 
 /** Sets or removes the OutOfSync condition after a report, with an event when it appears. */
 export function updateOutOfSyncCondition(draft: Draft, volume: Volume): Volume {
-  const { conditions } = volume.status
-  const hasCondition = conditions.some(({ type }) => type === OUT_OF_SYNC)
   const message = findProblem(draft.state, volume)
-  if (message === undefined) {
-    if (!hasCondition) return volume
-    return withConditions(
-      volume,
-      conditions.filter(({ type }) => type !== OUT_OF_SYNC),
-    )
-  }
+  if (message === undefined) return withoutConditions(volume, (type) => type === OUT_OF_SYNC)
 
-  if (!hasCondition) draft.event('Warning', OUT_OF_SYNC, `volume/${volume.meta.name}`, message)
+  const isNew = !hasCondition(volume, OUT_OF_SYNC)
+  if (isNew) draft.event('Warning', OUT_OF_SYNC, `volume/${volume.meta.name}`, message)
 
-  const condition = { type: OUT_OF_SYNC, status: 'True', reason: 'UnsentWrites', message } as const
-  return withConditions(volume, setCondition(conditions, condition, draft.stamp.now))
-}
-
-function withConditions(volume: Volume, conditions: Volume['status']['conditions']): Volume {
-  return { ...volume, status: { ...volume.status, conditions } }
+  const condition = { type: OUT_OF_SYNC, reason: 'UnsentWrites', message }
+  return withCondition(volume, condition, draft.stamp.now)
 }
 
 /** Raises FAILED_PRECONDITION for a change that could overwrite or hide unsent writes. */

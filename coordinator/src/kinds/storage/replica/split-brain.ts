@@ -61,7 +61,7 @@ export function decideResolveSplitBrain(
   requireDiscardSafe(state, volume, victim, survivors)
 
   const message = `${discardNode} discards its changes; ${describeSides([victim, ...survivors])}`
-  const resolving = withCondition(volume, 'ChangesGivenUp', message, stamp.now)
+  const resolving = withSplitBrainCondition(volume, 'ChangesGivenUp', message, stamp.now)
   putVolume(draft, withStatus(resolving, { discardingNode: discardNode }))
   touchNodes(draft, volume)
 
@@ -201,7 +201,9 @@ export function updateSplitBrainCondition(draft: Draft, volume: Volume, reported
   // A recorded split brain is over once the reporting replica is connected to all others.
   if (isRecorded) {
     const isReconnected = others.every(({ node }) => isConnected(reported, node))
-    return isReconnected ? withCondition(volume, 'Connected', '', draft.stamp.now) : volume
+    return isReconnected
+      ? withSplitBrainCondition(volume, 'Connected', '', draft.stamp.now)
+      : volume
   }
 
   // Record a new split brain, unless a node has already been told to discard its changes.
@@ -212,11 +214,16 @@ export function updateSplitBrainCondition(draft: Draft, volume: Volume, reported
   const resolveCommand = `keelson volume resolve ${name} --discard NODE`
   const message = `${describeSides([reported, ...diverged])}; choose whose changes to discard: ${resolveCommand}`
   draft.event('Warning', CONDITION, `volume/${name}`, message)
-  return withCondition(volume, 'WentApart', message, draft.stamp.now)
+  return withSplitBrainCondition(volume, 'WentApart', message, draft.stamp.now)
 }
 
 /** Sets the SplitBrain condition: False for the reason "Connected", and True for any other. */
-function withCondition(volume: Volume, reason: string, message: string, now: number): Volume {
+function withSplitBrainCondition(
+  volume: Volume,
+  reason: string,
+  message: string,
+  now: number,
+): Volume {
   const status = reason === 'Connected' ? 'False' : 'True'
   const condition = { type: CONDITION, status, reason, message } as const
   return withStatus(volume, { conditions: setCondition(volume.status.conditions, condition, now) })

@@ -11,6 +11,7 @@ import { isOutvoted } from '../replica/possible-writers.ts'
 import { applySafetyRule, findWriter } from '../replica/safety-rule.ts'
 import { connectedPeerOf, isConfirmedOff, isUsedOn } from '../replica/unreachable-node.ts'
 import { wouldHoldDeletion } from '../replica/unrecorded-writers.ts'
+import { findReplica } from '../replica/volume-record.ts'
 
 /**
  * Raises FAILED_PRECONDITION if another node uses or might use the volume. Returns the offline
@@ -74,7 +75,7 @@ function refuseUsed(state: StateView, volume: Volume, writer: string, isAttached
   }
 
   // Only the deletion demotes a removed replica, so waiting for the detach would not help.
-  const replica = volume.status.replicas.find(({ node }) => node === writer)
+  const replica = findReplica(volume, writer)
   if (replica?.phase === 'Deleting' && wouldHoldDeletion(state, volume, writer)) {
     refuseVolumeInUse(
       volume,
