@@ -5,6 +5,7 @@ import { WAIT_MS } from './guest-shell.ts'
 
 const DRBD_9 = [
   'cluster-init',
+  'diskless-resync',
   'failover',
   'interrupted-moves',
   'kubevirt',
@@ -16,7 +17,9 @@ const DRBD_9 = [
 ].map((name) => `test/lab/scenarios/${name}.lab.ts`)
 
 const DRBD_8 = ['suspend', 'unsent-writes'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
-const LINBIT_PACKAGES = ['cluster-init', 'dkms'].map((name) => `test/lab/scenarios/${name}.lab.ts`)
+const LINBIT_PACKAGES = ['cluster-init', 'diskless-resync', 'dkms'].map(
+  (name) => `test/lab/scenarios/${name}.lab.ts`,
+)
 
 export default defineConfig({
   test: {

@@ -3,13 +3,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { OUTSIDE } from '../lab.ts'
 import { readSum, write } from './data.ts'
 import { isolate, rejoin } from './partitions.ts'
-import { connectedTo, diskfulNodes, hasNoDifferences, isEqual } from './replicas.ts'
-import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
-
-/** Keeps the volume "syncing" open, and writes to its second half five times a second. */
-const APPEND_UNTIL_STOPPED = `
-  until [ -e /tmp/stop ]; do head -c 4k /dev/urandom; sleep 0.2; done |
-    dd of=/run/keelson/volumes/syncing bs=4k seek=2048 iflag=fullblock oflag=direct conv=nocreat,notrunc`
+import { connectedTo, diskfulNodes, isEqual } from './replicas.ts'
+import { type StorageCluster, startStorageCluster } from './storage-cluster.ts'
 
 let storage: StorageCluster
 beforeAll(async () => {
@@ -112,48 +107,4 @@ it('keeps the only current replica until a move has copied its writes', async ()
   await storage.takeOver('alone', tiebreaker)
   expect(await readSum(lab.host(tiebreaker), 'alone')).toBe(sum)
   await storage.expectEqualBytes('alone')
-})
-
-it('keeps a writer from resyncing from a stale replica after it loses its sync source', async () => {
-  const { cluster, keelson, lab } = storage
-
-  // At this rate, the writer's new disk stays Inconsistent for 16 s.
-  await keelson(`class create slow --replicas 2 ${PATIENT} --drbd-option disk.c-max-rate=1M`)
-  await keelson('volume create syncing --size 16MiB --class slow')
-
-  const [source = '', stale = ''] = diskfulNodes(await cluster.untilVolume('syncing', isEqual))
-  const writer = lab.hosts.find(({ name }) => name !== source && name !== stale)!
-  await storage.takeOver('syncing', writer.name)
-  await write(writer, 'syncing', 'on both replicas')
-
-  let sum = ''
-  let logging = Promise.resolve('')
-  await storage.whilePoweredOff(stale, async () => {
-    sum = await write(writer, 'syncing', 'on one replica')
-    logging = writer.ok(APPEND_UNTIL_STOPPED, { timeoutMs: 600_000 })
-
-    await keelson(`volume replica add syncing --node ${writer.name} --no-wait`)
-    await writer.waitFor('drbdsetup status syncing | grep replication:SyncTarget')
-
-    isolate(lab, source)
-    await writer.waitFor('! drbdsetup status syncing | grep peer-disk:UpToDate')
-  })
-
-  // The stale replica has met the writer once DRBD has compared their data.
-  await writer.waitFor(
-    `drbdsetup events2 --now syncing | grep -E 'conn-name:${stale} .*peer-disk:(UpToDate|Consistent|Outdated)'`,
-  )
-  expect(await writer.ok('drbdsetup status syncing')).not.toContain('peer-disk:UpToDate')
-
-  rejoin(lab, source)
-  await cluster.untilVolume('syncing', isEqual)
-
-  // The application has seen no I/O error.
-  await writer.ok('touch /tmp/stop')
-  await logging
-  expect(await readSum(writer, 'syncing')).toBe(sum)
-
-  // Two simultaneous sync targets keep out-of-sync bits for each other, and resync once more.
-  await cluster.untilVolume('syncing', hasNoDifferences)
-  await storage.expectEqualBytes('syncing')
 })

@@ -1,7 +1,9 @@
 /** Lab nodes with a pool each, and what the DRBD 9 scenarios do to them. */
+import { execFileSync } from 'node:child_process'
 import { expect } from 'vitest'
 import { type LabCluster, startLabCluster } from '../cluster.ts'
-import { type Lab, startLab } from '../index.ts'
+import { type Lab, type LabHost, startLab } from '../index.ts'
+import { linbitPackage } from '../linbit-packages.ts'
 import { isolate, rejoin } from './partitions.ts'
 import { diskfulNodes, isEqual } from './replicas.ts'
 
@@ -33,15 +35,19 @@ export interface StorageClusterOptions {
   readonly hosts?: number
   /** Default LVM_THIN. File pools need far less CPU time, because listing them runs no tool. */
   readonly poolKind?: 'LVM_THIN' | 'FILE_THIN'
+  /** Whether LINBIT's drbd-utils from LAB_DRBD_DEBS replace Debian's. */
+  readonly hasLinbitTools?: boolean
 }
 
 /** Starts the lab of that name, with the pool `fast` and the classes `ext4` and `pair`. */
 export async function startStorageCluster(
   name: string,
-  { hosts = 3, poolKind = 'LVM_THIN' }: StorageClusterOptions = {},
+  { hosts = 3, poolKind = 'LVM_THIN', hasLinbitTools = false }: StorageClusterOptions = {},
 ): Promise<StorageCluster> {
   await using stack = new AsyncDisposableStack()
   const lab = stack.use(await startLab({ name, hosts }))
+  if (hasLinbitTools) await Promise.all(lab.hosts.map(installLinbitTools))
+
   const cluster = stack.use(await startLabCluster(lab))
   const keelson = (command: string) => cluster.ask(...command.split(' '), '--timeout', '5m')
 
@@ -109,4 +115,12 @@ export async function startStorageCluster(
     },
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   }
+}
+
+async function installLinbitTools(host: LabHost): Promise<void> {
+  const args = ['--fsys-tarfile', linbitPackage('drbd-utils')]
+  const input = execFileSync('dpkg-deb', args, { maxBuffer: Number.POSITIVE_INFINITY })
+  await host.ok('tar -x -C / ./usr/sbin/drbdadm ./usr/sbin/drbdmeta ./usr/sbin/drbdsetup && sync', {
+    input,
+  })
 }

@@ -19,6 +19,12 @@
   versions: [lab/linux, drbd9]
   leavesOut: Default ping timeout; losing the writer during a move
 
+- integration: Resync under a diskless writer
+  suites: [diskless-resync]
+  real: DRBD 9, LINBIT's drbd-utils
+  versions: [drbd9, linbit/drbd-utils]
+  leavesOut: Debian's drbd-utils, with which DRBD 9.3 fails these tests
+
 - integration: Storage migration
   suites: [storage-migration]
   real: DRBD 9, LVM, ZFS, libvirt

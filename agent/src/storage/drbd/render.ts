@@ -86,6 +86,12 @@ const THIN_RESYNC_OPTIONS: Options = {
   'c-min-rate': '40M',
 }
 
+/**
+ * By default, DRBD 9.3 stops replicating to a sync target until its resync is almost done. The
+ * target can fail to ask a diskless primary to resume, and becomes UpToDate without its last writes.
+ */
+const REPLICATE_DURING_RESYNC: Options = { 'resync-without-replication': 'no' }
+
 /** After a failover, the old primary steps down when it meets newer data, even with no agent. */
 const DEMOTE_STALE_PRIMARY: Options = { 'on-suspended-primary-outdated': 'force-secondary' }
 
@@ -132,6 +138,7 @@ function optionsOf(config: ResourceConfig, context: RenderContext): Record<Optio
       ...(config.discardsZeros && THIN_RESYNC_OPTIONS),
       ...resync.disk,
       ...userOptions.disk,
+      ...(context.profile.hasResyncReplicationOption && REPLICATE_DURING_RESYNC),
       size: `${config.sizeBytes / 1024}k`,
     },
   }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { renderResource } from './render.ts'
 import { configFixture } from './testing.ts'
 import { parseToolsVersion, profileOf, whyUnsupported } from './versions.ts'
 
@@ -15,13 +16,30 @@ describe('the features of a DRBD version', () => {
   ])(
     'DRBD %s supports %i replicas (initial sync: %s; nodes that may be Primary: %s)',
     (version, replicas, first, used) => {
-      const profile = profileOf(version, '9.22.0')
+      const profile = profileOf(version, '9.34.0')
       expect(profile.abilities.maximumReplicas).toBe(replicas)
       expect(profile.canSkipFirstSync).toBe(first === 'skip')
       expect(profile.canPromoteDiskless).toBe(used === 'anywhere')
 
       const isLimited = first === 'copy' || used === 'data only'
       expect(profile.abilities.limits.length > 0).toBe(isLimited)
+    },
+  )
+  it.each([
+    ['9.2.19', '9.22.0', { isSet: false, isWarned: false }],
+    ['9.2.19', '9.34.0', { isSet: false, isWarned: false }],
+    ['9.3.3', '9.31.0', { isSet: false, isWarned: true }],
+    ['9.3.3', '9.32.0', { isSet: true, isWarned: false }],
+  ])(
+    'turns off resync-without-replication, or warns: DRBD %s, tools %s',
+    (module, tools, expected) => {
+      const profile = profileOf(module, tools)
+      const text = renderResource(configFixture(), { profile, hostName: 'n1', twoPrimaries: false })
+
+      expect({
+        isSet: text.includes('resync-without-replication no;'),
+        isWarned: profile.abilities.limits.join().includes('install drbd-utils 9.32'),
+      }).toEqual(expected)
     },
   )
   it.each(['8.3.16', '9.0.30', 'unknown'])(

@@ -20,6 +20,8 @@ export interface DrbdProfile {
   readonly canForceSecondary: boolean
   /** Whether `suspend-io` freezes the file system itself. It does nothing if that is frozen. */
   readonly freezesOnSuspend: boolean
+  /** Whether module and tools know the option `resync-without-replication`. */
+  readonly hasResyncReplicationOption: boolean
 }
 
 /** Eight diskful nodes: the metadata has seven peer slots, and more cost space on every disk. */
@@ -40,6 +42,7 @@ const SKIP_IS_SAFE = [
 ]
 
 const FORCES_SECONDARY = { module: [9, 1, 7], tools: [9, 21, 0] }
+const RESYNC_WITHOUT_REPLICATION = { module: [9, 3, 0], tools: [9, 32, 0] }
 const FREEZES_ON_SUSPEND = [9, 3, 0]
 /** Earlier DRBD 9 versions lack the quorum and tiebreaker behavior that Keelson relies on. */
 const OLDEST_DRBD9 = [9, 1, 0]
@@ -60,7 +63,8 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
     })
   }
 
-  if (parseVersion(toolsVersion)[0] !== 9) {
+  const tools = parseVersion(toolsVersion)
+  if (tools[0] !== 9) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `drbd-utils ${toolsVersion} cannot control DRBD ${moduleVersion}`,
@@ -71,7 +75,11 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
   const canPromoteDiskless = supportsDisklessClients(moduleVersion)
   const canForceSecondary =
     compareVersions(module, FORCES_SECONDARY.module) >= 0 &&
-    compareVersions(parseVersion(toolsVersion), FORCES_SECONDARY.tools) >= 0
+    compareVersions(tools, FORCES_SECONDARY.tools) >= 0
+
+  const resyncsWithoutReplication = compareVersions(module, RESYNC_WITHOUT_REPLICATION.module) >= 0
+  const hasResyncReplicationOption =
+    resyncsWithoutReplication && compareVersions(tools, RESYNC_WITHOUT_REPLICATION.tools) >= 0
 
   const freezesOnSuspend = compareVersions(module, FREEZES_ON_SUSPEND) >= 0
   const limits = [
@@ -86,6 +94,10 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
     canForceSecondary
       ? undefined
       : 'forced demotion needs DRBD 9.1.7 and drbd-utils 9.21: reboot a partitioned primary after a failover',
+    resyncsWithoutReplication && !hasResyncReplicationOption
+      ? `with drbd-utils ${toolsVersion}, a resync on DRBD ${moduleVersion} may miss a diskless ` +
+        "client's writes: install drbd-utils 9.32 or later"
+      : undefined,
   ].filter((limit) => limit !== undefined)
 
   const abilities = { ...versions, maximumReplicas: MAXIMUM_PEERS + 1, quorum: true, limits }
@@ -96,6 +108,7 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
     canPromoteDiskless,
     canForceSecondary,
     freezesOnSuspend,
+    hasResyncReplicationOption,
   }
 }
 
@@ -113,6 +126,7 @@ function drbd84Profile(versions: { moduleVersion: string; toolsVersion: string }
     canPromoteDiskless: false,
     canForceSecondary: false,
     freezesOnSuspend: false,
+    hasResyncReplicationOption: false,
   }
 }
 

@@ -1,0 +1,100 @@
+/** Resyncs on DRBD 9 under a writer that has no complete replica of its own. */
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import type { LabHost } from '../index.ts'
+import { readSum, write } from './data.ts'
+import { isolate, rejoin } from './partitions.ts'
+import { diskfulNodes, isEqual } from './replicas.ts'
+import { PATIENT, type StorageCluster, startStorageCluster } from './storage-cluster.ts'
+
+let storage: StorageCluster
+beforeAll(async () => {
+  const options = { poolKind: 'FILE_THIN', hasLinbitTools: true } as const
+  storage = await startStorageCluster('diskless-resync', options)
+  await storage.keelson('cluster settings set replication.heal-after=1h')
+
+  // At this rate, a full sync takes about half a minute.
+  await storage.keelson(
+    `class create slow --replicas 2 ${PATIENT} --drbd-option disk.c-max-rate=1M`,
+  )
+})
+afterAll(() => storage?.[Symbol.asyncDispose]())
+
+/** Creates a volume with two replicas, and attaches it on its tiebreaker's node. */
+async function attachDiskless(volume: string) {
+  const { cluster, keelson, lab } = storage
+  await keelson(`volume create ${volume} --size 32MiB --class slow`)
+
+  const [source = '', stale = ''] = diskfulNodes(await cluster.untilVolume(volume, isEqual))
+  const writer = lab.hosts.find(({ name }) => name !== source && name !== stale)!
+  await storage.takeOver(volume, writer.name)
+  await write(writer, volume, 'on both replicas')
+  return { source, stale, writer }
+}
+
+/**
+ * Keeps the volume open, and writes 20 new blocks a second after its first 8 MiB. Returns the
+ * function that stops this, and that throws if a write has failed.
+ */
+function startAppending(writer: LabHost, volume: string): () => Promise<void> {
+  const script = `
+    exec 3<> <(:)
+    until [ -e /tmp/${volume}.stop ]; do printf %4096s $((++block)); read -t 0.05 -u 3 || true; done |
+      dd of=/run/keelson/volumes/${volume} bs=4k seek=2048 iflag=fullblock oflag=direct conv=nocreat,notrunc`
+
+  const appending = writer.sh(script, { timeoutMs: 900_000 })
+
+  return async () => {
+    await writer.ok(`touch /tmp/${volume}.stop`)
+    expect(await appending).toMatchObject({ exitCode: 0 })
+  }
+}
+
+/** Waits until DRBD on the writer has compared the data of the peer with its own. */
+function untilCompared(writer: LabHost, volume: string, peer: string): Promise<unknown> {
+  const isCompared = `conn-name:${peer} .*peer-disk:(UpToDate|Consistent|Outdated)`
+  return writer.waitFor(`drbdsetup events2 --now ${volume} | grep -E '${isCompared}'`)
+}
+
+it('gives every write to a rebooted replica that meets the writer before its sync source', async () => {
+  const { cluster, lab } = storage
+  const { source, stale, writer } = await attachDiskless('rebooted')
+
+  await storage.whilePoweredOff(stale, async () => {
+    await write(writer, 'rebooted', 'on one replica')
+    lab.cut(source, stale)
+  })
+
+  const stopAppending = startAppending(writer, 'rebooted')
+  await untilCompared(writer, 'rebooted', stale)
+  lab.heal(source, stale)
+  await cluster.untilVolume('rebooted', isEqual)
+  await stopAppending()
+
+  await storage.expectEqualBytes('rebooted')
+})
+
+it('keeps a writer from resyncing from a stale replica after it loses its sync source', async () => {
+  const { cluster, keelson, lab } = storage
+  const { source, stale, writer } = await attachDiskless('syncing')
+  const stopAppending = startAppending(writer, 'syncing')
+
+  let sum = ''
+  await storage.whilePoweredOff(stale, async () => {
+    sum = await write(writer, 'syncing', 'on one replica')
+    await keelson(`volume replica add syncing --node ${writer.name} --no-wait`)
+    await writer.waitFor('drbdsetup status syncing | grep replication:SyncTarget')
+
+    isolate(lab, source)
+    await writer.waitFor('! drbdsetup status syncing | grep peer-disk:UpToDate')
+  })
+
+  await untilCompared(writer, 'syncing', stale)
+  expect(await writer.ok('drbdsetup status syncing')).not.toContain('peer-disk:UpToDate')
+
+  rejoin(lab, source)
+  await cluster.untilVolume('syncing', isEqual)
+  await stopAppending()
+
+  expect(await readSum(writer, 'syncing')).toBe(sum)
+  await storage.expectEqualBytes('syncing')
+})
