@@ -80,6 +80,12 @@ describe('detection of stuck DRBD states', () => {
       'reconnect',
     ],
     ['reconnects if a resync is queued but none runs', resource(waiting), 2, 'reconnect'],
+    [
+      'reconnects if a resync stays paused without a reason',
+      resource({ ...waiting, syncSuspended: [] }),
+      5,
+      'reconnect',
+    ],
     ['ignores a paused resync', resource({ ...waiting, syncSuspended: ['user'] }), 0, undefined],
     [
       'restarts a Secondary with forced I/O errors',

@@ -178,7 +178,9 @@ function findPeerSymptom(
     return { resource, text, ...reconnectIfSafe, graceMs: (1 + tebibytes) * MINUTE_MS }
   }
 
-  if (!isResyncing(peer)) return undefined
+  // DRBD can fail to switch to another source, and then shows a pause without a reason.
+  const isPausedByNothing = replication === 'PausedSyncT' && syncSuspended.length === 0
+  if (!isResyncing(peer) && !isPausedByNothing) return undefined
 
   const text = `has a stalled resync with ${peerName}`
   return { resource, text, ...reconnectIfSafe, graceMs: 5 * MINUTE_MS, progress: outOfSyncBytes }
