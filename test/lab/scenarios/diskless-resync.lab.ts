@@ -20,9 +20,9 @@ beforeAll(async () => {
 afterAll(() => storage?.[Symbol.asyncDispose]())
 
 /** Creates a volume with two replicas, and attaches it on its tiebreaker's node. */
-async function attachDiskless(volume: string) {
+async function attachDiskless(volume: string, size = '32MiB') {
   const { cluster, keelson, lab } = storage
-  await keelson(`volume create ${volume} --size 32MiB --class slow`)
+  await keelson(`volume create ${volume} --size ${size} --class slow`)
 
   const [source = '', stale = ''] = diskfulNodes(await cluster.untilVolume(volume, isEqual))
   const writer = lab.hosts.find(({ name }) => name !== source && name !== stale)!
@@ -97,4 +97,42 @@ it('keeps a writer from resyncing from a stale replica after it loses its sync s
 
   expect(await readSum(writer, 'syncing')).toBe(sum)
   await storage.expectEqualBytes('syncing')
+})
+
+it("resyncs a writer's new disk after a stale replica that returns meanwhile", async () => {
+  const { cluster, keelson, lab } = storage
+  const { stale, writer } = await attachDiskless('shared')
+  const stopAppending = startAppending(writer, 'shared')
+
+  isolate(lab, stale)
+  await write(writer, 'shared', 'on one replica')
+  await keelson(`volume replica add shared --node ${writer.name} --no-wait`)
+  await writer.waitFor('drbdsetup status shared | grep replication:SyncTarget')
+
+  rejoin(lab, stale)
+  await writer.waitFor('drbdsetup status shared | grep -E " disk:Diskless"')
+
+  await cluster.untilVolume('shared', isEqual)
+  await stopAppending()
+  await storage.expectEqualBytes('shared')
+})
+
+it('lets the writer write to every block while a thin resync is paused', async () => {
+  const { cluster, keelson } = storage
+  const { writer } = await attachDiskless('paused', '64MiB')
+
+  // Only the first 8 MiB have data, so the resync then collects discards.
+  await keelson(`volume replica add paused --node ${writer.name} --no-wait`)
+  await writer.waitFor('drbdsetup status paused | grep -E "SyncTarget.* done:[2-9][0-9]"')
+  await keelson('volume sync suspend paused')
+  await writer.waitFor('! drbdsetup status paused | grep replication:SyncTarget')
+  expect(await writer.ok('drbdsetup status paused')).toContain('replication:PausedSyncT')
+
+  const fill = 'dd if=/dev/urandom of=/run/keelson/volumes/paused bs=1M count=64 oflag=direct'
+  await writer.ok(`${fill} iflag=fullblock conv=nocreat,notrunc`, { timeoutMs: 180_000 })
+  await writer.waitFor('drbdsetup show paused | grep "rs-discard-granularity.*65536"')
+
+  await keelson('volume sync resume paused')
+  await cluster.untilVolume('paused', isEqual)
+  await storage.expectEqualBytes('paused')
 })

@@ -58,7 +58,7 @@ it('suspends the writes if the sync source fails and the stale replica returns',
     expect(world.journal.count).toBe(count)
     expect(volumeOf(scenario).replicas.find(({ node }) => node === writer)).toMatchObject({
       phase: 'Pending',
-      message: 'its resync waits for a replica that has every write',
+      message: 'its resync waits for its peers to be UpToDate',
     })
     await expectRecovery(scenario, writer)
   }))

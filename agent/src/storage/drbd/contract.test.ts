@@ -145,6 +145,7 @@ it.each(KINDS)(
       const subject = {
         context,
         config,
+        kernel: () => undefined,
         remember: async () => undefined,
       } as unknown as ResourceContext
 

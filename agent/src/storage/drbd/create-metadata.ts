@@ -6,6 +6,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { DrbdContext, ResourceContext } from './context.ts'
 import { matchesLastKnownSize } from './known-size.ts'
 import { dataBytes } from './metadata-size.ts'
+import { newDiskFields } from './sync-source.ts'
 import { peerSlots } from './versions.ts'
 
 const FORMATS = { Full: 'v09', TwoReplicas: 'v08' } as const
@@ -39,7 +40,8 @@ export async function makeMetadata(resource: ResourceContext): Promise<void> {
   resource.hasSeenMetadata = true
 
   // `origin` marks metadata that was written empty here, which a restarted initial sync may reset.
-  await resource.remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
+  const fields = config.provisioned ? {} : newDiskFields(resource.kernel())
+  await resource.remember({ hasMetadata: true, ...fields })
 }
 
 /** Recreates the metadata of a detached DRBD 9 replica that has never been up to date. */

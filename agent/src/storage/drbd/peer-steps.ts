@@ -3,20 +3,57 @@
  * stops at the first peer that is already in the requested state, so these steps address only the
  * peers that need the change.
  */
+import { sleep } from '@keelson/shared/runtime'
+import { adjustResource } from './adjust.ts'
 import type { ResourceContext } from './context.ts'
 import type { KernelPeer } from './kernel/index.ts'
-import { isSyncPaused, isVerifying, peersToVerify } from './plan.ts'
+import { isVerifying, peersToPauseOrResume, peersToVerify } from './plan.ts'
+
+const VOLUME_NUMBER = '0'
+/** DRBD requests resync data every 100 ms, so this leaves time for several requests. */
+const PLAIN_RESYNC_MS = 500
+/** DRBD's lowest rate, because a resync without discards allocates space in a thin pool. */
+const SLOWEST_RESYNC = ['--c-max-rate=250k', '--resync-rate=250k']
 
 /** Pauses or resumes resync with every peer. */
 export async function setSyncPaused(resource: ResourceContext, paused: boolean): Promise<void> {
-  const needsChange = (peer: KernelPeer): boolean =>
-    peer.connection !== 'StandAlone' && isSyncPaused(peer) !== paused
+  const { config, context, kernel, signal } = resource
+  const source = kernel()?.peers.find(({ replication }) => replication === 'SyncTarget')
+  const holdsDiscards = paused && source && config.discardsZeros && context.profile.kind === 'Full'
 
-  for (const peer of resource.kernel()?.peers.filter(needsChange) ?? []) {
-    await runForPeer(resource, paused ? 'pause-sync' : 'resume-sync', peer)
+  try {
+    if (holdsDiscards) await submitDiscards(resource, source)
+
+    // Pause the source last, or DRBD would switch to another peer that is not paused yet.
+    const isSource = (peer: KernelPeer): number => Number(peer.nodeId === source?.nodeId)
+    const peers = peersToPauseOrResume(kernel(), paused)
+    for (const peer of peers.toSorted((a, b) => isSource(a) - isSource(b))) {
+      await runForPeer(resource, paused ? 'pause-sync' : 'resume-sync', peer)
+    }
+  } finally {
+    // Restores the options that `submitDiscards` has changed.
+    if (holdsDiscards) await adjustResource(context, config.name, signal)
   }
 
-  await resource.settle((kernel) => !kernel?.peers.some(needsChange))
+  await resource.settle((state) => peersToPauseOrResume(state, paused).length === 0)
+}
+
+/**
+ * A thin resync on DRBD 9 collects up to 128 MiB of adjacent discards, and blocks the volume's
+ * writes to that range until it submits them. A pause does not submit them, but plain data does.
+ * So this continues the resync for a moment without discards.
+ */
+async function submitDiscards(
+  { config, context, signal }: ResourceContext,
+  source: KernelPeer,
+): Promise<void> {
+  const { clock, tools } = context
+  const peerDevice = [config.name, String(source.nodeId), VOLUME_NUMBER]
+  await tools.setup(['peer-device-options', ...peerDevice, ...SLOWEST_RESYNC], { signal })
+
+  const noDiscards = '--rs-discard-granularity=0'
+  await tools.setup(['disk-options', String(config.minor), noDiscards], { signal })
+  await sleep(clock, PLAIN_RESYNC_MS, signal)
 }
 
 /**
@@ -52,8 +89,7 @@ async function runForPeer(
 ): Promise<void> {
   const { files, profile, tools } = context
   if (profile.kind === 'Full') {
-    const volumeNumber = '0'
-    await tools.setup([command, config.name, String(nodeId), volumeNumber], { signal })
+    await tools.setup([command, config.name, String(nodeId), VOLUME_NUMBER], { signal })
   } else {
     await tools.adm(files.pathOf(config.name), [command, config.name], { signal })
   }

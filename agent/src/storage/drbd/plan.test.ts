@@ -79,6 +79,9 @@ const TWO_PEERS = [PEER!, { ...PEER!, node: 'n3', nodeId: 2 }]
 const HEALTHY = 'Secondary UpToDate; Connected Established Secondary UpToDate'
 const FRESH = 'Secondary Inconsistent; Connected Established Secondary Inconsistent'
 
+const peerWith = (disk: string) => `Connected Established Secondary ${disk}`
+const SOURCE = peerWith('UpToDate')
+
 describe('the DRBD step planner', () => {
   it.each<[string | undefined, Wanted, string | undefined]>([
     [undefined, {}, 'configure'],
@@ -116,6 +119,9 @@ describe('the DRBD step planner', () => {
     [HEALTHY, { syncPaused: true }, 'pauseSync'],
     [HEALTHY, { verifyToken: 'one' }, 'verify'],
     ['Secondary UpToDate; Connecting', { syncPaused: true }, 'pauseSync'],
+    ['Secondary UpToDate; Connected SyncSource', { syncPaused: true }, undefined],
+    ['Secondary UpToDate; Connected PausedSyncS', { syncPaused: true }, 'pauseSync'],
+    ['Secondary Inconsistent; Connected SyncTarget', { syncPaused: true }, 'pauseSync'],
     ['Secondary UpToDate; Connecting', { verifyToken: 'one' }, undefined],
     [
       'Secondary UpToDate; Connected SyncSource Secondary Inconsistent',
@@ -153,6 +159,16 @@ describe('the DRBD step planner', () => {
       { peers: TWO_PEERS },
       'attach',
     ],
+    [
+      `Primary Inconsistent; ${SOURCE}; ${peerWith('Inconsistent')}`,
+      { peers: TWO_PEERS },
+      'detach',
+    ],
+    [`Primary Inconsistent; ${SOURCE}; ${peerWith('UpToDate')}`, { peers: TWO_PEERS }, undefined],
+    [`Primary Diskless; ${SOURCE}; ${peerWith('Consistent')}`, { peers: TWO_PEERS }, undefined],
+    [`Primary Diskless; ${SOURCE}; ${peerWith('Outdated')}`, { peers: TWO_PEERS }, undefined],
+    [`Primary Diskless; ${SOURCE}; ${peerWith('Inconsistent')}`, { peers: TWO_PEERS }, undefined],
+    [`Primary Diskless; ${SOURCE}; ${peerWith('Diskless')}`, { peers: TWO_PEERS }, 'attach'],
     ['Secondary Diskless; Connecting; Connecting', { peers: TWO_PEERS }, 'attach'],
     ['Primary UpToDate; Connected Established Secondary UpToDate', {}, 'remember'],
   ])(

@@ -19,7 +19,12 @@ import {
 } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { peersToConnect } from './render.ts'
-import { awaitsSyncSource, lacksOwnData, mayResyncFromStalePeer } from './sync-source.ts'
+import {
+  awaitsSyncSource,
+  lacksOwnData,
+  mayResyncFromStalePeer,
+  sharesSyncSource,
+} from './sync-source.ts'
 import type { DrbdProfile } from './versions.ts'
 
 /** The possible steps. `ensureResource` runs each at most once per call. */
@@ -128,8 +133,13 @@ function planYield({ isDue }: ResourcePlanInput): PendingResourceStep | undefine
 }
 
 function planDetach({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
-  if (!mayResyncFromStalePeer(config, kernel)) return undefined
-  return { step: 'detach', text: 'has lost the source of its resync' }
+  if (mayResyncFromStalePeer(config, kernel)) {
+    return { step: 'detach', text: 'has lost the source of its resync' }
+  }
+
+  if (sharesSyncSource(kernel)) return { step: 'detach', text: 'resyncs while a peer does' }
+
+  return undefined
 }
 
 /**
@@ -489,19 +499,22 @@ function activePeersOf(kernel: KernelResource | undefined): readonly KernelPeer[
 /** Plans pausing or resuming the resync, if any peer is not in the requested state. */
 function planResyncPause({ config, kernel }: ResourcePlanInput): PendingResourceStep | undefined {
   const { syncPaused: shouldBePaused } = config.replication
+  if (peersToPauseOrResume(kernel, shouldBePaused).length === 0) return undefined
 
-  // Includes peers that are still connecting, so that no resync starts once they connect.
-  const activePeers = activePeersOf(kernel)
-  const pausedPeers = activePeers.filter(isSyncPaused)
-  if (shouldBePaused && pausedPeers.length < activePeers.length) {
-    return { step: 'pauseSync', text: 'needs its resync paused' }
-  }
+  return shouldBePaused
+    ? { step: 'pauseSync', text: 'needs its resync paused' }
+    : { step: 'resumeSync', text: 'needs its resync resumed' }
+}
 
-  if (!shouldBePaused && pausedPeers.length > 0) {
-    return { step: 'resumeSync', text: 'needs its resync resumed' }
-  }
+/** Includes peers that are still connecting, so that no resync starts once they connect. */
+export function peersToPauseOrResume(
+  kernel: KernelResource | undefined,
+  shouldBePaused: boolean,
+): readonly KernelPeer[] {
+  const peers = activePeersOf(kernel).filter((peer) => isSyncPaused(peer) !== shouldBePaused)
 
-  return undefined
+  // Only the target may pause a running resync, because it must first submit its discards.
+  return shouldBePaused ? peers.filter(({ replication }) => replication !== 'SyncSource') : peers
 }
 
 /** Plans a requested online verify, once the replicas to compare are connected and UpToDate. */
@@ -528,7 +541,7 @@ function planVerify({
 }
 
 /** Whether this node has paused resync with the peer. */
-export function isSyncPaused({ syncSuspended }: KernelPeer): boolean {
+function isSyncPaused({ syncSuspended }: KernelPeer): boolean {
   return syncSuspended.includes('user')
 }
 

@@ -114,10 +114,10 @@ async function attach(resource: ResourceContext): Promise<boolean> {
   return isAttached && !resource.record().lacksOwnData
 }
 
-/** Detaches a primary's Inconsistent disk. Its bitmaps stay, so the resync can resume later. */
+/** Detaches a primary's Inconsistent disk. A first sync then starts over; any other resumes. */
 async function detach(resource: ResourceContext): Promise<void> {
   const { config, context, signal } = resource
-  context.warn(`detaching the disk of volume ${config.name} until its resync has a source again`)
+  context.warn(`detaching the disk of volume ${config.name} until it can resync safely`)
   await context.tools.setup(['detach', String(config.minor)], { signal })
 
   await resource.remember({ lacksOwnData: true })

@@ -400,9 +400,9 @@ function diskfulStatusOf(
 
   if (state.disk === 'UpToDate') return { phase: 'Ready', message: connectionProblem }
 
-  // The agent itself detaches the disk of a primary that has lost the source of its resync.
+  // The agent itself detaches the disk of a primary that cannot resync safely.
   if (state.disk === 'Diskless' && state.role === 'Primary' && state.lacksOwnData) {
-    return { phase: 'Pending', message: 'its resync waits for a replica that has every write' }
+    return { phase: 'Pending', message: 'its resync waits for its peers to be UpToDate' }
   }
 
   if (state.disk === 'Failed' || state.disk === 'Diskless') {

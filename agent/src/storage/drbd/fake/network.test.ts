@@ -140,7 +140,7 @@ describe('a simulated resync', () => {
     expect(peer).toMatchObject({ replication: 'SyncSource', disk: 'Inconsistent' })
     expect(peer!.outOfSyncBytes).toBeGreaterThan(0.5 * GIB)
 
-    const setPaused = (syncPaused: boolean) => change(configs, 0, { syncPaused })
+    const setPaused = (syncPaused: boolean) => change(configs, 1, { syncPaused })
     setPaused(true)
     await pass(cluster, 1)
 

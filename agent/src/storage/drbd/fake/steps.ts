@@ -16,7 +16,7 @@ import {
   overridesQuorum,
 } from '../plan-role.ts'
 import type { ResourceRecord } from '../records.ts'
-import { awaitsSyncSource } from '../sync-source.ts'
+import { awaitsSyncSource, newDiskFields } from '../sync-source.ts'
 import {
   beginGeneration,
   dirtyBlockBytes,
@@ -141,7 +141,8 @@ function checkClosed(group: ReplicaGroup, member: Member): void {
   throw new KeelsonError('FAILED_PRECONDITION', problem, { reason: 'in-use' })
 }
 
-function createMetadata({ fabric, kernel, config, remember }: FakeResourceContext): boolean {
+function createMetadata(resource: FakeResourceContext): boolean {
+  const { fabric, kernel, config, situation, remember } = resource
   const volume = findDevice(kernel, config)
   const usableBytes = dataBytes(fabric.profile.kind, volume.sizeBytes)
   if (usableBytes < config.sizeBytes) {
@@ -154,7 +155,7 @@ function createMetadata({ fabric, kernel, config, remember }: FakeResourceContex
   if (config.provisioned) checkMetadata(config, volume)
   else volume.replication = makeMetadata(config.sizeBytes)
 
-  remember({ hasMetadata: true, ...(!config.provisioned && { origin: 'Created' }) })
+  remember({ hasMetadata: true, ...(!config.provisioned && newDiskFields(situation.kernel)) })
   return true
 }
 
