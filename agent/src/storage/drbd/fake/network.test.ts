@@ -152,6 +152,23 @@ describe('a simulated resync', () => {
     await pass(cluster, 10)
     expect(stateOf(net.hosts[1]!)).toMatchObject({ disk: 'UpToDate' })
   })
+
+  it('leaves a replica behind until it reaches the primary that writes to its source', async () => {
+    const cluster = await useVolume(3, 0)
+    const [primary, , target] = cluster.hosts
+    cutOff(cluster, 'n3')
+    await pass(cluster, 15)
+    await primary!.write(stateOf(primary!)!, 0, 'missed')
+
+    cutOff(cluster, 'n3', true)
+    cluster.network.setLink('n1', 'n3', false)
+    await pass(cluster, 15)
+    expect(stateOf(target!)?.disk).toBe('Inconsistent')
+
+    cluster.network.setLink('n1', 'n3', true)
+    await pass(cluster, 15)
+    expect(stateOf(target!)?.disk).toBe('UpToDate')
+  })
 })
 
 function without({ replication }: ResourceConfig): ResourceConfig['replication'] {

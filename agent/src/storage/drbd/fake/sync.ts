@@ -13,6 +13,7 @@ import {
 import {
   activeLinks,
   attachedMetadataOf,
+  connectedTo,
   type Fabric,
   type FakeResync,
   isUpToDate,
@@ -277,11 +278,6 @@ function finishSync(group: ReplicaGroup, link: Link): void {
 
   const from = attachedMetadataOf(source)!
   const to = attachedMetadataOf(target)!
-  to.ancestors.clear()
-  for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
-  to.generation = from.generation
-  to.newestWrite = from.newestWrite
-  to.state = from.state
   from.dirt.delete(nodeOf(target))
   to.dirt.delete(nodeOf(source))
   target.discard.delete(nodeOf(source))
@@ -291,9 +287,26 @@ function finishSync(group: ReplicaGroup, link: Link): void {
     if (reaches(write, source) && reaches(write, target)) markOutOfSync(write, source, target)
   }
 
+  // The target keeps its disk state and generation until a later resync.
+  if (isUnstableResync(group, source, target)) return
+
+  to.ancestors.clear()
+  for (const ancestor of from.ancestors) to.ancestors.add(ancestor)
+  to.generation = from.generation
+  to.newestWrite = from.newestWrite
+  to.state = from.state
+
   for (const other of activeLinks(group, target)) {
     if (other !== link) runSyncHandshake(group, other, false)
   }
+}
+
+/** Whether the source is a secondary that gets writes from a primary which the target misses. */
+function isUnstableResync(group: ReplicaGroup, source: Member, target: Member): boolean {
+  const hasPrimaryPeer = (member: Member): boolean =>
+    connectedTo(group, member).some(({ primary }) => primary)
+
+  return !source.primary && !target.primary && hasPrimaryPeer(source) && !hasPrimaryPeer(target)
 }
 
 /** Keeps the block of an in-flight write marked out of sync until the write is acknowledged. */
