@@ -70,6 +70,10 @@ it('gives every write to a rebooted replica that meets the writer before its syn
   await cluster.untilVolume('rebooted', isEqual)
   await stopAppending()
 
+  // DRBD can skip a write as the resync ends. The source's agent then resends the marked block.
+  await lab
+    .host(source)
+    .waitFor('! drbdsetup status rebooted --statistics | grep out-of-sync:[1-9]')
   await storage.expectEqualBytes('rebooted')
 })
 

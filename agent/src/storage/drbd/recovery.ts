@@ -8,10 +8,11 @@ import { findHealthProblems, type HealthHistory, type HealthProblem } from './ke
 import { findPeer, hasDropped } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
-const CHECK_INTERVAL_MS = 30_000
+/** Short, because a primary can read old data from a replica until skipped writes are resent. */
+const CHECK_INTERVAL_MS = 5_000
 
 /**
- * Periodically looks for stuck DRBD resources, and reconnects or restarts them. `runExclusive`
+ * Periodically looks for stuck DRBD resources, and applies their remedies. `runExclusive`
  * serializes that with other work on the resource. The returned function stops the loop, and waits
  * for a running recovery.
  */
@@ -52,7 +53,8 @@ export function startRecoveryLoop(
         const persists = checkHealth().problems.some((current) => sameData(current, problem))
         if (!persists) return
 
-        await recover(context, record, problem)
+        if (problem.remedy === 'resend') await resendMarkedBlocks(context, record, problem)
+        else await recover(context, record, problem)
       })
     }
   }
@@ -74,6 +76,16 @@ export function startRecoveryLoop(
     timer.cancel()
     await runningCheck
   }
+}
+
+/** Resyncs the blocks that are marked out of sync to a DRBD 9 peer, with this node as the source. */
+async function resendMarkedBlocks(
+  { tools }: DrbdContext,
+  { name }: ResourceRecord,
+  { nodeId }: HealthProblem,
+): Promise<void> {
+  const volumeNumber = '0'
+  await tools.setup(['invalidate-remote', name, String(nodeId), volumeNumber, '--reset-bitmap=no'])
 }
 
 /**

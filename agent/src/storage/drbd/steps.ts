@@ -18,6 +18,10 @@ import {
 import { acceptsOutdatedData, needsForcedDemotion, overridesQuorum } from './plan-role.ts'
 import { checkPort } from './port.ts'
 import { restartInitialSync } from './restart-sync.ts'
+import { awaitsSyncSource } from './sync-source.ts'
+
+/** Longer than the recovery loop of a peer takes to start resending skipped writes. */
+const RESEND_WAIT_MS = 20_000
 
 /** Runs one step. Resolves when the kernel shows its effect, or when it depends on a peer. */
 export type Step = (resource: ResourceContext) => Promise<void>
@@ -106,12 +110,29 @@ function drbdadm(
 
 /** Reattaches a detached disk by reapplying the configuration. Returns whether that worked. */
 async function attach(resource: ResourceContext): Promise<boolean> {
+  await awaitSkippedWrites(resource)
   await configureResource(resource)
   const isAttached = await resource.settle((kernel) => kernel?.device?.disk !== 'Diskless')
 
   // Keep the backoff of an incomplete disk. A source that does not know of the disk yet drops the
   // connection, and the disk is then detached again.
   return isAttached && !resource.record().lacksOwnData
+}
+
+/**
+ * Gives the peers of a diskless primary time to resend writes that DRBD skipped at the end of their
+ * own resync. The primary could otherwise copy the old blocks, and its resync would clear the marks.
+ */
+async function awaitSkippedWrites({
+  context,
+  kernel,
+  record,
+  signal,
+}: ResourceContext): Promise<void> {
+  if (!record().lacksOwnData) return
+
+  const isOver = (): boolean => kernel()?.role !== 'Primary' || awaitsSyncSource(record(), kernel())
+  await context.watch.until(isOver, RESEND_WAIT_MS, signal)
 }
 
 /** Detaches a primary's Inconsistent disk. A first sync then starts over; any other resumes. */

@@ -53,6 +53,22 @@ export function isOutOfSyncWithoutResync({
 }
 
 /**
+ * Whether the blocks that are marked out of sync may be writes of a diskless primary which only
+ * this node has received. DRBD 9 can skip a replica at the end of its resync. A reconnect of the
+ * two secondaries would drop the marks without copying the blocks.
+ */
+export function mayHoldSkippedWrites(kernel: KernelResource, peer: KernelPeer): boolean {
+  if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
+  if (kernel.role !== 'Secondary' || peer.role !== 'Secondary') return false
+
+  // With a third disk, the marks can be left over from this node's own resync, so it may be the one
+  // that lacks the writes.
+  const others = kernel.peers.filter((other) => other !== peer)
+  const areDiskless = others.every(({ disk }) => disk === 'Diskless')
+  return areDiskless && others.some(({ role }) => role === 'Primary')
+}
+
+/**
  * Whether it is safe to reconnect in order to resync blocks that are marked out of sync with an
  * UpToDate peer. DRBD then copies from whichever node is Primary, even if the other node has the
  * good data.

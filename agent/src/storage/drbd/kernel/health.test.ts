@@ -156,6 +156,17 @@ describe('detection of stuck DRBD states', () => {
     const state = resource(written, { device, role: 'Primary' })
     expect(remediesAfter(lasting(state, 1))).toEqual(['reconnect'])
   })
+
+  const writer = { ...PEER, nodeId: 2, name: 'n3', role: 'Primary', disk: 'Diskless' }
+  it.each<[string, Partial<KernelPeer>, KernelPeer[], string | undefined]>([
+    ['resends them if the primary is diskless', written, [writer], 'resend'],
+    ['leaves them if a verify may have found them', { outOfSyncBytes: 4096 }, [writer], undefined],
+    ['reconnects if there is a third disk', written, [writer, { ...PEER, nodeId: 3 }], 'reconnect'],
+  ])('for blocks marked between two secondaries, %s', (_, peer, others, remedy) => {
+    const state = resource({}, { device, peers: [{ ...PEER, ...peer }, ...others] })
+    expect(remediesAfter(lasting(state, 1))).toEqual([remedy])
+  })
+
   describe('an Inconsistent replica with two UpToDate peers', () => {
     const primary = { ...PEER, nodeId: 2, name: 'n3', role: 'Primary' }
     const stuck = resource(
