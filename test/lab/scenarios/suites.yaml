@@ -23,7 +23,7 @@
   suites: [diskless-resync]
   real: DRBD 9, LINBIT's drbd-utils
   versions: [drbd9, linbit/drbd-utils]
-  leavesOut: Debian's drbd-utils, with which DRBD 9.3 fails these tests
+  leavesOut: Debian's drbd-utils; a third replica
 
 - integration: Storage migration
   suites: [storage-migration]

@@ -116,7 +116,7 @@ it.each([
     const { list, stop } = await driver
     const reported = () => list()?.get('volume-a')?.peers[0]?.connection
 
-    await clock.advance(90_000)
+    await clock.advance(65_000)
     expect(commands.at(-1)).toBe('drbdsetup disconnect data 1 --force=yes')
     tell(`change ${connection}StandAlone`)
     await clock.settle()

@@ -95,8 +95,8 @@ export function profileOf(moduleVersion: string, toolsVersion: string): DrbdProf
       ? undefined
       : 'forced demotion needs DRBD 9.1.7 and drbd-utils 9.21: reboot a partitioned primary after a failover',
     resyncsWithoutReplication && !hasResyncReplicationOption
-      ? `with drbd-utils ${toolsVersion}, a resync on DRBD ${moduleVersion} may miss a diskless ` +
-        "client's writes: install drbd-utils 9.32 or later"
+      ? `with drbd-utils ${toolsVersion}, a resync on DRBD ${moduleVersion} may miss seconds of a ` +
+        "diskless client's writes: install drbd-utils 9.32 or later"
       : undefined,
   ].filter((limit) => limit !== undefined)
 
