@@ -78,7 +78,7 @@ export function startRecoveryLoop(
   }
 }
 
-/** Resyncs the blocks that are marked out of sync to a DRBD 9 peer, with this node as the source. */
+/** Resyncs the blocks that are marked out of sync from this node to a DRBD 9 peer. */
 async function resendMarkedBlocks(
   { tools }: DrbdContext,
   { name }: ResourceRecord,

@@ -121,7 +121,7 @@ async function attach(resource: ResourceContext): Promise<boolean> {
 
 /**
  * Gives the peers of a diskless primary time to resend writes that DRBD skipped at the end of their
- * own resync. The primary could otherwise copy the old blocks, and its resync would clear the marks.
+ * own resync. The primary could otherwise copy the old blocks, and clear their marks.
  */
 async function awaitSkippedWrites({
   context,
