@@ -88,7 +88,7 @@ const THIN_RESYNC_OPTIONS: Options = {
 
 /**
  * By default, DRBD 9.3 stops replicating to a sync target until its resync is almost done. The
- * target can fail to ask a diskless primary to resume, and becomes UpToDate without its last writes.
+ * target can fail to ask a diskless primary to resume, and then lacks its last writes.
  */
 const REPLICATE_DURING_RESYNC: Options = { 'resync-without-replication': 'no' }
 

@@ -264,8 +264,8 @@ function mayBePrimary(context: PlanContext, { replication, role, volumeUid }: Re
   // Separately, the coordinator flags a diskless node until it is known to reach current data.
   const mayReachOnlyStaleData = replication.unconfirmed
 
-  // DRBD's quorum stops a stale promotion, but only on a node with its own data. One without a disk,
-  // or in the middle of a resync, can have quorum with peers whose data is all stale.
+  // DRBD's quorum stops a stale promotion, but only on a node with its own data. One without a
+  // disk, or in the middle of a resync, can have quorum with peers whose data is all stale.
   const state = context.replication?.list()?.get(volumeUid)
   const hasOwnData = role === 'Diskful' && !state?.lacksOwnData
   const isGuardedByQuorum = replication.quorum && hasOwnData

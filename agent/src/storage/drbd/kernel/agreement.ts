@@ -61,8 +61,10 @@ export function mayHoldSkippedWrites(kernel: KernelResource, peer: KernelPeer): 
   if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
   if (kernel.role !== 'Secondary' || peer.role !== 'Secondary') return false
 
-  // With a third disk, the marks can be left over from this node's own resync, so it may be the one
-  // that lacks the writes.
+  // The target of a resync can have marks too, and it is the one that lacks the writes.
+  if (!peer.wasSyncedFromHere) return false
+
+  // With a third disk, this node may itself have missed writes in a resync from that one.
   const others = kernel.peers.filter((other) => other !== peer)
   const areDiskless = others.every(({ disk }) => disk === 'Diskless')
   return areDiskless && others.some(({ role }) => role === 'Primary')

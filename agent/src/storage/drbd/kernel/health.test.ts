@@ -157,11 +157,13 @@ describe('detection of stuck DRBD states', () => {
     expect(remediesAfter(lasting(state, 1))).toEqual(['reconnect'])
   })
 
+  const synced = { ...written, wasSyncedFromHere: true }
   const writer = { ...PEER, nodeId: 2, name: 'n3', role: 'Primary', disk: 'Diskless' }
   it.each<[string, Partial<KernelPeer>, KernelPeer[], string | undefined]>([
-    ['resends them if the primary is diskless', written, [writer], 'resend'],
-    ['leaves them if a verify may have found them', { outOfSyncBytes: 4096 }, [writer], undefined],
-    ['reconnects if there is a third disk', written, [writer, { ...PEER, nodeId: 3 }], 'reconnect'],
+    ['resends them if the primary is diskless', synced, [writer], 'resend'],
+    ['does not resend them from the former sync target', written, [writer], 'reconnect'],
+    ['leaves them after a verify', { ...synced, isUnverified: false }, [writer], undefined],
+    ['reconnects if there is a third disk', synced, [writer, { ...PEER, nodeId: 3 }], 'reconnect'],
   ])('for blocks marked between two secondaries, %s', (_, peer, others, remedy) => {
     const state = resource({}, { device, peers: [{ ...PEER, ...peer }, ...others] })
     expect(remediesAfter(lasting(state, 1))).toEqual([remedy])

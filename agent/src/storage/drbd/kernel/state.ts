@@ -53,6 +53,8 @@ export interface KernelPeer {
   readonly isUnverified?: boolean
   /** Out-of-sync blocks may be this node's own writes: no resync has run since it was Primary. */
   readonly mayLackLocalWrites?: boolean
+  /** This node was the source of the latest resync on this connection. */
+  readonly wasSyncedFromHere?: boolean
 }
 
 /** The name of DRBD 8.4's single peer. 8.4 stops listing the peer when it drops the connection. */
@@ -167,9 +169,9 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
     // A `change` event has only some of the fields, so it is merged into the stored ones.
     const before = kind === 'change' ? objects.get(key) : undefined
 
-    // Also derive two facts that the kernel does not report: whether an online verify has run, and
-    // whether a peer may lack this node's writes.
-    objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
+    // Also derive what the kernel does not report: whether an online verify has run, the direction
+    // of the latest resync, and whether a peer may lack this node's writes.
+    objects.set(key, { ...before, ...fields, ...verifyHistory(event), ...syncHistory(event) })
     trackLocalWrites(objects, event)
   }
 
@@ -198,6 +200,12 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
   const isDrbd9 = (fields['conn-name'] ?? ONLY_PEER) !== ONLY_PEER
   const isDisconnected = fields.replication === 'Off'
   return isDisconnected && (isInSync || isDrbd9) ? hasNoVerifyMarks : {}
+}
+
+/** Returns the extra field that keeps the direction of a resync after it has ended. */
+function syncHistory({ fields: { replication } }: StateEvent): Fields {
+  if (replication === undefined || replication === 'Established') return {}
+  return { 'synced-from-here': replication === 'SyncSource' ? 'yes' : 'no' }
 }
 
 /**
@@ -279,9 +287,10 @@ function buildPeer(connection: Fields, peerDevice: Fields): KernelPeer {
       parseCount(peerDevice.unacked) +
       parseCount(connection['ap-in-flight']),
     isClient: peerDevice['peer-client'] === 'yes',
-    // These two fields are not the kernel's: Keelson derives them from the history of events.
+    // These fields are not the kernel's: Keelson derives them from the history of events.
     isUnverified: peerDevice.unverified === 'yes',
     mayLackLocalWrites: peerDevice['local-writes'] !== 'no',
+    wasSyncedFromHere: peerDevice['synced-from-here'] === 'yes',
   }
 }
 

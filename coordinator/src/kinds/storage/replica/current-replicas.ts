@@ -146,8 +146,8 @@ function staysCurrent(
 }
 
 /**
- * Whether the bitmap that `other` keeps for the disconnected `replica` may show acknowledged writes,
- * even if `replica` has quorum. That is possible while quorum is untrusted.
+ * Whether the bitmap that `other` keeps for the disconnected `replica` may show acknowledged
+ * writes, even if `replica` has quorum. That is possible while quorum is untrusted.
  */
 function mayHaveWrittenInMinority(
   state: StateView,
