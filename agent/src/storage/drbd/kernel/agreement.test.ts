@@ -43,6 +43,17 @@ it.each<[string, boolean, string, string[]]>([
   },
 )
 
+it.each<[string[], boolean]>([
+  [['SyncSource'], true],
+  [['SyncTarget'], false],
+  [['SyncSource', 'Established', 'WFBitMapT'], false],
+  [['SyncSource', 'Off'], false],
+])('remembers after the states %j whether it was the sync source: %s', (states, expected) => {
+  const changes = states.map((state) => `peer-device replication:${state}`)
+  const kernel = stateAfter('n2', [...changes, MARKED]).find('data')!
+  expect(kernel.peers[0]!.wasSyncedFromHere).toBe(expected)
+})
+
 it('ignores a polled out-of-sync counter if its resync has ended since the counter was read', () => {
   const state = stateAfter('n2', [])
   const line = 'exists peer-device name:data peer-node-id:0 replication:SyncSource out-of-sync:64'
