@@ -55,6 +55,47 @@ function untilCompared(writer: LabHost, volume: string, peer: string): Promise<u
   return writer.waitFor(`drbdsetup events2 --now ${volume} | grep -E '${isCompared}'`)
 }
 
+it('lets the writer write to every block while a thin resync is paused', async () => {
+  const { cluster, keelson } = storage
+  const { writer } = await attachDiskless('paused', '64MiB')
+
+  // Only the first 8 MiB have data, so the resync then collects discards, which count as unacked.
+  await keelson(`volume replica add paused --node ${writer.name} --no-wait`)
+  await writer.waitFor('drbdsetup status paused --statistics | grep -E "unacked:[2-9][0-9]+"')
+  await keelson('volume sync suspend paused')
+  await writer.waitFor('! drbdsetup status paused | grep replication:SyncTarget')
+  expect(await writer.ok('drbdsetup status paused')).toContain('replication:PausedSyncT')
+
+  const fill = 'dd if=/dev/urandom of=/run/keelson/volumes/paused bs=1M count=64 oflag=direct'
+  await writer.ok(`${fill} iflag=fullblock conv=nocreat,notrunc`, { timeoutMs: 180_000 })
+  await writer.waitFor('drbdsetup show paused | grep "rs-discard-granularity.*65536"')
+
+  await keelson('volume sync resume paused')
+  await cluster.untilVolume('paused', isEqual)
+  await storage.expectEqualBytes('paused')
+})
+
+it("resyncs a writer's new disk after a stale replica that returns meanwhile", async () => {
+  const { cluster, keelson, lab } = storage
+  const { stale, writer } = await attachDiskless('shared')
+  const stopAppending = startAppending(writer, 'shared')
+
+  // The pause keeps the writer's resync from ending before the stale replica returns.
+  await keelson('volume sync suspend shared')
+  await keelson(`volume replica add shared --node ${writer.name} --no-wait`)
+  await writer.waitFor('drbdsetup status shared | grep replication:PausedSyncT')
+
+  isolate(lab, stale)
+  await write(writer, 'shared', 'on one replica')
+  rejoin(lab, stale)
+  await writer.waitFor('drbdsetup status shared | grep " disk:Diskless"')
+
+  await keelson('volume sync resume shared')
+  await cluster.untilVolume('shared', isEqual)
+  await stopAppending()
+  await storage.expectEqualBytes('shared')
+})
+
 it('gives every write to a rebooted replica that meets the writer before its sync source', async () => {
   const { cluster, lab } = storage
   const { source, stale, writer } = await attachDiskless('rebooted')
@@ -101,42 +142,4 @@ it('keeps a writer from resyncing from a stale replica after it loses its sync s
 
   expect(await readSum(writer, 'syncing')).toBe(sum)
   await storage.expectEqualBytes('syncing')
-})
-
-it("resyncs a writer's new disk after a stale replica that returns meanwhile", async () => {
-  const { cluster, keelson, lab } = storage
-  const { stale, writer } = await attachDiskless('shared')
-  const stopAppending = startAppending(writer, 'shared')
-
-  isolate(lab, stale)
-  await write(writer, 'shared', 'on one replica')
-  await keelson(`volume replica add shared --node ${writer.name} --no-wait`)
-  await writer.waitFor('drbdsetup status shared | grep replication:SyncTarget')
-
-  rejoin(lab, stale)
-  await writer.waitFor('drbdsetup status shared | grep -E " disk:Diskless"')
-
-  await cluster.untilVolume('shared', isEqual)
-  await stopAppending()
-  await storage.expectEqualBytes('shared')
-})
-
-it('lets the writer write to every block while a thin resync is paused', async () => {
-  const { cluster, keelson } = storage
-  const { writer } = await attachDiskless('paused', '64MiB')
-
-  // Only the first 8 MiB have data, so the resync then collects discards, which count as unacked.
-  await keelson(`volume replica add paused --node ${writer.name} --no-wait`)
-  await writer.waitFor('drbdsetup status paused --statistics | grep -E "unacked:[2-9][0-9]+"')
-  await keelson('volume sync suspend paused')
-  await writer.waitFor('! drbdsetup status paused | grep replication:SyncTarget')
-  expect(await writer.ok('drbdsetup status paused')).toContain('replication:PausedSyncT')
-
-  const fill = 'dd if=/dev/urandom of=/run/keelson/volumes/paused bs=1M count=64 oflag=direct'
-  await writer.ok(`${fill} iflag=fullblock conv=nocreat,notrunc`, { timeoutMs: 180_000 })
-  await writer.waitFor('drbdsetup show paused | grep "rs-discard-granularity.*65536"')
-
-  await keelson('volume sync resume paused')
-  await cluster.untilVolume('paused', isEqual)
-  await storage.expectEqualBytes('paused')
 })
