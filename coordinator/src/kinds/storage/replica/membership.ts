@@ -198,7 +198,7 @@ function whyStale(
     const discardCommand = `keelson volume resolve ${volume.meta.name} --discard ${formerPeer}`
     return {
       problem,
-      remedy: `${formerPeer} was removed after the restored backup; to give up its data: ${discardCommand}`,
+      remedy: `${formerPeer} was removed after the restored backup; to discard its data: ${discardCommand}`,
     }
   }
 
