@@ -7,11 +7,16 @@ import { runScenario, type Scenario } from '../scenario.ts'
 
 const CLONE = { virtualMachine: 'web', snapshot: '', name: 'twin', labels: {} }
 
-async function enterRescue({ isWriting, run, state, until, wait }: Scenario): Promise<void> {
+async function requestRescue({ run, wait }: Scenario): Promise<void> {
   const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), sha512: '' }
   await run('CreateImage', { name: 'os', labels: {}, spec })
   await wait(12_000)
   await run('RescueVirtualMachine', { name: 'web', image: 'os', sshKeys: [] })
+}
+
+async function enterRescue(scenario: Scenario): Promise<void> {
+  const { isWriting, state, until } = scenario
+  await requestRescue(scenario)
   await until(() => state().virtualMachines.get('web')!.status.rescue)
   await until(() => isWriting('web'))
 }
@@ -83,6 +88,29 @@ it('a replica move that is blocked by a VM in rescue mode suggests "keelson vm r
     await until(() => scenario.isWriting('web'))
     await run('MoveVirtualMachine', { name: 'web', toNode: '' })
     await until(() => !move())
+  }))
+
+it('fails a restored rescue whose volume was deleted after the backup', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, isWriting, run, state, until, wait, world } = scenario
+    const vm = () => state().virtualMachines.get('web')!
+    await createVm('web', 3)
+    await requestRescue(scenario)
+    await until(() => vm().bootChange?.halted)
+    await until(() => !state().volumes.get('web-root')!.status.attachments?.length, 10)
+    const backup = world.disk.clone()
+
+    await until(() => vm().status.rescue)
+    await until(() => isWriting('web'))
+    await run('UnrescueVirtualMachine', { name: 'web' })
+    await until(() => !state().volumes.has('web-rescue'))
+
+    faults.restore(backup)
+    await wait(60_000)
+
+    expect(vm().status.rescue).toBeUndefined()
+    expect(state().runningOperation('VirtualMachineRescue', 'vm/web')).toBeUndefined()
+    expect(isWriting('web')).toBe(true)
   }))
 
 it('deletes a destroyed node that has a snapshot of a rescue disk', () =>

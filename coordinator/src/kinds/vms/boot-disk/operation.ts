@@ -7,7 +7,7 @@
  * One transaction then switches the disks, deletes the volume that is left over and starts the VM.
  * Until then, a failure or cancellation leaves the VM's disks as they were.
  */
-import { type Operation, subjectName, type Volume } from '@keelson/shared/model'
+import { contentUidOf, type Operation, subjectName, type Volume } from '@keelson/shared/model'
 import {
   type Claim,
   type NodeLoss,
@@ -255,11 +255,28 @@ function failWhileStopping(
 }
 
 /** Switches the disks and resumes the VM. Returns undefined while the disks are still in use. */
-function finish(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
+function finish(draft: Draft, vm: VmRecord, operation: OperationRecord): StepResult<VmRecord> {
   if (!isReleased(draft.state, vm)) return undefined
+
+  // The new volume may have been deleted since the restored backup. Its replicas then fail, which
+  // aborts the operation.
+  if (operation.isRestored && !isNewVolumeFound(draft.state, vm)) return undefined
 
   const { message, power } = switchDisks(draft, vm)
   return endInterruption(draft, vm.meta.name, power, message)
+}
+
+/** Whether a node has listed the new volume's data in its first report after a cluster restore. */
+function isNewVolumeFound(state: StateView, { bootChange }: VmRecord): boolean {
+  const { goal } = bootChange!
+  if (goal.type === 'Unrescue') return true
+
+  const volume = findByIdentity(state, goal.volume)
+  if (!volume) return false
+
+  return dataReplicas(volume).some(({ node }) =>
+    state.table('node').get(node)?.protectedData?.includes(contentUidOf(volume)),
+  )
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
