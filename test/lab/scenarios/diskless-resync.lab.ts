@@ -59,9 +59,10 @@ it('lets the writer write to every block while a thin resync is paused', async (
   const { cluster, keelson } = storage
   const { writer } = await attachDiskless('paused', '64MiB')
 
-  // Only the first 8 MiB have data, so the resync then collects discards, which count as unacked.
+  // After the 8 MiB of data, the resync collects discards for a minute, and shows no progress.
   await keelson(`volume replica add paused --node ${writer.name} --no-wait`)
-  await writer.waitFor('drbdsetup status paused --statistics | grep -E "unacked:[2-9][0-9]+"')
+  await writer.waitFor('drbdsetup status paused | grep "SyncTarget.* done:1[2-9]"')
+  await writer.ok('sleep 3')
   await keelson('volume sync suspend paused')
   await writer.waitFor('! drbdsetup status paused | grep replication:SyncTarget')
   expect(await writer.ok('drbdsetup status paused')).toContain('replication:PausedSyncT')

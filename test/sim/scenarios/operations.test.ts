@@ -96,7 +96,7 @@ it('fails a restored rescue whose volume was deleted after the backup', () =>
     const vm = () => state().virtualMachines.get('web')!
     await createVm('web', 3)
     await requestRescue(scenario)
-    await until(() => vm().bootChange?.halted)
+    await until(() => vm().spec.runPolicy === 'Halted')
     await until(() => !state().volumes.get('web-root')!.status.attachments?.length, 10)
     const backup = world.disk.clone()
 
