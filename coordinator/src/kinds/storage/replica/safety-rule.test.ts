@@ -299,7 +299,10 @@ it('a move does not delete its source replica while that replica is online and r
   const source = cluster.state.volumes.get('v')!.status.replicas.find(({ node }) => node === 'a')
   expect(source?.phase).toBe('Ready')
 
-  // The quorum has every acknowledged write, so the volume stays usable.
+  // Quorum is untrusted during a move, so those blocks may be acknowledged writes.
+  await expect(cluster.script('volume attach v --node b')).rejects.toThrow('may be outdated')
+
+  report(cluster, 'abcd')
   await cluster.script('volume attach v --node b')
   cluster.settle()
   expect(cluster.state.operations.get(meta.name)?.phase).toBe('Succeeded')
