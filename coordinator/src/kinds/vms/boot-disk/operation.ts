@@ -240,6 +240,10 @@ function failWhileStopping(
   const obstacle = findObstacle(state, vm)
   if (obstacle) return abortBootChange(draft, vm, obstacle)
 
+  if (operation.isRestored && searchNewVolume(state, vm) === 'Missing') {
+    return abortBootChange(draft, vm, 'no node had the new volume after the cluster restore')
+  }
+
   if (!isReleased(state, vm)) {
     // After a restore of the cluster state, the elapsed time does not show that the guest is stuck.
     if (operation.isRestored) return undefined
@@ -258,25 +262,25 @@ function failWhileStopping(
 function finish(draft: Draft, vm: VmRecord, operation: OperationRecord): StepResult<VmRecord> {
   if (!isReleased(draft.state, vm)) return undefined
 
-  // The new volume may have been deleted since the restored backup. Its replicas then fail, which
-  // aborts the operation.
-  if (operation.isRestored && !isNewVolumeFound(draft.state, vm)) return undefined
+  // The new volume may have been deleted since the restored backup.
+  if (operation.isRestored && searchNewVolume(draft.state, vm) !== 'Found') return undefined
 
   const { message, power } = switchDisks(draft, vm)
   return endInterruption(draft, vm.meta.name, power, message)
 }
 
-/** Whether a node has listed the new volume's data in its first report after a cluster restore. */
-function isNewVolumeFound(state: StateView, { bootChange }: VmRecord): boolean {
-  const { goal } = bootChange!
-  if (goal.type === 'Unrescue') return true
+/** Looks for the new volume's data in the nodes' first reports after a cluster restore. */
+function searchNewVolume(state: StateView, vm: VmRecord): 'Awaited' | 'Found' | 'Missing' {
+  const { goal } = vm.bootChange!
+  if (goal.type === 'Unrescue') return 'Found'
 
   const volume = findByIdentity(state, goal.volume)
-  if (!volume) return false
+  if (!volume) return 'Missing'
 
-  return dataReplicas(volume).some(({ node }) =>
-    state.table('node').get(node)?.protectedData?.includes(contentUidOf(volume)),
-  )
+  const nodes = dataReplicas(volume).map(({ node }) => state.table('node').get(node))
+  if (nodes.some((node) => node?.protectedData?.includes(contentUidOf(volume)))) return 'Found'
+
+  return nodes.some((node) => node?.awaitsReport) ? 'Awaited' : 'Missing'
 }
 
 function cancel(draft: Draft, vm: VmRecord): StepResult<VmRecord> {
