@@ -97,26 +97,62 @@ it("resyncs a writer's new disk after a stale replica that returns meanwhile", a
   await storage.expectEqualBytes('shared')
 })
 
-it('gives every write to a rebooted replica that meets the writer before its sync source', async () => {
-  const { cluster, lab } = storage
-  const { source, stale, writer } = await attachDiskless('rebooted')
+/** Reboots a replica of a new volume. It misses writes, and then reaches only the busy writer. */
+async function rebootCutFromSource(volume: string) {
+  const { source, stale, writer } = await attachDiskless(volume)
 
   await storage.whilePoweredOff(stale, async () => {
-    await write(writer, 'rebooted', 'on one replica')
-    lab.cut(source, stale)
+    await write(writer, volume, 'on one replica')
+    storage.lab.cut(source, stale)
   })
 
-  const stopAppending = startAppending(writer, 'rebooted')
-  await untilCompared(writer, 'rebooted', stale)
+  const stopAppending = startAppending(writer, volume)
+  await untilCompared(writer, volume, stale)
+  return { source, stale, stopAppending }
+}
+
+function untilUnmarked(node: string, volume: string): Promise<unknown> {
+  const isUnmarked = `! drbdsetup status ${volume} --statistics | grep out-of-sync:[1-9]`
+  return storage.lab.host(node).waitFor(isUnmarked)
+}
+
+it('gives every write to a rebooted replica that meets the writer before its sync source', async () => {
+  const { cluster, lab } = storage
+  const { source, stale, stopAppending } = await rebootCutFromSource('rebooted')
+
   lab.heal(source, stale)
   await cluster.untilVolume('rebooted', isEqual)
   await stopAppending()
 
   // DRBD can skip a write as the resync ends. The source's agent then resends the marked block.
-  await lab
-    .host(source)
-    .waitFor('! drbdsetup status rebooted --statistics | grep out-of-sync:[1-9]')
+  await untilUnmarked(source, 'rebooted')
   await storage.expectEqualBytes('rebooted')
+})
+
+it('resends skipped writes to a replica that has become the writer meanwhile', async () => {
+  const { cluster, keelson, lab } = storage
+  const { source, stale, stopAppending } = await rebootCutFromSource('promoted')
+
+  // With DRBD's default, which Debian's tools cannot change, the resync skips seconds of writes.
+  const useDefault = 'drbdadm -- --resync-without-replication=yes peer-device-options promoted'
+  for (const node of [source, stale]) await lab.host(node).ok(useDefault)
+
+  // The source's agent would otherwise resend the writes before the volume has moved.
+  await cluster.signalAgent(source, 'STOP')
+  lab.heal(source, stale)
+  await lab.host(stale).waitFor('drbdsetup status promoted | grep " disk:UpToDate"')
+  await stopAppending()
+
+  const allWrites = await storage.readBackingSum(source, 'promoted')
+  expect(await storage.readBackingSum(stale, 'promoted')).not.toBe(allWrites)
+
+  await keelson('volume detach promoted')
+  await storage.takeOver('promoted', stale)
+  await cluster.signalAgent(source, 'CONT')
+
+  await untilUnmarked(source, 'promoted')
+  await storage.expectEqualBytes('promoted')
+  expect(await storage.readBackingSum(stale, 'promoted')).toBe(allWrites)
 })
 
 it('keeps a writer from resyncing from a stale replica after it loses its sync source', async () => {

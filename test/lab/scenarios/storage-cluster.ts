@@ -25,6 +25,8 @@ export interface StorageCluster extends AsyncDisposable {
   whilePoweredOff(node: string, meanwhile: () => Promise<void>): Promise<void>
   /** The node reaches neither its peers nor the coordinator. */
   whilePartitioned(node: string, meanwhile: () => Promise<void>): Promise<void>
+  /** The checksum of an idle volume's backing device on one node, below DRBD. */
+  readBackingSum(node: string, volume: string): Promise<string>
   /** Compares the backing devices of an idle volume, below DRBD. */
   expectEqualBytes(volume: string): Promise<void>
 }
@@ -63,6 +65,13 @@ export async function startStorageCluster(
   )
   await keelson(`class create ext4 --replicas 3 --filesystem ext4 ${PATIENT}`)
   await keelson(`class create pair --replicas 2 ${PATIENT}`)
+
+  async function readBackingSum(node: string, volume: string): Promise<string> {
+    const { spec } = await cluster.untilVolume(volume, () => true)
+
+    return lab.host(node).ok(`set -o pipefail; dd if=$(drbdadm sh-ll-dev ${volume}) bs=1M \\
+      count=${spec.sizeBytes} iflag=direct,count_bytes status=none | md5sum`)
+  }
 
   const owned = stack.move()
   return {
@@ -105,12 +114,12 @@ export async function startStorageCluster(
       await lab.host(node).setControlLink(true)
       await cluster.untilNode(node, 'ONLINE')
     },
+    readBackingSum,
     async expectEqualBytes(volume) {
       const found = await cluster.untilVolume(volume, isEqual)
-      const script = `set -o pipefail; dd if=$(drbdadm sh-ll-dev ${volume}) bs=1M \\
-        count=${found.spec.sizeBytes} iflag=direct,count_bytes status=none | md5sum`
-
-      const sums = await Promise.all(diskfulNodes(found).map((node) => lab.host(node).ok(script)))
+      const sums = await Promise.all(
+        diskfulNodes(found).map((node) => readBackingSum(node, volume)),
+      )
       expect(sums, `replicas of ${volume}`).toEqual(Array(found.spec.replicas).fill(sums[0]))
     },
     [Symbol.asyncDispose]: () => owned.disposeAsync(),

@@ -1,12 +1,12 @@
 /**
- * Pauses or resumes resync and starts online verify, for each DRBD 9 peer separately. `drbdadm`
- * stops at the first peer that is already in the requested state, so these steps address only the
- * peers that need the change.
+ * Starts, pauses or resumes resync and starts online verify, for each DRBD 9 peer separately.
+ * `drbdadm` stops at the first peer that is already in the requested state, so these steps address
+ * only the peers that need the change.
  */
 import { sleep } from '@keelson/shared/runtime'
-import { adjustResource } from './adjust.ts'
-import type { ResourceContext } from './context.ts'
-import type { KernelPeer } from './kernel/index.ts'
+import { configureResource } from './configure.ts'
+import type { DrbdContext, ResourceContext } from './context.ts'
+import type { HealthProblem, KernelPeer } from './kernel/index.ts'
 import { isVerifying, peersToPauseOrResume, peersToVerify } from './plan.ts'
 
 const VOLUME_NUMBER = '0'
@@ -17,7 +17,7 @@ const SLOWEST_RESYNC = ['--c-max-rate=250k', '--resync-rate=250k']
 
 /** Pauses or resumes resync with every peer. */
 export async function setSyncPaused(resource: ResourceContext, paused: boolean): Promise<void> {
-  const { config, context, kernel, signal } = resource
+  const { config, context, kernel } = resource
   const source = kernel()?.peers.find(({ replication }) => replication === 'SyncTarget')
   const holdsDiscards = paused && source && config.discardsZeros && context.profile.kind === 'Full'
 
@@ -32,7 +32,7 @@ export async function setSyncPaused(resource: ResourceContext, paused: boolean):
     }
   } finally {
     // Restores the options that `submitDiscards` has changed.
-    if (holdsDiscards) await adjustResource(context, config.name, signal)
+    if (holdsDiscards) await configureResource(resource)
   }
 
   await resource.settle((state) => peersToPauseOrResume(state, paused).length === 0)
@@ -43,17 +43,27 @@ export async function setSyncPaused(resource: ResourceContext, paused: boolean):
  * writes to that range until it submits them. A pause does not submit them, but plain data does.
  * So this continues the resync for a moment without discards.
  */
-async function submitDiscards(
-  { config, context, signal }: ResourceContext,
-  source: KernelPeer,
-): Promise<void> {
+async function submitDiscards(resource: ResourceContext, source: KernelPeer): Promise<void> {
+  const { config, context, signal } = resource
   const { clock, tools } = context
-  const peerDevice = [config.name, String(source.nodeId), VOLUME_NUMBER]
+
+  // If the agent dies in this step, the missing hash makes it restore the options when it restarts.
+  await resource.remember({ configHash: '' })
+
+  const peerDevice = peerDeviceOf(config.name, source.nodeId)
   await tools.setup(['peer-device-options', ...peerDevice, ...SLOWEST_RESYNC], { signal })
 
   const noDiscards = '--rs-discard-granularity=0'
   await tools.setup(['disk-options', String(config.minor), noDiscards], { signal })
   await sleep(clock, PLAIN_RESYNC_MS, signal)
+}
+
+/** Resyncs the blocks that are marked out of sync from this node to a DRBD 9 peer. */
+export async function resendMarkedBlocks(
+  { tools }: DrbdContext,
+  { resource, nodeId = 0 }: HealthProblem,
+): Promise<void> {
+  await tools.setup(['invalidate-remote', ...peerDeviceOf(resource, nodeId), '--reset-bitmap=no'])
 }
 
 /**
@@ -89,8 +99,13 @@ async function runForPeer(
 ): Promise<void> {
   const { files, profile, tools } = context
   if (profile.kind === 'Full') {
-    await tools.setup([command, config.name, String(nodeId), VOLUME_NUMBER], { signal })
+    await tools.setup([command, ...peerDeviceOf(config.name, nodeId)], { signal })
   } else {
     await tools.adm(files.pathOf(config.name), [command, config.name], { signal })
   }
+}
+
+/** The arguments by which `drbdsetup` of DRBD 9 addresses a resource's volume on one peer. */
+function peerDeviceOf(resource: string, nodeId: number): readonly string[] {
+  return [resource, String(nodeId), VOLUME_NUMBER]
 }

@@ -9,6 +9,7 @@ import {
   findDisputedPeer,
   type KernelPeer,
   type KernelResource,
+  mayHoldSkippedWrites,
   ONLY_PEER,
 } from './kernel/index.ts'
 import {
@@ -534,8 +535,10 @@ function planVerify({
     peer?.disk === 'UpToDate' && (peer.replication === 'Established' || isVerifying(peer))
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
-  // Leftover out-of-sync blocks would count as differences, so wait until a reconnect clears them.
-  if (activePeersOf(kernel).some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
+  // Leftover out-of-sync blocks would count as differences, so wait until they are cleared.
+  const awaitsRecovery = (peer: KernelPeer): boolean =>
+    mayHoldSkippedWrites(kernel, peer) || canClearOutOfSyncBlocks(kernel, peer)
+  if (activePeersOf(kernel).some(awaitsRecovery)) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
 }

@@ -5,6 +5,7 @@ import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
 import { type DrbdContext, SETTLE_MS } from './context.ts'
 import { reconnect } from './handshake.ts'
 import { findHealthProblems, type HealthHistory, type HealthProblem } from './kernel/index.ts'
+import { resendMarkedBlocks } from './peer-steps.ts'
 import { findPeer, hasDropped } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
@@ -53,7 +54,7 @@ export function startRecoveryLoop(
         const persists = checkHealth().problems.some((current) => sameData(current, problem))
         if (!persists) return
 
-        if (problem.remedy === 'resend') await resendMarkedBlocks(context, record, problem)
+        if (problem.remedy === 'resend') await resendMarkedBlocks(context, problem)
         else await recover(context, record, problem)
       })
     }
@@ -76,16 +77,6 @@ export function startRecoveryLoop(
     timer.cancel()
     await runningCheck
   }
-}
-
-/** Resyncs the blocks that are marked out of sync from this node to a DRBD 9 peer. */
-async function resendMarkedBlocks(
-  { tools }: DrbdContext,
-  { name }: ResourceRecord,
-  { nodeId }: HealthProblem,
-): Promise<void> {
-  const volumeNumber = '0'
-  await tools.setup(['invalidate-remote', name, String(nodeId), volumeNumber, '--reset-bitmap=no'])
 }
 
 /**

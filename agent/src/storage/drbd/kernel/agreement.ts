@@ -2,7 +2,7 @@
  * Detects connected DRBD replicas that disagree on their disk state or have leftover out-of-sync
  * blocks, as far as one node can tell. Pure.
  */
-import type { KernelPeer, KernelResource } from './state.ts'
+import { type KernelPeer, type KernelResource, ONLY_PEER } from './state.ts'
 
 /**
  * Finds a peer whose disk state is "disputed": this UpToDate node sees it as Inconsistent, while
@@ -53,29 +53,31 @@ export function isOutOfSyncWithoutResync({
 }
 
 /**
- * Whether the blocks that are marked out of sync may be writes of a diskless primary which only
- * this node has received. DRBD 9 can skip a replica at the end of its resync. A reconnect of the
- * two secondaries would drop the marks without copying the blocks.
+ * Whether this node must send the blocks that are marked out of sync to its former sync target.
+ * DRBD 9 can skip the target for writes at the end of a resync. A reconnect would lose them: it
+ * copies from the primary, which may be the target by then, and without one it drops the marks.
  */
 export function mayHoldSkippedWrites(kernel: KernelResource, peer: KernelPeer): boolean {
   if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
-  if (kernel.role !== 'Secondary' || peer.role !== 'Secondary') return false
 
-  // The target of a resync can have marks too, and it is the one that lacks the writes.
+  // On DRBD 8.4, no third node can write during a resync.
+  if (peer.name === ONLY_PEER) return false
+
+  // Both ends can have marks, but only the source is known to have every write.
   if (!peer.wasSyncedFromHere) return false
 
-  // With a third disk, this node may itself have missed writes in a resync from that one.
-  const others = kernel.peers.filter((other) => other !== peer)
-  const areDiskless = others.every(({ disk }) => disk === 'Diskless')
-  return areDiskless && others.some(({ role }) => role === 'Primary')
+  // The marks stay while both nodes are primary, so the resend can follow the live migration.
+  return kernel.role !== 'Primary' || peer.role !== 'Primary'
 }
 
 /**
- * Whether it is safe to reconnect in order to resync blocks that are marked out of sync with an
- * UpToDate peer. DRBD then copies from whichever node is Primary, even if the other node has the
- * good data.
+ * Whether a reconnect may clear blocks that are marked out of sync with an UpToDate peer. DRBD then
+ * copies from whichever node is Primary, even if the other node has the good data. Between two
+ * secondaries, it copies nothing.
  */
 export function canClearOutOfSyncBlocks(kernel: KernelResource, peer: KernelPeer): boolean {
+  if (mayHoldSkippedWrites(kernel, peer)) return false
+
   // If an online verify has run, it may have marked the blocks, and either copy may be the bad one.
   const mayBeMarkedByVerify = !peer.isUnverified
   if (!isOutOfSyncWithoutResync(peer) || mayBeMarkedByVerify) return false

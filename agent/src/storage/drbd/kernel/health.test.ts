@@ -148,6 +148,11 @@ describe('detection of stuck DRBD states', () => {
       { ...written, syncSuspended: ['dependency'] },
     ],
     ['out-of-sync blocks between two primaries', 'Primary', { ...written, role: 'Primary' }],
+    [
+      'skipped writes between two primaries',
+      'Primary',
+      { ...written, wasSyncedFromHere: true, role: 'Primary' },
+    ],
     ['a stalled resync of two primaries', 'Primary', { ...copying, role: 'Primary' }],
   ])('reports a problem, but proposes no automatic repair, for %s', (_, role, peer) => {
     expect(remediesAfter(lasting(resource(peer, { device, role }), 60))).toEqual([undefined])
@@ -163,8 +168,11 @@ describe('detection of stuck DRBD states', () => {
     ['resends them if the primary is diskless', synced, [writer], 'resend'],
     ['does not resend them from the former sync target', written, [writer], 'reconnect'],
     ['leaves them after a verify', { ...synced, isUnverified: false }, [writer], undefined],
-    ['reconnects if there is a third disk', synced, [writer, { ...PEER, nodeId: 3 }], 'reconnect'],
-  ])('for blocks marked between two secondaries, %s', (_, peer, others, remedy) => {
+    ['resends them if there is a third disk', synced, [writer, { ...PEER, nodeId: 3 }], 'resend'],
+    ['resends them after the client has left', synced, [], 'resend'],
+    ['resends them to a target that is now primary', { ...synced, role: 'Primary' }, [], 'resend'],
+    ['does not resend them on DRBD 8.4', { ...synced, name: 'peer' }, [], undefined],
+  ])('for blocks that a secondary has marked, %s', (_, peer, others, remedy) => {
     const state = resource({}, { device, peers: [{ ...PEER, ...peer }, ...others] })
     expect(remediesAfter(lasting(state, 1))).toEqual([remedy])
   })

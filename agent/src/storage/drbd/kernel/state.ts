@@ -53,7 +53,7 @@ export interface KernelPeer {
   readonly isUnverified?: boolean
   /** Out-of-sync blocks may be this node's own writes: no resync has run since it was Primary. */
   readonly mayLackLocalWrites?: boolean
-  /** This node was the source of the latest resync on this connection. */
+  /** This node was the source of the connection's latest resync, and has stayed UpToDate since. */
   readonly wasSyncedFromHere?: boolean
 }
 
@@ -173,6 +173,7 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
     // of the latest resync, and whether a peer may lack this node's writes.
     objects.set(key, { ...before, ...fields, ...verifyHistory(event), ...syncHistory(event) })
     trackLocalWrites(objects, event)
+    forgetSyncDirections(objects, event)
   }
 
   resources.set(resource, objects)
@@ -206,6 +207,15 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
 function syncHistory({ fields: { replication } }: StateEvent): Fields {
   if (replication === undefined || replication === 'Established') return {}
   return { 'synced-from-here': replication === 'SyncSource' ? 'yes' : 'no' }
+}
+
+/** Once the local disk falls behind, a former sync target may have newer data than this node. */
+function forgetSyncDirections(objects: Objects, { fields: { disk } }: StateEvent): void {
+  if (disk === undefined || disk === 'UpToDate') return
+
+  for (const [key, peer] of objects) {
+    if (key.startsWith('peer-device ')) objects.set(key, { ...peer, 'synced-from-here': 'no' })
+  }
 }
 
 /**
