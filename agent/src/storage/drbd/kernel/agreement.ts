@@ -2,6 +2,7 @@
  * Detects connected DRBD replicas that disagree on their disk state or have leftover out-of-sync
  * blocks, as far as one node can tell. Pure.
  */
+import { isLinked } from '@keelson/shared/model'
 import { type KernelPeer, type KernelResource, ONLY_PEER } from './state.ts'
 
 /**
@@ -27,13 +28,14 @@ export function findDisputedPeer(kernel: KernelResource | undefined): KernelPeer
 }
 
 /**
- * If the local disk is Inconsistent and no resync is running, returns the peer to resync from. DRBD
- * 9 can get stuck like this after a resync from a secondary that was itself receiving writes from a
- * primary (an "unstable" source).
+ * If the local disk is behind and no resync is running, returns the peer to resync from. DRBD 9 can
+ * get stuck like this if its source is a secondary that itself receives writes from a primary (an
+ * "unstable" source).
  */
-export function findIdleSyncSource({ device, peers }: KernelResource): KernelPeer | undefined {
+export function findIdleSyncSource(kernel: KernelResource): KernelPeer | undefined {
+  const { peers } = kernel
   const isIdle = peers.every(({ replication }) => ['Established', 'Off'].includes(replication))
-  if (device?.disk !== 'Inconsistent' || !isIdle) return undefined
+  if (!isIdle || !needsResync(kernel)) return undefined
 
   const sources = peers.filter(
     ({ disk, replication }) => disk === 'UpToDate' && replication === 'Established',
@@ -41,6 +43,15 @@ export function findIdleSyncSource({ device, peers }: KernelResource): KernelPee
 
   // Prefer the primary, because a resync from a secondary could end the same way again.
   return sources.find(({ role }) => role === 'Primary') ?? sources[0]
+}
+
+/** Whether the local disk is behind, and a resync could make it UpToDate. */
+function needsResync({ device, peers }: KernelResource): boolean {
+  if (device?.disk === 'Inconsistent') return true
+  if (device?.disk !== 'Consistent' && device?.disk !== 'Outdated') return false
+
+  // DRBD keeps a disk in these states on purpose while the primary may be out of its reach.
+  return peers.some(({ role }) => role === 'Primary') || peers.every(isLinked)
 }
 
 /** Whether a connection to an UpToDate peer has blocks marked out of sync, and no resync. */

@@ -202,6 +202,33 @@ describe('detection of stuck DRBD states', () => {
       expect(remediesAfter(lasting(serving, 1))).toEqual([undefined])
     })
   })
+
+  describe.each(['Consistent', 'Outdated'])('a replica that stays %s', (disk) => {
+    const away = {
+      ...PEER,
+      nodeId: 2,
+      connection: 'Connecting',
+      role: 'Unknown',
+      disk: 'DUnknown',
+      replication: 'Off',
+    }
+
+    it.each<[string, KernelPeer[], string[]]>([
+      ['reconnects to its source under a diskless primary', [PEER, writer], ['reconnect']],
+      [
+        'reconnects while a node other than the primary is away',
+        [PEER, writer, away],
+        ['reconnect'],
+      ],
+      ['reconnects if there is no primary', [PEER], ['reconnect']],
+      ['waits if the primary may be out of its reach', [PEER, away], []],
+      ['waits if no peer is UpToDate', [{ ...PEER, disk }], []],
+    ])('%s', (_, peers, remedies) => {
+      const state = resource({}, { device: { ...device, disk }, peers })
+      expect(remediesAfter(lasting(state, 1))).toEqual(remedies)
+    })
+  })
+
   it('ignores a slow resync that makes progress, and a resync queued behind it', () => {
     const slow = Array.from({ length: 60 }, (_, minute) => [
       resource({ ...copying, outOfSyncBytes: 4096 * (100 - minute) }),

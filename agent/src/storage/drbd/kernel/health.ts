@@ -171,7 +171,7 @@ function findPeerSymptom(
   }
 
   if (peer === findIdleSyncSource(kernel)) {
-    const text = `is Inconsistent, but no resync from ${peerName} is running`
+    const text = `is ${device?.disk}, but no resync from ${peerName} is running`
     // An Inconsistent primary reads its data through this connection, so it must not reconnect.
     return {
       resource,
