@@ -78,12 +78,16 @@ it('lets the writer write to every block while a thin resync is paused', async (
 
 it("resyncs a writer's new disk after a stale replica that returns meanwhile", async () => {
   const { cluster, keelson, lab } = storage
-  const { stale, writer } = await attachDiskless('shared')
+  const { stale, writer } = await attachDiskless('shared', '48MiB')
   const stopAppending = startAppending(writer, 'shared')
+
+  // On an emulated CPU, DRBD's attach can hang until the peers reconnect. They may then need a
+  // resync themselves, so the pause must wait until the writer's own resync runs.
+  await keelson(`volume replica add shared --node ${writer.name} --no-wait`)
+  await writer.waitFor('drbdsetup status shared | grep replication:SyncTarget')
 
   // The pause keeps the writer's resync from ending before the stale replica returns.
   await keelson('volume sync suspend shared')
-  await keelson(`volume replica add shared --node ${writer.name} --no-wait`)
   await writer.waitFor('drbdsetup status shared | grep replication:PausedSyncT')
 
   isolate(lab, stale)
