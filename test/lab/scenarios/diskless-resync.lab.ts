@@ -1,5 +1,6 @@
 /** Resyncs on DRBD 9 under a writer that has no complete replica of its own. */
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { AGENT_DATA } from '../cluster.ts'
 import type { LabHost } from '../index.ts'
 import { readSum, write } from './data.ts'
 import { isolate, rejoin } from './partitions.ts'
@@ -112,7 +113,7 @@ async function rebootCutFromSource(volume: string) {
 
   const stopAppending = startAppending(writer, volume)
   await untilCompared(writer, volume, stale)
-  return { source, stale, stopAppending }
+  return { source, stale, stopAppending, writer }
 }
 
 function untilUnmarked(node: string, volume: string): Promise<unknown> {
@@ -133,30 +134,55 @@ it('gives every write to a rebooted replica that meets the writer before its syn
   await storage.expectEqualBytes('rebooted')
 })
 
-it('resends skipped writes to a replica that has become the writer meanwhile', async () => {
-  const { cluster, keelson, lab } = storage
-  const { source, stale, stopAppending } = await rebootCutFromSource('promoted')
+/**
+ * Lets a resync skip writes, and leaves the source's agent frozen, so that it cannot resend them.
+ * Returns the checksum of the complete data.
+ */
+async function skipWrites(volume: string) {
+  const { cluster, lab } = storage
+  const { source, stale, stopAppending, writer } = await rebootCutFromSource(volume)
 
-  // With DRBD's default, which Debian's tools cannot change, the resync skips seconds of writes.
-  const useDefault = 'drbdadm -- --resync-without-replication=yes peer-device-options promoted'
-  for (const node of [source, stale]) await lab.host(node).ok(useDefault)
+  // DRBD skips seconds of writes if the writer is the target's newest peer, and the target has the
+  // default option, which Debian's tools cannot change.
+  await lab.host(stale).ok(`
+    drbdadm disconnect ${volume}:${writer.name} && drbdadm del-peer ${volume}:${writer.name}
+    sed -i /resync-without-replication/d ${AGENT_DATA}/drbd/${volume}.conf
+    drbdadm adjust ${volume}`)
+  await lab.host(stale).waitFor(`drbdsetup status ${volume} | grep role:Primary`)
 
-  // The source's agent would otherwise resend the writes before the volume has moved.
   await cluster.signalAgent(source, 'STOP')
   lab.heal(source, stale)
-  await lab.host(stale).waitFor('drbdsetup status promoted | grep " disk:UpToDate"')
+  await lab.host(stale).waitFor(`drbdsetup status ${volume} | grep " disk:UpToDate"`)
   await stopAppending()
 
-  const allWrites = await storage.readBackingSum(source, 'promoted')
-  expect(await storage.readBackingSum(stale, 'promoted')).not.toBe(allWrites)
+  const allWrites = await storage.readBackingSum(source, volume)
+  expect(await storage.readBackingSum(stale, volume)).not.toBe(allWrites)
+  return { allWrites, source, stale }
+}
 
-  await keelson('volume detach promoted')
+it('resends skipped writes to a replica that has become the writer meanwhile', async () => {
+  const { allWrites, source, stale } = await skipWrites('promoted')
+
+  await storage.keelson('volume detach promoted')
   await storage.takeOver('promoted', stale)
-  await cluster.signalAgent(source, 'CONT')
+  await storage.cluster.signalAgent(source, 'CONT')
 
-  await untilUnmarked(source, 'promoted')
+  await expect.poll(() => storage.readBackingSum(stale, 'promoted')).toBe(allWrites)
   await storage.expectEqualBytes('promoted')
-  expect(await storage.readBackingSum(stale, 'promoted')).toBe(allWrites)
+})
+
+it('resends skipped writes after a reconnect has dropped their marks', async () => {
+  const { allWrites, source, stale } = await skipWrites('dropped')
+
+  const connection = `dropped:${stale}`
+  await storage.lab
+    .host(source)
+    .ok(`drbdadm disconnect ${connection} && drbdadm connect ${connection}`)
+  await untilUnmarked(source, 'dropped')
+  await storage.cluster.signalAgent(source, 'CONT')
+
+  await expect.poll(() => storage.readBackingSum(stale, 'dropped')).toBe(allWrites)
+  await storage.expectEqualBytes('dropped')
 })
 
 it('keeps a writer from resyncing from a stale replica after it loses its sync source', async () => {

@@ -120,6 +120,7 @@ export async function startStorageCluster(
       const sums = await Promise.all(
         diskfulNodes(found).map((node) => readBackingSum(node, volume)),
       )
+
       expect(sums, `replicas of ${volume}`).toEqual(Array(found.spec.replicas).fill(sums[0]))
     },
     [Symbol.asyncDispose]: () => owned.disposeAsync(),

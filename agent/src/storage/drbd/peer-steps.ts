@@ -3,11 +3,13 @@
  * `drbdadm` stops at the first peer that is already in the requested state, so these steps address
  * only the peers that need the change.
  */
+import { errorChain } from '@keelson/shared/errors'
 import { sleep } from '@keelson/shared/runtime'
 import { configureResource } from './configure.ts'
-import type { DrbdContext, ResourceContext } from './context.ts'
-import type { HealthProblem, KernelPeer } from './kernel/index.ts'
+import type { ResourceContext } from './context.ts'
+import type { KernelPeer } from './kernel/index.ts'
 import { isVerifying, peersToPauseOrResume, peersToVerify } from './plan.ts'
+import { findResend } from './skipped-writes.ts'
 
 const VOLUME_NUMBER = '0'
 /** DRBD requests resync data every 100 ms, so this leaves time for several requests. */
@@ -58,12 +60,27 @@ async function submitDiscards(resource: ResourceContext, source: KernelPeer): Pr
   await sleep(clock, PLAIN_RESYNC_MS, signal)
 }
 
-/** Resyncs the blocks that are marked out of sync from this node to a DRBD 9 peer. */
-export async function resendMarkedBlocks(
-  { tools }: DrbdContext,
-  { resource, nodeId = 0 }: HealthProblem,
-): Promise<void> {
-  await tools.setup(['invalidate-remote', ...peerDeviceOf(resource, nodeId), '--reset-bitmap=no'])
+/** Resyncs a former sync target that may lack writes. Returns whether the resync has started. */
+export async function resendSkippedWrites(resource: ResourceContext): Promise<boolean> {
+  const { config, context, kernel, record, signal } = resource
+  const resend = findResend(record(), kernel())
+  if (resend === undefined) return true
+
+  const { isFull, peer } = resend
+  const blocks = isFull ? 'all blocks' : 'the skipped writes'
+  context.warn(`resending ${blocks} of volume ${config.name} to ${peer.name} after its resync`)
+
+  const onlyMarkedBlocks = isFull ? [] : ['--reset-bitmap=no']
+  const command = ['invalidate-remote', ...peerDeviceOf(config.name, peer.nodeId)]
+  try {
+    await context.tools.setup([...command, ...onlyMarkedBlocks], { signal })
+  } catch (error) {
+    // The peer may just have failed. That is no fault of this replica, which has the good data.
+    context.warn(`cannot resync ${peer.name}: ${errorChain(error)}`)
+    return false
+  }
+
+  return resource.settle((state) => findResend(record(), state)?.peer.nodeId !== peer.nodeId)
 }
 
 /**

@@ -2,14 +2,13 @@
  * Plans the next step that brings a DRBD resource to its desired state. Pure; a table in the tests
  * lists what is done, and never done, in each state.
  */
-import { type DesiredPeer, isLinked } from '@keelson/shared/model'
+import { type DesiredPeer, isLinked, sameData } from '@keelson/shared/model'
 import type { ResourceConfig } from './driver.ts'
 import {
   canClearOutOfSyncBlocks,
   findDisputedPeer,
   type KernelPeer,
   type KernelResource,
-  mayHoldSkippedWrites,
   ONLY_PEER,
 } from './kernel/index.ts'
 import {
@@ -20,6 +19,7 @@ import {
 } from './plan-role.ts'
 import type { ResourceRecord } from './records.ts'
 import { peersToConnect } from './render.ts'
+import { findResend, findUnconfirmedTargets } from './skipped-writes.ts'
 import {
   awaitsSyncSource,
   lacksOwnData,
@@ -49,6 +49,7 @@ export type StepName =
   | 'clearOutdated'
   | 'resize'
   | 'promote'
+  | 'resend'
   | 'pauseSync'
   | 'resumeSync'
   | 'verify'
@@ -109,6 +110,7 @@ export function planResourceStep(input: ResourcePlanInput): PendingResourceStep 
     planClearOutdated(input) ??
     planResize(input) ??
     planPromotion(input) ??
+    planResend(input) ??
     planResyncPause(input) ??
     planVerify(input)
   )
@@ -203,6 +205,7 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
   const currentFields = {
     wasUpToDate: record.wasUpToDate || kernel.device?.disk === 'UpToDate',
     lacksOwnData: lacksOwnData(config, record, kernel),
+    unconfirmedTargets: findUnconfirmedTargets(record, kernel),
     discarded,
     verifyToken: startedVerifyToken(input, record),
     twoPrimariesUntil: dualPrimaryDeadline,
@@ -211,10 +214,16 @@ export function findRecordUpdates(input: ResourcePlanInput): Partial<ResourceRec
     ...(quorumOverride !== undefined && kernel.role === 'Primary' && { quorumOverride }),
   }
 
-  // A record without an optional flag must compare equal to one where it is false.
-  const recordedFields = { wasShared: false, lacksOwnData: false, ...record }
+  // A record without an optional field must compare equal to one where it is false or empty.
+  const recordedFields = {
+    wasShared: false,
+    lacksOwnData: false,
+    unconfirmedTargets: [],
+    ...record,
+  }
+
   const hasChanges = (Object.keys(currentFields) as (keyof typeof currentFields)[]).some(
-    (key) => currentFields[key] !== recordedFields[key],
+    (key) => !sameData(currentFields[key], recordedFields[key]),
   )
 
   return hasChanges ? currentFields : undefined
@@ -492,6 +501,13 @@ function planPromotion(input: ResourcePlanInput): PendingResourceStep | undefine
   return { step: 'promote', text: 'is not primary' }
 }
 
+function planResend({ record, kernel, isDue }: ResourcePlanInput): PendingResourceStep | undefined {
+  const resend = findResend(record, kernel)
+  if (resend === undefined || !isDue('resend')) return undefined
+
+  return { step: 'resend', text: `has writes that ${resend.peer.name} may lack` }
+}
+
 /** The peers that are connected, or to which DRBD is trying to connect. */
 function activePeersOf(kernel: KernelResource | undefined): readonly KernelPeer[] {
   return kernel?.peers.filter((peer) => peer.connection !== 'StandAlone') ?? []
@@ -536,9 +552,7 @@ function planVerify({
   if (kernel?.device?.disk !== 'UpToDate') return undefined
 
   // Leftover out-of-sync blocks would count as differences, so wait until they are cleared.
-  const awaitsRecovery = (peer: KernelPeer): boolean =>
-    mayHoldSkippedWrites(kernel, peer) || canClearOutOfSyncBlocks(kernel, peer)
-  if (activePeersOf(kernel).some(awaitsRecovery)) return undefined
+  if (activePeersOf(kernel).some((peer) => canClearOutOfSyncBlocks(kernel, peer))) return undefined
   if (!peersToVerify(config, profile, kernel).every(isReady)) return undefined
   return { step: 'verify', text: 'has an online verify pending' }
 }

@@ -5,11 +5,9 @@ import { createSteadyClock, type Timer } from '@keelson/shared/runtime'
 import { type DrbdContext, SETTLE_MS } from './context.ts'
 import { reconnect } from './handshake.ts'
 import { findHealthProblems, type HealthHistory, type HealthProblem } from './kernel/index.ts'
-import { resendMarkedBlocks } from './peer-steps.ts'
 import { findPeer, hasDropped } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
 
-/** Short, because a primary can read old data from a replica until skipped writes are resent. */
 const CHECK_INTERVAL_MS = 5_000
 
 /**
@@ -52,10 +50,7 @@ export function startRecoveryLoop(
         // Check again: roles may have changed while this task was queued, and a reconnect could
         // then resync in the wrong direction.
         const persists = checkHealth().problems.some((current) => sameData(current, problem))
-        if (!persists) return
-
-        if (problem.remedy === 'resend') await resendMarkedBlocks(context, problem)
-        else await recover(context, record, problem)
+        if (persists) await recover(context, record, problem)
       })
     }
   }

@@ -50,7 +50,9 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
     ...renderHost(context, localSection(config, context)),
     ...renderedPeers.flatMap((peer) => renderHost(context, peerSection(peer, context))),
     ...(isDrbd9
-      ? peersToConnect(config).flatMap((peer) => renderConnection(config, peer, context))
+      ? disklessFirst(peersToConnect(config)).flatMap((peer) =>
+          renderConnection(config, peer, context),
+        )
       : []),
     '}',
   ]
@@ -71,6 +73,15 @@ export function withoutTwoPrimaries(text: string): string {
 /** The peers that this node connects to: two diskless nodes need no connection. */
 export function peersToConnect(config: ResourceConfig): readonly DesiredPeer[] {
   return sortedPeers(config).filter((peer) => config.disk !== undefined || peer.role === 'Diskful')
+}
+
+/**
+ * DRBD 9.3 updates a sync target's peers in reverse order of their creation. If a diskless primary
+ * comes before the source, it stops replicating to the target, and is never asked to resume.
+ */
+function disklessFirst(peers: readonly DesiredPeer[]): readonly DesiredPeer[] {
+  const hasDisk = ({ role }: DesiredPeer): number => Number(role === 'Diskful')
+  return peers.toSorted((a, b) => hasDisk(a) - hasDisk(b))
 }
 
 function sortedPeers(config: ResourceConfig): readonly DesiredPeer[] {

@@ -8,7 +8,7 @@ import { type ResourceContext, stepRetryKey } from './context.ts'
 import { makeMetadata } from './create-metadata.ts'
 import { confirmFirstSync, isUnwritten, resolveDispute } from './handshake.ts'
 import { requireClosed, rethrowWithHolders } from './in-use.ts'
-import { setSyncPaused, startOnlineVerify } from './peer-steps.ts'
+import { resendSkippedWrites, setSyncPaused, startOnlineVerify } from './peer-steps.ts'
 import {
   canAutoResolveSplitBrain,
   findRecordUpdates,
@@ -20,8 +20,8 @@ import { checkPort } from './port.ts'
 import { restartInitialSync } from './restart-sync.ts'
 import { awaitsSyncSource } from './sync-source.ts'
 
-/** Longer than the recovery loop of a peer takes to start resending skipped writes. */
-const RESEND_WAIT_MS = 20_000
+/** Longer than a peer takes to check a resync, and to start resending skipped writes. */
+const RESEND_WAIT_MS = 10_000
 
 /** Runs one step. Resolves when the kernel shows its effect, or when it depends on a peer. */
 export type Step = (resource: ResourceContext) => Promise<void>
@@ -62,6 +62,7 @@ export const STEPS: Readonly<Record<StepName, Step>> = {
     withBackoff(resource, 'clearOutdated', () => clearOutdated(resource)),
   resize: (resource) => withBackoff(resource, 'resize', () => resize(resource)),
   promote: (resource) => withBackoff(resource, 'promote', () => promote(resource)),
+  resend: (resource) => withBackoff(resource, 'resend', () => resendSkippedWrites(resource)),
   pauseSync: (resource) => setSyncPaused(resource, true),
   resumeSync: (resource) => setSyncPaused(resource, false),
   verify: (resource) => withBackoff(resource, 'verify', () => startOnlineVerify(resource)),

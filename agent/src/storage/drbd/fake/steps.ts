@@ -90,6 +90,8 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   resolveDispute: repeatHandshake,
   clearOutdated,
   resize,
+  // The fake's resyncs skip no writes, so the planner never chooses this step.
+  resend: () => false,
   pauseSync: (resource) => setPaused(resource, true),
   resumeSync: (resource) => setPaused(resource, false),
   verify,

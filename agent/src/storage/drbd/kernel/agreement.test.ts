@@ -8,7 +8,6 @@ const DEMOTED = 'resource role:Secondary'
 const PEER_PROMOTED = 'connection role:Primary'
 const MARKED = 'peer-device replication:Established out-of-sync:64'
 const VERIFYING = 'peer-device replication:VerifyS'
-const SYNCING_PEER = 'peer-device replication:SyncSource'
 const DISCONNECTED = 'peer-device replication:Off out-of-sync:64'
 const RESYNCED = ['device disk:Inconsistent', 'device disk:UpToDate']
 
@@ -34,7 +33,6 @@ it.each<[string, boolean, string, string[]]>([
   ['a former primary', false, 'n2', [PROMOTED, DEMOTED, PEER_PROMOTED, MARKED]],
   ['a node that never wrote', true, 'n2', [PEER_PROMOTED, MARKED]],
   ['a resync from a third node', true, 'n2', [PROMOTED, DEMOTED, ...RESYNCED, MARKED]],
-  ['a resync that skipped writes', false, 'n2', [SYNCING_PEER, MARKED, PEER_PROMOTED]],
   ['a verify', false, 'n2', [PROMOTED, VERIFYING, MARKED]],
   ['a verify before a reconnect', false, 'peer', [VERIFYING, DISCONNECTED, MARKED, PROMOTED]],
 ])(
@@ -42,26 +40,6 @@ it.each<[string, boolean, string, string[]]>([
   (_, expected, peerName, changes) => {
     const kernel = stateAfter(peerName, changes).find('data')!
     expect(canClearOutOfSyncBlocks(kernel, kernel.peers[0]!)).toBe(expected)
-  },
-)
-
-it.each<[string[], boolean]>([
-  [['SyncSource'], true],
-  [['SyncTarget'], false],
-  [['SyncSource', 'Established', 'WFBitMapT'], false],
-  [['SyncSource', 'Off'], false],
-])('remembers after the states %j whether it was the sync source: %s', (states, expected) => {
-  const changes = states.map((state) => `peer-device replication:${state}`)
-  const kernel = stateAfter('n2', [...changes, MARKED]).find('data')!
-  expect(kernel.peers[0]!.wasSyncedFromHere).toBe(expected)
-})
-
-it.each(['Outdated', 'Consistent', 'Inconsistent', 'Diskless'])(
-  'forgets that it was the sync source once its own disk has been %s',
-  (disk) => {
-    const changes = [SYNCING_PEER, MARKED, `device disk:${disk}`, 'device disk:UpToDate']
-    const kernel = stateAfter('n2', changes).find('data')!
-    expect(kernel.peers[0]!.wasSyncedFromHere).toBe(false)
   },
 )
 

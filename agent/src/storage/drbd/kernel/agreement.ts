@@ -3,7 +3,7 @@
  * blocks, as far as one node can tell. Pure.
  */
 import { isLinked } from '@keelson/shared/model'
-import { type KernelPeer, type KernelResource, ONLY_PEER } from './state.ts'
+import type { KernelPeer, KernelResource } from './state.ts'
 
 /**
  * Finds a peer whose disk state is "disputed": this UpToDate node sees it as Inconsistent, while
@@ -64,31 +64,11 @@ export function isOutOfSyncWithoutResync({
 }
 
 /**
- * Whether this node must send the blocks that are marked out of sync to its former sync target.
- * DRBD 9 can skip the target for writes at the end of a resync. A reconnect would lose them: it
- * copies from the primary, which may be the target by then, and without one it drops the marks.
- */
-export function mayHoldSkippedWrites(kernel: KernelResource, peer: KernelPeer): boolean {
-  if (!isOutOfSyncWithoutResync(peer) || !peer.isUnverified) return false
-
-  // On DRBD 8.4, no third node can write during a resync.
-  if (peer.name === ONLY_PEER) return false
-
-  // Both ends can have marks, but only the source is known to have every write.
-  if (!peer.wasSyncedFromHere) return false
-
-  // The marks stay while both nodes are primary, so the resend can follow the live migration.
-  return kernel.role !== 'Primary' || peer.role !== 'Primary'
-}
-
-/**
  * Whether a reconnect may clear blocks that are marked out of sync with an UpToDate peer. DRBD then
  * copies from whichever node is Primary, even if the other node has the good data. Between two
  * secondaries, it copies nothing.
  */
 export function canClearOutOfSyncBlocks(kernel: KernelResource, peer: KernelPeer): boolean {
-  if (mayHoldSkippedWrites(kernel, peer)) return false
-
   // If an online verify has run, it may have marked the blocks, and either copy may be the bad one.
   const mayBeMarkedByVerify = !peer.isUnverified
   if (!isOutOfSyncWithoutResync(peer) || mayBeMarkedByVerify) return false

@@ -148,11 +148,6 @@ describe('detection of stuck DRBD states', () => {
       { ...written, syncSuspended: ['dependency'] },
     ],
     ['out-of-sync blocks between two primaries', 'Primary', { ...written, role: 'Primary' }],
-    [
-      'skipped writes between two primaries',
-      'Primary',
-      { ...written, wasSyncedFromHere: true, role: 'Primary' },
-    ],
     ['a stalled resync of two primaries', 'Primary', { ...copying, role: 'Primary' }],
   ])('reports a problem, but proposes no automatic repair, for %s', (_, role, peer) => {
     expect(remediesAfter(lasting(resource(peer, { device, role }), 60))).toEqual([undefined])
@@ -162,18 +157,12 @@ describe('detection of stuck DRBD states', () => {
     expect(remediesAfter(lasting(state, 1))).toEqual(['reconnect'])
   })
 
-  const synced = { ...written, wasSyncedFromHere: true }
   const writer = { ...PEER, nodeId: 2, name: 'n3', role: 'Primary', disk: 'Diskless' }
-  it.each<[string, Partial<KernelPeer>, KernelPeer[], string | undefined]>([
-    ['resends them if the primary is diskless', synced, [writer], 'resend'],
-    ['does not resend them from the former sync target', written, [writer], 'reconnect'],
-    ['leaves them after a verify', { ...synced, isUnverified: false }, [writer], undefined],
-    ['resends them if there is a third disk', synced, [writer, { ...PEER, nodeId: 3 }], 'resend'],
-    ['resends them after the client has left', synced, [], 'resend'],
-    ['resends them to a target that is now primary', { ...synced, role: 'Primary' }, [], 'resend'],
-    ['does not resend them on DRBD 8.4', { ...synced, name: 'peer' }, [], undefined],
-  ])('for blocks that a secondary has marked, %s', (_, peer, others, remedy) => {
-    const state = resource({}, { device, peers: [{ ...PEER, ...peer }, ...others] })
+  it.each<[string, Partial<KernelPeer>, string | undefined]>([
+    ['reconnects if a third node wrote them', written, 'reconnect'],
+    ['leaves them after a verify', { ...written, isUnverified: false }, undefined],
+  ])('for blocks marked between two secondaries, %s', (_, peer, remedy) => {
+    const state = resource({}, { device, peers: [{ ...PEER, ...peer }, writer] })
     expect(remediesAfter(lasting(state, 1))).toEqual([remedy])
   })
 

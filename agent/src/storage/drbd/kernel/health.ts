@@ -6,15 +6,11 @@ import {
   canClearOutOfSyncBlocks,
   findIdleSyncSource,
   isOutOfSyncWithoutResync,
-  mayHoldSkippedWrites,
 } from './agreement.ts'
 import type { KernelPeer, KernelResource } from './state.ts'
 
-/**
- * How to recover: reconnect to the peer, send it the blocks that are marked out of sync, or take
- * the resource down and bring it up again.
- */
-export type Remedy = 'reconnect' | 'resend' | 'restart'
+/** How to recover: reconnect to the peer, or take the resource down and bring it up again. */
+export type Remedy = 'reconnect' | 'restart'
 
 /** A state that should be transient, but has lasted too long. */
 export interface HealthProblem {
@@ -39,8 +35,6 @@ interface Symptom extends HealthProblem {
 }
 
 const MINUTE_MS = 60_000
-/** Counters are polled, so they still show out-of-sync blocks just after a resync. */
-const COUNTER_LAG_MS = 4_000
 const BEFORE_RESYNC = /^(WFBitMap[ST]|WFSyncUUID|StartingSync[ST])$/
 const TRANSIENT_CONNECTION_STATES: ReadonlySet<string> = new Set([
   'BrokenPipe',
@@ -153,10 +147,6 @@ function findPeerSymptom(
 
   if (device?.disk === 'UpToDate' && isOutOfSyncWithoutResync(peer)) {
     const text = `has blocks marked out of sync with ${peerName}, but no resync is running`
-    if (mayHoldSkippedWrites(kernel, peer)) {
-      return { resource, text, remedy: 'resend', nodeId, graceMs: COUNTER_LAG_MS }
-    }
-
     if (canClearOutOfSyncBlocks(kernel, peer)) {
       return { resource, text, ...reconnectIfSafe, graceMs: MINUTE_MS, progress: outOfSyncBytes }
     }

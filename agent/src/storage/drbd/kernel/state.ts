@@ -4,6 +4,7 @@
  * holds.
  */
 import type { DrbdEvent, EventObject, Fields } from './events.ts'
+import { checkAfterEvent, checkAfterPoll, type ResyncCheck } from './resync-check.ts'
 
 /** One resource in the kernel. Every Keelson resource has exactly one volume. */
 export interface KernelResource {
@@ -53,8 +54,10 @@ export interface KernelPeer {
   readonly isUnverified?: boolean
   /** Out-of-sync blocks may be this node's own writes: no resync has run since it was Primary. */
   readonly mayLackLocalWrites?: boolean
-  /** This node was the source of the connection's latest resync, and has stayed UpToDate since. */
-  readonly wasSyncedFromHere?: boolean
+  /** Absent if no resync has run since the peer connected, or since the agent started. */
+  readonly resyncCheck?: ResyncCheck
+  /** A diskless primary was connected during a resync from this node that has not passed yet. */
+  readonly hadDisklessWriter?: boolean
 }
 
 /** The name of DRBD 8.4's single peer. 8.4 stops listing the peer when it drops the connection. */
@@ -130,7 +133,8 @@ export function createKernelState(): KernelState {
       }
 
       const counters = Object.entries(event.fields).filter(([name]) => COUNTER_FIELDS.has(name))
-      resources.get(event.resource)?.set(key, { ...currentFields, ...Object.fromEntries(counters) })
+      const polled = { ...currentFields, ...Object.fromEntries(counters) }
+      resources.get(event.resource)?.set(key, { ...polled, ...checkAfterPoll(polled) })
       resourceCache.delete(event.resource)
     },
     isComplete: () => complete,
@@ -169,11 +173,11 @@ function applyStateEvent(resources: Map<string, Objects>, event: StateEvent): vo
     // A `change` event has only some of the fields, so it is merged into the stored ones.
     const before = kind === 'change' ? objects.get(key) : undefined
 
-    // Also derive what the kernel does not report: whether an online verify has run, the direction
-    // of the latest resync, and whether a peer may lack this node's writes.
-    objects.set(key, { ...before, ...fields, ...verifyHistory(event), ...syncHistory(event) })
+    // Also derive what the kernel does not report: whether an online verify has run, whether a peer
+    // may lack this node's writes, and the result of the latest resync.
+    objects.set(key, { ...before, ...fields, ...verifyHistory(event) })
     trackLocalWrites(objects, event)
-    forgetSyncDirections(objects, event)
+    trackResyncs(objects)
   }
 
   resources.set(resource, objects)
@@ -203,18 +207,17 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
   return isDisconnected && (isInSync || isDrbd9) ? hasNoVerifyMarks : {}
 }
 
-/** Returns the extra field that keeps the direction of a resync after it has ended. */
-function syncHistory({ fields: { replication } }: StateEvent): Fields {
-  if (replication === undefined || replication === 'Established') return {}
-  return { 'synced-from-here': replication === 'SyncSource' ? 'yes' : 'no' }
-}
+/** Updates the resync check of every peer after a DRBD event. */
+function trackResyncs(objects: Objects): void {
+  const peerDevices = [...objects].filter(([key]) => key.startsWith('peer-device '))
+  const hasDisklessWriter = peerDevices.some(([key, peerDevice]) => {
+    const connection = objects.get(key.replace('peer-device', 'connection'))
+    return connection?.role === 'Primary' && peerDevice['peer-disk'] === 'Diskless'
+  })
 
-/** Once the local disk falls behind, a former sync target may have newer data than this node. */
-function forgetSyncDirections(objects: Objects, { fields: { disk } }: StateEvent): void {
-  if (disk === undefined || disk === 'UpToDate') return
-
-  for (const [key, peer] of objects) {
-    if (key.startsWith('peer-device ')) objects.set(key, { ...peer, 'synced-from-here': 'no' })
+  const resource = { disk: objects.get(DEVICE_KEY)?.disk, hasDisklessWriter }
+  for (const [key, peerDevice] of peerDevices) {
+    objects.set(key, { ...peerDevice, ...checkAfterEvent(peerDevice, resource) })
   }
 }
 
@@ -282,6 +285,8 @@ function buildDevice(device: Fields): KernelDevice {
 
 /** Builds a peer's state from the raw fields of its `connection` and `peer-device` objects. */
 function buildPeer(connection: Fields, peerDevice: Fields): KernelPeer {
+  const resyncCheck = peerDevice['resync-check'] as ResyncCheck | '' | undefined
+
   return {
     nodeId: parseCount(connection['peer-node-id']),
     // The name of the single peer in 8.4, which is unnamed while disconnected.
@@ -300,7 +305,8 @@ function buildPeer(connection: Fields, peerDevice: Fields): KernelPeer {
     // These fields are not the kernel's: Keelson derives them from the history of events.
     isUnverified: peerDevice.unverified === 'yes',
     mayLackLocalWrites: peerDevice['local-writes'] !== 'no',
-    wasSyncedFromHere: peerDevice['synced-from-here'] === 'yes',
+    ...(resyncCheck && { resyncCheck }),
+    hadDisklessWriter: peerDevice['had-diskless-writer'] === 'yes',
   }
 }
 

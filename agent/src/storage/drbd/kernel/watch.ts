@@ -262,9 +262,13 @@ export function watchKernel(options: WatchOptions): KernelWatch {
 
 /**
  * Whether a peer's out-of-sync counter can change without an event, and so must be polled. It can
- * during a resync or verify, and DRBD 9 also clears leftover blocks of an idle connection.
+ * during a resync or verify and just after a resync. DRBD 9 also clears leftover blocks of an idle
+ * connection.
  */
-function hasMovingCounters({ disk, outOfSyncBytes, replication }: KernelPeer): boolean {
+function hasMovingCounters(peer: KernelPeer): boolean {
+  const { disk, outOfSyncBytes, replication, resyncCheck } = peer
+  if (resyncCheck === 'Pending') return true
+
   return !isSyncIdle(replication) || (disk === 'UpToDate' && outOfSyncBytes > 0)
 }
 

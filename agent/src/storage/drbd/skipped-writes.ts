@@ -1,0 +1,53 @@
+/**
+ * Decides when a sync source must resync its target again. At the end of a resync, DRBD 9 can skip
+ * the target for writes of a diskless primary. It marks their blocks on the source, but does not
+ * copy them, and drops the marks at the next reconnect. So the source keeps such a target on record
+ * until a resync has left no marks. Pure.
+ */
+import type { KernelPeer, KernelResource } from './kernel/index.ts'
+import type { ResourceRecord } from './records.ts'
+
+/** A resync to start from this node. */
+export interface Resend {
+  readonly peer: KernelPeer
+  /** Whether to copy all blocks, because the marks may be gone. */
+  readonly isFull: boolean
+}
+
+/** The next value of the record's `unconfirmedTargets`. */
+export function findUnconfirmedTargets(
+  { peers, unconfirmedTargets = [] }: ResourceRecord,
+  kernel: KernelResource,
+): readonly number[] {
+  const isUnconfirmed = (nodeId: number): boolean => {
+    const peer = kernel.peers.find((candidate) => candidate.nodeId === nodeId)
+    if (peer?.resyncCheck === 'Passed') return false
+
+    return unconfirmedTargets.includes(nodeId) || peer?.hadDisklessWriter === true
+  }
+
+  return peers.map(({ nodeId }) => nodeId).filter(isUnconfirmed)
+}
+
+/** Finds a former sync target that is UpToDate, although it may lack writes. */
+export function findResend(
+  record: ResourceRecord | undefined,
+  kernel: KernelResource | undefined,
+): Resend | undefined {
+  if (kernel?.device?.disk !== 'UpToDate') return undefined
+
+  for (const peer of kernel.peers) {
+    if (!record?.unconfirmedTargets?.includes(peer.nodeId)) continue
+    if (peer.replication !== 'Established' || peer.disk !== 'UpToDate') continue
+
+    // A live migration must end first, so that neither primary turns Inconsistent during it.
+    if (kernel.role === 'Primary' && peer.role === 'Primary') continue
+
+    if (peer.resyncCheck === 'Failed') return { peer, isFull: false }
+
+    // The connection or the agent has restarted since the resync, so the marks prove nothing.
+    if (peer.resyncCheck === undefined) return { peer, isFull: true }
+  }
+
+  return undefined
+}
