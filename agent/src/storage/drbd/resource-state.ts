@@ -6,6 +6,7 @@ import type { ResourceState } from './driver.ts'
 import type { KernelResource } from './kernel/index.ts'
 import { findPeer } from './plan.ts'
 import type { ResourceRecord } from './records.ts'
+import { findUnconfirmedTargets } from './skipped-writes.ts'
 
 /** The inputs of `listResources`. */
 export interface ListSources {
@@ -77,11 +78,18 @@ function stateOf(
 
 /** The state of each configured peer. A peer that the kernel does not list is StandAlone. */
 function peersOf(record: ResourceRecord, kernel: KernelResource): PeerState[] {
+  const unconfirmedTargets = findUnconfirmedTargets(record, kernel)
+
   return record.peers.map(({ node, nodeId }) => {
     const peer = findPeer(kernel, nodeId)
     if (peer === undefined) return { node, ...STANDALONE_PEER }
 
     const { connection, role, disk, replication, outOfSyncBytes } = peer
-    return { node, connection, role, disk, replication, outOfSyncBytes }
+    const state = { node, connection, role, disk, replication, outOfSyncBytes }
+
+    // DRBD is done with this peer, but it may lack writes. To the coordinator, its resync goes on.
+    const looksSynced = disk === 'UpToDate' && replication === 'Established'
+    const isUnconfirmed = looksSynced && unconfirmedTargets.includes(nodeId)
+    return isUnconfirmed ? { ...state, disk: 'Inconsistent', replication: 'SyncSource' } : state
   })
 }

@@ -3,6 +3,7 @@ import { newRecord } from './context.ts'
 import { parseEvent } from './kernel/events.ts'
 import { createKernelState, type KernelState } from './kernel/index.ts'
 import { renderResource } from './render.ts'
+import { listResources } from './resource-state.ts'
 import { findResend, findUnconfirmedTargets } from './skipped-writes.ts'
 import { configFixture } from './testing.ts'
 import { profileOf } from './versions.ts'
@@ -29,6 +30,11 @@ const AGENT_RESTARTS = 'restart'
 const parse = (kind: string, text: string) =>
   parseEvent(`${kind} ${text.replace(' ', ' name:data ')}`)!
 
+function applyEvent(state: KernelState, event: string): void {
+  if (event.startsWith('poll ')) state.applyCounters(parse('exists', event.replace('poll ', '')))
+  else state.apply(parse('change', event))
+}
+
 /** The kernel of a secondary with an UpToDate peer, under a diskless primary. */
 function startWatching(): KernelState {
   const state = createKernelState()
@@ -52,8 +58,7 @@ function resendAfter(events: readonly string[]): string {
 
   for (const event of events) {
     if (event === AGENT_RESTARTS) state = startWatching()
-    else if (event.startsWith('poll ')) state.applyCounters(parse('exists', event.slice(5)))
-    else state.apply(parse('change', event))
+    else applyEvent(state, event)
 
     const unconfirmedTargets = findUnconfirmedTargets(record, state.find('data')!)
     record = { ...record, unconfirmedTargets }
@@ -107,10 +112,23 @@ it.each([
 
 it('records a target even if the agent plans only after the connection is lost', () => {
   const state = startWatching()
-  for (const event of [...RESYNC, DISCONNECTED]) state.apply(parse('change', event))
+  for (const event of [...RESYNC, DISCONNECTED]) applyEvent(state, event)
 
   const record = { ...newRecord(configFixture()), peers: PEERS }
   expect(findUnconfirmedTargets(record, state.find('data')!)).toEqual([1])
+})
+
+it.each([
+  ['Inconsistent', [CLEAN_POLL]],
+  ['Inconsistent', [CLEAN_POLL, MARKED_POLL]],
+  ['UpToDate', [CLEAN_POLL, CLEAN_POLL]],
+])('reports the target as %s after the polls %j', (expected, polls) => {
+  const watch = startWatching()
+  for (const event of [...RESYNC, ...polls]) applyEvent(watch, event)
+
+  const record = { ...newRecord(configFixture()), peers: PEERS }
+  const states = listResources({ records: { all: () => [record] }, watch, deviceDirectory: '/' })
+  expect(states.get(record.uid)?.peers[0]?.disk).toBe(expected)
 })
 
 it('forgets a target that has left the volume, because its node ID can be reused', () => {

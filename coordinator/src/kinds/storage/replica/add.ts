@@ -34,6 +34,7 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { describeReplicaLocations, withNewDataReplica } from './allocation.ts'
 import { vmRequiringLocalReplica } from './busy.ts'
+import { isComplete } from './completion.ts'
 import { requireSpareVote } from './deciding-vote.ts'
 import { warnOfLostEncryption } from './encryption.ts'
 import { requireCurrentReplica } from './membership.ts'
@@ -43,7 +44,6 @@ import {
   dataReplicas,
   describeReplicaPhases,
   hasSynced,
-  isComplete,
   requireInitialized,
 } from './preconditions.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'

@@ -7,6 +7,7 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import type { NodeLoss, Reaction } from '../../../operations/index.ts'
 import type { Draft } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { isComplete } from './completion.ts'
 import {
   findSourceAndTarget,
   keepSourceAndTarget,
@@ -17,7 +18,7 @@ import {
   withoutMove,
   withSourceOutdated,
 } from './move-ends.ts'
-import { hasSynced, isComplete } from './preconditions.ts'
+import { hasSynced } from './preconditions.ts'
 import { retireReplica, waitToRetire, whyNotRemovable } from './removal.ts'
 import { areCopiesSettled } from './snapshot-copies.ts'
 import { findReplica } from './volume-record.ts'

@@ -29,6 +29,7 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolumeInUse } from '../../common/refuse.ts'
 import { commandToVacate, describeAttachedUse, vmRequiringLocalReplica } from './busy.ts'
+import { isComplete } from './completion.ts'
 import { absencesCoveredBy, requireSpareVote } from './deciding-vote.ts'
 import { isInFailedPool } from './failed-pools.ts'
 import {
@@ -42,7 +43,7 @@ import {
 } from './move-ends.ts'
 import { onLossWhileCopying, onLossWhileDropping } from './move-node-loss.ts'
 import { shouldReconnectSource } from './parked-source.ts'
-import { dataReplicas, isComplete } from './preconditions.ts'
+import { dataReplicas } from './preconditions.ts'
 import { waitToRetire, whyNotRemovable } from './removal.ts'
 import { copiedPercent } from './report.ts'
 import {

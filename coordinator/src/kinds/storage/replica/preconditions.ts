@@ -57,15 +57,3 @@ export function describeReplicaPhases(replicas: readonly Replica[]): string {
     .map(({ message, node, phase }) => `${node} is ${phase}${message && `, ${message}`}`)
     .join('; ')
 }
-
-/**
- * Whether a replica is Ready and has the volume's actual size. A pending resize is ignored, because
- * DRBD grows a volume only after the offline replica that is being replaced has been removed.
- */
-export function isComplete({ spec, status }: Volume, replica: Replica): boolean {
-  // `actualSizeBytes` is 0 while any replica has never reported a size. Compare with the largest
-  // replica then, or with the requested size if none has reported.
-  const largest = Math.max(...status.replicas.map((member) => member.sizeBytes))
-  const sizeBytes = status.actualSizeBytes || largest || spec.sizeBytes
-  return replica.phase === 'Ready' && (!isDiskful(replica) || replica.sizeBytes >= sizeBytes)
-}

@@ -7,11 +7,12 @@ import { isDiskful, type Replica, type Volume } from '@keelson/shared/model'
 import { copyTimeMs, type Wait } from '../../../operations/index.ts'
 import { parkedNode, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { findUnconfirmingSource } from './completion.ts'
 import { disconnectedReplicaPair } from './connections.ts'
 
 /**
  * Lists the reasons why an operation has to wait for the volume's replicas: one for each replica or
- * tiebreaker that is offline, not Ready, too small or disconnected.
+ * tiebreaker that is offline, not Ready, unconfirmed, too small or disconnected.
  */
 export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] {
   const members = volume.status.replicas.filter(
@@ -28,6 +29,11 @@ export function replicaWaits(state: StateView, volume: Volume): readonly Wait[] 
     if (!isOnline(state, node)) return { reason: `node ${node}`, node }
     if (node === parked) return []
     if (phase !== 'Ready') return syncWait(volume, replica)
+
+    const source = isDiskful(replica) && findUnconfirmingSource(volume, replica)
+    if (source) {
+      return { reason: `${source.node} to confirm the sync to ${node}`, node: source.node }
+    }
 
     const isTooSmall = isDiskful(replica) && sizeBytes < volume.spec.sizeBytes
     return isTooSmall ? { reason: `the replica on ${node} to grow`, node } : []
