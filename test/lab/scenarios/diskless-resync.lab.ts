@@ -143,7 +143,8 @@ async function skipWrites(volume: string) {
   const { source, stale, stopAppending, writer } = await rebootCutFromSource(volume)
 
   // DRBD skips seconds of writes if the writer is the target's newest peer, and the target has the
-  // default option, which Debian's tools cannot change.
+  // default option, which Debian's tools cannot change. A running agent would restore the option.
+  await cluster.signalAgent(stale, 'STOP')
   await lab.host(stale).ok(`
     drbdadm disconnect ${volume}:${writer.name} && drbdadm del-peer ${volume}:${writer.name}
     sed -i /resync-without-replication/d ${AGENT_DATA}/drbd/${volume}.conf
@@ -154,6 +155,7 @@ async function skipWrites(volume: string) {
   lab.heal(source, stale)
   await lab.host(stale).waitFor(`drbdsetup status ${volume} | grep " disk:UpToDate"`)
   await stopAppending()
+  await cluster.signalAgent(stale, 'CONT')
 
   const allWrites = await storage.readBackingSum(source, volume)
   expect(await storage.readBackingSum(stale, volume)).not.toBe(allWrites)
