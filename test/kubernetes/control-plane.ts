@@ -109,15 +109,27 @@ export async function startControlPlane({
     },
   }
 
-  /** Starts a part, and waits until the API server has what is at `path`. */
+  /** The API server exits if etcd does not answer within 20 s, which a busy machine can exceed. */
+  const isEtcdHealthy = () =>
+    fetch(`http://127.0.0.1:${etcdPort}/health`).then(
+      ({ ok }) => ok,
+      () => false,
+    )
+
+  const isServed = (path: string) =>
+    ask('GET', path).then(
+      ({ status }) => status === 200,
+      () => false,
+    )
+
+  /** Starts a part, and waits until etcd is healthy or the API server has what is at `path`. */
   async function begin(part: Part, path = '/readyz'): Promise<void> {
     const startPart = await prepare(part)
     startPart()
-    if (part === 'etcd') return
 
     await until(part, async () => {
-      const answer = await ask('GET', path).catch(() => undefined)
-      if (answer?.status === 200) return true
+      const isReady = await (part === 'etcd' ? isEtcdHealthy() : isServed(path))
+      if (isReady) return true
       if (running.get(part)?.running) return undefined
 
       const log = await readFile(join(directory, `${part}.log`), 'utf8')
