@@ -147,7 +147,7 @@ async function skipWrites(volume: string) {
   await cluster.signalAgent(stale, 'STOP')
   await lab.host(stale).ok(`
     drbdadm disconnect ${volume}:${writer.name} && drbdadm del-peer ${volume}:${writer.name}
-    sed -i /resync-without-replication/d ${AGENT_DATA}/drbd/${volume}.conf
+    sed -i /resync-without-replication/d ${AGENT_DATA}/drbd/${volume}.res
     drbdadm adjust ${volume}`)
   await lab.host(stale).waitFor(`drbdsetup status ${volume} | grep role:Primary`)
 
