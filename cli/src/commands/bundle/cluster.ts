@@ -74,13 +74,6 @@ export async function readFlux(
   return kinds.length === 0 ? [] : kubectl.list(kinds)
 }
 
-/** Whether the API server serves all of Flux's kinds. */
-export async function servesFlux(kubectl: Kubectl): Promise<boolean> {
-  const text = await kubectl.run('get', 'crd', ...FLUX_KINDS, '--ignore-not-found', '--output=json')
-  const definitions: readonly KubeObject[] = text === '' ? [] : JSON.parse(text).items
-  return definitions.filter((one) => hasCondition(one, 'Established')).length === FLUX_KINDS.length
-}
-
 function hasCondition({ status }: KubeObject, type: string): boolean {
   const conditions: readonly Readonly<Record<string, string>>[] = status?.conditions ?? []
   return conditions.some((one) => one.type === type && one.status === 'True')

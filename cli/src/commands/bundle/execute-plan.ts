@@ -12,10 +12,10 @@ import {
 import { KeelsonError } from '@keelson/shared/errors'
 import { plural } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
-import type { Kubectl } from '../../kubectl/index.ts'
+import { type Kubectl, servesKinds } from '../../kubectl/index.ts'
 import { toYaml } from '../../output/index.ts'
 import type { Session } from '../../verb/index.ts'
-import { FLUX_KINDS, readPods, servesFlux } from './cluster.ts'
+import { FLUX_KINDS, readPods } from './cluster.ts'
 import { missingFromPlatform } from './platform.ts'
 import type { PreparedBundlePlan } from './prepare.ts'
 
@@ -84,7 +84,7 @@ async function awaitFlux(
 ): Promise<void> {
   const until = terminal.clock.now() + (givenTimeoutMs ?? FLUX_START_MS)
   const components = first.map(({ component }) => component)
-  while (!(await servesFlux(kubectl))) {
+  while (!(await servesKinds(kubectl, FLUX_KINDS))) {
     const problem = findPodProblem(await readPods(kubectl, components))
     if (problem?.isFailure) progress.warn(problem.message)
 

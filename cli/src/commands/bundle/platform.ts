@@ -3,7 +3,7 @@
  * root tenant after a platform bundle is installed.
  */
 import type { KubeObject } from '@keelson/shared/bundles'
-import type { Kubectl } from '../../kubectl/index.ts'
+import { type Kubectl, servesKinds } from '../../kubectl/index.ts'
 
 const TENANTS = 'tenants.apps.cozystack.io'
 const DEFAULT_FLAGS =
@@ -27,8 +27,7 @@ export async function missingFromPlatform(kubectl: Kubectl): Promise<string | un
   // The layer leaves tenants alone while Cozystack serves their API.
   if ((await get('apiservice', 'v1alpha1.apps.cozystack.io'))?.spec.service) return undefined
 
-  const resources = await get('customresourcedefinition', TENANTS)
-  if (!resources?.status?.acceptedNames?.plural) return 'the Tenant API'
+  if (!(await servesKinds(kubectl, [TENANTS]))) return 'the Tenant API'
 
   const root = await get(TENANTS, 'root', '--namespace', 'tenant-root')
   if (!root?.status) return 'the root tenant'
