@@ -205,12 +205,15 @@ function recordGuestStatus(
   })
 }
 
-/** The volumes that must be attached on the assignment's node before the VM can start there. */
+/** The volumes that must be attached on the assignment's node for the VM to run there. */
 export function volumesToAttach(
   state: StateView,
   { isLeaving, kind, name, node }: AssignmentRecord,
 ): readonly string[] {
   const vm = kind === 'machine' && !isLeaving ? state.virtualMachines.get(name) : undefined
-  if (!vm || vm.status.node !== node || !shouldGuestRun(vm)) return []
-  return unattachedVolumes(state, vm)
+  if (!vm || vm.status.node !== node) return []
+
+  // The target of a live migration can share only a volume that is attached on the source.
+  const needsVolumes = shouldGuestRun(vm) || liveMigrationTarget(state, vm) !== undefined
+  return needsVolumes ? unattachedVolumes(state, vm) : []
 }
