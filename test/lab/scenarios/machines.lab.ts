@@ -62,7 +62,13 @@ describe('a VM on a two-node cluster with DRBD', () => {
     }
 
     for (const first = await read(); (await read()) === first; ) await delay(1_000)
-    return [host, lab.hosts.find((other) => other !== host)!]
+
+    // The other node's agent may still be reconnecting, or have yet to report the VM's removal.
+    const target = lab.hosts.find((other) => other !== host)!
+    const dryRun = () => cluster.run('vm', 'move', 'web', '--to', target.name, '--dry-run')
+    await expect.poll(dryRun, LONG).toMatchObject({ code: 0 })
+
+    return [host, target]
   }
 
   const killAgent = async ({ name }: LabHost) => {
