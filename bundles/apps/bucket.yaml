@@ -68,7 +68,12 @@ objects:
   claim:
     apiVersion: objectstorage.k8s.io/v1alpha1
     kind: BucketClaim
-    metadata: { name: "${name}" }
+    metadata:
+      name: ${name}
+      # COSI 0.2.2 can fail to add its finalizer, and would then keep the bucket after its claim.
+      # It never removes the finalizer from a claim that has no bucket.
+      $if live.?currentClaim.?status.?bucketName.orValue("") != "":
+        finalizers: [cosi.objectstorage.k8s.io/bucketclaim-protection]
     spec:
       bucketClassName: >-
         ${spec.storagePool == "" ? "" : spec.storagePool + "."}${

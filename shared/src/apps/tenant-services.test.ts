@@ -52,6 +52,18 @@ describe('a Bucket app', () => {
     ])
   })
 
+  it("adds COSI's finalizer to its claim only once the claim has a bucket to delete", () => {
+    const finalizersOf = (status: object) => {
+      const currentClaim = { spec: { bucketClassName: 'tenant-root' }, status }
+      return render(BOTH, [], { currentClaim }).objects.get('claim')?.metadata.finalizers
+    }
+
+    expect(finalizersOf({ bucketReady: false })).toBeUndefined()
+    expect(finalizersOf({ bucketName: 'b' })).toEqual([
+      'cosi.objectstorage.k8s.io/bucketclaim-protection',
+    ])
+  })
+
   it('keeps using the SeaweedFS instance that already stores its objects', () => {
     const spec = { bucketClassName: 'lock.tenant-root' }
     const { objects } = render(BOTH, [], { currentClaim: { spec, status: { bucketName: 'b' } } })
