@@ -212,3 +212,28 @@ it('keeps a writer from resyncing from a stale replica after it loses its sync s
   expect(await readSum(writer, 'syncing')).toBe(sum)
   await storage.expectEqualBytes('syncing')
 })
+
+it('gives every write to the replica that a diskless writer lost last and regained last', async () => {
+  const { lab } = storage
+  const { source: last, stale: first, writer } = await attachDiskless('regained')
+  const untilDisk = (node: string, state: string) =>
+    lab.host(node).waitFor(`drbdsetup status regained | grep " disk:${state}"`)
+
+  lab.cut(writer.name, first)
+  await write(writer, 'regained', 'on one replica')
+  await untilDisk(first, 'Outdated')
+
+  // Without the writer, the replicas resync with each other.
+  lab.cut(writer.name, last)
+  await untilDisk(first, 'UpToDate')
+  await writer.waitFor('! drbdsetup status regained | grep peer-disk:UpToDate')
+
+  // DRBD 9.3.3 resumes the writes without a new data generation, so `last` seems to have them too.
+  lab.heal(writer.name, first)
+  await write(writer, 'regained', 'on the other replica')
+  const allWrites = await storage.readBackingSum(first, 'regained')
+
+  lab.heal(writer.name, last)
+  await expect.poll(() => storage.readBackingSum(last, 'regained')).toBe(allWrites)
+  await storage.expectEqualBytes('regained')
+})

@@ -68,7 +68,7 @@ export async function resendSkippedWrites(resource: ResourceContext): Promise<bo
 
   const { isFull, peer } = resend
   const blocks = isFull ? 'all blocks' : 'the skipped writes'
-  context.warn(`resending ${blocks} of volume ${config.name} to ${peer.name} after its resync`)
+  context.warn(`resending ${blocks} of volume ${config.name} to ${peer.name}`)
 
   const onlyMarkedBlocks = isFull ? [] : ['--reset-bitmap=no']
   const command = ['invalidate-remote', ...peerDeviceOf(config.name, peer.nodeId)]

@@ -30,7 +30,7 @@ export interface ResourceRecord {
    * UpToDate disk since. Until then, it must be kept from stale peers as a diskless node is.
    */
   readonly lacksOwnData?: boolean
-  /** Node IDs of the peers that may lack writes after a resync from this node. */
+  /** Node IDs of the peers that may lack writes that a diskless primary sent to this node. */
   readonly unconfirmedTargets?: readonly number[]
   /** The initial sync was skipped on DRBD 8.4, and the peers have not reconnected since. */
   readonly needsHandshake?: boolean

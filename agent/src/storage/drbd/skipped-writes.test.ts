@@ -110,6 +110,28 @@ it.each([
   expect(resendAfter([event, ...RESYNC, ...RECONNECT])).toBe('nothing')
 })
 
+const OUTDATED = target('replication:Established peer-disk:Outdated')
+const OUTDATED_POLL = `poll ${OUTDATED} out-of-sync:0`
+const MISSED_POLL = `poll ${OUTDATED} out-of-sync:4`
+
+it.each<[string, string, string[]]>([
+  ['the marked blocks', 'it turns UpToDate without a resync', [IDLE, MARKED_POLL]],
+  ['the marked blocks', 'writes begin late', [OUTDATED_POLL, OUTDATED_POLL, IDLE, MARKED_POLL]],
+  ['all blocks', 'it misses writes, and reconnects as UpToDate', [MISSED_POLL, ...RECONNECT]],
+  ['all blocks', 'it turns UpToDate, and reconnects before a poll', [IDLE, ...RECONNECT]],
+  ['nothing', 'it reboots while the volume is idle', [OUTDATED_POLL, ...RECONNECT]],
+  ['nothing', 'it has missed no write', [IDLE, CLEAN_POLL, CLEAN_POLL, ...RECONNECT]],
+  ['nothing', 'DRBD resyncs it', [...RESYNC, CLEAN_POLL, CLEAN_POLL, ...RECONNECT]],
+  ['nothing', 'it is still Outdated', [MISSED_POLL]],
+])('resends %s to a peer that a diskless writer cannot reach if %s', (expected, _, events) => {
+  expect(resendAfter([OUTDATED, ...events])).toBe(expected)
+})
+
+it('resends nothing to an Outdated peer from a replica that is Outdated too', () => {
+  const bothOutdated = ['device disk:Outdated', OUTDATED]
+  expect(resendAfter([...bothOutdated, IDLE, 'device disk:UpToDate', MARKED_POLL])).toBe('nothing')
+})
+
 it('records a target even if the agent plans only after the connection is lost', () => {
   const state = startWatching()
   for (const event of [...RESYNC, DISCONNECTED]) applyEvent(state, event)

@@ -1,8 +1,8 @@
 /**
  * Decides when a sync source must resync its target again. At the end of a resync, DRBD 9 can skip
- * the target for writes of a diskless primary. It marks their blocks on the source, but does not
- * copy them, and drops the marks at the next reconnect. So the source keeps such a target on record
- * until a resync has left no marks. Pure.
+ * the target for writes of a diskless primary, and it can skip the whole resync of an Outdated
+ * peer. It marks the blocks on the source, but does not copy them, and drops the marks at the next
+ * reconnect. So the source keeps such a peer on record until it is UpToDate without marks. Pure.
  */
 import type { KernelPeer, KernelResource } from './kernel/index.ts'
 import type { ResourceRecord } from './records.ts'

@@ -5,15 +5,18 @@
 import type { Fields } from './events.ts'
 
 /**
- * The result of a connection's latest resync. `Pending`: it runs, or has just ended. `Failed`: it
- * has left blocks marked out of sync. `Passed`: it has left none, or this node has been a sync
- * target since.
+ * The result of a connection's latest resync. `Pending`: it is due, runs, or has just ended.
+ * `Failed`: the peer is UpToDate, but blocks are marked out of sync. `Passed`: none are, or this
+ * node has been a sync target since.
  */
 export type ResyncCheck = 'Failed' | 'Passed' | 'Pending'
 
 /** The marks arrive a moment after the resync has ended, so the first poll may miss them. */
 const CLEAN_POLLS = 2
-const PASSED: Fields = { 'resync-check': 'Passed', 'had-diskless-writer': '' }
+const PENDING: Fields = { 'resync-check': 'Pending', 'clean-polls': '0' }
+const PASSED: Fields = { 'resync-check': 'Passed', 'had-diskless-writer': '', 'cut-off': '' }
+/** The peer may lack writes of a diskless primary, so it stays on record until a check passes. */
+const SUSPECT: Fields = { 'had-diskless-writer': 'yes' }
 
 /** The state of the resource as a whole. */
 interface ResourceFacts {
@@ -26,27 +29,39 @@ export function checkAfterEvent(peerDevice: Fields, resource: ResourceFacts): Fi
   // This node is being overwritten by a resync itself, so it no longer has writes to pass on.
   if (resource.disk === 'Inconsistent') return PASSED
 
-  switch (peerDevice.replication) {
-    case 'Off':
-      return { 'resync-check': '' }
-    case 'PausedSyncS':
-    case 'SyncSource':
-      return {
-        'resync-check': 'Pending',
-        'clean-polls': '0',
-        ...(resource.hasDisklessWriter && { 'had-diskless-writer': 'yes' }),
-      }
-    default:
-      return {}
+  if (peerDevice.replication === 'Off') return { 'resync-check': '', 'cut-off': '' }
+
+  if (peerDevice.replication === 'SyncSource' || peerDevice.replication === 'PausedSyncS') {
+    return { ...PENDING, 'cut-off': '', ...(resource.hasDisklessWriter && SUSPECT) }
   }
+
+  // The peer is not suspect yet, because every replica that shuts down cleanly passes this state.
+  if (isCutOffFromWriter(peerDevice, resource)) return { ...PENDING, 'cut-off': 'yes' }
+
+  const hasSkippedResync = peerDevice['cut-off'] === 'yes' && peerDevice['peer-disk'] === 'UpToDate'
+  return hasSkippedResync ? { ...SUSPECT, 'cut-off': '' } : {}
+}
+
+/**
+ * Whether a diskless primary writes to this node, but not to the peer. If the primary had lost all
+ * of its replicas before, DRBD 9.3.3 can make that peer UpToDate again without any resync.
+ */
+function isCutOffFromWriter(peerDevice: Fields, resource: ResourceFacts): boolean {
+  const receivesWrites = resource.hasDisklessWriter && resource.disk === 'UpToDate'
+  return receivesWrites && peerDevice['peer-disk'] === 'Outdated'
 }
 
 /** The fields to update after a poll of the counters, which `peerDevice` already includes. */
 export function checkAfterPoll(peerDevice: Fields): Fields {
-  const isWaiting = peerDevice['resync-check'] === 'Pending'
-  if (!isWaiting || peerDevice.replication !== 'Established') return {}
+  const hasMarks = peerDevice['out-of-sync'] !== '0'
+  if (peerDevice['cut-off'] === 'yes') return hasMarks ? SUSPECT : {}
 
-  if (peerDevice['out-of-sync'] !== '0') return { 'resync-check': 'Failed' }
+  const isWaiting = peerDevice['resync-check'] === 'Pending'
+  const looksSynced =
+    peerDevice.replication === 'Established' && peerDevice['peer-disk'] === 'UpToDate'
+  if (!isWaiting || !looksSynced) return {}
+
+  if (hasMarks) return { 'resync-check': 'Failed' }
 
   const cleanPolls = Number(peerDevice['clean-polls']) + 1
   if (cleanPolls < CLEAN_POLLS) return { 'clean-polls': String(cleanPolls) }

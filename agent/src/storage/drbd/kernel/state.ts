@@ -56,7 +56,7 @@ export interface KernelPeer {
   readonly mayLackLocalWrites?: boolean
   /** Absent if no resync has run since the peer connected, or since the agent started. */
   readonly resyncCheck?: ResyncCheck
-  /** A diskless primary was connected during a resync from this node that has not passed yet. */
+  /** This peer has been behind under a diskless primary, and no check has passed since. */
   readonly hadDisklessWriter?: boolean
 }
 

@@ -267,7 +267,7 @@ export function watchKernel(options: WatchOptions): KernelWatch {
  */
 function hasMovingCounters(peer: KernelPeer): boolean {
   const { disk, outOfSyncBytes, replication, resyncCheck } = peer
-  if (resyncCheck === 'Pending') return true
+  if (resyncCheck === 'Pending' && disk !== 'Diskless') return true
 
   return !isSyncIdle(replication) || (disk === 'UpToDate' && outOfSyncBytes > 0)
 }
