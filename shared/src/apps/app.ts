@@ -24,6 +24,7 @@ export interface AppObject {
     readonly name: string
     readonly labels?: Readonly<Record<string, string>>
     readonly annotations?: Readonly<Record<string, string>>
+    readonly finalizers?: readonly string[]
   }
   readonly [field: string]: unknown
 }
