@@ -326,12 +326,12 @@ describe('volume replica, resolve, clone, resync and verify', () => {
     [
       'volume resync data --pause --priority 5 --dry-run',
       { volume: 'data', paused: true, priority: 5, dryRun: true },
-      /^volume\/data resync would be paused and set to priority 5$/m,
+      /^volume\/data copies would be held, of priority 5$/m,
     ],
     [
       'volume resync data --resume',
       { volume: 'data', paused: false, priority: undefined, dryRun: false },
-      /^volume\/data resync resumed$/m,
+      /^volume\/data copies are not held$/m,
     ],
   ])('"%s" sends the matching request, and prints the result', async (line, request, output) => {
     const { code, stdout, stderr } = await cluster.run(line)

@@ -116,11 +116,11 @@ async function change(
   const { updateResync } = ReplicationServiceService
   const response = await client.call(updateResync, { volume: name, paused, priority, dryRun })
   const changes = [
-    paused !== undefined && (paused ? 'paused' : 'resumed'),
-    priority !== undefined && `set to priority ${priority}`,
+    paused !== undefined && (paused ? 'held' : 'not held'),
+    priority !== undefined && `of priority ${priority}`,
   ]
 
-  const outcome = `resync ${dryRun ? 'would be ' : ''}${changes.filter(Boolean).join(' and ')}`
+  const outcome = `copies ${dryRun ? 'would be' : 'are'} ${changes.filter(Boolean).join(', ')}`
   await session.print(outcomeView(`volume/${name}`, outcome, UpdateResyncResponse.toJSON(response)))
 }
 
