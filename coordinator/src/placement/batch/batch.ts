@@ -127,6 +127,7 @@ function improve(
     attempts,
     random: createSeededRandom(seed).next,
     infeasible,
+    // The requests may differ, so an earlier (more important) one must not yield to a later one.
     identical: false,
   })
 

@@ -126,7 +126,11 @@ function createAugmenter({
         if (vmsAfterLoss >= vmCapacityAfterLoss[nodeOffset + group]!) continue
 
         groupBeforeNode[node] = group
-        const hasSpaceForReplica = slotsByNode[node]! + running[node]! < replicaCapacity[node]!
+
+        // A VM has one replica on its own node and one on its failover node, so each running VM and
+        // each failover slot takes the space of one replica here.
+        const replicasOnNode = slotsByNode[node]! + running[node]!
+        const hasSpaceForReplica = replicasOnNode < replicaCapacity[node]!
         if (hasSpaceForReplica) return node
 
         // The node has no space left, but a group with a slot here might move that slot elsewhere.

@@ -6,16 +6,16 @@ import type { PairProblem } from './pairs.ts'
 
 /** Earnings that differ by less than this count as equal. */
 const TOLERANCE = 1e-9
-/** Tell `earnings` whether to add the VMs that a node covers to `excess`. */
-const TALLY = 1
-const NO_TALLY = 0
+/** Tell `earnings` whether to add the failover slots that a node offers to `surplusSlots`. */
+const RECORD_SLOTS = 1
+const DRY_RUN = 0
 
 /** The optimal choice of each node at given prices. */
 export interface NodeSubproblems {
   readonly prices: Float64Array
   /** The number of VMs that each node chose to run. */
   readonly running: Int32Array
-  /** Covered VMs minus running VMs, by group: the slope of the bound. */
+  /** Failover slots offered minus running VMs, by group: the slope of the bound. */
   readonly excess: Float64Array
   /** Solves the subproblem of each node, and returns an upper bound on their total earnings. */
   solve(): number
@@ -40,7 +40,7 @@ export function createNodeSubproblems({
 }: PairProblem): NodeSubproblems {
   const prices = new Float64Array(groupCount)
   const running = new Int32Array(nodeCount)
-  const excess = new Float64Array(groupCount)
+  const surplusSlots = new Float64Array(groupCount)
   const groupsByPrice = Int32Array.from(prices.keys())
   const maxVmsByGroup = new Float64Array(groupCount)
   for (let node = 0; node < nodeCount; node++) maxVmsByGroup[groupOf[node]!]! += maxVmsByNode[node]!
@@ -49,12 +49,12 @@ export function createNodeSubproblems({
   const toleranceMargin = TOLERANCE * maxVmsByNode.reduce((sum, count) => sum + count, 0)
 
   /**
-   * A node's value in the Lagrangian bound if it runs `vmCount` VMs. Each running VM earns 1 minus
-   * the price of the node's failure group. The spare capacity covers (reserves failover for) VMs of
-   * other groups, highest price first, and each earns its group's price. If `tally` is 1, the
-   * covered VMs are also added to `excess`.
+   * A node's share of the upper bound on VMs, if it runs `vmCount` of them. Each VM earns 1, minus
+   * the price that the node's failure group pays for a failover slot (capacity to restart one VM).
+   * The node sells its spare capacity as such slots to other groups, highest price first. With
+   * RECORD_SLOTS, these slots are also added to `surplusSlots`.
    */
-  function earnings(node: number, vmCount: number, tally: 0 | 1): number {
+  function earnings(node: number, vmCount: number, recordSlots: 0 | 1): number {
     let spareReplicas = replicaCapacity[node]! - vmCount
     let sum = (1 - prices[groupOf[node]!]!) * vmCount
     const nodeOffset = node * groupCount
@@ -63,24 +63,26 @@ export function createNodeSubproblems({
       const group = groupsByPrice[rank]!
       if (prices[group]! <= 0) break
 
-      // Limited by the node's storage, the VMs that the group can run, and the node's compute.
-      const covered = Math.min(
+      // Limited by the node's storage, the VMs that the group can run, and the node's compute. Only
+      // one group fails at a time, so each group can be offered all of the spare compute.
+      const slots = Math.min(
         spareReplicas,
         maxVmsByGroup[group]!,
         vmCapacityAfterLoss[nodeOffset + group]! - vmCount,
       )
-      if (covered <= 0) continue
+      if (slots <= 0) continue
 
-      sum += prices[group]! * covered
-      excess[group]! += tally * covered
-      spareReplicas -= covered
+      sum += prices[group]! * slots
+      surplusSlots[group]! += recordSlots * slots
+      spareReplicas -= slots
     }
 
     return sum
   }
 
   /**
-   * The number of running VMs that maximizes a node's earnings. Earnings are concave in that
+   * The number of running VMs that maximizes a node's earnings: the value of those VMs, plus that
+   * of the failover slots that it sells from the remaining capacity. Earnings are concave in that
    * number, so a binary search finds the first count at which one more VM earns nothing extra.
    */
   function bestVmCount(node: number): number {
@@ -89,7 +91,7 @@ export function createNodeSubproblems({
     while (low < high) {
       const middle = (low + high) >> 1
       const oneMoreEarnsMore =
-        earnings(node, middle + 1, NO_TALLY) > earnings(node, middle, NO_TALLY) + TOLERANCE
+        earnings(node, middle + 1, DRY_RUN) > earnings(node, middle, DRY_RUN) + TOLERANCE
       if (oneMoreEarnsMore) low = middle + 1
       else high = middle
     }
@@ -100,18 +102,18 @@ export function createNodeSubproblems({
   return {
     prices,
     running,
-    excess,
+    excess: surplusSlots,
     solve() {
       groupsByPrice.sort((a, b) => prices[b]! - prices[a]!)
-      excess.fill(0)
+      surplusSlots.fill(0)
       let sum = toleranceMargin
       for (let node = 0; node < nodeCount; node++) {
         const vmCount = bestVmCount(node)
         running[node] = vmCount
 
-        // `excess` is covered minus running VMs by group, and `earnings` adds the covered ones.
-        sum += earnings(node, vmCount, TALLY)
-        excess[groupOf[node]!]! -= vmCount
+        // `earnings` adds the slots that the node offers. Each of its own VMs needs one slot.
+        sum += earnings(node, vmCount, RECORD_SLOTS)
+        surplusSlots[groupOf[node]!]! -= vmCount
       }
 
       return sum

@@ -16,10 +16,11 @@ export interface PairSearchResult {
 /** Rounds of price refinement before the local search, and evaluations per round. */
 const PRICING_ROUNDS = 8
 const EVALUATIONS_PER_ROUND = 25
-/** Local search trials between refinements, the trial limit, and the limit on trials × cells. */
+/** Local search trials between refinements, and the trial limit. */
 const TRIALS_PER_REFINEMENT = 200
 const MAX_TRIALS = 20_000
-const MAX_CELLS = 2e8
+/** The limit on the work of the local search: trials × nodes × failure groups. */
+const MAX_WORK = 2e8
 /** Maximum nodes that a trial changes. */
 const MAX_CHANGES = 3
 
@@ -44,6 +45,9 @@ export function searchPairs(
   const prices = createLagrangianPrices(problem, random)
   prices.findUniformPrice()
 
+  // `prices.refine` updates both arrays in place.
+  const { average: averageVmCounts, best: vmCountsAtLowestBound } = prices
+
   const assignFailover = createFailoverFlow(problem)
   const plan = createPairPlan(problem)
   const trial = createPairPlan(problem)
@@ -56,18 +60,19 @@ export function searchPairs(
 
   if (start) tryVmCounts(start)
 
-  tryVmCounts(prices.best)
+  tryVmCounts(vmCountsAtLowestBound)
 
   // Refine the prices, and try the fractional VM counts that they suggest, rounded at random. A
   // bound below `plan.total + 1` proves the plan optimal, so refinement may stop there.
   for (let round = 0; round < effort * PRICING_ROUNDS && plan.total < prices.bound; round++) {
     prices.refine(EVALUATIONS_PER_ROUND, plan.total + 1)
-    tryVmCounts(prices.average.map((count) => Math.floor(count + random())))
+    tryVmCounts(averageVmCounts.map((count) => Math.floor(count + random())))
   }
 
   // Local search: make small random changes to the best plan, and sometimes tighten the bound.
-  const cellsPerTrial = plan.backups.length
-  const maxTrials = effort * Math.min(MAX_TRIALS, Math.ceil(MAX_CELLS / cellsPerTrial))
+  // Each trial copies the plan's node × failure group table of failover slots (`backups`).
+  const workPerTrial = plan.backups.length
+  const maxTrials = effort * Math.min(MAX_TRIALS, Math.ceil(MAX_WORK / workPerTrial))
   for (let trialNumber = 1; trialNumber <= maxTrials && plan.total < prices.bound; trialNumber++) {
     trial.copyFrom(plan)
     perturb(problem, trial, random)

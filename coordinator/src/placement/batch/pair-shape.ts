@@ -279,6 +279,10 @@ function maxVmsAfterFailover(
 /**
  * Converts a plan, which only counts running VMs and failover slots per node, to one placement per
  * VM. Applied in order, each placement satisfies the rules.
+ *
+ * A slot makes a node the second node of one VM that runs in a given failure group. The second node
+ * holds the other replica if the VM has a volume, and is the failover node unless the failover mode
+ * is 'None'.
  */
 export function pairPlanToChoices(
   fleet: Fleet,
@@ -307,12 +311,14 @@ export function pairPlanToChoices(
     return pool
   }
 
-  // `backups` is a flattened node × failure group table of failover slots. Match each slot with a
-  // VM that runs on a node of the slot's group. A group never has more slots than running VMs.
+  // Match each slot with a VM of the group that the slot is reserved for. There always is one,
+  // because a group never has more slots than running VMs.
+  const { backups: slotsByNodeAndGroup } = plan
   const choices: PlacementChoice[] = []
-  for (const [cell, slotCount] of plan.backups.entries()) {
+  for (const [cell, slotCount] of slotsByNodeAndGroup.entries()) {
     const secondNode = Math.floor(cell / groupCount)
-    const groupNodes = nodesByGroup[cell % groupCount]!
+    const vmGroup = cell % groupCount
+    const groupNodes = nodesByGroup[vmGroup]!
     for (let slot = 0; slot < slotCount; slot++) {
       const node = groupNodes.find((member) => unmatchedVmsByNode[member]! > 0)!
       unmatchedVmsByNode[node]!--

@@ -67,10 +67,12 @@ export function createLagrangianPrices(
   let stepSize = INITIAL_STEP_SIZE
 
   /**
-   * Computes the upper bound at the current prices, and updates the moving average of each node's
-   * VM count. If the bound is the lowest so far, records it with its VM counts.
+   * Computes the upper bound on how many VMs fit, at each failure group's current price for a
+   * failover slot, and updates the moving average of each node's VM count. If the bound is the
+   * lowest so far, records it with its VM counts.
    */
   function evaluate(): void {
+    // Also overwrites `running`, the VM count that each node chooses, and `subgradient`.
     const currentBound = subproblems.solve()
     for (let node = 0; node < nodeCount; node++) {
       average[node]! += (running[node]! - average[node]!) * SMOOTHING

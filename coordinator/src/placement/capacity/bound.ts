@@ -186,8 +186,8 @@ function byteBound(fleet: Fleet, volumes: readonly VolumeRequest[]): number {
 
 /**
  * Yields simplified versions of a request in which the VM occupies exactly two nodes, as
- * `pairBound` requires. Each version only drops constraints, so an upper bound on its copies also
- * holds for the original.
+ * `pairBound` requires. Each version only drops constraints, so an upper bound on how many such VMs
+ * fit also holds for the original request.
  */
 function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> {
   const { locality, failoverMode, volumes } = request
@@ -202,8 +202,10 @@ function* relaxedToPairs(fleet: Fleet, request: VmRequest): Iterable<VmRequest> 
     yield { ...relaxed, volumes: [], failoverMode: 'Any', locality: 'Ignored' }
   }
 
-  // The remaining versions need a VM that runs on one replica, and fails over only to another.
-  if (locality !== 'Required' || failoverMode === 'Any') return
+  // The remaining versions put the VM, and any failover reservation, on the nodes of two replicas.
+  // That would add a constraint if the VM may run on, or fail over to, a node without a replica.
+  const mayUseNodeWithoutReplica = locality !== 'Required' || failoverMode === 'Any'
+  if (mayUseNodeWithoutReplica) return
 
   // Keep only two replicas, one of them on the VM's node: for each volume, and for all together.
   const replicated = volumes.filter(({ replicas }) => replicas >= 2)

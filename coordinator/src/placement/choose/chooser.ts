@@ -48,6 +48,8 @@ export function createChooser(
   return {
     choose(request) {
       const choice = searchCheapestChoice(context, request, vmCache.get(request))
+
+      // The search adds up fixed-point integers ("steps"), so that sums are exact. Scale back.
       return choice && { ...choice, cost: costFromSteps(choice.cost) }
     },
     chooseVolume(request, seed) {

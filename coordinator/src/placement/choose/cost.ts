@@ -57,6 +57,14 @@ export interface Costs {
  */
 export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Costs {
   const weights = completeWeights(weightOverrides)
+  const {
+    bind: strandedMemoryWeight,
+    holes: fragmentationWeight,
+    pools: strandedPoolWeight,
+    reserve: reserveGrowthWeight,
+    standby: reservedToUsedCostRatio,
+  } = weights
+
   const scales = getResourceScales(fleet)
   const poolScale = getPoolScale(fleet)
   const { poolCapacity, poolNode, poolProvisioned } = fleet
@@ -70,9 +78,9 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
       const cost =
         weights.headroom * headroomCost(scales, amounts, node) +
         weights.scarcity * scarcityCost(scales, amounts, node) +
-        weights.holes * totalFragmentationCost(scales, amounts, node) +
+        fragmentationWeight * totalFragmentationCost(scales, amounts, node) +
         weights.rare * rareResourceCost(scales, amounts, node) +
-        weights.pools * strandedPoolCost(fleet, poolScale, scales, amounts, node)
+        strandedPoolWeight * strandedPoolCost(fleet, poolScale, scales, amounts, node)
 
       return toSteps(cost + preferenceCost(preference, node))
     },
@@ -82,7 +90,8 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
 
       const cost =
         weights.space * spaceCost(fleet, poolScale, sizeBytes, pool) +
-        weights.bind * strandedMemoryCost(fleet, poolScale, scales[MEMORY]!, sizeBytes, pool)
+        strandedMemoryWeight *
+          strandedMemoryCost(fleet, poolScale, scales[MEMORY]!, sizeBytes, pool)
 
       return toSteps(cost + preferenceCost(preference, poolNode[pool]!))
     },
@@ -99,11 +108,13 @@ export function createCosts(fleet: Fleet, weightOverrides?: ChooseWeights): Cost
         const utilization = utilizationAfterAdding(scale, failoverNode, added)
         const addedShare = added / scale.typical
 
-        // Reserved capacity pays the scarcity and holes terms of used capacity, times `standby`.
+        // Besides its size, a reserve costs what it would if a VM used it, scaled by a ratio: it
+        // also makes the resource scarcer, and fragments the node's free capacity.
+        const fragmentation = fragmentationCost(scale, failoverNode, added)
         cost +=
-          weights.reserve * addedShare +
-          weights.standby * weights.scarcity * addedShare * utilization +
-          weights.standby * weights.holes * fragmentationCost(scale, failoverNode, added)
+          reserveGrowthWeight * addedShare +
+          reservedToUsedCostRatio * weights.scarcity * addedShare * utilization +
+          reservedToUsedCostRatio * fragmentationWeight * fragmentation
       }
 
       return toSteps(cost)

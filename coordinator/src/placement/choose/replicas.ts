@@ -100,8 +100,11 @@ function viewOf(contents: ViewContents): VolumeView {
 
   /**
    * Extends the first `count` nodes in `chosen`, which cost `cost`, to a full replica set, using
-   * the candidates from `startRank` onward. Records any set cheaper than `bestCost` in `found`. The
-   * first `excludedCount` nodes in `chosen` are not picked again.
+   * the candidates from `startRank` onward. Records any set cheaper than `bestCost` in `found`.
+   *
+   * The search never repeats its own picks, because the rank only rises. But `chosen` starts with
+   * the forced nodes, which can be candidates too. `excludedCount` is their number to skip them, or
+   * 0 to allow them, for a result that is cached for other forced nodes of the same classes.
    */
   function search(startRank: number, count: number, cost: number, excludedCount: number): void {
     if (count === replicas) {

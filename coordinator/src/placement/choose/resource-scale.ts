@@ -108,8 +108,10 @@ export interface PoolScale {
 const poolScales = new WeakMap<Fleet['pools'], PoolScale>()
 
 /**
- * The mean pool size and each pool's rarity, which normalize storage costs. They are computed from
- * declared capacities, once for a fleet and its clones.
+ * The pool statistics that costs depend on, computed from declared capacities, once for a fleet and
+ * its clones. Replica sizes are priced relative to `typical`, the mean pool size. A pool's `rarity`
+ * is the fraction of nodes without a pool of its type. The rarer a pool with free space, the more a
+ * VM pays for using up the compute on its node.
  */
 export function getPoolScale({ nodeCount, pools }: Fleet): PoolScale {
   let scale = poolScales.get(pools)

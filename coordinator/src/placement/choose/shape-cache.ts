@@ -120,6 +120,7 @@ function priceReplica(
 /**
  * Copies the state of a volume's replica search (`view`) and bans `pool` in the copy. The cost of a
  * node is that of its cheapest allowed pool, so it is computed again for the banned pool's node.
+ * `seed` breaks ties between nodes of equal cost.
  */
 export function viewWithout(
   fleet: Fleet,
@@ -132,6 +133,8 @@ export function viewWithout(
   const bannedPools = new Set([...(view.without ?? []), pool])
   const copy = view.copy(bannedPools)
   copy.nodes.set(node, priceReplica(fleet, costs, copy, node))
+
+  // Start the copy's cheapest-first listing of nodes. It reads the costs, so they must be final.
   copy.begin(seed)
   return copy
 }

@@ -90,6 +90,9 @@ function splitClasses(classOf: Int32Array, { domains, mode }: DomainRule): numbe
  * Whether `rule`, at `index` in `rules`, is redundant because another rule implies it. For example,
  * one replica per zone implies one per rack if each rack lies in one zone. Of two rules that imply
  * each other, only the later one is redundant.
+ *
+ * `classOf`, indexed by node, serves only to ignore the nodes that cannot hold a replica: it is -1
+ * for those that lack a required label.
  */
 function isImplied(
   rules: readonly DomainRule[],

@@ -27,7 +27,8 @@ interface CostDelta {
   readonly costBytes: number
 }
 
-const NO_COST: CostDelta = { volumeBytes: 0, costBytes: 0 }
+/** For a move that is not the second half of a swap. */
+const NO_PRIOR_DELTA: CostDelta = { volumeBytes: 0, costBytes: 0 }
 
 /** An evaluated placement of a unit. */
 interface Candidate {
@@ -161,14 +162,17 @@ export function anneal(
 
   /**
    * Moves the unit to the best of `targets` if that step is accepted, alone or as part of a swap.
-   * Otherwise leaves all placements unchanged. `lift` removes a unit's load so that placements can
-   * be evaluated for it, and `put` adds the load back.
+   * Otherwise leaves all placements unchanged.
+   *
+   * `lift` removes a unit's load so that placements can be evaluated for it. `searchState.put` adds
+   * the load back, which suffices if the unit has not moved. A move needs `search.put`, which also
+   * updates the fleet for the rules that depend on other placements.
    */
   function tryStep(unit: MoveUnit, targets: readonly UnitPlacement[]): void {
     const from = searchState.places[unit.row]!
     searchState.lift(unit)
 
-    const singleMove = bestCandidate(unit, targets, NO_COST)
+    const singleMove = bestCandidate(unit, targets, NO_PRIOR_DELTA)
     if (!singleMove) return searchState.put(from)
     if (accepts(singleMove)) return commit(singleMove)
 

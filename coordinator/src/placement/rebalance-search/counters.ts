@@ -43,7 +43,8 @@ interface TermCounter {
 
 /**
  * Computes each objective term's measure (such as used memory) on every node, and returns these
- * with methods that account for a candidate move.
+ * (`counts`) with methods that account for a candidate move. The score divides each count by its
+ * entry in `totals`, such as the node's total memory, so that nodes of different sizes compare.
  *
  * The methods update a scratch table, stored as a flat array. It has a row for each term, and a
  * column (`slot`) for each node that the move touches. `sign` is 1 to add a workload, -1 to remove.
@@ -55,7 +56,8 @@ export function createCounters(
 ): Counters {
   const termCounters = terms.map(({ measure }) => termCounterOf(fleet, units, measure))
 
-  // Failover reserves and spare capacity ("room") are not sums, so `finish` recomputes them.
+  // Failover reserves and `spareVms` (how many more VMs fit) are not sums over workloads, so
+  // `finish` recomputes them.
   const nonAdditiveTerms = termCounters.flatMap((counter, termIndex) =>
     isAdditive(counter) ? [] : [termIndex],
   )

@@ -36,7 +36,7 @@ interface TermState {
   readonly nodeCount: number
   /** 1 / total; 0 for excluded nodes. */
   readonly inverseTotals: Float64Array
-  /** An offset that is added to each node's count. */
+  /** A fixed amount added to each node's count, such as the memory that the host itself uses. */
   readonly offsets: Float64Array
   readonly values: Float64Array
   /**
@@ -132,8 +132,8 @@ export function createIncrementalScore(
 
 /**
  * Creates the running statistics for one term of the rebalance objective, such as the standard
- * deviation of memory use. `totals` has each node's divisor, such as its memory capacity. The
- * statistics are zero until `recomputeTerm` fills them.
+ * deviation of memory use. `totals` has each node's divisor, such as its memory capacity. `offsets`
+ * has a fixed amount to add to each node's count, such as the memory that the host itself uses.
  */
 function createTermState(
   { besides: offsets, kind, weight }: ObjectiveTerm,
@@ -156,6 +156,8 @@ function createTermState(
     nodeCount: includedNodeCount,
     inverseTotals,
     offsets: offsets ?? new Float64Array(totals.length),
+    // Zero until `recomputeTerm` fills them. `reference` becomes the mean of `values`, and `sum`
+    // and `squares` add up the differences from it.
     values: new Float64Array(totals.length),
     reference: 0,
     sum: 0,

@@ -36,6 +36,7 @@ export interface RebalanceState {
   put(placement: UnitPlacement): void
 }
 
+/** Bit flags for a node's roles in a placement. */
 const RUNS_VM = 1
 const IS_FAILOVER_NODE = 2
 
@@ -60,14 +61,14 @@ export function createRebalanceState(
   const scorer = createIncrementalScore(objective.terms, totals, counts, objective.excluded)
 
   // Scratch space for the nodes that one placement touches, reused to avoid allocations. A slot is
-  // a node's position in `touched.nodes`, and also indexes `roles` and `addedBytes`.
+  // a node's position in `touched.nodes`, and also indexes `vmRoleFlags` and `addedBytes`.
   const touched: TouchedNodeCounts = {
     count: 0,
     nodes: new Int32Array(MAX_TOUCHED_NODES),
     counts: new Float64Array(counts.length * MAX_TOUCHED_NODES),
   }
 
-  const roles = new Uint8Array(MAX_TOUCHED_NODES)
+  const vmRoleFlags = new Uint8Array(MAX_TOUCHED_NODES)
   const addedBytes = new Float64Array(MAX_TOUCHED_NODES)
   let liftedUnit: MoveUnit
 
@@ -79,7 +80,7 @@ export function createRebalanceState(
   // The loads that the touched nodes would have with the lifted unit added.
   const loadsAfter: LoadsAfterChange = {
     used(column, slot) {
-      const runsVm = (roles[slot]! & RUNS_VM) !== 0
+      const runsVm = (vmRoleFlags[slot]! & RUNS_VM) !== 0
       const added = runsVm ? unitResourceAmount(liftedUnit, column) : 0
       return loads.used[column]![touched.nodes[slot]!]! + added
     },
@@ -88,7 +89,7 @@ export function createRebalanceState(
       const node = touched.nodes[slot]!
       if (!reserve) return 0
 
-      const isFailoverNode = (roles[slot]! & IS_FAILOVER_NODE) !== 0
+      const isFailoverNode = (vmRoleFlags[slot]! & IS_FAILOVER_NODE) !== 0
       if (!isFailoverNode) return reserve.byNode[node]!
       return reserve.reserveWith(node, probedDomain, unitResourceAmount(liftedUnit, column))
     },
@@ -106,7 +107,7 @@ export function createRebalanceState(
 
     const slot = touched.count++
     touched.nodes[slot] = node
-    roles[slot] = 0
+    vmRoleFlags[slot] = 0
     addedBytes[slot] = 0
 
     for (let term = 0; term < counts.length; term++) {
@@ -127,13 +128,13 @@ export function createRebalanceState(
 
     if (node >= 0) {
       const slot = slotOf(node)
-      roles[slot]! |= RUNS_VM
+      vmRoleFlags[slot]! |= RUNS_VM
       counters.addVm(touched, slot, liftedUnit.row, sign)
     }
 
     if (failoverNode >= 0) {
       const slot = slotOf(failoverNode)
-      roles[slot]! |= IS_FAILOVER_NODE
+      vmRoleFlags[slot]! |= IS_FAILOVER_NODE
       counters.addFailoverReservation(touched, slot, sign)
     }
 
@@ -156,9 +157,12 @@ export function createRebalanceState(
     countOnAffectedNodes(placement, sign)
     loads.addLoad(liftedUnit, placement, sign)
 
-    // The loads now include the change, so `loadsAfter` must not add it again.
-    roles.fill(0, 0, touched.count)
+    // `loadsAfter` adds the VM to the nodes flagged in `vmRoleFlags`, and `addedBytes` to their
+    // storage. `loads` now includes the change, so clear both, or it would count twice.
+    vmRoleFlags.fill(0, 0, touched.count)
     addedBytes.fill(0, 0, touched.count)
+
+    // Recompute the counts that are not sums: failover reserves, and how many more VMs fit.
     counters.finish(touched, loadsAfter)
 
     // Copy the new counts from the scratch table back to the per-node arrays.

@@ -30,6 +30,7 @@ export interface UnitVolume {
   readonly sizeBytes: number
   readonly spread: readonly DomainRule[]
   readonly pinned: boolean
+  /** Whether its allowed pools depend on where other workloads are. */
   readonly dynamic: boolean
 }
 
@@ -39,6 +40,7 @@ export interface MoveUnit {
   readonly vm: PlacedVm | undefined
   readonly locality: Locality
   readonly failoverMode: FailoverMode
+  /** Whether its VM's allowed nodes depend on where other workloads are; false without a VM. */
   readonly dynamic: boolean
   readonly volumes: readonly UnitVolume[]
   /** Unit rows of the volumes that its VM shares with other VMs. */
@@ -89,6 +91,7 @@ export function buildMoveUnits(
         vm: fleet.vms.get(name)!,
         locality: rules.locality(name),
         failoverMode: rules.failoverMode(name),
+        // True if its allowed nodes change as other workloads move, as with a preferred affinity.
         dynamic: rules.dynamic(name),
         volumes: ownVolumesOf(name).map((volume) => unitVolume(fleet, volume, rules)),
         shared: sharedVolumesOf(name).map((volume) => volumeRows.get(volume)!),

@@ -63,6 +63,8 @@ export function vmRules(
   const { labels = {}, name } = subject
   const { rules: ownRules, tenant } = demand
   const workload = { kind: 'VirtualMachine', name, tenant, labels, rules: ownRules } as const
+
+  // With 'Warn', nodes that lack a failure domain label count as one domain, and are not rejected.
   const mergeUnlabelled = missingLabelAction === 'Warn'
   const affinity = compileAffinityRules(view, workload, mergeUnlabelled, others)
 
@@ -139,6 +141,7 @@ export function compileVm(
     fleet.nodeCount,
   )
 
+  // Breaks ties between nodes of equal cost: it is the node row at which the search starts to scan.
   const seed = seedFromUid(uid) % Math.max(1, fleet.nodeCount)
   const amountsWithBandwidth =
     bandwidth.length === 0
@@ -150,6 +153,7 @@ export function compileVm(
     amounts: amountsWithBandwidth,
     nodes: mask.open,
     volumes: volumes.map((volume) => volume.request),
+    // The nodes with an up-to-date replica, for each existing volume whose locality counts.
     attached: dataAccess.attached,
     locality: dataAccess.locality,
     // A VM that shares a replicated volume with another VM cannot fail over on its own.
@@ -172,6 +176,7 @@ export function compileVm(
     preferences,
     request,
     volumes,
+    // The names of the existing volumes.
     attached: demand.volumes,
   }
 }
@@ -297,6 +302,8 @@ export function failoverModeOf(
     return 'None'
   }
 
+  // Existing volumes need no such check: the `volume-reach` rule already excludes the nodes that
+  // cannot attach them, also as failover nodes. New volumes have no replicas for it to check yet.
   const needsLocalData =
     demand.volumeLocality === 'Required' ||
     (newVolumes.length > 0 && anyNodeNeedsLocalReplica(view))

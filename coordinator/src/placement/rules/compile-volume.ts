@@ -59,11 +59,9 @@ export function compileVolume(
   const { nodeCount, poolCount, poolNode } = view.fleet
 
   const ruleSet = volumeRules(view, subject, demand, options)
-  const { dynamicRules, policy, shared: mergeUnlabelled, staticRules } = ruleSet
-  const affinityPreferences = ruleSet.neighbours.preferences
-
-  // `wanted` is the demand with the tenant's node selectors and the storage class applied.
-  const { replicaRules, replicas, rules: ownRules, sizeBytes } = ruleSet.wanted
+  const { dynamicRules, mergeUnlabelled, policy, staticRules } = ruleSet
+  const affinityPreferences = ruleSet.affinity.preferences
+  const { replicaRules, replicas, rules: ownRules, sizeBytes } = ruleSet.resolvedDemand
 
   // The mask flags the pools that pass all rules.
   const maskKey = staticRulesCacheKey(view, ruleSet, joinsExistingReplicas)
@@ -73,6 +71,8 @@ export function compileVolume(
     nodeCount,
   )
 
+  // With `mergeUnlabelled`, nodes that lack a rule's label count as one failure domain instead of
+  // being rejected, and the result warns about them.
   const spread = [
     ...replicaRules.map((rule) => domainRule(view, rule, mergeUnlabelled)),
     ...sameDrbdVersionRule(view, replicas),
@@ -113,7 +113,7 @@ export function compileVolume(
  */
 function staticRulesCacheKey(
   view: FleetView,
-  { demand }: ReturnType<typeof volumeRules>,
+  { demandBeforeClass: demand }: ReturnType<typeof volumeRules>,
   joinsExistingReplicas: boolean,
 ): string {
   const classMeta = classOf(view, demand)?.meta
@@ -123,8 +123,9 @@ function staticRulesCacheKey(
 
 /**
  * Builds a volume's pool filters without evaluating them. Static rules depend only on the pool and
- * its node; dynamic rules also depend on other workloads. Also returns the intermediate results
- * that `compileVolume` needs, and raises the same errors as that function.
+ * its node; dynamic rules also depend on other workloads, including `others`, which are planned but
+ * not in the state yet. Also returns the intermediate results that `compileVolume` needs, and
+ * raises the same errors as that function.
  */
 export function volumeRules(
   view: FleetView,
@@ -151,13 +152,13 @@ export function volumeRules(
 
   return {
     /** The demand with the tenant's node selectors applied. */
-    demand: demandBeforeClass,
+    demandBeforeClass,
     /** The demand with the storage class applied as well. */
-    wanted: resolved,
+    resolvedDemand: resolved,
     dynamicRules,
-    neighbours: affinity,
+    affinity,
     policy,
-    shared: mergeUnlabelled,
+    mergeUnlabelled,
     staticRules,
   }
 }

@@ -158,10 +158,12 @@ interface CountedLinks {
 export function buildLinkColumns(
   state: StateView,
   pathsByNode: readonly NodeEgressPaths[],
-  mapped: LinkColumns['mapped'],
+  pathsFromBridgeMappings: LinkColumns['mapped'],
 ): CountedLinks {
   const networkNames = state.table('network').sortedIds()
   const pathByNetwork = new Map(networkNames.map((name) => [name, networkEgressPath(state, name)]))
+
+  // Each distinct path can add a column, so track only those that occur on the most nodes.
   const trackedPathsByNode = limitToCommonPaths(pathsByNode)
 
   // Collect the columns of all nodes. A column is named after its paths, so nodes that have the
@@ -178,7 +180,7 @@ export function buildLinkColumns(
   }
 
   return {
-    links: { nodes: pathsByNode, columnsByPath, mapped, pathByNetwork },
+    links: { nodes: pathsByNode, columnsByPath, mapped: pathsFromBridgeMappings, pathByNetwork },
     withLinks(nodeRow, nodeCapacity) {
       const capacity: Record<string, number> = { ...nodeCapacity }
       const uplinkNames: Record<string, string> = {}

@@ -95,6 +95,8 @@ function copyPlacements(
   const remapPoolRows = (rows: readonly number[]) =>
     rows.map((row) => newPoolRows[row]!).filter((row) => row >= 0)
 
+  // The VMs and volumes whose placement group or required anti-affinity restricts where others may
+  // go. They are listed by name, so they need no remapping.
   for (const name of before.bound) constrainingWorkloads.add(name)
   for (const [name, rows] of before.claimedPools) claimedPools.set(name, remapPoolRows(rows))
   fleet.adopt(before.fleet, { nodes: newNodeRows, pools: newPoolRows })

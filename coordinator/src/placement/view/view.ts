@@ -59,7 +59,7 @@ export interface FleetView {
 
 /** A view with the data and methods that keep it up to date. */
 interface UpdatableView extends FleetView {
-  readonly kept: ViewData
+  readonly viewData: ViewData
   /** The number of state changes that have not been applied yet. */
   behind(): number
   /**
@@ -98,7 +98,7 @@ function viewOfTrial(trial: StateView): UpdatableView | undefined {
   // Bring the original's cached view up to date before cloning its data. The clone starts at
   // journal position 0, so its first `catchUp` applies all of the trial's changes.
   fleetView(origin)
-  return viewOf(cloneViewDataForTrial(trial, views.get(origin)!.kept), 0)
+  return viewOf(cloneViewDataForTrial(trial, views.get(origin)!.viewData), 0)
 }
 
 /** Builds a view from scratch, bypassing the cache. */
@@ -152,16 +152,17 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
   // Caches, filled on first use.
   const policies = new Map<string, EffectivePolicy>()
   const mergedDomainsByLabel = new Map<string, Int32Array>()
-  let drbdVersions: Int32Array | undefined
-  let areDrbdVersionsCurrent = false
+  let drbdQuorumByNode: Int32Array | undefined
+  let isDrbdQuorumCurrent = false
 
   const view: UpdatableView = {
-    kept: viewData,
+    viewData,
     state,
     fleet,
     nodes,
     pools,
     tainted,
+    // The workloads whose placement group or required anti-affinity restricts where others may go.
     bound,
     links,
     poolRow: (id) => poolRows.get(id) ?? -1,
@@ -183,13 +184,14 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       return merged
     },
     modules() {
-      if (!areDrbdVersionsCurrent) drbdVersions = drbdModulesOf(nodes, drbdVersions)
+      if (!isDrbdQuorumCurrent) drbdQuorumByNode = drbdModulesOf(nodes, drbdQuorumByNode)
 
-      areDrbdVersionsCurrent = true
+      isDrbdQuorumCurrent = true
 
-      // DRBD versions matter only if the cluster mixes those without quorum (0) and with it (1).
-      const isMixed = drbdVersions?.includes(0) && drbdVersions.includes(1)
-      return isMixed ? drbdVersions : undefined
+      // Quorum support tells the DRBD versions apart: 0 is 8.4, and 1 is 9. They cannot share a
+      // volume, which matters only if the cluster has both.
+      const isMixed = drbdQuorumByNode?.includes(0) && drbdQuorumByNode.includes(1)
+      return isMixed ? drbdQuorumByNode : undefined
     },
     chooser: createChooserCache(fleet),
     nodeMasks: createMaskCache(fleet.nodeCount, nodeChanges),
@@ -214,7 +216,7 @@ function viewOf(viewData: ViewData, since = viewData.state.journal.position): Up
       // Otherwise update in place. Only a changed node or pool size needs a new view object.
       position = journal.position
       for (const change of changes) applyRecordChange(viewData, change)
-      if (changes.some(({ kind }) => kind === 'node')) areDrbdVersionsCurrent = false
+      if (changes.some(({ kind }) => kind === 'node')) isDrbdQuorumCurrent = false
 
       const resizedFleet = resizeFleet(viewData, changes)
       return resizedFleet === fleet ? view : viewOf({ ...viewData, fleet: resizedFleet })

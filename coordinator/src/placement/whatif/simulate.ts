@@ -30,16 +30,19 @@ import { simulateStep } from './steps.ts'
 export function simulateSteps(model: ClusterModel, steps: readonly WhatIfStep[]): WhatIfResult[] {
   const simulation = createWhatIfSimulation(model)
 
+  // The guarantees are checked after every step, so all steps share one time budget.
+  const stepsSharingBudget = steps.length
+
   // The checks that failed before the current step; undefined during the first step.
   let alreadyFailing: ReadonlySet<string> | undefined
   return steps.map((step, index) => {
     const effects = createStepEffects()
     try {
       const { headline, report } = simulateStep(simulation, step, effects)
-      const failing = failingChecks(simulation, steps.length)
+      const failing = failingChecks(simulation, stepsSharingBudget)
       if (failing.length > 0) {
         // The first step is compared with the unmodified model, which is checked only if needed.
-        alreadyFailing ??= keysOf(failingChecks(createWhatIfSimulation(model), steps.length))
+        alreadyFailing ??= keysOf(failingChecks(createWhatIfSimulation(model), stepsSharingBudget))
       }
 
       const newlyFailing = failing.filter((check) => !alreadyFailing?.has(keyOf(check)))

@@ -109,7 +109,10 @@ export function markNodeFailed(simulation: WhatIfSimulation, node: number): void
   simulation.down[node] = 1
 }
 
-/** Marks a node as up and no longer `closed`, and restores its own and its pools' capacity. */
+/**
+ * Reverses `markNodeFailed`: the node is up and accepts workloads again, with the model's capacity
+ * for it and its pools. `closed` flags the nodes that accept none: down, drained or removed ones.
+ */
 export function restoreNodeCapacity(
   { closed, down, fleet, model }: WhatIfSimulation,
   node: number,
