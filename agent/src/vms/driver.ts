@@ -46,7 +46,8 @@ export function createVmDriver(
   const monitor = createLibvirtMonitor(vms, services, context)
   const { hypervisor } = monitor
 
-  function volumesChanged(): void {
+  /** Rereads the state of each VM's volumes, and reconciles the VMs for which it has changed. */
+  function refreshRunPermissions(): void {
     for (const uid of permissions.refresh()) context.wake(uid)
   }
 
@@ -66,7 +67,7 @@ export function createVmDriver(
       else vms.set(uid, { desired, item })
     }
 
-    volumesChanged()
+    refreshRunPermissions()
     selfFencing.renew()
     incomingMigrations.expect([...vms.values()].flatMap(asIncomingVm))
 
@@ -117,7 +118,7 @@ export function createVmDriver(
     ],
     hypervisor: () => hypervisor.report,
     accept,
-    volumesChanged,
+    volumesChanged: refreshRunPermissions,
     async scan() {
       await monitor.scan()
 

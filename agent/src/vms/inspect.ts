@@ -204,7 +204,8 @@ function inspectionIntervalMs(
   input: VmPlanInput,
   guest: { hasGuestAgent: boolean; hasJustMigrated: boolean; lacksAddresses: boolean },
 ): number {
-  // If QEMU was too busy to say why it is paused, the guest may have crashed.
+  // "Libvirt" also stands for a pause with an unknown reason. A KVM crash looks like that for as
+  // long as QEMU is too busy to give the real reason.
   const { observed } = input
   const isPauseUnexplained =
     plan.state === 'Running' && observed?.power.is === 'Paused' && observed.power.by === 'Libvirt'

@@ -252,8 +252,8 @@ function planRunning(
   const plan = planLiveChanges(input, wanted, observed, computeHash)
   if (!record.asked) return plan
 
-  // A withdrawn shutdown request must be forgotten at its deadline. Otherwise the next stop would
-  // find the deadline passed, and power the VM off without asking the guest.
+  // Plan again at the deadline of a withdrawn shutdown request, when "NoteStart" above erases it.
+  // Otherwise the next stop would find the deadline passed, and power the VM off without asking.
   return { ...plan, nextAt: record.asked.firstAt + wanted.stopSeconds * 1_000 }
 }
 

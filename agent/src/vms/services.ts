@@ -122,6 +122,7 @@ export function createVmServices(
     departures: createOutgoingMigrations({
       ...common,
       directory: runDirectory,
+      // Only tests trust QEMU without KVM to track every guest write during a live migration.
       isEmulatorSound: node.isEmulatorSound ?? false,
       // Finds a volume of the VM that is not replicating to a Primary on the target node.
       async findApart(uid, targetNode) {

@@ -85,7 +85,10 @@ export function simulateVms({ clock, cluster, wake }: DriverContext): BatchDrive
     const accessByVolume = cluster.standings()
     return volumesOf(spec).find((name) => {
       const access = accessByVolume.get(name)
-      return !access?.isUsable || access.peerVerdict === 'Refused'
+
+      // A DRBD volume counts as usable while it is Primary, even if it has lost quorum.
+      const lacksQuorum = access?.peerVerdict === 'Refused'
+      return !access?.isUsable || lacksQuorum
     })
   }
 

@@ -83,8 +83,8 @@ function readVm(uid: string, stats: ReadonlyMap<string, string>): MachineReading
       total += stat(`${kind}.${index}.${field}`)
     }
 
-    // The coordinator ends a session whose heartbeat has a larger number. Wrapping around looks
-    // like the reset at a VM's restart.
+    // The coordinator ends the agent's session if a heartbeat has an integer of more than 53 bits.
+    // So wrap around, which looks like the counter's reset at a VM restart.
     return total % 2 ** 53
   }
 

@@ -32,6 +32,7 @@ export async function runTask(
 
   switch (task.type) {
     case 'Upload':
+      // Refuse to store new data in a directory that would be lost with the agent's container.
       await requireDurable(target, context)
       await requireWriter(target, context)
       return uploadLayer(repository, task, context)
@@ -53,6 +54,7 @@ export async function runTask(
       return {}
     case 'Delete':
       await requireWriter(target, context)
+      // restic needs space even to delete. A full target gives up its reserve file for that.
       await withReserve(target, context, () => deleteBackups(repository, task))
       return {}
   }

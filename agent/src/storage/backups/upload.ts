@@ -31,30 +31,32 @@ export async function uploadLayer(
   task: Upload,
   context: JobContext,
 ): Promise<JobResult> {
-  const snapshot = context.storage.snapshot(task.snapshotUid)
-  if (!snapshot) throw new KeelsonError('NOT_FOUND', 'the snapshot to back up was deleted')
+  const source = context.storage.snapshot(task.snapshotUid)
+  if (!source) throw new KeelsonError('NOT_FOUND', 'the snapshot to back up was deleted')
 
   await repository.ensure()
   context.onProgress('checking the target', 0, 0)
 
   // Find the stored layers that are intact, because an incremental layer may build only on those.
-  // A repair cannot bring back lost data, so snapshots can still be damaged after it.
+  // Each layer is a restic snapshot. A repair cannot restore lost data, so some may stay damaged.
   const hadDamage = await repairRepository(repository, task.readData ? 'All' : 'Sample')
   const intactIds = hadDamage ? await intactSnapshotIds(repository) : await repository.snapshotIds()
 
   let result: JobResult = {}
-  await snapshot.read(async (path) => {
+  await source.read(async (path) => {
     const plan =
-      (await planIncremental(snapshot, task, intactIds, context)) ??
-      (await planFull(snapshot, task, context))
+      (await planIncremental(source, task, intactIds, context)) ??
+      (await planFull(source, task, context))
 
     const layer = await storeLayer(repository, task.backup, path, plan, context)
     result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
   })
 
-  // An incremental upload that found no damage and read only a sample has no health to report.
+  // An incremental upload has found all layers of the previous backup, while a full upload may be
+  // due to their loss. Only `readData`, which reads everything, can clear a backup marked corrupt.
   const isIncremental = result.layers!.length > 1
-  if (isIncremental && !hadDamage && !task.readData) return result
+  const skipsHealthReport = isIncremental && !hadDamage && !task.readData
+  if (skipsHealthReport) return result
 
   // Report the health of earlier backups: they may be lost, or repaired by the chunks just stored.
   if (hadDamage) {

@@ -63,20 +63,23 @@ async function ensureStaged(
   path: string,
   access: Extract<CsiVolumeAccess, { readonly as: 'Directory' }>,
 ): Promise<void> {
-  await requireSharedMounts(await requireMountPath(path))
+  await requireSharedMounts(await requireCanonicalPath(path))
 
-  const isStaged = await isMounted(requireKnownDevice(name, volume), await requireMountPath(path))
+  const isStaged = await isMounted(
+    requireKnownDevice(name, volume),
+    await requireCanonicalPath(path),
+  )
   if (!isStaged) {
-    await stage(runner, requireReadyDevice(name, volume), await requireMountPath(path), access)
+    await stage(runner, requireReadyDevice(name, volume), await requireCanonicalPath(path), access)
   } else if (volume.phase === 'Ready' && !access.options.includes('ro')) {
     // The agent may have crashed between mounting and growing.
-    await growFilesystem(runner, volume.devicePath, await requireMountPath(path))
+    await growFilesystem(runner, volume.devicePath, await requireCanonicalPath(path))
   }
 }
 
 /** Returns the canonical staging path. Throws unless the volume's device is mounted there. */
 async function requireStaged(name: string, device: string, path: string): Promise<string> {
-  const stagingPath = await requireMountPath(path)
+  const stagingPath = await requireCanonicalPath(path)
   if (!(await isMounted(device, stagingPath))) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
@@ -153,11 +156,11 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
       const access = parseVolumeCapability(request.volumeCapability)
       await runExclusive(name, async () => {
         const volume = requireVolume(name)
-        await requireSharedMounts(await requireMountPath(target))
+        await requireSharedMounts(await requireCanonicalPath(target))
 
         if (access.as === 'Device') {
           const device = requireReadyDevice(name, volume)
-          const mountPoint = await requireMountPath(target)
+          const mountPoint = await requireCanonicalPath(target)
           const existingPublication = await findMountAt(mountPoint)
           if (existingPublication) return
 
@@ -175,7 +178,7 @@ export function createNodeService(options: NodeServiceOptions): ServiceHandlers<
           runner,
           device,
           stagingPath,
-          await requireMountPath(target),
+          await requireCanonicalPath(target),
           readonly,
         )
       })
@@ -325,7 +328,8 @@ async function publishDevice(
   await mount(runner, ['--bind', device, mountPoint])
 }
 
-async function requireMountPath(path: string): Promise<string> {
+/** The path as the mount table lists it. Throws FAILED_PRECONDITION if its parent is missing. */
+async function requireCanonicalPath(path: string): Promise<string> {
   const mountPoint = await resolveMountPath(path)
   if (mountPoint !== undefined) return mountPoint
   throw new KeelsonError('FAILED_PRECONDITION', `there is no directory for ${path}`)

@@ -81,6 +81,7 @@ function wrapInFreeze(command: Command, paths: readonly string[]): Command {
     // Run in a separate session: a signal that killed a script would leave its file system frozen.
     file: 'setsid',
     args: ['--wait', ...scripts, ...timedCommand],
+    // By default a command is killed when the agent dies. The scripts must live on to thaw.
     finishesAlone: true,
   }
 }

@@ -26,7 +26,8 @@ export function createFakeTransferNetwork(
 ): FakeTransferNetwork {
   const servers = new Map<string, Server>()
 
-  function read({ transfer, uid }: PullRequest): FakeContent {
+  /** The content to copy. Throws if the source is unreachable, in use or missing. */
+  function readSource({ transfer, uid }: PullRequest): FakeContent {
     const { node } = transfer.source
     const server = servers.get(node)
     if (!server?.transfers.some(({ id }) => id === transfer.id)) {
@@ -59,14 +60,16 @@ export function createFakeTransferNetwork(
         const totalBytes = target.sizeBytes
         const tickBytes = Math.ceil((bytesPerSecond * TICK_MS) / 1_000)
         for (let copiedBytes = 0; copiedBytes < totalBytes; copiedBytes += tickBytes) {
-          read(request)
+          // Fail the copy if the source has become unavailable since the last tick.
+          readSource(request)
           onProgress?.({ copiedBytes, totalBytes })
           await sleep(clock, TICK_MS, signal)
         }
 
-        target.content = read(request)
+        target.content = readSource(request)
 
-        // A simulated disk is saved by calls to its driver.
+        // The size stays the same. `grow` calls the pool driver, and only after such a call does a
+        // simulated node save its disk, with the new content, to a file.
         await request.grow(totalBytes)
       },
       async stop() {

@@ -80,8 +80,9 @@ export function planResourceRemoval(
  * - If it is Primary, the status shows that, or the coordinator would attach the volume elsewhere.
  * - If also its disk is lost and it should no longer be Primary, a step demotes it, because it
  *   would block the promotion of every other node.
- * - A failed replica stays connected, and the status shows that too. Without quorum, this is the
- *   only evidence that the peers of a former primary have all of its writes.
+ * - If it has failed but is still connected, the status shows its connections. With quorum
+ *   disabled a primary can write alone, so the coordinator counts a peer as having all its writes
+ *   only if the former primary itself reports that they are connected.
  */
 export function planWithoutBacking(
   { replication }: PlanContext,

@@ -64,7 +64,10 @@ export async function performDiskCopy(
     await updateCopyRecord({ error: errorChain(error) })
   }
 
-  /** Checks that both volumes have the same size, records the copy, and starts mirroring. */
+  /**
+   * Checks that both volumes have the same size, records the copy, and starts mirroring. The
+   * firmware volume (TPM and UEFI state) gets no mirror job, because `complete` copies it whole.
+   */
   async function start(): Promise<void> {
     const sizeBytes = await writableBytes(system, targetPath)
     requireEqualSize(volumes.get(source) ?? 0, sizeBytes)
@@ -122,7 +125,8 @@ export async function performDiskCopy(
    * coordinator has decided which of the two volumes to keep.
    */
   async function complete(): Promise<void> {
-    // Lift the bandwidth limit to keep the pause short. With an overlay, the limited job is over.
+    // Lift the mirror job's bandwidth limit to keep the pause short. That job has already ended if
+    // an interrupted switch of a sparse copy got as far as adding its temporary qcow2 overlay.
     if (!disk?.hasOverlay) await jobs?.unthrottle()
 
     if (observed?.power.is !== 'Paused') {
@@ -175,10 +179,10 @@ export async function performDiskCopy(
   }
 
   /**
-   * Whether the disk of a sparse copy has gained its temporary overlay since this step was planned.
-   * libvirt may still have been adding it for a call that timed out, or for a killed agent.
+   * Inspects the disk of a sparse copy again for the temporary overlay of the switch. libvirt may
+   * still have been adding it for a call that timed out, or for a killed agent.
    */
-  async function hasLateOverlay(): Promise<boolean> {
+  async function hasGainedOverlaySincePlanning(): Promise<boolean> {
     if (!record.diskCopy?.isSparse || !disk || observed?.power.is !== 'Paused') return false
 
     // The VM is already paused. This call only waits for libvirt's pending operations on it.
@@ -191,14 +195,16 @@ export async function performDiskCopy(
    * NBD server, and removes the copy from the VM's record.
    */
   async function cleanUp(): Promise<void> {
-    // Writes to the temporary overlay would be lost, so the planner must revert it before a resume.
-    if (await hasLateOverlay()) return
+    // A resumed guest would write to the overlay file, which is deleted below. Leave the guest
+    // paused, so that the next plan first merges the overlay into the source ("RevertDiskCopy").
+    if (await hasGainedOverlaySincePlanning()) return
 
     const { diskCopy, ...recordWithoutCopy } = record
     if (diskCopy?.isPaused && observed?.power.is === 'Paused') {
       await libvirt.call(signal, 'resume', uid)
     }
 
+    // Only a sparse copy is written over NBD and switched with an overlay.
     if (diskCopy?.isSparse) {
       await servers!.stop(uid)
       await servers!.removeOverlay(uid)

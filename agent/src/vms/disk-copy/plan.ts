@@ -160,8 +160,9 @@ function statusOfUnfinishedCopy(
 
   const needsStart = !copyRecord.isStarted || hasLostServer(input, copyRecord)
   if (mirror === 'Copying' || needsStart) {
-    // A sparse copy would have to start over, which during the switch would keep the guest paused
-    // for a whole new copy. The job of a full copy survives an agent restart.
+    // The switch is requested only after Mirrored was reported. A sparse copy that is back here has
+    // lost its server in an agent restart, and has started over or must do so. Switching would keep
+    // the guest paused for that whole copy. The job of a full copy survives an agent restart.
     return copyRecord.isSparse && isSwitching
       ? failed('the agent restarted just before the switch; repeat the migration')
       : { id, state: 'Copying' }

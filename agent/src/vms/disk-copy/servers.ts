@@ -27,11 +27,14 @@ interface DomainDirectory {
 }
 
 const SOCKET = 'copy.sock'
-const OVERLAY = 'switch.qcow2'
+const SWITCH_OVERLAY = 'switch.qcow2'
 
 /**
  * Manages the NBD servers through which QEMU writes the target volume of a live storage migration,
  * at most one per VM. `sysroot` is the root of the host's file system.
+ *
+ * Also locates and removes the temporary qcow2 overlay with which `prepareSparsePivot` moves QEMU
+ * from the server to the target device. That file is in the same directory as the server's socket.
  */
 export function createCopyServers(sysroot: string): CopyServers {
   const servers = new Map<string, RunningServer>()
@@ -46,7 +49,7 @@ export function createCopyServers(sysroot: string): CopyServers {
     if (!directory) throw new KeelsonError('FAILED_PRECONDITION', "cannot find the VM's process")
 
     const server: RunningServer = {
-      state: { overlayPath: join(directory.forQemu, OVERLAY) },
+      state: { overlayPath: join(directory.forQemu, SWITCH_OVERLAY) },
       resources: new AsyncDisposableStack(),
     }
 
@@ -80,7 +83,7 @@ export function createCopyServers(sysroot: string): CopyServers {
     },
     async removeOverlay(uid) {
       const directory = await findDomainDirectory(uid, sysroot)
-      if (directory) await rm(join(directory.forAgent, OVERLAY), { force: true })
+      if (directory) await rm(join(directory.forAgent, SWITCH_OVERLAY), { force: true })
     },
   }
 }

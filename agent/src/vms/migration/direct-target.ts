@@ -34,7 +34,8 @@ const CLAIM_TIMEOUT_MS = 30_000
  * and reserves a port with a placeholder listener, which also lets the source test the route. The
  * reservation expires unless `claim` hands the port to QEMU in time.
  *
- * Throws ABORTED if the caller should retry, and otherwise FAILED_PRECONDITION.
+ * `lease()` throws ABORTED while another migration is using the certificate directory, and the
+ * source then retries. Any later failure is thrown as FAILED_PRECONDITION.
  */
 export async function reserveDirectMigration(
   address: string,

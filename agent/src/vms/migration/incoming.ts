@@ -224,7 +224,7 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
    * Reserves a port and certificates for a direct QEMU-to-QEMU transfer, replacing the VM's earlier
    * reservation. Returns the port and client credentials for the source.
    */
-  async function offerDirect(guest: IncomingVm): Promise<DirectOffer> {
+  async function reserveDirectTransfer(guest: IncomingVm): Promise<DirectOffer> {
     await checkExpected(guest)
     await guest.reservation?.release()
     guest.reservation = await reserveDirectMigration(
@@ -244,6 +244,9 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
     await checkExpected(guest)
 
     const socket = sockets.connect(await sockets.findLibvirtSocket(options.libvirtUri))
+
+    // A reservation for a direct QEMU-to-QEMU transfer holds a port and the node's certificate
+    // directory. `claim` frees only the port, for QEMU to listen on, and `release` frees both.
     const { order, reservation } = guest
 
     // Once libvirt has answered the Prepare call, QEMU has loaded its certificates, so the next
@@ -277,8 +280,9 @@ export function createIncomingMigrations(options: IncomingMigrationOptions): Inc
   async function answerPeer(node: string, path: string): Promise<object> {
     const [guest, action] = authorizeRequest(node, path)
 
-    // An offer changes neither the domain nor the VM's record, so it needs no lock.
-    if (action === 'direct') return offerDirect(guest)
+    // The source asks for a port and certificates to send the memory directly from QEMU to QEMU.
+    // Reserving them changes neither the domain nor the VM's record, so it needs no lock.
+    if (action === 'direct') return reserveDirectTransfer(guest)
 
     const handlers: Record<string, (guest: IncomingVm) => Promise<object | undefined>> = {
       expect: prepareTarget,

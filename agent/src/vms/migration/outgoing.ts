@@ -134,6 +134,8 @@ export function createOutgoingMigrations(options: OutgoingMigrationOptions): Out
       reportState(uid, migration, { is: 'UnderWay', message })
     }
 
+    // Called if a direct QEMU-to-QEMU connection fails, before the memory is relayed through the
+    // agents instead. The report publishes the reason; there is no progress to show yet.
     const onRelay = (reason: string): void => {
       migration.relayReason = reason
       reportState(uid, migration, { is: 'UnderWay', message: `migrating to ${peer.node}` })

@@ -161,7 +161,8 @@ function planInactiveOnSource(input: VmPlanInput): VmPlan | undefined {
   const { leaving: target } = record
   const isTransferred = target !== undefined && hasMigratedAway(observed, record)
 
-  // The coordinator has ended the migration, so only the record of the transfer is left to delete.
+  // The migration has ended with the VM still assigned to this node. If the guest had already left,
+  // delete the record of that transfer, so that the regular planner can start the VM here again.
   if (!request) {
     return isTransferred ? { ...pending('Starting', ''), step: { type: 'Forget' } } : undefined
   }

@@ -82,17 +82,18 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
    */
   async function migrate(route?: DirectRoute): Promise<void> {
     const proxyPath = join(options.directory, `${uid}.way`)
-    const { pid } = await records.read(uid)
+    const { pid: qemuPid } = await records.read(uid)
 
-    // The early handover waits for this process to exit. A stale PID would look like that exit.
-    const isPidCurrent = pid !== undefined && (await system.isProcess(uid, pid))
+    // The target may resume the guest (the handover) only after the local QEMU has exited. A stale
+    // PID would look like that exit.
+    const isPidCurrent = qemuPid !== undefined && (await system.isProcess(uid, qemuPid))
 
     // To shorten the downtime, the handover starts as soon as the target reports that it has the
     // VM. An error is harmless: the caller repeats the handover when `virsh migrate` has returned.
     let handover: Promise<void> | undefined
 
     const startEarlyHandover = (): void => {
-      if (isPidCurrent) handover ??= handOver(pid).catch(() => undefined)
+      if (isPidCurrent) handover ??= handOverAfterExit(qemuPid).catch(() => undefined)
     }
 
     const proxy = await sockets.openMigrationProxy(
@@ -166,7 +167,7 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
    * Tells the target to resume the guest as soon as the local QEMU process has exited, which is
    * about 200 ms before libvirt notices the exit.
    */
-  async function handOver(pid: number): Promise<void> {
+  async function handOverAfterExit(pid: number): Promise<void> {
     // `callPeer` connects, runs the callback, and sends the request only if that succeeds. So the
     // VM never runs on both nodes.
     await sockets.callPeer(peer, `/machines/${uid}/take`, await callOptions(), async () => {

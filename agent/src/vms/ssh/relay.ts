@@ -59,6 +59,8 @@ export function withSshRelay(
 
     const stillConnecting = others.filter(({ socket }) => !socket)
     if (stillConnecting.length >= MAX_CONNECTING_PER_VM) {
+      // Not an error, so that the client keeps waiting: the coordinator retries a connection that
+      // ends cleanly before any output.
       return endWithoutError('too many SSH connections to the VM are being opened')
     }
 

@@ -21,8 +21,8 @@ const node = JSON.parse(process.argv[2]!) as Omit<VmDriverDeps, 'runner'>
 const level = process.env.KEELSON_LOG_LEVEL === 'debug' ? 'debug' : 'silent'
 const log = createLogger({ process: 'agent', level })
 let input: TestAgentInput | undefined
-/** Number of the latest desired state in effect. */
-let appliedNumber = 0
+/** The sequence number of the latest input from the test that has taken effect. */
+let appliedInputNumber = 0
 let lastReport: TestAgentReport | undefined
 let pause: PauseLease | undefined
 let thaw: (() => void) | undefined
@@ -48,9 +48,13 @@ const runner = startRunner(
   { clock: systemClock, rng: seededRng(1), log, cluster, onChange: () => setImmediate(sendReport) },
 )
 
+/**
+ * Sends the VMs' statuses and the driver's capabilities to the test, unless nothing has changed.
+ * `document` tells the test which of its inputs the report reflects.
+ */
 function sendReport(): void {
   const report = {
-    document: appliedNumber,
+    document: appliedInputNumber,
     observed: runner.observed(),
     kinds: runner.capabilities(),
   }
@@ -70,7 +74,7 @@ process.on('message', async (message: TestAgentInput) => {
   thaw?.()
   thaw = message.still.length > 0 ? await runner.quiesce(message.still) : undefined
   pause = message.pauseMs ? await runner.pause(message.still, message.pauseMs) : undefined
-  appliedNumber = Math.max(appliedNumber, message.number)
+  appliedInputNumber = Math.max(appliedInputNumber, message.number)
   sendReport()
 })
 process.on('disconnect', () => process.exit())

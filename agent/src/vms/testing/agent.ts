@@ -9,6 +9,7 @@ import type { VmDriverDeps } from '../services.ts'
 
 /** The full state that is sent to the agent each time. */
 export interface TestAgentInput {
+  /** A sequence number, raised with each input. */
   readonly number: number
   readonly items: readonly DesiredItem[]
   readonly isCoordinatorConnected: boolean
@@ -25,9 +26,10 @@ export interface TestAgentInput {
 }
 
 export interface TestAgentReport {
-  /** Number of the agent's latest desired state. */
+  /** The `number` of the latest input that the agent has applied. */
   readonly document: number
   readonly observed: readonly ObservedItem[]
+  /** The driver's capabilities, such as "machine". */
   readonly kinds: readonly string[]
 }
 
@@ -41,6 +43,7 @@ export interface TestAgent {
   told(uid: string): ObservedItem | undefined
   /** Undefined while the agent is not running. */
   pid(): number | undefined
+  /** The capabilities that the agent last reported. */
   kinds(): readonly string[]
   /** Like `kill -9`. The next agent process starts with `change` applied to its settings. */
   killAgent(change?: Partial<VmDriverDeps>): Promise<void>
@@ -57,6 +60,7 @@ export function createTestAgent(
     number: 0,
     items: [],
     isCoordinatorConnected: true,
+    // No volume has restricted access, and none is frozen for a snapshot.
     standings: {},
     still: [],
   }
@@ -78,6 +82,7 @@ export function createTestAgent(
   return {
     tell: sendInput,
     want: (...items) => sendInput({ items }),
+    // A report counts only once the agent has applied the latest input.
     told: (uid) =>
       report?.document === input.number
         ? report.observed.find((item) => item.uid === uid)

@@ -105,7 +105,8 @@ export async function createLibvirtNode(
   write('qemu.conf', QEMU_CONF)
   writeFileSync(join(directory, 'etc/qemu-system-x86_64'), QEMU_WRAPPER, { mode: 0o755 })
 
-  // The package that creates this user would also start a system-wide libvirtd.
+  // QEMU runs as libvirt-qemu, so add that user and group to the node's copies of these files. The
+  // package that normally creates them would also start a system-wide libvirtd.
   for (const [file, rest] of [
     ['passwd', '64055::/:/bin/false'],
     ['group', ''],
@@ -159,6 +160,7 @@ export async function createLibvirtNode(
       write('machine.xml', xml)
       virsh('define', join(directory, 'etc/machine.xml'))
     },
+    // libvirtd searches PATH for QEMU, and must find `QEMU_WRAPPER` in /etc/libvirt first.
     startDaemon: () => void run('env', `PATH=/etc/libvirt:${env.PATH}`, 'libvirtd', '--daemon'),
     killDaemon: () => kill('/run/libvirtd.pid'),
     killVm: (name) => kill(`/run/libvirt/qemu/${name}.pid`),

@@ -40,9 +40,10 @@ export interface MigrationTestNode {
   readonly vswitch: TestSwitch
   /** Sends the agent a desired state, starting the agent if necessary. */
   want(...items: readonly DesiredItem[]): void
+  /** Changes part of the agent's input, such as the access to volumes, and keeps the rest. */
   readonly tell: TestAgent['tell']
-  /** The VM status that the agent has reported since the latest desired state. */
-  told(other?: string): ObservedItem | undefined
+  /** The status reported since the latest desired state, by default for the counting guest. */
+  told(vmUid?: string): ObservedItem | undefined
   readonly agentPid: TestAgent['pid']
   readonly killAgent: TestAgent['killAgent']
   /** Restarts libvirt and the agent if they have exited; the agent keeps its desired state. */
@@ -127,6 +128,7 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
         runDirectory: join(root, 'run'),
         switchSocket: vswitch.socket,
         identityDirectory: root,
+        // Migrate emulated guests unpaused. `QEMU_WRAPPER` keeps QEMU from missing their writes.
         isEmulatorSound: true,
       },
       vswitch.pid,
@@ -140,7 +142,7 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
       agentPid: agent.pid,
       killAgent: agent.killAgent,
       place: { node, uid: `uid-${node}`, address: `192.0.2.${number}` },
-      told: (other = uid) => agent.told(other),
+      told: (vmUid = uid) => agent.told(vmUid),
       revive() {
         try {
           libvirt.virsh('version')
@@ -148,6 +150,7 @@ export async function createTwoNodes(directory: string, uid: string): Promise<Tw
           libvirt.startDaemon()
         }
 
+        // Resending the unchanged input starts a new agent process if the last one was killed.
         agent.tell({})
       },
       state() {

@@ -21,7 +21,8 @@ export async function crashAtEveryStep(call: InterruptedCall): Promise<string[]>
 
   function onStep(step: string): void {
     const record = existsSync(recordPath) ? JSON.parse(readFileSync(recordPath, 'utf8')) : {}
-    // The same steps come again for each disk.
+    // Step names repeat. The member count tells the disks apart, and the record's optional fields,
+    // such as `formatting` and `isErasing`, tell apart the saves that have the same count.
     const position = `${step} ${record.members?.length} ${Object.keys(record).sort()}`
     if (crashes.has(position)) return
 

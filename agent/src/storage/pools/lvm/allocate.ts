@@ -79,7 +79,8 @@ export async function createThinSnapshot(
   volume: Omit<NewVolume, 'deviceBytes'> & { readonly isActive: boolean },
   options: CallOptions,
 ): Promise<void> {
-  // Both get the activation skip flag, which `NO_AUTOACTIVATION` overrides for this command.
+  // Both branches set the activation skip flag, so that the host does not activate the LV at boot.
+  // `NO_AUTOACTIVATION` also has --ignoreactivationskip, which lets this command activate it.
   const activation = volume.isActive
     ? [...NO_AUTOACTIVATION, '--activate', 'y']
     : ['--setactivationskip', 'y', '--activate', 'n']
