@@ -39,7 +39,7 @@ export async function makeMetadata(resource: ResourceContext): Promise<void> {
 
   resource.hasSeenMetadata = true
 
-  // `origin` marks metadata that was written empty here, which a restarted initial sync may reset.
+  // Only metadata created here is recorded as new, which lets `restartInitialSync` reset it.
   const fields = config.provisioned ? {} : newDiskFields(resource.kernel())
   await resource.remember({ hasMetadata: true, ...fields })
 }

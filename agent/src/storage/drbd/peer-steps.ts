@@ -21,10 +21,14 @@ const SLOWEST_RESYNC = ['--c-max-rate=250k', '--resync-rate=250k']
 export async function setSyncPaused(resource: ResourceContext, paused: boolean): Promise<void> {
   const { config, context, kernel } = resource
   const source = kernel()?.peers.find(({ replication }) => replication === 'SyncTarget')
-  const holdsDiscards = paused && source && config.discardsZeros && context.profile.kind === 'Full'
+  const isDrbd9 = context.profile.kind === 'Full'
+
+  // The target of a thin resync collects discards, and blocks writes to their range. If it paused
+  // without submitting them, those writes would wait for the resume.
+  const mustSubmitDiscards = paused && source && config.discardsZeros && isDrbd9
 
   try {
-    if (holdsDiscards) await submitDiscards(resource, source)
+    if (mustSubmitDiscards) await submitDiscards(resource, source)
 
     // Pause the source last, or DRBD would switch to another peer that is not paused yet.
     const isSource = (peer: KernelPeer): number => Number(peer.nodeId === source?.nodeId)
@@ -34,7 +38,7 @@ export async function setSyncPaused(resource: ResourceContext, paused: boolean):
     }
   } finally {
     // Restores the options that `submitDiscards` has changed.
-    if (holdsDiscards) await configureResource(resource)
+    if (mustSubmitDiscards) await configureResource(resource)
   }
 
   await resource.settle((state) => peersToPauseOrResume(state, paused).length === 0)

@@ -123,8 +123,8 @@ async function applyRemedy(
   const { tools, files, findHolders } = context
   if (remedy === 'reconnect') return reconnect(context, name, nodeId, whileDisconnected)
 
-  // An open device cannot be taken down. After a forced demotion, the kernel ends the I/O errors
-  // itself when the last process closes the device.
+  // An open device cannot be taken down. If the restart is to end the I/O errors that follow a
+  // forced demotion, it is not needed then: the kernel ends them at the device's last close.
   if ((await findHolders(`/dev/drbd${minor}`)).length > 0) return
 
   await tools.setup(['down', name])

@@ -44,16 +44,15 @@ export function renderResource(config: ResourceConfig, context: RenderContext): 
   // The DRBD 8.4 tools reject a resource without a second node, so add an unreachable dummy.
   const renderedPeers = isDrbd9 || peers.length > 0 ? peers : [PLACEHOLDER_PEER]
 
+  // In any other order, DRBD 9.3 can skip a sync target for the writes of a diskless primary.
+  const connectionPeers = isDrbd9 ? disklessFirst(peersToConnect(config)) : []
+
   const lines = [
     `resource ${quote(config.name)} {`,
     ...OPTION_SECTIONS.flatMap((section) => renderSection(section, sections[section])),
     ...renderHost(context, localSection(config, context)),
     ...renderedPeers.flatMap((peer) => renderHost(context, peerSection(peer, context))),
-    ...(isDrbd9
-      ? disklessFirst(peersToConnect(config)).flatMap((peer) =>
-          renderConnection(config, peer, context),
-        )
-      : []),
+    ...connectionPeers.flatMap((peer) => renderConnection(config, peer, context)),
     '}',
   ]
 

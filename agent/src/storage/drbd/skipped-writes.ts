@@ -14,7 +14,11 @@ export interface Resend {
   readonly isFull: boolean
 }
 
-/** The next value of the record's `unconfirmedTargets`. */
+/**
+ * The node IDs to record as `unconfirmedTargets`: the peers that were behind this node under a
+ * diskless primary, whose writes DRBD may have skipped for them. A peer stays on the list until its
+ * resync check finds no blocks marked out of sync.
+ */
 export function findUnconfirmedTargets(
   { peers, unconfirmedTargets = [] }: ResourceRecord,
   kernel: KernelResource,
@@ -29,7 +33,10 @@ export function findUnconfirmedTargets(
   return peers.map(({ nodeId }) => nodeId).filter(isUnconfirmed)
 }
 
-/** Finds a former sync target that is UpToDate, although it may lack writes. */
+/**
+ * Finds a former sync target that DRBD has made UpToDate, although it may have skipped it for
+ * writes of a diskless primary.
+ */
 export function findResend(
   record: ResourceRecord | undefined,
   kernel: KernelResource | undefined,
@@ -43,9 +50,11 @@ export function findResend(
     // A live migration must end first, so that neither primary turns Inconsistent during it.
     if (kernel.role === 'Primary' && peer.role === 'Primary') continue
 
+    // The resync has left the skipped blocks marked out of sync, so only those need copying.
     if (peer.resyncCheck === 'Failed') return { peer, isFull: false }
 
-    // The connection or the agent has restarted since the resync, so the marks prove nothing.
+    // The connection or the agent has restarted since the resync. A reconnect drops the out-of-sync
+    // marks, so any block may be a skipped one.
     if (peer.resyncCheck === undefined) return { peer, isFull: true }
   }
 

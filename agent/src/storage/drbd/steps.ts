@@ -27,7 +27,7 @@ const RESEND_WAIT_MS = 10_000
 export type Step = (resource: ResourceContext) => Promise<void>
 
 /** A node that is using the volume should reconnect quickly. */
-const MAX_BACKOFF_IN_USE_MS = 15_000
+export const MAX_BACKOFF_IN_USE_MS = 15_000
 
 /** Every step by name. */
 export const STEPS: Readonly<Record<StepName, Step>> = {
@@ -121,8 +121,10 @@ async function attach(resource: ResourceContext): Promise<boolean> {
 }
 
 /**
- * Gives the peers of a diskless primary time to resend writes that DRBD skipped at the end of their
- * own resync. The primary could otherwise copy the old blocks, and clear their marks.
+ * Waits before a diskless primary attaches its incomplete disk. A peer that has just resynced may
+ * lack writes that DRBD skipped, and its source needs time to resend them (`skipped-writes.ts`).
+ * The primary's resync could otherwise copy that peer's old blocks, and clear the out-of-sync marks
+ * by which the source finds them.
  */
 async function awaitSkippedWrites({
   context,
@@ -132,6 +134,7 @@ async function awaitSkippedWrites({
 }: ResourceContext): Promise<void> {
   if (!record().lacksOwnData) return
 
+  // Once a resend starts, its target is behind, and `awaitsSyncSource` keeps the disk detached.
   const isOver = (): boolean => kernel()?.role !== 'Primary' || awaitsSyncSource(record(), kernel())
   await context.watch.until(isOver, RESEND_WAIT_MS, signal)
 }

@@ -10,8 +10,9 @@ import type { ResourceRecord } from './records.ts'
 const BEHIND: ReadonlySet<string> = new Set(['Consistent', 'Inconsistent', 'Outdated'])
 
 /**
- * Whether a primary must detach its Inconsistent disk, before a stale peer can connect. DRBD would
- * resync from that peer and go on writing. Without a disk, it refuses data older than its writes.
+ * Whether a primary's Inconsistent disk has lost its sync source, and could resync from a stale
+ * peer that connects next. DRBD would accept that old data and go on writing. The disk must then be
+ * detached, because a diskless primary refuses data that is older than its own writes.
  */
 export function mayResyncFromStalePeer(
   config: ResourceConfig,
@@ -36,19 +37,28 @@ export function sharesSyncSource(kernel: KernelResource | undefined): boolean {
   return disks.includes('UpToDate') && disks.includes('Inconsistent')
 }
 
-/** Whether a primary must leave its incomplete disk detached for now. */
+/**
+ * Whether a primary must leave its incomplete disk detached for now, because the resync that
+ * follows an attach would have no reliable source.
+ */
 export function awaitsSyncSource(
   record: ResourceRecord | undefined,
   kernel: KernelResource | undefined,
 ): boolean {
   if (!record?.lacksOwnData) return false
   if (kernel?.role !== 'Primary' || kernel.device?.disk !== 'Diskless') return false
+  if (isPrimaryWithoutSource(kernel)) return true
 
-  // DRBD may pick a peer that is behind as the source, and then stall when that peer resyncs.
-  return isPrimaryWithoutSource(kernel) || linkedDisks(kernel).some((disk) => BEHIND.has(disk))
+  // Even beside an UpToDate peer, DRBD may pick one that is behind as the source, and then stall
+  // when that peer resyncs.
+  return linkedDisks(kernel).some((disk) => BEHIND.has(disk))
 }
 
-/** The next value of the record's `lacksOwnData`. */
+/**
+ * Whether to record that this node depends on its peers' data, and must be kept from stale peers as
+ * a diskless node is. That begins when it is to write while its own disk is incomplete, and ends
+ * when it is Primary on an UpToDate disk.
+ */
 export function lacksOwnData(
   config: ResourceConfig,
   record: ResourceRecord,

@@ -6,6 +6,7 @@ import {
   isHealthy,
   MIB,
   type ReplicaPair,
+  reconcileForRounds,
   reconcileUntil,
   setDesiredConfig,
   stateOf,
@@ -48,11 +49,7 @@ export function describeFailures(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'both primary', () => stateOf(pair, 1).role === 'Primary')
       await second.write(stateOf(pair, 1), 0, 'other')
       await pair.h.setNetwork(true)
-
-      for (let turn = 0; turn < 10; turn++) {
-        await reconcileUntil(pair, 'a look', () => true)
-        await pair.h.pause()
-      }
+      await reconcileForRounds(pair, 10)
 
       expect(isHealthy(pair)).toBe(false)
       expect(await first.read(stateOf(pair, 0), 0, 5)).toBe('first')

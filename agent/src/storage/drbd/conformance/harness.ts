@@ -87,9 +87,8 @@ export async function reconcileUntil(
   for (let turn = 0; turn < pair.h.maxPolls; turn++) {
     for (const [index, node] of pair.h.hosts.entries()) {
       const config = pair.wanted[index as 0 | 1]
-      if (node.driver.list() === undefined || node.driver.pendingChange(config) === undefined) {
-        continue
-      }
+      const awaitsKernelState = node.driver.list() === undefined
+      if (awaitsKernelState || node.driver.pendingChange(config) === undefined) continue
 
       await node.driver.ensureResource(config).catch((error) => {
         lastError = error
@@ -105,6 +104,19 @@ export async function reconcileUntil(
     `waited in vain: ${description} (${lastError ?? 'nothing failed'})\n${describePair(pair)}`,
     { cause: lastError },
   )
+}
+
+/** Lets each node reconcile its resource once, without waiting for any result. */
+export function reconcileOnce(pair: ReplicaPair): Promise<void> {
+  return reconcileUntil(pair, 'a look', () => true)
+}
+
+/** Reconciles repeatedly while time passes, so that a test can check that nothing changes. */
+export async function reconcileForRounds(pair: ReplicaPair, rounds: number): Promise<void> {
+  for (let round = 0; round < rounds; round++) {
+    await reconcileOnce(pair)
+    await pair.h.pause()
+  }
 }
 
 /** Both nodes are reconciled and connected, and their data is in sync and usable. */

@@ -7,6 +7,8 @@ import {
   isHealthy,
   MIB,
   type ReplicaPair,
+  reconcileForRounds,
+  reconcileOnce,
   reconcileUntil,
   setDesiredConfig,
   stateOf,
@@ -38,11 +40,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'time is over', () => pair.h.now() > twoPrimariesUntil + 2_000)
       await reconcileUntil(pair, 'healthy again', () => isHealthy(pair))
       setDesiredConfig(pair, 0, {}, { primary: true })
-
-      for (let turn = 0; turn < 5; turn++) {
-        await reconcileUntil(pair, 'a look', () => true)
-        await pair.h.pause()
-      }
+      await reconcileForRounds(pair, 5)
 
       expect(stateOf(pair, 0).role).toBe('Secondary')
     })
@@ -94,7 +92,7 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       await reconcileUntil(pair, 'noticed', () => stateOf(pair, 0).peers[0]?.disk === 'DUnknown')
       await pair.h.hosts[0].write(stateOf(pair, 0), MIB, TEXT)
       setDesiredConfig(pair, 0, {}, { syncPaused: true })
-      await reconcileUntil(pair, 'a look', () => true)
+      await reconcileOnce(pair)
       await pair.h.setNetwork(true)
 
       const isWaiting = () => stateOf(pair, 0).peers[0]?.replication === 'PausedSyncS'
@@ -122,17 +120,19 @@ export function describeReplicaOperations(current: () => ReplicaPair): void {
       setDesiredConfig(pair, 0, {}, { primary: true })
       await reconcileUntil(pair, 'healthy', () => isHealthy(pair))
 
-      const [former, latter] = [pair.wanted[1], pair.wanted[0].replication.peers]
+      const configOfSecond = pair.wanted[1]
+      const peersOfFirst = pair.wanted[0].replication.peers
+
+      // A parked replica keeps its data, but is taken down.
       setDesiredConfig(pair, 1, {}, { parked: true, peers: [] })
       await reconcileUntil(pair, 'parked', () => stateOf(pair, 1).disk === 'Unconfigured')
 
-      // Written while the peer slot counts as another node's, so DRBD never saw the data without a
-      // peer.
+      // The first node writes while it has no peer configured. The second must still get the write.
       setDesiredConfig(pair, 0, {}, { peers: [] })
       await reconcileUntil(pair, 'alone', () => stateOf(pair, 0).peers.length === 0)
       await first.write(stateOf(pair, 0), 0, TEXT)
-      setDesiredConfig(pair, 0, {}, { peers: latter })
-      pair.wanted[1] = former
+      setDesiredConfig(pair, 0, {}, { peers: peersOfFirst })
+      pair.wanted[1] = configOfSecond
       await reconcileUntil(pair, 'healthy again', () => isHealthy(pair))
       setDesiredConfig(pair, 0, {}, { primary: false })
       await reconcileUntil(pair, 'demoted', () => stateOf(pair, 0).role === 'Secondary')

@@ -134,8 +134,12 @@ async function create({ configs, harness }: Run, replicas: number, quorum: boole
   }
 }
 
-/** Reconciles every node until their state has settled, and returns that state. */
-async function settle(run: Run, recorded: string): Promise<string> {
+/**
+ * Reconciles every node until their state has settled, and returns that state. `expectedState` is
+ * what the recording has for this step. Any other state may only be slow to change, so the wait
+ * goes on until `GIVE_UP_MS`, unless a new recording is being made.
+ */
+async function settle(run: Run, expectedState: string): Promise<string> {
   const { configs, harness } = run
   const startedAt = harness.now()
   let last = { state: '', since: startedAt }
@@ -150,7 +154,7 @@ async function settle(run: Run, recorded: string): Promise<string> {
     if (state !== last.state) last = { state, since: harness.now() }
 
     const isSettled = harness.now() - last.since >= harness.settleMs
-    if (isSettled && (harness.isRecording || state === recorded)) break
+    if (isSettled && (harness.isRecording || state === expectedState)) break
   }
 
   return last.state
@@ -167,7 +171,9 @@ function describeNode(run: Run, node: string): string {
 
   const peers = state.peers.filter(isLinked).map((peer) => peer.node)
   const words = [node, state.role, state.disk]
-  // Not simulated: a tiebreaker denies itself quorum if its peers' data is older than it has seen.
+
+  // A diskless node's quorum is left out, because real and simulated DRBD differ in it: only a real
+  // tiebreaker denies itself quorum if its peers' data is older than it has seen.
   if (state.disk !== 'Diskless') words.push(`quorum:${state.quorum ? 'yes' : 'no'}`)
 
   words.push(`peers:${peers.join() || 'none'}`)

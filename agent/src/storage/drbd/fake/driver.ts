@@ -12,6 +12,7 @@ import type { ResourceRecord } from '../records.ts'
 import { hashResourceConfig, renderResource } from '../render.ts'
 import { listResources } from '../resource-state.ts'
 import { createRetryTracker, type RetryTracker } from '../retries.ts'
+import { MAX_BACKOFF_IN_USE_MS } from '../steps.ts'
 import { requireSynced } from '../suspend.ts'
 import { requireDrbdSupport, whyUnsupported } from '../versions.ts'
 import { type Fabric, type FakeKernel, getReplicaGroup, type Lease } from './replica-group.ts'
@@ -201,8 +202,9 @@ function reconcileResource(
     }
 
     const key = stepRetryKey(uid, step)
-    if (FAKE_STEPS[step](resource)) attempts.forget(key)
-    else attempts.recordAttempt(key, config.replication.primary ? 15_000 : undefined)
+    const hadEffect = FAKE_STEPS[step](resource)
+    if (hadEffect) attempts.forget(key)
+    else attempts.recordAttempt(key, config.replication.primary ? MAX_BACKOFF_IN_USE_MS : undefined)
   }
 }
 

@@ -142,6 +142,7 @@ export function createFakeReplicationNetwork(
       !fabric.lossy.has(`${a}>${b}`) &&
       !fabric.lossy.has(`${b}>${a}`),
     setLink(a, b, connected) {
+      // Packet loss ends with the connection that it affects, as after DRBD's ping timeout.
       if (!connected) {
         for (const path of [`${a}>${b}`, `${b}>${a}`]) fabric.lossy.delete(path)
       }
@@ -179,7 +180,7 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
 
       for (const group of [...fabric.groups.values()]) {
         const member = group.members.get(kernel.node)
-        if (member) removeMember(fabric, group, member, false)
+        if (member) removeMember(fabric, group, member, { isCleanShutdown: false })
       }
     },
     powerOn() {
@@ -203,6 +204,7 @@ function createNode(fabric: Fabric, kernel: FakeKernel): FakeReplicationNode {
     setOpen(uid, open) {
       const member = memberOf(uid)
       member.open = open
+      // The I/O errors after a forced demotion last only until the device is closed.
       member.failsIo &&= open
     },
     findDevice(name) {

@@ -39,7 +39,7 @@ interface Votes {
   present: number
   /** Absent, and known to be Outdated. */
   outdated: number
-  /** Absent since an earlier change, at which this partition kept quorum. */
+  /** Already unreachable at the previous vote, at which this node had quorum. */
   departed: number
   /** Absent, and possibly in a partition with quorum. */
   unknown: number
@@ -51,7 +51,8 @@ const majorityOf = (count: number): number => Math.floor(count / 2) + 1
 
 function hasQuorum(group: ReplicaGroup, member: Member): boolean {
   const peers = connectedTo(group, member)
-  if (!member.volume && peers.some((peer) => peer.quorum && isUpToDate(peer))) return true
+  const isDiskless = !member.volume
+  if (isDiskless && peers.some((peer) => peer.quorum && isUpToDate(peer))) return true
 
   const { present, outdated, departed, unknown, diskless, missingDiskless } = countVotes(
     member,
@@ -60,14 +61,16 @@ function hasQuorum(group: ReplicaGroup, member: Member): boolean {
 
   const absent = outdated + departed + unknown
 
-  // Absent nodes lose their votes when none of them can be promoted.
+  // Absent nodes keep their votes only if one of them may be promoted. An Outdated node cannot be.
+  // A departed node was left without quorum, and regains it only if the absent are a majority.
   const mayHaveRival = unknown > 0 || (departed > 0 && absent >= majorityOf(present + absent))
   const voters = mayHaveRival ? present + absent : present
   if (present >= majorityOf(voters)) return true
 
   // A tiebreaker keeps quorum but never grants it: a rebooted node may have missed writes.
   const isTie = voters > 0 && present * 2 === voters
-  return isTie && member.wonVote && diskless > missingDiskless
+  const wonPreviousVote = member.wonVote
+  return isTie && wonPreviousVote && diskless > missingDiskless
 }
 
 function countVotes(member: Member, peers: readonly Member[]): Votes {
@@ -84,11 +87,15 @@ function countVotes(member: Member, peers: readonly Member[]): Votes {
 
   votes[data ? 'present' : 'diskless']++
 
+  // `quorum` and `reachable` still describe the previous vote. Unlike `connected`, `reachable`
+  // includes the nodes that were reached only through others.
+  const hasDeparted = (node: string): boolean => member.quorum && !member.reachable.has(node)
+
   for (const { node, role } of member.config.replication.peers) {
     if (role !== 'Diskful') votes[connected.has(node) ? 'diskless' : 'missingDiskless']++
     else if (connected.has(node)) votes.present++
     else if (data?.outdated.has(node)) votes.outdated++
-    else if (member.quorum && !member.reachable.has(node)) votes.departed++
+    else if (hasDeparted(node)) votes.departed++
     else votes.unknown++
   }
 

@@ -41,7 +41,7 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
   const lostLinks = [...group.links].filter(({ ends }) => !mayConnect(fabric, group, ...ends))
   for (const link of lostLinks) dropLink(fabric, group, link)
 
-  // A replica that loses the primary asks the others, and outdates itself if they still reach it.
+  // When a primary loses a link, the replicas that it now reaches only indirectly become Outdated.
   for (const end of lostLinks.flatMap(({ ends, up }) => (up ? ends : []))) {
     if (end.primary && reachesData(group, end)) {
       outdateOthers(group, end, new Set(connectedTo(group, end)))
@@ -59,12 +59,14 @@ export function settleReplicaGroup(fabric: Fabric, group: ReplicaGroup): void {
 
   for (const member of members) {
     if (!isUpToDate(member)) noteSupersededData(group, member)
-    if (!member.volume && member.primary) outdateOlderPeers(group, member)
+
+    const isDisklessPrimary = !member.volume && member.primary
+    if (isDisklessPrimary) outdateSupersededPeers(group, member)
   }
 
   updateQuorum(group)
   while (advanceResyncs(fabric, group, resettle) || advanceWrites(fabric, group, resettle));
-  noteRecovered(group)
+  restoreVotesOfUpToDatePeers(group)
   for (const { kernel } of members) notifyWatchers(fabric, kernel)
   if (members.length === 0) fabric.groups.delete(group.uid)
 }
@@ -93,7 +95,7 @@ function noteSupersededData(group: ReplicaGroup, member: Member): void {
 }
 
 /** A diskless primary does not accept data that is older than what it has already exposed. */
-function outdateOlderPeers(group: ReplicaGroup, primary: Member): void {
+function outdateSupersededPeers(group: ReplicaGroup, primary: Member): void {
   for (const data of upToDatePeersOf(group, primary)) {
     if (primary.superseded.has(data.generation)) data.state = 'Outdated'
   }
@@ -134,11 +136,12 @@ function mayConnect(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): 
   return linkBetween(group, a, nodeOf(b))?.up ?? false
 }
 
-/** Whether a suspended primary meets a peer that went on without it. */
+/** Whether a suspended primary meets a peer that went on without it. `shakeHands` demotes it. */
 function isStalePrimary(group: ReplicaGroup, member: Member, peer: Member): boolean {
   if (!member.primary || !ioSuspendReasons(group, member).includes('quorum')) return false
 
-  // Any failed handshake demotes it, whether or not the peer has quorum.
+  // The handshake fails if the primary's data is older, or in split brain (`apart`). DRBD then
+  // demotes a suspended primary, whether or not the peer has quorum.
   const own = attachedMetadataOf(member)
   const other = attachedMetadataOf(peer)
   if (own && other && ['older', 'apart'].includes(compareGenerations(own, other))) return true
@@ -204,6 +207,7 @@ function beginLink(fabric: Fabric, group: ReplicaGroup, a: Member, b: Member): L
   return link
 }
 
+/** Brings a new link up and compares the data at its ends, unless DRBD would refuse the link. */
 function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
   link.timer = undefined
 
@@ -211,7 +215,8 @@ function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
     if (isStalePrimary(group, end, peerOf(link, end))) forceSecondary(group, end)
   }
 
-  if (joinsDistantPrimaries(group, ...link.ends)) {
+  // DRBD refuses such a link, and demotes a suspended primary, so that a later try can succeed.
+  if (joinsPrimariesIndirectly(group, ...link.ends)) {
     const suspended = link.ends.filter(
       (end) => end.primary && ioSuspendReasons(group, end).length > 0,
     )
@@ -229,15 +234,16 @@ function shakeHands(fabric: Fabric, group: ReplicaGroup, link: Link): void {
     if (peer.volume) attachedMetadataOf(end)?.seen.add(nodeOf(peer))
 
     attachedMetadataOf(end)?.outdated.delete(nodeOf(peer))
+    // If this peer misses writes again, that needs another new data generation.
     end.missed.delete(nodeOf(peer))
   }
 
   agreeOnSize(link)
 
-  if (runSyncHandshake(group, link, true) === 'refused') {
+  if (runSyncHandshake(group, link, { isNewLink: true }) === 'refused') {
     for (const end of link.ends) end.standAlone.add(nodeOf(peerOf(link, end)))
   } else {
-    compareNeighbours(group, link)
+    repeatOtherHandshakes(group, link)
     outdateBehindDisklessNode(group, link)
   }
 
@@ -261,7 +267,7 @@ function outdateBehindDisklessNode(group: ReplicaGroup, link: Link): void {
 }
 
 /** DRBD refuses to merge two partitions whose primaries would not be neighbors. */
-function joinsDistantPrimaries(group: ReplicaGroup, a: Member, b: Member): boolean {
+function joinsPrimariesIndirectly(group: ReplicaGroup, a: Member, b: Member): boolean {
   if ((a.primary && b.primary) || reachableFrom(group, a).has(b)) return false
   return [a, b].every((end) => [end, ...reachableFrom(group, end)].some(({ primary }) => primary))
 }
@@ -281,11 +287,11 @@ function agreeOnSize({ ends }: Link): void {
   }
 }
 
-/** Repeats the handshake on the other links of both ends, whose data may now differ. */
-function compareNeighbours(group: ReplicaGroup, link: Link): void {
+/** The data on the other links of both ends may differ after this link's handshake. */
+function repeatOtherHandshakes(group: ReplicaGroup, link: Link): void {
   for (const end of link.ends) {
     for (const other of activeLinks(group, end)) {
-      if (other !== link) runSyncHandshake(group, other, false)
+      if (other !== link) runSyncHandshake(group, other, { isNewLink: false })
     }
   }
 }
@@ -299,7 +305,7 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
 
   // A target that loses its sync source continues from another peer.
   for (const other of link.sync ? activeLinks(group, link.sync.target) : []) {
-    if (!other.sync) runSyncHandshake(group, other, false)
+    if (!other.sync) runSyncHandshake(group, other, { isNewLink: false })
   }
 
   for (const write of group.writes) {
@@ -314,15 +320,18 @@ export function dropLink(fabric: Fabric, group: ReplicaGroup, link: Link): void 
     // The primary's peers may each have received different parts of its last writes.
     const cutOff = peerOf(link, end)
     for (const other of activeLinks(group, cutOff)) {
-      // A second primary must not become the source for a peer that still gets those writes.
-      const isAhead = connectedTo(group, end).includes(peerOf(other, cutOff))
-      if (!cutOff.primary || !isAhead) runSyncHandshake(group, other, false)
+      // If the cut-off node is a primary too, it would become the sync source. It must not for a
+      // peer that still gets the writes of `end`: that would clear the marks of writes it lacks.
+      const peerStillGetsWrites = connectedTo(group, end).includes(peerOf(other, cutOff))
+      if (!cutOff.primary || !peerStillGetsWrites) {
+        runSyncHandshake(group, other, { isNewLink: false })
+      }
     }
   }
 }
 
-/** A peer that is seen up to date again regains its vote. */
-function noteRecovered(group: ReplicaGroup): void {
+/** Each replica stops counting a connected peer as Outdated once that peer is UpToDate. */
+function restoreVotesOfUpToDatePeers(group: ReplicaGroup): void {
   for (const { ends, up } of group.links) {
     for (const [replica, other] of [ends, [...ends].reverse()] as const) {
       if (up && replica && other && isUpToDate(other)) {
@@ -339,7 +348,7 @@ export function removeMember(
   fabric: Fabric,
   group: ReplicaGroup,
   member: Member,
-  isCleanShutdown: boolean,
+  { isCleanShutdown }: { readonly isCleanShutdown: boolean },
 ): void {
   const data = attachedMetadataOf(member)
   const others = connectedTo(group, member)

@@ -54,6 +54,7 @@ export interface FakeResourceContext {
   readonly kernel: FakeKernel
   readonly group: ReplicaGroup
   readonly config: ResourceConfig
+  /** What the planner saw when it chose the step. Its `kernel` is the state reported then. */
   readonly situation: ResourcePlanInput
   remember(change: Partial<ResourceRecord>): void
 }
@@ -61,12 +62,16 @@ export interface FakeResourceContext {
 /** Does one step; false when it had no effect and is to be tried again later. */
 export type FakeStep = (resource: FakeResourceContext) => boolean | undefined
 
+/** The results of a step: `DONE` resets its backoff, and `RETRY_LATER` starts or extends it. */
+const DONE = true
+const RETRY_LATER = false
+
 /** Every step by name. */
 export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   takeDown(resource) {
     takeDown(resource, memberOf(resource))
     resource.remember({ configHash: '' })
-    return true
+    return DONE
   },
   makeMetadata: createMetadata,
   configure,
@@ -74,7 +79,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   detach,
   remember({ situation, remember }) {
     remember(findRecordUpdates(situation) ?? {})
-    return true
+    return DONE
   },
   demote: (resource) => setPrimary(resource, false),
   tryDemote: demoteIfClosed,
@@ -83,7 +88,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   discard: (resource) => reconnect(resource, true),
   connect: (resource) =>
     reconnect(resource, canAutoResolveSplitBrain(resource.situation) && isUnwritten(resource)),
-  disconnect: () => true,
+  disconnect: () => DONE,
   restartSync,
   firstSync,
   confirmFirstSync: repeatHandshake,
@@ -91,7 +96,7 @@ export const FAKE_STEPS: Readonly<Record<StepName, FakeStep>> = {
   clearOutdated,
   resize,
   // The fake's resyncs skip no writes, so the planner never chooses this step.
-  resend: () => false,
+  resend: () => RETRY_LATER,
   pauseSync: (resource) => setPaused(resource, true),
   resumeSync: (resource) => setPaused(resource, false),
   verify,
@@ -103,7 +108,7 @@ export function takeDown(
   member: Member,
 ): void {
   releaseDevice(resource, member)
-  removeMember(resource.fabric, resource.group, member, true)
+  removeMember(resource.fabric, resource.group, member, { isCleanShutdown: true })
 }
 
 /** Demotes a primary, and leaves its connections up. Throws `in-use` while the device is open. */
@@ -158,7 +163,7 @@ function createMetadata(resource: FakeResourceContext): boolean {
   else volume.replication = makeMetadata(config.sizeBytes)
 
   remember({ hasMetadata: true, ...(!config.provisioned && newDiskFields(situation.kernel)) })
-  return true
+  return DONE
 }
 
 function checkMetadata({ name }: ResourceConfig, volume: FakeVolume): void {
@@ -176,10 +181,11 @@ function findDevice({ disk }: FakeKernel, config: ResourceConfig): FakeVolume {
   throw new KeelsonError('FAILED_PRECONDITION', `${config.disk} is not there`)
 }
 
+/** Brings the resource up, or applies the desired configuration and disk to a running one. */
 function configure(resource: FakeResourceContext): boolean {
   const { fabric, group, kernel, config, situation, remember } = resource
-  const isDiskless =
-    config.disk === undefined || awaitsSyncSource(situation.record, situation.kernel)
+  const { record, kernel: reportedState, twoPrimaries: isDualPrimaryAllowed } = situation
+  const isDiskless = config.disk === undefined || awaitsSyncSource(record, reportedState)
 
   const volume = isDiskless ? undefined : findDevice(kernel, config)
   if (volume) checkMetadata(config, volume)
@@ -213,8 +219,9 @@ function configure(resource: FakeResourceContext): boolean {
     group.members.set(kernel.node, member)
   }
 
+  // DRBD refuses to turn dual-primary mode off while two primaries are connected.
   const isDualPrimary = member.primary && connectedTo(group, member).some((other) => other.primary)
-  if (isDualPrimary && !situation.twoPrimaries) {
+  if (isDualPrimary && !isDualPrimaryAllowed) {
     throw new KeelsonError('FAILED_PRECONDITION', 'two primaries are not forbidden while there are')
   }
 
@@ -242,18 +249,18 @@ function configure(resource: FakeResourceContext): boolean {
     configHash: situation.configHash,
     minor: config.minor,
     twoPrimariesUntil,
-    sizeBytes: Math.max(config.sizeBytes, situation.record?.sizeBytes ?? 0),
+    sizeBytes: Math.max(config.sizeBytes, record?.sizeBytes ?? 0),
     peers: peers.map(({ node, nodeId }) => ({ node, nodeId })),
   })
 
-  return true
+  return DONE
 }
 
 function detach(resource: FakeResourceContext): boolean {
   replaceDisk(resource, memberOf(resource), undefined)
   resource.remember({ lacksOwnData: true })
   settleReplicaGroup(resource.fabric, resource.group)
-  return true
+  return DONE
 }
 
 /** Attaching or detaching a disk changes the data state, so all connections restart. */
@@ -288,14 +295,15 @@ function forgetPeers(member: Member): void {
 }
 
 /**
- * DRBD marks every write in its unused bitmap slots too. A peer that got its data from a third node
- * therefore also receives what was written here before this node knew of it.
+ * Marks every block written so far as out of sync for each new diskful peer, even one that got its
+ * data from a third node. In DRBD, a new peer gets an unused bitmap slot, which has those marks.
  */
 function trackNewPeers(member: Member): void {
   const data = attachedMetadataOf(member)
   if (!data || data.generation === '') return
 
   for (const { node, role } of member.config.replication.peers) {
+    // A peer is new until a handshake adds it to `seen`, and again after it has given up its disk.
     if (role !== 'Diskful') data.seen.delete(node)
     if (role !== 'Diskful' || data.seen.has(node)) continue
 
@@ -320,13 +328,16 @@ function forceResyncOnPeerChange({ fabric, situation }: FakeResourceContext, mem
 function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
   const { fabric, group } = resource
   const member = memberOf(resource)
+
+  // A normal demotion needs a closed device. So does a promotion while the device is still open
+  // from before a forced demotion (`failsIo`), because that opener must not write again.
   if (!primary && needsForcedDemotion(resource.situation)) forceSecondary(group, member)
   else if (!primary || member.failsIo) checkClosed(group, member)
 
   const others = [...reachableFrom(group, member)].filter((other) => other.primary)
   // DRBD asks every reachable node before a promotion, including indirectly connected nodes.
   if (primary && others.length > 0 && !allowsDualPrimary(fabric.clock.now(), member, ...others)) {
-    return false
+    return RETRY_LATER
   }
 
   const data = attachedMetadataOf(member)
@@ -342,7 +353,7 @@ function setPrimary(resource: FakeResourceContext, primary: boolean): boolean {
   }
 
   applyRole(resource, member, { primary })
-  return true
+  return DONE
 }
 
 function applyRole(
@@ -351,14 +362,17 @@ function applyRole(
   { primary }: Pick<Member, 'primary'>,
 ): void {
   member.primary = primary
+
+  // A promotion cancels a pending discard: a primary's data is never given up in a split brain.
   if (primary) member.discard.clear()
 
+  // After a role change, the first write that a peer misses begins a new data generation again.
   member.missed.clear()
 
   // A peer that was partitioned only from this primary can now resync from the others.
   if (!primary) {
     for (const link of group.links) {
-      if (link.up) runSyncHandshake(group, link, false)
+      if (link.up) runSyncHandshake(group, link, { isNewLink: false })
     }
   }
 
@@ -376,9 +390,15 @@ function isUnwritten(resource: FakeResourceContext): boolean {
   )
 }
 
+/**
+ * Lets the dropped connections start again; with `discards`, this node gives up its side of a split
+ * brain. Always backs off, because the handshakes run later and may be refused.
+ */
 function reconnect(resource: FakeResourceContext, discards: boolean): boolean {
   const { fabric, group } = resource
   const member = memberOf(resource)
+
+  // The real driver refuses a discard on a primary as `in-use`. Marking it open forces that error.
   if (discards && member.primary) checkClosed(group, Object.assign(member, { open: true }))
 
   for (const { node } of member.config.replication.peers) {
@@ -388,7 +408,7 @@ function reconnect(resource: FakeResourceContext, discards: boolean): boolean {
   }
 
   settleReplicaGroup(fabric, group)
-  return false
+  return RETRY_LATER
 }
 
 /** Simulated replicas have no bitmap UUIDs, so the order of the connections does not matter. */
@@ -412,26 +432,30 @@ function firstSync(resource: FakeResourceContext): boolean {
     const data = attachedMetadataOf(replica)!
     beginGeneration(data, generation)
     data.state = 'UpToDate'
+    // No block is out of sync yet. The handshake gives a peer without data a full resync.
     data.dirt.clear()
   }
 
-  for (const link of activeLinks(group, member)) runSyncHandshake(group, link, false)
+  for (const link of activeLinks(group, member)) runSyncHandshake(group, link, { isNewLink: false })
   settleReplicaGroup(fabric, group)
-  return true
+  return DONE
 }
 
 /** Simulated peers share one state, so comparing their data is all that a handshake adds. */
 function repeatHandshake(resource: FakeResourceContext): boolean {
   const { fabric, group } = resource
   for (const link of activeLinks(group, memberOf(resource))) {
-    if (link.up) runSyncHandshake(group, link, false)
+    if (link.up) runSyncHandshake(group, link, { isNewLink: false })
   }
 
   settleReplicaGroup(fabric, group)
-  return false
+  return RETRY_LATER
 }
 
-/** A forced promotion begins a data generation, which the peers adopt in an empty resync. */
+/**
+ * Has the effect of the real step's forced promotion and immediate demotion: the data is UpToDate
+ * in a new generation, which the peers adopt in an empty resync.
+ */
 function clearOutdated(resource: FakeResourceContext): boolean {
   const { fabric, group } = resource
   const member = memberOf(resource)
@@ -442,7 +466,7 @@ function clearOutdated(resource: FakeResourceContext): boolean {
   data.state = 'UpToDate'
 
   applyRole(resource, member, { primary: false })
-  return true
+  return DONE
 }
 
 /** The device grows on all nodes at once, after the backing disks have grown. */
@@ -451,12 +475,15 @@ function resize(resource: FakeResourceContext): boolean {
   const member = memberOf(resource)
   const replicas = [member, ...connectedTo(group, member)]
   const diskful = replicas.filter(({ volume }) => volume)
+
+  // DRBD resizes only with a primary. If there is none, the real driver briefly promotes one node:
+  // the diskful one with the lowest ID.
   const lowestNodeId = Math.min(...diskful.map((replica) => replica.config.nodeId))
-  if (!replicas.some(({ primary }) => primary) && lowestNodeId !== config.nodeId) return false
+  if (!replicas.some(({ primary }) => primary) && lowestNodeId !== config.nodeId) return RETRY_LATER
 
   const usableBytesOf = ({ volume }: Member) =>
     volume ? dataBytes(fabric.profile.kind, volume.sizeBytes) : Number.POSITIVE_INFINITY
-  if (replicas.some((replica) => usableBytesOf(replica) < config.sizeBytes)) return false
+  if (replicas.some((replica) => usableBytesOf(replica) < config.sizeBytes)) return RETRY_LATER
 
   for (const replica of replicas) {
     replica.sizeBytes = config.sizeBytes
@@ -465,13 +492,13 @@ function resize(resource: FakeResourceContext): boolean {
   }
 
   settleReplicaGroup(fabric, group)
-  return true
+  return DONE
 }
 
 function setPaused(resource: FakeResourceContext, paused: boolean): boolean {
   memberOf(resource).syncPaused = paused
   settleReplicaGroup(resource.fabric, resource.group)
-  return true
+  return DONE
 }
 
 function verify(resource: FakeResourceContext): boolean {
@@ -483,7 +510,8 @@ function verify(resource: FakeResourceContext): boolean {
     }
   }
 
+  // The planner starts no further verify for a request whose token is recorded.
   remember({ verifyToken: config.replication.verifyToken })
   settleReplicaGroup(fabric, group)
-  return true
+  return DONE
 }

@@ -30,11 +30,15 @@ import {
 export type HandshakeResult = 'connected' | 'refused'
 
 /**
- * Compares the data at both ends of a link, and starts a resync if it differs. `fresh` means that
- * the link has just come up; otherwise in-flight writes do not count as differences. Refused: split
- * brain, with neither side set to discard its changes.
+ * Compares the data at both ends of a link, and starts a resync if it differs. A link that has just
+ * come up (`isNewLink`) skips the check for differences: its resync copies every marked block, and
+ * is empty if there is none. Refused: split brain, with neither side set to discard its changes.
  */
-export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean): HandshakeResult {
+export function runSyncHandshake(
+  group: ReplicaGroup,
+  link: Link,
+  { isNewLink }: { readonly isNewLink: boolean },
+): HandshakeResult {
   const [a, b] = link.ends
   const dataA = attachedMetadataOf(a)
   const dataB = attachedMetadataOf(b)
@@ -51,10 +55,9 @@ export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean
     return 'connected'
   }
 
-  const differs = fresh || relation !== 'equal' || differences(group, link) > 0
-  const source = differs
-    ? chooseSource(a, b, relation === 'equal' ? undefined : relation)
-    : undefined
+  const needsResync = isNewLink || relation !== 'equal' || hasDifferences(group, link)
+  const newerOrOlder = relation === 'equal' ? undefined : relation
+  const source = needsResync ? chooseSource(a, b, newerOrOlder) : undefined
   if (!source) return 'connected'
 
   const target = peerOf(link, source)
@@ -65,18 +68,18 @@ export function runSyncHandshake(group: ReplicaGroup, link: Link, fresh: boolean
   return 'connected'
 }
 
-/** Out-of-sync bytes on a link, without writes in flight to both ends; 1 if disk states differ. */
-function differences(group: ReplicaGroup, { ends: [a, b] }: Link): number {
+/** Whether the disk states differ, or blocks are marked. Writes that reach both do not count. */
+function hasDifferences(group: ReplicaGroup, { ends: [a, b] }: Link): boolean {
   const dataA = attachedMetadataOf(a)!
   const dataB = attachedMetadataOf(b)!
-  if (dataA.state !== dataB.state) return 1
+  if (dataA.state !== dataB.state) return true
 
   const bitmap = mergeBitmaps(dataA, a, dataB, b)
   for (const write of group.writes) {
     if (reaches(write, a) && reaches(write, b)) bitmap.blocks.delete(write.offset)
   }
 
-  return dirtyBlockBytes(bitmap)
+  return dirtyBlockBytes(bitmap) > 0
 }
 
 function mergeBitmaps(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Member): DirtyBlocks {
@@ -86,7 +89,10 @@ function mergeBitmaps(dataA: FakeMetadata, a: Member, dataB: FakeMetadata, b: Me
   return bitmap
 }
 
-/** Like DRBD, prefers consistent data to newer data that is Inconsistent. */
+/**
+ * Like DRBD, prefers consistent data to newer data that is Inconsistent. `relation` compares the
+ * generation of `a` with that of `b`, and is undefined if they are equal.
+ */
 function chooseSource(
   a: Member,
   b: Member,
@@ -106,11 +112,18 @@ function chooseSource(
   return dataB.newestWrite > dataA.newestWrite ? b : a
 }
 
+/**
+ * Queues a resync for `advanceResyncs` to start. Both ends get the union of their out-of-sync
+ * bitmaps (`dirt`), and a target with blocks to copy becomes Inconsistent.
+ */
 function beginSync(link: Link, source: Member, target: Member): void {
   const from = attachedMetadataOf(source)!
   const to = attachedMetadataOf(target)!
   const bitmap = mergeBitmaps(from, source, to, target)
-  if (to.generation === '') bitmap.wholeBytes = from.sizeBytes
+
+  // Newly created metadata has no generation. A full resync covers the single blocks too.
+  const needsFullResync = to.generation === ''
+  if (needsFullResync) bitmap.wholeBytes = from.sizeBytes
 
   from.dirt.set(nodeOf(target), bitmap)
   to.dirt.set(nodeOf(source), { wholeBytes: bitmap.wholeBytes, blocks: new Set(bitmap.blocks) })
@@ -149,6 +162,7 @@ export function advanceResyncs(fabric: Fabric, group: ReplicaGroup, onChange: ()
   return ended
 }
 
+/** Copies the marked blocks to the target, which may already have stored newer, pending writes. */
 function copy(group: ReplicaGroup, { source, target }: FakeResync, bitmap: DirtyBlocks): void {
   const content = new Map(copyContent(source.volume!.content, target.volume!.content, bitmap))
 
@@ -156,14 +170,16 @@ function copy(group: ReplicaGroup, { source, target }: FakeResync, bitmap: Dirty
     const { applied, done, offset, primary, text } = write
     if (!applied.has(target) || content.get(offset) === text) continue
 
-    // A write can reach the target before it reaches the source.
-    const isLinked = primary === target || linkBetween(group, primary, nodeOf(target))?.up
-    if (isLinked || reaches(write, source)) {
+    // A write can reach the target before it reaches the source. It stays if the primary still
+    // relies on the target's acknowledgement, or if the source gets it too.
+    const reachesPrimary = primary === target || linkBetween(group, primary, nodeOf(target))?.up
+    if (reachesPrimary || reaches(write, source)) {
       content.set(offset, text)
       continue
     }
 
-    // The resync overwrites it. The primary's bitmap still has the block for when it reconnects.
+    // The resync overwrites it, so the target counts as having neither stored nor acknowledged it.
+    // The primary's bitmap still has the block for when it reconnects.
     applied.delete(target)
     done.delete(target)
   }
@@ -204,7 +220,10 @@ export function stopSync(fabric: Fabric, link: Link): void {
     [sync.target, sync.source],
   ] as const) {
     const bitmap = attachedMetadataOf(replica)?.dirt.get(nodeOf(other))
-    if (bitmap && bitmap.wholeBytes > 0) bitmap.wholeBytes = Math.max(BLOCK_BYTES, remainingBytes)
+    const isFullResync = bitmap && bitmap.wholeBytes > 0
+
+    // The content is copied only at the end, and 0 would no longer mean a full resync.
+    if (isFullResync) bitmap.wholeBytes = Math.max(BLOCK_BYTES, remainingBytes)
   }
 }
 
@@ -220,7 +239,10 @@ export function outOfSyncBytes({ clock, syncBytesPerSecond }: Fabric, link: Link
   return Math.max(0, Math.round(bytes - seconds * syncBytesPerSecond))
 }
 
-/** A third replica may differ from the target in the copied blocks, and where the source does. */
+/**
+ * After a resync, updates the target's bitmap for each other replica. Such a third replica may now
+ * differ from the target in the copied blocks, and wherever it differs from the source.
+ */
 function updateThirdReplicaBitmaps(
   group: ReplicaGroup,
   source: Member,
@@ -244,6 +266,7 @@ function updateThirdReplicaBitmaps(
         staleBitmap.wholeBytes = 0
         staleBitmap.blocks.clear()
 
+        // Except for writes in flight, which may still reach only one of the two.
         for (const { offset, sent } of group.writes) {
           if (sent) staleBitmap.blocks.add(offset)
         }
@@ -283,6 +306,7 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   target.discard.delete(nodeOf(source))
   link.sync = undefined
 
+  // Writes in flight lost their marks with the bitmaps, but may still miss one end if a link drops.
   for (const write of group.writes) {
     if (reaches(write, source) && reaches(write, target)) markOutOfSync(write, source, target)
   }
@@ -297,7 +321,7 @@ function finishSync(group: ReplicaGroup, link: Link): void {
   to.state = from.state
 
   for (const other of activeLinks(group, target)) {
-    if (other !== link) runSyncHandshake(group, other, false)
+    if (other !== link) runSyncHandshake(group, other, { isNewLink: false })
   }
 }
 

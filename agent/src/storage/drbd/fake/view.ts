@@ -70,7 +70,10 @@ function viewPeer(
   }
 
   const peer = peerOf(link, member)
-  const sent = [...group.writes].filter(({ primary, waiting }) =>
+  const areBothDiskful = member.volume && peer.volume
+
+  // Approximates DRBD's counters by the writes that either end has issued or must yet acknowledge.
+  const pendingWrites = [...group.writes].filter(({ primary, waiting }) =>
     [member, peer].some((end) => end === primary || waiting.has(end)),
   )
 
@@ -87,8 +90,8 @@ function viewPeer(
       ...(peer.syncPaused ? ['peer'] : []),
       ...(link.sync && !link.sync.running ? ['dependency'] : []),
     ],
-    outOfSyncBytes: member.volume && peer.volume ? markedBytes(fabric, group, link) : 0,
-    inFlight: sent.length,
+    outOfSyncBytes: areBothDiskful ? markedBytes(fabric, group, link) : 0,
+    inFlight: pendingWrites.length,
   }
 }
 

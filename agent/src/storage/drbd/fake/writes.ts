@@ -19,12 +19,16 @@ import {
   reachableFrom,
 } from './replica-group.ts'
 
-/** Writes on `primary`; resolves when it is acknowledged. */
+/**
+ * Writes on `primary`; resolves when it is acknowledged. The write is `sent` to the replicas. Each
+ * peer is `waiting` until the primary has its acknowledgement, and then `done`; it is `applied` as
+ * soon as it has stored the write. `onChange` must advance the volume's pending writes.
+ */
 export function write(
   fabric: Fabric,
   group: ReplicaGroup,
   { primary, offset, text }: Pick<PendingWrite, 'primary' | 'offset' | 'text'>,
-  resettle: () => void,
+  onChange: () => void,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const id = ++fabric.writes
@@ -45,7 +49,7 @@ export function write(
     }
 
     group.writes.add(pending)
-    resettle()
+    onChange()
   })
 }
 
@@ -81,7 +85,7 @@ function reconcileSurvivors(group: ReplicaGroup, pending: PendingWrite): void {
 }
 
 /** Advances every pending write as far as possible. Returns whether any has ended. */
-export function advanceWrites(fabric: Fabric, group: ReplicaGroup, resettle: () => void): boolean {
+export function advanceWrites(fabric: Fabric, group: ReplicaGroup, onChange: () => void): boolean {
   const pendingBefore = group.writes.size
   for (const pending of [...group.writes]) {
     const { primary } = pending
@@ -93,9 +97,10 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, resettle: () 
       continue
     }
 
-    if (!pending.sent && suspended.length === 0) send(fabric, group, pending, resettle)
+    if (!pending.sent && suspended.length === 0) send(fabric, group, pending, onChange)
 
-    // Writes sent before the suspension still complete.
+    // A `user` suspension, as for a snapshot, lets sent writes complete. Lost quorum or data holds
+    // them back.
     if (
       pending.sent &&
       pending.waiting.size === 0 &&
@@ -104,10 +109,11 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, resettle: () 
       finish(fabric, group, pending)
     }
 
-    // No further event would resend a write that was lost with its link.
-    if (!pending.sent && suspended.length === 0) send(fabric, group, pending, resettle)
+    // `finish` resets `sent` if the write was lost with its link. No later event would resend it.
+    if (!pending.sent && suspended.length === 0) send(fabric, group, pending, onChange)
   }
 
+  // A suspension (`lease`) waits to be told that its node has no more writes in flight.
   for (const member of group.members.values()) {
     if (![...group.writes].some(({ primary, sent }) => primary === member && sent)) {
       member.lease?.drained()
@@ -117,14 +123,18 @@ export function advanceWrites(fabric: Fabric, group: ReplicaGroup, resettle: () 
   return group.writes.size < pendingBefore
 }
 
+/**
+ * Stores a write on the primary's disk, if it has one, and sends it to the connected replicas that
+ * take writes. Calls `onChange` for each acknowledgement.
+ */
 function send(
   fabric: Fabric,
   group: ReplicaGroup,
   pending: PendingWrite,
-  resettle: () => void,
+  onChange: () => void,
 ): void {
   const { primary } = pending
-  beginGenerationIfMissed(fabric, group, primary)
+  beginGenerationIfPeerAbsent(fabric, group, primary)
 
   const targets = activeLinks(group, primary).filter((link) => takesWrites(peerOf(link, primary)))
   const sent = new Set([primary, ...targets.map((link) => peerOf(link, primary))])
@@ -151,7 +161,7 @@ function send(
         if (!pending.waiting.delete(peer)) return
 
         pending.done.add(peer)
-        resettle()
+        onChange()
       })
     })
   }
@@ -183,7 +193,7 @@ const takesWrites = (peer: Member): boolean =>
   (attachedMetadataOf(peer)?.state ?? 'Outdated') !== 'Outdated'
 
 /** A write that some replica will miss begins a generation, so that it is known to be behind. */
-function beginGenerationIfMissed(fabric: Fabric, group: ReplicaGroup, primary: Member): void {
+function beginGenerationIfPeerAbsent(fabric: Fabric, group: ReplicaGroup, primary: Member): void {
   const connected = connectedTo(group, primary)
   const present = new Set(connected.filter(takesWrites).map(nodeOf))
   const absent = primary.config.replication.peers
@@ -194,12 +204,16 @@ function beginGenerationIfMissed(fabric: Fabric, group: ReplicaGroup, primary: M
   for (const node of absent) primary.missed.add(node)
   const generation = fabric.rng.hex(8)
 
-  // One instant for all; a primary that dies between two of them is not simulated.
+  // All replicas switch at once. A primary that dies after telling only some is not simulated.
   for (const member of [primary, ...connected]) {
     if (isUpToDate(member)) beginGeneration(attachedMetadataOf(member)!, generation)
   }
 }
 
+/**
+ * Stores a write on one replica, and marks its block as out of sync with every diskful peer, since
+ * any of them may miss it. `finish` clears the marks between the replicas that acknowledge it.
+ */
 function apply(pending: PendingWrite, member: Member): void {
   const data = attachedMetadataOf(member)
   if (!data || !member.volume) return
@@ -232,7 +246,7 @@ function finish(fabric: Fabric, group: ReplicaGroup, pending: PendingWrite): voi
 
   // DRBD creates a new current UUID when it completes a request that a lost peer did not confirm.
   const hasLostPeer = [...pending.sent!].some((peer) => peer !== primary && !done.has(peer))
-  if (hasLostPeer) beginGenerationIfMissed(fabric, group, primary)
+  if (hasLostPeer) beginGenerationIfPeerAbsent(fabric, group, primary)
 
   markInSync([...done], offset)
   pending.settle()

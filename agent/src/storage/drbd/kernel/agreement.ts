@@ -80,7 +80,8 @@ export function canClearOutOfSyncBlocks(kernel: KernelResource, peer: KernelPeer
   // write that this node made while it was Primary.
   if (!peer.mayLackLocalWrites) return true
 
-  // DRBD 9 also leaves marks between two secondaries for writes that both got from a third node.
+  // Otherwise the peer must be Secondary too, so that the reconnect overwrites nothing. The marks
+  // are then taken for leftovers, which DRBD 9 keeps for writes that both got from a third node.
   const hasThirdNode = kernel.peers.length > 1
   return peer.role !== 'Primary' && hasThirdNode
 }

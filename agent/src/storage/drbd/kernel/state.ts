@@ -134,7 +134,10 @@ export function createKernelState(): KernelState {
 
       const counters = Object.entries(event.fields).filter(([name]) => COUNTER_FIELDS.has(name))
       const polled = { ...currentFields, ...Object.fromEntries(counters) }
-      resources.get(event.resource)?.set(key, { ...polled, ...checkAfterPoll(polled) })
+
+      // The new out-of-sync count shows whether the latest resync has left blocks uncopied.
+      const resyncCheckFields = checkAfterPoll(polled)
+      resources.get(event.resource)?.set(key, { ...polled, ...resyncCheckFields })
       resourceCache.delete(event.resource)
     },
     isComplete: () => complete,
@@ -207,7 +210,10 @@ function verifyHistory({ kind, fields }: StateEvent): Fields {
   return isDisconnected && (isInSync || isDrbd9) ? hasNoVerifyMarks : {}
 }
 
-/** Updates the resync check of every peer after a DRBD event. */
+/**
+ * Updates, after a DRBD event, each peer's check that a resync has left no blocks out of sync. DRBD
+ * 9 can leave some if the primary is diskless, because it can skip the target for its writes.
+ */
 function trackResyncs(objects: Objects): void {
   const peerDevices = [...objects].filter(([key]) => key.startsWith('peer-device '))
   const hasDisklessWriter = peerDevices.some(([key, peerDevice]) => {
