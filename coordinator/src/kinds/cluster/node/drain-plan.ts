@@ -164,6 +164,8 @@ function volumeReleaseOn(state: StateView, node: string): (name: string) => Writ
         : replica,
     )
 
+    // Simulate a confirmed detach: the node's entry in `writers` would keep the volume in use
+    // there. The safety rule lists the other attached or primary nodes again when it next runs.
     return { kind: 'volume', id: name, value: withStatus(volume, { replicas, writers: undefined }) }
   }
 }
@@ -344,6 +346,7 @@ function tryMove(
     return `it is in use on ${move.fromNode}; detach it first`
   }
 
+  // A pending scheduled or backup snapshot only delays a real move, so it is no blocker.
   if (volume) dropPendingSnapshots(trial, volume)
 
   const draft = createDraft(trial, stamp)
@@ -358,6 +361,7 @@ function tryMove(
   // Start the move in the draft. An empty `toNode` lets the scheduler choose the destination.
   const isSchedulersChoice = move.toNode === ''
   const refusal = beginMove(draft, move, {
+    // A refusal of the scheduler's choice is final, so it includes hints on how to free capacity.
     explain: isSchedulersChoice,
     isDrain: true,
     takesDisks: !source.vmsOnly,
@@ -382,10 +386,7 @@ function tryMove(
   return { ...move, toNode, copiedBytes: bytesToCopy, ...(warning && { warning }) }
 }
 
-/**
- * Removes a volume's pending scheduled or backup snapshots from a drain's scratch state. They only
- * delay a real move, so they must not block the simulated move.
- */
+/** Removes a volume's pending scheduled or backup snapshots from a drain's scratch state. */
 function dropPendingSnapshots(trial: ClusterState, volume: Volume): void {
   for (const id of pendingExpendableSnapshots(trial, volume.meta.name)) {
     trial.apply([{ kind: 'snapshot', id, value: undefined }], trial.revision)

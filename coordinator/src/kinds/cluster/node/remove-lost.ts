@@ -341,7 +341,8 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
   abortSnapshotCreation(draft, before, node)
 
   // Copies that a move has finished transferring become regular copies, so that they can replace
-  // the lost copy. This is skipped while a volume is being restored from the snapshot.
+  // the lost copy. As in `adoptCopies`, that waits while a volume is being restored from the
+  // snapshot, because the regular copies decide which of that volume's replicas start with data.
   const current = draft.get('snapshot', name)!
   const isRestoring = restoreInProgress(draft.state, current) !== undefined
   const { meta, spec, status } = isRestoring
@@ -357,8 +358,10 @@ export function removeLostSnapshotCopy(draft: Draft, before: Snapshot, node: str
     if (isRestoring || copy.transferOperation) draft.touchNode(copy.node)
   }
 
-  // Only usable copies keep a snapshot alive. If it is being deleted, every copy keeps the record.
-  const remaining = meta.deletionRequestedAt === undefined ? snapshotCopies(next) : replicas
+  // A snapshot is lost with its last usable copy, which is one that is not being transferred or
+  // deleted. If the snapshot is being deleted anyway, its record stays until all copies are gone.
+  const isBeingDeleted = meta.deletionRequestedAt !== undefined
+  const remaining = isBeingDeleted ? replicas : snapshotCopies(next)
   if (remaining.length > 0) putSnapshot(draft, next)
   else loseSnapshot(draft, next, node)
 }

@@ -61,7 +61,9 @@ export function decideUpdateTarget(
   const draft = createDraft(state, stamp)
   if (sameData(spec, stored)) return draft.decision({ name })
 
-  // A heartbeat target gets no messages about changes, so its cursor does not advance either.
+  // A heartbeat target gets no messages about changes, so its queue's position in the event log
+  // stands still. Without a reset, turning heartbeats off would send the events since that
+  // position.
   const resetsQueue = spec.heartbeatSeconds > 0 || stored.heartbeatSeconds > 0
   if (resetsQueue) draft.put('notificationQueue', name, emptyQueue(state))
 

@@ -52,7 +52,7 @@ export function decideUpdateHardwareProfile(
   state: StateView,
   command: CommandOf<'UpdateHardwareProfile'>,
 ): Decision {
-  const { adopted, expectedResourceVersion, name, spec, stamp } = command
+  const { adopted: builtInBases, expectedResourceVersion, name, spec, stamp } = command
   const { meta, spec: before } = requireFound(
     state.hardwareProfiles.get(name),
     'hardware profile',
@@ -69,7 +69,8 @@ export function decideUpdateHardwareProfile(
   const draft = createDraft(state, stamp)
   if (canonicalJson(before) === canonicalJson(spec)) return draft.decision({ name })
 
-  adoptProfiles(draft, adopted)
+  // The new spec may extend built-in profiles that the cluster has not stored yet.
+  adoptProfiles(draft, builtInBases)
 
   const generation = meta.generation + 1
   draft.put('hardwareProfile', name, { meta: { ...meta, generation }, spec })

@@ -137,7 +137,8 @@ function isStillReleasing(
     return awaitsRemoval || status.disks.some(({ volume }) => awaitsDemotion(state, volume, node))
   }
 
-  // A full drain waits for the removal only if the VM has a diskless DRBD client on the node.
+  // A full drain fails if any replica is left on the node, even a diskless client. Data replicas
+  // have their own moves, but a VM's client goes away only after the VM's removal.
   return (
     awaitsRemoval && status.disks.some(({ volume }) => hasDisklessClientOn(state, volume, node))
   )

@@ -48,6 +48,8 @@ export function decideApplyRebalance(
     owed: { bytes: 0, at: stamp.now },
   }
 
+  // A dry run's writes are not committed: the API only returns this record as a preview. It shows
+  // the refusals up front, whereas a real rebalance checks each move when it is due.
   draft.put('rebalance', operation, dryRun ? withRefusedMovesSkipped(state, record, stamp) : record)
   return draft.decision({ name: operation, operation })
 }

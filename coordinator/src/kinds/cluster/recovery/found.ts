@@ -23,6 +23,7 @@ export interface FoundVm {
    * InTransit: the VM is migrating or stopping.
    */
   readonly claim: 'Running' | 'Assigned' | 'InTransit'
+  /** The number of requested starts, as the node has saved it. */
   readonly starts: number
   /** Whether the VM's disks or interfaces differ from its restored record. */
   readonly hasOtherDevices?: boolean
@@ -111,13 +112,18 @@ function describeFoundVm(
 
   const record = state.virtualMachines.get(recordedName ?? '')
   const guestState = (status.state && GUEST_STATES[status.state]) ?? 'Assigned'
+  const requestedStartCount = spec.starts ?? 0
+
+  // The agent's summary of its saved state lists only diskless replicas.
   const disklessReplicas = observed.stored?.replicas ?? []
+  const devicesDifferFromRecord = record !== undefined && hasOtherDevices(state, record, node, spec)
+
   return {
     uid,
-    hasOtherDevices: record !== undefined && hasOtherDevices(state, record, node, spec),
+    hasOtherDevices: devicesDifferFromRecord,
     name: recordedName ?? spec.name ?? '',
     claim: guestState,
-    starts: spec.starts ?? 0,
+    starts: requestedStartCount,
     // A network port's ID is "<VM UID>-<interface name>".
     ports: ports.filter(({ id }) => id.startsWith(`${uid}-`)),
     clients: disklessReplicas.filter(({ volume }) => spec.volumes?.includes(volume)),

@@ -146,10 +146,11 @@ function mustStayAttached(replication: ReplicationState | undefined, mayBeStale:
 function withReportedRole(volume: Volume, node: string, report: ObservedReplica): Volume {
   const local = findReplica(volume, node)
 
-  // A replaced primary has no quorum and cannot regain it, because its peers have dropped it, so
-  // its DRBD state is discarded. A diskless client differs: its peers keep it while it is Primary.
-  const isReplaced = local?.role !== 'Diskless' && wasAlreadyBeingDeleted(volume, node, report)
-  const replication = isReplaced ? undefined : report.replication
+  // The peers have dropped a data replica or tiebreaker that is being deleted, so it cannot regain
+  // quorum. Its DRBD state is discarded, even if it is still Primary. A diskless client differs:
+  // its peers keep it while it is Primary.
+  const isRemovedVoter = local?.role !== 'Diskless' && wasAlreadyBeingDeleted(volume, node, report)
+  const replication = isRemovedVoter ? undefined : report.replication
 
   const isPrimary = replication?.role === 'Primary'
   const wasPrimary = local?.replication?.role === 'Primary'
@@ -299,7 +300,8 @@ function unrecordedPeersThatMayWrite(
 
 /**
  * After a cluster restore, finds replicas that the backup does not list but that may receive
- * writes. Only `node`, which has no data replica in the backup, and its connected peers are seen.
+ * writes. The candidates are the reporting `node`, which has no data replica in the backup, and its
+ * connected peers.
  *
  * For example, the backup lists n1 and n2, but n3 was added later and is now Primary. Its writes
  * may later reach only unlisted replicas, so the unlisted nodes that are UpToDate are returned. If
@@ -319,8 +321,8 @@ function unrecordedCopiesInUse(
     role === 'Primary' || unlistedPeers.some((peer) => peer.role === 'Primary')
   if (!hasUnlistedPrimary) return []
 
-  // Skip a peer whose recorded replica was being deleted. Only that peer's own report can show
-  // whether it still has the old replica or has been given a new one.
+  // `dataReplicas` omits replicas that are being deleted, so their nodes count as unlisted. Skip
+  // them: only such a node's own report shows whether it still has the old replica or a new one.
   const peersNotBeingDeleted = unlistedPeers.filter(
     (peer) => findReplica(volume, peer.node)?.phase !== 'Deleting',
   )

@@ -41,7 +41,8 @@ export function decideDeleteItem(
       type: 'DeleteVirtualMachine',
       ...target,
       keepVolumes: !isUnfinishedImport,
-      // Force also skips the wait for the engine, so it is passed only for Kubernetes' VMs.
+      // A VM that Kubernetes owns can be deleted here only with force. Other VMs are never forced,
+      // because that would remove their record without waiting for the engine to stop the guest.
       force: force && item.meta.kubernetes !== undefined,
     })
   }

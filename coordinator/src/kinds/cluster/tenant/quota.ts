@@ -84,6 +84,7 @@ export function enforceQuotas(
   // Several tenants may share an ancestor's quota, so their increases are summed per quota.
   const increaseByQuota = new Map<string, number>()
   for (const [tenant, growth] of growthByTenant) {
+    // `drawn` usage comes out of the quota granted to Kubernetes, and `direct` is the rest.
     const changedResources = new Set([...growth.direct.keys(), ...growth.drawn.keys()])
     for (const key of changedResources) {
       // The temporary volume is exempt, unless the tenant or an ancestor is over quota already. So
@@ -95,6 +96,7 @@ export function enforceQuotas(
       const increase = chargedIncrease(state, tenant, key, growth) - exemptAmount
       if (increase <= 0) continue
 
+      // Another spelling of a device's name must not bypass the quota on that device.
       refuseDeviceAlias(state, tenant, key)
 
       // Check the running total against the quota that applies: the tenant's own or an ancestor's.

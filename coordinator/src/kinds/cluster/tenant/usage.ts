@@ -55,7 +55,7 @@ export function decideRecordUsage(
   { stamp, tenants }: CommandOf<'RecordTenantUsage'>,
 ): Decision {
   const draft = createDraft(state, stamp)
-  for (const tenant of tenants) meterUntilNow(draft, tenant, { isChanging: false })
+  for (const tenant of tenants) meterUntilNow(draft, tenant, { isUsageAboutToChange: false })
   return draft.decision({ name: '' })
 }
 
@@ -82,7 +82,7 @@ export function withUsageCounted(state: StateView, stamp: Stamp, decision: Decis
     const lastRecord = newestMonth(state, tenant)
     const wasJustMetered =
       lastRecord?.isUsing && stamp.now - lastRecord.countedUntil < RESOLUTION_MS
-    if (!wasJustMetered) meterUntilNow(draft, tenant, { isChanging: true })
+    if (!wasJustMetered) meterUntilNow(draft, tenant, { isUsageAboutToChange: true })
   }
 
   const { writes: billingWrites } = draft.decision(decision.outcome)
@@ -105,6 +105,8 @@ function billedTenant(state: StateView, write: Write): string | undefined {
     return value.meta.tenant
   }
 
+  // Both parts of the usage are billed: `drawn`, which comes out of the quota granted to the
+  // tenant's Kubernetes namespace, and `direct`, which is the rest.
   const before = quotaUsedByRecord({ kind, value: state.table(kind).get(id) } as Write)
   const after = quotaUsedByRecord(write)
   const billedAmounts = (usage: RecordUsage | undefined) =>
@@ -148,13 +150,13 @@ function billedUsage(state: StateView, tenant: string): Map<string, number> {
 
 /**
  * Meters a tenant: adds its current usage, multiplied by the time since it was last metered, to its
- * daily totals. `isChanging` means that the usage is about to change, so the time from now on must
- * be metered even if the tenant uses nothing yet.
+ * daily totals. With `isUsageAboutToChange`, the time from now on is metered even if the tenant
+ * uses nothing yet.
  */
 function meterUntilNow(
   draft: Draft,
   tenant: string,
-  { isChanging }: { readonly isChanging: boolean },
+  { isUsageAboutToChange }: { readonly isUsageAboutToChange: boolean },
 ): void {
   const { stamp, state } = draft
   const lastRecord = newestMonth(state, tenant)
@@ -176,7 +178,7 @@ function meterUntilNow(
     const { days = {} } = draft.get('tenantUsage', id) ?? {}
     draft.put('tenantUsage', id, {
       countedUntil: until,
-      isUsing: isUsing || isChanging,
+      isUsing: isUsing || isUsageAboutToChange,
       days: until > from ? { ...days, [day]: withUsageAdded(days[day], used, until - from) } : days,
     })
     from = until
@@ -189,10 +191,13 @@ export function addToUsage(draft: Draft, tenant: string, amounts: Amounts): void
 
   // Meter the time-based usage first. The code below may create the record of a new month with
   // `countedUntil` set to now, which would leave the time since the last count unbilled.
-  meterUntilNow(draft, tenant, { isChanging: false })
+  meterUntilNow(draft, tenant, { isUsageAboutToChange: false })
 
   const day = formatIsoDay(now)
   const id = usageId(tenant, day)
+
+  // The record is missing only if metering has just billed time up to the very start of a month.
+  // The tenant is then using billed resources, so `isUsing` keeps the metering going.
   const month: MonthlyUsage = draft.get('tenantUsage', id) ?? {
     countedUntil: now,
     isUsing: true,

@@ -39,15 +39,13 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
   const { encrypted, nodes, pool, replicas, storageClass } = status.migration!.spec
 
   // The temporary volume takes over the old replicas with their on-disk names, and is deleted.
-  const retired = withStatus(
-    { ...target, status },
-    {
-      contentUid: contentUidOf(volume),
-      storageName: storageNameOf(volume),
-      temporaryFor: meta.name,
-      migration: undefined,
-    },
-  )
+  const targetWithOldReplicas = { ...target, status }
+  const retired = withStatus(targetWithOldReplicas, {
+    contentUid: contentUidOf(volume),
+    storageName: storageNameOf(volume),
+    temporaryFor: meta.name,
+    migration: undefined,
+  })
 
   markDeleting(draft, retired)
   touchNodes(draft, target)
@@ -66,6 +64,7 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
     },
     {
       contentUid: contentUidOf(target),
+      // `expectedBytes` reserved pool space for the copy, which is now complete.
       replicas: target.status.replicas.map(({ expectedBytes: _, ...replica }) => replica),
       conditions: [...target.status.conditions, ...(partialRestore ? [partialRestore] : [])],
       filesystem: status.filesystem,
@@ -79,8 +78,9 @@ export function switchToTarget(draft: Draft, volume: Volume, target: Volume): Vo
 }
 
 /**
- * Abandons a storage migration, and deletes the temporary volume with the new replicas, except
- * after a cluster restore. Returns the volume with its old replicas.
+ * Abandons a storage migration, and returns the volume with its old replicas. Deletes the temporary
+ * volume with the new replicas, except after a cluster restore: the migration may have finished
+ * since the backup, and left the current data there.
  */
 export function discardTarget(draft: Draft, volume: Volume): Volume {
   const target = findTarget(draft, volume)

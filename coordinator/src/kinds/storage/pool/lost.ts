@@ -87,11 +87,14 @@ function requirePoolUnusable(
   const { node } = pool.spec
   const id = poolId(node, pool.meta.name)
 
+  // To API clients, a pool that is not known to be lost counts as still in use.
+  const errorReason = 'in-use'
+
   if (state.nodes.get(node)?.status.phase !== 'Online') {
     refusePool(
       pool,
       'is on a node that is offline',
-      'in-use',
+      errorReason,
       `if it is gone: keelson node delete ${node} --lost`,
     )
   }
@@ -100,7 +103,7 @@ function requirePoolUnusable(
     refusePool(
       pool,
       'is locked, not lost',
-      'in-use',
+      errorReason,
       `use keelson pool unlock ${id}; if its key is gone for good: --accept-data-loss`,
     )
   }
@@ -110,7 +113,7 @@ function requirePoolUnusable(
     refusePool(
       pool,
       `is ${pool.status.phase}, not lost: node ${node} still reports it`,
-      'in-use',
+      errorReason,
       'delete it without --lost',
     )
   }

@@ -132,7 +132,10 @@ export function decideDeletePool(state: StateView, command: CommandOf<'DeletePoo
   if (command.lost) requirePoolLost(state, pool, command)
   else requireEmpty(state, pool)
 
+  // The deletion may be part of a disk replacement. Remember the pool's encryption settings, so
+  // that a new pool with the same name is not left unencrypted by accident.
   recordReplacedPool(draft, pool, command.lost ?? false)
+
   draft.put('pool', id, {
     ...pool,
     meta: { ...pool.meta, deletionRequestedAt: command.stamp.now },

@@ -29,7 +29,8 @@ const HOUR_MS = 3_600_000
  */
 const WARN_HORIZON_MS = 6 * HOUR_MS
 const CLEAR_HORIZON_MS = 12 * HOUR_MS
-const HALF_PERCENT = 50
+/** With at least this much free space, no fill rate raises a warning. */
+const FORECAST_BELOW_FREE_PERCENT = 50
 
 /** Updates the pool's free space samples and `HAS_SPACE` condition, with an event on a change. */
 export function withSpaceCondition(draft: Draft, reported: StoragePool): StoragePool {
@@ -107,7 +108,7 @@ function evaluateSpace(
   const timeToFullMs = remainingMs(pool.status, stamp.now) ?? Number.POSITIVE_INFINITY
   const minFreePercent = isWarningActive ? ENOUGH_PERCENT : LOW_PERCENT
   const minTimeToFullMs = isWarningActive ? CLEAR_HORIZON_MS : WARN_HORIZON_MS
-  const fillsSoon = freePercent < HALF_PERCENT && timeToFullMs < minTimeToFullMs
+  const fillsSoon = freePercent < FORECAST_BELOW_FREE_PERCENT && timeToFullMs < minTimeToFullMs
 
   const rate = fillsSoon ? `, enough for ${formatEstimate(timeToFullMs)} at the current rate` : ''
   const freeSpace = `${freePercent} % of ${formatSize(totalBytes)} are left${rate}`

@@ -23,15 +23,18 @@ const UNCONFIRMED_REPLICA = 'UnconfirmedReplica.'
 export function shouldClearOutdated(volume: Volume, replica: Replica): boolean {
   return isDiskful(replica)
     ? hasCondition(volume, ALL_OUTDATED + replica.node)
-    : volume.status.conditions.some(({ type }) => isOrder(type))
+    : volume.status.conditions.some(({ type }) => isRecoveryOrder(type))
 }
 
-/** Gives, moves or withdraws that order as the reports require, and notifies the nodes. */
+/**
+ * Updates the volume's recovery order: a condition that instructs one node to mark its Outdated
+ * data UpToDate. Adds, reassigns or removes it as the reports require, and notifies the nodes.
+ */
 export function updateRecoveryOrder(draft: Draft, volume: Volume): Volume {
   const node = isNewestDataOutdated(draft.state, volume) ? chooseNode(volume) : undefined
   if (node !== undefined && hasCondition(volume, ALL_OUTDATED + node)) return volume
 
-  let updated = withoutConditions(volume, isOrder)
+  let updated = withoutConditions(volume, isRecoveryOrder)
 
   if (node !== undefined) {
     const message = `all replicas are Outdated but in sync, so ${node} marks their data UpToDate`
@@ -49,9 +52,10 @@ export function updateRecoveryOrder(draft: Draft, volume: Volume): Volume {
 }
 
 /**
- * After a cluster restore, marks the node's data replica as unconfirmed, and drops the volume's
- * restored order. The newest data may be on a replica that was added after the backup, and then the
- * Outdated state of the recorded ones is all that keeps them from use.
+ * After a cluster restore, marks the node's data replica as unconfirmed, and drops any restored
+ * instruction to mark Outdated data UpToDate. The newest data may be on a replica that was added
+ * after the backup, and then the Outdated state of the recorded ones is all that keeps them from
+ * use.
  */
 export function decideMarkReplicaUnconfirmed(
   state: StateView,
@@ -61,10 +65,13 @@ export function decideMarkReplicaUnconfirmed(
   const restored = state.volumes.get(name)
   if (!restored) return draft.decision({ name })
 
-  let volume = withoutConditions(restored, isOrder)
+  let volume = withoutConditions(restored, isRecoveryOrder)
 
   const replica = dataReplicas(volume).find((candidate) => candidate.node === node)
-  if (replica?.drbdNodeId !== undefined) {
+
+  // Without DRBD, a replica never reports the UpToDate state that removes the mark.
+  const usesDrbd = replica?.drbdNodeId !== undefined
+  if (usesDrbd) {
     const remedy = `if all replicas stay Outdated, restore a later backup, or accept their data: keelson volume attach ${name} --node ${node} --force`
     const message = `the replica on ${node} has not been UpToDate since the cluster restore; ${remedy}`
     const mark = { type: UNCONFIRMED_REPLICA + node, reason: 'Restored', message }
@@ -137,6 +144,6 @@ function chooseNode(volume: Volume): string | undefined {
   return attached?.node ?? nodes[0]
 }
 
-function isOrder(conditionType: string): boolean {
+function isRecoveryOrder(conditionType: string): boolean {
   return conditionType.startsWith(ALL_OUTDATED)
 }

@@ -4,8 +4,11 @@ import { isConnected, seesUpToDate } from './connections.ts'
 import { dataReplicas } from './preconditions.ts'
 
 /**
- * Whether a replica is Ready and has the volume's actual size. A pending resize is ignored, because
- * DRBD grows a volume only after the offline replica that is being replaced has been removed.
+ * Whether a replica is Ready, has the volume's actual size, and needs no further confirmation of
+ * its sync. If the writer is diskless, the connected Ready replicas must report it as UpToDate.
+ *
+ * A pending resize is ignored, because DRBD grows a volume only after the offline replica that is
+ * being replaced has been removed.
  */
 export function isComplete(volume: Volume, replica: Replica): boolean {
   const { spec, status } = volume

@@ -147,7 +147,8 @@ function staysCurrent(
 
 /**
  * Whether the bitmap that `other` keeps for the disconnected `replica` may show acknowledged
- * writes, even if `replica` has quorum. That is possible while quorum is untrusted.
+ * writes, even if `replica` has quorum. That is possible while quorum is untrusted, for example
+ * after a change of voters or a cluster restore, when a stale replica can have quorum.
  */
 function mayHaveWrittenInMinority(
   state: StateView,
@@ -157,7 +158,9 @@ function mayHaveWrittenInMinority(
 ): boolean {
   if (!volume.status.isQuorumUntrusted || unsentBytes(other, replica.node) === 0) return false
 
-  // Wait for the replica's own report. After a restore, it can show that `other` was replaced.
+  // A true result costs the replica its mark as current, so put that off until its own fresh
+  // report. After a cluster restore, that report can show that `other` is the outdated one, and was
+  // replaced.
   return isFresh(state, replica) && !isConnected(replica, other.node)
 }
 
@@ -221,10 +224,10 @@ function keepsUpWith(
 }
 
 /**
- * Whether the writer's last report shows a connection to the replica. Also true if the writer has
- * reported no DRBD state.
+ * Whether the writer was connected to the replica, as far as the writer has reported. Only a
+ * reported DRBD state can show a lost connection, so the result is true if there is none.
  *
- * This is the only evidence if writes need no quorum. The writer may have written alone after that
+ * This is the only evidence if writes need no quorum. The writer may have written alone after its
  * report, but a takeover requires fencing it, which accepts the loss of such writes.
  */
 function wasLastSeenBy(volume: Volume, replica: Replica, writer: PossibleWriter): boolean {
@@ -232,10 +235,12 @@ function wasLastSeenBy(volume: Volume, replica: Replica, writer: PossibleWriter)
   const lastState = writerReplica && lastKnownState(writerReplica)
   if (!writerReplica || !lastState) return true
 
-  // A writer that has detached will report again, so use its latest report.
+  // A detached writer is judged by its latest report, even one made without its disk. The disk may
+  // be missing only briefly, and the node will report again.
   if (writer.stage === 'Released') return isConnected(writerReplica, replica.node)
 
-  // Otherwise use `lastState`, which for a writer without its disk can predate the disk's loss.
+  // A report made after a boot or a disk failure does not show who received the writes. `lastState`
+  // is then the state from before that event, and otherwise the latest report.
   return isConnected({ ...writerReplica, replication: lastState }, replica.node)
 }
 
@@ -252,7 +257,8 @@ function isProvenCurrent(state: StateView, volume: Volume, replica: Replica): bo
   const others = otherDataReplicas(volume, replica)
   if (others.length === 0 || isSoleActivePrimary(volume, replica)) return true
 
-  // The remaining proofs hold only if the replica cannot miss the next write.
+  // The remaining proofs hold only if the replica cannot miss the next write. They rest on its
+  // fresh report alone, so it does not matter whether earlier reports are missing.
   const hasReportGap = false
   if (!staysCurrent(state, volume, replica, hasReportGap)) return false
 

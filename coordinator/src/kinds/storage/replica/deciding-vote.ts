@@ -31,8 +31,9 @@ export function absencesCoveredBy(state: StateView, volume: Volume, newNode: str
       (peer) => peer !== replica && !isConnected(replica, peer.node),
     )
 
-    // A disconnected writer keeps the new replica in its DRBD configuration. Proving that this
-    // writer has no majority therefore takes the new replica's vote too.
+    // The coordinator rules out a disconnected writer with a majority of the voters in that
+    // writer's DRBD configuration (`isOutvoted`). Those voters still include the new replica, so
+    // its vote is needed even if the old replicas have a majority among themselves.
     const isWriterMissing = missing.some(isWriter)
     const reachableCount = oldReplicas.length - missing.length
     if (isWriterMissing || !isMajority(reachableCount, oldReplicas.length)) {

@@ -61,7 +61,8 @@ function isHandedBack(state: StateView, { meta, status }: Volume, remaining: Att
   const sourceReplica = dataReplicas(stored).find(({ node }) => node === remaining.node)
   if (!sourceReplica || isCurrent(sourceReplica)) return false
 
-  // If the source is offline, a guest that runs on the target stays there.
+  // An offline source is not checked. A detach does not stop a guest that runs on the target, and
+  // the VM moves there when the target reports that guest (`migrationArrivalNode`).
   if (!isOnline(state, sourceReplica.node)) return false
 
   // A guest that still runs on the source has never run on the target. So the target can have

@@ -66,12 +66,12 @@ function onDeletedWhileSyncing(
     return { action: 'fail', record: withoutMove(draft, volume), message }
   }
 
-  // Another peer was deleted. DRBD 8.4 connects only two nodes, so the source was disconnected
-  // for the move and rejoins now. If the target has synced, the source must resync from it.
+  // Another peer was deleted. DRBD 8.4 connects only two nodes, so the source was disconnected for
+  // the move and rejoins now. If the target has synced, the source must resync from it. On DRBD 9
+  // the source stays connected, and `withSourceOutdated` changes nothing.
   const isSourceBehind = hasSynced(findSourceAndTarget(volume).target)
-
-  // The move goes on, so the same record is both the one to examine and the one to update.
-  const record = isSourceBehind ? withSourceOutdated(draft.state, volume, volume) : volume
+  const recordToUpdate = volume
+  const record = isSourceBehind ? withSourceOutdated(draft.state, volume, recordToUpdate) : volume
   return { action: 'continue', record }
 }
 
@@ -85,7 +85,8 @@ function onOfflineWhileSyncing(draft: Draft, volume: Volume, loss: NodeLoss): Re
   const { source, target } = findSourceAndTarget(volume)
   const lost = findReplica(volume, node)
 
-  // A client that may still write has no replica for the move to replace. It must be fenced.
+  // An offline node that may still write can block the removal of the source. If it is no voter,
+  // such as a diskless client, the target cannot take its place, so wait until it is fenced.
   const isVoter = lost !== undefined && lost.role !== 'Diskless' && lost.phase !== 'Deleting'
   if (!isVoter && whyNotRemovable(draft.state, volume, source)?.offlineWriter === node) {
     return { action: 'wait' }
@@ -98,12 +99,13 @@ function onOfflineWhileSyncing(draft: Draft, volume: Volume, loss: NodeLoss): Re
   const isBystanderLost = lost !== undefined && lost !== target
   if (isBystanderLost && isDiskful(target)) return replaceLostPeer(draft, volume, lost, loss)
 
-  // An online target is a tiebreaker at this point. It needs no data, so the move can finish.
+  // A move of a data replica gets here only if its target is the offline node. So an online target
+  // is a tiebreaker, which needs no data, and the move can finish if its source is removable.
   const canFinish = isOnline(draft.state, toNode) && !whyNotRemovable(draft.state, volume, source)
   if (canFinish) return finishTiebreakerMove(draft, volume)
 
-  // Either the target is lost, or the old tiebreaker is in use. The stuck move would block healing,
-  // so undo it as soon as its target can be removed.
+  // Either the target is offline, or the source is a tiebreaker that cannot be removed. The stuck
+  // move would block healing, so undo it as soon as its target can be removed.
   if (whyNotRemovable(draft.state, volume, target, { isNew: true })) return { action: 'wait' }
   return { action: 'fail', record: undoMove(draft, volume), message }
 }
@@ -141,6 +143,8 @@ function replaceLostPeer(
   const next = retireReplica(draft, volume, lost)
   // Only a tiebreaker was lost, so the move goes on. Healing adds another one afterwards.
   if (!isDiskful(lost)) return { action: 'continue', record: next }
+
+  // On DRBD 8.4, the source was disconnected for the move, so it must resync when it rejoins.
   return {
     action: 'fail',
     record: withSourceOutdated(draft.state, volume, keepSourceAndTarget(draft, next)),

@@ -200,20 +200,22 @@ function findPlace(
   // replica, has no failure domain rules.
   const isOfflineMove = leaving !== undefined && leaving.drbdNodeId === undefined
 
-  // `problemOn` adds DRBD compatibility to `whyUnfit`. `placeByDomainRules` checks that itself.
-  const whyUnfit = (node: string) => whyOccupied(state, volume, node) ?? needs?.problemOn(node)
-  const problemOn = (node: string) =>
+  const whyUnfit = (node: string) =>
+    whyMayHoldUnrecordedCopy(state, volume, node) ?? needs?.problemOn(node)
+
+  // `placeByDomainRules` checks DRBD compatibility itself, and so gets only `whyUnfit`.
+  const whyIncompatibleOrUnfit = (node: string) =>
     (isOfflineMove ? undefined : whyReplicationIncompatible(state, remaining, node)) ??
     whyUnfit(node)
 
   const suitableNodes = () =>
-    state.nodes.sortedIds().filter((node) => problemOn(node) === undefined)
+    state.nodes.sortedIds().filter((node) => whyIncompatibleOrUnfit(node) === undefined)
 
   const placement = isOfflineMove
     ? placeAmong(state, volume, request, suitableNodes())
     : placeByDomainRules(state, volume, remaining, request, whyUnfit)
   if (placement) return placement
-  throw placementError(whyNotPlaceable(state, volume, remaining, toNode, problemOn))
+  throw placementError(whyNotPlaceable(state, volume, remaining, toNode, whyIncompatibleOrUnfit))
 }
 
 /**
@@ -234,7 +236,8 @@ function placeByDomainRules(
 
   // The guarantees of the placement policy always apply. With two data replicas they cover the
   // tiebreaker too, because losing it together with one replica would lose quorum.
-  const voters = diskful.length === 1 ? remaining : diskful
+  const isSecondDataReplica = diskful.length === 1
+  const voters = isSecondDataReplica ? remaining : diskful
   const nodesMeetingGuarantees = new Set(
     nodesSatisfyingRules(state, voters, guaranteesOf(state, volume)),
   )
@@ -274,7 +277,11 @@ function placeByDomainRules(
  * A cluster restore can leave such a copy. A new replica would either overwrite its data, or
  * inherit its DRBD metadata and pass for up to date although no peer has tracked it.
  */
-function whyOccupied(state: StateView, volume: Volume, node: string): string | undefined {
+function whyMayHoldUnrecordedCopy(
+  state: StateView,
+  volume: Volume,
+  node: string,
+): string | undefined {
   // A pool lists such a copy only after its node has received the restored desired state.
   if (state.table('node').get(node)?.awaitsReport) {
     return `${node} has not reported since the restore`
@@ -311,14 +318,15 @@ function whyNotPlaceable(
   const isAnyNode = toNode === ''
   const candidates = isAnyNode ? allowedNodes : [toNode]
 
-  // The nodes that merely have a replica already are listed together in the message.
+  // The nodes that merely have a recorded replica are listed together in the message.
   const nodesWithReplica = candidates.filter(
     (node) =>
-      !whyOccupied(state, volume, node) &&
+      !whyMayHoldUnrecordedCopy(state, volume, node) &&
       status.replicas.some((replica) => replica.node === node && replica.phase !== 'Deleting'),
   )
 
-  // Each other node gets its own reason, or undefined if nothing is wrong with the node itself.
+  // The other nodes get their own reason, as does a forbidden node that has a replica. The reason
+  // is undefined if nothing is wrong with the node itself.
   const otherCandidates = candidates.filter(
     (node) => !allowedNodes.includes(node) || !nodesWithReplica.includes(node),
   )

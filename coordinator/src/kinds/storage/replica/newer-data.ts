@@ -43,8 +43,8 @@ export function replicasNewerThan(
         : { node: other.node, description, evidence: 'Reported' }
     })
 
-  // The peers for which a difference cannot be ruled out. Even a replica that is marked as current
-  // may still owe a report after a recent detach.
+  // The peers for which a difference cannot be ruled out. Right after a detach, that applies even
+  // to a replica marked as current, until a report shows that it received the writer's last writes.
   const possible = isCurrent(assessed)
     ? peersSuspectedAfterDetach(volume, assessed)
     : peersNotRuledOut(state, volume, assessed)

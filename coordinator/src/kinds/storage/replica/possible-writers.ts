@@ -85,8 +85,8 @@ export function isOutvoted(state: StateView, volume: Volume, writer: PossibleWri
   if (!writesNeedQuorum(state, volume, writer) || keptQuorumAlone(volume, writer)) return false
 
   // A voter counts only with a fresh report, because an older one may be from before the writer
-  // connected. A connection that is still in its handshake may give the writer the vote at any
-  // time.
+  // connected. Unlike `isConnected`, the test for Connected includes a connection that is still in
+  // its handshake, which may give the writer the vote at any time.
   const votesAgainst = (voter: Replica): boolean =>
     isFresh(state, voter) &&
     !voter.replication?.peers.some(
@@ -220,7 +220,8 @@ function nextMemberships(
   const current = dataReplicas(volume).filter(isCurrent)
   if (replica && isApplied(replica) && current.every(hasAcknowledged)) return [latest]
 
-  const earlier = previous?.memberships ?? unannouncedMemberships(latest, replica)
+  // A node that is new in the list may already be primary, with an older set of voters.
+  const earlier = previous?.memberships ?? outdatedMembershipsOfPrimary(latest, replica)
   const isListed = earlier.some((membership) => sameData(membership, latest))
   return isListed ? earlier : [...earlier, latest]
 }
@@ -229,7 +230,7 @@ function nextMemberships(
  * For a node that is newly recorded as a writer, checks whether it is already primary with an
  * outdated set of quorum voters. Returns a list with that set, or else an empty list.
  */
-function unannouncedMemberships(
+function outdatedMembershipsOfPrimary(
   latest: Membership,
   replica: Replica | undefined,
 ): readonly Membership[] {
@@ -262,7 +263,9 @@ function isExpelled(state: StateView, volume: Volume, writer: PossibleWriter): b
   // Keep a writer that its peers still accept.
   if (!replica || connectedReplicas(state, volume).includes(replica)) return false
 
-  // A data replica is removed, or left out of a rollback, only after a check that it cannot write.
+  // The peers have dropped this replica: it is being deleted, or is the disconnected source of a
+  // DRBD 8.4 move. A data replica gets there only after a check that it cannot write. So does a
+  // replica that a rollback has continued without, which `staleContentUid` marks.
   const missedRollback = Boolean(replica.staleContentUid)
   if (isDiskful(replica) || missedRollback) return true
 

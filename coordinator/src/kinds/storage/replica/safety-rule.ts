@@ -39,6 +39,7 @@ import { isConfirmedOff, isNodeLost } from './unreachable-node.ts'
 export function applySafetyRule(state: StateView, original: Volume, reconnected?: string): Volume {
   if (original.status.replicas.every(({ drbdNodeId }) => drbdNodeId === undefined)) return original
 
+  // After a new attachment or a change of voters or quorum, require new reports from all replicas.
   let volume = recordReconfiguration(state, original)
   volume = updateWriters(state, volume)
 
@@ -53,7 +54,10 @@ export function applySafetyRule(state: StateView, original: Volume, reconnected?
     volume = withQuorumTrust(volume, { isTrusted })
   }
 
-  volume = forgetReleasedWriters(confirmWriters(state, volume))
+  // These steps depend on which replicas are current, so they come last. Let diskless writers that
+  // reach a current replica promote, and drop detached writers whose writes are accounted for.
+  volume = confirmWriters(state, volume)
+  volume = forgetReleasedWriters(volume)
 
   return sameData(volume.status, original.status) ? original : volume
 }

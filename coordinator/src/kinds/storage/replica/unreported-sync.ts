@@ -17,6 +17,7 @@ export function mayHaveUnreportedWrites(
   original: Volume,
   added: Replica,
 ): boolean {
+  // Bring the records of who may write, and of who has every write, up to date first.
   const volume = assessVolume(state, original)
   const sources = dataReplicas(volume).filter(
     (replica) => replica.node !== added.node && hasSynced(replica),
@@ -27,7 +28,8 @@ export function mayHaveUnreportedWrites(
   const wasNeverCreated = added.phase === 'Failed' && !wasProvisioned(added)
   if (wasNeverCreated || sources.length === 0 || sources.some(isCurrent)) return false
 
-  // A fresh report stays true if nothing writes, or if no source is left to finish the sync.
+  // A fresh report from `added` says that it has not synced. It cannot have received writes of its
+  // own since then if nothing writes, or if no source is left to finish the sync.
   const writers = volume.status.replicas.filter(({ node }) => mayStillWrite(state, volume, node))
   const disconnectedSource = parkedNode(state, volume)
   const canStillSync = sources.some(

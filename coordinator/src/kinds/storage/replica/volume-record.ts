@@ -186,7 +186,7 @@ export function putVolume(draft: Draft, updated: Volume): void {
 
   const phase = phaseOfVolume(volume)
 
-  // If all replicas are Outdated, a condition holds the order to recover from that.
+  // If all replicas are Outdated, a condition instructs one node to mark its data UpToDate.
   const { conditions } = updateRecoveryOrder(draft, volume).status
   const relevantConditions = conditions.filter(({ type }) => {
     // A condition about a pending detach ends with that node's attachment.
@@ -194,7 +194,7 @@ export function putVolume(draft: Draft, updated: Volume): void {
       return attachments.some(({ node }) => type === DETACHING_FROM + node)
     }
 
-    // An obstacle to healing no longer matters once the volume is Ready.
+    // The Healed condition says why healing is blocked. It ends once the volume is Ready.
     return type !== HEALED || phase !== 'Ready'
   })
 

@@ -364,7 +364,7 @@ function areReady(snapshots: readonly Snapshot[]): boolean {
  * that has resumed confirms that the replicas were in sync when it suspended I/O. Older agents send
  * no such confirmation.
  */
-function mayDisconnect({ writers, moment }: OpenGroup): boolean {
+function isDisconnectHarmless({ writers, moment }: OpenGroup): boolean {
   const { confirmedNodes = [], heldMs, stage } = moment
   const hasResumed = (node: string): boolean => Boolean(heldMs[node])
 
@@ -376,11 +376,11 @@ function mayDisconnect({ writers, moment }: OpenGroup): boolean {
 
 /** Why the group's snapshots can no longer be point-in-time consistent; undefined if they can. */
 function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
-  const { writers, moment, snapshots } = group
+  const { writers, moment: progress, snapshots } = group
 
   // A writing node must stay online until it has resumed writes.
   const offlineWriter = writers.find(
-    (node) => !hasResumedWrites(moment, node) && !isOnline(draft.state, node),
+    (node) => !hasResumedWrites(progress, node) && !isOnline(draft.state, node),
   )
   if (offlineWriter !== undefined) {
     return `cannot suspend writes on ${offlineWriter}: the node is offline`
@@ -388,8 +388,10 @@ function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
 
   for (const { spec, status } of snapshots) {
     const volume = draft.get('volume', spec.volume)
+
+    // DRBD 8.4 may disconnect in order to resume I/O, after all snapshots have been taken.
     const disconnected = volume && findBrokenLink(volume, status.replicas)
-    if (disconnected && !mayDisconnect(group)) {
+    if (disconnected && !isDisconnectHarmless(group)) {
       return `${disconnected[0]} lost its connection to ${disconnected[1]}: the replicas of ${spec.volume} may differ`
     }
   }
@@ -405,7 +407,9 @@ function whyInconsistent(draft: Draft, group: OpenGroup): string | undefined {
   const startedAt = snapshots[0]!.meta.createdAt
   if (draft.stamp.now - startedAt <= SUSPENDED_TIMEOUT_MS) return undefined
 
-  const slowNode = writers.find((node) => !hasSuspendedWrites(moment, node)) ?? unfinished[0]?.node
+  const slowNode =
+    writers.find((node) => !hasSuspendedWrites(progress, node)) ?? unfinished[0]?.node
+
   return `${slowNode ?? writers.join(', ')} has not answered within ${SUSPENDED_TIMEOUT_MS / 1000} s`
 }
 

@@ -70,12 +70,15 @@ function removeDeletedCopy(
     return putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas: others } })
   }
 
-  // The operation that takes the snapshot may still be running. After a cluster restore, a clone
-  // can turn out to be complete already, and then deletes its snapshot early.
+  // A snapshot can be deleted while it is still being taken, so end that operation. For example, a
+  // cluster restore can bring back a clone that has since finished, and that deletes its snapshot
+  // as soon as its replicas report.
   const operation = runningOperation(draft, 'SnapshotCreate', `snapshot/${name}`)
   if (operation) endOperation(draft, operation, 'Failed', 'the snapshot was deleted')
 
   draft.remove('snapshot', name)
+
+  // The nodes that suspended writes for this snapshot need a desired state without it.
   touchSuspendingNodes(draft, snapshot)
   draft.event('Normal', 'SnapshotDeleted', `snapshot/${name}`, 'removed from all nodes')
 }

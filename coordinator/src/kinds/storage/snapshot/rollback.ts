@@ -235,7 +235,8 @@ function startEmptying(draft: Draft, volume: Volume): Volume {
   touchNodes(draft, volume)
 
   // Replicas that were already being deleted are excluded: the rollback neither waits for them nor
-  // recreates them. It does wait for an online diskless client.
+  // recreates them. A detach leaves a diskless client in that phase. If its node is online, it can
+  // confirm the deletion, so the rollback waits for it like for any other replica.
   const isOnlineClient = ({ node, role }: Replica) =>
     role === 'Diskless' && isOnline(draft.state, node)
 
@@ -367,9 +368,12 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
   const operation = requireFound(draft.get('operation', operationName), 'operation', operationName)
   const contentUid = derivedUid(startUidOf(operation), contentUidOf(volume))
 
-  // Replicas that are still Deleting were excluded from the rollback, and are not recreated.
+  // `recordReplicaCleared` has reset the emptied replicas to Pending. Those that are still Deleting
+  // were excluded from the rollback, and are not recreated.
   const emptied = oldReplicas.filter(({ phase }) => phase !== 'Deleting')
   const leftBehind = oldReplicas.filter(({ phase }) => phase === 'Deleting')
+
+  // The lowest DRBD node ID is the source of the initial sync, so it must go to a snapshot holder.
   const replicas = [
     ...withSnapshotHoldersFirst(emptied, draft.get('snapshot', snapshot)),
     ...leftBehind,
@@ -385,7 +389,8 @@ export function recreateIfEmptied(draft: Draft, volume: Volume): Volume {
     replicas,
   })
 
-  // Mark the volume as incompletely restored only if the snapshot holds such incomplete data.
+  // An unfinished backup restore marks the volume's data as partial. A rollback to a snapshot from
+  // before that restore removes the mark.
   return withMarkAfterRollback(recreated, draft.get('snapshot', snapshot))
 }
 

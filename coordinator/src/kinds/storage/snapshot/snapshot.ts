@@ -300,8 +300,10 @@ export function decideDeleteSnapshot(
     )
   }
 
-  refuseOpenGroupMember(snapshot)
+  refuseWhileGroupIsBeingTaken(snapshot)
   refuseWhileRead(state, snapshot)
+
+  // Mark the snapshot for deletion and, if it is still being taken, cancel that operation.
   abortSnapshot(draft, snapshot, 'the snapshot was deleted')
   draft.event('Normal', 'SnapshotDeleting', `snapshot/${name}`, 'deletion requested')
   return draft.decision({ name })
@@ -314,7 +316,7 @@ export function refuseWhileRead(state: StateView, snapshot: Snapshot): void {
 }
 
 /** A snapshot cannot be deleted alone while the rest of its consistency group is being taken. */
-function refuseOpenGroupMember(snapshot: Snapshot): void {
+function refuseWhileGroupIsBeingTaken(snapshot: Snapshot): void {
   const { snapshots = [] } = snapshot.status.moment ?? {}
   if (snapshots.length < 2 || !isConsistencyGroupOpen(snapshot)) return
 

@@ -38,10 +38,13 @@ export function withUsableReplica(
   const { discardingNode, move, replicas } = volume.status
   const localReplica = replicas.find((replica) => replica.node === node)
   const hasLocalData = localReplica !== undefined && isDiskful(localReplica)
+
+  // A node without data reads from its peers, so refuse the attach if one of those may be stale.
   if (!hasLocalData) refuseStaleDataSource(draft.state, volume, node)
 
-  // A move can outlast its source replica, and would mistake a new diskless client on that node for
-  // the replica. A move of snapshots alone (empty `toNode`) has no source replica.
+  // A move can still be running after its source replica is gone. It knows that replica only by its
+  // node, and would take a new diskless client there for it. A move of snapshots alone (empty
+  // `toNode`) has no source replica.
   const isLeaving = localReplica
     ? localReplica.phase === 'Deleting'
     : move?.fromNode === node && move.toNode !== ''

@@ -55,9 +55,10 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     return draft.decision({ name })
   }
 
-  // A node without quorum needs an override, so its request is never a mere repetition.
-  const overridesQuorum = lacksQuorumOn(state, volume, node)
-  if (!overridesQuorum && isRepeatedAttach(volume, command)) {
+  // A request for a node without quorum is never a mere repetition: `grantAttachment` must decide
+  // whether fencing or `force` allows a promotion without quorum.
+  const lacksQuorum = lacksQuorumOn(state, volume, node)
+  if (!lacksQuorum && isRepeatedAttach(volume, command)) {
     // If a diskless node is still waiting for up-to-date data, report that instead of success.
     if (awaitsCurrentReplica(state, volume, node)) refuseStaleDataSource(state, volume, node)
 
@@ -65,7 +66,8 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     return draft.decision({ name })
   }
 
-  // The attachments are about to change, which can conflict with operations that allow mere use.
+  // Some operations, such as a snapshot, pass the check for 'open' above, but forbid a change of
+  // the attachments.
   requireAvailable(state, volume, 'attach', 'cannot be attached')
 
   if (!isOnline(state, node)) {
@@ -82,7 +84,7 @@ export function decideAttachVolume(state: StateView, command: CommandOf<'AttachV
     )
   }
 
-  grantAttachment(draft, volume, command, overridesQuorum)
+  grantAttachment(draft, volume, command, lacksQuorum)
   return draft.decision({ name })
 }
 

@@ -101,14 +101,18 @@ export function decideRestoreSnapshot(
   // Start in the pools that have the snapshot. Unless the user chose a replica count or class, the
   // volume may start with fewer replicas than its source.
   const meta = newMeta(name, command.labels, stamp, originOf(command, source))
-  const { preferred, spare } = restoreSources(state, snapshot)
-  const isCountImplied = !command.replicas && !command.storageClass
-  createInSourcePools(draft, preferred, { meta, spec }, sizeBytes, { spare, isCountImplied })
+  const { preferred, fallbackPools } = restoreSources(state, snapshot)
+  const allowsFewerReplicas = !command.replicas && !command.storageClass
+  createInSourcePools(draft, preferred, { meta, spec }, sizeBytes, {
+    fallbackPools,
+    allowsFewerReplicas,
+  })
   requireTenantRules(draft, name, source)
 
-  // Leave the anti-affinity groups that this location violates, and warn of lost protections.
+  // Leave the anti-affinity groups that this location violates.
   if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
 
+  // Warn of what the volume does not inherit from its source, such as encryption or I/O limits.
   recordProtection(draft, name, source, notes)
 
   const message = `restoring ${command.snapshot} (${formatSize(sizeBytes)})`
@@ -149,9 +153,9 @@ function restoredSpec(
 }
 
 /**
- * Splits a snapshot's copies into those to restore from (`preferred`) and a fallback (`spare`).
- * Copies on online, uncordoned nodes are preferred, or else one copy on a cordoned node. Raises
- * FAILED_PRECONDITION if all copies are offline.
+ * Splits a snapshot's copies into those to restore from (`preferred`) and the rest
+ * (`fallbackPools`). Copies on online, uncordoned nodes are preferred, or else one copy on a
+ * cordoned node. Raises FAILED_PRECONDITION if all copies are offline.
  */
 function restoreSources(state: StateView, snapshot: Snapshot) {
   const copies = snapshotCopies(snapshot)
@@ -165,7 +169,7 @@ function restoreSources(state: StateView, snapshot: Snapshot) {
 
   const schedulable = online.filter(({ node }) => state.nodes.get(node)?.spec.schedulable)
   const preferred = schedulable.length > 0 ? schedulable : online.slice(0, 1)
-  return { preferred, spare: copies.filter((copy) => !preferred.includes(copy)) }
+  return { preferred, fallbackPools: copies.filter((copy) => !preferred.includes(copy)) }
 }
 
 /**
@@ -216,9 +220,10 @@ export function decideCloneVolume(
   createInSourcePools(draft, sources, { meta, spec }, sourceBytes + sizeBytes)
   requireTenantRules(draft, name, volume)
 
-  // Leave the anti-affinity groups that this location violates, and warn of lost protections.
+  // Leave the anti-affinity groups that this location violates.
   if (!isPlacedLater) notes.push(...leaveCrowdedGroups(draft, name))
 
+  // Warn of what the clone does not inherit from its source.
   recordProtection(draft, name, volume, notes)
 
   const message = `copying ${command.volume} (${formatSize(sizeBytes)})`
@@ -403,10 +408,10 @@ function cancelCopy(draft: Draft, volume: Volume): StepResult<Volume> {
 
 /** What a restore does when placement finds no node for another replica. */
 interface Fallbacks {
-  /** More pools that have the snapshot. */
-  readonly spare?: readonly PoolLocation[]
+  /** More pools that have the snapshot, such as those on cordoned or offline nodes. */
+  readonly fallbackPools?: readonly PoolLocation[]
   /** The request named no replica count, so healing may add the missing replicas later. */
-  readonly isCountImplied?: boolean
+  readonly allowsFewerReplicas?: boolean
 }
 
 /**
@@ -419,7 +424,7 @@ function createInSourcePools(
   sources: readonly PoolLocation[],
   { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
   neededBytes: number,
-  { isCountImplied = false, spare = [] }: Fallbacks = {},
+  { allowsFewerReplicas = false, fallbackPools = [] }: Fallbacks = {},
 ): void {
   const { state } = draft
 
@@ -450,9 +455,11 @@ function createInSourcePools(
   while (replicas.length < spec.replicas) {
     const volume = { meta, spec, status: { ...status, replicas } }
     const place = placeFurtherReplica(draft, volume, neededBytes, {
-      isCountImplied,
-      spare: spare.filter(isAllowed),
+      allowsFewerReplicas,
+      fallbackPools: fallbackPools.filter(isAllowed),
     })
+
+    // Only with `allowsFewerReplicas`. Healing adds the missing replicas later.
     if (!place) break
 
     replicas = withNewDataReplica(state, replicas, place).replicas
@@ -473,15 +480,14 @@ function createInSourcePools(
 
 /**
  * Chooses the pool for one more replica of a cloned or restored volume. If normal placement finds
- * none, falls back to a `spare` pool that has the snapshot. Without that, raises
- * RESOURCE_EXHAUSTED, or returns undefined if the user did not ask for a replica count
- * (`isCountImplied`).
+ * none, uses one of the `fallbackPools`. Without that, raises RESOURCE_EXHAUSTED, or returns
+ * undefined if `allowsFewerReplicas` is set.
  */
 function placeFurtherReplica(
   { stamp, state }: Draft,
   volume: Volume,
   neededBytes: number,
-  { isCountImplied, spare = [] }: Fallbacks,
+  { allowsFewerReplicas, fallbackPools = [] }: Fallbacks,
 ): PoolLocation | undefined {
   try {
     const anywhere = { node: '', pool: '', stamp, volume: volume.meta.name }
@@ -489,8 +495,8 @@ function placeFurtherReplica(
   } catch (error) {
     if (!isCode(error, 'RESOURCE_EXHAUSTED')) throw error
 
-    const place = spare.find(({ node }) => !findReplica(volume, node))
-    if (!place && isCountImplied) return undefined
+    const place = fallbackPools.find(({ node }) => !findReplica(volume, node))
+    if (!place && allowsFewerReplicas) return undefined
     if (!place) throw error
 
     requirePoolCapacity(state, place, neededBytes)

@@ -321,9 +321,10 @@ function findReplaceable(state: StateView, volume: Volume, node: string): Replic
   if (!isOnline(state, node)) {
     requireLost(state, volume, node)
   } else if (isUsedOn(volume, node)) {
-    // The pool has failed, but the node still uses the volume, and would not connect to a new peer.
-    // A new voter would also raise the majority, and the other replicas may need their present
-    // majority as proof that they have every write.
+    // The pool has failed, but the node still uses the volume. Its agent does not reconfigure DRBD
+    // without the pool, so it would not connect to a new replica. That replica's vote would also
+    // raise the majority, and a replica that is cut off from the writer stays current only while it
+    // holds a majority, which blocks the writer.
     const release =
       state.nodeIndex.vmsOf(volume.meta.name).size > 0
         ? 'stop and start its VM'

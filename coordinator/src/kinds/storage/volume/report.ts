@@ -47,7 +47,9 @@ export function recordReplica(
   if (!volume || !replica) return
 
   // Ignore a report on other data than the node should have, such as data from before a rollback.
-  if (report.volumeUid !== (replica.staleContentUid ?? contentUidOf(volume))) return
+  // A node that missed a rollback is still to delete its old data, and so reports on that.
+  const expectedUid = replica.staleContentUid ?? contentUidOf(volume)
+  if (report.volumeUid !== expectedUid) return
 
   // For the target of an offline move, record the progress, and keep a partial copy from looking
   // Ready. Other reports pass through unchanged.
@@ -65,7 +67,7 @@ export function recordReplica(
   }
 
   const nextReplica = replicaWithReport(replica, adjustedReport, draft.stamp.now)
-  const updated = withReportEffects(draft, withCopyProgress, nextReplica, adjustedReport)
+  const updated = withVolumeStatusFromReport(draft, withCopyProgress, nextReplica, adjustedReport)
   const isUnchanged = updated === volume && sameReport(nextReplica, replica)
   const replicas = volume.status.replicas.map((other) => (other === replica ? nextReplica : other))
   const reported = isUnchanged ? volume : withStatus(updated, { replicas })
@@ -107,7 +109,7 @@ function recordDeletingReplica(
  * Updates the volume-wide status that depends on a replica's report, such as the split-brain
  * condition and the progress of an online verify. `replica` already contains the report.
  */
-function withReportEffects(
+function withVolumeStatusFromReport(
   draft: Draft,
   volume: Volume,
   replica: Replica,

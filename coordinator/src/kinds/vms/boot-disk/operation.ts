@@ -272,11 +272,14 @@ function finish(draft: Draft, vm: VmRecord, operation: OperationRecord): StepRes
 /** Looks for the new volume's data in the nodes' first reports after a cluster restore. */
 function searchNewVolume(state: StateView, vm: VmRecord): 'Awaited' | 'Found' | 'Missing' {
   const { goal } = vm.bootChange!
+
+  // Leaving rescue mode creates no volume, so there is nothing to wait for.
   if (goal.type === 'Unrescue') return 'Found'
 
   const volume = findByIdentity(state, goal.volume)
   if (!volume) return 'Missing'
 
+  // `protectedData` lists the data that a node may still have, according to its first report.
   const nodes = dataReplicas(volume).map(({ node }) => state.table('node').get(node))
   if (nodes.some((node) => node?.protectedData?.includes(contentUidOf(volume)))) return 'Found'
 

@@ -67,7 +67,8 @@ export function createBootVolume(
     createVolume(draft, vm, name, { ...spec, nodes, ...(rules && { rules }) })
   }
 
-  return withoutPlacementLimits(draft, name, old)
+  // Once placed, the volume keeps only the node and encryption restrictions in the spec of `old`.
+  return liftTemporaryRestrictions(draft, name, old)
 }
 
 /** Creates a rescue volume on the boot volume's nodes, skipping offline and cordoned ones. */
@@ -94,7 +95,10 @@ export function createRescueVolume(
   const sizeBytes = alignedSizeOf(image) + RESCUE_SPARE_BYTES
   const replicas = Math.min(baseSpec.replicas, nodes.length)
   createVolume(draft, vm, name, { ...baseSpec, nodes, replicas, sizeBytes })
-  return withoutPlacementLimits(draft, name, boot)
+
+  // `nodes` served only for placement. The volume keeps just the restrictions in the spec of
+  // `boot`.
+  return liftTemporaryRestrictions(draft, name, boot)
 }
 
 function alignedSizeOf({ status }: Image): number {
@@ -144,7 +148,7 @@ function createVolume(
  * volume `name` next to `source`, the VM's current boot volume. Only the restrictions in the spec
  * of `source` remain. Stores and returns the volume.
  */
-function withoutPlacementLimits(draft: Draft, name: string, source: Volume): Volume {
+function liftTemporaryRestrictions(draft: Draft, name: string, source: Volume): Volume {
   endEncryptionRequirement(draft, name, source.spec)
   const placed = draft.get('volume', name)!
 

@@ -130,7 +130,7 @@ function claims({ meta, status: { rollback } }: VirtualMachine, state: StateView
   ]
 }
 
-/** Lists what the rollback waits for in its current stage. */
+/** Lists what the rollback waits for in its current stage, the most informative first. */
 function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
   const { disks, lastNode = '', node } = vm.status
 
@@ -140,12 +140,15 @@ function waitingFor(state: StateView, vm: VirtualMachine): readonly Wait[] {
     case 'Saving':
       return waitsOfChild(childOperationOf(state, vm))
     case 'Overwriting':
+      // A backup restore is writing the disks.
       return [
         ...waitsOfChild(childOperationOf(state, vm)),
-        // Applies if the backup restore has failed: the disks then return to the snapshot.
+        // This comes first only once the backup restore has ended. If that has failed, the disks
+        // must return to the snapshot, and `failWhileOverwriting` gives up after this time.
         { reason: 'all replicas, to undo the failed restore', expectedMs: STOP_TIMEOUT_MS },
       ]
     case 'Restoring':
+      // The volumes are rolling back to the snapshot.
       return disks.flatMap(({ volume }) =>
         waitsOfChild(state.runningOperation('VolumeRollback', `volume/${volume}`)),
       )

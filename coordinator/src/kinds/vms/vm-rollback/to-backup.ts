@@ -249,17 +249,20 @@ function whyNotUndoable({ stamp, state }: Draft, vm: VirtualMachine): string | u
 }
 
 /**
- * Fails the rollback, leaving the VM halted, if the backup restore has failed and still cannot be
- * undone after STOP_TIMEOUT_MS. An operation that kept running would block a manual repair. Returns
- * undefined if the rollback can continue.
+ * Checks a rollback in the stage in which a VM backup is written over the disks. Returns undefined
+ * if the rollback can continue.
+ *
+ * Fails it, leaving the VM halted, after a restore of the cluster state, or if writing the backup
+ * has failed and still cannot be undone after STOP_TIMEOUT_MS. An operation that kept running would
+ * block a manual repair.
  */
 export function failWhileOverwriting(
   draft: Draft,
   vm: VirtualMachine,
   operation: OperationRecord,
 ): Result {
-  // The cluster state was itself restored, so this record is outdated. The disks may have been
-  // completed and used by the guest since, and an automatic undo would discard those writes.
+  // The operation came back with a backup of the cluster state, and may have finished long ago. An
+  // automatic undo would discard what the guest has written since.
   if (operation.isRestored) return endWithoutStarting(draft, vm, RESTORED_STATE)
 
   const { stamp, state } = draft

@@ -24,14 +24,16 @@ export function vmsNeedingFailover(state: StateView): readonly string[] {
 
 /**
  * The VMs that fail over if their node stays without quorum or usable data, highest priority first.
- * The list ends with the VMs that need not move, but cannot start because another node, which is
- * offline and without quorum, has not confirmed their removal.
+ *
+ * The list ends with VMs that stay on their node, but cannot start while another node may still run
+ * them. That node is offline and has lost quorum, so it can be fenced as in a failover.
  */
 export function vmsWithoutQuorum(state: StateView): readonly string[] {
   const { virtualMachines } = state
-  const awaitingRelease = startingVms(virtualMachines).filter((vm) =>
-    asOnHolderWithoutQuorum(state, vm),
-  )
+  const isBlockedByNodeWithoutQuorum = (vm: VirtualMachine): boolean =>
+    asOnHolderWithoutQuorum(state, vm) !== undefined
+
+  const awaitingRelease = startingVms(virtualMachines).filter(isBlockedByNodeWithoutQuorum)
 
   const candidates = candidatesByPriority([
     // The node is offline, and its loss of quorum makes a failover safe.

@@ -43,6 +43,8 @@ export function createVmFromVolumes(draft: Draft, request: VmFromVolumes): Decis
   // A spec may list at most MAX_NEW_VOLUMES such volumes; any others outlive the VM.
   const vm = draft.get('virtualMachine', name)!
   const owned = new Set(ownedVolumes.slice(0, MAX_NEW_VOLUMES))
+
+  // Only the volume's record keeps `encrypted`: an older client would drop it from the VM's spec.
   const disks = vm.spec.disks.map((disk) =>
     owned.has(volumeOf(disk)) ? withoutEncrypted(asOwnedVolume(draft, disk)) : disk,
   )

@@ -152,8 +152,9 @@ function setPower(draft: Draft, vm: VmRecord, { poweredOn, runPolicy }: PowerSta
     const updated = updateKeepingNode(attempt, name, { runPolicy })
     const value = poweredOn ? { ...updated, status: { ...updated.status, poweredOn } } : updated
 
-    // Compare with the state before this transaction, in which the VM still uses its quota. A VM
-    // that only changes nodes is then not treated as additional usage.
+    // `resumeVm` may give up the VM's reserved node, so that the update places it again. Check the
+    // quota against `draft.state`, from before this transaction, where the VM still has that
+    // reservation. The new placement then does not count as additional usage.
     enforceQuotas(draft.state, [{ kind: 'virtualMachine', id: name, value }])
     if (runPolicy !== 'Halted') requireSeedFits(state, value.status.node, value)
 

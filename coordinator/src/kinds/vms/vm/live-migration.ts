@@ -121,15 +121,16 @@ function mayHoldVm(state: StateView, name: string, node: string): boolean {
 }
 
 /**
- * The time and delay of the VM's latest automatic failover ("takeover"), if any. Considers only
- * failovers whose old node is not `node`, has not confirmed the VM's removal, and is not confirmed
- * to be powered off.
+ * For the VM's desired state on `node`: the time and delay of its latest automatic failover
+ * ("takeover") away from another node that does not know of it yet, and may start the VM again.
  */
 export function takeoverOf(
   state: StateView,
   name: string,
   node: string,
 ): ItemSpec<'machine'>['takeover'] {
+  // A failover is recorded in the old node's assignment, which is deleted when that node confirms
+  // the VM's removal. A node that is confirmed to be powered off cannot start the VM either.
   const unconfirmedFailovers = takeoversByVm(state.table('hostItem'), name).filter(
     (assignment) =>
       assignment.node !== node && !currentOffConfirmation(state.nodes.get(assignment.node)),
@@ -158,13 +159,14 @@ export function recordPreviousHolder(draft: Draft, { kind, name, node }: Assignm
   if (!vm || !assignment) return
 
   // This node has the VM again, so drop the marks left by an earlier failover away from it.
-  const { heldBy: previousHolder, isOutvoted: wasFenced, takeover: _, ...unmarked } = assignment
+  // `takeover` is only ever set together with `isOutvoted`, so one test covers both.
+  const { heldBy: previousHolder, isOutvoted: wasOutvoted, takeover: _, ...unmarked } = assignment
   const target = liveMigrationTarget(state, vm)
 
   // The source of a live migration records the target, to which it is about to send the guest.
   const isMigrationSource = target !== undefined && target !== node
   const heldBy = isMigrationSource ? target : findHolder(state, assignment)
-  if (heldBy !== previousHolder || wasFenced) {
+  if (heldBy !== previousHolder || wasOutvoted) {
     draft.put('hostItem', id, { ...unmarked, ...(heldBy && { heldBy }) })
   }
 }

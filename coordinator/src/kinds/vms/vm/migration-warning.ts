@@ -40,6 +40,8 @@ function whyTiedToNode(
   volumes: readonly Volume[],
   isLibvirt: boolean,
 ): string | undefined {
+  // A libvirt guest is bound to the CPUs and NUMA nodes that Keelson has reserved on its node.
+  // KubeVirt does its own pinning.
   if (isLibvirt && compute.cpuPolicy === 'Dedicated') return 'it has pinned CPUs'
   if (isLibvirt && compute.numaPolicy !== 'Any') return 'it is bound to NUMA nodes'
 

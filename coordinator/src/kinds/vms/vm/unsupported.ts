@@ -54,6 +54,8 @@ export function unsupportedSettings(state: StateView, vm: VirtualMachine): reado
     return problems.concat(libvirtProblems(spec.compute), reservationProblems(vm))
   }
 
+  // `isRunByAgent` asks about the VM's own node. For a VM without one, `isAgentEngine` tells
+  // whether libvirt is the cluster's engine and any node's agent can run it.
   const willRunOnLibvirt = engine === LIBVIRT && status.node === '' && isAgentEngine(state)
   return willRunOnLibvirt ? problems.concat(libvirtProblems(spec.compute)) : problems
 }
