@@ -547,6 +547,8 @@ values:
       kind: DaemonSet
       metadata: { name: kubevirt-csi, namespace: kube-system }
       spec:
+        # The plugin has no probe, so a pod that crashes during startup would count as available.
+        minReadySeconds: 30
         selector: { matchLabels: { app: kubevirt-csi } }
         template:
           metadata: { labels: { app: kubevirt-csi } }

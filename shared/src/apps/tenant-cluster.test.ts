@@ -106,6 +106,11 @@ it('a tenant cluster checks its CSI node plugin only once a worker node is ready
   expect([0, 1].map(isChecked)).toEqual([false, true])
 })
 
+it('a tenant cluster counts its CSI node plugin as available only after it has run for 30 s', () => {
+  const { data } = render().objects.get('guests')!
+  expect(JSON.parse(data['nodes.yaml']).spec.minReadySeconds).toBe(30)
+})
+
 it('a tenant cluster with monitoring agents enabled is not ready until vmagent is ready', () => {
   const spec = { addons: { monitoringAgents: { enabled: true } } }
   const charts = ['kube-state-metrics', 'prometheus-node-exporter', 'fluent-bit']
