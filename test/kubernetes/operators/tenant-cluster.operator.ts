@@ -96,7 +96,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
   beforeAll(() => installManagement(platform.node))
   afterAll(() => platform?.[Symbol.asyncDispose]())
 
-  it("a tenant cluster answers kubectl at the tenant's inherited domain, through the parent tenant's ingress", async () => {
+  it("answers kubectl at the tenant's inherited domain, through the parent tenant's ingress", async () => {
     await app.apply(SPEC, /./)
     await relaxControlPlane(platform.node, NAME)
     await app.reaches(/^Ready/)
@@ -106,7 +106,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
     await blockSystemPods()
   })
 
-  it('a tenant cluster keeps its objects through an upgrade', async () => {
+  it('keeps its objects through an upgrade', async () => {
     expect(await kubectl(['version'])).toMatch(`Server Version: ${FORMER_VERSION}`)
 
     await app.apply({ version: VERSION })
@@ -115,7 +115,7 @@ describe.skipIf(lacksCharts(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () => 
     expect(await kubectl(['get', 'quota', '-A'])).toMatch(/^kube-system +test/m)
   })
 
-  it('a tenant cluster becomes ready when it is scaled to one worker', async () => {
+  it('becomes ready when it is scaled to one worker', async () => {
     const web = { minReplicas: 1, maxReplicas: 1 }
     await app.apply({ nodeGroups: { web } }, /add-on cilium is not ready/)
     expect(await kubectl(['get', 'nodes'])).toMatch(/^kubernetes-shop-web-\S+ +Ready +web /m)

@@ -75,7 +75,10 @@ async function patch({ ask }: TestNode, path: string, change: object): Promise<v
   await eventually(async () => (await ask('PATCH', path, change)).body.message).toEqual(undefined)
 }
 
-/** Keeps a busy machine from restarting the control plane's containers. */
+/**
+ * Keeps a busy machine from restarting the control plane's containers. Returns when the pod with
+ * these settings has replaced any earlier one, whose shutdown would break a client's connection.
+ */
 export async function relaxControlPlane(node: TestNode, name: string): Promise<void> {
   const patient = { failureThreshold: 90, timeoutSeconds: 30 }
   const probes = { liveness: patient, readiness: patient, startup: patient }
@@ -90,6 +93,12 @@ export async function relaxControlPlane(node: TestNode, name: string): Promise<v
       scheduler: elected,
     },
   })
+
+  const pods = `${CORE}/pods?labelSelector=kamaji.clastix.io/name=${name}`
+  const isRelaxed = (pod: object): boolean => JSON.stringify(pod).includes(elected.extraArgs[0]!)
+  await eventually(async () => (await node.ask('GET', pods)).body.items.map(isRelaxed)).toEqual([
+    true,
+  ])
 }
 
 /** Stands in for MetalLB. The node has a route only for the range of Services. */
