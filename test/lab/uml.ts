@@ -23,12 +23,15 @@ const IDS = [1, 2, 3]
 /** All processes of the command end with it, and with this process. */
 const CONTAINED = ['--pdeathsig', 'KILL', 'unshare', '--pid', '--kill-child']
 
-/** The namespace has no way out, so scripts reach the servers through sockets. */
+/**
+ * The namespace has no way out, so scripts reach the servers through sockets. A connection is
+ * retried, because an ARP lookup that began while a server was off can fail just after its boot.
+ */
 const NETWORK = `
   ip link add lan address 02:00:00:00:00:01 up type bridge
   for id in ${IDS.join(' ')}; do
     ip tuntap add n$id mode tap vnet_hdr && ip link set n$id master lan up
-    socat UNIX-LISTEN:n$id.shell,fork TCP:10.77.0.$id:60000 2>/dev/null &
+    socat UNIX-LISTEN:n$id.shell,fork TCP:10.77.0.$id:60000,retry=3 2>/dev/null &
   done
   echo ready; wait`
 
