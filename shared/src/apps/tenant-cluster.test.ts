@@ -107,8 +107,8 @@ it('a tenant cluster checks its CSI node plugin only once a worker node is ready
 })
 
 it('a tenant cluster counts its CSI node plugin as available only after it has run for 30 s', () => {
-  const { data } = render().objects.get('guests')!
-  expect(JSON.parse(data['nodes.yaml']).spec.minReadySeconds).toBe(30)
+  const manifests = render().objects.get('guests')!.data as Record<string, string>
+  expect(JSON.parse(manifests['nodes.yaml']!).spec.minReadySeconds).toBe(30)
 })
 
 it('a tenant cluster with monitoring agents enabled is not ready until vmagent is ready', () => {
