@@ -131,3 +131,17 @@ it('a desired state results in the same OVN database rows, whichever desired sta
     { seed: 1, numRuns: 20 },
   )
 })
+
+it("replaces all of a router's external addresses when it moves to another uplink", async () => {
+  const withAddress = (address: string) => [
+    ...tenants.map(({ network }) => network(h1)),
+    routerItem(71, tenants, h1, { ...gatewayVia(h1, 81), addresses: [address] }),
+  ]
+
+  await expect.poll(() => database.tables()).toBeDefined()
+  await bring(withAddress('198.51.100.10/24'))
+  await bring(withAddress('192.0.2.10/24'))
+
+  expect(content().join()).toContain('192.0.2.10/24')
+  expect(content().join()).not.toContain('198.51.100.10')
+})

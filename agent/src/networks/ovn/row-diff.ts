@@ -132,11 +132,21 @@ function changeRow(
   linkChanges: readonly unknown[],
 ): readonly Operation[] {
   const different = Object.entries(columns).filter(([name, value]) => !isSame(row[name], value))
+
+  // OVSDB checks a column's size after each mutation, and some sets must never be empty, such as a
+  // router port's addresses. So a set that keeps none of its members is replaced in one update.
+  const keepsMember = (name: string, members: Members): boolean => {
+    const current = new Set<unknown>(decodeSet(row[name]))
+    return members.some((member) => current.has(member))
+  }
+
+  const whole = different.filter(([name, value]) => !isMembers(value) || !keepsMember(name, value))
   const mutations = different.flatMap(([name, value]) =>
-    isMembers(value) ? memberChanges(name, decodeSet(row[name]), value) : [],
+    isMembers(value) && keepsMember(name, value)
+      ? memberChanges(name, decodeSet(row[name]), value)
+      : [],
   )
 
-  const whole = different.filter(([, value]) => !isMembers(value))
   const update = Object.fromEntries(whole.map(([name, value]) => [name, written(value)]))
   const all = [...mutations, ...linkChanges]
   const where = [uuidCondition(uuid)]
