@@ -131,29 +131,32 @@ function changeRow(
   columns: Row['columns'],
   linkChanges: readonly unknown[],
 ): readonly Operation[] {
-  const different = Object.entries(columns).filter(([name, value]) => !isSame(row[name], value))
+  const update: Record<string, unknown> = {}
+  const mutations: unknown[] = []
+  for (const [name, value] of Object.entries(columns)) {
+    if (isSame(row[name], value)) continue
 
-  // OVSDB checks a column's size after each mutation, and some sets must never be empty, such as a
-  // router port's addresses. So a set that keeps none of its members is replaced in one update.
-  const keepsMember = (name: string, members: Members): boolean => {
-    const current = new Set<unknown>(decodeSet(row[name]))
-    return members.some((member) => current.has(member))
+    // OVSDB checks a column's size after each mutation, and some sets must never be empty, such as
+    // a router port's addresses. So a set that keeps none of its members is replaced in one update.
+    const current = decodeSet(row[name])
+    if (isMembers(value) && sharesMember(current, value)) {
+      mutations.push(...memberChanges(name, current, value))
+    } else {
+      update[name] = written(value)
+    }
   }
 
-  const whole = different.filter(([name, value]) => !isMembers(value) || !keepsMember(name, value))
-  const mutations = different.flatMap(([name, value]) =>
-    isMembers(value) && keepsMember(name, value)
-      ? memberChanges(name, decodeSet(row[name]), value)
-      : [],
-  )
-
-  const update = Object.fromEntries(whole.map(([name, value]) => [name, written(value)]))
   const all = [...mutations, ...linkChanges]
   const where = [uuidCondition(uuid)]
   return [
-    ...(whole.length > 0 ? [{ op: 'update', table, where, row: update }] : []),
+    ...(Object.keys(update).length > 0 ? [{ op: 'update', table, where, row: update }] : []),
     ...(all.length > 0 ? [{ op: 'mutate', table, where, mutations: all }] : []),
   ]
+}
+
+function sharesMember(current: readonly unknown[], wanted: Members): boolean {
+  const members = new Set(current)
+  return wanted.some((member) => members.has(member))
 }
 
 /** Deletions come first, because some columns hold only one value. */
