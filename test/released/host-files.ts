@@ -23,7 +23,7 @@ export const poolIn = (directory: string): PoolConfig => ({
 })
 
 /** A replicated device that had a move behind it. */
-export const DEVICE: records.ResourceRecord = {
+const DEVICE: records.ResourceRecord = {
   uid: '5b3a2c1d-8e4f-4a6b-b7c8-9d0e1f2a3b4c',
   name: 'pair',
   minor: 1000,
@@ -35,6 +35,16 @@ export const DEVICE: records.ResourceRecord = {
   verifyToken: 'v1',
   discarded: false,
   twoPrimariesUntil: 0,
+}
+
+/** The releases whose DRBD records lack the fields of an unfinished resync. */
+const WITHOUT_RESYNC_FIELDS = ['0.1.0', '0.2.0', '0.3.0', '0.4.0']
+
+/** The DRBD record that is stored for a release. */
+export function deviceRecordOf(version: string): records.ResourceRecord {
+  if (WITHOUT_RESYNC_FIELDS.includes(version)) return DEVICE
+
+  return { ...DEVICE, lacksOwnData: true, unconfirmedTargets: [1] }
 }
 
 /** The driver of FILE pools for these files. */
@@ -60,9 +70,10 @@ export async function writeHostFiles(checkout: string, directory: string): Promi
   // Releases up to 0.4.0 export it as `poolMarks`.
   const { poolTags = lvm.poolMarks, tagsOf }: typeof tags = lvm
 
+  const { version } = JSON.parse(await readFile(join(checkout, 'agent/package.json'), 'utf8'))
   const pool = poolIn(directory)
   await createFileDriver(driverOptions(directory)).preparePool(pool)
-  await (await openRecords(join(directory, 'drbd'))).save(DEVICE)
+  await (await openRecords(join(directory, 'drbd'))).save(deviceRecordOf(version))
   await writeFile(join(directory, 'lvm-tags.json'), JSON.stringify(tagsOf(poolTags(pool))))
 }
 

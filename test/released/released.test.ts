@@ -27,7 +27,7 @@ import {
 } from '../../coordinator/src/store/index.ts'
 import { temporaryDirectory } from '../programs/index.ts'
 import { askAll } from './ask.ts'
-import { DEVICE, driverOptions, type Files, poolIn, putFiles } from './host-files.ts'
+import { deviceRecordOf, driverOptions, type Files, poolIn, putFiles } from './host-files.ts'
 import type { Answer, Answers } from './questions.ts'
 import { serveStored } from './serve.ts'
 import { shapeOf } from './shape.ts'
@@ -170,7 +170,7 @@ describe.each(versions)('the data written by version %s', (version) => {
     const pool = poolIn(path)
     const listing = await createFileDriver(driverOptions(path)).listPool(pool)
     expect(listing.volumes).toEqual([])
-    expect((await openRecords(join(path, 'drbd'))).all()).toEqual([DEVICE])
+    expect((await openRecords(join(path, 'drbd'))).all()).toEqual([deviceRecordOf(version)])
 
     const { clusterId: cluster, kind, name, uid } = pool
     const marks = parseLvmTags(JSON.parse(files['lvm-tags.json']!))
