@@ -3,11 +3,16 @@
  * but the one that leaves may have written alone since.
  */
 import type { Attachment, Replica, Volume } from '@keelson/shared/model'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, needsQuorum, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isConnected, seesUpToDate, unsentBytes } from './connections.ts'
+import { withCurrent } from './current-replicas.ts'
+import { isFresh, withNewEpoch } from './epochs.ts'
 import { obstaclesToUse } from './newer-data.ts'
+import { writesNeedQuorum } from './possible-writers.ts'
 import { dataReplicas, isCurrent } from './preconditions.ts'
+import { findWriter } from './safety-rule.ts'
+import { isConfirmedOff } from './unreachable-node.ts'
 
 /**
  * Handles the attachment that remains after dual-primary mode: makes it permanent, or detaches it
@@ -31,7 +36,9 @@ export function settleHandover(draft: Draft, volume: Volume): Volume {
 
   // Check the stored record, which still has both attachments. In the new record the remaining
   // node would count as current merely because it is the only attached primary.
-  if (mayTakeOver(draft.state, draft.state.volumes.get(name) ?? volume, node)) {
+  const stored = draft.state.volumes.get(name) ?? volume
+  const mayStayAttached = isMigrationTarget ? mayTakeOver : mayResume
+  if (mayStayAttached(draft.state, stored, node)) {
     return {
       ...volume,
       status: { ...statusWithoutAttachments, attachments: [{ node, attachedAt }] },
@@ -41,6 +48,23 @@ export function settleHandover(draft: Draft, volume: Volume): Volume {
   const message = `from ${node}, which may lack writes from the dual-primary period`
   draft.event('Warning', 'VolumeDetached', `volume/${name}`, message)
   return { ...volume, status: statusWithoutAttachments }
+}
+
+/**
+ * Handles the reboot of a live migration's target that can write alone. Its last report may predate
+ * its last writes, so no other replica stays current, and all must report again. For any other
+ * node, returns the same volume object.
+ */
+export function afterTargetReboot(state: StateView, volume: Volume, node: string): Volume {
+  const isMigrationTarget = volume.status.attachments?.some(
+    (attachment) => attachment.node === node && attachment.expiresAt !== undefined,
+  )
+  if (!isMigrationTarget || !canWriteAlone(state, volume, node)) return volume
+
+  const reassessed = withCurrent(volume, (replica) => replica.node === node && isCurrent(replica))
+
+  const everyReplica = () => true
+  return withNewEpoch(state, reassessed, everyReplica)
 }
 
 /**
@@ -57,19 +81,62 @@ function isHandedBack(state: StateView, { meta, status }: Volume, remaining: Att
   // An administrator has chosen the source's data.
   if (remaining.overridesQuorum || status.discardingNode === target.node) return false
 
-  // A source that is diskless, or is known to have every write, cannot be stale.
-  const sourceReplica = dataReplicas(stored).find(({ node }) => node === remaining.node)
-  if (!sourceReplica || isCurrent(sourceReplica)) return false
+  // A guest that still runs on the source has never run on the target. But a source that has gone
+  // silent can have sent the guest since it last reported it as Running.
+  const isSourceSilent = hasUnreportedDisconnect(state, stored, source.node, target.node)
 
-  // An offline source is not checked. A detach does not stop a guest that runs on the target, and
-  // the VM moves there when the target reports that guest (`migrationArrivalNode`).
-  if (!isOnline(state, sourceReplica.node)) return false
-
-  // A guest that still runs on the source has never run on the target. So the target can have
-  // written only if a VM of this volume is not Running.
   return [...state.nodeIndex.vmsOf(meta.name)].some(
-    (name) => state.virtualMachines.get(name)?.status.phase !== 'Running',
+    (name) => isSourceSilent || state.virtualMachines.get(name)?.status.phase !== 'Running',
   )
+}
+
+/**
+ * Whether the source still reports a connection to a target that can write alone, although it no
+ * longer counts as current, because the target has reported a disconnect or has rebooted.
+ */
+function hasUnreportedDisconnect(
+  state: StateView,
+  volume: Volume,
+  sourceNode: string,
+  targetNode: string,
+): boolean {
+  const source = dataReplicas(volume).find(({ node }) => node === sourceNode)
+  if (!source || !canWriteAlone(state, volume, targetNode)) return false
+
+  return isConnected(source, targetNode) && !isCurrent(source)
+}
+
+/**
+ * Whether the source `node` of an abandoned live migration can stay attached, because it has every
+ * write that the guest may have made on the target.
+ */
+function mayResume(state: StateView, volume: Volume, node: string): boolean {
+  const { attachments = [], replicas } = volume.status
+  const targetAttachment = attachments.find((attachment) => attachment.node !== node)
+  const target = replicas.find((replica) => replica.node === targetAttachment?.node)
+
+  // A diskless source has no data that could be stale.
+  const source = dataReplicas(volume).find((replica) => replica.node === node)
+  if (!source) return true
+
+  // Without quorum, the source counts as current on the strength of the target's last report, and
+  // the target may have written alone since. Only live reports from both nodes rule that out.
+  if (target && canWriteAlone(state, volume, target.node)) {
+    const areReportsLive = isFresh(state, source) && isFresh(state, target)
+    return areReportsLive && seesUpToDate(target, node) && isConnected(source, target.node)
+  }
+
+  // An offline source cannot be checked. If it is behind, DRBD's quorum keeps it from writing.
+  const isLeftToQuorum = !isOnline(state, node) && needsQuorum(state, volume)
+  return isCurrent(source) || isLeftToQuorum || mayTakeOver(state, volume, node)
+}
+
+/** Whether the node's writes need no quorum, and have not been given up by fencing it. */
+function canWriteAlone(state: StateView, volume: Volume, node: string): boolean {
+  const writer = findWriter(volume, node)
+  if (!writer || writesNeedQuorum(state, volume, writer)) return false
+
+  return !isConfirmedOff(state, volume, node)
 }
 
 /**

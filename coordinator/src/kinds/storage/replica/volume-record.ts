@@ -27,7 +27,7 @@ import { refuseStillDeleting, requireFound } from '../../common/lookup.ts'
 import { updateRecoveryOrder } from './all-outdated.ts'
 import { afterReboot } from './diskless-writers.ts'
 import { pruneFormerPeers } from './former-peers.ts'
-import { settleHandover } from './handover.ts'
+import { afterTargetReboot, settleHandover } from './handover.ts'
 import { applySafetyRule } from './safety-rule.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
@@ -205,7 +205,7 @@ export function putVolume(draft: Draft, updated: Volume): void {
 export function recordReboot(draft: Draft, node: string): void {
   for (const name of draft.state.nodeIndex.volumesOn(node)) {
     const volume = draft.get('volume', name)!
-    const next = afterReboot(draft.state, volume, node)
+    const next = afterTargetReboot(draft.state, afterReboot(draft.state, volume, node), node)
     if (next !== volume) putVolume(draft, next)
   }
 }
