@@ -63,6 +63,30 @@ const document: fc.Arbitrary<readonly DesiredItem[]> = fc
     ]
   })
 
+/** Documents that differ only in their router's gateway. */
+const documentWithGateway: typeof document = fc
+  .record({
+    prefix: fc.constantFrom('192.0.2', '198.51.100'),
+    hasIpv6: fc.boolean(),
+    vlanId: fc.constantFrom(0, 7),
+    snat: fc.boolean(),
+    floatingHosts: some(11, 12),
+  })
+  .map(({ floatingHosts, hasIpv6, prefix, snat, vlanId }) => [
+    ...tenants.map(({ network }) => network(h1)),
+    routerItem(71, tenants, h1, {
+      ...gatewayVia(h1, 81),
+      physical: { bridge: 'br-ext', vlanId },
+      addresses: [`${prefix}.10/24`, ...(hasIpv6 ? ['2001:db8::10/64'] : [])],
+      nextHops: [`${prefix}.1`, ...(hasIpv6 ? ['2001:db8::1'] : [])],
+      snat,
+      floating: floatingHosts.map((host) => ({
+        outside: `${prefix}.${host}`,
+        inside: `10.2.0.${host}`,
+      })),
+    }),
+  ])
+
 const directory = mkdtempSync(join(tmpdir(), 'keelson-rows-'))
 const [file, path] = [join(directory, 'nb.db'), join(directory, 'nb.sock')]
 const env = { ...process.env, PATH: toolPath(), OVS_RUNDIR: directory }
@@ -116,10 +140,11 @@ function content(): readonly string[] {
     .toSorted()
 }
 
-it('a desired state results in the same OVN database rows, whichever desired state was applied before', async () => {
+/** Checks that changing to a desired state gives the same rows as applying it from scratch. */
+async function expectSameRowsAfterAnyChange(documents: typeof document): Promise<void> {
   await expect.poll(() => database.tables()).toBeDefined()
   await fc.assert(
-    fc.asyncProperty(document, document, async (before, after) => {
+    fc.asyncProperty(documents, documents, async (before, after) => {
       await bring(before)
       await bring(after)
 
@@ -130,7 +155,13 @@ it('a desired state results in the same OVN database rows, whichever desired sta
     }),
     { seed: 1, numRuns: 20 },
   )
-})
+}
+
+it('a desired state results in the same OVN database rows, whichever desired state was applied before', () =>
+  expectSameRowsAfterAnyChange(document))
+
+it('a gateway results in the same OVN database rows, whichever uplink and addresses it had before', () =>
+  expectSameRowsAfterAnyChange(documentWithGateway))
 
 it("replaces all of a router's external addresses when it moves to another uplink", async () => {
   const withAddress = (address: string) => [
