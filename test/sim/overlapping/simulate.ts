@@ -4,6 +4,7 @@ import { startCluster } from '../cluster.ts'
 import type { Repair } from '../injector.ts'
 import type { Verdict } from '../simulate.ts'
 import {
+  confirmDisklessDeletions,
   deleteDestroyedNode,
   deleteVolumes,
   finishTransfers,
@@ -113,6 +114,7 @@ async function runPhases(run: Run, mix: Mix, faultMs: number, end: AbortControll
     if (!run.wasRestored) return checkRepaired(run)
 
     await startRestoredVms(run)
+    await confirmDisklessDeletions(run)
     return checkRestored(run)
   })
 

@@ -317,3 +317,35 @@ it("refuses to create a new volume's replica on a node that has unrelated data u
     await wait(10_000)
     expect(state().volumes.get('v')!.status.replicas[0]!.message).toMatch('v is still the name of')
   }))
+
+it("after a cluster restore, attaches a volume once the deletion of a rebooted diskless writer's replica is confirmed", () =>
+  runScenario(
+    { nodes: 4 },
+    async ({ attempt, createVolume, faults, run, state, until, wait, world }) => {
+      const volume = () => state().volumes.get('v')!
+      await createVolume('v', { replicas: 2 })
+
+      const members = volume().status.replicas.map(({ node }) => node)
+      const [other = ''] = members
+      const writer = world.hosts.find(({ name }) => !members.includes(name))!.name
+      await run('AttachVolume', { ...ATTACH, node: writer })
+      await until(() => volume().status.replicas.at(-1)?.replication?.role === 'Primary')
+
+      // The writer loses power before it learns of its detach.
+      const powerOn = faults.powerOff(writer)
+      await run('DetachVolume', { volume: 'v', node: writer })
+      faults.restore(world.disk.clone())
+      await wait(5_000)
+      powerOn()
+      await wait(20_000)
+
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: other })
+      expect(refusal?.details).toEqual([
+        expect.stringContaining(`keelson cluster deletions confirm volume/v --node ${writer}`),
+      ])
+
+      await run('UnprotectData', { node: writer, ids: [volume().meta.uid] })
+      await wait(5_000)
+      await run('AttachVolume', { ...ATTACH, node: other })
+    },
+  ))
