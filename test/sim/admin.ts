@@ -36,8 +36,8 @@ export interface Admin {
   /** For commands that need an admission function. */
   sendCommand(build: (admission: Admission) => Command): Answer
   createVolume(name: string, layout: VolumeLayout): Answer
-  /** Creates a running VM with the volume "NAME-root". */
-  createVm(name: string, replicas: number): Answer
+  /** Creates a running VM with the volume "NAME-root", which may be restricted to `nodes`. */
+  createVm(name: string, replicas: number, nodes?: readonly string[]): Answer
   /** Resolves when the next command is accepted. */
   nextCommand(): Promise<Command>
 }
@@ -114,9 +114,9 @@ export function createAdmin(world: World, mounts: Mounts): Admin {
 
       return sendCommand((admission) => createVolumeCommand(admission, ACTOR, named, spec))
     },
-    createVm(name, replicas) {
+    createVm(name, replicas, nodes) {
       const named = { name, labels: {}, dryRun: false }
-      const spec = specOf(GIB, replicas)
+      const spec = specOf(GIB, replicas, nodes)
       return sendCommand((admission) => createVirtualMachineCommand(admission, ACTOR, named, spec))
     },
   }

@@ -82,8 +82,12 @@ function volumeOf(machine: string): string {
 }
 
 /** A VM with one new disk, "NAME-root". */
-export function specOf(memoryBytes: number, replicas: number): VirtualMachineSpec {
-  const volume = { storageClass: '', pool: '', nodes: [], sourceSnapshot: '' }
+export function specOf(
+  memoryBytes: number,
+  replicas: number,
+  nodes: readonly string[] = [],
+): VirtualMachineSpec {
+  const volume = { storageClass: '', pool: '', nodes, sourceSnapshot: '' }
   const newVolume = { name: '', keep: false, spec: { sizeBytes: GIB, replicas, ...volume } }
   return {
     runPolicy: 'Always',

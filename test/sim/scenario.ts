@@ -20,7 +20,7 @@ export interface Scenario extends Cluster {
   /** Waits until the volume is Ready. */
   createVolume(name: string, layout: VolumeLayout): Promise<void>
   /** Waits until the guest writes to its volume "NAME-root", and returns its node. */
-  createVm(name: string, replicas: number): Promise<string>
+  createVm(name: string, replicas: number, nodes?: readonly string[]): Promise<string>
   wait(durationMs: number): Promise<void>
   /** Returns the time that it took in milliseconds. Throws after five minutes. */
   until(condition: () => unknown, stepMs?: number): Promise<number>
@@ -92,8 +92,8 @@ function createScenario(cluster: Cluster): Scenario {
       await requireAccepted(admin.createVolume(name, layout))
       await untilReady(name)
     },
-    async createVm(name, replicas) {
-      await requireAccepted(admin.createVm(name, replicas))
+    async createVm(name, replicas, nodes) {
+      await requireAccepted(admin.createVm(name, replicas, nodes))
       await until(() => cluster.isWriting(name))
       await untilReady(`${name}-root`)
       return cluster.guestsOf(name)[0]!

@@ -2,8 +2,8 @@
  * The guest of a live migration can resume on the target, write alone and end there, all without a
  * report. The VM must not restart on the source, which lacks those writes.
  */
-import { it } from 'vitest'
-import { runScenario } from '../scenario.ts'
+import { describe, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
 
 const SOURCE_FAULTS = ['stays online', 'goes silent', 'reports late', 'loses power'] as const
 const TARGET_FAULTS = ['reboots', 'loses power', 'loses the guest'] as const
@@ -24,53 +24,76 @@ const CASES = FAULTS.map((faults, index) => [...faults, index + 1] as const)
 /** Long enough for a silent node to be marked Offline. */
 const OFFLINE_MS = 20_000
 
-it.each(CASES)(
-  "keeps a migration target's writes if the source %s, the target %s, a cancel comes %s, and the %s returns first",
-  (sourceFault, targetFault, cancellation, firstBack, seed) =>
-    runScenario({ drbd: 8, seed }, async (scenario) => {
-      const { attempt, createVm, faults, guestsOf, host, isWriting, run, state, until, wait } =
-        scenario
+/** Starts the VM on a volume without quorum, and returns the migration's source and target. */
+type Layout = (scenario: Scenario) => Promise<readonly [source: string, target: string]>
 
-      const repairNode = (node: string) =>
-        faults.repair((nodes) => nodes.every((faulty) => faulty === node))
+const betweenReplicas: Layout = async ({ createVm }) => {
+  const source = await createVm('web', 2, ['n1', 'n2'])
+  return [source, source === 'n1' ? 'n2' : 'n1']
+}
 
-      const source = await createVm('web', 2)
-      await run('MoveVirtualMachine', { name: 'web', toNode: '' })
+const fromDisklessNode: Layout = async ({ createVm, guestsOf, run, wait }) => {
+  await createVm('web', 2, ['n1', 'n2'])
 
-      const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
-      const target = state().virtualMachines.get('web')!.status.targetNode
+  // The simulated DRBD can promote a new client before it reaches the source, which fails the move.
+  while (!guestsOf('web').includes('n3')) {
+    await run('MoveVirtualMachine', { name: 'web', toNode: 'n3' })
+    await wait(60_000)
+  }
 
-      // With late reports, the last one to arrive shows the guest as Running, not as Migrating.
-      if (sourceFault === 'reports late') faults.delayReports(source, 7_000)
+  return ['n3', 'n1']
+}
 
-      // Neither node reports the handover, and the guest then writes on the target alone.
-      await until(() => host(source).vms.guests.size === 0, 1)
-      faults.cutControl(source)
-      faults.cutControl(target)
-      await until(() => guestsOf('web').includes(target), 1)
-      faults.cutLink(source, target)
+describe.each([
+  ['a node with a replica', 8, betweenReplicas],
+  ['a diskless node', 9, fromDisklessNode],
+] as const)('a migration from %s', (_, drbd, startVm) => {
+  it.each(CASES)(
+    "keeps the target's writes if the source %s, the target %s, a cancel comes %s, and the %s returns first",
+    (sourceFault, targetFault, cancellation, firstBack, seed) =>
+      runScenario({ drbd, seed }, async (scenario) => {
+        const { attempt, faults, guestsOf, host, isWriting, run, state, until, wait } = scenario
 
-      if (sourceFault === 'loses power') faults.powerOff(source)
-      if (sourceFault === 'stays online') repairNode(source)
+        const repairNode = (node: string) =>
+          faults.repair((nodes) => nodes.every((faulty) => faulty === node))
 
-      await wait(2_000)
+        const [source, target] = await startVm(scenario)
+        await run('MoveVirtualMachine', { name: 'web', toNode: target })
 
-      if (targetFault === 'loses the guest') host(target).vms.powerOff()
-      else faults.powerOff(target)
-      if (targetFault === 'reboots') repairNode(target)
+        const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
 
-      // The cancellation is refused if the migration has ended by itself.
-      if (cancellation !== 'at once') await wait(OFFLINE_MS)
-      if (cancellation !== 'never') await attempt('CancelOperation', { name })
+        // With late reports, the last one to arrive shows the guest as Running, not as Migrating.
+        if (sourceFault === 'reports late') faults.delayReports(source, 7_000)
 
-      // The replication link returns last. Every wait fails if a guest writes on stale data.
-      for (const node of firstBack === 'source' ? [source, target] : [target, source]) {
-        repairNode(node)
-        await wait(OFFLINE_MS)
-      }
+        // Neither node reports the handover, and the guest then writes on the target alone.
+        await until(() => host(source).vms.guests.size === 0, 1)
+        faults.cutControl(source)
+        faults.cutControl(target)
+        await until(() => guestsOf('web').includes(target), 1)
+        faults.cutReplication(target)
 
-      faults.repair()
-      await until(() => isWriting('web'))
-      await wait(5_000)
-    }),
-)
+        if (sourceFault === 'loses power') faults.powerOff(source)
+        if (sourceFault === 'stays online') repairNode(source)
+
+        await wait(2_000)
+
+        if (targetFault === 'loses the guest') host(target).vms.powerOff()
+        else faults.powerOff(target)
+        if (targetFault === 'reboots') repairNode(target)
+
+        // The cancellation is refused if the migration has ended by itself.
+        if (cancellation !== 'at once') await wait(OFFLINE_MS)
+        if (cancellation !== 'never') await attempt('CancelOperation', { name })
+
+        // The replication links return last. Every wait fails if a guest writes on stale data.
+        for (const node of firstBack === 'source' ? [source, target] : [target, source]) {
+          repairNode(node)
+          await wait(OFFLINE_MS)
+        }
+
+        faults.repair()
+        await until(() => isWriting('web'))
+        await wait(5_000)
+      }),
+  )
+})

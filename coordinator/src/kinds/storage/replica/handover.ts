@@ -83,31 +83,49 @@ function isHandedBack(state: StateView, { meta, status }: Volume, remaining: Att
 
   // A guest that still runs on the source has never run on the target. But a source that has gone
   // silent can have sent the guest since it last reported it as Running.
-  const isSourceSilent = hasUnreportedDisconnect(state, stored, source.node, target.node)
+  const mayBeSilent = mayHaveMissedDisconnect(state, stored, source.node, target.node)
 
   return [...state.nodeIndex.vmsOf(meta.name)].some(
-    (name) => isSourceSilent || state.virtualMachines.get(name)?.status.phase !== 'Running',
+    (name) => mayBeSilent || state.virtualMachines.get(name)?.status.phase !== 'Running',
   )
 }
 
 /**
- * Whether the source still reports a connection to a target that can write alone, although it no
- * longer counts as current, because the target has reported a disconnect or has rebooted.
+ * Whether the source's reports may predate a disconnect or reboot of a target that can write alone.
+ * After either, the data that the source reads no longer counts as current.
  */
-function hasUnreportedDisconnect(
+function mayHaveMissedDisconnect(
   state: StateView,
   volume: Volume,
   sourceNode: string,
   targetNode: string,
 ): boolean {
-  const source = dataReplicas(volume).find(({ node }) => node === sourceNode)
-  if (!source || !canWriteAlone(state, volume, targetNode)) return false
+  if (!canWriteAlone(state, volume, targetNode)) return false
 
-  return isConnected(source, targetNode) && !isCurrent(source)
+  // A diskless source reports nothing about the links between the target and the replicas.
+  const source = dataReplicas(volume).find(({ node }) => node === sourceNode)
+  const hasReportedDisconnect = source !== undefined && !isConnected(source, targetNode)
+  if (hasReportedDisconnect) return false
+
+  return !replicasServingSource(volume, sourceNode, targetNode).every(isCurrent)
 }
 
 /**
- * Whether the source `node` of an abandoned live migration can stay attached, because it has every
+ * The replicas from which the source may read, other than the target's: its own, or any if it is
+ * diskless.
+ */
+function replicasServingSource(
+  volume: Volume,
+  sourceNode: string,
+  targetNode: string,
+): readonly Replica[] {
+  const replicas = dataReplicas(volume).filter(({ node }) => node !== targetNode)
+  const local = replicas.find(({ node }) => node === sourceNode)
+  return local ? [local] : replicas
+}
+
+/**
+ * Whether the source `node` of an abandoned live migration can stay attached, because it sees every
  * write that the guest may have made on the target.
  */
 function mayResume(state: StateView, volume: Volume, node: string): boolean {
@@ -115,16 +133,21 @@ function mayResume(state: StateView, volume: Volume, node: string): boolean {
   const targetAttachment = attachments.find((attachment) => attachment.node !== node)
   const target = replicas.find((replica) => replica.node === targetAttachment?.node)
 
-  // A diskless source has no data that could be stale.
-  const source = dataReplicas(volume).find((replica) => replica.node === node)
-  if (!source) return true
-
-  // Without quorum, the source counts as current on the strength of the target's last report, and
+  // Without quorum, a replica counts as current on the strength of the target's last report, and
   // the target may have written alone since. Only live reports from both nodes rule that out.
   if (target && canWriteAlone(state, volume, target.node)) {
-    const areReportsLive = isFresh(state, source) && isFresh(state, target)
-    return areReportsLive && seesUpToDate(target, node) && isConnected(source, target.node)
+    const isInSyncWithTarget = (replica: Replica): boolean =>
+      isFresh(state, replica) &&
+      isFresh(state, target) &&
+      seesUpToDate(target, replica.node) &&
+      isConnected(replica, target.node)
+
+    return replicasServingSource(volume, node, target.node).every(isInSyncWithTarget)
   }
+
+  // A diskless source has no data of its own that could be stale.
+  const source = dataReplicas(volume).find((replica) => replica.node === node)
+  if (!source) return true
 
   // An offline source cannot be checked. If it is behind, DRBD's quorum keeps it from writing.
   const isLeftToQuorum = !isOnline(state, node) && needsQuorum(state, volume)
