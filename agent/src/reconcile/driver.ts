@@ -16,7 +16,7 @@ export interface ClusterView {
   isCoordinatorConnected(): boolean
   /** The node's volumes, by name. */
   standings(): ReadonlyMap<string, LocalVolumeAccess>
-  /** One of the volumes whose writes do not reach a primary on `node` right now, if any. */
+  /** Describes a volume whose writes do not reach a primary on `node` right now, if any. */
   findApart(volumes: readonly string[], node: string): Promise<string | undefined>
 }
 

@@ -3,9 +3,16 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { askerOf, untilPhase } from '../../machines/life.ts'
 import type { LabCluster } from '../cluster.ts'
 import { type Lab, type LabHost, startLab } from '../index.ts'
-import { createCounterVolume, startVmCluster, untilCounting, VM_NODES } from './counter.ts'
+import {
+  assemble,
+  createCounterVolume,
+  startVmCluster,
+  untilCounting,
+  VM_NODES,
+} from './counter.ts'
 import { isolate, rejoin } from './partitions.ts'
 import { isEqual } from './replicas.ts'
+import { PATIENT } from './storage-cluster.ts'
 
 const SIGKILL_MASK = 1n << 8n
 
@@ -31,14 +38,20 @@ async function setConnected(host: LabHost, isConnected: boolean): Promise<void> 
   await host.setControlLink(isConnected)
 }
 
-async function expectLiveMigration(from: LabHost, to: LabHost): Promise<void> {
-  const before = await untilCounting(from)
-  await ask(`vm move web --to ${to.name}`)
+async function expectLiveMigration(
+  from: LabHost,
+  to: LabHost,
+  { vm = 'web', volume = 'root' } = {},
+): Promise<void> {
+  const before = await untilCounting(from, volume)
+  await ask(`vm move ${vm} --to ${to.name}`)
 
-  const after = await untilCounting(to)
+  const after = await untilCounting(to, volume)
   expect(after).toMatchObject({ surprises: 0, bootCount: before.bootCount })
   expect(after.count).toBeGreaterThan(before.count)
-  await from.waitFor('drbdadm role root | grep -x Secondary')
+
+  // A diskless node removes its DRBD device instead of keeping it as a secondary.
+  await from.waitFor(`drbdadm role ${volume} | grep -x Secondary || ! drbdsetup status ${volume}`)
 }
 
 it('live-migrates a VM while its guest writes to disk', async () => {
@@ -137,4 +150,24 @@ it('all three replicas are identical after the failovers', async () => {
   const read = 'dd if=$(drbdadm sh-ll-dev root) bs=1M count=16 iflag=direct status=none | md5sum'
   const sums = await Promise.all(lab.hosts.map((host) => host.ok(`set -o pipefail; ${read}`)))
   expect(new Set(sums).size).toBe(1)
+})
+
+it('live-migrates a VM between two nodes that have no replica of its disk', async () => {
+  await ask(`class create single --replicas 1 --always-replicated ${PATIENT}`)
+  await ask('volume create lean --size 16MiB --class single')
+
+  const holder = lab.host((await ask('volume show lean')).volume.status.replicas[0].node)
+  const write = 'dd of=/run/keelson/volumes/lean bs=64K iflag=fullblock conv=sync,fsync'
+  await ask(`volume attach lean --node ${holder.name}`)
+  await holder.ok(write, { input: assemble(lab.directory, 'counter') })
+  await ask('volume detach lean')
+
+  await ask('vm create app --cpu 1 --memory 16MiB --volume lean')
+  await untilPhase(ask, 'app', 'RUNNING', ({ node }) => node === holder.name)
+
+  const [first, second] = othersThan(holder) as [LabHost, LabHost]
+  const names = { vm: 'app', volume: 'lean' }
+  await expectLiveMigration(holder, first, names)
+  await expectLiveMigration(first, second, names)
+  await expectLiveMigration(second, holder, names)
 })

@@ -1,6 +1,6 @@
 /** A live migration attaches its target early. That must not let the VM start on stale data. */
 import { describe, expect, it } from 'vitest'
-import { runScenario } from '../scenario.ts'
+import { runScenario, type Scenario } from '../scenario.ts'
 
 describe.each(['Secondary', 'Primary'])('when a link fails while the target is %s', (role) => {
   it.each(['rebooted', 'reinstalled', 'fenced'])(
@@ -151,3 +151,46 @@ it("after a cancelled migration whose source lacks a majority, the VM's status s
     powerOn()
     await until(() => isWriting('web'))
   }))
+
+describe('between two nodes without a replica', () => {
+  /** Runs the VM on its volume's tiebreaker, and returns that node, a replica's and a fourth. */
+  async function startOnTiebreaker({ createVm, guestsOf, run, state, wait, world }: Scenario) {
+    const holder = await createVm('web', 2)
+    const { replicas } = state().volumes.get('web-root')!.status
+    const source = replicas.find(({ role }) => role === 'TieBreaker')!.node
+    const outsider = world.hosts.find(({ name }) => replicas.every(({ node }) => node !== name))!
+
+    await run('MoveVirtualMachine', { name: 'web', toNode: source })
+    await wait(60_000)
+    expect(guestsOf('web')).toEqual([source])
+    return { holder, source, target: outsider.name }
+  }
+
+  it('live-migrates a VM', () =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { guestsOf, isWriting, run, until, wait } = scenario
+      const { target } = await startOnTiebreaker(scenario)
+
+      await run('MoveVirtualMachine', { name: 'web', toNode: target })
+      await wait(60_000)
+      expect(guestsOf('web')).toEqual([target])
+      await until(() => isWriting('web'))
+    }))
+
+  it('fails the migration if the source loses its connection to a replica', () =>
+    runScenario({ nodes: 4 }, async (scenario) => {
+      const { faults, guestsOf, host, run, state, until, wait } = scenario
+      const { holder, source, target } = await startOnTiebreaker(scenario)
+
+      await run('MoveVirtualMachine', { name: 'web', toNode: target })
+
+      const { name } = state().runningOperation('VirtualMachineMove', 'vm/web')!.meta
+
+      await until(() => host(target).vms.guests.size > 0, 1)
+      faults.cutLink(source, holder)
+      await wait(60_000)
+
+      expect(guestsOf('web')).toEqual([source])
+      expect(state().operations.get(name)?.message).toContain(`its replica on ${holder}`)
+    }))
+})

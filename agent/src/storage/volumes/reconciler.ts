@@ -37,7 +37,7 @@ import { performQuiesced, quiesceAndSuspend, suspendOrPause } from './quiesce.ts
 import { type ItemKey, isProvisioningStep, isStorageStep, type Step } from './step.ts'
 import { whileConnecting, withProgress, withStepStatus } from './step-status.ts'
 import { createTransferSource } from './transfer-source.ts'
-import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
+import { describeDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
 export interface ReconcilerOptions extends StepTools {
   readonly abilities: StorageCapabilities
@@ -118,7 +118,7 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     isCoordinatorConnected: () => wasDesiredStateCurrent && isCurrent(),
     standings: () => volumeAccessByName(options.desired(), itemStore.replicas),
     findApart: (volumes: readonly string[], node: string) =>
-      findDisconnectedVolume(options.desired(), replication, volumes, node),
+      describeDisconnectedVolume(options.desired(), replication, volumes, node),
   }
 
   const storage = createNodeStorage(driver, options.desired, itemStore)

@@ -1,6 +1,6 @@
 import type { DesiredState, ObservedReplica } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
-import { findDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
+import { describeDisconnectedVolume, volumeAccessByName } from './volume-access.ts'
 
 const peers = [{ node: 'n2' }, { node: 'n3' }]
 const linked = (node: string) => ({ node, connection: 'Connected', replication: 'Established' })
@@ -31,14 +31,37 @@ it.each([
   },
 )
 
-it('findDisconnectedVolume returns a DRBD volume that is not connected to the given node, and ignores unreplicated volumes', async () => {
-  const replicas = [{ volume: 'local' }, { volume: 'root', volumeUid: 'a', replication: { peers } }]
-  const seen = [linked('n2'), { ...linked('n3'), connection: 'Connecting' }]
-  const driver = { read: async () => ({ peers: seen }) as never }
-  const apart = (volumes: readonly string[], node: string) =>
-    findDisconnectedVolume({ replicas } as unknown as DesiredState, driver, volumes, node)
+/** Checks a migration of "root" from a node with `role`, which has connections to `connected`. */
+function checkMigration(role: string, target: string, connected: readonly string[]) {
+  const members = [
+    { node: 'n2', role: 'Diskful' },
+    { node: 'n3', role: 'Diskful' },
+    { node: 'n4', role: 'Diskless' },
+  ]
 
-  expect(await apart(['local', 'root'], 'n3')).toBe('root')
-  expect(await apart(['local', 'root'], 'n2')).toBeUndefined()
-  expect(await apart(['local'], 'n3')).toBeUndefined()
+  const root = { volume: 'root', volumeUid: 'a', role, replication: { peers: members } }
+  const desired = { replicas: [{ volume: 'local' }, root] } as unknown as DesiredState
+  const driver = { read: async () => ({ peers: connected.map(linked) }) as never }
+  return describeDisconnectedVolume(desired, driver, ['local', 'root'], target)
+}
+
+it.each([
+  ['Diskful', 'n2'],
+  ['Diskful', 'n4'],
+  ['Diskless', 'n2'],
+])('a live migration from a %s node to %s needs their direct connection', async (role, target) => {
+  expect(await checkMigration(role, target, [target])).toBeUndefined()
+  expect(await checkMigration(role, target, ['n3'])).toBe(
+    `volume root is not connected to ${target}, or not primary there`,
+  )
 })
+
+it.each(['Diskless', 'TieBreaker'])(
+  'a live migration from a %s node to a diskless node needs a connection to every replica',
+  async (role) => {
+    expect(await checkMigration(role, 'n4', ['n2', 'n3'])).toBeUndefined()
+    expect(await checkMigration(role, 'n4', ['n2'])).toBe(
+      'volume root is not connected to its replica on n3',
+    )
+  },
+)

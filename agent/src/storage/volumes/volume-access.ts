@@ -5,6 +5,7 @@ import {
   type DesiredState,
   isLinked,
   type ObservedReplica,
+  type PeerState,
 } from '@keelson/shared/model'
 import type { LocalVolumeAccess, PeerVerdict } from '../../reconcile/index.ts'
 import type { ReplicationDriver } from '../drbd/index.ts'
@@ -86,25 +87,50 @@ function peerVerdictOf(
 }
 
 /**
- * Returns the name of the first DRBD volume among `volumes` that is not connected to a Primary on
- * `node`, or undefined if all are. A live migration needs this check: after even a brief link
- * failure, DRBD demotes the migration's target and fails its I/O.
+ * Says which of the DRBD `volumes` does not replicate to a Primary on `node`, and why. Undefined if
+ * all do. A live migration needs this check: after even a brief link failure, DRBD demotes the
+ * migration's target and fails its I/O.
  */
-export async function findDisconnectedVolume(
+export async function describeDisconnectedVolume(
   desired: DesiredState | undefined,
   driver: Pick<ReplicationDriver, 'read'> | undefined,
   volumes: readonly string[],
   node: string,
 ): Promise<string | undefined> {
-  const replicas = desired?.replicas.filter(
+  const replicas = (desired?.replicas ?? []).filter(
     (replica) => replica.replication && volumes.includes(replica.volume),
   )
 
-  const states = await Promise.all((replicas ?? []).map(({ volumeUid }) => driver?.read(volumeUid)))
-  const reachesPrimary = (index: number) =>
-    states[index]?.peers.some(
-      (peer) => peer.node === node && isLinked(peer) && peer.role !== 'Secondary',
-    )
+  const reasons = await Promise.all(
+    replicas.map(async (replica) => {
+      const state = await driver?.read(replica.volumeUid)
+      return whyNotReplicatedTo(node, replica, state?.peers.filter(isLinked) ?? [])
+    }),
+  )
 
-  return replicas?.find((_, index) => !reachesPrimary(index))?.volume
+  return reasons.find((reason) => reason !== undefined)
+}
+
+/** Why this node's writes may not reach a Primary on `target`, given the `connected` peers. */
+function whyNotReplicatedTo(
+  target: string,
+  { replication, role, volume }: DesiredReplica,
+  connected: readonly Pick<PeerState, 'node' | 'role'>[],
+): string | undefined {
+  const diskfulNodes = (replication?.peers ?? [])
+    .filter((peer) => peer.role === 'Diskful')
+    .map(({ node }) => node)
+
+  // Two diskless nodes have no connection to each other. The target may read from any replica, so
+  // every replica must receive this node's writes.
+  const areBothDiskless = role !== 'Diskful' && !diskfulNodes.includes(target)
+  if (areBothDiskless) {
+    const missing = diskfulNodes.find((node) => !connected.some((peer) => peer.node === node))
+    return missing && `volume ${volume} is not connected to its replica on ${missing}`
+  }
+
+  const reachesPrimary = connected.some((peer) => peer.node === target && peer.role !== 'Secondary')
+  if (reachesPrimary) return undefined
+
+  return `volume ${volume} is not connected to ${target}, or not primary there`
 }

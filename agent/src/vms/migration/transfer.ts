@@ -19,7 +19,7 @@ export interface TransferOptions extends DirectOptions {
   readonly directory: string
   readonly system: VmSystem
   readonly sockets: MigrationSockets
-  /** A volume of the VM whose writes do not currently reach a primary on `node`, if any. */
+  /** Describes a volume of the VM whose writes do not reach a primary on `node`, if any. */
   readonly findApart: (uid: string, node: string) => Promise<string | undefined>
 }
 
@@ -63,13 +63,8 @@ export async function transferGuest(transfer: Transfer, options: TransferOptions
    * Otherwise the guest could resume on the target without its latest writes.
    */
   async function checkVolumes(): Promise<void> {
-    const volume = await options.findApart(uid, peer.node)
-    if (volume !== undefined) {
-      throw new KeelsonError(
-        'FAILED_PRECONDITION',
-        `volume ${volume} is not connected to ${peer.node}, or not primary there`,
-      )
-    }
+    const reason = await options.findApart(uid, peer.node)
+    if (reason !== undefined) throw new KeelsonError('FAILED_PRECONDITION', reason)
   }
 
   const cancelIfDisconnected = (): Promise<void> =>

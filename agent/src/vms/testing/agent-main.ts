@@ -29,12 +29,14 @@ let thaw: (() => void) | undefined
 
 const cluster: ClusterView = {
   isCoordinatorConnected: () => input?.isCoordinatorConnected ?? false,
-  async findApart(volumes) {
+  async findApart(volumes, target) {
     const { apart = [], apartOnceGone = [], items = [] } = input ?? {}
     const uid = items[0]?.uid ?? ''
     const { pid } = await openVmRecordStore(node.notesDirectory).read(uid)
     const isGone = pid !== undefined && !(await isVmProcess(uid, pid, node.sysroot))
-    return volumes.find((name) => apart.includes(name) || (isGone && apartOnceGone.includes(name)))
+    const disconnected = isGone ? [...apart, ...apartOnceGone] : apart
+    const volume = volumes.find((name) => disconnected.includes(name))
+    return volume && `volume ${volume} is not connected to ${target}, or not primary there`
   },
   standings() {
     const defaults = { peerVerdict: 'Given', isUsable: true, sizeBytes: 0 } as const
