@@ -166,15 +166,17 @@ describe('between two nodes without a replica', () => {
     return { holder, source, target: outsider.name }
   }
 
-  it('live-migrates a VM', () =>
+  it('live-migrates a VM from the tiebreaker to a diskless client, and back', () =>
     runScenario({ nodes: 4 }, async (scenario) => {
       const { guestsOf, isWriting, run, until, wait } = scenario
-      const { target } = await startOnTiebreaker(scenario)
+      const { source, target } = await startOnTiebreaker(scenario)
 
-      await run('MoveVirtualMachine', { name: 'web', toNode: target })
-      await wait(60_000)
-      expect(guestsOf('web')).toEqual([target])
-      await until(() => isWriting('web'))
+      for (const toNode of [target, source]) {
+        await run('MoveVirtualMachine', { name: 'web', toNode })
+        await wait(60_000)
+        expect(guestsOf('web')).toEqual([toNode])
+        await until(() => isWriting('web'))
+      }
     }))
 
   it('fails the migration if the source loses its connection to a replica', () =>

@@ -266,7 +266,7 @@ function addDisklessClient(state: StateView, volume: Volume, node: string): Volu
 /**
  * Raises FAILED_PRECONDITION unless `node` can become a second primary for a live migration.
  * `others` are the existing attachments. There may be only one, its node must be online and
- * connected to `node`, and replication must be synchronous.
+ * replicate to `node`, and replication must be synchronous.
  */
 export function requireDualPrimarySafe(
   state: StateView,
@@ -292,7 +292,13 @@ export function requireDualPrimarySafe(
   // The link can be checked only if `node` has a replica, and the source reports its DRBD state.
   const target = volume.status.replicas.find((replica) => replica.node === node)
   const source = volume.status.replicas.find((replica) => replica.node === first.node)
-  if (!target || !source?.replication || isConnected(source, node)) return
+  if (!target || !source?.replication) return
 
-  refuseVolume(volume, `cannot be shared: ${first.node} is not connected to ${node}`)
+  // Two diskless nodes have no connection to each other, and the target may read from any replica.
+  const areBothDiskless = !isDiskful(source) && !isDiskful(target)
+  const requiredPeers = areBothDiskless ? dataReplicas(volume) : [target]
+  const missing = requiredPeers.find((peer) => !isConnected(source, peer.node))
+  if (missing) {
+    refuseVolume(volume, `cannot be shared: ${first.node} is not connected to ${missing.node}`)
+  }
 }
