@@ -87,7 +87,7 @@ it('serves reads without a leader only with --last-known', async () => {
       ? true
       : undefined
   })
-  etcd.signal('SIGSTOP')
+  await etcd.freeze()
 
   const refused = await until('the end of the lease', async () => {
     const ran = await keelson('class', 'list', '--timeout', '3s')

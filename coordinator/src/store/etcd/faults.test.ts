@@ -106,7 +106,7 @@ describe('when etcd runs out of space', () => {
     const client = await connect()
     const store = await openEtcdStore(client, parts)
 
-    etcd.signal('SIGSTOP')
+    await etcd.freeze()
 
     const [facts, { members }] = await Promise.all([
       client.factsOf(etcd.endpoint),
@@ -165,7 +165,7 @@ describe('losing the leader lease during a commit', () => {
     const { signal } = new AbortController()
     const first = await shared.lead(signal)
     await first.store.commit(put('a', 'before'))
-    etcd.signal('SIGSTOP')
+    await etcd.freeze()
 
     const outcome = first.store.commit(put('a', 'during')).then(
       () => 'done',

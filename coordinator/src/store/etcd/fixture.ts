@@ -1,7 +1,7 @@
 /** Test fixture: a real, local single-member etcd that ends with its process. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -20,8 +20,9 @@ import { followEtcd } from './watch.ts'
 export interface TestEtcd extends AsyncDisposable {
   /** "127.0.0.1:port". */
   readonly endpoint: string
-  /** Sends a signal: SIGSTOP and SIGCONT make it hang for a while. */
   signal(name: NodeJS.Signals): void
+  /** Makes it hang until it gets SIGCONT. Resolves once it can no longer answer. */
+  freeze(): Promise<void>
 }
 
 /** Starts an empty etcd and waits until it answers. */
@@ -107,6 +108,11 @@ async function startMember(
   return {
     endpoint,
     signal: (name) => void process.kill(name),
+    async freeze() {
+      // On a busy machine, some threads go on serving requests after the signal has been sent.
+      process.kill('SIGSTOP')
+      while (!(await areAllThreadsStopped(process.pid!))) await delay(1)
+    },
     async [Symbol.asyncDispose]() {
       process.kill('SIGKILL')
       await exited
@@ -141,4 +147,13 @@ export async function* watchChanges(
   const options = { fromRevision, signal, layout, clock: systemClock, rng: systemRng }
 
   for await (const { changes } of followEtcd(client, options)) yield changes
+}
+
+async function areAllThreadsStopped(pid: number): Promise<boolean> {
+  const threads = await readdir(`/proc/${pid}/task`)
+  const statuses = await Promise.all(
+    threads.map((thread) => readFile(`/proc/${pid}/task/${thread}/status`, 'utf8')),
+  )
+
+  return statuses.every((status) => /^State:\s+T/m.test(status))
 }
