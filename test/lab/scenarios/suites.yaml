@@ -17,7 +17,7 @@
   suites: [quorum, failover, replica-safety, interrupted-moves, random-faults, transitions]
   real: DRBD 9
   versions: [lab/linux, drbd9]
-  leavesOut: Default ping timeout; losing the writer during a move
+  leavesOut: Default ping timeout; losing the writer during a move; migration between diskless nodes with quorum on
 
 - integration: Resync under a diskless writer
   suites: [diskless-resync]
