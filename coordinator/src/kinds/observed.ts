@@ -9,6 +9,7 @@
 import type { ObservedState } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../state/index.ts'
 import { recordItems } from './assignments/index.ts'
+import { revokeOffConfirmations } from './cluster/node/confirm-off.ts'
 import type { CommandOf, Decision } from './common/command.ts'
 import { recordDiskTask } from './storage/disk/task.ts'
 import { recordPool } from './storage/pool/report.ts'
@@ -26,7 +27,7 @@ declare module './common/command.ts' {
  * The most report items per transaction. A replica writes at most 19 records: itself, its event, a
  * split brain event, two finished operations with an event each, and the generations of 12 other
  * nodes (seven replicas, one move target, tiebreakers and diskless clients). The reporting node's
- * generation is written once for all items.
+ * generation is written once for all items. Each revoked off confirmation adds two records.
  */
 export const MAX_REPORT_ITEMS = 6
 
@@ -38,7 +39,12 @@ export function decideRecordObserved(
   const { node, observed, stamp } = command
   const draft = createDraft(state, stamp)
   for (const item of observed.pools) recordPool(draft, node, item)
-  for (const item of observed.replicas) recordReplica(draft, node, item, observed.full)
+
+  for (const item of observed.replicas) {
+    revokeOffConfirmations(draft, node, item)
+    recordReplica(draft, node, item, observed.full)
+  }
+
   for (const item of observed.snapshots) recordSnapshot(draft, node, item)
   for (const item of observed.holds ?? []) recordIoSuspension(draft, node, item)
   for (const item of observed.diskTasks ?? []) recordDiskTask(draft, node, item)

@@ -1,10 +1,10 @@
 /**
  * Manual fencing: records that an offline node is powered off. Without that it could be partitioned
  * and still writing, so its volumes cannot be used elsewhere. The confirmation ends when the agent
- * reconnects.
+ * or DRBD reconnects.
  */
-import { isDiskful, type Node } from '@keelson/shared/model'
-import { createDraft, needsQuorum, type StateView } from '../../../state/index.ts'
+import { isDiskful, isLinked, type Node, type ObservedReplica } from '@keelson/shared/model'
+import { createDraft, type Draft, needsQuorum, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision, ReleasedWorkloads } from '../../common/command.ts'
 import { currentOffConfirmation, findNode } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied } from '../../common/refuse.ts'
@@ -44,6 +44,27 @@ export function decideConfirmNodeOff(
   const message = why === '' ? counts : `${why}; ${counts}`
   draft.event('Normal', 'NodeConfirmedOff', `node/${name}`, message)
   return draft.decision({ name, released })
+}
+
+/**
+ * Ends the confirmation of each node to which `reporter` has a DRBD connection. Such a node runs
+ * again, and may go on writing after that connection breaks, even if its agent never reconnects.
+ */
+export function revokeOffConfirmations(
+  draft: Draft,
+  reporter: string,
+  { replication }: ObservedReplica,
+): void {
+  for (const peer of replication?.peers.filter(isLinked) ?? []) {
+    const node = draft.get('node', peer.node)
+    if (!node || !currentOffConfirmation(node)) continue
+
+    const { confirmedOff: _, ...status } = node.status
+    draft.put('node', peer.node, { ...node, status })
+
+    const message = `no longer counts as powered off: ${reporter} has a DRBD connection to it`
+    draft.event('Warning', 'NodeOffConfirmationRevoked', `node/${peer.node}`, message)
+  }
 }
 
 /** FAILED_PRECONDITION unless the node is Offline and no DRBD peer is connected to it. */
