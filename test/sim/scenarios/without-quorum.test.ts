@@ -106,3 +106,54 @@ it('warns of discarded writes if a move gives up the replica of a fenced writer'
 
     expect(world.history().join('\n')).toContain('WritesDiscarded volume/v: n1 is confirmed off')
   }))
+
+it('needs a new confirmation for a fenced node that has reconnected to its DRBD peer, but not to the coordinator', () =>
+  runScenario({ drbd: 8, nodes: 2 }, async (scenario) => {
+    const { attempt, createVolume, faults, host, run, state, until, wait } = scenario
+    await createVolume('v', { replicas: 2 })
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await wait(3_000)
+
+    const powerOn = faults.powerOff('n1')
+    await wait(20_000)
+    await run('ConfirmNodeOff', { node: 'n1', why: 'powered off' })
+
+    faults.cutControl('n1')
+    powerOn()
+    await until(() => host('n1').replicated.list()[0]?.role === 'Primary')
+    await wait(3_000)
+    faults.cutLink('n1', 'n2')
+    await wait(3_000)
+
+    expect(state().nodes.get('n1')!.status.confirmedOff).toBeUndefined()
+
+    const refusal = await attempt('AttachVolume', { ...ATTACH, node: 'n2' })
+    expect(refusal?.details.join()).toContain('keelson node confirm-off n1')
+  }))
+
+it("refuses to attach a diskless node until a fenced writer's replica has discarded its writes", () =>
+  runScenario({}, async ({ attempt, createVolume, faults, run, state, until, wait }) => {
+    const status = () => state().volumes.get('v')!.status
+    const attachDiskless = () => attempt('AttachVolume', { ...ATTACH, node: 'n3' })
+    await createVolume('v', { replicas: 2, nodes: ['n1', 'n2'] })
+    await run('AttachVolume', { ...ATTACH, node: 'n1' })
+    await wait(3_000)
+
+    faults.isolate('n1')
+    await wait(10_000)
+    faults.powerOff('n1')
+    await run('ConfirmNodeOff', { node: 'n1', why: 'powered off' })
+    expect((await attachDiskless())?.message).toContain('the replica on n1 may have diverged')
+
+    // The attach on n2 gives up the writes of n1, but n1 still has them.
+    await run('AttachVolume', { ...ATTACH, node: 'n2' })
+    await wait(3_000)
+    await run('DetachVolume', { volume: 'v', node: 'n2' })
+    await wait(3_000)
+    expect((await attachDiskless())?.reason).toBe('breaks-redundancy')
+
+    faults.repair()
+    await until(() => status().phase === 'Ready' && status().discardingNode === undefined)
+    await wait(3_000)
+    expect(await attachDiskless()).toBeUndefined()
+  }))

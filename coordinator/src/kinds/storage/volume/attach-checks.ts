@@ -16,8 +16,9 @@ import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
 import { freeDrbdNodeId, newReplica } from '../replica/allocation.ts'
 import { isConnected, isOutdatedAndDisconnected } from '../replica/connections.ts'
 import { type NewerReplica, obstaclesToUse } from '../replica/newer-data.ts'
+import { writesNeedQuorum } from '../replica/possible-writers.ts'
 import { dataReplicas, hasSynced } from '../replica/preconditions.ts'
-import { acceptAsCurrent } from '../replica/safety-rule.ts'
+import { acceptAsCurrent, findWriter } from '../replica/safety-rule.ts'
 import { withStatus } from '../replica/volume-record.ts'
 
 /** Maximum nodes per volume, including those that have not released it yet. */
@@ -40,7 +41,10 @@ export function withUsableReplica(
   const hasLocalData = localReplica !== undefined && isDiskful(localReplica)
 
   // A node without data reads from its peers, so refuse the attach if one of those may be stale.
-  if (!hasLocalData) refuseStaleDataSource(draft.state, volume, node)
+  if (!hasLocalData) {
+    refuseStaleDataSource(draft.state, volume, node)
+    refuseDivergedDataSource(draft.state, volume, node, fencedWriters)
+  }
 
   // A move can still be running after its source replica is gone. It knows that replica only by its
   // node, and would take a new diskless client there for it. A move of snapshots alone (empty
@@ -185,6 +189,44 @@ export function refuseStaleDataSource(state: StateView, volume: Volume, node: st
       },
     )
   }
+}
+
+/**
+ * Raises FAILED_PRECONDITION if a diskless node could read from a replica whose writes are given
+ * up. DRBD keeps a client away from older data, but not from data that has diverged.
+ */
+function refuseDivergedDataSource(
+  state: StateView,
+  volume: Volume,
+  node: string,
+  fencedWriters: readonly string[],
+): void {
+  const mayHaveDiverged = (replica: Replica): boolean => {
+    // With quorum, a replica that awaits its discard cannot serve the client alone.
+    if (replica.node === volume.status.discardingNode) return !needsQuorum(state, volume)
+
+    const writer = fencedWriters.includes(replica.node) && findWriter(volume, replica.node)
+    return writer ? !writesNeedQuorum(state, volume, writer) : false
+  }
+
+  const replicas = dataReplicas(volume)
+  const diverged = replicas.find(mayHaveDiverged)
+  const survivor = replicas.find((replica) => hasSynced(replica) && !mayHaveDiverged(replica))
+
+  // Without a second copy, nothing can diverge, and the client waits for the fenced node.
+  if (!diverged || !survivor) return
+
+  const { name } = volume.meta
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `volume "${name}" has no replica on ${node}, and the replica on ${diverged.node} may have diverged`,
+    {
+      reason: 'breaks-redundancy',
+      details: [
+        `attach it on ${survivor.node}, or wait until the replica on ${diverged.node} is resynced or replaced`,
+      ],
+    },
+  )
 }
 
 /**
