@@ -156,3 +156,27 @@ it('causes no split brain if the writing node is destroyed at any step of a repl
     })
   }
 })
+
+it('after a cluster restore, leaves a guest running unmanaged if it is found on the source node of a restored move', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { createVm, faults, guestsOf, isWriting, run, state, until, wait, world } = scenario
+    const status = () => state().volumes.get('web-root')!.status
+    const first = await createVm('web', 2)
+    const source = status().replicas.find(({ node }) => node !== first)!.node
+    await run('MoveReplica', { volume: 'web-root', fromNode: source, toNode: '', toPool: '' })
+
+    const backup = world.disk.clone()
+
+    await run('CancelOperation', { name: status().move!.operation })
+    await until(() => status().replicas.length === 2 && status().phase === 'Ready')
+    await wait(5_000)
+    await run('MoveVirtualMachine', { name: 'web', toNode: source })
+    await wait(60_000)
+
+    faults.restore(backup)
+    await wait(120_000)
+
+    expect(guestsOf('web')).toEqual([source])
+    expect(isWriting('web')).toBe(true)
+    expect(status().attachments ?? []).not.toMatchObject([{ node: source }])
+  }))
