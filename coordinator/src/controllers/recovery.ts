@@ -5,24 +5,33 @@ import { expiredProtections } from '../nodes/dispatch/index.ts'
 import { awaitedNodes, heldVms } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, isolate } from './isolation.ts'
+import type { LivenessDeps } from './liveness.ts'
 
 /** What the controller needs. */
-export interface RecoveryDeps extends IsolationDeps {
+export interface RecoveryDeps extends IsolationDeps, Pick<LivenessDeps, 'presence'> {
   readonly pipeline: Pipeline
   readonly admission: Admission
 }
 
 /** One pass of the controller. */
 export async function advanceRecovery(deps: RecoveryDeps): Promise<void> {
-  const { admission, pipeline } = deps
+  const { admission, pipeline, presence } = deps
   await releaseVms(deps)
 
+  // A node's pools list its unrecorded data as foreign only once it has applied the restored
+  // desired state. Until then, the protection is the only record of that data.
+  const hasCaughtUp = ({ node }: { readonly node: string }): boolean =>
+    (presence(node)?.appliedGeneration ?? 0) >=
+    (pipeline.state.generations.get(node)?.generation ?? 0)
+
   await Promise.all(
-    expiredProtections(pipeline.state).map((expired) =>
-      isolate(deps, `node/${expired.node}`, () =>
-        pipeline.submit(admission.plain('UnprotectData', 'controller/recovery', expired)),
+    expiredProtections(pipeline.state)
+      .filter(hasCaughtUp)
+      .map((expired) =>
+        isolate(deps, `node/${expired.node}`, () =>
+          pipeline.submit(admission.plain('UnprotectData', 'controller/recovery', expired)),
+        ),
       ),
-    ),
   )
 }
 

@@ -336,7 +336,13 @@ it("after a cluster restore, attaches a volume once the deletion of a rebooted d
       await run('DetachVolume', { volume: 'v', node: writer })
       faults.restore(world.disk.clone())
       await wait(5_000)
+
+      // Its first report shows no DRBD disk state, because the device does not come up at once.
+      const host = world.hosts.find(({ name }) => name === writer)!
+      host.diskFaults = 1
       powerOn()
+      await wait(5_000)
+      host.diskFaults = 0
       await wait(20_000)
 
       const refusal = await attempt('AttachVolume', { ...ATTACH, node: other })
@@ -349,3 +355,24 @@ it("after a cluster restore, attaches a volume once the deletion of a rebooted d
       await run('AttachVolume', { ...ATTACH, node: other })
     },
   ))
+
+it("after a cluster restore, keeps a volume's only copy on a node that has reported, but not yet listed it as foreign", () =>
+  runScenario({}, async ({ attempt, createVolume, faults, run, state, until, wait, world }) => {
+    const status = () => state().volumes.get('v')!.status
+    await createVolume('v', { replicas: 1 })
+
+    const { node: fromNode } = status().replicas[0]!
+    const [toNode = '', silent = ''] = ['n1', 'n2', 'n3'].filter((node) => node !== fromNode)
+    const move = { volume: 'v', fromNode, toNode, toPool: '' }
+    const backup = world.disk.clone()
+
+    await run('MoveReplica', move)
+    await until(() => !status().move && status().replicas.length === 1)
+
+    // While one node has yet to report, the others are not sent the restored desired state.
+    faults.powerOff(silent)
+    faults.restore(backup)
+    await wait(6_000)
+
+    expect((await attempt('MoveReplica', move))?.message).toContain(`${toNode} may have a copy`)
+  }))

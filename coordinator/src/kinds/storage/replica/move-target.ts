@@ -28,8 +28,9 @@ import { findNode } from '../../common/lookup.ts'
 import { notPlaceable, refuseInvalid } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
 import { isEncryptedAtRest } from './encryption.ts'
+import { dataReplicas } from './preconditions.ts'
 import { isUnrecordedWriter } from './unrecorded-writers.ts'
-import { withStatus } from './volume-record.ts'
+import { findReplica, withStatus } from './volume-record.ts'
 
 /** A request to move a replica. */
 export type MoveRequest = Omit<CommandOf<'MoveReplica'>, 'type'> & {
@@ -282,10 +283,10 @@ function whyMayHoldUnrecordedCopy(
   volume: Volume,
   node: string,
 ): string | undefined {
-  // A pool lists such a copy only after its node has received the restored desired state.
-  if (state.table('node').get(node)?.awaitsReport) {
-    return `${node} has not reported since the restore`
-  }
+  // A pool lists such a copy only after its node has received the restored desired state. Before
+  // that, only the node's first report, which is kept as its protected data, can show the copy.
+  const { awaitsReport, protectedData = [] } = state.table('node').get(node) ?? {}
+  if (awaitsReport) return `${node} has not reported since the restore`
 
   if (isUnrecordedWriter(volume, node)) return `${node} may have a copy with newer writes`
 
@@ -297,7 +298,14 @@ function whyMayHoldUnrecordedCopy(
     state.pools.get(id)?.status.foreignFiles?.some(isCopy),
   )
 
-  return pool && `pool ${pool} has a foreign copy of it; save or delete that copy first`
+  if (pool) return `pool ${pool} has a foreign copy of it; save or delete that copy first`
+
+  const isRecorded = dataReplicas(volume).some((replica) => replica.node === node)
+  const isBeingRemoved = findReplica(volume, node)?.phase === 'Deleting'
+  if (isRecorded || isBeingRemoved || !protectedData.includes(contentUidOf(volume)))
+    {return undefined}
+
+  return `${node} may have a copy that is newer than the restored backup`
 }
 
 /**
