@@ -302,8 +302,9 @@ function whyMayHoldUnrecordedCopy(
 
   const isRecorded = dataReplicas(volume).some((replica) => replica.node === node)
   const isBeingRemoved = findReplica(volume, node)?.phase === 'Deleting'
-  if (isRecorded || isBeingRemoved || !protectedData.includes(contentUidOf(volume)))
-    {return undefined}
+  if (isRecorded || isBeingRemoved || !protectedData.includes(contentUidOf(volume))) {
+    return undefined
+  }
 
   return `${node} may have a copy that is newer than the restored backup`
 }
