@@ -157,3 +157,28 @@ it("refuses to attach a diskless node until a fenced writer's replica has discar
     await wait(3_000)
     expect(await attachDiskless()).toBeUndefined()
   }))
+
+it('restarts a VM beside its surviving replica if its failover node has none and may not attach', () =>
+  runScenario({}, async (scenario) => {
+    const { createVm, faults, guestsOf, isWriting, run, state, until, wait } = scenario
+    const failed = await createVm('web', 2, ['n1', 'n2'])
+    const survivor = failed === 'n1' ? 'n2' : 'n1'
+    const status = () => state().virtualMachines.get('web')!.status
+    const setSchedulable = (schedulable: boolean) =>
+      run('UpdateNode', { node: survivor, setLabels: {}, removeLabels: [], schedulable })
+
+    // The cordon leaves n3, which has no replica, as the only node for the failover.
+    await setSchedulable(false)
+    faults.isolate(failed)
+    await wait(10_000)
+    faults.powerOff(failed)
+    await run('ConfirmNodeOff', { node: failed, why: 'powered off' })
+    await wait(30_000)
+
+    expect(status().node).toBe('n3')
+    expect(JSON.stringify(status().conditions)).toContain(`${failed} may have diverged`)
+
+    await setSchedulable(true)
+    await until(() => isWriting('web'))
+    expect(guestsOf('web')).toEqual([survivor])
+  }))
