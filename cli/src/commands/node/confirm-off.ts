@@ -15,7 +15,7 @@ export const confirmOff = defineVerb({
     'Use this only if the node has no power or its kernel has stopped. A partitioned node may ' +
     "still be writing, and those writes are discarded. Fails while the node's agent is " +
     'connected or another node can reach it. The confirmation is cleared when the agent ' +
-    'reconnects.',
+    "or one of the node's DRBD devices reconnects.",
   args: { name: argument('name of the node', 'node') },
   flags: {
     reason: text('text', 'note for the record on how you verified that the node is off'),

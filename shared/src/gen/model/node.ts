@@ -132,7 +132,7 @@ export interface NodeStatus {
   readonly replication?: NodeReplication
   /** When its last session ended; absent while it has one. */
   readonly offlineSince?: number
-  /** Manual fencing confirmation; cleared when the agent reconnects. */
+  /** Manual fencing confirmation; cleared when the agent or a DRBD device reconnects. */
   readonly confirmedOff?: OffConfirmation
   /** Resources requested by Kubernetes pods, which are unavailable to VMs; absent if not reported. */
   readonly podUse?: PodUse

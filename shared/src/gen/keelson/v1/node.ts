@@ -299,7 +299,7 @@ export interface NodeStatus {
   offlineSince?:
     | Date
     | undefined;
-  /** Manual fencing confirmation; cleared when the agent reconnects. */
+  /** Manual fencing confirmation; cleared when the agent or a DRBD device reconnects. */
   confirmedOff?:
     | OffConfirmation
     | undefined;
@@ -7923,8 +7923,8 @@ export const NodeServiceService = {
   },
   /**
    * Confirms that an unreachable node is powered off (manual fencing), which releases its volumes
-   * until its agent reconnects. FAILED_PRECONDITION while the node is online or other nodes can
-   * reach it.
+   * until its agent or one of its DRBD devices reconnects. FAILED_PRECONDITION while the node is
+   * online or other nodes can reach it.
    */
   confirmNodeOff: {
     path: "/keelson.v1.NodeService/ConfirmNodeOff" as const,
@@ -8033,8 +8033,8 @@ export interface NodeServiceServer extends UntypedServiceImplementation {
   restoreNode: handleUnaryCall<RestoreNodeRequest, RestoreNodeResponse>;
   /**
    * Confirms that an unreachable node is powered off (manual fencing), which releases its volumes
-   * until its agent reconnects. FAILED_PRECONDITION while the node is online or other nodes can
-   * reach it.
+   * until its agent or one of its DRBD devices reconnects. FAILED_PRECONDITION while the node is
+   * online or other nodes can reach it.
    */
   confirmNodeOff: handleUnaryCall<ConfirmNodeOffRequest, ConfirmNodeOffResponse>;
   /**
@@ -8269,8 +8269,8 @@ export interface NodeServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Confirms that an unreachable node is powered off (manual fencing), which releases its volumes
-   * until its agent reconnects. FAILED_PRECONDITION while the node is online or other nodes can
-   * reach it.
+   * until its agent or one of its DRBD devices reconnects. FAILED_PRECONDITION while the node is
+   * online or other nodes can reach it.
    */
   confirmNodeOff(
     request: ConfirmNodeOffRequest,
