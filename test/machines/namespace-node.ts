@@ -9,6 +9,7 @@ import { createNamespace } from '../../agent/src/networks/ovn/testing/namespaces
 import { createLibvirtNode } from '../../agent/src/vms/testing/index.ts'
 import { execute, type Ran } from '../e2e/cluster.ts'
 import { access, temporaryDirectory, until } from '../programs/index.ts'
+import { installTools } from '../suites/packages.ts'
 import { type Ask, askerOf } from './life.ts'
 
 export interface NamespaceNode extends AsyncDisposable {
@@ -50,6 +51,8 @@ const RELEASE_POOL = `
 
 /** Starts the node n1 with the file pool "main". */
 export async function startNamespaceNode(): Promise<NamespaceNode> {
+  installTools(['test/machines', 'agent/src/vms'])
+
   await using started = new AsyncDisposableStack()
   const { path: directory } = started.use(await temporaryDirectory())
   const path = (name: string) => join(directory, name)
