@@ -75,7 +75,15 @@ it.each(CASES)(
       // The remedy that the volume's condition names.
       await run('RemoveReplica', { volume: 'v', node: replaced })
       await wait(10_000)
-      await run('AttachVolume', { ...ATTACH, node: survivor })
+
+      // After a power cut, no report rules out newer writes on the replica that the backup lacks.
+      const force = obstacle === 'a power cut'
+      if (force) {
+        const refusal = await scenario.attempt('AttachVolume', { ...ATTACH, node: survivor })
+        expect(refusal?.message).toContain('got a replica after the restored backup')
+      }
+
+      await run('AttachVolume', { ...ATTACH, node: survivor, force })
       await until(() => host(survivor).replicated.list()[0]?.role === 'Primary')
       await wait(3_000)
       expect(status().conditions.filter(({ reason }) => reason === 'Restored')).toEqual([])

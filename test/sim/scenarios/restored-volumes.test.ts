@@ -376,3 +376,60 @@ it("after a cluster restore, keeps a volume's only copy on a node that has repor
 
     expect((await attempt('MoveReplica', move))?.message).toContain(`${toNode} may have a copy`)
   }))
+
+const BOOTS = ['tiebreaker', 'new node'].flatMap((target) =>
+  ['target', 'stale replica', 'both'].map((booting) => ({ booting, target })),
+)
+
+it.each(BOOTS)(
+  'after a cluster restore, does not attach a replica that a move to a $target has overtaken; booting: $booting',
+  ({ booting, target }) =>
+    runScenario({ nodes: 5 }, async (scenario) => {
+      const { attempt, createVolume, faults, host, run, state, until, wait, world } = scenario
+      const status = () => state().volumes.get('v')!.status
+      await run('UpdateReplicationSettings', { settings: { healAfterMs: 3_600_000 } })
+      await createVolume('v', { replicas: 2 })
+
+      const members = status().replicas.map(({ node }) => node)
+      const [fromNode = '', stale = '', tiebreaker = ''] = members
+      const newNode = world.hosts.find(({ name }) => !members.includes(name))!.name
+      const toNode = target === 'tiebreaker' ? tiebreaker : newNode
+      const backup = world.disk.clone()
+
+      await run('MoveReplica', { volume: 'v', fromNode, toNode, toPool: '' })
+      await until(() => !status().move && status().replicas.at(-1)!.phase === 'Ready')
+      await wait(30_000)
+
+      // These writes reach only the replica that the backup lacks.
+      const startStale = faults.powerOff(stale)
+      await wait(10_000)
+      await run('AttachVolume', { ...ATTACH, node: toNode })
+      await wait(3_000)
+      await run('DetachVolume', { volume: 'v', node: toNode })
+      await wait(3_000)
+
+      const startTarget = faults.powerOff(toNode)
+
+      const startLate = async (node: string, powerOn: () => void) => {
+        // With a failing disk, the node reports before its DRBD device is up.
+        host(node).diskFaults = 1
+        powerOn()
+        await wait(5_000)
+        host(node).diskFaults = 0
+      }
+
+      if (booting === 'target') startStale()
+
+      await wait(5_000)
+      faults.restore(backup)
+      await wait(5_000)
+
+      if (booting !== 'target') await startLate(stale, startStale)
+      if (booting !== 'stale replica') await startLate(toNode, startTarget)
+
+      await wait(40_000)
+
+      const refusal = await attempt('AttachVolume', { ...ATTACH, node: stale })
+      expect(refusal?.message).toMatch(new RegExp(`may be in use.* ${toNode}`))
+    }),
+)

@@ -25,6 +25,7 @@ export function withEpoch(
   const knownPeers = {
     epoch: replica.replication.epoch ?? NO_EPOCH,
     nodes: replica.replication.peers.map(({ node }) => node),
+    hasDisk: replica.role === 'Diskful',
   }
 
   // After an agent restart, the device may be Primary although DRBD has not reported that yet. So

@@ -303,6 +303,7 @@ export const observedPoolCodec = to.record<pb.ObservedPool, model.ObservedPool>(
 export const knownPeersCodec = to.record<pb.KnownPeers, model.KnownPeers>({
   epoch: to.int64,
   nodes: to.texts,
+  hasDisk: to.bool,
 })
 
 export const observedReplicaCodec = to.record<pb.ObservedReplica, model.ObservedReplica>({

@@ -574,6 +574,8 @@ export interface KnownPeers {
   readonly epoch: number
   /** Names of the peers' nodes. */
   readonly nodes: readonly string[]
+  /** Whether that desired state has a data replica on the reporting node itself. */
+  readonly hasDisk: boolean
 }
 
 /** How a replica fares. */

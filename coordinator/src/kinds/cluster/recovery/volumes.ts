@@ -21,6 +21,7 @@ import { withCurrent } from '../../storage/replica/current-replicas.ts'
 import { withNewEpoch } from '../../storage/replica/epochs.ts'
 import { wasRemovedAfterBackup, withFormerPeer } from '../../storage/replica/former-peers.ts'
 import { dataReplicas, isCurrent } from '../../storage/replica/preconditions.ts'
+import { isDataStateKnown } from '../../storage/replica/report.ts'
 import { withQuorumTrust } from '../../storage/replica/safety-rule.ts'
 import {
   hasUnrecordedWriter,
@@ -54,12 +55,7 @@ export function decideRecoverReplica(
   if (report.replication) volume = withQuorumTrust(volume, { isTrusted: false })
 
   // Flag the nodes that may have writes that the restored record does not know of.
-  const writers =
-    report.replication && !wasAlreadyBeingDeleted(stored, node, report)
-      ? unrecordedWriters(stored, node, report.replication)
-      : []
-
-  for (const writer of writers) {
+  for (const writer of unrecordedWriters(stored, node, report)) {
     volume = withUnrecordedWriter(volume, writer, stamp.now)
   }
 
@@ -237,20 +233,60 @@ function hasNewerEpoch(
  * and that cannot write.
  */
 function wasAlreadyBeingDeleted(volume: Volume, node: string, report: ObservedReplica): boolean {
-  const { epoch, replication } = report
+  const { epoch, knownPeers, replication } = report
   const mayWrite = replication?.role === 'Primary' && replication.quorum !== false
   if (mayWrite || epoch === undefined) return false
 
   // A newer epoch (the replica's change counter) could mean that the old replica is gone, and that
   // the node was given a new replica after the backup.
-  return findReplica(volume, node)?.phase === 'Deleting' && !hasNewerEpoch(volume, node, report)
+  const isNewer = hasNewerEpoch(volume, node, knownPeers ?? report)
+  return findReplica(volume, node)?.phase === 'Deleting' && !isNewer
 }
 
 /**
- * The nodes that may have writes unknown to the restored volume record, judging by the DRBD state
- * that `node` reports. The result can include `node` itself.
+ * The nodes that may have writes unknown to the restored volume record, judging by the report of
+ * `node`. The result can include `node` itself.
  */
 function unrecordedWriters(
+  volume: Volume,
+  node: string,
+  report: ObservedReplica,
+): readonly string[] {
+  if (wasAlreadyBeingDeleted(volume, node, report)) return []
+
+  const shownByDrbd = report.replication ? writersByDrbdState(volume, node, report.replication) : []
+  if (isDataStateKnown(report)) return shownByDrbd
+
+  // After a boot or a disk failure, DRBD cannot rule out any writes. A later report cannot either,
+  // because the restored desired state will have replaced the node's DRBD configuration by then.
+  return [...shownByDrbd, ...writersByConfiguration(volume, node, report)]
+}
+
+/**
+ * The nodes that the desired state of `node` has gained since the backup: the node itself if it got
+ * a data replica, and otherwise its unrecorded peers on which DRBD does not report.
+ */
+function writersByConfiguration(
+  volume: Volume,
+  node: string,
+  { knownPeers, replication, volumeUid }: ObservedReplica,
+): readonly string[] {
+  if (!knownPeers?.hasDisk || volumeUid !== contentUidOf(volume)) return []
+
+  // An older configuration only lists replicas that were removed before the backup.
+  if (!hasNewerEpoch(volume, node, knownPeers)) return []
+
+  const hasRecordedData = dataReplicas(volume).some((replica) => replica.node === node)
+  if (!hasRecordedData) return [node]
+
+  const reportedPeers = replication?.peers.map((peer) => peer.node) ?? []
+  return knownPeers.nodes.filter(
+    (peer) => !findReplica(volume, peer) && !reportedPeers.includes(peer),
+  )
+}
+
+/** The nodes that may have unrecorded writes, judging by the DRBD state that `node` reports. */
+function writersByDrbdState(
   volume: Volume,
   node: string,
   replication: ReplicationState,
@@ -279,7 +315,9 @@ function mayBeAheadOfRecord(
   )
 
   const isUnknownPrimary = role === 'Primary' && !findReplica(volume, node)
-  return isUnknownPrimary || (disk === 'UpToDate' && hasUnsentWrites)
+  // An Outdated disk lacks some writes, but may still have others that the recorded replicas lack.
+  const hasUsableData = disk === 'UpToDate' || disk === 'Outdated'
+  return isUnknownPrimary || (hasUsableData && hasUnsentWrites)
 }
 
 /** The reporting node's DRBD peers that the restored record lacks, and that may be writing. */

@@ -53,7 +53,7 @@ export function replicaWithReport(replica: Replica, report: ObservedReplica, now
 }
 
 /** Whether DRBD knows the state of the local data, which takes a running device with its disk. */
-function isDataStateKnown({ replication }: Pick<Replica, 'replication'>): boolean {
+export function isDataStateKnown({ replication }: Pick<Replica, 'replication'>): boolean {
   return /^(UpToDate|Outdated|Inconsistent)$/.test(replication?.disk ?? '')
 }
 
