@@ -246,3 +246,31 @@ it('begins a new data generation when a write in flight completes without its lo
 
   expect(stateOf(second)).toMatchObject({ role: 'Primary', peers: [{ connection: 'StandAlone' }] })
 })
+
+it("keeps a diskless primary's write marked if its only copy resyncs before the write completes", async () => {
+  const cluster = await useVolume(4, 2)
+  const { configs, hosts, network } = cluster
+  for (const index of configs.keys()) {
+    change(configs, index, { primary: index >= 2, twoPrimariesUntil: Number.MAX_SAFE_INTEGER })
+  }
+
+  await pass(cluster, 3)
+  expect(hosts.slice(2).map((host) => stateOf(host)!.role)).toEqual(['Primary', 'Primary'])
+
+  // Only n2 receives the write of n4. The other primary then outdates n2, which resyncs from n1.
+  network.dropPackets('n4', 'n1')
+
+  const write = hosts[3]!.kernel.write('v', 0, 'x')
+  await pass(cluster, 1)
+  network.setLink('n2', 'n3', false)
+  network.setLink('n1', 'n4', false)
+  await pass(cluster, 1)
+  await write
+
+  network.setLink('n2', 'n3', true)
+  network.setLink('n1', 'n4', true)
+  await pass(cluster, 3)
+
+  const blocks = [0, 1].map((index) => hosts[index]!.contentOf(configs[index]!.disk!).get(0))
+  expect(blocks).toEqual(['x', 'x'])
+})

@@ -249,7 +249,22 @@ function finish(fabric: Fabric, group: ReplicaGroup, pending: PendingWrite): voi
   if (hasLostPeer) beginGenerationIfPeerAbsent(fabric, group, primary)
 
   markInSync([...done], offset)
+  markMissingOnPeers(group, pending)
   pending.settle()
+}
+
+/**
+ * DRBD sets a write's out-of-sync marks when the primary announces who has acknowledged it. A resync
+ * that ended while the write was in flight therefore cannot have cleared them.
+ */
+function markMissingOnPeers(group: ReplicaGroup, { done, offset, text }: PendingWrite): void {
+  const hasWrite = ({ volume }: Member): boolean => volume?.content.get(offset) === text
+  const lacking = [...group.members.values()].filter((member) => member.volume && !hasWrite(member))
+
+  for (const holder of [...done].filter(hasWrite)) {
+    const data = attachedMetadataOf(holder)!
+    for (const peer of lacking) dirtyBlocksFor(data, nodeOf(peer)).blocks.add(offset)
+  }
 }
 
 /** Marks the block at `offset` as in sync between all these members. */
