@@ -433,3 +433,31 @@ it.each(BOOTS)(
       expect(refusal?.message).toMatch(new RegExp(`may be in use.* ${toNode}`))
     }),
 )
+
+it('attaches a volume after its fenced and replaced primary has rebooted while deletions are held', () =>
+  runScenario({ nodes: 5 }, async (scenario) => {
+    const { createVolume, faults, host, run, state, until, wait, world } = scenario
+    const replicas = () => state().volumes.get('v')!.status.replicas
+    await createVolume('v', { replicas: 3, nodes: ['n1', 'n2', 'n3', 'n4'] })
+
+    const [replaced = '', other = ''] = replicas().map(({ node }) => node)
+    await run('AttachVolume', { ...ATTACH, node: replaced })
+
+    // Deletions are held until this restored operation ends.
+    await createVolume('w', { replicas: 1, nodes: ['n5'] })
+    faults.cutControl('n5')
+    await run('ResizeVolume', { name: 'w', sizeBytes: 2 ** 31 })
+    faults.restore(world.disk.clone())
+    await wait(40_000)
+
+    const powerOn = faults.powerOff(replaced)
+    await wait(10_000)
+    await run('ConfirmNodeOff', { node: replaced, why: 'powered off' })
+    await until(() => replicas()[0]!.phase === 'Deleting')
+    powerOn()
+    await wait(20_000)
+
+    expect(replicas()[0]!.phase).toBe('Deleting')
+    await run('AttachVolume', { ...ATTACH, node: other })
+    await until(() => host(other).replicated.list()[0]?.role === 'Primary')
+  }))

@@ -29,6 +29,7 @@ import { afterReboot } from './diskless-writers.ts'
 import { pruneFormerPeers } from './former-peers.ts'
 import { afterTargetReboot, settleHandover } from './handover.ts'
 import { applySafetyRule } from './safety-rule.ts'
+import { forgetRemovedPrimary } from './unrecorded-writers.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
 export const VOLUME_OPERATION_SUBJECT: Pick<OperationType<Volume>, 'find' | 'put'> = {
@@ -205,7 +206,10 @@ export function putVolume(draft: Draft, updated: Volume): void {
 export function recordReboot(draft: Draft, node: string): void {
   for (const name of draft.state.nodeIndex.volumesOn(node)) {
     const volume = draft.get('volume', name)!
-    const next = afterTargetReboot(draft.state, afterReboot(draft.state, volume, node), node)
+    let next = afterReboot(draft.state, volume, node)
+    next = afterTargetReboot(draft.state, next, node)
+    next = forgetRemovedPrimary(draft.state, next, node)
+
     if (next !== volume) putVolume(draft, next)
   }
 }
