@@ -254,8 +254,8 @@ function finish(fabric: Fabric, group: ReplicaGroup, pending: PendingWrite): voi
 }
 
 /**
- * DRBD sets a write's out-of-sync marks when the primary announces who has acknowledged it. A resync
- * that ended while the write was in flight therefore cannot have cleared them.
+ * DRBD sets a write's out-of-sync marks when the primary announces who has acknowledged it. A
+ * resync that ended while the write was in flight therefore cannot have cleared them.
  */
 function markMissingOnPeers(group: ReplicaGroup, { done, offset, text }: PendingWrite): void {
   const hasWrite = ({ volume }: Member): boolean => volume?.content.get(offset) === text
