@@ -1,7 +1,7 @@
 /** Staging, publishing and expanding with real loop devices and mounts. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { constants, mkdir, mkdtemp, open, rm, statfs } from 'node:fs/promises'
+import { constants, mkdir, mkdtemp, open, rm, rmdir, statfs } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -183,7 +183,11 @@ it('NodeExpandVolume fails with UNAVAILABLE while the device is smaller than the
 
 it('on a disk with 4 KiB sectors, mounts a file system that Keelson created, but rejects XFS made for 512-byte sectors', async () => {
   async function setSectorSize(bytes: number) {
-    // A mount namespace that another program created meanwhile keeps its copy of the mount.
+    // A mount namespace that another program created meanwhile keeps its copy of the mount,
+    // until the mount point is removed.
+    await rmdir(place)
+    await mkdir(place)
+
     const claim = async () => (await open(device, constants.O_RDONLY | constants.O_EXCL)).close()
     await expect.poll(claim).toBeUndefined()
     await runTool('losetup', '--sector-size', String(bytes), device)
