@@ -595,7 +595,7 @@ components:
     apis: [keelson.io]
     registry: keelson-registry
     chart: keelson
-    version: 0.5.0
+    version: 0.6.0
     namespace: keelson
     stateful: true
     dependsOn: [cilium, kubeovn, snapshot-controller]

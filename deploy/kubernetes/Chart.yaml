@@ -2,5 +2,5 @@
 apiVersion: v2
 name: keelson
 description: Keelson's coordinators, node agents, CSI driver and Kubernetes layer
-version: 0.5.0
-appVersion: 0.5.0
+version: 0.6.0
+appVersion: 0.6.0

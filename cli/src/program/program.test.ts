@@ -157,9 +157,9 @@ describe('detecting a request for JSON output', () => {
 
 describe('version', () => {
   it('is printed by "keelson version", by --version, and as JSON with -o json', async () => {
-    expect(await run('version')).toMatchObject({ code: 0, stdout: 'keelson 0.5.0\n' })
-    expect(await run('--version')).toMatchObject({ code: 0, stdout: '0.5.0\n' })
+    expect(await run('version')).toMatchObject({ code: 0, stdout: 'keelson 0.6.0\n' })
+    expect(await run('--version')).toMatchObject({ code: 0, stdout: '0.6.0\n' })
     const { stdout } = await run('version', '-o', 'json')
-    expect(JSON.parse(stdout)).toMatchObject({ version: '0.5.0', node: process.version })
+    expect(JSON.parse(stdout)).toMatchObject({ version: '0.6.0', node: process.version })
   })
 })

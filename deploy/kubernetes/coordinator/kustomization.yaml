@@ -11,4 +11,4 @@ resources:
   - network-policy.yaml
 images:
   - name: keelson-coordinator
-    newTag: 0.5.0
+    newTag: 0.6.0

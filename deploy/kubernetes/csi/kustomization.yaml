@@ -13,4 +13,4 @@ resources:
   - disruption-budget.yaml
 images:
   - name: keelson-coordinator
-    newTag: 0.5.0
+    newTag: 0.6.0

@@ -6,4 +6,4 @@ resources:
   - daemonset.yaml
 images:
   - name: keelson-agent
-    newTag: 0.5.0
+    newTag: 0.6.0
