@@ -80,21 +80,3 @@ export function wouldHoldDeletion(state: StateView, volume: Volume, node: string
   const { awaitsReport, protectedData = [] } = state.table('node').get(node) ?? {}
   return awaitsReport === true || protectedData.includes(contentUidOf(volume))
 }
-
-/**
- * Forgets the last DRBD state of a removed replica on a node that has rebooted, if its deletion is
- * held. The node no longer reports on that replica, which would otherwise count as Primary until an
- * administrator confirms the deletion.
- */
-export function forgetRemovedPrimary(state: StateView, volume: Volume, node: string): Volume {
-  const removed = volume.status.replicas.find((replica) => replica.node === node)
-  if (removed?.phase !== 'Deleting' || removed.replication?.role !== 'Primary') return volume
-
-  // The first report after a restore shows the role, and may reveal a newer replica on the node.
-  const awaitsReport = state.table('node').get(node)?.awaitsReport
-  if (awaitsReport || !wouldHoldDeletion(state, volume, node)) return volume
-
-  const { replication: _, ...rebooted } = removed
-  const replicas = volume.status.replicas.map((other) => (other === removed ? rebooted : other))
-  return { ...volume, status: { ...volume.status, replicas } }
-}

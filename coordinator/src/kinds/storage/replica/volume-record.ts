@@ -29,7 +29,7 @@ import { afterReboot } from './diskless-writers.ts'
 import { pruneFormerPeers } from './former-peers.ts'
 import { afterTargetReboot, settleHandover } from './handover.ts'
 import { applySafetyRule } from './safety-rule.ts'
-import { forgetRemovedPrimary } from './unrecorded-writers.ts'
+import { wouldHoldDeletion } from './unrecorded-writers.ts'
 
 /** Record access for operations on volumes. None advances on a volume that is being deleted. */
 export const VOLUME_OPERATION_SUBJECT: Pick<OperationType<Volume>, 'find' | 'put'> = {
@@ -212,6 +212,24 @@ export function recordReboot(draft: Draft, node: string): void {
 
     if (next !== volume) putVolume(draft, next)
   }
+}
+
+/**
+ * Forgets the last DRBD state of a removed replica on a node that has rebooted, if its deletion is
+ * held. The node no longer reports on that replica, which would otherwise count as Primary until an
+ * administrator confirms the deletion.
+ */
+function forgetRemovedPrimary(state: StateView, volume: Volume, node: string): Volume {
+  const removed = findReplica(volume, node)
+  if (removed?.phase !== 'Deleting' || removed.replication?.role !== 'Primary') return volume
+
+  // The first report after a restore shows the role, and may reveal a newer replica on the node.
+  const awaitsReport = state.table('node').get(node)?.awaitsReport
+  if (awaitsReport || !wouldHoldDeletion(state, volume, node)) return volume
+
+  const { replication: _, ...rebooted } = removed
+  const replicas = volume.status.replicas.map((other) => (other === removed ? rebooted : other))
+  return withStatus(volume, { replicas })
 }
 
 /**

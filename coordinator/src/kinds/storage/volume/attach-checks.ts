@@ -175,19 +175,11 @@ export function refuseStaleDataSource(state: StateView, volume: Volume, node: st
     const [newer] = obstaclesToUse(state, volume, source).filter(isNotDiscarded)
     if (!newer) continue
 
-    const { name } = volume.meta
-    throw new KeelsonError(
-      'FAILED_PRECONDITION',
-      `volume "${name}" has no replica on ${node}, and the replica on ${source.node} may be outdated`,
-      {
-        reason: 'breaks-redundancy',
-        details: [
-          newer.description,
-          `attach it on ${newer.node}, or wait for the resync`,
-          ...forceHint(state, volume, source.node, [newer]),
-        ],
-      },
-    )
+    refuseDisklessAttach(volume, node, `the replica on ${source.node} may be outdated`, [
+      newer.description,
+      `attach it on ${newer.node}, or wait for the resync`,
+      ...forceHint(state, volume, source.node, [newer]),
+    ])
   }
 }
 
@@ -216,16 +208,22 @@ function refuseDivergedDataSource(
   // Without a second copy, nothing can diverge, and the client waits for the fenced node.
   if (!diverged || !survivor) return
 
-  const { name } = volume.meta
+  refuseDisklessAttach(volume, node, `the replica on ${diverged.node} may have diverged`, [
+    `attach it on ${survivor.node}, or wait until the replica on ${diverged.node} is resynced or replaced`,
+  ])
+}
+
+/** Raises FAILED_PRECONDITION because of a `problem` with a replica that `node` could read from. */
+function refuseDisklessAttach(
+  { meta }: Volume,
+  node: string,
+  problem: string,
+  details: string[],
+): never {
   throw new KeelsonError(
     'FAILED_PRECONDITION',
-    `volume "${name}" has no replica on ${node}, and the replica on ${diverged.node} may have diverged`,
-    {
-      reason: 'breaks-redundancy',
-      details: [
-        `attach it on ${survivor.node}, or wait until the replica on ${diverged.node} is resynced or replaced`,
-      ],
-    },
+    `volume "${meta.name}" has no replica on ${node}, and ${problem}`,
+    { reason: 'breaks-redundancy', details },
   )
 }
 
