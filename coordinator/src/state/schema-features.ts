@@ -143,3 +143,6 @@ export const NEW_IN_SCHEMA_25: NewFeatures = {
   tenant: ({ spec }) =>
     spec.quota.routedPrefixes === undefined ? undefined : 'quota for routed prefixes',
 }
+
+/** Features that need schema version 26. */
+export const NEW_IN_SCHEMA_26: NewFeatures = {}

@@ -36,6 +36,7 @@ import {
   NEW_IN_SCHEMA_23,
   NEW_IN_SCHEMA_24,
   NEW_IN_SCHEMA_25,
+  NEW_IN_SCHEMA_26,
   type NewFeatures,
 } from './schema-features.ts'
 import { createSectionParser } from './shared-facts.ts'
@@ -243,6 +244,8 @@ const SCHEMA_24 = additive(NEW_IN_SCHEMA_24, [])
 
 const SCHEMA_25 = additive(NEW_IN_SCHEMA_25, ['networkSecret'])
 
+const SCHEMA_26 = additive(NEW_IN_SCHEMA_26, [])
+
 /** The later schema versions. Add each schema change or new kind here, and never remove one. */
 const CHANGES: readonly SchemaChange[] = [
   { adds: ['ovsBridge'] },
@@ -378,6 +381,7 @@ const CHANGES: readonly SchemaChange[] = [
   SCHEMA_23,
   SCHEMA_24,
   SCHEMA_25,
+  SCHEMA_26,
 ]
 
 /** The first schema version in which new objects of tenants get qualified IDs. */
