@@ -268,7 +268,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: info }
             exp_annotations:
-              summary: 2 VMs and volumes have no backup and no backup schedule.
+              summary: 2 VMs and volumes have no backup.
               command: keelson backup status --at-risk
       - eval_time: 65m
         alertname: KeelsonBackupOverdue

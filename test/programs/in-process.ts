@@ -15,7 +15,8 @@ export type { Terms }
 const CA_PEM = readFileSync(new URL('../e2e/foreign-ca.pem', import.meta.url), 'utf8')
 
 /** The same options give the same run. */
-export interface InProcessOptions extends Pick<TermsOptions, 'clock' | 'rng' | 'log'> {
+export interface InProcessOptions
+  extends Pick<TermsOptions, 'clock' | 'isScraped' | 'log' | 'rng'> {
   /** Outlives the coordinator, so that the next one takes over its state. */
   readonly disk: MemoryDisk
   /** Faults and delays of the store. */
@@ -27,11 +28,12 @@ export interface InProcessOptions extends Pick<TermsOptions, 'clock' | 'rng' | '
 
 /** Starts the commit pipeline, the controllers and dispatch. Agents connect to the dispatcher. */
 export function startInProcess(options: InProcessOptions): Promise<Terms> {
-  const { checksInvariants = true, clock, disk, limits, log, rng, store } = options
+  const { checksInvariants = true, clock, disk, isScraped, limits, log, rng, store } = options
   return startTerms({
     clock,
     rng,
     log,
+    isScraped,
     checked: checksInvariants,
     limits: { ...DEFAULT_LIMITS, ...limits },
     openStore: async () => ({ store: openMemoryStore(disk, store) }),

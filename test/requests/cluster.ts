@@ -75,6 +75,7 @@ export interface TestCluster extends AsyncDisposable {
 interface ClusterOptions extends Partial<TestAgentOptions> {
   /** Verifies all invariants after every transaction; the default is yes. */
   readonly checked?: boolean
+  readonly isScraped?: () => boolean
   readonly nodeCount?: number
   readonly backupStore?: BackupStore
   readonly seed?: number
@@ -115,7 +116,8 @@ async function startCoordinator(options: ClusterOptions, origin?: Origin): Promi
     await store.close()
 
     const limits = { keepEvents: 200, keepOperations: 20 }
-    return startInProcess({ clock, rng, log, disk, limits, checksInvariants: checked })
+    const { isScraped } = options
+    return startInProcess({ clock, rng, log, disk, isScraped, limits, checksInvariants: checked })
   }
 
   let terms = await start(new Map())

@@ -475,7 +475,7 @@ describe('with tenants', () => {
     await create({ ...BACKUP, cron: '0 2 2 * *', selector: 'csi.keelson.io/claim-namespace=prod' })
     expect(await findings()).toEqual([])
     await nextRuns()
-    expect([points(), await findings()]).toEqual([['pvc-1@0200'], ['BackupMissing']])
+    expect([points(), await findings()]).toEqual([['pvc-1@0200'], ['BackupOld', 'BackupMissing']])
 
     const first = await coverage({ atRisk: true, pageSize: 2 })
     const second = await coverage({ atRisk: true, pageToken: first.nextPageToken })

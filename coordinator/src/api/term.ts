@@ -33,6 +33,8 @@ export interface Term {
   readonly rateLimited?: Map<string, number>
   /** By ID, as `apps/monitor.ts` last saw them. Absent on a standby. */
   readonly unreadyApps?: Map<string, UnreadyApp>
+  /** Whether a monitoring system reads the metrics. Absent on a standby. */
+  readonly isScraped?: (() => boolean) | undefined
   /** When it began to serve. */
   readonly servingSince: number
   /** Whether it is only what was last known of a cluster that this coordinator does not lead. */

@@ -7,7 +7,7 @@ import { type Clock, sleep } from '@keelson/shared/runtime'
 import { createPlacementWorker } from '../placement-worker/index.ts'
 import type { StateView } from '../state/index.ts'
 import { openUploads } from '../store/uploads/index.ts'
-import { timeCommits } from '../telemetry/metrics/index.ts'
+import { timeCommits, trackScrapes } from '../telemetry/metrics/index.ts'
 import { createMetricsHistory } from '../telemetry/metrics-history/index.ts'
 import { writeAdminContext, writeAdminContextAsStandby } from './admin-context.ts'
 import type { CoordinatorDeps } from './dependencies.ts'
@@ -41,6 +41,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
   let terms: Terms | undefined
   const { address, leader, open, recall, register, turnAt } = await createStoreOpener(deps)
   const commits = timeCommits()
+  const scrapes = trackScrapes(clock, options.metricsListen !== '')
   const readings = createMetricsHistory(join(data.path, 'readings'), rng)
   const aside = createPlacementWorker()
   const { ask } = aside
@@ -54,6 +55,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
     ask,
     readings,
     uploads: openUploads(join(data.path, 'images')),
+    isScraped: scrapes.isScraped,
     signal: given.signal,
     openStore: async (signal) => commits.watch(await open(signal)),
     createAuthority: (clusterId) =>
@@ -77,6 +79,7 @@ export async function startCoordinator(deps: CoordinatorDeps): Promise<Coordinat
         readings,
         recall,
         register,
+        noteScrape: scrapes.noteScrape,
         term: () => (terms?.isLeading() ? terms.current() : undefined),
       },
     )

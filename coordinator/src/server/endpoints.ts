@@ -24,6 +24,7 @@ import {
   type MetricsServerOptions,
   type MetricsSource,
   renderMetrics,
+  type ScrapeTracker,
   serveMetrics,
 } from '../telemetry/metrics/index.ts'
 import type { MetricsHistory } from '../telemetry/metrics-history/index.ts'
@@ -69,6 +70,7 @@ export async function openEndpoints(
     register,
     ...source
   }: Pick<MetricsSource, 'commits' | 'term'> &
+    Pick<ScrapeTracker, 'noteScrape'> &
     Pick<StoreOpener, 'leader' | 'recall' | 'register'> & {
       readonly ask: RunPlacementQuery
       readonly readings: MetricsHistory
@@ -198,6 +200,7 @@ export async function openEndpoints(
 async function offerMetrics(
   { log, options, version }: CoordinatorDeps,
   source: Omit<MetricsSource, 'version'> &
+    Pick<ScrapeTracker, 'noteScrape'> &
     Pick<MetricsServerOptions, 'authenticate' | 'certificate' | 'onRefused'>,
 ): Promise<MetricsServer | undefined> {
   if (options.metricsListen === '') return undefined
@@ -205,7 +208,10 @@ async function offerMetrics(
   const server = await serveMetrics({
     ...source,
     listen: options.metricsListen,
-    render: () => renderMetrics({ ...source, version }),
+    render() {
+      source.noteScrape()
+      return renderMetrics({ ...source, version })
+    },
     onError: (err) => log.warn({ err }, 'the metrics cannot be read'),
   })
 

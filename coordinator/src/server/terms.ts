@@ -79,6 +79,8 @@ export interface TermsOptions {
   readonly readings?: MetricsHistory
   /** The image files that scheduled cluster backups include; none by default. */
   readonly uploads?: UploadStore
+  /** Whether a monitoring system reads the metrics; unknown by default. */
+  readonly isScraped?: (() => boolean) | undefined
   /** Runs slow queries; on this thread by default. */
   readonly ask?: RunPlacementQuery
   /** The schema versions for stored records; this release's by default. */
@@ -325,6 +327,7 @@ async function startTerm(
       clock,
       rateLimited: new Map(),
       unreadyApps: new Map(),
+      isScraped: options.isScraped,
       store,
       pipeline,
       dispatcher,

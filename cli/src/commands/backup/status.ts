@@ -9,9 +9,10 @@ import { age, type Column, count, renderTable, yesNo } from '../../output/index.
 import { listJson } from '../../resource/index.ts'
 import { defineVerb, listingFlags, text, toggle } from '../../verb/index.ts'
 
-function stateOf({ backupCount, overdue, unavailableCount }: BackupCoverage): string {
+function stateOf({ backupCount, overdue, scheduled, unavailableCount }: BackupCoverage): string {
   if (backupCount === 0) return unavailableCount ? 'Unavailable' : 'Missing'
-  return overdue ? 'Overdue' : 'OK'
+  if (!overdue) return 'OK'
+  return scheduled ? 'Overdue' : 'Stale'
 }
 
 function columns(nowMs: number): readonly Column<BackupCoverage>[] {
@@ -32,10 +33,11 @@ export const status = defineVerb({
   summary: 'show the newest backup and last restore of each VM and volume',
   description:
     'Only backups that can be restored count: not damaged ones, or those in a failed target. ' +
-    'A backup is overdue once its schedule has been due twice since the newest good one. VMs ' +
-    'and volumes with the label keelson.io/no-backup=true are left out.',
+    'A backup is overdue once its schedule has been due twice since the newest good one. ' +
+    'Without a schedule, it is stale after 8 days. VMs and volumes ' +
+    'with the label keelson.io/no-backup=true are left out.',
   flags: {
-    atRisk: toggle('show only sources whose backup is missing, unavailable or overdue'),
+    atRisk: toggle('show only sources whose backup is missing, unavailable, overdue or stale'),
     tenant: text('name', 'filter by tenant', { complete: 'tenant' }),
     selector: listingFlags.selector,
   },

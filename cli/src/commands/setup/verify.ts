@@ -4,6 +4,9 @@ import {
   CreateVolumeRequest,
   DeleteVolumeRequest,
   GetClusterStatusResponse,
+  ListSchedulesRequest,
+  ScheduleAction,
+  ScheduleServiceService,
   VolumeServiceService,
 } from '@keelson/shared/api'
 import { ifFound, KeelsonError } from '@keelson/shared/errors'
@@ -16,6 +19,9 @@ import { waitForVolume } from '../volume/wait.ts'
 const TEST_VOLUME = 'cluster-init-test'
 const TEST_LABEL = 'created-by'
 const TEST_OWNER = 'cluster-init'
+
+const NO_BACKUPS =
+  'VMs and volumes are not backed up: keelson backup-target create --help, then keelson schedule create --help'
 
 /** Whether a volume is the one that `testReplication` creates. */
 export function isTestVolume(
@@ -82,6 +88,17 @@ export async function printOutcome(
   })
 
   const { failureTolerance, findings = [] } = response.status ?? {}
+
+  // The cluster reports missing backups only once a VM or volume is a day old.
+  const { schedules } = await client.call(
+    ScheduleServiceService.listSchedules,
+    ListSchedulesRequest.fromPartial({}),
+  )
+
+  const isBackedUp = schedules.some(
+    ({ spec }) => spec?.action === ScheduleAction.SCHEDULE_ACTION_BACKUP,
+  )
+
   await session.print({
     json: {
       changed: !plan.isComplete,
@@ -105,6 +122,7 @@ export async function printOutcome(
 
       to.section('Needs attention:', (inner) => {
         for (const { command, summary } of findings) inner.line(`${summary}: ${command}`, 'warning')
+        if (!isBackedUp) inner.line(NO_BACKUPS, 'warning')
       })
 
       if (!plan.previous) to.line('Next: keelson vm create web --image debian-13')

@@ -21,10 +21,15 @@ import { agoOrNever } from './state.ts'
 
 const PAGE_SIZE = 200
 
-function stateOf({ backupCount, overdue, unavailableCount }: BackupCoverage): StatusLabel {
+function stateOf({
+  backupCount,
+  overdue,
+  scheduled,
+  unavailableCount,
+}: BackupCoverage): StatusLabel {
   if (backupCount === 0 && unavailableCount) return ['bad', 'Target failed']
   if (backupCount === 0) return [overdue ? 'bad' : 'warn', 'No backup']
-  return overdue ? ['warn', 'Overdue'] : ['ok', 'Backed up']
+  return overdue ? ['warn', scheduled ? 'Overdue' : 'Stale'] : ['ok', 'Backed up']
 }
 
 const COLUMNS: readonly Column<BackupCoverage>[] = [

@@ -1,23 +1,53 @@
-/** Reports overdue, missing and misdated backups, and retention that is on hold. */
-import { backupCoverage, type Coverage, countExpired, isMisdated } from '../../kinds/index.ts'
+/** Reports missing, stale, overdue and misdated backups, and retention that is on hold. */
+import {
+  backupCoverage,
+  type Coverage,
+  countExpired,
+  isMisdated,
+  isStateBackupOverdue,
+  STALE_BACKUP_MS,
+} from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
+import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
 
-/** Time for the owner of a new VM or volume to set up its backup. */
-const GRACE_MS = 24 * 3_600_000
+const DAY_MS = 24 * 3_600_000
+/** Time for the owner of a new cluster, VM or volume to set up its backup. */
+const GRACE_MS = DAY_MS
 
-/** A cluster without a target or schedule is assumed to be backed up in another way. */
+/** The backups of the cluster state, and of each VM and volume that does not opt out. */
 export function backupFindings(state: StateView, now: number): readonly FindingGroup[] {
-  const hasTarget = state.table('dataBackupTarget').size > 0
-  if (!hasTarget && state.table('schedule').size === 0) return []
-
   const coverage = backupCoverage(state, now)
   return [
+    oldStateBackup(state, now),
     misdatedBackups(state, now),
     heldRetention(state),
     overdueBackups(coverage),
-    missingBackups(hasTarget ? coverage : [], now),
+    staleBackups(coverage),
+    missingBackups(state, coverage, now),
   ]
+}
+
+function oldStateBackup(state: StateView, now: number): FindingGroup {
+  const { createdAt = now, lastBackupAt } = state.cluster.get('info') ?? {}
+  const ageMs = now - (lastBackupAt ?? createdAt)
+  const isOld = ageMs >= (lastBackupAt === undefined ? GRACE_MS : STALE_BACKUP_MS)
+  const isOverdue = isStateBackupOverdue(state, now)
+
+  const whenOld =
+    lastBackupAt === undefined
+      ? 'The cluster state has no backup'
+      : `The cluster state has had no backup for ${Math.floor(ageMs / DAY_MS)} days`
+
+  return {
+    reason: 'BackupOld',
+    urgency: 'Soon',
+    one: isOld ? whenOld : 'The scheduled backup of the cluster state is overdue',
+    many: '',
+    command: isOverdue ? 'keelson schedule list' : 'keelson cluster backup create keelson.backup',
+    effect: () => 'without a backup, losing the store loses the cluster state',
+    cases: isOld || isOverdue ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
+  }
 }
 
 function misdatedBackups(state: StateView, now: number): FindingGroup {
@@ -61,28 +91,52 @@ function overdueBackups(coverage: readonly Coverage[]): FindingGroup {
     many: 'The scheduled backups of {} VMs and volumes are overdue',
     command: 'keelson backup status --at-risk',
     effect: () => 'a restore would lose more recent data than the schedule allows',
-    cases: coverage
-      .filter(({ overdue }) => overdue)
-      .map(({ subject }) => ({ subject, name: subject })),
+    cases: coverage.filter(({ overdue, scheduled }) => overdue && scheduled).map(caseOf),
   }
 }
 
-function missingBackups(coverage: readonly Coverage[], now: number): FindingGroup {
+function staleBackups(coverage: readonly Coverage[]): FindingGroup {
+  return {
+    reason: 'BackupStale',
+    urgency: 'Soon',
+    one: '{} has no backup schedule, and its last backup is over a week old',
+    many: '{} VMs and volumes have no backup schedule, and their last backups are over a week old',
+    command: 'keelson backup status --at-risk',
+    effect: () => `a restore would lose all newer data; ${remedy('a backup schedule')}`,
+    cases: coverage.filter(({ overdue, scheduled }) => overdue && !scheduled).map(caseOf),
+  }
+}
+
+function missingBackups(
+  state: StateView,
+  coverage: readonly Coverage[],
+  now: number,
+): FindingGroup {
+  // An overdue source and a failed target have findings of their own.
+  const isMissing = ({ backupCount, meta, overdue, scheduled, unavailableCount }: Coverage) =>
+    backupCount === 0 &&
+    !unavailableCount &&
+    !overdue &&
+    now - meta.createdAt > (scheduled ? STALE_BACKUP_MS : GRACE_MS)
+
+  const hasTarget = state.table('dataBackupTarget').size > 0
+  const lacking = hasTarget ? 'a backup schedule' : 'a backup target and a schedule'
   return {
     reason: 'BackupMissing',
     urgency: 'Soon',
-    one: '{} has no backup and no backup schedule',
-    many: '{} VMs and volumes have no backup and no backup schedule',
+    one: '{} has no backup',
+    many: '{} VMs and volumes have no backup',
     command: 'keelson backup status --at-risk',
-    effect: () => 'replicas and snapshots do not survive the loss of the cluster',
-    cases: coverage
-      .filter(
-        (row) =>
-          row.backupCount === 0 &&
-          !row.unavailableCount &&
-          !row.scheduled &&
-          now - row.meta.createdAt > GRACE_MS,
-      )
-      .map(({ subject }) => ({ subject, name: subject })),
+    effect: () =>
+      `replicas and snapshots do not survive the loss of the cluster; ${remedy(lacking)}`,
+    cases: coverage.filter(isMissing).map(caseOf),
   }
+}
+
+function remedy(lacking: string): string {
+  return `create ${lacking}, or opt out with the label keelson.io/no-backup=true`
+}
+
+function caseOf({ subject }: Coverage): FindingCase {
+  return { subject, name: subject }
 }

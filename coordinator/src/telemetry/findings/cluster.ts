@@ -1,7 +1,4 @@
-/**
- * Reports control plane problems, such as unhealthy etcd members or controllers, an expiring CA or
- * a missing cluster backup.
- */
+/** Reports control plane problems, such as unhealthy etcd members or an expiring CA. */
 
 import {
   type DivergenceTimes,
@@ -38,6 +35,8 @@ export interface ControlPlaneStatus {
   readonly layerAbsentSince?: number | undefined
   /** Records that cannot be exchanged with their nodes. */
   readonly syncFaults?: readonly FindingCase[]
+  /** Whether a monitoring system reads the metrics; absent if that is not known. */
+  readonly isScraped?: boolean | undefined
   /** Absent on a standby, and until a new leader has checked all resources. */
   readonly divergenceTimes?: DivergenceTimes | undefined
 }
@@ -45,10 +44,8 @@ export interface ControlPlaneStatus {
 const DAY_MS = 24 * 3_600_000
 /** Replacing an authority takes planning. */
 const AUTHORITY_MS = 90 * DAY_MS
-/** Weekly backups never trigger the finding. */
-const BACKUP_DAYS = 7
 
-/** Unhealthy etcd members and controllers, an expiring CA and a missing backup. */
+/** Unhealthy etcd members and controllers, and an expiring CA. */
 export function clusterFindings(
   state: StateView,
   around: ControlPlaneStatus,
@@ -63,8 +60,6 @@ export function clusterFindings(
   } = around
 
   const days = Math.floor((caExpiresAt - now) / DAY_MS)
-  const { createdAt = now, lastBackupAt } = state.cluster.get('info') ?? {}
-  const backupDays = Math.floor((now - (lastBackupAt ?? createdAt)) / DAY_MS)
   return [
     {
       reason: 'StoreSplit',
@@ -120,15 +115,6 @@ export function clusterFindings(
       cases: caExpiresAt - now < AUTHORITY_MS ? [{ subject: 'cluster/authority' }] : [],
     },
     ...certificateFindings(state),
-    {
-      reason: 'BackupOld',
-      urgency: 'Soon',
-      one: `No backup for ${backupDays} days`,
-      many: '',
-      command: 'keelson cluster backup create keelson.backup',
-      effect: () => 'without a backup, losing the store loses the cluster state',
-      cases: backupDays > BACKUP_DAYS ? [{ subject: 'cluster/backup', since: lastBackupAt }] : [],
-    },
   ]
 }
 

@@ -128,7 +128,7 @@ it('merges a problem that many resources have into one finding, and lists the mo
   expect(found[3]?.effect).toBe('in 30 days; after that no node can connect')
 })
 
-it('reports a missing or outdated backup, but does not treat weekly backups as outdated', () => {
+it('reports a missing or outdated backup of the cluster state, but does not treat weekly backups as outdated', () => {
   const { run, state } = createPopulatedWorld()
   const { createdAt } = state.cluster.get('info')!
   const told = (now: number) =>
@@ -136,13 +136,15 @@ it('reports a missing or outdated backup, but does not treat weekly backups as o
       ({ since, summary }) => [summary, since],
     )
 
-  expect(told(createdAt + 8 * DAY_MS - 1)).toEqual([])
-  expect(told(createdAt + 8 * DAY_MS)).toEqual([['No backup for 8 days', undefined]])
+  expect(told(createdAt + DAY_MS - 1)).toEqual([])
+  expect(told(createdAt + DAY_MS)).toEqual([['The cluster state has no backup', undefined]])
   run('RecordBackup', 'user/ada', { revision: 1 })
 
   const { lastBackupAt = 0 } = state.cluster.get('info')!
   expect(told(lastBackupAt + 8 * DAY_MS - 1)).toEqual([])
-  expect(told(lastBackupAt + 30 * DAY_MS)).toEqual([['No backup for 30 days', lastBackupAt]])
+  expect(told(lastBackupAt + 30 * DAY_MS)).toEqual([
+    ['The cluster state has had no backup for 30 days', lastBackupAt],
+  ])
 })
 
 it('reports full networks, and nodes that cannot set up their networks', () => {

@@ -14,6 +14,7 @@ import { invalidRecords } from './invalid-records.ts'
 import { isolationFindings } from './isolation.ts'
 import { kubernetesFindings } from './kubernetes.ts'
 import { clusterShutdown, overdueMaintenance } from './maintenance.ts'
+import { nobodyNotified } from './monitoring.ts'
 import { networkFindings } from './networks.ts'
 import { nodeFindings } from './nodes.ts'
 import { stalledOperationFindings } from './operations.ts'
@@ -68,6 +69,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     overdueMaintenance(state, around.now),
     invalidRecords(state),
     syncFinding(around.syncFaults ?? []),
+    nobodyNotified(state, around),
   ]
 
   const open = groups.filter(({ cases }) => cases.length > 0)

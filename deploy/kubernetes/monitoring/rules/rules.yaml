@@ -69,7 +69,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: The last backup of the cluster state is older than a week.
+            summary: The backup of the cluster state is missing, overdue or older than a week.
             command: keelson cluster backup create keelson.backup
         - alert: KeelsonNodeOffline
           expr: max by (node) (keelson_node_online) == 0 unless on ()
@@ -213,7 +213,7 @@ spec:
           labels:
             severity: info
           annotations:
-            summary: "{{ $value }} VMs and volumes have no backup and no backup schedule."
+            summary: "{{ $value }} VMs and volumes have no backup."
             command: keelson backup status --at-risk
         - alert: KeelsonBackupOverdue
           expr: max(keelson_findings{reason="BackupOverdue"}) > 0

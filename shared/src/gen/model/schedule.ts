@@ -122,7 +122,10 @@ export interface BackupCoverage {
   readonly lastRestoreAt?: number
   /** Whether a backup schedule selects the source. */
   readonly scheduled: boolean
-  /** Whether such a schedule has been due twice since the newest backup in its target. */
+  /**
+   * Whether such a schedule has been due twice since the newest backup in its target. Without a
+   * schedule, whether the newest backup is stale: 8 days old or more.
+   */
   readonly overdue: boolean
   /** Further backups, whose target cannot be opened now. Absent for none. */
   readonly unavailableCount?: number
@@ -134,7 +137,7 @@ export interface BackupSummary {
   readonly sources: number
   /** Sources without a backup. */
   readonly missing: number
-  /** Sources whose scheduled backup is overdue. */
+  /** Sources whose backup is overdue or stale. */
   readonly overdue: number
   /** Sources that have backups, none of which has been restored. */
   readonly untested: number

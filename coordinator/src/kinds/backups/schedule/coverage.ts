@@ -1,12 +1,6 @@
 /** Computes which VMs and volumes have a backup, how old it is, and when one was last restored. */
 
-import type {
-  Backup,
-  BackupCoverage,
-  BackupSummary,
-  ObjectMeta,
-  Schedule,
-} from '@keelson/shared/model'
+import type { Backup, BackupCoverage, BackupSummary, Schedule } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
 import { isMisdated } from './clock.ts'
 import { dueBefore } from './cron.ts'
@@ -15,6 +9,9 @@ import { allSources, isExcluded, type Source, selectorOf, vmsWithDisk } from './
 
 /** The coverage of a source, with the source. */
 export type Coverage = BackupCoverage & Source
+
+/** Without a schedule, a backup is stale at this age. Weekly backups by hand never reach it. */
+export const STALE_BACKUP_MS = 8 * 24 * 3_600_000
 
 interface Expectation {
   selects(source: Source): boolean
@@ -30,19 +27,37 @@ function isAvailable(state: StateView, { spec }: Backup): boolean {
   return state.table('dataBackupTarget').get(spec.target)?.status.phase === 'Ready'
 }
 
-/** A suspended schedule counts too, so that a forgotten suspension is noticed. */
-function expectationOf(state: StateView, schedule: Schedule, now: number): Expectation {
+/**
+ * Returns a test for whether the schedule has been due twice since a time. A suspended schedule
+ * counts too, so that a forgotten suspension is noticed.
+ */
+function dueTwiceSince({ meta, spec }: Schedule, now: number): (time: number) => boolean {
   // The run of the latest due time may still be in progress.
-  const [, deadline = 0] = dueBefore(schedule.spec, now, 2)
-  const isOlder = ({ createdAt }: ObjectMeta): boolean =>
-    createdAt < deadline || isMisdated(createdAt, now)
+  const [, deadline = 0] = dueBefore(spec, now, 2)
+  const isOlder = (time: number): boolean => time < deadline || isMisdated(time, now)
+  return (time) => isOlder(meta.createdAt) && isOlder(time)
+}
 
+function expectationOf(state: StateView, schedule: Schedule, now: number): Expectation {
+  const isMissed = dueTwiceSince(schedule, now)
   return {
     selects: selectorOf(state, schedule),
-    isOverdue: (source) =>
-      isOlder(schedule.meta) &&
-      isOlder((newestOf(goodBackups(state, source, schedule.spec.target), now) ?? source).meta),
+    isOverdue(source) {
+      const newest = newestOf(goodBackups(state, source, schedule.spec.target), now)
+      return isMissed((newest ?? source).meta.createdAt)
+    },
   }
+}
+
+/** Whether a schedule has been due twice since the last backup of the cluster state. */
+export function isStateBackupOverdue(state: StateView, now: number): boolean {
+  const lastBackupAt = state.cluster.get('info')?.lastBackupAt ?? 0
+  if (isMisdated(lastBackupAt, now)) return false
+
+  return [...state.table('schedule').values()].some(
+    (schedule) =>
+      schedule.spec.action === 'ClusterBackup' && dueTwiceSince(schedule, now)(lastBackupAt),
+  )
 }
 
 /**
@@ -61,7 +76,12 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
     const good = goodBackups(state, source)
     const backups = good.filter((backup) => isAvailable(state, backup))
     const expected = expectations.filter(({ selects }) => selects(source))
-    if (good.length + expected.length === 0 && vmsWithDisk(state, source).length > 0) continue
+    const isDisk = vmsWithDisk(state, source).length > 0
+    if (good.length + expected.length === 0 && isDisk) continue
+
+    // The current data of a disk is in the backups of its VM, which has its own row.
+    const newestAt = newestOf(good, now)?.meta.createdAt ?? now
+    const isStale = expected.length === 0 && !isDisk && now - newestAt >= STALE_BACKUP_MS
 
     rows.push({
       kind: source.kind,
@@ -75,7 +95,7 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
         latest(backups.map(({ status }) => status.restoredAt)),
       ),
       scheduled: expected.length > 0,
-      overdue: expected.some(({ isOverdue }) => isOverdue(source)),
+      overdue: isStale || expected.some(({ isOverdue }) => isOverdue(source)),
     })
   }
 

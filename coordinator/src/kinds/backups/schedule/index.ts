@@ -9,7 +9,13 @@ import { decideCreateSchedule, decideDeleteSchedule, decideUpdateSchedule } from
 
 export { isMisdated } from './clock.ts'
 export { awaitsClusterBackup } from './cluster-task.ts'
-export { backupCoverage, type Coverage, summarizeCoverage } from './coverage.ts'
+export {
+  backupCoverage,
+  type Coverage,
+  isStateBackupOverdue,
+  STALE_BACKUP_MS,
+  summarizeCoverage,
+} from './coverage.ts'
 export { countExpired } from './recovery-points.ts'
 export { expiredPoints, type Retention } from './retention.ts'
 export { decideAdvanceSchedule, isScheduleActive } from './run.ts'

@@ -296,7 +296,10 @@ export interface BackupCoverage {
     | undefined;
   /** Whether a backup schedule selects the source. */
   scheduled: boolean;
-  /** Whether such a schedule has been due twice since the newest backup in its target. */
+  /**
+   * Whether such a schedule has been due twice since the newest backup in its target. Without a
+   * schedule, whether the newest backup is stale: 8 days old or more.
+   */
   overdue: boolean;
   /** Further backups, whose target cannot be opened now. Absent for none. */
   unavailableCount?: number | undefined;
@@ -308,7 +311,7 @@ export interface BackupSummary {
   sources: number;
   /** Sources without a backup. */
   missing: number;
-  /** Sources whose scheduled backup is overdue. */
+  /** Sources whose backup is overdue or stale. */
   overdue: number;
   /** Sources that have backups, none of which has been restored. */
   untested: number;
