@@ -18,7 +18,7 @@ import {
   type NetworkKind,
   readDesiredNetworking,
 } from './desired-state.ts'
-import { changingNetworks, NORTHBOUND, northboundRows } from './northbound/index.ts'
+import { NORTHBOUND } from './northbound/index.ts'
 import { createOvn, type OvnDatabases, requireTables } from './ovn.ts'
 import {
   type ChassisConfig,
@@ -29,19 +29,14 @@ import {
   SWITCH_DATABASE,
 } from './ovs-config.ts'
 import { createOvnProgress, type Items } from './progress.ts'
-import { networkUidsWithRows, rowChanges } from './row-diff.ts'
-import {
-  hasChassis,
-  pluggedPorts,
-  remotePorts,
-  SOUTHBOUND,
-  southboundChanges,
-} from './southbound.ts'
+import { networkUidsWithRows } from './row-diff.ts'
+import { hasChassis, pluggedPorts, SOUTHBOUND } from './southbound.ts'
 import {
   buildNetworkItemReport,
   NO_OBSERVED_NETWORKING,
   type ObservedNetworking,
 } from './status.ts'
+import { writeNorthbound, writeSouthbound } from './write.ts'
 
 export interface OvnDriverDeps extends Omit<DaemonOptions, 'clock'> {
   /** UUID of the cluster whose desired state is applied; empty for none. */
@@ -97,25 +92,22 @@ export function createOvnDriver(
     if (operations.length > 0) await nodeSwitch.transact(operations)
   }
 
-  /** Writes what differs; returns the items that are in force. */
+  /** Writes what differs; returns the items that are in force, and those that were refused. */
   async function write(
     all: Items,
     document: DesiredNetworking,
     { north, south }: OvnDatabases,
-  ): Promise<Items> {
-    const northTables = requireTables(north, NORTHBOUND)
-    const changing = changingNetworks(northTables, document)
-    const above = rowChanges(northTables, northboundRows(document, node), changing)
-    const southTables = requireTables(south, SOUTHBOUND)
-    const below = southboundChanges(southTables, remotePorts(document, node))
-
+  ): Promise<Pick<ObservedNetworking, 'settled' | 'refused'>> {
     // Nothing waits for ovn-controller until it has registered its chassis.
-    const isCounted = hasChassis(southTables, node) && countsIn(north) !== undefined
-    // OVN makes the one database out of the other: what it does not say yet would be taken back.
-    if (above.length > 0) await north.transact(above)
-    if (below.operations.length > 0) await south.transact(below.operations)
+    const isCounted =
+      hasChassis(requireTables(south, SOUTHBOUND), node) && countsIn(north) !== undefined
 
-    const changes = above.length + below.operations.length
+    // OVN makes the one database out of the other: what it does not say yet would be taken back.
+    const above = await writeNorthbound(north, document, node)
+    const below = await writeSouthbound(south, document, node)
+    const refused = new Map([...below.refused, ...above.refused])
+
+    const changes = above.changes + below.changes
     if (changes > 0 || (isFresh && isCounted)) {
       await north.transact([COUNT])
       isFresh &&= !isCounted
@@ -123,9 +115,11 @@ export function createOvnDriver(
     }
 
     const counts = countsIn(north)
-    if (!isCounted || counts === undefined) return NO_OBSERVED_NETWORKING.settled
-    if (below.isWhole) progress.wrote(counts.written, all)
-    return progress.reached(counts.carriedOut)
+    if (!isCounted || counts === undefined) return { settled: new Set(), refused }
+
+    // The ports of a refused network never get their bindings, and the others must not wait for them.
+    if (below.unbound.every((owner) => refused.has(owner))) progress.wrote(counts.written, all)
+    return { settled: progress.reached(counts.carriedOut), refused }
   }
 
   /** Reconciles the node with the desired state, and returns the resulting observed state. */
@@ -152,7 +146,7 @@ export function createOvnDriver(
       progress.reset()
     }
 
-    const settled = await write(all, document, databases)
+    const { refused, settled } = await write(all, document, databases)
     const southTables = requireTables(databases.south, SOUTHBOUND)
     const plugged = pluggedPorts(southTables)
     const silent = findUnhealthyBackends(southTables, document.routers)
@@ -162,12 +156,16 @@ export function createOvnDriver(
 
     const isLate = clock.now() - last.at > LATE_MS
     const missing = missingBridges(requireTables(nodeSwitch, SWITCH_DATABASE), document, node)
-    if (isSettled && networkUidsWithRows(requireTables(databases.north, NORTHBOUND)).size === 0) {
+    if (
+      isSettled &&
+      refused.size === 0 &&
+      networkUidsWithRows(requireTables(databases.north, NORTHBOUND)).size === 0
+    ) {
       await ovn.remove()
       await changeSwitch(planSwitchCleanup)
     }
 
-    return { settled, plugged, missing, silent, isLate }
+    return { settled, plugged, missing, silent, refused, isLate }
   }
 
   return {

@@ -6,7 +6,7 @@ import { toolPath } from '@keelson/shared/exec'
 import type { DesiredItem } from '@keelson/shared/model'
 import { seededRng, systemClock } from '@keelson/shared/runtime'
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import {
   decodeSet,
   decodeStringMap,
@@ -15,14 +15,13 @@ import {
   UID_KEY,
 } from '../ovsdb/index.ts'
 import { readDesiredNetworking } from './desired-state.ts'
-import { NORTHBOUND, NORTHBOUND_COLUMNS, northboundRows } from './northbound/northbound.ts'
-import { rowChanges } from './row-diff.ts'
+import { NORTHBOUND, NORTHBOUND_COLUMNS } from './northbound/northbound.ts'
 import { createTenant, gatewayVia, groupItem, routerItem } from './testing/index.ts'
+import { writeNorthbound } from './write.ts'
 
 const h1 = { node: 'h1', tunnelAddress: '10.77.0.1' }
 const h2 = { node: 'h2', tunnelAddress: '10.77.0.2' }
 const tenants = [createTenant('red', 51, 1), createTenant('blue', 52, 2)]
-const ALL = new Set(tenants.map(({ uid }) => uid))
 
 const node = fc.constantFrom(h1, h2)
 const some = <T>(...values: readonly T[]) => fc.subarray([...values])
@@ -110,13 +109,17 @@ afterAll(async () => {
   rmSync(directory, { recursive: true })
 })
 
+const write = (items: readonly DesiredItem[]) =>
+  writeNorthbound(database, readDesiredNetworking(items, 'h1'), 'h1')
+
 /** Writes what differs, and nothing else: a second look finds no difference. */
 async function bring(items: readonly DesiredItem[]): Promise<void> {
-  const rows = northboundRows(readDesiredNetworking(items, 'h1'), 'h1')
-  const changes = rowChanges(database.tables()!, rows, ALL)
-  if (changes.length > 0) await database.transact(changes)
+  const absent = tenants
+    .filter(({ uid }) => !items.some((item) => item.uid === uid))
+    .map(({ uid }): DesiredItem => ({ kind: 'network', uid, intent: 'Absent', spec: {} }))
 
-  expect(rowChanges(database.tables()!, rows, ALL)).toEqual([])
+  expect((await write([...items, ...absent])).refused).toEqual(new Map())
+  expect(await write([...items, ...absent])).toEqual({ changes: 0, refused: new Map() })
 }
 
 /** What is in the database, with marks in place of the numbers that rows have by chance. */
@@ -175,4 +178,52 @@ it("replaces all of a router's external addresses when it moves to another uplin
 
   expect(content().join()).toContain('192.0.2.10/24')
   expect(content().join()).not.toContain('198.51.100.10')
+})
+
+describe('a network that the node has and the desired state does not name', () => {
+  const [red, blue] = [tenants[0]!, tenants[1]!]
+  const port = red.port(11, h1)
+  const moved = red.port(11, h1, { network: blue.uid })
+  const nbctl = (...args: string[]) =>
+    execFileSync('ovn-nbctl', [`--db=unix:${path}`, ...args], { env, encoding: 'utf8' })
+
+  beforeEach(async () => {
+    await expect.poll(() => database.tables()).toBeDefined()
+    await bring([])
+    await bring([red.network(h1), port, groupItem(1, [port], [])])
+  })
+
+  it('keeps the firewall of its ports', async () => {
+    const before = content()
+    await write([blue.network(h1)])
+
+    expect(before.join()).toContain('drop')
+    expect(content()).toEqual(expect.arrayContaining([...before]))
+  })
+
+  it('loses a port that moves to another network, which can then delete it', async () => {
+    await write([blue.network(h1), moved])
+    expect(nbctl('lsp-list', red.uid)).not.toContain(port.uid)
+    expect(nbctl('lsp-list', blue.uid)).toContain(port.uid)
+
+    expect((await write([blue.network(h1)])).refused).toEqual(new Map())
+    expect(nbctl('list', 'Logical_Switch_Port')).not.toContain(port.uid)
+  })
+
+  it('loses a deleted port that an earlier release left in two switches', async () => {
+    await write([blue.network(h1), moved])
+    const uuid = nbctl('get', 'Logical_Switch_Port', port.uid, '_uuid').trim()
+    nbctl('add', 'Logical_Switch', switchUuid(red.uid), 'ports', uuid)
+    await expect
+      .poll(() =>
+        content().filter((row) => /^."Logical_Switch",/.test(row) && row.includes(port.uid)),
+      )
+      .toHaveLength(2)
+
+    expect((await write([blue.network(h1)])).refused).toEqual(new Map())
+    expect(nbctl('list', 'Logical_Switch_Port')).not.toContain(port.uid)
+  })
+
+  const switchUuid = (name: string) =>
+    nbctl('--bare', '--columns=_uuid', 'find', 'Logical_Switch', `name="${name}"`).trim()
 })

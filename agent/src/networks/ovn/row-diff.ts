@@ -1,11 +1,14 @@
 /**
  * Diffs the desired rows against an OVN database and produces one transaction. Rows are matched by
- * their tags; untagged rows are left alone.
+ * their tags. Untagged rows only lose their links to rows that are deleted.
  */
 import {
+  decodeReferences,
   decodeSet,
   decodeStringMap,
+  type Mutation,
   mapOf,
+  mutateOperation,
   namedUuidRef,
   type Operation,
   type OvsRow,
@@ -61,20 +64,26 @@ export function networkUidsWithRows(tables: OvsTables): ReadonlySet<string> {
   return new Set([...knownRows(tables).values()].flatMap(({ network }) => network ?? []))
 }
 
-/**
- * What has to change so that the rows `wanted` are there, and no others with a mark but those of
- * networks that are not `named`. Empty if nothing has to.
- */
+/** What one transaction may change. */
+export interface Scope {
+  /** Those of the wanted rows that it writes. */
+  readonly rows: readonly Row[]
+  /** Whether it deletes a row that is not wanted. */
+  deletes(row: Pick<KnownRow, 'table' | 'network'>): boolean
+}
+
+/** What has to change within `scope` so that the rows `wanted` are there. Empty if nothing has to. */
 export function rowChanges(
   tables: OvsTables,
   wanted: readonly Row[],
-  named: ReadonlySet<string>,
+  scope: Scope,
 ): readonly Operation[] {
   const known = knownRows(tables)
   const marks = new Map([...known].map(([uid, { uuid }]) => [uuid, uid]))
 
   // What is wanted twice is there once.
-  const rows = new Map(wanted.map((row) => [row.uid, row]))
+  const all = new Map(wanted.map((row) => [row.uid, row]))
+  const rows = new Map(scope.rows.map((row) => [row.uid, row]))
   const names = new Map([...rows.keys()].map((uid, index) => [uid, `row${index}`]))
 
   const linkTo = (uid: string) => {
@@ -83,10 +92,17 @@ export function rowChanges(
   }
 
   const changes = [...rows.values()].flatMap((row) => {
-    const there = known.get(row.uid)
-    if (there === undefined) return [insertRow(row, names.get(row.uid)!, linkTo)]
+    // A row that another transaction has yet to insert is linked in a later pass.
+    const links = Object.entries(row.links ?? {}).map(
+      ([name, uids]) => [name, uids.filter((uid) => known.has(uid) || rows.has(uid))] as const,
+    )
 
-    const linkChanges = Object.entries(row.links ?? {}).flatMap(([name, uids]) => {
+    const there = known.get(row.uid)
+    if (there === undefined) {
+      return [insertRow({ ...row, links: Object.fromEntries(links) }, names.get(row.uid)!, linkTo)]
+    }
+
+    const linkChanges = links.flatMap(([name, uids]) => {
       const linked = decodeSet(there.row[name]).flatMap((uuid) => marks.get(String(uuid)) ?? [])
       return memberChanges(name, linked, uids, linkTo)
     })
@@ -94,18 +110,46 @@ export function rowChanges(
     return changeRow(there, contentOf(row), linkChanges)
   })
 
-  const leaving = [...known].filter(
-    ([uid, { network }]) => !rows.has(uid) && (network === undefined || named.has(network)),
-  )
+  const leaving = new Map([...known].filter(([uid, row]) => !all.has(uid) && scope.deletes(row)))
+
+  // OVSDB refuses to delete a row that has a parent, and a row that moves must not keep its old one.
+  const unlinks = unlinkOperations(tables, marks, (parent, column, child) => {
+    if (parent === undefined) return leaving.has(child)
+    if (rows.has(parent) || leaving.has(parent)) return false
+    if (leaving.has(child)) return true
+    return rows.has(child) && !all.get(parent)?.links?.[column]?.includes(child)
+  })
 
   return [
     ...changes,
-    ...leaving.map(([, { table, uuid }]) => ({
+    ...unlinks,
+    ...[...leaving.values()].map(({ table, uuid }) => ({
       op: 'delete',
       table,
       where: [uuidCondition(uuid)],
     })),
   ]
+}
+
+/** Removes the stale links to rows with a mark. `parent` is undefined for a row without one. */
+function unlinkOperations(
+  tables: OvsTables,
+  marks: ReadonlyMap<string, string>,
+  isStale: (parent: string | undefined, column: string, child: string) => boolean,
+): readonly Operation[] {
+  return [...tables].flatMap(([table, rows]) =>
+    [...rows].flatMap(([uuid, row]) => {
+      const mutations = Object.entries(row).flatMap(([column, value]): Mutation[] => {
+        const stale = decodeReferences(value).filter(
+          (child) => marks.has(child) && isStale(marks.get(uuid), column, marks.get(child)!),
+        )
+
+        return stale.length > 0 ? [[column, 'delete', setOf(stale.map(uuidRef))]] : []
+      })
+
+      return mutations.length > 0 ? mutateOperation(table, [uuidCondition(uuid)], ...mutations) : []
+    }),
+  )
 }
 
 /** Columns with the marks. */

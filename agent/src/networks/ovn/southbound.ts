@@ -33,13 +33,6 @@ export const GENEVE_PORT = '6091'
 /** The type of a port on another node. */
 const REMOTE = 'remote'
 
-/** The difference to what there is. */
-export interface SouthboundChanges {
-  readonly operations: readonly Operation[]
-  /** Nothing is missing that OVN itself has yet to write. */
-  readonly isWhole: boolean
-}
-
 /** A tunnel endpoint on another node. */
 interface TunnelEnd {
   readonly node: string
@@ -49,6 +42,8 @@ interface TunnelEnd {
 /** A port that is bound to other nodes. */
 export interface RemotePort {
   readonly uid: string
+  /** The UID of its network or router. */
+  readonly owner: string
   /** The port's node; absent if the port is local. */
   readonly main?: TunnelEnd
   /** Where its guest is on its way to, or comes from: both get its packets until it has arrived. */
@@ -63,30 +58,32 @@ export function remotePorts(
   const guests = networks
     .filter(({ spec }) => spec.physical === undefined)
     .flatMap(({ ports }) => ports)
-    .map(({ spec, uid }) => ({ uid, ends: [spec, ...(spec.next ? [spec.next] : [])] }))
+    .map(({ spec, uid }) => ({
+      uid,
+      owner: spec.network,
+      ends: [spec, ...(spec.next ? [spec.next] : [])],
+    }))
 
   const exits = routers.flatMap(({ spec: { exit }, uid }) =>
-    exit ? [{ uid: gatewayTransitPortName(uid), ends: [exit] }] : [],
+    exit ? [{ uid: gatewayTransitPortName(uid), owner: uid, ends: [exit] }] : [],
   )
 
-  return [...guests, ...exits].flatMap(({ ends, uid }): RemotePort[] => {
+  return [...guests, ...exits].flatMap(({ ends, owner, uid }): RemotePort[] => {
     const others = ends.filter((end) => end.node !== here && end.tunnelAddress !== '')
     const isHere = ends.some(({ node }) => node === here)
     const [main, also] = isHere ? [undefined, others[0]] : others
-    return main || also ? [{ uid, ...(main && { main }), ...(also && { also }) }] : []
+    return main || also ? [{ uid, owner, ...(main && { main }), ...(also && { also }) }] : []
   })
 }
 
-/** What has to change so that these ports are reached. */
+/** What has to change so that these ports are reached, as far as they are in scope. */
 export function southboundChanges(
   tables: OvsTables,
   ports: readonly RemotePort[],
-): SouthboundChanges {
-  const ends = new Map(
-    ports
-      .flatMap(({ also, main }) => [main ?? [], also ?? []].flat())
-      .map(({ node, tunnelAddress }) => [chassisOf(node), tunnelAddress]),
-  )
+  isInScope: (owner: string | undefined) => boolean,
+): readonly Operation[] {
+  const allEnds = tunnelEnds(ports)
+  const ends = tunnelEnds(ports.filter(({ owner }) => isInScope(owner)))
 
   const names = new Map([...ends.keys()].map((chassis, index) => [chassis, `host${index}`]))
   const known = remoteNodes(tables)
@@ -111,7 +108,9 @@ export function southboundChanges(
   const desiredPorts = new Map(ports.map((port) => [port.uid, port]))
   const places = new Set<unknown>(known.values())
   const changes = bindings.flatMap(({ place, port, second, type, uuid }) => {
-    const { also, main } = desiredPorts.get(port) ?? {}
+    const { also, main, owner } = desiredPorts.get(port) ?? {}
+    if (!isInScope(owner)) return []
+
     const row: Record<string, unknown> = {}
     if (main) {
       const chassis = chassisOf(main.node)
@@ -136,20 +135,38 @@ export function southboundChanges(
 
   // Networks missing from the desired state also have remote ports.
   const used = new Set(bindings.flatMap(({ place, second }) => [place, second]))
-  const leaving = [...known].filter(([chassis, uuid]) => !ends.has(chassis) && !used.has(uuid))
-  const there = new Set(bindings.map(({ port }) => port))
-  return {
-    operations: [
-      ...nodes,
-      ...leaving.map(([, uuid]) => ({
-        op: 'delete',
-        table: 'Chassis',
-        where: [uuidCondition(uuid)],
-      })),
-      ...changes,
-    ],
-    isWhole: ports.every(({ uid }) => there.has(uid)),
-  }
+  // No two nodes can have the same address, so a node makes way for the one that got its address.
+  const addresses = new Set<unknown>(ends.values())
+  const leaving = [...known].filter(
+    ([chassis, uuid]) =>
+      !allEnds.has(chassis) && (!used.has(uuid) || addresses.has(endOf(tables, uuid))),
+  )
+
+  return [
+    ...nodes,
+    ...leaving.map(([, uuid]) => ({
+      op: 'delete',
+      table: 'Chassis',
+      where: [uuidCondition(uuid)],
+    })),
+    ...changes,
+  ]
+}
+
+/** The ports whose bindings OVN itself has yet to write. */
+export function unboundPorts(
+  tables: OvsTables,
+  ports: readonly RemotePort[],
+): readonly RemotePort[] {
+  const bindings = [...(tables.get('Port_Binding')?.values() ?? [])]
+  const there = new Set(bindings.map(({ logical_port }) => logical_port))
+  return ports.filter(({ uid }) => !there.has(uid))
+}
+
+/** The tunnel addresses of the ports' nodes, by chassis. */
+function tunnelEnds(ports: readonly RemotePort[]): ReadonlyMap<string, string> {
+  const ends = ports.flatMap(({ also, main }) => [main ?? [], also ?? []].flat())
+  return new Map(ends.map(({ node, tunnelAddress }) => [chassisOf(node), tunnelAddress]))
 }
 
 /** Chassis rows of other nodes, by name. Only the agent writes them. */

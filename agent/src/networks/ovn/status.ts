@@ -3,6 +3,7 @@
 import type { DesiredItem } from '@keelson/shared/model'
 import { type ItemReport, type ItemStatus, specField } from '@keelson/shared/node-items'
 import type { DesiredNetworking, NetworkKind } from './desired-state.ts'
+import { REST } from './write.ts'
 
 /** The observed network state of the node. */
 export interface ObservedNetworking {
@@ -14,6 +15,8 @@ export interface ObservedNetworking {
   readonly missing: ReadonlyMap<string, string>
   /** Ends of guests that do not answer their load balancers, by the uids of routers. */
   readonly silent: ReadonlyMap<string, readonly string[]>
+  /** Why a database refuses the changes of a network or router, by its UID. */
+  readonly refused: ReadonlyMap<string, string>
   /** The daemons have been busy for so long that something is wrong with them. */
   readonly isLate: boolean
 }
@@ -24,6 +27,7 @@ export const NO_OBSERVED_NETWORKING: ObservedNetworking = {
   plugged: new Set(),
   missing: new Map(),
   silent: new Map(),
+  refused: new Map(),
   isLate: false,
 }
 
@@ -37,11 +41,11 @@ export function buildNetworkItemReport(
   node: string,
 ): ItemReport<NetworkKind> | undefined {
   const { intent, kind, spec, uid } = item
-  const { isLate, missing, settled } = known
+  const { isLate, missing, refused, settled } = known
   if (kind === 'port' && specField('port', spec, 'node') !== node) return undefined
 
   const status = kind === 'port' ? portStatus(item, known) : routerStatus(item, known)
-  const refusal = refusals.get(uid) ?? unreached.get(uid)
+  const refusal = refusals.get(uid) ?? unreached.get(uid) ?? refused.get(partOf(item))
   if (refusal !== undefined) return { phase: 'Failed', message: refusal, status }
 
   const bridge = missing.get(uid)
@@ -56,6 +60,12 @@ export function buildNetworkItemReport(
   }
 
   return { phase: intent === 'Absent' ? 'Absent' : 'Ready', message: '', status }
+}
+
+/** The UID under which an item's rows are written. */
+function partOf({ intent, kind, spec, uid }: DesiredItem): string {
+  if (kind === 'port') return specField('port', spec, 'network') ?? uid
+  return kind === 'router' && intent === 'Absent' ? REST.uid : uid
 }
 
 function portStatus(

@@ -12,6 +12,15 @@ export function decodeSet(value: unknown): readonly unknown[] {
   return kind === 'uuid' ? [content] : []
 }
 
+/** The UUIDs of the rows that a column refers to; none for a column of another type. */
+export function decodeReferences(value: unknown): readonly string[] {
+  if (!Array.isArray(value)) return []
+
+  const [kind, content] = value as [unknown, unknown]
+  if (kind === 'set' && Array.isArray(content)) return content.flatMap(decodeReferences)
+  return kind === 'uuid' ? [String(content)] : []
+}
+
 /** A column with texts by key. */
 export function decodeStringMap(value: unknown): ReadonlyMap<string, string> {
   const pairs = Array.isArray(value) && value[0] === 'map' ? (value[1] as [string, string][]) : []

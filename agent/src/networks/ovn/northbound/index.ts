@@ -2,5 +2,10 @@
 export { gatewayTransitPortName } from './gateways.ts'
 export { formatEndpoint } from './load-balancers.ts'
 export { METADATA_ADDRESS, metadataMacAddress, metadataPortUid } from './metadata.ts'
-export { changingNetworks, NORTHBOUND, NORTHBOUND_COLUMNS, northboundRows } from './northbound.ts'
+export {
+  NORTHBOUND,
+  NORTHBOUND_COLUMNS,
+  type NorthboundPart,
+  northboundParts,
+} from './northbound.ts'
 export { sshRelayPort } from './ssh-relay.ts'

@@ -5,14 +5,14 @@
 import { isIPv4 } from 'node:net'
 import type { Network } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
-import { marksOf } from './ports.ts'
+import { marksOf, ovnName } from './ports.ts'
 
 /** Above whatever security groups let pass. */
 const PRIORITY = 2_000
 
 /** Blocks all traffic between VMs, from any node and also through a router. */
 export function isolationRows({ ports, uid: network }: Network): readonly Row[] {
-  const name = `isolated_${network.replaceAll(/\W/g, '_')}`
+  const name = ovnName('isolated', network)
   const row = (table: string, part: string, columns: Row['columns'], links: Row['links'] = {}) => ({
     table,
     uid: `${network}/isolation/${part}`,

@@ -16,8 +16,8 @@ import { metadataRows } from './metadata.ts'
 import { localnetPortRow, marksOf } from './ports.ts'
 import { publicIpv6Rows } from './public-ipv6.ts'
 import { routerRows, switchRouterPortRows } from './routers.ts'
-import { securityGroupRows } from './security-groups.ts'
-import { sshRelayGroupRows, sshRelayRow } from './ssh-relay.ts'
+import { groupsByNetwork, securityGroupRows } from './security-groups.ts'
+import { sshRelayRow } from './ssh-relay.ts'
 
 /** Name of the database. */
 export const NORTHBOUND = 'OVN_Northbound'
@@ -84,37 +84,52 @@ export const NORTHBOUND_COLUMNS = {
   ACL: ['direction', 'priority', 'match', 'action', 'external_ids'],
 } as const
 
-/** All desired northbound rows on `node`. */
-export function northboundRows(wanted: DesiredNetworking, node: string): readonly Row[] {
-  const { groups, networks, routers } = wanted
-  return [
-    ...networks.flatMap((network) => networkRows(network, routers)),
-    ...routers.flatMap((router) => routerRows(router, node)),
-    ...securityGroupRows(groups),
-    ...sshRelayGroupRows(networks),
-  ]
+/** The rows of one network or router, which can be written without those of the others. */
+export interface NorthboundPart {
+  /** The UID of the item. */
+  readonly uid: string
+  readonly rows: readonly Row[]
+  /** UIDs of the networks whose other rows are deleted with it. */
+  readonly clears: readonly string[]
 }
 
 /**
- * UIDs of the networks to reconcile. A network missing from the desired state is left unchanged
+ * All desired northbound rows on `node`. A network missing from the desired state is left unchanged
  * until another gets its tunnel key, since each would then receive the other's packets.
  */
-export function changingNetworks(
+export function northboundParts(
   tables: OvsTables,
-  { absent, networks, routers }: DesiredNetworking,
-): ReadonlySet<string> {
-  const keys = new Set(
-    [
-      ...networks.map(({ spec }) => spec.key),
-      ...routers.flatMap(({ spec }) => [spec.key, spec.exit?.joinKey]),
-    ].map(String),
+  { absent, groups, networks, routers }: DesiredNetworking,
+  node: string,
+): readonly NorthboundPart[] {
+  const switches = Map.groupBy(tables.get('Logical_Switch')?.values() ?? [], (row) =>
+    Number(decodeStringMap(row.other_config).get('requested-tnl-key')),
   )
 
-  const replaced = [...(tables.get('Logical_Switch')?.values() ?? [])]
-    .filter((row) => keys.has(decodeStringMap(row.other_config).get('requested-tnl-key') ?? ''))
-    .flatMap((row) => decodeStringMap(row.external_ids).get(UID_KEY) ?? [])
+  const networksWithKey = (key: number | undefined): readonly string[] =>
+    (switches.get(key ?? 0) ?? []).flatMap(
+      (row) => decodeStringMap(row.external_ids).get(UID_KEY) ?? [],
+    )
 
-  return new Set([...networks.map(({ uid }) => uid), ...absent, ...replaced])
+  const groupsOf = groupsByNetwork(networks, groups)
+
+  // Switches link to the load balancers of routers, so routers come first.
+  return [
+    ...absent.map((uid) => ({ uid, rows: [], clears: [uid] })),
+    ...routers.map((router) => ({
+      uid: router.uid,
+      rows: routerRows(router, node),
+      clears: [router.spec.key, router.spec.exit?.joinKey].flatMap(networksWithKey),
+    })),
+    ...networks.map((network) => ({
+      uid: network.uid,
+      rows: [
+        ...networkRows(network, routers),
+        ...securityGroupRows(network, groupsOf.get(network.uid) ?? []),
+      ],
+      clears: [network.uid, ...networksWithKey(network.spec.key)],
+    })),
+  ]
 }
 
 function networkRows(network: Network, routers: readonly Router[]): readonly Row[] {

@@ -74,6 +74,11 @@ export function stripPrefixLength(cidr: string): string {
   return cidr.replace(/\/.*/, '')
 }
 
+/** A name for a port group or address set, which may contain only letters, digits and "_". */
+export function ovnName(...parts: readonly string[]): string {
+  return parts.join('_').replaceAll(/\W/g, '_')
+}
+
 /** Marks of rows, to link to them. */
 export function marksOf(rows: readonly Row[]): readonly string[] {
   return rows.map(({ uid }) => uid)

@@ -4,7 +4,7 @@
  */
 import type { Network, Router } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
-import { marksOf } from './ports.ts'
+import { marksOf, ovnName } from './ports.ts'
 import { internalIpv6Ranges, LINK_LOCAL } from './source-filters.ts'
 
 /** Both are below the rules of security groups, which alone decide for their members. */
@@ -16,7 +16,7 @@ export function publicIpv6Rows(network: Network, router: Router | undefined): re
   if (!network.spec.isPublic) return []
 
   const { ports, uid } = network
-  const name = `public_${uid.replaceAll(/\W/g, '_')}`
+  const name = ovnName('public', uid)
   const acl = (part: string, direction: string, priority: number, match: string): Row => ({
     table: 'ACL',
     uid: `${uid}/public/${part}`,

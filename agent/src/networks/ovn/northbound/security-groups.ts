@@ -2,10 +2,10 @@
 
 import { isIPv4 } from 'node:net'
 import type { GroupRuleSpec } from '@keelson/shared/node-items'
-import type { DesiredSecurityGroup } from '../desired-state.ts'
+import type { DesiredSecurityGroup, Network } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
-import { marksOf, stripPrefixLength } from './ports.ts'
-import { SSH_RELAY_GROUP } from './ssh-relay.ts'
+import { marksOf, ovnName, stripPrefixLength } from './ports.ts'
+import { sshRelayPort } from './ssh-relay.ts'
 
 /** Priorities of what is let through, and of the rest. */
 const ALLOWED = 1002
@@ -25,25 +25,51 @@ const DHCP: Readonly<Record<Side, string>> = {
   Egress: '(udp.src == 68 && udp.dst == 67) || (udp.src == 546 && udp.dst == 547)',
 }
 
-/** The coordinator has authorized these connections. */
-const RELAYED_SSH = `inport == @${SSH_RELAY_GROUP} && tcp.dst == 22`
+/** The groups by the UID of the network, each with only its ports in that network. */
+export function groupsByNetwork(
+  networks: readonly Network[],
+  groups: readonly DesiredSecurityGroup[],
+): ReadonlyMap<string, readonly DesiredSecurityGroup[]> {
+  const networkOf = new Map(
+    networks.flatMap(({ ports, uid }) => ports.map((port) => [port.uid, uid])),
+  )
 
-/** All security groups on a node, and the default-deny rules that they imply. */
-export function securityGroupRows(groups: readonly DesiredSecurityGroup[]): readonly Row[] {
+  const parts = groups.flatMap((group) =>
+    [...Map.groupBy(group.ports, (port) => networkOf.get(port)!)].map(([network, ports]) => ({
+      ...group,
+      network,
+      ports,
+    })),
+  )
+
+  return Map.groupBy(parts, ({ network }) => network)
+}
+
+/**
+ * A network's security groups, and the default-deny rules that they imply. The rows belong to the
+ * network, so they stay as long as its ports do, also if it drops out of the desired state.
+ */
+export function securityGroupRows(
+  network: Network,
+  groups: readonly DesiredSecurityGroup[],
+): readonly Row[] {
   // Without egress rules, all outbound traffic is allowed.
   const limiting = groups.filter(({ rules }) =>
     rules.some(({ direction }) => direction === 'Egress'),
   )
 
   return [
-    ...groups.flatMap(rowsOfGroup),
-    ...closedRows('Ingress', groups),
-    ...closedRows('Egress', limiting),
-  ]
+    ...groups.flatMap((group) => rowsOfGroup(network, group)),
+    ...closedRows(network, 'Ingress', groups),
+    ...closedRows(network, 'Egress', limiting),
+  ].map((row) => ({ ...row, network: network.uid }))
 }
 
-function rowsOfGroup({ ports, rules, uid }: DesiredSecurityGroup): readonly Row[] {
-  const name = `group_${uid.replaceAll(/\W/g, '_')}`
+function rowsOfGroup(
+  network: Network,
+  { ports, rules, uid }: DesiredSecurityGroup,
+): readonly Row[] {
+  const name = ovnName('group', uid, network.uid)
   const parts = rules.flatMap((rule, index) => partsOf(rule, `${name}_${index}`))
   const acls = parts.map(({ rule, ...part }) =>
     aclRow(part.name, rule.direction, name, matchOf(rule, part), ALLOWED),
@@ -81,14 +107,20 @@ function matchOf(rule: GroupRuleSpec, { name, peers, version }: RulePart): strin
 }
 
 /** Drops what no rule of any group lets through. */
-function closedRows(side: Side, groups: readonly DesiredSecurityGroup[]): readonly Row[] {
+function closedRows(
+  network: Network,
+  side: Side,
+  groups: readonly DesiredSecurityGroup[],
+): readonly Row[] {
   const ports = [...new Set(groups.flatMap((group) => group.ports))]
   if (ports.length === 0) return []
 
-  const name = `closed_${side}`
+  // The coordinator has authorized these connections. Unlike an address, a port cannot be forged.
+  const relayed = `inport == "${sshRelayPort(network.uid, network.spec.key).name}" && tcp.dst == 22`
+  const name = ovnName('closed', side, network.uid)
   const acls = [
     aclRow(`${name}/dhcp`, side, name, DHCP[side], ALLOWED),
-    ...(side === 'Ingress' ? [aclRow(`${name}/ssh`, side, name, RELAYED_SSH, ALLOWED)] : []),
+    ...(side === 'Ingress' ? [aclRow(`${name}/ssh`, side, name, relayed, ALLOWED)] : []),
     aclRow(`${name}/rest`, side, name, 'ip', REFUSED),
   ]
 

@@ -1,10 +1,8 @@
 /** Builds the OVN port from which a node connects to the SSH port of its own guests. */
 import type { Network } from '../desired-state.ts'
 import type { Row } from '../row-diff.ts'
-import { derivedMac, marksOf } from './ports.ts'
+import { derivedMac } from './ports.ts'
 
-/** The port group of all relay ports. Rules match it instead of an address, which can be forged. */
-export const SSH_RELAY_GROUP = 'ssh_relays'
 /** OVN's last port key. Coordinators up to 0.4.0 may have given it to a VM. */
 const PORT_KEY = 32_767
 
@@ -23,12 +21,4 @@ export function sshRelayRow({ ports, spec, uid }: Network): Row {
   const options = isTaken ? {} : { 'requested-tnl-key': String(PORT_KEY) }
   const columns = { name, type: 'localport', addresses: [macAddress], options }
   return { table: 'Logical_Switch_Port', uid: name, network: uid, columns }
-}
-
-/** The port group, if the node has networks. */
-export function sshRelayGroupRows(networks: readonly Network[]): readonly Row[] {
-  if (networks.length === 0) return []
-
-  const links = { ports: marksOf(networks.map(sshRelayRow)) }
-  return [{ table: 'Port_Group', uid: SSH_RELAY_GROUP, columns: { name: SSH_RELAY_GROUP }, links }]
 }
