@@ -95,7 +95,7 @@ const FIELDS: readonly Field[] = [
     when: ({ source }) => source !== 'volume',
     errorPattern: /disks\[0\].*size|quota.*storage|storage.*quota/,
   },
-  ...STORAGE_FIELDS.map(defaulted),
+  ...STORAGE_FIELDS,
   {
     name: 'disks',
     label: 'Data disks',

@@ -13,7 +13,9 @@ export function DefaultsAndQuota({ values }: { readonly values: Values }): JSX.E
     countWithNoun(defaults.vcpus, 'vCPU'),
     `${bytes(defaults.memoryBytes)} memory`,
     defaults.diskBytes ? `${bytes(defaults.diskBytes)} disk` : "a disk of the image's size",
-    defaults.storageClass ? `class ${defaults.storageClass}` : 'one replica',
+    defaults.storageClass
+      ? `class ${defaults.storageClass}`
+      : countWithNoun(defaults.replicas ?? 1, 'replica'),
     defaults.network ? `network ${defaults.network}` : 'no network',
     countWithNoun(defaults.sshKeys.length, 'saved SSH key'),
   ]

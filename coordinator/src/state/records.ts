@@ -21,9 +21,11 @@ import type {
   StorageClass,
   StoragePool,
   UserToken,
-  Volume,
 } from '@keelson/shared/model'
 import type { NodeRecord, OperationRecord, VmRecord } from './recovery.ts'
+import type { VolumeRecord } from './replica-choice.ts'
+
+export * from './replica-choice.ts'
 
 /** The cluster's own record. */
 export interface ClusterInfo {
@@ -164,7 +166,7 @@ export interface RecordTypes {
   readonly diskTask: DiskTask
   readonly pool: StoragePool
   readonly class: StorageClass
-  readonly volume: Volume
+  readonly volume: VolumeRecord
   readonly snapshot: Snapshot
   readonly virtualMachine: VmRecord
   readonly policy: PolicyHistory

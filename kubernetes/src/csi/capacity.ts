@@ -5,15 +5,14 @@ import { NODE_SEGMENT } from '@keelson/shared/csi'
 import type { ControllerService as Methods } from '@keelson/shared/csi-api'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import { parseSelector } from '@keelson/shared/model'
-import type { Cluster } from '../cluster/index.ts'
+import { type Cluster, resolveClassStorage } from '../cluster/index.ts'
 import { parseClassParameters } from './request.ts'
-import { storageClassRules } from './wait.ts'
 
 export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods>, 'getCapacity'> {
   return {
     async getCapacity({ accessibleTopology, parameters }) {
       const requested = parseClassParameters(parameters)
-      const rules = await storageClassRules(cluster, requested.storageClass)
+      const { replicas: copies, rules } = await resolveClassStorage(cluster, requested)
       const { items: pools } = await listPages(
         (pageSize, pageToken) => cluster.api.storagePools.listStoragePools({ pageSize, pageToken }),
         ({ storagePools }) => storagePools,
@@ -31,7 +30,6 @@ export function capacityHandlers(cluster: Cluster): Pick<ServiceHandlers<Methods
           isSelected(meta!.labels),
       )
 
-      const copies = requested.replicas || rules?.replicas || 1
       const node = accessibleTopology?.segments[NODE_SEGMENT]
       const bytes = largestVolume(open, copies, copies === 1 ? node : undefined)
       return { availableCapacity: bytes, maximumVolumeSize: bytes }

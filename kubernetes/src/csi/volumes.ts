@@ -18,6 +18,7 @@ import {
   type Cluster,
   isReplicated,
   reachLabelsOfVolume,
+  resolveClassStorage,
   volumeWriterNodes,
 } from '../cluster/index.ts'
 import { paginateByName } from './page.ts'
@@ -33,7 +34,7 @@ import {
   type VolumeOwner,
 } from './request.ts'
 import { statefulSetSpread } from './statefulset-spread.ts'
-import { storageClassRules, waitForDeletion, waitForResource } from './wait.ts'
+import { waitForDeletion, waitForResource } from './wait.ts'
 
 type Handlers = Pick<
   ServiceHandlers<Methods>,
@@ -58,10 +59,15 @@ export function volumeHandlers(cluster: Cluster, labelsNodes: boolean): Handlers
         sizeBytes: chooseSizeBytes(request.capacityRange, source?.sizeBytes),
       }
 
-      const { replicas, storageClass } = wanted.classParameters
-      const copies = replicas || (await storageClassRules(cluster, storageClass))?.replicas || 1
-      const places = copies > 1 ? [[]] : candidateNodeSets(request.accessibilityRequirements)
-      await make(cluster, wanted, places)
+      const { replicas, storageClass } = await resolveClassStorage(cluster, wanted.classParameters)
+      if (replicas > 1 || source) {
+        await make(cluster, wanted, [[]])
+      } else {
+        // A request with nodes gets no default class, so it has to name the class.
+        const classParameters = { ...wanted.classParameters, storageClass }
+        const places = candidateNodeSets(request.accessibilityRequirements)
+        await make(cluster, { ...wanted, classParameters }, places)
+      }
 
       const volume = await waitForResource(
         volumes,
@@ -198,10 +204,9 @@ async function make(
 }
 
 function isSame({ spec }: Volume, { sizeBytes, source, classParameters }: Wanted): boolean {
-  if (spec!.sizeBytes !== sizeBytes || spec!.storageClass !== classParameters.storageClass) {
-    return false
-  }
-
+  const { storageClass } = classParameters
+  if (spec!.sizeBytes !== sizeBytes) return false
+  if (storageClass !== '' && spec!.storageClass !== storageClass) return false
   if (classParameters.replicas > 0 && spec!.replicas !== classParameters.replicas) return false
   return source?.kind === 'volume' || spec!.sourceSnapshot === (source?.name ?? '')
 }

@@ -1,18 +1,8 @@
 /** Waits until the nodes have carried out a CSI request. */
-import type { ObjectMeta, StorageClassSpec } from '@keelson/shared/api'
+import type { ObjectMeta } from '@keelson/shared/api'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext } from '@keelson/shared/grpc'
-import type { Cluster } from '../cluster/index.ts'
 import type { Mirror, Resource } from '../mirror/index.ts'
-
-/** Rules of a class; undefined without one. Raises NOT_FOUND. */
-export async function storageClassRules(
-  { api }: Cluster,
-  name: string,
-): Promise<StorageClassSpec | undefined> {
-  if (name === '') return undefined
-  return (await api.storageClasses.getStorageClass({ name })).storageClass?.spec
-}
 
 /** What is waited for. */
 export interface WaitTarget<T> {

@@ -4622,6 +4622,7 @@ const VmDefaultsShape: Shape = {
   network: '',
   cloudInit: false,
   sshKeys: [''],
+  replicas: { maybe: 0 },
 }
 
 const SetVmDefaultsResponseShape: Shape = {

@@ -1,7 +1,6 @@
 /** `keelson volume create`: create a volume. */
 
 import { CreateVolumeResponse, TieBreakerMode, VolumeServiceService } from '@keelson/shared/api'
-import { readVmDefaults } from '../../client/index.ts'
 import { usageError } from '../../errors/index.ts'
 import { rowView } from '../../resource/index.ts'
 import {
@@ -35,11 +34,13 @@ export const create = defineVerb({
     image: text('name', 'image to create the volume from (default: an empty volume)', {
       complete: 'image',
     }),
-    class: text('name', 'storage class of the volume', { complete: 'class' }),
+    class: text('name', 'storage class (default: the setting vm.storage-class)', {
+      complete: 'class',
+    }),
     pool: text('name', 'use only pools with this name', { complete: 'pool' }),
     replicas: wholeNumber(
       'count',
-      'number of replicas (default: from the storage class, or 1)',
+      'number of replicas (default: from the storage class, or up to 3, or 1 with --node)',
       [1, 8],
     ),
     node: texts('name', 'place only on these nodes; may be repeated', { complete: 'node' }),
@@ -86,12 +87,6 @@ export const create = defineVerb({
       labels: { ...flags.label },
       dryRun: flags.dryRun,
     })
-    if (!flags.class && !flags.replicas && response.volume?.spec?.replicas === 1) {
-      const vmClass = (await readVmDefaults(client)).defaults?.storageClass
-      if (vmClass) {
-        session.progress.warn(`the volume has one replica; VM disks use --class ${vmClass}`)
-      }
-    }
 
     if (flags.dryRun) {
       const json = CreateVolumeResponse.toJSON(response)

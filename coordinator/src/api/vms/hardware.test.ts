@@ -289,7 +289,7 @@ it('the default CPU model applies only to new VMs that do not specify a CPU mode
   await cluster.ask('SetVmDefaults', { cpuModel: 'baseline' })
   expect(await cluster.ask('GetVmDefaults', {})).toEqual({
     cpuModel: 'baseline',
-    defaults: { vcpus: 2, memoryBytes: '2147483648' },
+    defaults: { vcpus: 2, memoryBytes: '2147483648', replicas: 3 },
     subnetDefaults: false,
   })
   for (const name of ['old', 'new', 'new']) await create(name, {}, {})

@@ -4,12 +4,20 @@ import {
   HAS_SPACE,
   hasUnsavedKey,
   isDiskful,
+  isImageCopy,
   SOUND_CONDITION,
   type StoragePool,
   type Volume,
 } from '@keelson/shared/model'
-import { volumeCauses, whyMembershipFrozen } from '../../kinds/index.ts'
-import { createSelection, poolId, replicationProfileOf, type StateView } from '../../state/index.ts'
+import { vmDefaultsOf, volumeCauses, whyMembershipFrozen } from '../../kinds/index.ts'
+import {
+  createSelection,
+  hasUnchosenSingleReplica,
+  poolId,
+  replicationProfileOf,
+  SINGLE_REPLICA_LABEL,
+  type StateView,
+} from '../../state/index.ts'
 import { createCaseFinder, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
 
@@ -27,7 +35,7 @@ const degraded = createSelection(({ status }: Volume) => status.phase === 'Degra
 
 /** Findings about volumes and pools that still work. */
 export function storageFindings(state: StateView): readonly FindingGroup[] {
-  return [staleVolumes(state), ...poolFindings(state), missingVotes(state)]
+  return [staleVolumes(state), ...poolFindings(state), missingVotes(state), singleReplicas(state)]
 }
 
 /** The degraded volumes that healing leaves alone until an administrator decides. */
@@ -78,6 +86,32 @@ function missingVotes(state: StateView): FindingGroup {
     cases: volumes.map(({ meta }) => ({ subject: `volume/${meta.name}` })),
     effect: () =>
       'failover by quorum needs a third schedulable node or a witness that the placement rules allow',
+  }
+}
+
+const withUnchosenSingleReplica = createSelection(
+  (volume: Volume) =>
+    hasUnchosenSingleReplica(volume, volume.meta.labels) &&
+    volume.meta.deletionRequestedAt === undefined &&
+    volume.status.temporaryFor === undefined &&
+    !isImageCopy(volume.meta.name),
+)
+
+/** Volumes that got one replica by default, where a new volume would get more. */
+function singleReplicas(state: StateView): FindingGroup {
+  const volumes = withUnchosenSingleReplica(state.volumes)
+  const { replicas = 1, storageClass } = vmDefaultsOf(state, '')
+  const flag = storageClass ? `--class ${storageClass}` : `--replicas ${replicas}`
+  return {
+    reason: 'VolumeUnreplicated',
+    urgency: 'Soon',
+    one: 'Volume {} has one replica, fewer than the default',
+    many: '{} volumes have one replica, fewer than the default',
+    command: `keelson volume migrate {} ${flag}`,
+    commandOfMany: `keelson volume migrate NAME ${flag}`,
+    cases: replicas > 1 ? volumes.map(({ meta }) => ({ subject: `volume/${meta.name}` })) : [],
+    effect: () =>
+      `one failed disk loses the data; to accept that: keelson volume label NAME ${SINGLE_REPLICA_LABEL}=true`,
   }
 }
 

@@ -3,7 +3,9 @@
  * for this driver, and without them creates no claim for a DataVolume that omits its access mode.
  */
 import { DRIVER } from '@keelson/shared/csi'
+import { ifFound } from '@keelson/shared/errors'
 import { digestOf, type KubeObject, type ObjectKind } from '../../api-server/index.ts'
+import { resolveClassStorage } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
 import type { ControllerContext } from '../context.ts'
 import { type KubeClass, STORAGE_CLASS_KIND } from './classes.ts'
@@ -48,8 +50,12 @@ export function createStorageProfileController({
       const profile = await api.get<Profile>(PROFILES, name)
       if (!profile) return POLL_MS
 
-      const known = cluster.storageClasses.all().get(parameters.class ?? '')
-      const replicas = Number(parameters.replicas) || known?.spec?.replicas || 1
+      const requested = {
+        storageClass: parameters.class ?? '',
+        replicas: Number(parameters.replicas) || 0,
+      }
+
+      const { replicas = 1 } = (await ifFound(resolveClassStorage(cluster, requested))) ?? {}
       const claimPropertySets = replicas > 1 ? REPLICATED : UNREPLICATED
       const current = digestOf(profile.spec?.claimPropertySets ?? [])
       if (current !== digestOf(claimPropertySets) && REPLACEABLE.includes(current)) {

@@ -190,4 +190,5 @@ export const vmDefaultsCodec = to.record<pb.VmDefaults, model.VmDefaults>({
   network: to.text,
   cloudInit: to.bool,
   sshKeys: to.texts,
+  replicas: to.optional(to.number),
 })

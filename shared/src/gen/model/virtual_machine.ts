@@ -370,7 +370,7 @@ export interface VmDefaults {
   readonly memoryBytes: number
   /** Size of a disk from an image, unless the image is larger. */
   readonly diskBytes: number
-  /** Class of a new disk that names no class, nodes or replica count; empty for none. */
+  /** Class of a new volume or disk that names no class, nodes or replica count; empty for none. */
   readonly storageClass: string
   /** Network of a VM without interfaces; empty for none. */
   readonly network: string
@@ -378,4 +378,6 @@ export interface VmDefaults {
   readonly cloudInit: boolean
   /** The owner's saved public keys. */
   readonly sshKeys: readonly string[]
+  /** Replicas of such a volume; without a class, fewer if they do not fit. Absent up to 0.5.0. */
+  readonly replicas?: number
 }

@@ -16,11 +16,17 @@ export type ReplicaPhase = 'Pending' | 'Ready' | 'Failed' | 'Unknown' | 'Deletin
 export interface VolumeSpec {
   /** Usable size in bytes, a multiple of 4096. */
   readonly sizeBytes: number
-  /** Storage class whose rules apply; empty for none. */
+  /**
+   * Storage class whose rules apply; empty for none. A request that names no class, replica count or
+   * nodes gets the class in the setting vm.storage-class.
+   */
   readonly storageClass: string
   /** Only pools of this name; empty leaves it to the class. */
   readonly pool: string
-  /** Diskful replicas, 1 to 8; 0 in a request takes the class's number, or 1 without a class. */
+  /**
+   * Diskful replicas, 1 to 8; 0 in a request takes the class's number. Without a class, it takes
+   * 1 if nodes are named, and otherwise up to 3, as the pools and DRBD allow.
+   */
   readonly replicas: number
   /** Only these nodes; empty allows all. */
   readonly nodes: readonly string[]

@@ -8,7 +8,7 @@ import {
   sameData,
   type VolumeSpec,
 } from '@keelson/shared/model'
-import { defaultClassOf, type StateView } from '../../../state/index.ts'
+import { defaultClassOf, hasUnchosenSingleReplica, type StateView } from '../../../state/index.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { copiedVolumeSpec, type VolumeSource } from '../../copies/index.ts'
 import { admitVolumeSpec } from '../../storage/replica/admit.ts'
@@ -54,6 +54,8 @@ export function restoredVolumeSpec(
     (rule) => !followsClass && command.replicas === 0 && hasDomains(state, rule, spec.replicas),
   )
 
+  // A count of 0 takes that of the class, or else the default storage of a new volume.
+  const keepsReplicas = !followsClass && !hasUnchosenSingleReplica(saved, saved.labels)
   const source: VolumeSource = {
     spec: {
       ...spec,
@@ -61,7 +63,7 @@ export function restoredVolumeSpec(
       sizeBytes: backup.status.disks[index]!.sizeBytes,
       storageClass,
       pool: command.pool || (keepsPool ? spec.pool : ''),
-      replicas: command.replicas || (followsClass ? 0 : spec.replicas),
+      replicas: command.replicas || (keepsReplicas ? spec.replicas : 0),
     },
     protection,
     isClassChosen,

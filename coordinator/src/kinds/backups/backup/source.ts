@@ -2,15 +2,15 @@
  * Describes a backed-up VM or volume, so that an empty cluster can recreate it. This is stored as
  * the manifest's `record`, so fields can only be added, as optional ones.
  */
-import type { VirtualMachine, Volume, VolumeSpec } from '@keelson/shared/model'
-import type { StateView } from '../../../state/index.ts'
+import type { VirtualMachine, VolumeSpec } from '@keelson/shared/model'
+import type { ReplicaChoice, StateView, VolumeRecord } from '../../../state/index.ts'
 import { type RecordedOwner, recordOwner } from '../../cluster/tenant/deleted.ts'
 import { protectionOf, type VolumeProtection } from '../../copies/index.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import { type SavedObject, type SavedVm, saveVm, toSavedObject } from './networks/index.ts'
 
 /** A volume in a backup. */
-export interface SavedVolume extends SavedObject<VolumeSpec> {
+export interface SavedVolume extends SavedObject<VolumeSpec>, ReplicaChoice {
   /** Absent in the backups of earlier releases. */
   readonly protection?: VolumeProtection
 }
@@ -30,7 +30,7 @@ export function sourceOf({ source }: Pick<BackupRecord, 'source'>): BackupSource
 /** Describes one volume, or a VM with the volumes of its disks. */
 export function describeSource(
   state: StateView,
-  volumes: readonly Volume[],
+  volumes: readonly VolumeRecord[],
   vm: VirtualMachine | undefined,
 ): BackupSource {
   const { tenant = '', uid } = (vm ?? volumes[0]!).meta
@@ -40,6 +40,7 @@ export function describeSource(
     volumes: volumes.map((one) => ({
       ...toSavedObject(one),
       protection: protectionOf(state, one),
+      ...(one.hasChosenReplicas && { hasChosenReplicas: true as const }),
     })),
     ...(vm && { vm: saveVm(state, vm) }),
   }

@@ -189,7 +189,7 @@ export const SETTINGS = {
   }),
   vmStorageClass: defineSetting({
     name: 'vm.storage-class',
-    description: 'Storage class of new VM disks that name none',
+    description: 'Storage class of new volumes and VM disks that name none',
     type: orWord(RESOURCE_NAME, 'none', ''),
     default: '',
   }),

@@ -26,7 +26,13 @@ import {
   waitsOfChild,
 } from '../../../operations/index.ts'
 import { demandOfVolume, placeTiebreaker } from '../../../placement/index.ts'
-import { createDraft, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import {
+  createDraft,
+  type Draft,
+  poolId,
+  type StateView,
+  type VolumeRecord,
+} from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findSnapshot, findVolume, isOnline, newMeta } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
@@ -85,7 +91,7 @@ export function decideRestoreSnapshot(
   const { stamp, volume: name } = command
   const snapshot = findSnapshot(state, command.snapshot)
   const source = findVolume(state, snapshot.spec.volume)
-  const { notes, spec } = restoredSpec(state, snapshot, source, command, isPlacedLater)
+  const { choice, notes, spec } = restoredSpec(state, snapshot, source, command, isPlacedLater)
   const { sizeBytes } = spec
 
   const draft = createDraft(state, stamp)
@@ -103,7 +109,7 @@ export function decideRestoreSnapshot(
   const meta = newMeta(name, command.labels, stamp, originOf(command, source))
   const { preferred, fallbackPools } = restoreSources(state, snapshot)
   const allowsFewerReplicas = !command.replicas && !command.storageClass
-  createInSourcePools(draft, preferred, { meta, spec }, sizeBytes, {
+  createInSourcePools(draft, preferred, { meta, spec, ...choice }, sizeBytes, {
     fallbackPools,
     allowsFewerReplicas,
   })
@@ -146,10 +152,10 @@ function restoredSpec(
     !command.storageClass && !isPlacedLater && isLeftOutsideClass(state, snapshot, source)
 
   const deriveSpec = losesClass ? specWithoutClass : copiedSpec
-  const { notes, spec: base } = deriveSpec(state, source, command, command.snapshot)
+  const { choice, notes, spec: base } = deriveSpec(state, source, command, command.snapshot)
   const protection = command.deletionProtection && { deletionProtection: true }
   const spec = { ...base, ...protection, sizeBytes }
-  return { notes, spec }
+  return { choice, notes, spec }
 }
 
 /**
@@ -198,7 +204,7 @@ export function decideCloneVolume(
   )
 
   // `notes` name the source's protections, such as encryption, that the clone does not inherit.
-  const { notes, spec: base } = copiedSpec(state, volume, command, snapshot)
+  const { choice, notes, spec: base } = copiedSpec(state, volume, command, snapshot)
   const spec = { ...base, sizeBytes }
 
   const { tenant = '' } = originOf(command, volume)
@@ -217,7 +223,7 @@ export function decideCloneVolume(
 
   // Each pool needs space for both the snapshot and the new volume.
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
-  createInSourcePools(draft, sources, { meta, spec }, sourceBytes + sizeBytes)
+  createInSourcePools(draft, sources, { meta, spec, ...choice }, sourceBytes + sizeBytes)
   requireTenantRules(draft, name, volume)
 
   // Leave the anti-affinity groups that this location violates.
@@ -242,10 +248,10 @@ export function decideCloneFromHidden(
   const { labels, stamp, volume: name } = command
   const snapshot = state.snapshots.get(command.snapshot)!
   const source = findVolume(state, snapshot.spec.volume)
-  const { notes, spec } = copiedSpec(state, source, command, command.snapshot)
+  const { choice, notes, spec } = copiedSpec(state, source, command, command.snapshot)
   const meta = newMeta(name, labels, stamp, originOf(command, source))
   const draft = createDraft(state, stamp)
-  createInSourcePools(draft, snapshot.status.replicas, { meta, spec }, spec.sizeBytes)
+  createInSourcePools(draft, snapshot.status.replicas, { meta, spec, ...choice }, spec.sizeBytes)
   recordProtection(draft, name, source, notes)
 
   const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
@@ -422,7 +428,7 @@ interface Fallbacks {
 function createInSourcePools(
   draft: Draft,
   sources: readonly PoolLocation[],
-  { meta, spec }: Pick<Volume, 'meta' | 'spec'>,
+  { meta, spec, ...choice }: Omit<VolumeRecord, 'status'>,
   neededBytes: number,
   { allowsFewerReplicas = false, fallbackPools = [] }: Fallbacks = {},
 ): void {
@@ -474,7 +480,7 @@ function createInSourcePools(
     replicas = [...replicas, newTiebreaker(state, tiebreaker, freeDrbdNodeId(replicas))]
   }
 
-  putVolume(draft, { meta, spec, status: { ...status, replicas } })
+  putVolume(draft, { meta, spec, ...choice, status: { ...status, replicas } })
   for (const { node } of replicas) draft.touchNode(node)
 }
 

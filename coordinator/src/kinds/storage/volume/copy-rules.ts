@@ -91,7 +91,7 @@ export function isLeftOutsideClass(state: StateView, snapshot: Snapshot, source:
 }
 
 /** Whether the volume's pools break these constraints, regardless of any others. */
-function violatesConstraints(
+export function violatesConstraints(
   state: StateView,
   volume: Volume,
   constraints: Partial<Volume['spec']>,

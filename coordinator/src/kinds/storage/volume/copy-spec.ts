@@ -1,7 +1,14 @@
 /** Derives the spec, owner and size of a clone or restored snapshot from its source. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { formatSize, type Volume } from '@keelson/shared/model'
-import type { Draft, StateView } from '../../../state/index.ts'
+import {
+  type Draft,
+  hasUnchosenSingleReplica,
+  type ReplicaChoice,
+  replicaChoiceOf,
+  replicationProblem,
+  type StateView,
+} from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { isRepeatedCreate, type ResourceOrigin } from '../../common/lookup.ts'
 import { isUnconstrained } from '../../common/rules.ts'
@@ -11,7 +18,10 @@ import {
   protectionOf,
   type VolumeSource,
 } from '../../copies/index.ts'
+import { dataReplicas } from '../replica/preconditions.ts'
 import { completeVolumeSpec } from '../replica/volume-record.ts'
+import { violatesConstraints } from './copy-rules.ts'
+import { withDefaultStorage, withPlaceableReplicas } from './default-storage.ts'
 
 /**
  * Derives the spec of a clone or restored volume from its source, with the requested class and
@@ -24,14 +34,15 @@ export function copiedSpec(
   { replicas = 0, storageClass = '' }: Pick<CommandOf<'CloneVolume'>, 'replicas' | 'storageClass'>,
   snapshot: string,
   protection: VolumeSource['protection'] = protectionOf(state, source),
-): { readonly spec: Volume['spec']; readonly notes: string[] } {
+): { readonly spec: Volume['spec']; readonly notes: string[]; readonly choice: ReplicaChoice } {
   const namesClass = storageClass !== ''
   const requestedSpec = namesClass
-    ? completeVolumeSpec(state, { ...source.spec, storageClass, replicas, pool: '' })
-    : { ...source.spec, replicas: replicas || source.spec.replicas }
+    ? { ...source.spec, storageClass, replicas, pool: '' }
+    : inheritedSpec(state, source, replicas)
 
+  const isComplete = !namesClass && requestedSpec.replicas > 0
   const template: VolumeSource = {
-    spec: requestedSpec,
+    spec: isComplete ? requestedSpec : completeVolumeSpec(state, requestedSpec),
     protection,
     // Naming the source's own class is no deliberate choice: the CSI driver always names a class.
     isClassChosen: namesClass && storageClass !== source.spec.storageClass,
@@ -40,7 +51,28 @@ export function copiedSpec(
   const notes = new Set<string>()
   const { rules, ...spec } = copiedVolumeSpec(state, 'clone', template, notes, snapshot)
   const hasRules = rules !== undefined && !isUnconstrained(rules)
-  return { spec: hasRules ? { ...spec, rules } : spec, notes: [...notes] }
+  const choice = replicaChoiceOf(requestedSpec)
+  return { spec: hasRules ? { ...spec, rules } : spec, notes: [...notes], choice }
+}
+
+/**
+ * The source's spec with the requested replica count. If nobody chose the source's single replica,
+ * the copy gets the default storage instead, as far as it can: it starts in the source's pool.
+ */
+function inheritedSpec(state: StateView, source: Volume, replicas: number): Volume['spec'] {
+  const { meta, spec } = source
+  if (replicas > 0 || !hasUnchosenSingleReplica(source, meta.labels)) {
+    return { ...spec, replicas: replicas || spec.replicas }
+  }
+
+  const unchosen = { ...spec, replicas: 0 }
+  const sourceNode = state.nodes.get(dataReplicas(source)[0]?.node ?? '')
+  if (replicationProblem(sourceNode, { hosts: 2, quorum: false })) return unchosen
+
+  const defaulted = withDefaultStorage(state, meta, unchosen)
+  const { storageClass } = defaulted
+  const isOutsideClass = storageClass !== '' && violatesConstraints(state, source, { storageClass })
+  return isOutsideClass ? withPlaceableReplicas(state, meta, unchosen) : defaulted
 }
 
 /**
@@ -56,14 +88,15 @@ export function specWithoutClass(
   // The class's encryption must still hold, and the loss of its I/O limits must be reported.
   const protection = protectionOf(state, source)
   const classless = { ...source, spec: { ...source.spec, pool: '', storageClass: '' } }
-  const { notes, spec } = copiedSpec(state, classless, { replicas }, snapshot, protection)
+  const count = { replicas: replicas || source.spec.replicas }
+  const { notes, ...copy } = copiedSpec(state, classless, count, snapshot, protection)
 
   const { storageClass } = source.spec
   const note =
     `the volume gets no storage class, because its snapshot is in a pool outside class "${storageClass}"; ` +
     `to move it there, use keelson volume migrate --class ${storageClass}`
 
-  return { spec, notes: [...notes, note] }
+  return { ...copy, notes: [...notes, note] }
 }
 
 /**

@@ -3,7 +3,7 @@
 import { formatSize, isHidden, type Volume } from '@keelson/shared/model'
 import { endOperation, requireNoConflict, runningOperation } from '../../../operations/index.ts'
 import { demandOfVolume, findVolumePlaces, volumeWarnings } from '../../../placement/index.ts'
-import { createDraft, type Draft, defaultClassOf, type StateView } from '../../../state/index.ts'
+import { createDraft, type Draft, replicaChoiceOf, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isRepeatedCreate, newMeta } from '../../common/lookup.ts'
 import { refuseProtected } from '../../common/protection.ts'
@@ -21,13 +21,16 @@ import {
   withStatus,
 } from '../replica/volume-record.ts'
 import { abortSnapshot } from '../snapshot/consistency-group.ts'
+import { withDefaultStorage } from './default-storage.ts'
 
 /** Places and creates a volume. Repeating the request with the same parameters changes nothing. */
 export function decideCreateVolume(state: StateView, command: CommandOf<'CreateVolume'>): Decision {
   const { name, labels, stamp } = command
-  const spec = completeVolumeSpec(state, { ...command.spec, storageClass: classOf(state, command) })
   const meta = newMeta(name, labels, stamp, command)
   const existing = state.volumes.get(name)
+  const owner = { ...meta, isClaim: command.kubernetes !== undefined }
+  const defaulted = withDefaultStorage(state, owner, command.spec, existing?.spec)
+  const spec = completeVolumeSpec(state, defaulted)
   const requestedSpec = comparable({ meta, spec }).spec
   if (isRepeatedCreate('volume', existing && comparable(existing), requestedSpec)) {
     return createDraft(state, stamp).decision({ name })
@@ -45,6 +48,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   const draft = createDraft(state, stamp)
   const volume: Volume = {
     meta,
+    ...replicaChoiceOf(defaulted),
     spec: prepareVolumeFromImage(draft, { meta, spec }, places[0]!),
     status: {
       phase: 'Pending',
@@ -138,14 +142,4 @@ export function markDeleting(draft: Draft, volume: Volume): void {
 
   putVolume(draft, { ...next, meta: { ...volume.meta, deletionRequestedAt: draft.stamp.now } })
   touchNodes(draft, volume)
-}
-
-/**
- * The requested storage class, or else the tenant's default. A Kubernetes PVC gets no default, nor
- * does a repeated request for a volume that has no class.
- */
-function classOf(state: StateView, command: CommandOf<'CreateVolume'>): string {
-  const { kubernetes, name, spec, tenant = '' } = command
-  const skipsDefault = kubernetes || state.volumes.get(name)?.spec.storageClass === ''
-  return spec.storageClass || (skipsDefault ? '' : defaultClassOf(state, tenant))
 }

@@ -10,6 +10,7 @@ import {
 } from '@keelson/shared/model'
 import {
   type Draft,
+  hasUnchosenSingleReplica,
   poolId,
   type Reinstall,
   type StateView,
@@ -93,7 +94,7 @@ export function createRescueVolume(
   }
 
   const sizeBytes = alignedSizeOf(image) + RESCUE_SPARE_BYTES
-  const replicas = Math.min(baseSpec.replicas, nodes.length)
+  const replicas = Math.min(boot.spec.replicas, nodes.length)
   createVolume(draft, vm, name, { ...baseSpec, nodes, replicas, sizeBytes })
 
   // `nodes` served only for placement. The volume keeps just the restrictions in the spec of
@@ -116,6 +117,8 @@ function specOnSameNodes(state: StateView, source: Volume, image: Image): Volume
     ...spec,
     ...(rules && { rules: { ...rules, affinities: [], groups: [] } }),
     ...(protectionOf(state, source).encrypted && { encrypted: true }),
+    // A single replica that nobody chose does not become a choice by being repeated.
+    replicas: hasUnchosenSingleReplica(source, source.meta.labels) ? 0 : spec.replicas,
     nodes: dataReplicas(source).map(({ node }) => node),
     image: image.meta.name,
     sourceSnapshot: '',

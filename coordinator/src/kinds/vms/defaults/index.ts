@@ -7,16 +7,11 @@ import {
   type VirtualMachineDisk,
   type VirtualMachineSpec,
   type VmDefaults,
-  type VolumeSpec,
 } from '@keelson/shared/model'
-import {
-  allowedClasses,
-  type StateView,
-  type VmRecord,
-  vmEngineStatus,
-} from '../../../state/index.ts'
+import { type StateView, type VmRecord, vmEngineStatus } from '../../../state/index.ts'
 import { SETTINGS } from '../../cluster/setting/settings.ts'
 import { mayUseNetwork } from '../../networks/network/records.ts'
+import { defaultStorageOf } from '../../storage/volume/default-storage.ts'
 import { installsGuestAgentByDefault } from '../cloud-init/index.ts'
 import { savedKeysOf } from '../ssh-key/keys.ts'
 import { newVolumesOf } from '../vm/volumes.ts'
@@ -52,13 +47,11 @@ const UNKNOWN_IMAGE_BYTES = 2 ** 20
  * the network are empty if the tenant may not use them.
  */
 export function vmDefaultsOf(state: StateView, tenant: string): VmDefaults {
-  const storageClass = SETTINGS.vmStorageClass.read(state)
-  const isAllowed = tenant === '' || (allowedClasses(state, tenant)?.has(storageClass) ?? true)
   return {
     vcpus: SETTINGS.vmCpus.read(state),
     memoryBytes: SETTINGS.vmMemoryBytes.read(state),
     diskBytes: SETTINGS.vmDiskBytes.read(state),
-    storageClass: isAllowed ? storageClass : '',
+    ...defaultStorageOf(state, tenant),
     network: defaultNetworkOf(state, tenant),
     cloudInit: SETTINGS.vmCloudInit.read(state),
     sshKeys: [...new Set(savedKeysOf(state, tenant).map(({ spec }) => spec.publicKey))],
@@ -158,7 +151,7 @@ interface Context {
 }
 
 /**
- * Fills in the omitted size and storage class of a disk's new volume. Only a volume from an image
+ * Fills in the omitted size of a disk's new volume. Only a volume from an image
  * has a default size. `fill(field, defaultValue, storedValue)` returns the default for a new VM.
  * For an existing VM it returns the stored value if that came from a default, or else undefined.
  */
@@ -180,16 +173,7 @@ function completeDisk(
     }
   }
 
-  if (!choosesStorage(spec)) {
-    spec.storageClass = fill(`${name}/class`, defaults.storageClass, storedSpec?.storageClass) ?? ''
-  }
-
   return { ...disk, source: { ...source, newVolume: { ...source.newVolume, spec } } }
-}
-
-/** Whether the request says how to store the volume, so that the default class does not apply. */
-function choosesStorage({ nodes, replicas, storageClass }: VolumeSpec): boolean {
-  return storageClass !== '' || replicas > 0 || nodes.length > 0
 }
 
 /**

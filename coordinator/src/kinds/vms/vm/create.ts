@@ -96,7 +96,14 @@ function placeAndStoreVm(
   if (placement.node === '') throw placementRefusal(state, spec, placement)
 
   const { tiebreakers, volumes: places } = placement
-  createVmVolumes(draft, { spec, origin: command, uids: volumeUids, places, tiebreakers })
+  createVmVolumes(draft, {
+    spec,
+    requested: command.spec,
+    origin: command,
+    uids: volumeUids,
+    places,
+    tiebreakers,
+  })
 
   const storedPlacement = isHalted ? NO_PLACEMENT : placement
   if (!isHalted) refuseAttachedElsewhere(state, placement.node, spec)

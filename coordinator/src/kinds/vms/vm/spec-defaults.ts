@@ -5,9 +5,10 @@ import type {
   VirtualMachineSpec,
   VolumeSpec,
 } from '@keelson/shared/model'
-import { defaultClassOf, type StateView } from '../../../state/index.ts'
+import type { StateView } from '../../../state/index.ts'
 import { findVolume, type ResourceOrigin } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
+import { type NewVolumeOwner, withDefaultStorage } from '../../storage/volume/default-storage.ts'
 import { isAgentEngine } from './agent-engine.ts'
 import { resolveCpuModel } from './cpu-model.ts'
 import { withDescription } from './description.ts'
@@ -30,7 +31,7 @@ export function completeVmSpec(
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
 
-  // Fill in omitted fields from the stored spec, and from the tenant's default storage class.
+  // Fill in omitted fields from the stored spec, and from the default storage class.
   const stored = existing?.spec
   let spec = withDescription(requested, stored)
   spec = withImportedHardware(spec, stored)
@@ -38,7 +39,7 @@ export function completeVmSpec(
   spec = withDeletionProtection(spec, stored)
 
   const tenant = (existing?.meta ?? origin).tenant ?? ''
-  spec = withDefaultClass(spec, defaultClassOf(state, tenant), stored)
+  spec = withDefaultDiskStorage(state, { name, tenant }, spec, stored)
 
   const { compute, disks } = spec
   const cpuModel = resolveCpuModel(state, spec, existing, origin)
@@ -51,7 +52,13 @@ export function completeVmSpec(
   if (existing) return withStoredFirmwareDisk(name, completed, existing)
 
   const willRunOnLibvirt = !origin.kubernetes && isAgentEngine(state)
-  return willRunOnLibvirt ? withDisk(completed, firmwareDisk(state, name, spec)) : completed
+  if (!willRunOnLibvirt) return completed
+
+  const withFirmware = withDisk(completed, firmwareDisk(state, name, spec))
+  const hasDiskToFollow = disks.length > 0
+  return hasDiskToFollow
+    ? withFirmware
+    : withDefaultDiskStorage(state, { name, tenant }, withFirmware)
 }
 
 /**
@@ -88,26 +95,21 @@ function withDeletionProtection(
   return { ...spec, deletionProtection: requested ?? stored?.deletionProtection ?? false }
 }
 
-/**
- * Sets `storageClass` on each new volume of the spec that names no class. A disk that the `stored`
- * spec already has without a class is left alone, so that the request still matches the existing
- * VM.
- */
-function withDefaultClass(
+/** Applies the storage defaults to each new volume, or what the `stored` spec has for its disk. */
+function withDefaultDiskStorage(
+  state: StateView,
+  owner: NewVolumeOwner,
   spec: VirtualMachineSpec,
-  storageClass: string,
-  stored: VirtualMachineSpec | undefined,
+  stored?: VirtualMachineSpec,
 ): VirtualMachineSpec {
   const disks = spec.disks.map((disk): VirtualMachineDisk => {
     const { source } = disk
-    if (source.type === 'Volume' || source.newVolume.spec.storageClass !== '') return disk
+    if (source.type === 'Volume') return disk
 
     const storedSource = stored?.disks.find(({ name }) => name === disk.name)?.source
-    if (storedSource?.type === 'NewVolume' && storedSource.newVolume.spec.storageClass === '') {
-      return disk
-    }
-
-    const newVolume = { ...source.newVolume, spec: { ...source.newVolume.spec, storageClass } }
+    const storedSpec = storedSource?.type === 'NewVolume' ? storedSource.newVolume.spec : undefined
+    const volumeSpec = withDefaultStorage(state, owner, source.newVolume.spec, storedSpec)
+    const newVolume = { ...source.newVolume, spec: volumeSpec }
     return { ...disk, source: { ...source, newVolume } }
   })
 

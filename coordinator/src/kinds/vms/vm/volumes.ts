@@ -12,7 +12,13 @@ import {
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import type { PoolLocation } from '../../../placement/index.ts'
-import { type Draft, MAXIMUM_WRITES, rescueDisks, type StateView } from '../../../state/index.ts'
+import {
+  type Draft,
+  MAXIMUM_WRITES,
+  replicaChoiceOf,
+  rescueDisks,
+  type StateView,
+} from '../../../state/index.ts'
 import type { Stamp } from '../../common/command.ts'
 import {
   findVolume,
@@ -142,6 +148,8 @@ export function checkNewVolumes(state: StateView, spec: VirtualMachineSpec): voi
 /** The input of `createVmVolumes`. Each array has one entry per new volume. */
 export interface VmVolumeCreation {
   readonly spec: VirtualMachineSpec
+  /** The spec before `completeDisks`, which shows whether a replica count was chosen. */
+  readonly requested: VirtualMachineSpec
   /** The VM's origin. */
   readonly origin: ResourceOrigin
   readonly uids: readonly string[]
@@ -153,7 +161,7 @@ export interface VmVolumeCreation {
 
 /** Adds the new volumes of a VM to the draft, in the pools that the scheduler has chosen. */
 export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
-  const { origin, places, spec, tiebreakers, uids } = volumes
+  const { origin, places, requested, spec, tiebreakers, uids } = volumes
   const createdReplicas: Replica[] = []
 
   for (const [index, { name, spec: volumeSpec }] of newVolumesOf(spec).entries()) {
@@ -178,6 +186,7 @@ export function createVmVolumes(draft: Draft, volumes: VmVolumeCreation): void {
     const firstReplicaPool = places[index]![0]!
     putVolume(draft, {
       meta,
+      ...replicaChoiceOf(newVolumesOf(requested)[index]!.spec),
       spec: prepareVolumeFromImage(draft, { meta, spec: volumeSpec }, firstReplicaPool),
       status: { phase: 'Pending', conditions: [], replicas, actualSizeBytes: 0 },
     })

@@ -1340,7 +1340,7 @@ export interface VmDefaults {
   memoryBytes: bigint;
   /** Size of a disk from an image, unless the image is larger. */
   diskBytes: bigint;
-  /** Class of a new disk that names no class, nodes or replica count; empty for none. */
+  /** Class of a new volume or disk that names no class, nodes or replica count; empty for none. */
   storageClass: string;
   /** Network of a VM without interfaces; empty for none. */
   network: string;
@@ -1348,6 +1348,8 @@ export interface VmDefaults {
   cloudInit: boolean;
   /** The owner's saved public keys. */
   sshKeys: string[];
+  /** Replicas of such a volume; without a class, fewer if they do not fit. Absent up to 0.5.0. */
+  replicas?: number | undefined;
 }
 
 /** The defaults for new VMs. */
@@ -8706,7 +8708,16 @@ export const GetVmDefaultsRequest: MessageFns<GetVmDefaultsRequest> = {
 };
 
 function createBaseVmDefaults(): VmDefaults {
-  return { vcpus: 0, memoryBytes: 0n, diskBytes: 0n, storageClass: "", network: "", cloudInit: false, sshKeys: [] };
+  return {
+    vcpus: 0,
+    memoryBytes: 0n,
+    diskBytes: 0n,
+    storageClass: "",
+    network: "",
+    cloudInit: false,
+    sshKeys: [],
+    replicas: undefined,
+  };
 }
 
 export const VmDefaults: MessageFns<VmDefaults> = {
@@ -8737,6 +8748,9 @@ export const VmDefaults: MessageFns<VmDefaults> = {
     }
     for (const v of message.sshKeys) {
       writer.uint32(58).string(v!);
+    }
+    if (message.replicas !== undefined) {
+      writer.uint32(64).uint32(message.replicas);
     }
     return writer;
   },
@@ -8810,6 +8824,14 @@ export const VmDefaults: MessageFns<VmDefaults> = {
             message.sshKeys.push(reader.string());
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8851,6 +8873,7 @@ export const VmDefaults: MessageFns<VmDefaults> = {
         : globalThis.Array.isArray(object?.ssh_keys)
         ? object.ssh_keys.map((e: any) => globalThis.String(e))
         : [],
+      replicas: isSet(object.replicas) ? globalThis.Number(object.replicas) : undefined,
     };
   },
 
@@ -8877,6 +8900,9 @@ export const VmDefaults: MessageFns<VmDefaults> = {
     if (message.sshKeys?.length) {
       obj.sshKeys = message.sshKeys;
     }
+    if (message.replicas !== undefined) {
+      obj.replicas = Math.round(message.replicas);
+    }
     return obj;
   },
 
@@ -8894,6 +8920,7 @@ export const VmDefaults: MessageFns<VmDefaults> = {
     message.network = object.network ?? "";
     message.cloudInit = object.cloudInit ?? false;
     message.sshKeys = object.sshKeys?.map((e) => e) || [];
+    message.replicas = object.replicas ?? undefined;
     return message;
   },
 };

@@ -270,11 +270,17 @@ export interface Volume {
 export interface VolumeSpec {
   /** Usable size in bytes, a multiple of 4096. */
   sizeBytes: bigint;
-  /** Storage class whose rules apply; empty for none. */
+  /**
+   * Storage class whose rules apply; empty for none. A request that names no class, replica count or
+   * nodes gets the class in the setting vm.storage-class.
+   */
   storageClass: string;
   /** Only pools of this name; empty leaves it to the class. */
   pool: string;
-  /** Diskful replicas, 1 to 8; 0 in a request takes the class's number, or 1 without a class. */
+  /**
+   * Diskful replicas, 1 to 8; 0 in a request takes the class's number. Without a class, it takes
+   * 1 if nodes are named, and otherwise up to 3, as the pools and DRBD allow.
+   */
   replicas: number;
   /** Only these nodes; empty allows all. */
   nodes: string[];
