@@ -20,6 +20,7 @@ beforeEach(async () => {
 const set = (enabled: boolean): Promise<object> => cluster.call('SetTransitEncryption', { enabled })
 const phase = (): string => transitEncryptionStatus(cluster.state).phase
 const encrypting = (): readonly number[] => [0, 1, 2].filter((index) => specOn(index)?.encrypts)
+const dropping = (): readonly number[] => [0, 1, 2].filter((index) => specOn(index)?.dropsPlainText)
 
 function specOn(index: number): ItemSpec<'wireguard'> | undefined {
   const [spec] = presentSpecs('wireguard', cluster.agents[index]!.desired()?.items ?? []).values()
@@ -47,8 +48,9 @@ async function confirm(rounds = 1, onN2: ItemStatus<'wireguard'> = {}): Promise<
 
 function sayHello(changes: Partial<Hello>): Promise<unknown> {
   const { admission, pipeline } = cluster.term()
-  const hello = helloOf('n2', { capabilities: ['wireguard'], simulated: false, ...changes })
-  return pipeline.submit(admission.plain('RecordHello', 'node/n2', { hello, address: '' }))
+  const { node = 'n2' } = changes
+  const hello = helloOf(node, { capabilities: ['wireguard'], simulated: false, ...changes })
+  return pipeline.submit(admission.plain('RecordHello', `node/${node}`, { hello, address: '' }))
 }
 
 it('turns encryption on one node at a time once all WireGuard tunnels work, also across a leader change', async () => {
@@ -64,12 +66,16 @@ it('turns encryption on one node at a time once all WireGuard tunnels work, also
   await cluster.connect()
 
   for (const expected of [[0], [0, 1], [0, 1, 2]]) {
-    expect([phase(), encrypting()]).toEqual(['Enabling', expected])
+    expect([phase(), encrypting(), dropping()]).toEqual(['Enabling', expected, []])
     await confirm()
   }
 
-  expect(phase()).toBe('Enabled')
+  expect([phase(), dropping()]).toEqual(['Enabled', [0, 1, 2]])
+  await confirm()
   await set(false)
+  await cluster.wait(2)
+  expect([encrypting(), dropping()]).toEqual([[0, 1, 2], []])
+  await confirm()
 
   for (const expected of [[1, 2], [2], []]) {
     expect([phase(), encrypting()]).toEqual(['Disabling', expected])
@@ -79,14 +85,14 @@ it('turns encryption on one node at a time once all WireGuard tunnels work, also
   expect([phase(), cluster.state.table('wireguard').size]).toEqual(['Disabled', 0])
 })
 
-it('keeps the WireGuard tunnels while an offline node still encrypts, until that node is deleted', async () => {
+it('no node sends plain text while an offline node may still drop it, until that node is deleted', async () => {
   await set(true)
-  await confirm(5)
+  await confirm(6)
   cluster.agents[0]!.disconnect()
   await cluster.wait(30)
   await set(false)
   await confirm(4)
-  expect([phase(), encrypting(), specOn(1)?.peers.length]).toEqual(['Disabling', [0], 2])
+  expect([phase(), encrypting(), specOn(1)?.peers.length]).toEqual(['Disabling', [0, 1, 2], 2])
   expect(await cluster.findings()).toContainEqual(
     expect.objectContaining({
       reason: 'TransitEncryptionUnfinished',

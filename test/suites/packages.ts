@@ -22,6 +22,8 @@ const FILE_SYSTEMS = ['agent', 'coordinator/src/store', 'test/kubernetes', ...BA
 const GUESTS = ['agent/src/vms', 'test/machines', 'test/bench/machines']
 const OVN = ['agent/src/networks/ovn', 'agent/src/vms/metadata', 'test/machines', 'test/networks']
 const SWITCHES = ['agent/src/hardware', 'agent/src/networks', ...OVN, ...GUESTS]
+/** Tests that send packets through WireGuard. */
+const TUNNELS = ['test/networks', 'test/bench/transit']
 /** Tests on the Kubernetes node with real pods. */
 const PODS = ['test/kubernetes/node']
 const TENANT_CLUSTER = 'test/kubernetes/operators/tenant-cluster'
@@ -113,6 +115,9 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   // Guests boot with it, and have no libraries.
   ['busybox', 'busybox-static', [TALOS_GUEST, ...SWITCHES, ...PODS, DKMS, 'test/lab/uml']],
   ['nft', 'nftables', ['test/networks']],
+  ['socat', 'socat', TUNNELS],
+  ['wg', 'wireguard-tools', TUNNELS],
+  ['wireguard-go', 'wireguard-go', TUNNELS],
   ['ethtool', 'ethtool', SWITCHES],
   ['libvirtd', 'libvirt-daemon', GUESTS],
   ['virsh', 'libvirt-clients', GUESTS],

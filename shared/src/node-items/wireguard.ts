@@ -12,6 +12,8 @@ const spec = v.object({
   address: ipAddress,
   /** If false, the node accepts encrypted traffic but still sends plain text. */
   encrypts: v.boolean(),
+  /** Set once every node encrypts: the node then also drops plain text that it receives. */
+  dropsPlainText: v.optional(v.boolean()),
   peers: v.array(v.object({ node: nodeName, address: ipAddress, publicKey })),
   /** Identifies this version of the mesh. */
   mesh: v.string(),
@@ -21,7 +23,7 @@ const status = v.object({
   publicKey: v.optional(publicKey),
   /** Whether plain text is blocked. */
   encrypts: v.optional(v.boolean()),
-  /** The version of the mesh that the interface has. */
+  /** The version of the mesh that the node's rules and packet filter follow. */
   mesh: v.optional(v.string()),
   /** Some of the peers without a recent handshake. */
   unreached: v.optional(v.array(nodeName)),

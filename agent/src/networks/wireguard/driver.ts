@@ -1,12 +1,12 @@
 /**
- * Reconciles the node's WireGuard tunnel and routing rules. If a desired state requires encryption,
- * plain text is blocked before any other driver acts on it.
+ * Reconciles the node's WireGuard tunnel, routing rules and packet filter. If a desired state
+ * requires encryption, plain text is blocked before any other driver acts on it.
  */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import { type DesiredItem, type DesiredState, sameData } from '@keelson/shared/model'
-import { decodeItem, type ItemReport } from '@keelson/shared/node-items'
+import { decodeItem, type ItemReport, type ItemStatus, specField } from '@keelson/shared/node-items'
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import {
   type Ledger,
@@ -15,6 +15,7 @@ import {
   wireguardItem,
 } from '../../ledger/index.ts'
 import { type BatchDriver, describeError } from '../../reconcile/index.ts'
+import { createPlainTextFilter } from './filter.ts'
 import { removeRules, runBatch } from './ip.ts'
 import { blockingCommands } from './routing.ts'
 import { createTunnel, type TunnelDeps } from './tunnel.ts'
@@ -39,8 +40,11 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
   const { node, runner, servers, sysroot } = host
   const controlPorts = servers.map((server) => Number(server.split(':').at(-1)))
   const tunnel = createTunnel(host)
+  const filter = createPlainTextFilter(runner)
   const queue = createKeyedQueue(1)
   let blocked: readonly string[] = []
+  /** Undefined until the filter has been loaded or removed: an earlier agent may have left it. */
+  let isFiltering: boolean | undefined
   let report: ItemReport<'wireguard'> | undefined
 
   async function block(desired: DesiredState | undefined): Promise<void> {
@@ -56,6 +60,22 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
     blocked = commands
   }
 
+  async function syncFilter(desired: DesiredState | undefined): Promise<void> {
+    const item = wireguardItem(desired)
+    if (
+      desired &&
+      item?.intent === 'Present' &&
+      specField('wireguard', item.spec, 'dropsPlainText')
+    ) {
+      const { address } = decodeItem('wireguard', 'spec', item.spec)
+      isFiltering = true
+      await filter.ensure({ address, controlPorts, replicas: desired.replicas })
+    } else if (isFiltering !== false) {
+      await filter.remove()
+      isFiltering = false
+    }
+  }
+
   /** Returns the item that the rules now follow. */
   async function syncRules(): Promise<DesiredItem | undefined> {
     const desired = ledger.current()
@@ -65,28 +85,46 @@ export async function openWireguard(ledger: Ledger, host: WireguardNode): Promis
   }
 
   async function apply(): Promise<void> {
-    let encrypts = report?.status.encrypts ?? requiresEncryption(ledger.current())
+    // What the node has achieved is reported with a failure too: its peers need its key.
+    let status: ItemStatus<'wireguard'> = {
+      encrypts: report?.status.encrypts ?? requiresEncryption(ledger.current()),
+    }
+
     try {
       const item = await queue.run('rules', syncRules)
+      const filtered = queue.run('rules', () => syncFilter(ledger.current()))
+
+      // The tunnel is also set up on a node that cannot filter, whose volumes need it.
+      const [{ status: filterOutcome }] = await Promise.allSettled([filtered])
       if (item?.intent !== 'Present') {
+        await filtered
         await tunnel.remove()
         report = { phase: 'Absent', message: '', status: {} }
         return
       }
 
       const spec = decodeItem('wireguard', 'spec', item.spec)
-      encrypts = spec.encrypts
+      status = { encrypts: spec.encrypts }
 
-      const status = await tunnel.ensure(spec)
+      // Confirmed even if the tunnel fails, or encryption could not be turned off on such a node.
+      if (filterOutcome === 'fulfilled') status = { ...status, mesh: spec.mesh }
+
+      status = { ...status, ...(await tunnel.ensure(spec)) }
+      await filtered
       refuseUserspaceDatapath(ledger.current(), sysroot)
-      report = { phase: 'Ready', message: '', status: { ...status, encrypts } }
+      report = { phase: 'Ready', message: '', status }
     } catch (error) {
-      report = { phase: 'Failed', message: describeError(error), status: { encrypts } }
+      report = { phase: 'Failed', message: describeError(error), status }
       throw error
     }
   }
 
   await block(ledger.current())
+
+  // Before DRBD and OVN listen. A failure does not stop the agent: the driver repeats and reports it.
+  const isKnown = wireguardItem(ledger.current()) !== undefined
+  await (isKnown ? syncFilter(ledger.current()) : filter.removeSavedRules()).catch(() => undefined)
+
   return {
     ledger: {
       ...ledger,

@@ -40,6 +40,17 @@ export function listLinks(runner: CommandRunner): Promise<readonly Link[]> {
   return list(runner, ['address', 'show'])
 }
 
+/** The link that has the replication address. Raises FAILED_PRECONDITION without one. */
+export function findLink(links: readonly Link[], address: string): Link {
+  const link = links.find((one) => one.addr_info.some(({ local }) => local === address))
+  if (link) return link
+
+  throw new KeelsonError(
+    'FAILED_PRECONDITION',
+    `no interface has the replication address ${address}`,
+  )
+}
+
 /** Lets the node send plain text again. */
 export async function removeRules(runner: CommandRunner): Promise<void> {
   const rules = await list<InTable>(runner, ['-4', 'rule', 'show', 'priority', `${RULE_PRIORITY}`])

@@ -19,7 +19,8 @@ const IP_PROTOCOLS = { icmp: 1, tcp: 6, udp: 17 } as const
 const BLOCK_SIZE = 1_000
 const LAST_PORT = 65_534
 
-type Replica = Pick<DesiredReplica, 'drbdPort' | 'replication'>
+/** What names a replica's DRBD endpoints. */
+export type Replica = Pick<DesiredReplica, 'drbdPort' | 'replication'>
 
 /**
  * Blocks plain text. None of it depends on the interface, and it is only ever added to: a DRBD

@@ -8,7 +8,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { CommandRunner } from '@keelson/shared/exec'
 import { type ItemSpec, type ItemStatus, WIREGUARD_PORT } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
-import { listLinks, removeTunnel, runBatch, TIMEOUT_MS } from './ip.ts'
+import { findLink, listLinks, removeTunnel, runBatch, TIMEOUT_MS } from './ip.ts'
 import { ensureKeyPair, wireguardDirectory } from './keys.ts'
 import { INTERFACE, tunnelCommands } from './routing.ts'
 
@@ -62,14 +62,7 @@ export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelDe
   return {
     async ensure(spec) {
       const links = await listLinks(runner)
-      const link = links.find((one) => one.addr_info.some(({ local }) => local === spec.address))
-      if (!link) {
-        throw new KeelsonError(
-          'FAILED_PRECONDITION',
-          `no interface has the replication address ${spec.address}`,
-        )
-      }
-
+      const link = findLink(links, spec.address)
       if (!links.some(({ ifname }) => ifname === INTERFACE)) {
         loadedConfig = ''
         await runBatch(runner, [`link add ${INTERFACE} type wireguard`])
@@ -81,14 +74,14 @@ export function createTunnel({ clock, dataDirectory, runner, sysroot }: TunnelDe
 
       await runBatch(runner, tunnelCommands(spec, link.mtu))
 
-      if (!spec.encrypts) {
-        for (const name of [link.ifname, INTERFACE]) await refuseStrictFilter(sysroot, name)
-      }
+      // The route back to the sender of a Geneve packet is never the tunnel.
+      if (await hasStrictFilter(sysroot, INTERFACE)) await loosenFilter(runner)
+      if (!spec.encrypts) await refuseStrictFilter(sysroot, link.ifname)
 
       const unreached = await findUnreached(spec)
       // The interface may have been changed manually.
       if (unreached.length > 0) loadedConfig = ''
-      return { publicKey, mesh: spec.mesh, unreached: unreached.slice(0, MAX_REPORTED_PEERS) }
+      return { publicKey, unreached: unreached.slice(0, MAX_REPORTED_PEERS) }
     },
     async remove() {
       await removeTunnel(runner)
@@ -113,11 +106,30 @@ function renderConfig({ peers }: ItemSpec<'wireguard'>, privateKey: string): str
   ].join('\n')
 }
 
-/** Packets can arrive through the tunnel while the route back is the plain link, and vice versa. */
-async function refuseStrictFilter(sysroot: string, link: string): Promise<void> {
+async function hasStrictFilter(sysroot: string, link: string): Promise<boolean> {
   const read = async (name: string): Promise<number> =>
-    Number(await readFile(join(sysroot, 'proc/sys/net/ipv4/conf', name, 'rp_filter'), 'utf8'))
-  if (Math.max(await read('all'), await read(link)) === 1) {
+    Number(await readFile(join(sysroot, filterPath(name)), 'utf8'))
+
+  return Math.max(await read('all'), await read(link)) === 1
+}
+
+function filterPath(link: string): string {
+  return `/proc/sys/net/ipv4/conf/${link}/rp_filter`
+}
+
+/** The kernel takes the higher of the link's value and the global one, and 2 means loose. */
+async function loosenFilter(runner: CommandRunner): Promise<void> {
+  await runner.run({
+    file: 'tee',
+    args: [filterPath(INTERFACE)],
+    input: '2',
+    timeoutMs: TIMEOUT_MS,
+  })
+}
+
+/** During a rollout, packets arrive on the plain link while the route back is the tunnel. */
+async function refuseStrictFilter(sysroot: string, link: string): Promise<void> {
+  if (await hasStrictFilter(sysroot, link)) {
     throw new KeelsonError(
       'FAILED_PRECONDITION',
       `strict reverse-path filtering on ${link} would drop traffic: set net.ipv4.conf.all.rp_filter=2`,

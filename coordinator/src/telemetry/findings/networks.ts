@@ -1,11 +1,13 @@
-/** Reports failed tunnels, and networks out of addresses. */
+/** Reports failed tunnels, unencrypted traffic, and networks out of addresses. */
+import { isLocalOnlyAddress } from '@keelson/shared/model'
 import {
   rolloutWaits,
   routedRangeUsage,
+  SETTINGS,
   subnetUsage,
   transitEncryptionStatus,
 } from '../../kinds/index.ts'
-import type { StateView } from '../../state/index.ts'
+import { type StateView, tunnelAddressOf } from '../../state/index.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
 
@@ -32,6 +34,16 @@ export function networkFindings(state: StateView): readonly FindingGroup[] {
       cases: rolloutWaits(state).map(({ message, node }) => ({ subject: `node/${node}`, message })),
     },
     {
+      reason: 'TransitEncryptionOff',
+      urgency: 'Soon',
+      one: 'Replication and overlay traffic is not encrypted',
+      many: '',
+      command: 'keelson cluster settings set network.transit-encryption=on',
+      effect: () =>
+        'anyone on the network of the nodes can read disk writes and forge VM traffic; on a dedicated network, set it to off to accept this',
+      cases: sendsPlainTextUnasked(state) ? [{ subject: 'cluster/transit-encryption' }] : [],
+    },
+    {
       reason: 'NetworkFull',
       urgency: 'Soon',
       one: 'Network {} is running out of addresses',
@@ -41,6 +53,18 @@ export function networkFindings(state: StateView): readonly FindingGroup[] {
       cases: fullNetworks(state),
     },
   ]
+}
+
+/** Traffic crosses a network only between two real nodes. */
+function sendsPlainTextUnasked(state: StateView): boolean {
+  if (!SETTINGS.transitEncryption.isUnset?.(state)) return false
+
+  const addresses = [...state.nodes.values()]
+    .filter(({ status }) => !status.simulated)
+    .map(tunnelAddressOf)
+    .filter((address) => address !== '' && !isLocalOnlyAddress(address))
+
+  return new Set(addresses).size > 1
 }
 
 function brokenTunnels(state: StateView): readonly FindingCase[] {

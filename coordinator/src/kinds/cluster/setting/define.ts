@@ -13,7 +13,9 @@ interface Declaration<T extends SettingValue> {
 /** Reads and writes the value of a setting. */
 export interface SettingStorage<T extends SettingValue> {
   read(state: StateView): T
-  /** Called only with a changed value. Records an event, or throws to refuse the value. */
+  /** Whether nobody has chosen a value, for a setting where choosing the default matters. */
+  isUnset?(state: StateView): boolean
+  /** Called only with a changed or first value. Records an event, or throws to refuse the value. */
   write(draft: Draft, value: T): void
 }
 

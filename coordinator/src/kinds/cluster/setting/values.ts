@@ -49,7 +49,7 @@ export function decideUpdateSettings(
   const draft = createDraft(state, stamp)
   for (const [name, value] of Object.entries(values)) {
     const setting = findSetting(name)
-    if (setting.read(state) !== value) setting.write(draft, value)
+    if (setting.read(state) !== value || setting.isUnset?.(state)) setting.write(draft, value)
   }
 
   return draft.decision({ name: '' })

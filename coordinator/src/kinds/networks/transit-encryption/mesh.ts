@@ -8,6 +8,11 @@ import { type Draft, type StateView, tunnelAddressOf } from '../../../state/inde
 import { checksumOf } from '../../common/on-nodes.ts'
 
 declare module '../../../state/records.ts' {
+  interface ClusterInfo {
+    /** An administrator has turned encryption in transit off, or declined it. */
+    readonly choosesPlainText?: true
+  }
+
   interface RecordTypes {
     /** By the node's UID, so that a new node of the same name does not inherit the key. */
     readonly wireguard: TunnelRecord
@@ -74,8 +79,14 @@ export function revokeTunnelKey(draft: Draft, node: string): void {
   draft.put('wireguard', uid, { ...tunnel, revokedKeys: [...revokedKeys, reported.publicKey] })
 }
 
-/** The members that have reported a valid key, and a checksum of them. */
-export function meshOf(members: readonly Member[]): Pick<ItemSpec<'wireguard'>, 'mesh' | 'peers'> {
+/**
+ * The members that have reported a valid key, and a checksum of them and the phase. A node that
+ * confirms the checksum therefore drops plain text only if the phase is Enabled.
+ */
+export function meshOf(
+  members: readonly Member[],
+  phase: TransitEncryptionPhase,
+): Pick<ItemSpec<'wireguard'>, 'mesh' | 'peers'> {
   const peers = members.flatMap(({ isKeyRevoked, node, tunnel }) => {
     if (isKeyRevoked) return []
 
@@ -83,6 +94,9 @@ export function meshOf(members: readonly Member[]): Pick<ItemSpec<'wireguard'>, 
     return publicKey ? { node: node.meta.name, address: tunnelAddressOf(node), publicKey } : []
   })
 
-  const mesh = checksumOf([{ kind: 'wireguard', uid: '', intent: 'Present', spec: { peers } }])
+  const mesh = checksumOf([
+    { kind: 'wireguard', uid: '', intent: 'Present', spec: { peers, phase } },
+  ])
+
   return { peers, mesh }
 }

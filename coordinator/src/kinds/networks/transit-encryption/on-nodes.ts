@@ -21,12 +21,14 @@ export const onNodes: DirectOnNodes<'wireguard'> = {
   desired(state, name) {
     const node = state.nodes.get(name)!
     const { uid } = node.meta
-    const { mesh, peers } = meshOf(membersOf(state))
+    const phase = phaseOf(state)
+    const { mesh, peers } = meshOf(membersOf(state), phase)
     return {
       uid,
       spec: {
         address: tunnelAddressOf(node),
         encrypts: tunnelOf(state, uid).encrypts,
+        ...(phase === 'Enabled' && { dropsPlainText: true }),
         peers: peers.filter((peer) => peer.node !== name),
         mesh,
       },
@@ -36,7 +38,7 @@ export const onNodes: DirectOnNodes<'wireguard'> = {
     const before = tunnelOf(draft.state, uid)
     const failure = phase === 'Failed' ? message : ''
 
-    // A failed node reports no key, but its tunnel may still work.
+    // A failed node may report no key, but its tunnel may still work.
     const next: TunnelRecord = { ...before, failure, reported: { ...before.reported, ...status } }
     if (sameData(before, next)) return
 

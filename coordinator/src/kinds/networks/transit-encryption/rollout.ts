@@ -1,6 +1,6 @@
 /**
- * Turns encryption on and off. Every node accepts both kinds of traffic while its tunnel exists, so
- * nodes change what they send one at a time, and no connection is interrupted.
+ * Turns encryption on and off. Nodes change what they send one at a time. They drop plain text
+ * only while all of them encrypt, so no connection is interrupted.
  */
 import type { TransitEncryptionPhase } from '@keelson/shared/model'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
@@ -18,7 +18,12 @@ export function isTransitEncryptionOn(state: StateView): boolean {
   return phase === 'Enabling' || phase === 'Enabled'
 }
 
-/** Starts or reverses a rollout. */
+/** Whether nobody has ever chosen between encryption and plain text. */
+export function isTransitEncryptionUnset(state: StateView): boolean {
+  return phaseOf(state) === 'Disabled' && !state.cluster.get('info')?.choosesPlainText
+}
+
+/** Starts or reverses a rollout, or records that a cluster is to stay unencrypted. */
 export function setTransitEncryption(draft: Draft, enabled: boolean): void {
   if (enabled && phaseOf(draft.state) === 'Removing') {
     refusePrecondition(
@@ -29,7 +34,11 @@ export function setTransitEncryption(draft: Draft, enabled: boolean): void {
 
   if (enabled) checkCanEnable(draft.state)
 
-  setPhase(draft, enabled ? 'Enabling' : 'Disabling')
+  const { choosesPlainText: _, ...info } = draft.get('cluster', 'info')!
+  draft.put('cluster', 'info', enabled ? info : { ...info, choosesPlainText: true })
+
+  if (enabled) setPhase(draft, 'Enabling')
+  else setPhase(draft, phaseOf(draft.state) === 'Disabled' ? 'Disabled' : 'Disabling')
 }
 
 /** Takes the next step, if one is due. */
@@ -50,10 +59,10 @@ export function decideAdvanceTransitEncryption(
     sendMesh(draft, remaining, 'none')
     if (records.size === 0) setPhase(draft, 'Disabled')
   } else if (phase !== 'Disabled') {
-    const { mesh } = meshOf(members)
+    const { mesh } = meshOf(members, phase)
     const isSent = sendMesh(draft, members, mesh)
     if (isSent && phase === 'Enabling') enableNext(draft, members, mesh)
-    if (isSent && phase === 'Disabling') disableNext(draft, members)
+    if (isSent && phase === 'Disabling') disableNext(draft, members, mesh)
   }
 
   return draft.decision({ name: '' })
@@ -87,8 +96,16 @@ function enableNext(draft: Draft, members: readonly Member[], mesh: string): voi
   else setPhase(draft, 'Enabled')
 }
 
-/** An offline node holds up only the removal of the tunnels, which it needs when it returns. */
-function disableNext(draft: Draft, members: readonly Member[]): void {
+/** Whether the node has yet to confirm that it accepts plain text. A revoked node gets none. */
+export function mayDropPlainText({ isKeyRevoked, tunnel }: Member, mesh: string): boolean {
+  return !isKeyRevoked && tunnel.encrypts && tunnel.reported.mesh !== mesh
+}
+
+/** No node sends plain text until all accept it, and the tunnels stay until none needs them. */
+function disableNext(draft: Draft, members: readonly Member[], mesh: string): void {
+  // An offline node counts too: its agent may be stopped while its volumes and VMs run.
+  if (members.some((member) => mayDropPlainText(member, mesh))) return
+
   const switching = members.filter(({ tunnel }) => !tunnel.encrypts && tunnel.reported.encrypts)
   if (switching.some(({ node }) => node.status.phase === 'Online')) return
 

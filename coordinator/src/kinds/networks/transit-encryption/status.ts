@@ -3,7 +3,7 @@ import type { TransitEncryption } from '@keelson/shared/model'
 import { WIREGUARD_PORT } from '@keelson/shared/node-items'
 import { type StateView, tunnelAddressOf } from '../../../state/index.ts'
 import { type Member, membersOf, meshOf, phaseOf } from './mesh.ts'
-import { isTunnelReady } from './rollout.ts'
+import { isTunnelReady, mayDropPlainText } from './rollout.ts'
 
 /** Lists no nodes while encryption is disabled. */
 export function transitEncryptionStatus(state: StateView): TransitEncryption {
@@ -29,11 +29,12 @@ export function rolloutWaits(
   if (phase === 'Enabled' || phase === 'Disabled') return []
 
   const members = membersOf(state)
-  const { mesh } = meshOf(members)
+  const { mesh } = meshOf(members, phase)
 
   function isAwaited(member: Member): boolean {
     if (phase === 'Enabling') return !isTunnelReady(member, mesh)
     if (phase === 'Removing') return state.table('wireguard').has(member.node.meta.uid)
+    if (mayDropPlainText(member, mesh)) return true
     return !member.tunnel.encrypts && member.tunnel.reported.encrypts === true
   }
 
