@@ -20,7 +20,7 @@ import {
 
 const CLI = resolve(import.meta.dirname, '../../../keelson')
 /** A container has no KVM, no disk and no Open vSwitch module. */
-const FLAGS = '--emulation --pool-directory /mnt/pool --uplink none'
+const FLAGS = '--emulation --pool-directory /mnt/pool --uplink none --transit-encryption off'
 const SNAPSHOT = `find /etc /var/lib/apt /var/lib/dpkg /var/cache/apt /tmp -type f -printf '%p %T@\\n'`
 const REPOSITORY = 'file:/srv/linbit'
 

@@ -86,7 +86,9 @@ describe.skipIf(lacksParts('platform', ...PLATFORM_PARTS) || lacksCharts('platfo
 function installation(): void {
   it('sets up one server with a VM that writes to disk, before Kubernetes is installed', async () => {
     const a = site.server('a')
-    await keelson(`cluster init ${a.url} --uplink none --pool-directory /mnt/a ${SETUP}`)
+    await keelson(
+      `cluster init ${a.url} --uplink none --transit-encryption off --pool-directory /mnt/a ${SETUP}`,
+    )
     await connectNat('a')
     await keelson('volume create root --size 16MiB')
     await writeFile(join(a.root, 'srv/counter'), assemble(site.directory, 'counter'))

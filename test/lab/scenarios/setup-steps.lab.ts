@@ -49,7 +49,15 @@ beforeAll(async () => {
       ' ',
     )
   release = build('deploy/pack-coordinator')
-  initFlags = [...nodeFlags, '--uplink', 'none', '--release', release]
+  initFlags = [
+    ...nodeFlags,
+    '--uplink',
+    'none',
+    '--transit-encryption',
+    'off',
+    '--release',
+    release,
+  ]
   site = await startFreshContainers(['a', 'b', 'c'])
 })
 afterAll(() => site?.stop())

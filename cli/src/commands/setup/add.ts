@@ -63,6 +63,7 @@ import { createLogins } from '../cluster/lifecycle/index.ts'
 import { joinPlatform } from '../platform/index.ts'
 import { addAgentOnly, agentOnlyFlags } from './agent-only.ts'
 import { withRetries } from './api-session.ts'
+import { hasTunnels } from './encryption.ts'
 import { presenceOf } from './enrollment.ts'
 import { type ExistingNodes, extendNatRules, openExistingNodes } from './existing-nodes.ts'
 import { connectBridge, connectNat, prepareNat, subnetsOf } from './networks.ts'
@@ -167,7 +168,7 @@ export const add = defineVerb({
     const logins = cleanup.use(createLogins(session, { ...flags, ssh: [] }))
     const existing = await openExistingNodes(session, logins, cluster, planned)
     await checkPoolDirectories(planned, report)
-    await checkConnectivity(planned, report, existing)
+    await checkConnectivity(planned, await hasTunnels(client), report, existing)
 
     const { drbd } = await chooseDrbd(session, planned, answers, report, !flags.yes)
     if (drbd) checkDrbdVersion(drbd.source, cluster, report)

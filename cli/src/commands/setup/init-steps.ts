@@ -23,6 +23,7 @@ import type { Session } from '../../verb/index.ts'
 import { untilHealthy } from '../node/agent-health.ts'
 import { readCredentials, sessionFor } from './api-session.ts'
 import { storeDefaults } from './defaults.ts'
+import { chooseEncryption } from './encryption.ts'
 import { extendNatRules } from './existing-nodes.ts'
 import { connectBridge, connectNat, createNetworks, prepareNat, subnetsOf } from './networks.ts'
 import { joinServer, type NodeSoftware, prepareServer } from './nodes.ts'
@@ -90,6 +91,7 @@ export async function buildCluster(
 
   const { api, context } = await openCluster(session, plan, credentials, cleanup)
   const { status } = await (await api.client()).call(ClusterServiceService.getClusterStatus, {})
+  await chooseEncryption(api, plan)
   await onEachServer(api, servers, async (server, own) => {
     if (isNew(server)) {
       await joinServer(own, server, { agent, answers, clusterId: status!.clusterId })

@@ -28,6 +28,7 @@ import {
   releaseFlag,
   requireLinuxWorkstation,
   type Server,
+  TUNNEL_PORT,
   withAnswersFile,
 } from '../../servers/index.ts'
 import { defineVerb, mutationFlags, optionalArguments, text, toggle } from '../../verb/index.ts'
@@ -42,7 +43,7 @@ export const init = defineVerb({
   summary: 'set up a cluster on Debian servers over SSH',
   description:
     'Checks all servers, shows a plan and asks before it changes anything. Sets up packages, ' +
-    'DRBD, etcd, coordinators, agents, pools, a network with NAT, VM defaults, state backups ' +
+    'DRBD, etcd, coordinators, agents, pools, a network with NAT, encryption in transit, VM defaults, state backups ' +
     'and your CLI context. The first three servers form the control plane. Repeat the command ' +
     'to resume it, or with more servers to grow the cluster. --timeout applies to each step.',
   args: { servers: optionalArguments('SSH addresses, such as ssh://root@10.0.0.1') },
@@ -154,5 +155,11 @@ async function checkPlan(
   if (plan.previous && changesControlPlane(plan)) await checkVersions(plan, report)
 
   await checkPoolDirectories(plan.servers, report)
-  await checkConnectivity(plan.servers, report)
+
+  // A finished cluster may have changed its setting since.
+  const isEncrypted = plan.previous
+    ? plan.servers.some(({ survey }) => survey.listening.includes(TUNNEL_PORT))
+    : plan.cluster.transitEncryption === 'on'
+
+  await checkConnectivity(plan.servers, isEncrypted, report)
 }

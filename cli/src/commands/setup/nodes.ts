@@ -26,6 +26,7 @@ import { findNode } from '../node/agent-health.ts'
 import { poolKindValue } from '../pool/kind.ts'
 import { waitForPool } from '../pool/wait.ts'
 import { untilResolved } from './api-session.ts'
+import { untilEncrypting } from './encryption.ts'
 import { presenceOf, runEnrollment } from './enrollment.ts'
 
 /** The name of the pools, storage class, network and router that a setup creates. */
@@ -68,6 +69,7 @@ export async function joinServer(
   const { name, plan } = server
   const client = await session.client()
   await enroll(session, server, options)
+  await untilEncrypting(session, name)
 
   if (plan.role === 'witness') {
     await client.call(

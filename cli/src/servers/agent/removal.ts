@@ -14,6 +14,18 @@ import {
 
 const BGP_DIRECTORY = '/run/keelson/networks-bgp'
 
+/** What the agent sets up for encryption in transit, which would block the next cluster's traffic. */
+const REMOVE_TUNNEL = `
+    [ -d ${AGENT_DATA}/wireguard ] || exit 0
+    PATH="$PATH:/usr/sbin:/sbin"
+    ip link delete keelson-wg
+    nft delete table inet keelson-wg
+    for link in $(ls /sys/class/net); do tc filter delete dev "$link" ingress protocol ip pref 6091; done
+    for table in 6091 6094; do
+      while ip -4 rule delete priority 6 table $table; do :; done
+      ip -4 route flush table $table
+    done`
+
 /** One line per storage object with Keelson's tags, whether or not the cluster knows it. */
 export async function listTaggedStorage(host: RemoteHost): Promise<string[]> {
   const found = await host.run(`
@@ -39,6 +51,7 @@ export async function removeAgent(host: RemoteHost): Promise<void> {
     # BIRD outlives the agent, and would keep announcing its last routes.
     [ ! -S ${BGP_DIRECTORY}/bird.sock ] || birdc -s ${BGP_DIRECTORY}/bird.sock down >/dev/null
     rm -rf ${BGP_DIRECTORY}
+    (${REMOVE_TUNNEL}) 2>/dev/null
     rm -rf ${AGENT_DIRECTORY} ${AGENT_DATA} ${UNIT_DROP_IN_DIRECTORY} /run/keelson/volumes /etc/drbd.d/keelson.res
     rm -f ${UNIT_FILE} ${SLICE_DROP_IN} ${SETTINGS_FILE} ${TOKEN_FILE} /run/keelson/machines/watchdog.json
     rm -f ${DRBD_DROP_INS.join(' ')}

@@ -96,6 +96,10 @@ export const clusterFlags = {
     'IPv6 range that the gateway routes to the cluster; the default network gets a /64 of it',
     checkIpv6Range,
   ),
+  transitEncryption: choice(
+    ['on', 'off'],
+    'encrypt replication and overlay traffic with WireGuard (default: on)',
+  ),
   sshKey: text('file', 'public keys for new VMs (default: yours in ~/.ssh or ssh-agent)', FILE),
   ...serverFlags,
 }

@@ -1,4 +1,5 @@
 /** The preflight checks of a full setup. They are pure, and report all problems together. */
+import { WIREGUARD_PORT } from '@keelson/shared/node-items'
 import { size } from '../../output/index.ts'
 import { type Membership, preflight } from '../agent/index.ts'
 import { CONTROL_PLANE_PORTS } from '../control-plane/index.ts'
@@ -17,6 +18,9 @@ export const NODE_PORTS: readonly string[] = [
   'tcp/49152',
   'udp/6091',
 ]
+
+/** Carries DRBD and Geneve in a cluster with encryption in transit. */
+export const TUNNEL_PORT = `udp/${WIREGUARD_PORT}`
 
 const RELEASES = ['debian 12', 'debian 13']
 const NEEDED_BYTES = 2 * 1024 ** 3

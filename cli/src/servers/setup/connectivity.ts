@@ -6,13 +6,21 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { inParallel, type NamedHost, type Report } from '../host/index.ts'
-import { controlPortsOf, NODE_PORTS } from './checks.ts'
+import { controlPortsOf, NODE_PORTS, TUNNEL_PORT } from './checks.ts'
 import type { Server } from './connect.ts'
 import { linkWith, type Planned } from './plan-server.ts'
 
 const API_PORT = 7443
 const TIMEOUT_SECONDS = 8
 const UDP_HEADER_BYTES = 28
+
+/** An encrypting node sends nothing to these outside its tunnel. */
+const TUNNELED_PORTS = ['tcp/7000', 'udp/6091']
+
+/** A server with the endpoints that the others must reach. */
+interface Target extends Planned<Server> {
+  readonly endpoints: readonly string[]
+}
 
 /** Answers on each "address/protocol/port" until its input ends. */
 const LISTEN = String.raw`
@@ -50,13 +58,17 @@ const PROBE = String.raw`
   1 while wait > 0;`
 
 /** The ports that a server does not use yet. A recorded role has passed this check before. */
-function endpointsOf({ plan, survey }: Planned): string[] {
+function endpointsOf({ plan, survey }: Planned, isEncrypted: boolean): string[] {
+  const nodePorts = isEncrypted
+    ? [...NODE_PORTS.filter((port) => !TUNNELED_PORTS.includes(port)), TUNNEL_PORT]
+    : NODE_PORTS
+
   const on = (address: string, ports: readonly string[]): string[] =>
     ports.filter((port) => !survey.listening.includes(port)).map((port) => `${address}/${port}`)
 
   return [
     ...on(plan.address, survey.record?.server.role === plan.role ? [] : controlPortsOf(plan)),
-    ...on(plan.replicationAddress, survey.record ? [] : NODE_PORTS),
+    ...on(plan.replicationAddress, survey.record ? [] : nodePorts),
   ]
 }
 
@@ -66,18 +78,22 @@ function endpointsOf({ plan, survey }: Planned): string[] {
  */
 export async function checkConnectivity(
   planned: readonly Planned<Server>[],
+  isEncrypted: boolean,
   report: Report,
   nodes: readonly NamedHost[] = [],
 ): Promise<void> {
   const servers = planned.filter(({ plan }) => plan.address && plan.replicationAddress)
-  const targets = servers.filter((server) => endpointsOf(server).length > 0)
+  const targets = servers
+    .map((server): Target => ({ ...server, endpoints: endpointsOf(server, isEncrypted) }))
+    .filter(({ endpoints }) => endpoints.length > 0)
+
   await using listeners = new AsyncDisposableStack()
-  await Promise.all(targets.map((target) => listen(target, endpointsOf(target), listeners)))
+  await Promise.all(targets.map((target) => listen(target, target.endpoints, listeners)))
   await Promise.all([
     ...servers.map((source) =>
       probe(
         source,
-        targets.filter((one) => one !== source),
+        targets.filter((one) => one.ssh !== source.ssh),
         mtuOf(source),
         report,
       ),
@@ -138,21 +154,20 @@ function mtuOf(server: Planned): number {
 
 async function probe(
   source: NamedHost,
-  targets: readonly Planned[],
+  targets: readonly Target[],
   mtuBytes: number,
   report: Report,
 ): Promise<void> {
   if (targets.length === 0) return
 
   const fullSize = (endpoint: string): string => `${endpoint}/${mtuBytes - UDP_HEADER_BYTES}`
-  const endpoints = targets.flatMap(endpointsOf)
+  const endpoints = targets.flatMap((target) => target.endpoints)
   const probes = [...endpoints, ...endpoints.filter((one) => one.includes('/udp/')).map(fullSize)]
 
-  // With encryption in transit, a node blocks these ports outside its tunnel.
-  const script = `[ -e /sys/class/net/keelson-wg ] || perl -e '${PROBE}' ${probes.join(' ')}`
+  const script = `perl -e '${PROBE}' ${probes.join(' ')}`
   const failed = (await source.host.run(script)).split('\n')
   for (const target of targets) {
-    const own = endpointsOf(target)
+    const own = target.endpoints
     const closed = own.filter((one) => failed.includes(one)).map((one) => one.replace(/^.*?\//, ''))
     if (closed.length > 0) {
       report.fail(
@@ -168,9 +183,9 @@ async function probe(
   }
 }
 
-async function probeApi(server: Planned, report: Report): Promise<void> {
+async function probeApi(server: Target, report: Report): Promise<void> {
   const { address, role } = server.plan
-  if (role !== 'coordinator' || !endpointsOf(server).includes(`${address}/tcp/${API_PORT}`)) return
+  if (role !== 'coordinator' || !server.endpoints.includes(`${address}/tcp/${API_PORT}`)) return
 
   const socket = connect(API_PORT, address)
   try {

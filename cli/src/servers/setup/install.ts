@@ -14,7 +14,7 @@ import { OVS_DROP_IN, ovsStartDelay } from './ovs-start.ts'
 import type { Planned } from './plan-server.ts'
 import { RECORD_FILE, type Role } from './record.ts'
 
-const BASE = ['ca-certificates', 'drbd-utils', 'iproute2', 'kmod', 'wireguard-tools']
+const BASE = ['ca-certificates', 'drbd-utils', 'iproute2', 'kmod', 'nftables', 'wireguard-tools']
 const STORAGE = [
   'e2fsprogs',
   'lvm2',
@@ -26,7 +26,7 @@ const STORAGE = [
 
 const VMS = ['libvirt-clients', 'libvirt-daemon-system', 'ovmf', 'qemu-system-x86', 'swtpm-tools']
 const IMAGES = ['qemu-utils', 'xz-utils', 'zstd']
-const NETWORKS = ['bird2', 'ethtool', 'nftables', 'openvswitch-switch', 'ovn-central', 'ovn-host']
+const NETWORKS = ['bird2', 'ethtool', 'openvswitch-switch', 'ovn-central', 'ovn-host']
 
 /**
  * Open vSwitch must release a bridged management interface at boot, or the server is unreachable

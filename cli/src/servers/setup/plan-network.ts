@@ -1,5 +1,6 @@
-/** Plans the default network and its uplink. Pure. */
+/** Plans the default network, its uplink and its encryption. Pure. */
 import { sameData } from '@keelson/shared/model'
+import { mtuInsideWireguard } from '@keelson/shared/node-items'
 import type { Report } from '../host/index.ts'
 import type { Answers } from './answers.ts'
 import { NAT_GATEWAY, NAT_INTERFACE } from './host-nat.ts'
@@ -14,6 +15,7 @@ export const UPLINK_BRIDGE = 'br-uplink'
 
 const SUBNETS = ['10.100.0.0/22', '10.213.0.0/22', '172.29.0.0/22', '192.168.216.0/22']
 const GENEVE_OVERHEAD_BYTES = 58
+const SMALLEST_MTU_BYTES = 1_280
 
 /** The plan that an earlier run confirmed, or the one that it completed. */
 export function recordedPlan(
@@ -57,8 +59,9 @@ export function planNetwork(
     )
   }
 
+  const transport = planTransport(servers, answers, report)
   if (recorded) {
-    const { dns, mtuBytes, subnet } = recorded
+    const { dns, subnet } = recorded
     if (
       (answers.subnet ?? subnet) !== subnet ||
       (answers.dns.length > 0 && !sameData(answers.dns, dns))
@@ -69,7 +72,7 @@ export function planNetwork(
       )
     }
 
-    return { subnet, dns, mtuBytes, uplink }
+    return { subnet, dns, uplink, ...transport }
   }
 
   const dns =
@@ -86,11 +89,46 @@ export function planNetwork(
   const conflict = used.find((one) => overlaps(one, subnet))
   if (conflict) report.fail('', `the subnet ${subnet} overlaps ${conflict}; pass another --subnet`)
 
+  return { subnet, dns, uplink, ...transport }
+}
+
+/** Chooses encryption, and the MTU that fits inside it. A finished cluster keeps both. */
+function planTransport(
+  servers: readonly Planned[],
+  answers: Answers,
+  report: Report,
+): Pick<NetworkPlan, 'mtuBytes' | 'transitEncryption'> {
+  const completed = recordedPlan(servers, 'completedCluster')
+  if (completed) {
+    const { mtuBytes, transitEncryption } = completed
+    if (answers.transitEncryption && answers.transitEncryption !== transitEncryption) {
+      report.fail(
+        '',
+        `--transit-encryption applies only to a new cluster; use keelson cluster settings set network.transit-encryption=${answers.transitEncryption}`,
+      )
+    }
+
+    return { mtuBytes, ...(transitEncryption && { transitEncryption }) }
+  }
+
+  const transitEncryption =
+    answers.transitEncryption ?? recordedPlan(servers, 'cluster')?.transitEncryption ?? 'on'
+
   const linkMtu = Math.min(
     ...servers.map((one) => linkWith(one, one.plan.replicationAddress)?.mtuBytes ?? 1500),
   )
 
-  return { subnet, dns, mtuBytes: linkMtu < 1500 ? linkMtu - GENEVE_OVERHEAD_BYTES : 0, uplink }
+  const tunnelMtu = transitEncryption === 'on' ? mtuInsideWireguard(linkMtu) : linkMtu
+  const mtuBytes = linkMtu < 1500 ? tunnelMtu - GENEVE_OVERHEAD_BYTES : 0
+  if (mtuBytes !== 0 && mtuBytes < SMALLEST_MTU_BYTES) {
+    const remedy = transitEncryption === 'on' ? ', or pass --transit-encryption off' : ''
+    report.fail(
+      '',
+      `a link MTU of ${linkMtu} leaves VMs ${mtuBytes} bytes, and they need ${SMALLEST_MTU_BYTES}; raise it${remedy}`,
+    )
+  }
+
+  return { mtuBytes, transitEncryption }
 }
 
 function planUplink(servers: readonly Planned[], answers: Answers, report: Report): Uplink {

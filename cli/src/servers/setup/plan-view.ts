@@ -55,24 +55,36 @@ function uplinkText(uplink: Uplink): string {
   return uplink.kind === 'nat' ? "NAT through the servers' own addresses" : 'none'
 }
 
-function clusterFields({ dns, replicas, subnet, uplink }: ClusterPlan): [string, string][] {
+const ENCRYPTION_TEXTS = {
+  on: 'replication and overlay traffic, with WireGuard; on a dedicated network, --transit-encryption off saves CPU time',
+  off: 'none for replication and overlay traffic; only the nodes may have access to their network',
+} as const
+
+function clusterFields(
+  { dns, replicas, subnet, transitEncryption = 'off', uplink }: ClusterPlan,
+  isNew: boolean,
+): [string, string][] {
   return [
     ['Replicas', String(replicas)],
     ['VM network', `${subnet}, DNS ${dns.join(', ') || 'none'}`],
     ['Uplink', uplinkText(uplink)],
+    ['Encryption', isNew ? ENCRYPTION_TEXTS[transitEncryption] : 'unchanged'],
     ['State backups', `hourly, in ${STATE_BACKUP_DIRECTORY} on each coordinator`],
   ]
 }
 
 /** The plan and its warnings, as the operator confirms them. */
 export function describePlan(
-  { cluster, drbd, servers }: SetupPlan,
+  { cluster, drbd, previous, servers }: SetupPlan,
   problems: readonly Check[],
   paint: Paint,
 ): string {
   const to = describe(paint)
   to.table(COLUMNS, servers)
-  to.fields([['DRBD', drbd ? DRBD_TEXTS[drbd] : ''], ...(cluster ? clusterFields(cluster) : [])])
+  to.fields([
+    ['DRBD', drbd ? DRBD_TEXTS[drbd] : ''],
+    ...(cluster ? clusterFields(cluster, !previous) : []),
+  ])
   for (const line of problemLines(problems, 'warning')) to.line(`warning: ${line}`, 'warning')
   return to.text()
 }

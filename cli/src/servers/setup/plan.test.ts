@@ -47,6 +47,41 @@ function after(
   }))
 }
 
+describe('encryption in transit', () => {
+  const shown = (result: InitPlan): string => describePlan(result, [], noPaint)
+
+  it('is on for a new cluster, whose plan says how to turn it off', () => {
+    expect(plan(fresh(3)).cluster.transitEncryption).toBe('on')
+    expect(shown(plan(fresh(3)))).toMatch(/dedicated network, --transit-encryption off/)
+  })
+
+  it.each([
+    [1500, 'on', 0],
+    [1450, 'on', 1318],
+    [1450, 'off', 1392],
+  ] as const)('on links of %i bytes, %s gives the MTU %i', (mtu, transitEncryption, mtuBytes) => {
+    const addresses = [{ local: '192.0.2.1', prefixlen: 24, scope: 'global' }]
+    const links = `links\t${JSON.stringify([{ ifname: 'eno1', mtu, addr_info: addresses }])}`
+    const { cluster, failures } = plan([surveyedServer(1, links)], { transitEncryption })
+    expect([cluster.mtuBytes, failures]).toEqual([mtuBytes, ''])
+  })
+
+  it('keeps the choice of an interrupted setup, which can still be changed', () => {
+    const servers = after(plan(fresh(3), { transitEncryption: 'off' }), false)
+    expect(plan(servers).cluster.transitEncryption).toBe('off')
+    expect(plan(servers, { transitEncryption: 'on' }).cluster.transitEncryption).toBe('on')
+  })
+
+  it('is left alone in a finished cluster, also one of an earlier release', () => {
+    const first = plan(fresh(3))
+    const { transitEncryption: _, ...cluster } = first.cluster
+    const servers = after({ ...first, cluster }, true)
+    expect(plan(servers).isComplete).toBe(true)
+    expect(shown(plan(servers))).toMatch(/Encryption:? +unchanged/)
+    expect(plan(servers, { transitEncryption: 'on' }).failures).toContain('cluster settings set')
+  })
+})
+
 describe('the setup plan for a new cluster', () => {
   it.each([
     [1, undefined, 'coordinator', 1],

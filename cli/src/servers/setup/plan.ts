@@ -15,6 +15,7 @@ export interface SetupPlan<S extends SurveyedServer = SurveyedServer> {
   /** Undefined until the operator has chosen. */
   readonly drbd: DrbdSource | undefined
   readonly cluster?: ClusterPlan
+  readonly previous?: ClusterPlan | undefined
 }
 
 /** The plan of `cluster init`. */

@@ -48,6 +48,8 @@ export interface NetworkPlan {
   /** 0 for the coordinator's default. */
   readonly mtuBytes: number
   readonly uplink: Uplink
+  /** The first value of `network.transit-encryption`. Absent in the plan of an earlier release. */
+  readonly transitEncryption?: 'on' | 'off'
 }
 
 /** The plan for the cluster as a whole. */
