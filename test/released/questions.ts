@@ -138,6 +138,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   },
   DeleteStoragePool: { name: 'more', node: 'sim-a-01', dryRun },
   RestoreStoragePool: { name: 'slow', node: 'sim-a-01', dryRun },
+  SetStoragePoolOvercommit: { name: 'slow', node: 'sim-a-01', overcommitPercent: 100, dryRun },
   RevealRecoveryKey: { name: 'slow', node: 'sim-a-01', dryRun },
   UnlockStoragePool: { name: 'slow', node: 'sim-a-01', dryRun },
   CreateStorageClass: { name: 'silver', spec: { replicas: 2 }, dryRun },

@@ -13,6 +13,7 @@ import {
   listDisks,
   restoreStoragePool,
   revealRecoveryKey,
+  setStoragePoolOvercommit,
   unlockStoragePool,
 } from '@keelson/shared/web'
 import { useQuery } from '../data/index.ts'
@@ -156,6 +157,31 @@ export const POOL_ACTIONS: readonly Action<StoragePool>[] = [
     async run({ meta }, { key = '' }, dryRun) {
       await callApi(unlockStoragePool, { ...poolRequest(meta.name), recoveryKey: key, dryRun })
       return 'stays unlocked until its node reboots'
+    },
+  },
+  {
+    title: 'Set overcommit',
+    appliesTo: ({ spec }) => spec.kind.endsWith('THIN'),
+    done: 'updated',
+    method: 'SetStoragePoolOvercommit',
+    fieldsOf: () => [
+      {
+        name: 'ratio',
+        label: 'Overcommit ratio',
+        kind: 'text',
+        required: true,
+        hint: 'With 1, every volume can be written in full. With more, volumes can fill the pool.',
+        errorPattern: /overcommit/,
+      },
+    ],
+    commandOf: ({ meta }, { ratio }) => cli('pool update', [meta.name], { overcommit: ratio }),
+    async run({ meta }, { ratio }, dryRun) {
+      const overcommitPercent = Math.round(Number(ratio) * 100)
+      if (!(overcommitPercent >= 100)) throw new Error('the overcommit ratio must be at least 1')
+
+      const request = { ...poolRequest(meta.name), overcommitPercent, dryRun }
+      await callApi(setStoragePoolOvercommit, request)
+      return `may provision ${overcommitPercent} % of its size`
     },
   },
   {

@@ -294,7 +294,7 @@ describe('the overcommit percentage of a new pool', () => {
     ['FILE', 100, 100],
     ['FILE', 101, 'a FILE pool cannot be overcommitted'],
     ['FILE', 99, 'a FILE pool cannot be overcommitted'],
-    ['FILE_THIN', 0, 200],
+    ['FILE_THIN', 0, 100],
     ['FILE_THIN', 100, 100],
     ['FILE_THIN', 10_000, 10_000],
     ['FILE_THIN', 99, 'overcommit 99 % is outside 100 to 10000 %'],

@@ -31,6 +31,7 @@ import {
 } from '../state/index.ts'
 import type { BackupRecord } from './backups/backup-job/records.ts'
 import type { Decision } from './common/command.ts'
+import { requireSnapshotSpace } from './snapshot-space.ts'
 
 /** Placements that are tried before a request is refused. */
 const MAX_ATTEMPTS = 8
@@ -52,7 +53,10 @@ export function decideWithCopySpace(
   while (shortages.length < MAX_ATTEMPTS) {
     const writes = withReservations(state, decision.writes)
     const shortage = findShortage(state, writes)
-    if (!shortage) return { writes, outcome: withVerdicts(decision.outcome, shortages) }
+    if (!shortage) {
+      requireSnapshotSpace(state, writes)
+      return { writes, outcome: withVerdicts(decision.outcome, shortages) }
+    }
 
     // A clone has to start in the pool of its source.
     if (shortages.some(({ pool }) => pool === shortage.pool)) break

@@ -1,6 +1,8 @@
 /** Estimates the physical space that copies of a volume take in thin pools. */
 import {
+  isBackupBase,
   isDiskful,
+  isExpendable,
   isRestoring,
   type Replica,
   type Snapshot,
@@ -61,4 +63,14 @@ export function incomingSnapshotBytes(snapshot: SnapshotRecord, copy: SnapshotRe
   if (!isCopied || copy.phase !== 'Pending' || wasTaken(copy)) return 0
 
   return Math.max(0, snapshotDataBytes(snapshot) - copy.allocatedBytes)
+}
+
+/**
+ * The capacity that each copy of a snapshot reserves, so that its volume can be rewritten in full.
+ * In a thin pool, that is the snapshot's data. Expendable snapshots reserve nothing there, because
+ * they are deleted when the space is needed.
+ */
+export function snapshotPromise(snapshot: SnapshotRecord, isThinPool: boolean): number {
+  if (isThinPool) return isExpendable(snapshot) ? 0 : snapshotDataBytes(snapshot)
+  return isBackupBase(snapshot) ? 0 : snapshot.status.sizeBytes
 }

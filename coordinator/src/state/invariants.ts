@@ -12,8 +12,8 @@ import {
 } from '@keelson/shared/model'
 import { reservedSpaceOf } from './advance-reservations.ts'
 import type { StateView } from './cluster-state.ts'
+import { snapshotPromise } from './copy-bytes.ts'
 import { NETWORK_INVARIANTS } from './network-invariants.ts'
-import { snapshotPromise } from './node-index.ts'
 import { poolId } from './records.ts'
 import { REPLICATION_INVARIANTS } from './replication-invariants.ts'
 import { TENANT_INVARIANTS } from './tenant-invariants.ts'
@@ -264,7 +264,8 @@ function promisesAreKept(state: StateView, report: Report): void {
 
   for (const snapshot of state.snapshots.values()) {
     for (const replica of snapshot.status.replicas) {
-      add(poolId(replica.node, replica.pool), snapshotPromise(snapshot))
+      const id = poolId(replica.node, replica.pool)
+      add(id, snapshotPromise(snapshot, state.nodeIndex.candidate(id)?.thin ?? false))
     }
   }
 

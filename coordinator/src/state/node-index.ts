@@ -4,7 +4,6 @@
  */
 import {
   contentUidOf,
-  isBackupBase,
   isThin,
   type Node,
   type Snapshot,
@@ -13,7 +12,7 @@ import {
   type Volume,
 } from '@keelson/shared/model'
 import { incomingCompute, reservedSpaceOf } from './advance-reservations.ts'
-import { incomingBytesOf, incomingSnapshotBytes } from './copy-bytes.ts'
+import { incomingBytesOf, incomingSnapshotBytes, snapshotPromise } from './copy-bytes.ts'
 import { createMultimap, type Multimap } from './multimap.ts'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import { poolId, type Write } from './records.ts'
@@ -31,7 +30,7 @@ export interface PoolCandidate {
   readonly totalBytes: number
   readonly freeBytes: number
   readonly overcommitPercent: number
-  /** Sizes of everything placed in the pool. */
+  /** The sizes of the replicas in the pool, and what its snapshots reserve. */
   readonly promisedBytes: number
   /** Bytes that what is placed there takes, as last reported. */
   readonly allocatedBytes: number
@@ -86,10 +85,19 @@ export interface WritableNodeIndex extends NodeIndex {
 type Sums = Pick<
   PoolCandidate,
   'promisedBytes' | 'allocatedBytes' | 'unmadeBytes' | 'incomingBytes' | 'replicaCount'
->
+> & {
+  /** The promises by the rules of each type, because a pool can be indexed after its contents. */
+  readonly thickBytes: number
+  readonly thinBytes: number
+}
+
+/** What one replica, snapshot or reservation adds. `thinBytes` defaults to `promisedBytes`. */
+type Item = Omit<Sums, 'thickBytes' | 'thinBytes'> & { readonly thinBytes?: number }
 
 const NOTHING: Sums = {
   promisedBytes: 0,
+  thickBytes: 0,
+  thinBytes: 0,
   allocatedBytes: 0,
   unmadeBytes: 0,
   incomingBytes: 0,
@@ -108,7 +116,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
 /** What an index keeps. */
 interface Kept {
-  readonly candidates: Map<string, Mutable<PoolCandidate>>
+  readonly candidates: Map<string, Mutable<PoolCandidate & Sums>>
   /** Sums of pools that have no record; the others' are in their candidates. */
   readonly orphans: MapLike<string, Mutable<Sums>>
   readonly nodes: MapLike<string, Node>
@@ -155,10 +163,12 @@ function indexOf(kept: Kept): WritableNodeIndex {
   const { vmsExpectedOn, vmsOf, vmsOn, poolsOn, snapshotsOf, snapshotsOn, volumesOn } = kept.names
   let candidateList: readonly PoolCandidate[] | undefined
 
-  function add(pool: string, item: Sums, sign: 1 | -1): void {
+  function add(pool: string, item: Item, sign: 1 | -1): void {
     const candidate = candidates.get(pool)
     const sum = candidate ?? orphans.get(pool) ?? { ...NOTHING }
-    sum.promisedBytes += sign * item.promisedBytes
+    sum.thickBytes += sign * item.promisedBytes
+    sum.thinBytes += sign * (item.thinBytes ?? item.promisedBytes)
+    sum.promisedBytes = candidate?.thin ? sum.thinBytes : sum.thickBytes
     sum.allocatedBytes += sign * item.allocatedBytes
     sum.unmadeBytes += sign * item.unmadeBytes
     sum.incomingBytes += sign * item.incomingBytes
@@ -207,12 +217,13 @@ function indexOf(kept: Kept): WritableNodeIndex {
 
     for (const replica of snapshot.status.replicas) {
       snapshotsOn.update(replica.node, name, sign)
-      const promisedBytes = snapshotPromise(snapshot)
+      const promisedBytes = snapshotPromise(snapshot, /* isThinPool */ false)
+      const thinBytes = snapshotPromise(snapshot, /* isThinPool */ true)
       const { allocatedBytes, phase } = replica
       const unmadeBytes = phase === 'Ready' ? 0 : promisedBytes
       const incomingBytes = incomingSnapshotBytes(snapshot, replica)
       const item = { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes, replicaCount: 0 }
-      add(poolId(replica.node, replica.pool), item, sign)
+      add(poolId(replica.node, replica.pool), { ...item, thinBytes }, sign)
     }
   }
 
@@ -229,7 +240,7 @@ function indexOf(kept: Kept): WritableNodeIndex {
 
     for (const { copyBytes, node, pool, sizeBytes } of reservedSpaceOf(vm)) {
       const bytes = { promisedBytes: sizeBytes, unmadeBytes: sizeBytes, incomingBytes: copyBytes }
-      add(poolId(node, pool), { ...NOTHING, ...bytes }, sign)
+      add(poolId(node, pool), { ...bytes, allocatedBytes: 0, replicaCount: 0 }, sign)
       vmsExpectedOn.update(node, meta.name, sign)
     }
   }
@@ -250,15 +261,22 @@ function indexOf(kept: Kept): WritableNodeIndex {
 
     const node = nodes.get(pool.spec.node)
     if (known) {
-      Object.assign(known, { pool, ...summaryOf(pool, node) })
+      Object.assign(known, {
+        pool,
+        ...summaryOf(pool, node),
+        promisedBytes: promiseOf(pool, known),
+      })
+
       return
     }
 
+    const sums = orphans.get(id) ?? NOTHING
     candidates.set(id, {
       pool,
       node,
       ...summaryOf(pool, node),
-      ...(orphans.get(id) ?? NOTHING),
+      ...sums,
+      promisedBytes: promiseOf(pool, sums),
     })
     orphans.delete(id)
     candidateList = undefined
@@ -316,7 +334,13 @@ function indexOf(kept: Kept): WritableNodeIndex {
 
 function sumsOf(sums: Sums): Sums {
   const { allocatedBytes, incomingBytes, promisedBytes, replicaCount, unmadeBytes } = sums
-  return { promisedBytes, allocatedBytes, unmadeBytes, incomingBytes, replicaCount }
+  const { thickBytes, thinBytes } = sums
+  const promises = { promisedBytes, thickBytes, thinBytes }
+  return { ...promises, allocatedBytes, unmadeBytes, incomingBytes, replicaCount }
+}
+
+function promiseOf({ spec }: StoragePool, { thickBytes, thinBytes }: Sums): number {
+  return isThin(spec.kind) ? thinBytes : thickBytes
 }
 
 /** The pool and node fields that placement reads. */
@@ -328,13 +352,4 @@ function summaryOf({ spec, status }: StoragePool, node: Node | undefined) {
     freeBytes: status.freeBytes,
     overcommitPercent: spec.overcommitPercent,
   }
-}
-
-/**
- * What a snapshot takes of a pool's promise. A copy (or one not made yet) may need its full size; a
- * reflink shares blocks, but every later write to the volume can unshare one, so it counts in full
- * too: a promise is about the worst case.
- */
-export function snapshotPromise(snapshot: Snapshot): number {
-  return isBackupBase(snapshot) ? 0 : snapshot.status.sizeBytes
 }

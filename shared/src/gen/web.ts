@@ -147,6 +147,11 @@ export const restoreStoragePool: Method<{ readonly name?: string; readonly node?
   answer: () => RestoreStoragePoolResponseShape,
 }
 
+export const setStoragePoolOvercommit: Method<{ readonly name?: string; readonly node?: string; readonly overcommitPercent?: number; readonly dryRun?: boolean; readonly expectedUid?: string }, SetStoragePoolOvercommitResponse> = {
+  path: '/keelson.v1.StoragePoolService/SetStoragePoolOvercommit',
+  answer: () => SetStoragePoolOvercommitResponseShape,
+}
+
 export const revealRecoveryKey: Method<{ readonly name?: string; readonly node?: string; readonly dryRun?: boolean }, RevealRecoveryKeyResponse> = {
   path: '/keelson.v1.StoragePoolService/RevealRecoveryKey',
   answer: () => RevealRecoveryKeyResponseShape,
@@ -1524,6 +1529,10 @@ export interface WatchStoragePoolsResponse {
 }
 
 export interface RestoreStoragePoolResponse {
+  readonly storagePool?: model.StoragePool
+}
+
+export interface SetStoragePoolOvercommitResponse {
   readonly storagePool?: model.StoragePool
 }
 
@@ -3713,6 +3722,8 @@ const StoragePoolStatusShape: Shape = {
   recoveryKeyShownAt: { maybe: TIME },
   wearPercent: { maybe: 0 },
   nodeOffline: { maybe: false },
+  overcommitChosen: { maybe: false },
+  sectorBytes: { maybe: 0 },
 }
 
 const SpaceSampleShape: Shape = {
@@ -3746,6 +3757,10 @@ const WatchStoragePoolsResponseShape: Shape = {
 }
 
 const RestoreStoragePoolResponseShape: Shape = {
+  storagePool: { maybe: () => StoragePoolShape },
+}
+
+const SetStoragePoolOvercommitResponseShape: Shape = {
   storagePool: { maybe: () => StoragePoolShape },
 }
 

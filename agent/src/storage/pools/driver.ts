@@ -163,6 +163,11 @@ export interface RemovePoolOptions extends CallOptions {
   readonly lost?: boolean
 }
 
+export interface ReclaimOptions extends CallOptions {
+  /** The space is needed, so the whole trash counts as expired. */
+  readonly isUrgent?: boolean
+}
+
 /** The number and total size of the objects that `reclaim` destroyed. */
 export interface ReclaimResult {
   readonly removedCount: number
@@ -231,7 +236,7 @@ export interface StorageDriver {
   removeSnapshot(pool: PoolConfig, uid: string, options?: CallOptions): Promise<void>
 
   /** Destroys expired trash, and incomplete objects left by crashed calls. */
-  reclaim(pool: PoolConfig, options?: CallOptions): Promise<ReclaimResult>
+  reclaim(pool: PoolConfig, options?: ReclaimOptions): Promise<ReclaimResult>
 }
 
 /** Rounds a requested size up to the volume alignment. */

@@ -22,6 +22,7 @@ import type {
   PoolConfig,
   PoolInventory,
   PoolState,
+  ReclaimOptions,
   ReclaimResult,
   RemovePoolOptions,
   SnapshotConfig,
@@ -32,6 +33,7 @@ import type {
 } from './driver.ts'
 import type { FakeContent, FakeDisk, FakePool, FakeVolume } from './fake-disk.ts'
 import { contentBytes, emptyTrash, poolState, takeSpace, volumeState } from './fake-space.ts'
+import { trashCutoff } from './space.ts'
 
 /** One call, as fault hooks see it. */
 export interface FakeCall {
@@ -106,7 +108,7 @@ export function createFakeStorage(options: FakeStorageOptions): StorageDriver {
     preparePool: poolMethod('preparePool', preparePool),
     removePool: poolMethod<RemovePoolOptions, void>('removePool', removePool),
     listPool: poolMethod('listPool', listPool),
-    reclaim: poolMethod('reclaim', reclaim),
+    reclaim: poolMethod<ReclaimOptions, ReclaimResult>('reclaim', reclaim),
     ensureVolume: itemMethod('ensureVolume', ensureVolume),
     removeVolume: itemMethod('removeVolume', removeVolume),
     createSnapshot: itemMethod('createSnapshot', createSnapshot),
@@ -317,8 +319,9 @@ function removeSnapshot(context: FakeContext, config: PoolConfig, uid: string): 
   pool.snapshots.delete(uid)
 }
 
-function reclaim(context: FakeContext, config: PoolConfig): ReclaimResult {
-  return emptyTrash(openPool(context, config), context.now() - context.trashHoldMs)
+function reclaim(context: FakeContext, config: PoolConfig, options: ReclaimOptions): ReclaimResult {
+  const removedUntil = trashCutoff(context.now(), context.trashHoldMs, options)
+  return emptyTrash(openPool(context, config), removedUntil)
 }
 
 function openPool(context: FakeContext, config: PoolConfig): FakePool {

@@ -1,13 +1,18 @@
 /** Checks a pool's free space before an allocation, and empties the trash if needed. */
 import { isCode } from '@keelson/shared/errors'
 import { checkSpace } from './checks.ts'
-import type { PoolConfig, ReclaimResult } from './driver.ts'
+import type { PoolConfig, ReclaimOptions, ReclaimResult } from './driver.ts'
 
 /**
  * A cutoff that empties the whole trash, including entries dated in the future after a clock
  * change.
  */
 export const ALL_TRASH_CUTOFF = Number.POSITIVE_INFINITY
+
+/** The time up to which removed objects are destroyed by a `reclaim` call at `now`. */
+export function trashCutoff(now: number, holdMs: number, { isUrgent }: ReclaimOptions): number {
+  return isUrgent ? ALL_TRASH_CUTOFF : now - holdMs
+}
 
 /** A planned allocation. */
 export interface SpaceRequest {

@@ -80,7 +80,7 @@ async function performStorageStep(
       await driver.removeSnapshot(pool, step.snapshotUid, options)
       return {}
     case 'Reclaim':
-      await driver.reclaim(pool, options)
+      await driver.reclaim(pool, { ...options, isUrgent: step.isUrgent ?? false })
       return {}
   }
 }

@@ -29,7 +29,7 @@ import type {
 } from './plan-context.ts'
 import { planSnapshot } from './plan-snapshot.ts'
 import { planScratchRemoval } from './plan-transfer.ts'
-import { computePoolCapacity, NO_CAPACITY } from './pool-capacity.ts'
+import { computePoolCapacity, NO_CAPACITY, needsTrashSpace } from './pool-capacity.ts'
 import type { ItemKey, Reclaim, RemoveReplica, Step } from './step.ts'
 import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
@@ -378,5 +378,7 @@ function planReclaim(
   if (poolView?.kind !== 'Listed' || poolView.warning) return []
 
   const config = toPoolConfig(desired, pool)
-  return [{ type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config, reason: 'cleanup is due' }]
+  const step = { type: 'Reclaim', item: `reclaim/${pool.uid}`, pool: config } as const
+  if (!needsTrashSpace(pool, poolView)) return [{ ...step, reason: 'cleanup is due' }]
+  return [{ ...step, isUrgent: true, reason: 'the volumes need the space' }]
 }

@@ -1,6 +1,6 @@
 /** Computes the pool capacity that is reported to the coordinator. Pure. */
-import type { ObservedPool } from '@keelson/shared/model'
-import type { NodeStorageView, PoolListing } from './view.ts'
+import { type DesiredPool, isNearReserve, isThin, type ObservedPool } from '@keelson/shared/model'
+import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
 
 type PoolCapacity = Omit<ObservedPool, 'uid' | 'phase' | 'message' | 'orphans'>
 
@@ -23,6 +23,28 @@ export function computePoolCapacity(view: NodeStorageView, listing: PoolListing)
     // Set for a thin pool that does not zero new blocks, and so can expose old data.
     ...(unzeroed && { unzeroed }),
   }
+}
+
+/** Whether the volumes could soon use up the pool's reserve. */
+export function isShortOfSpace({ snapshots, state, volumes }: PoolListing): boolean {
+  let sizeBytes = 0
+  let unwrittenBytes = 0
+  for (const volume of volumes.values()) {
+    sizeBytes += volume.sizeBytes
+    unwrittenBytes += Math.max(0, volume.sizeBytes - volume.allocatedBytes)
+  }
+
+  // Rewriting a block allocates a new one if a snapshot holds it, even from the trash.
+  let sharedBytes = state.trashBytes
+  for (const snapshot of snapshots.values()) sharedBytes += snapshot.allocatedBytes
+
+  return isNearReserve(state, Math.min(sizeBytes, unwrittenBytes + sharedBytes))
+}
+
+/** Whether a thin pool's trash cannot wait: the coordinator has promised that space again. */
+export function needsTrashSpace({ kind }: DesiredPool, view: PoolView | undefined): boolean {
+  if (view?.kind !== 'Listed' || !isThin(kind)) return false
+  return view.listing.state.trashBytes > 0 && isShortOfSpace(view.listing)
 }
 
 /** The listings of all pools on the same backing storage as this pool, including its own. */

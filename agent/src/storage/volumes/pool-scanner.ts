@@ -15,6 +15,7 @@ import type {
   VolumeState,
 } from '../pools/driver.ts'
 import type { StepOutcome } from './executor.ts'
+import { isShortOfSpace } from './pool-capacity.ts'
 import type { ItemKey, StorageStep } from './step.ts'
 import { waitAtMost } from './timeout.ts'
 import type { NodeStorageView, PoolListing, PoolView } from './view.ts'
@@ -91,7 +92,7 @@ function isLowOnSpace({ view }: PoolRecord): boolean {
   if (view?.kind !== 'Listed') return false
 
   const { freeBytes, totalBytes } = view.listing.state
-  return freeBytes < LOW_SPACE_FRACTION * totalBytes
+  return freeBytes < LOW_SPACE_FRACTION * totalBytes || isShortOfSpace(view.listing)
 }
 
 /**
@@ -137,8 +138,9 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
   }
 
   function maxListingAgeMs(record: PoolRecord): number {
-    if (isBusy()) return BUSY_MAX_AGE_MS
-    return isLowOnSpace(record) ? LOW_SPACE_MAX_AGE_MS : MAXIMUM_AGE_MS
+    // A running step may be the copy that fills the pool.
+    if (isLowOnSpace(record)) return LOW_SPACE_MAX_AGE_MS
+    return isBusy() ? BUSY_MAX_AGE_MS : MAXIMUM_AGE_MS
   }
 
   function needsScan(record: PoolRecord): boolean {

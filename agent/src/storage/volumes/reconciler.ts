@@ -31,6 +31,7 @@ import {
 } from './plan.ts'
 import type { ReplicaPlanCache } from './plan-cache.ts'
 import type { StorageCapabilities } from './plan-context.ts'
+import { needsTrashSpace } from './pool-capacity.ts'
 import { createPoolScanner, LOW_SPACE_MAX_AGE_MS } from './pool-scanner.ts'
 import { createProvisioningRecorder } from './provisioning-recorder.ts'
 import { performQuiesced, quiesceAndSuspend, suspendOrPause } from './quiesce.ts'
@@ -88,6 +89,8 @@ export interface Reconciler {
 
 /** How often each pool's trash is cleaned up. */
 const RECLAIM_INTERVAL_MS = 60_000
+/** The same while the pool needs the space. Trash that is still open survives a cleanup. */
+const URGENT_RECLAIM_INTERVAL_MS = 1_000
 
 /**
  * Starts the loop that brings this node to its desired state. Each pass scans the pools, plans and
@@ -300,14 +303,17 @@ export function startReconciler(options: ReconcilerOptions): Reconciler {
     options.onChange()
   }
 
-  /** The UIDs of the pools whose trash is due for its periodic cleanup. */
+  /** The UIDs of the pools whose trash is due for cleanup. */
   function reclaimDue(desired: DesiredState): ReadonlySet<string> {
-    const isDue = (uid: string) => {
-      const lastReclaimAt = lastTrashCleanupAt.get(uid)
-      return lastReclaimAt === undefined || clock.now() - lastReclaimAt >= RECLAIM_INTERVAL_MS
-    }
+    const view = scanner.view()
+    const due = desired.pools.filter((pool) => {
+      const lastReclaimAt = lastTrashCleanupAt.get(pool.uid)
+      const isUrgent = needsTrashSpace(pool, view.get(pool.uid))
+      const intervalMs = isUrgent ? URGENT_RECLAIM_INTERVAL_MS : RECLAIM_INTERVAL_MS
+      return lastReclaimAt === undefined || clock.now() - lastReclaimAt >= intervalMs
+    })
 
-    return new Set(desired.pools.map(({ uid }) => uid).filter(isDue))
+    return new Set(due.map(({ uid }) => uid))
   }
 
   /** Schedules a replan for when the next backoff of a failed step or record write ends. */

@@ -67,6 +67,8 @@ export interface RemoveSnapshot extends BaseStorageStep {
 /** Destroys the expired contents of a pool's trash. */
 export interface Reclaim extends BaseStorageStep {
   readonly type: 'Reclaim'
+  /** The space is needed, so the rest of the trash is destroyed too. */
+  readonly isUrgent?: boolean
 }
 
 /** Reconciles a DRBD resource with its desired configuration. */

@@ -34,7 +34,8 @@ export const create = defineVerb({
     'LVM, LVM_THIN, ZFS and ZFS_THIN pools are created on --disks, or adopt the existing ' +
     'storage named by --path. A disk that is not empty requires --wipe; a disk in use is ' +
     'always rejected. FILE preallocates each volume and FILE_THIN uses sparse files; other ' +
-    'files in the directory are never touched. Thin pools can be overcommitted. Pool names are ' +
+    'files in the directory are never touched. A thin pool is overcommitted only if you ' +
+    'pass --overcommit. Pool names are ' +
     'unique per node; use the same name on several nodes to select those pools together.',
   args: { name: argument('name of the pool') },
   flags: {
@@ -51,7 +52,7 @@ export const create = defineVerb({
     allowUnencrypted: toggle('replace a drained or lost encrypted pool with a plain one'),
     wipe: toggle('wipe the disks first, after confirmation'),
     yes: toggle('skip the confirmation prompt'),
-    overcommit: decimal('factor', 'overcommit ratio of a thin pool (default: 2.0)', [1, 100]),
+    overcommit: decimal('factor', 'overcommit ratio of a thin pool (default: 1, none)', [1, 100]),
     label: labels('labels to set; may be repeated'),
     ...mutationFlags,
     ...waitFlags,

@@ -7,6 +7,7 @@ import { recoveryKey, unlock } from './encryption.ts'
 import { poolKind, poolProblems } from './kind.ts'
 import { migrate } from './migrate.ts'
 import { restore } from './restore.ts'
+import { update } from './update.ts'
 import { waitForPool } from './wait.ts'
 
 export { poolKind, poolProblems } from './kind.ts'
@@ -51,6 +52,7 @@ export const pool = defineNoun(
   },
   [
     create,
+    update,
     metricsVerbs({ kind: poolKind, example: 'n1/local' }),
     migrate,
     restore,

@@ -51,7 +51,7 @@ function Pool({ hasName, of: pool }: { readonly of: StoragePool; readonly hasNam
   const { meta, spec, status } = pool
   const { freeBytes, promisedBytes, totalBytes } = status
   const isThin = spec.kind.endsWith('THIN')
-  const promisable = isThin ? (totalBytes * (spec.overcommitPercent || 200)) / 100 : totalBytes
+  const promisable = isThin ? (totalBytes * (spec.overcommitPercent || 100)) / 100 : totalBytes
   const failedConditions = status.conditions.filter((one) => one.status === 'False')
   return (
     <div class="pool">

@@ -47,6 +47,12 @@ export function poolHandlers(
       return { storagePool: presentRecord(term, pools, findPool(state, name, node)) }
     },
 
+    async setStoragePoolOvercommit(request, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      const committed = await submit('SetPoolOvercommit', request)
+      return { storagePool: presentCommitted(term, pools, committed.outcome.name, committed) }
+    },
+
     async revealRecoveryKey({ dryRun, name, node: asked }, context) {
       const { submit, term } = authorizeMutation(current, context)
       const pool = findPool(term.pipeline.state, name, asked)

@@ -181,6 +181,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   GetStoragePool: 'closed',
   WatchStoragePools: 'closed',
   RestoreStoragePool: 'closed',
+  SetStoragePoolOvercommit: 'closed',
   RevealRecoveryKey: 'closed',
   UnlockStoragePool: 'closed',
   DeleteStoragePool: 'closed',

@@ -1,4 +1,5 @@
 /** Computes how much space can still be provisioned in a pool. */
+import { poolReserveBytes } from '@keelson/shared/model'
 import type { PoolCandidate } from '../../state/index.ts'
 
 /** The pool fields that the computation reads. */
@@ -16,13 +17,18 @@ export type PoolSpace = Pick<
 /**
  * The bytes that can still be provisioned. The file system may be shared, so a pool's size is the
  * free space plus its own usage. Thick pools are also limited to the free space minus pending
- * allocations; thin pools apply their overcommit ratio.
+ * allocations. A thin pool keeps its reserve, unless it may be overcommitted.
  */
 export function provisionableBytes(pool: PoolSpace): number {
   const { allocatedBytes, freeBytes, overcommitPercent, thin } = pool
   const { promisedBytes: provisionedBytes, unmadeBytes: pendingBytes } = pool
 
   const sizeBytes = Math.min(pool.totalBytes, freeBytes + allocatedBytes)
-  if (thin) return Math.floor((sizeBytes * overcommitPercent) / 100) - provisionedBytes
-  return Math.min(sizeBytes - provisionedBytes, freeBytes - pendingBytes)
+  if (!thin) return Math.min(sizeBytes - provisionedBytes, freeBytes - pendingBytes)
+
+  if (overcommitPercent > 100) {
+    return Math.floor((sizeBytes * overcommitPercent) / 100) - provisionedBytes
+  }
+
+  return sizeBytes - poolReserveBytes(pool.totalBytes) - provisionedBytes
 }

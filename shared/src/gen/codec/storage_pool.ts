@@ -52,6 +52,8 @@ export const storagePoolStatusCodec = to.record<pb.StoragePoolStatus, model.Stor
   recoveryKeyShownAt: to.optional(to.time),
   wearPercent: to.optional(to.number),
   nodeOffline: to.optional(to.bool),
+  overcommitChosen: to.optional(to.bool),
+  sectorBytes: to.optional(to.number),
 })
 
 export const storagePoolCodec = to.record<pb.StoragePool, model.StoragePool>({

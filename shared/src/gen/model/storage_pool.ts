@@ -36,8 +36,8 @@ export interface StoragePoolSpec {
    */
   readonly path: string
   /**
-   * Overcommit limit of a thin pool in percent (200 = twice its size). 0 means 200. Always 100 for
-   * thick pools.
+   * Overcommit limit of a thin pool in percent (200 = twice its size). 0 means 100, with which every
+   * volume can be written in full. Always 100 for thick pools. SetStoragePoolOvercommit changes it.
    */
   readonly overcommitPercent: number
   /** Disks to create the pool on, such as "/dev/nvme1n1"; empty adopts the existing storage at path. */
@@ -74,7 +74,7 @@ export interface StoragePoolStatus {
   readonly totalBytes: number
   /** Bytes free, as last reported; reported again when it moves by 1 % of total_bytes. */
   readonly freeBytes: number
-  /** Provisioned size of all replicas and snapshots in the pool, in bytes. */
+  /** The sizes of all replicas in the pool plus what its snapshots reserve, in bytes. */
   readonly promisedBytes: number
   /** Replicas placed here. */
   readonly replicaCount: number
@@ -109,6 +109,13 @@ export interface StoragePoolStatus {
   readonly wearPercent?: number
   /** Set while the pool's node is offline. The other fields then hold its last report. */
   readonly nodeOffline?: boolean
+  /**
+   * Whether an administrator has asked for the overcommit limit. Pools of releases up to 0.5.0 got
+   * 200 without asking.
+   */
+  readonly overcommitChosen?: boolean
+  /** Logical sector size of the pool's volumes in bytes; absent until the node has reported it. */
+  readonly sectorBytes?: number
 }
 
 /** A storage pool on one node. Names are unique per node; a volume can select all pools of one name. */

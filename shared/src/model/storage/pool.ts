@@ -67,3 +67,25 @@ export function describeUnlocking({ tang, tpm }: PoolEncryption): string {
 export function wasPoolProvisioned({ totalBytes }: StoragePool['status']): boolean {
   return totalBytes > 0
 }
+
+/** The share of a thin pool that is never provisioned. It covers metadata, and late reports. */
+const POOL_RESERVE_PERCENT = 5
+
+/** What volumes may write until their pool has been scanned, and deletions have freed space. */
+export const POOL_REACTION_BYTES = 8 * 2 ** 30
+
+/** The reserve of a thin pool of this size. */
+export function poolReserveBytes(totalBytes: number): number {
+  return Math.ceil((totalBytes * POOL_RESERVE_PERCENT) / 100)
+}
+
+/**
+ * Whether writes could use up a thin pool's reserve before anything can be deleted. `growthBytes`
+ * is the most that its volumes can still allocate.
+ */
+export function isNearReserve(
+  { freeBytes, totalBytes }: Pick<StoragePool['status'], 'freeBytes' | 'totalBytes'>,
+  growthBytes: number,
+): boolean {
+  return freeBytes - Math.min(growthBytes, POOL_REACTION_BYTES) < poolReserveBytes(totalBytes)
+}

@@ -3,8 +3,9 @@
  * device. It needs only a file system, which suits evaluation, small nodes and tests, and is as
  * safe as the other drivers.
  */
-import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
+import type { PoolConfig, ReclaimOptions, StorageDriver } from '../driver.ts'
 import { assembleStorageDriver, type DriverOptions, driverContext } from '../driver-base.ts'
+import { trashCutoff } from '../space.ts'
 import { scanSnapshot } from './changed-ranges.ts'
 import type { FileContext } from './context.ts'
 import { openPoolDirectory } from './pool-directory.ts'
@@ -38,9 +39,9 @@ export function createFileDriver(options: DriverOptions): StorageDriver {
 /**
  * Destroys deleted volumes and snapshots that have been in the trash for `trashHoldMs` or longer.
  */
-async function reclaim(context: FileContext, pool: PoolConfig, options: CallOptions) {
+async function reclaim(context: FileContext, pool: PoolConfig, options: ReclaimOptions) {
   options.signal?.throwIfAborted()
   const directory = await openPoolDirectory(pool)
-  const removedUntil = context.clock.now() - context.trashHoldMs
+  const removedUntil = trashCutoff(context.clock.now(), context.trashHoldMs, options)
   return emptyTrash(context, pool, directory, removedUntil, options.signal)
 }

@@ -4,8 +4,13 @@
  * once when its space is needed.
  */
 import { isCode } from '@keelson/shared/errors'
-import type { CallOptions, PoolConfig, ReclaimResult } from '../driver.ts'
-import { ALL_TRASH_CUTOFF, allocateWithTrashFallback, type SpaceRequest } from '../space.ts'
+import type { PoolConfig, ReclaimOptions, ReclaimResult } from '../driver.ts'
+import {
+  ALL_TRASH_CUTOFF,
+  allocateWithTrashFallback,
+  type SpaceRequest,
+  trashCutoff,
+} from '../space.ts'
 import type { LvmPoolContents, StoredItem } from './contents.ts'
 import type { LvmContext } from './context.ts'
 import { COW_PREFIX, trashName } from './names.ts'
@@ -23,9 +28,10 @@ const MAX_NAMES_PER_COMMAND = 100
 export function reclaim(
   context: LvmContext,
   pool: PoolConfig,
-  { signal }: CallOptions,
+  options: ReclaimOptions,
 ): Promise<ReclaimResult> {
-  return emptyTrash(context, pool, context.clock.now() - context.trashHoldMs, signal)
+  const removedUntil = trashCutoff(context.clock.now(), context.trashHoldMs, options)
+  return emptyTrash(context, pool, removedUntil, options.signal)
 }
 
 /** Puts an inactive volume or snapshot into the trash. */

@@ -5,8 +5,9 @@
  */
 import { createKeyedQueue } from '@keelson/shared/runtime'
 import { coalesceCalls } from '../coalesce-calls.ts'
-import type { CallOptions, PoolConfig, StorageDriver } from '../driver.ts'
+import type { PoolConfig, ReclaimOptions, StorageDriver } from '../driver.ts'
 import { assembleStorageDriver, type DriverOptions, driverContext } from '../driver-base.ts'
+import { trashCutoff } from '../space.ts'
 import { scanSnapshot } from './changed-ranges.ts'
 import type { ZfsContext } from './context.ts'
 import { listTree } from './listing.ts'
@@ -44,6 +45,7 @@ export function createZfsStorage(options: DriverOptions): StorageDriver {
 /**
  * Destroys deleted volumes and snapshots that have been in the trash for `trashHoldMs` or longer.
  */
-async function reclaim(context: ZfsContext, pool: PoolConfig, options: CallOptions) {
-  return emptyTrash(context, pool, context.clock.now() - context.trashHoldMs, options.signal)
+async function reclaim(context: ZfsContext, pool: PoolConfig, options: ReclaimOptions) {
+  const removedUntil = trashCutoff(context.clock.now(), context.trashHoldMs, options)
+  return emptyTrash(context, pool, removedUntil, options.signal)
 }

@@ -11,12 +11,13 @@ import {
   flatName,
   isDiskful,
   isHidden,
+  poolReserveBytes,
   type Replica,
   type Snapshot,
   type Volume,
 } from '@keelson/shared/model'
 import { provisionableBytes } from '../../../placement/index.ts'
-import { type Draft, poolId, type StateView } from '../../../state/index.ts'
+import { type Draft, dataBytesOf, poolId, type StateView } from '../../../state/index.ts'
 import type { Labels } from '../../common/command.ts'
 import { idOfFlatName } from '../../common/ids.ts'
 import { isOnline } from '../../common/lookup.ts'
@@ -125,9 +126,13 @@ function isCurrent(state: StateView, volume: Volume, replica: Replica): boolean 
   )
 }
 
-function hasSpaceForSnapshot(state: StateView, volume: Volume, { node, pool }: Replica): boolean {
-  const candidate = state.nodeIndex.candidate(poolId(node, pool))
-  return candidate !== undefined && provisionableBytes(candidate) >= volume.spec.sizeBytes
+function hasSpaceForSnapshot(state: StateView, volume: Volume, replica: Replica): boolean {
+  const candidate = state.nodeIndex.candidate(poolId(replica.node, replica.pool))
+  if (!candidate) return false
+  if (!candidate.thin) return provisionableBytes(candidate) >= volume.spec.sizeBytes
+
+  const copyBytes = copiesInFull(state, replica) ? dataBytesOf(volume) : 0
+  return candidate.freeBytes - copyBytes >= poolReserveBytes(candidate.totalBytes)
 }
 
 /** Whether snapshots in the replica's pool are full copies, which writes cannot wait for. */

@@ -1,6 +1,6 @@
 /**
- * Deletes expendable snapshots, those of backups and schedules, that have outlived their purpose.
- * Moves and deletions ignore them, so this is what removes their copies afterwards.
+ * Deletes expendable snapshots, those of backups and schedules, that have outlived their purpose,
+ * or whose space is needed. Moves and deletions ignore them, so this removes their copies afterwards.
  */
 import {
   isBackupBase,
@@ -26,6 +26,7 @@ import { abortSnapshot } from '../../storage/snapshot/consistency-group.ts'
 import { putSnapshot } from '../../storage/snapshot/records.ts'
 import { removeVolume } from '../../storage/volume/report.ts'
 import { baseOf, hasReplicaAt, isBackupSnapshot, markAsBase, withBackup } from './base.ts'
+import { snapshotsToEvict } from './eviction.ts'
 import { isInProgress } from './lookup.ts'
 
 /** Snapshots that one transaction changes. */
@@ -41,13 +42,33 @@ const withoutReplicas = createSelection(({ status }: Volume) => status.replicas.
 interface Trimmed {
   readonly snapshot: Snapshot
   readonly kept: readonly SnapshotReplica[]
+  /** The pools that need the space of their copy. */
+  readonly shortPools: readonly string[]
+}
+
+/** Returns the snapshots that a pool, given by ID, has to give up. */
+type Evictions = (pool: string) => ReadonlySet<Snapshot>
+
+/** Plans the evictions of each pool once. */
+function evictionsIn(state: StateView): Evictions {
+  const planned = new Map<string, ReadonlySet<Snapshot>>()
+
+  return (id) => {
+    const pool = state.nodeIndex.candidate(id)
+    const snapshots = planned.get(id) ?? new Set(pool ? snapshotsToEvict(state, pool) : [])
+    planned.set(id, snapshots)
+    return snapshots
+  }
 }
 
 /** The volumes for which `SweepSnapshots` has something to do. */
 export function volumesToSweep(state: StateView): readonly string[] {
+  const evictions = evictionsIn(state)
   const holders = [...expendableByVolume(state.snapshots).keys()]
     .flatMap((name) => state.volumes.get(name) ?? [])
-    .filter((volume) => planSweep(state, volume).length > 0 || unmarkedBase(state, volume))
+    .filter(
+      (volume) => planSweep(state, volume, evictions).length > 0 || unmarkedBase(state, volume),
+    )
 
   const deleted = withoutReplicas(state.volumes).filter((volume) => isGone(state, volume))
   return [...holders, ...deleted].map(({ meta }) => meta.name)
@@ -66,7 +87,8 @@ export function decideSweepSnapshots(
   } else if (base) {
     markAsBase(draft, base)
   } else if (volume) {
-    for (const one of planSweep(state, volume).slice(0, BATCH)) trim(draft, one)
+    const planned = planSweep(state, volume, evictionsIn(state))
+    for (const one of planned.slice(0, BATCH)) trim(draft, one)
   }
 
   return draft.decision({ name })
@@ -90,22 +112,26 @@ export function keepsScheduledCopy(volume: Volume, copy: SnapshotReplica): boole
   return volume.meta.deletionRequestedAt === undefined && hasReplicaAt(volume, copy)
 }
 
-function planSweep(state: StateView, volume: Volume): readonly Trimmed[] {
+function planSweep(state: StateView, volume: Volume, evictions: Evictions): readonly Trimmed[] {
   const all = [...state.nodeIndex.snapshotsOf(volume.meta.name)].map(
     (id) => state.snapshots.get(id)!,
   )
 
   return all.filter(isExpendable).flatMap((snapshot) => {
     const copies = snapshotCopies(snapshot)
-    const kept = copies.filter((copy) =>
+    const needed = copies.filter((copy) =>
       isBackupSnapshot(snapshot)
         ? isNeededByBackup(state, volume, snapshot, copy, all)
         : keepsScheduledCopy(volume, copy),
     )
 
+    const poolOf = ({ node, pool }: SnapshotReplica): string => poolId(node, pool)
+    const shortPools = needed.map(poolOf).filter((id) => evictions(id).has(snapshot))
+    const kept = needed.filter((copy) => !shortPools.includes(poolOf(copy)))
+
     const mustWait = kept.length > 0 && isConsistencyGroupOpen(snapshot)
     if (kept.length === copies.length || mustWait || restoreInProgress(state, snapshot)) return []
-    return { snapshot, kept }
+    return { snapshot, kept, shortPools }
   })
 }
 
@@ -130,13 +156,14 @@ function isNeededByBackup(
   if (own.layers && backups.some(isInProgress)) return true
   if (isDeleted || baseOf(state, volume, own.backup)?.snapshot !== snapshot) return false
 
-  // Placement ignores bases, so one stays only while it fits beside the next backup's snapshot.
+  // Placement ignores bases, so in a thick pool one stays only while it fits beside the next
+  // backup's snapshot.
   const pool = state.nodeIndex.candidate(poolId(copy.node, copy.pool))
   const isSpaceComing = others.some((one) => {
     const backup = withBackup(state, one)?.backup
     return !backup || baseOf(state, volume, backup)?.snapshot !== one
   })
-  if (!pool || isSpaceComing) return true
+  if (!pool || pool.thin || isSpaceComing) return true
   return provisionableBytes(pool) - baseBytesIn(state, copy) >= volume.spec.sizeBytes
 }
 
@@ -147,10 +174,16 @@ function baseBytesIn(state: StateView, { node, pool }: SnapshotReplica): number 
     .reduce((sum, { status }) => sum + status.sizeBytes, 0)
 }
 
-function trim(draft: Draft, { kept, snapshot }: Trimmed): void {
+function trim(draft: Draft, { kept, shortPools, snapshot }: Trimmed): void {
+  for (const pool of shortPools) {
+    const what = isBackupSnapshot(snapshot) ? 'a backup snapshot' : `snapshot ${snapshot.meta.name}`
+    const message = `${what} of volume ${snapshot.spec.volume} is deleted here, because the volumes need its space`
+    draft.event('Warning', 'SnapshotEvicted', `pool/${pool}`, message)
+  }
+
   if (kept.length === 0) {
     const why = 'its volume was moved or deleted'
-    if (!isBackupSnapshot(snapshot)) {
+    if (!isBackupSnapshot(snapshot) && shortPools.length === 0) {
       draft.event('Normal', 'SnapshotDeleting', `snapshot/${snapshot.meta.name}`, why)
     }
 
@@ -159,7 +192,8 @@ function trim(draft: Draft, { kept, snapshot }: Trimmed): void {
       isConsistencyGroupOpen(snapshot) &&
       draft.get('snapshot', snapshot.status.moment!.snapshots[0]!)
 
-    return abortSnapshot(draft, first || snapshot, 'the volume or backup was deleted')
+    const cause = shortPools.length > 0 ? 'the pool is full' : 'the volume or backup was deleted'
+    return abortSnapshot(draft, first || snapshot, cause)
   }
 
   const replicas = snapshot.status.replicas.map((copy): SnapshotReplica => {

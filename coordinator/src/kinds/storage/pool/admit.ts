@@ -2,13 +2,11 @@
 import { isAbsolute, normalize } from 'node:path'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { StoragePoolKind, StoragePoolSpec } from '@keelson/shared/model'
-import { checkName, isFile, isThin } from '@keelson/shared/model'
+import { checkName, isFile } from '@keelson/shared/model'
 import { type Admission, admitNamed, type NamedRequest } from '../../common/admission.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { admitEncryption } from './encryption.ts'
-
-const DEFAULT_OVERCOMMIT_PERCENT = 200
-const MAXIMUM_OVERCOMMIT_PERCENT = 10_000
+import { admitOvercommit } from './overcommit.ts'
 
 /**
  * The canonical spec of a new pool; its location is named after the pool by default. Raises
@@ -108,18 +106,6 @@ function admitLvmOrZfsPath(kind: StoragePoolKind, path: string): string {
   return path
 }
 
-/** Validates a pool's overcommit percentage. 0 selects the default, and a thick pool has 100. */
-function admitOvercommit({ kind, overcommitPercent }: StoragePoolSpec): number {
-  if (!isThin(kind)) {
-    if (overcommitPercent === 0 || overcommitPercent === 100) return 100
-    throw invalid(`a ${kind} pool cannot be overcommitted`)
-  }
-
-  const percent = overcommitPercent || DEFAULT_OVERCOMMIT_PERCENT
-  if (percent >= 100 && percent <= MAXIMUM_OVERCOMMIT_PERCENT) return percent
-  throw invalid(`overcommit ${percent} % is outside 100 to ${MAXIMUM_OVERCOMMIT_PERCENT} %`)
-}
-
 function invalid(problem: string): KeelsonError {
   return new KeelsonError('INVALID_ARGUMENT', problem)
 }
@@ -134,5 +120,9 @@ export function createPoolCommand(
   checkName('pool', named.name)
   const validatedSpec = admitPoolSpec(named.name, spec)
   const nameAndLabels = admitNamed(named)
-  return admission.plain('CreatePool', actor, { ...nameAndLabels, spec: validatedSpec })
+  return admission.plain('CreatePool', actor, {
+    ...nameAndLabels,
+    spec: validatedSpec,
+    hasDefaultOvercommit: spec.overcommitPercent === 0,
+  })
 }

@@ -5,13 +5,23 @@ import { defineKind } from '../../kind.ts'
 import { decideJudgePools } from './disk-health.ts'
 import { decideRevealPoolKey } from './encryption.ts'
 import { decideForgetPool } from './lost.ts'
+import { decideSetPoolOvercommit } from './overcommit.ts'
 import { decideCreatePool, decideDeletePool } from './pool.ts'
 import { pools } from './resource.ts'
 import { decideRecordPoolWear, type PoolWear } from './wear.ts'
 
 declare module '../../common/command.ts' {
   interface Commands {
-    readonly CreatePool: CreateFields<StoragePoolSpec> & { readonly allowUnencrypted?: boolean }
+    readonly CreatePool: CreateFields<StoragePoolSpec> & {
+      readonly allowUnencrypted?: boolean
+      /** The request names no ratio, so it matches an existing pool with any. */
+      readonly hasDefaultOvercommit?: boolean
+    }
+    readonly SetPoolOvercommit: {
+      readonly name: string
+      readonly node: string
+      readonly overcommitPercent: number
+    }
     readonly DeletePool: {
       readonly name: string
       readonly node: string
@@ -39,5 +49,6 @@ export const pool = defineKind({
     JudgePools: decideJudgePools,
     RecordPoolWear: decideRecordPoolWear,
     RevealPoolKey: decideRevealPoolKey,
+    SetPoolOvercommit: decideSetPoolOvercommit,
   },
 })

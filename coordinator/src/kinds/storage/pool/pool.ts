@@ -43,7 +43,9 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
 
     // Listed so that the comparison also covers the fields that the request omits.
     const optionalFields = { disks: undefined, encryption: undefined, wipe: undefined }
-    const changed = describeDifferences<object>(existing.spec, { ...optionalFields, ...spec })
+    const { overcommitPercent } = command.hasDefaultOvercommit ? existing.spec : spec
+    const requested = { ...optionalFields, ...spec, overcommitPercent }
+    const changed = describeDifferences<object>(existing.spec, requested)
     if (changed.length > 0) refuseConflictingSpec('pool', id, changed)
     return draft.decision({ name: id })
   }
@@ -69,6 +71,7 @@ export function decideCreatePool(state: StateView, command: CommandOf<'CreatePoo
       replicaCount: 0,
       reflink: false,
       foreignFiles: [],
+      ...(spec.overcommitPercent > 100 && { overcommitChosen: true }),
     },
   }
 

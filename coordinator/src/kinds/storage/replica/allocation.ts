@@ -181,6 +181,20 @@ export function requirePoolCapacity(
   )
 }
 
+/**
+ * Raises RESOURCE_EXHAUSTED unless a thick pool can provision snapshots of `sizeBytes`. What a thin
+ * pool reserves depends on the kind of snapshot, and is checked on the writes of the request.
+ */
+export function requireSnapshotCapacity(
+  state: StateView,
+  place: PoolLocation,
+  sizeBytes: number,
+): void {
+  if (state.nodeIndex.candidate(poolId(place.node, place.pool))?.thin) return
+
+  requirePoolCapacity(state, place, sizeBytes)
+}
+
 /** Raises RESOURCE_EXHAUSTED unless the pool can provision a replica's growth. */
 export function requireCapacityToGrow(
   state: StateView,

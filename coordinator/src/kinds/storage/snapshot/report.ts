@@ -17,6 +17,7 @@ import type { Draft } from '../../../state/index.ts'
 import { isUnwantedCopy } from '../replica/snapshot-copies.ts'
 import { snapshotCreate, touchSuspendingNodes } from './consistency-group.ts'
 import { putSnapshot } from './records.ts'
+import { failIfTooLarge } from './space.ts'
 
 /** Records a node's report on its copy of a snapshot. */
 export function recordSnapshot(draft: Draft, node: string, report: ObservedSnapshot): void {
@@ -45,7 +46,9 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
   putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas, sizeBytes } })
 
   // The node's desired state says whether its copy has been taken, so resend it now.
-  if (wasTaken(next) && !wasTaken(replica)) draft.touchNode(node)
+  const isJustTaken = wasTaken(next) && !wasTaken(replica)
+  if (isJustTaken) draft.touchNode(node)
+  if (isJustTaken && failIfTooLarge(draft, draft.get('snapshot', name)!, next)) return
 
   advanceSnapshotOperation(draft, draft.get('snapshot', name)!)
 

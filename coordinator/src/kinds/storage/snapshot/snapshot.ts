@@ -27,7 +27,7 @@ import {
   refuseConflictingSpec,
 } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied, refuseVolume } from '../../common/refuse.ts'
-import { requirePoolCapacity } from '../replica/allocation.ts'
+import { requireSnapshotCapacity } from '../replica/allocation.ts'
 import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/connections.ts'
 import { refuseWhileOutOfSync } from '../replica/out-of-sync.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
@@ -146,7 +146,7 @@ export function snapshotSourceReplicas(
     refuseVolume(volume, `is growing from ${growth}; its replicas differ in size until then`)
   }
 
-  for (const replica of sources) requirePoolCapacity(state, replica, sizeBytes)
+  for (const replica of sources) requireSnapshotCapacity(state, replica, sizeBytes)
   return sources
 }
 

@@ -20,7 +20,7 @@ import {
 } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { isAtRest, mayUseDisks } from '../../common/vm-holds.ts'
-import { requirePoolCapacity } from '../../storage/replica/allocation.ts'
+import { requireSnapshotCapacity } from '../../storage/replica/allocation.ts'
 import { requireAvailable } from '../../storage/replica/volume-record.ts'
 import {
   needsCoordination,
@@ -148,7 +148,7 @@ function checkPools(
     for (const source of sources) {
       const id = poolId(source.node, source.pool)
       neededBytes.set(id, (neededBytes.get(id) ?? 0) + volume.spec.sizeBytes)
-      requirePoolCapacity(state, source, neededBytes.get(id)!)
+      requireSnapshotCapacity(state, source, neededBytes.get(id)!)
 
       if (suspendsWrites && !state.pools.get(id)?.status.reflink) {
         refuse(

@@ -208,8 +208,8 @@ export interface StoragePoolSpec {
    */
   path: string;
   /**
-   * Overcommit limit of a thin pool in percent (200 = twice its size). 0 means 200. Always 100 for
-   * thick pools.
+   * Overcommit limit of a thin pool in percent (200 = twice its size). 0 means 100, with which every
+   * volume can be written in full. Always 100 for thick pools. SetStoragePoolOvercommit changes it.
    */
   overcommitPercent: number;
   /** Disks to create the pool on, such as "/dev/nvme1n1"; empty adopts the existing storage at path. */
@@ -254,7 +254,7 @@ export interface StoragePoolStatus {
   totalBytes: bigint;
   /** Bytes free, as last reported; reported again when it moves by 1 % of total_bytes. */
   freeBytes: bigint;
-  /** Provisioned size of all replicas and snapshots in the pool, in bytes. */
+  /** The sizes of all replicas in the pool plus what its snapshots reserve, in bytes. */
   promisedBytes: bigint;
   /** Replicas placed here. */
   replicaCount: number;
@@ -294,7 +294,18 @@ export interface StoragePoolStatus {
     | number
     | undefined;
   /** Set while the pool's node is offline. The other fields then hold its last report. */
-  nodeOffline?: boolean | undefined;
+  nodeOffline?:
+    | boolean
+    | undefined;
+  /**
+   * Whether an administrator has asked for the overcommit limit. Pools of releases up to 0.5.0 got
+   * 200 without asking.
+   */
+  overcommitChosen?:
+    | boolean
+    | undefined;
+  /** Logical sector size of the pool's volumes in bytes; absent until the node has reported it. */
+  sectorBytes?: number | undefined;
 }
 
 /** Free space of a pool at one time. */
@@ -470,6 +481,26 @@ export interface RestoreStoragePoolRequest {
 
 /** The pool. */
 export interface RestoreStoragePoolResponse {
+  /** The updated pool. */
+  storagePool: StoragePool | undefined;
+}
+
+/** A pool and its new overcommit limit. */
+export interface SetStoragePoolOvercommitRequest {
+  /** Resource name. */
+  name: string;
+  /** Its node; may be empty while only one node has a pool of the name. */
+  node: string;
+  /** The limit in percent, from 100 to 10000. 0 means 100. */
+  overcommitPercent: number;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The pool. */
+export interface SetStoragePoolOvercommitResponse {
   /** The updated pool. */
   storagePool: StoragePool | undefined;
 }
@@ -1004,6 +1035,8 @@ function createBaseStoragePoolStatus(): StoragePoolStatus {
     recoveryKeyShownAt: undefined,
     wearPercent: undefined,
     nodeOffline: undefined,
+    overcommitChosen: undefined,
+    sectorBytes: undefined,
   };
 }
 
@@ -1077,6 +1110,12 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     }
     if (message.nodeOffline !== undefined) {
       writer.uint32(128).bool(message.nodeOffline);
+    }
+    if (message.overcommitChosen !== undefined) {
+      writer.uint32(168).bool(message.overcommitChosen);
+    }
+    if (message.sectorBytes !== undefined) {
+      writer.uint32(176).uint32(message.sectorBytes);
     }
     return writer;
   },
@@ -1230,6 +1269,22 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
             message.nodeOffline = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.overcommitChosen = reader.bool();
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.sectorBytes = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1311,6 +1366,16 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
         : isSet(object.node_offline)
         ? globalThis.Boolean(object.node_offline)
         : undefined,
+      overcommitChosen: isSet(object.overcommitChosen)
+        ? globalThis.Boolean(object.overcommitChosen)
+        : isSet(object.overcommit_chosen)
+        ? globalThis.Boolean(object.overcommit_chosen)
+        : undefined,
+      sectorBytes: isSet(object.sectorBytes)
+        ? globalThis.Number(object.sectorBytes)
+        : isSet(object.sector_bytes)
+        ? globalThis.Number(object.sector_bytes)
+        : undefined,
     };
   },
 
@@ -1367,6 +1432,12 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     if (message.nodeOffline !== undefined) {
       obj.nodeOffline = message.nodeOffline;
     }
+    if (message.overcommitChosen !== undefined) {
+      obj.overcommitChosen = message.overcommitChosen;
+    }
+    if (message.sectorBytes !== undefined) {
+      obj.sectorBytes = Math.round(message.sectorBytes);
+    }
     return obj;
   },
 
@@ -1402,6 +1473,8 @@ export const StoragePoolStatus: MessageFns<StoragePoolStatus> = {
     message.recoveryKeyShownAt = object.recoveryKeyShownAt ?? undefined;
     message.wearPercent = object.wearPercent ?? undefined;
     message.nodeOffline = object.nodeOffline ?? undefined;
+    message.overcommitChosen = object.overcommitChosen ?? undefined;
+    message.sectorBytes = object.sectorBytes ?? undefined;
     return message;
   },
 };
@@ -3196,6 +3269,232 @@ export const RestoreStoragePoolResponse: MessageFns<RestoreStoragePoolResponse> 
   },
 };
 
+function createBaseSetStoragePoolOvercommitRequest(): SetStoragePoolOvercommitRequest {
+  return { name: "", node: "", overcommitPercent: 0, dryRun: false, expectedUid: undefined };
+}
+
+export const SetStoragePoolOvercommitRequest: MessageFns<SetStoragePoolOvercommitRequest> = {
+  encode(message: SetStoragePoolOvercommitRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.node !== "") {
+      writer.uint32(18).string(message.node);
+    }
+    if (message.overcommitPercent !== 0) {
+      writer.uint32(24).uint32(message.overcommitPercent);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetStoragePoolOvercommitRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetStoragePoolOvercommitRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.overcommitPercent = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetStoragePoolOvercommitRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      overcommitPercent: isSet(object.overcommitPercent)
+        ? globalThis.Number(object.overcommitPercent)
+        : isSet(object.overcommit_percent)
+        ? globalThis.Number(object.overcommit_percent)
+        : 0,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: SetStoragePoolOvercommitRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.overcommitPercent !== 0) {
+      obj.overcommitPercent = Math.round(message.overcommitPercent);
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetStoragePoolOvercommitRequest>, I>>(base?: I): SetStoragePoolOvercommitRequest {
+    return SetStoragePoolOvercommitRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetStoragePoolOvercommitRequest>, I>>(
+    object: I,
+  ): SetStoragePoolOvercommitRequest {
+    const message = createBaseSetStoragePoolOvercommitRequest();
+    message.name = object.name ?? "";
+    message.node = object.node ?? "";
+    message.overcommitPercent = object.overcommitPercent ?? 0;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseSetStoragePoolOvercommitResponse(): SetStoragePoolOvercommitResponse {
+  return { storagePool: undefined };
+}
+
+export const SetStoragePoolOvercommitResponse: MessageFns<SetStoragePoolOvercommitResponse> = {
+  encode(message: SetStoragePoolOvercommitResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.storagePool !== undefined) {
+      StoragePool.encode(message.storagePool, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetStoragePoolOvercommitResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetStoragePoolOvercommitResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.storagePool = StoragePool.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): SetStoragePoolOvercommitResponse {
+    return {
+      storagePool: isSet(object.storagePool)
+        ? StoragePool.fromJSON(object.storagePool)
+        : isSet(object.storage_pool)
+        ? StoragePool.fromJSON(object.storage_pool)
+        : undefined,
+    };
+  },
+
+  toJSON(message: SetStoragePoolOvercommitResponse): unknown {
+    const obj: any = {};
+    if (message.storagePool !== undefined) {
+      obj.storagePool = StoragePool.toJSON(message.storagePool);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<SetStoragePoolOvercommitResponse>, I>>(
+    base?: I,
+  ): SetStoragePoolOvercommitResponse {
+    return SetStoragePoolOvercommitResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetStoragePoolOvercommitResponse>, I>>(
+    object: I,
+  ): SetStoragePoolOvercommitResponse {
+    const message = createBaseSetStoragePoolOvercommitResponse();
+    message.storagePool = (object.storagePool !== undefined && object.storagePool !== null)
+      ? StoragePool.fromPartial(object.storagePool)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseRevealRecoveryKeyRequest(): RevealRecoveryKeyRequest {
   return { name: "", node: "", dryRun: false };
 }
@@ -3659,6 +3958,20 @@ export const StoragePoolServiceService = {
       Buffer.from(RestoreStoragePoolResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RestoreStoragePoolResponse => RestoreStoragePoolResponse.decode(value),
   },
+  /** Changes the overcommit limit of a thin pool. The volumes in the pool stay, even above it. */
+  setStoragePoolOvercommit: {
+    path: "/keelson.v1.StoragePoolService/SetStoragePoolOvercommit" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetStoragePoolOvercommitRequest): Buffer =>
+      Buffer.from(SetStoragePoolOvercommitRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetStoragePoolOvercommitRequest =>
+      SetStoragePoolOvercommitRequest.decode(value),
+    responseSerialize: (value: SetStoragePoolOvercommitResponse): Buffer =>
+      Buffer.from(SetStoragePoolOvercommitResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetStoragePoolOvercommitResponse =>
+      SetStoragePoolOvercommitResponse.decode(value),
+  },
   /**
    * Returns the recovery key of an encrypted pool, once. FAILED_PRECONDITION if it has been shown
    * before, the pool is not Ready, or the node cannot unseal the key.
@@ -3714,6 +4027,8 @@ export interface StoragePoolServiceServer extends UntypedServiceImplementation {
   watchStoragePools: handleServerStreamingCall<WatchStoragePoolsRequest, WatchStoragePoolsResponse>;
   /** Lets new volumes into a pool again, and ends its drain. */
   restoreStoragePool: handleUnaryCall<RestoreStoragePoolRequest, RestoreStoragePoolResponse>;
+  /** Changes the overcommit limit of a thin pool. The volumes in the pool stay, even above it. */
+  setStoragePoolOvercommit: handleUnaryCall<SetStoragePoolOvercommitRequest, SetStoragePoolOvercommitResponse>;
   /**
    * Returns the recovery key of an encrypted pool, once. FAILED_PRECONDITION if it has been shown
    * before, the pool is not Ready, or the node cannot unseal the key.
@@ -3802,6 +4117,22 @@ export interface StoragePoolServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RestoreStoragePoolResponse) => void,
+  ): ClientUnaryCall;
+  /** Changes the overcommit limit of a thin pool. The volumes in the pool stay, even above it. */
+  setStoragePoolOvercommit(
+    request: SetStoragePoolOvercommitRequest,
+    callback: (error: ServiceError | null, response: SetStoragePoolOvercommitResponse) => void,
+  ): ClientUnaryCall;
+  setStoragePoolOvercommit(
+    request: SetStoragePoolOvercommitRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetStoragePoolOvercommitResponse) => void,
+  ): ClientUnaryCall;
+  setStoragePoolOvercommit(
+    request: SetStoragePoolOvercommitRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetStoragePoolOvercommitResponse) => void,
   ): ClientUnaryCall;
   /**
    * Returns the recovery key of an encrypted pool, once. FAILED_PRECONDITION if it has been shown
