@@ -32,6 +32,7 @@ beforeAll(async () => {
   hosts = await startSimulatedHosts(driver)
   await kubectl('create', 'namespace', SPACE)
   await kubectl('create', 'namespace', 'cozy-public')
+  await askerOf(keelson)('tenant create test')
   await installNetworkKind(driver.kubernetes, 'NetworkAttachmentDefinition')
 
   // The layer installs its CRDs one by one.

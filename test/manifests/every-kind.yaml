@@ -94,7 +94,7 @@ image:
     url: HTTP://127.0.0.1/os.qcow2
     sha256: ABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABAB
 tenants:
-  - { meta: { name: shop-test }, spec: { quota: { cpuMillis: 1000 } } }
+  - { meta: { name: shop-test }, spec: { parent: shop, quota: { cpuMillis: 1000 } } }
   - { meta: { name: shop }, spec: { quota: { cpuMillis: 8000 }, allowedStorageClasses: [gold] } }
 storageClass: { meta: { name: gold }, spec: { replicas: 2, replication: { protocol: c } } }
 storagePools:

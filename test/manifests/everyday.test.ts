@@ -136,10 +136,19 @@ it.each([
   })
 })
 
-it('warns about a tenant that does not exist when the CLI runs in a terminal', async () => {
-  expect(await atTerminal('volume create a --size 1GiB --tenant shpo --dry-run')).toContain(
-    'check the spelling',
-  )
+it('refuses a tenant that does not exist, and a parent that nobody named', async () => {
+  for (const [line, advice] of [
+    ['volume create a --size 1GiB --tenant shpo', 'keelson tenant create shpo\n'],
+    ['volume create shpo/a --size 1GiB', 'keelson tenant create shpo\n'],
+    ['tenant create blue-sky', 'keelson tenant create blue-sky --parent blue\n'],
+    ['tenant create blue-sky --parent blue', 'keelson tenant create blue\n'],
+  ] as const) {
+    const { code, stderr } = await cluster.run(line)
+    expect(stderr, line).toContain(advice)
+    expect(code, line).not.toBe(0)
+  }
+
+  expect(await cluster.ok('tenant list')).not.toMatch(/shpo|blue/)
 })
 
 it('creates, uses and deletes a context', async () => {

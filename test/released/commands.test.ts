@@ -24,10 +24,11 @@ const recorded = globSync('[0-9]*', { cwd: import.meta.dirname }).flatMap(
 
 // test/docs/examples.test.ts runs those that are still in the help.
 const current = new Set(await helpExamples())
-const examples = [...new Set(recorded.flatMap((one) => one.examples))].filter(
+const examples = [...new Set(recorded.flatMap((one) => one.examples))]
+  // The upgrade step of 0.6.0: a child tenant names its parent.
+  .map((line) => line.replace(/^(.*tenant create (\w+)-\w+)/, '$1 --parent $2'))
   // No release had an image of that name.
-  (line) => !current.has(line) && !line.includes('ubuntu-24.04'),
-)
+  .filter((line) => !current.has(line) && !line.includes('ubuntu-24.04'))
 
 let cluster: ExampleCluster
 

@@ -37,7 +37,9 @@ beforeAll(async () => {
     await cluster.call('CreateTenant', { name, spec: { quota: {} } })
   }
 
-  for (let n = 0; n < 12; n++) await cluster.call('CreateTenant', tenant(`shop-k${n}`, `${n}-LONG`))
+  for (let n = 0; n < 12; n++) {
+    await cluster.call('CreateTenant', tenant(`shop-k${n}`, `${n}-LONG`), 'shop')
+  }
 
   const records = await cluster.records()
   for (const [key, value] of records) records.set(key, value.replace('-LONG', LONG))

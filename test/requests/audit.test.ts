@@ -1,4 +1,5 @@
 /** The audit log and the rate limit, on a fake clock. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { Identity } from '@keelson/shared/pki'
 import { seededRng } from '@keelson/shared/runtime'
@@ -23,7 +24,7 @@ beforeEach(async () => {
   cluster = await startCluster({ checked: false })
 
   for (const name of new Set([...TENANTS, 'shop', 'shop-web', 'bank'])) {
-    await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+    await cluster.call('CreateTenant', tenantRequest(name))
   }
 
   api = auditedApi(cluster)

@@ -315,7 +315,10 @@ describe('a temporary reinstall or rescue volume that exceeds the quota', () => 
 
   it('cannot be snapshotted, and while it exists, a child tenant gets no rescue volume beyond the quota', async () => {
     await createVm(1, { storageBytes: 24 * MIB })
-    await cluster.call('CreateTenant', { name: 'shop-dev', spec: { quota: { storageBytes: MIB } } })
+    await cluster.call('CreateTenant', {
+      name: 'shop-dev',
+      spec: { parent: 'shop', quota: { storageBytes: MIB } },
+    })
 
     const disks = [{ name: 'root', newVolume: { spec: { sizeBytes: MIB } } }]
     await cluster.call('CreateVirtualMachine', vm('db', { disks }), 'shop-dev')

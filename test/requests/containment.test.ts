@@ -1,4 +1,5 @@
 /** A bad or large record harms only itself. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import { expect, it } from 'vitest'
 import { itemsBytes } from '../../coordinator/src/kinds/index.ts'
 import { messageBytes } from './agent.ts'
@@ -136,6 +137,10 @@ it('counts the objects of a tenant and of its descendants against one limit', as
   await using cluster = await startCluster({ checked: false })
   const create = (name: string, tenant: string) =>
     cluster.call('CreateSecurityGroup', { name, tenant, spec: {} })
+
+  for (const name of ['shop', 'shop-web', 'bank']) {
+    await cluster.call('CreateTenant', tenantRequest(name))
+  }
 
   for (let index = 0; index < 500; index++) await create(`group${index}`, 'shop')
   await expect(create('more', 'shop-web')).rejects.toThrow('limited to 500 security groups')

@@ -40,6 +40,7 @@ it.each([
   await using cluster = await startCluster()
   const { call } = cluster
   await call('CreateTenant', { name: 'bank', spec: { quota: {}, ...spec } })
+  await call('CreateTenant', { name: 'shop', spec: { quota: {} } })
   await call('CreateVolume', { name: 'data', spec: SIZE })
   await call('CreateSnapshot', { name: 'old', volume: 'data' })
 

@@ -1,4 +1,5 @@
 /** Tenant-scoped names through the whole API. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import { ScalarType, typeOf } from '@keelson/shared/fields'
 import { flatName, type ObjectMeta } from '@keelson/shared/model'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -49,7 +50,7 @@ beforeAll(async () => {
   cluster = await startCluster()
 
   for (const name of ['shop', 'shop-dev', 'bank', 'lab']) {
-    await call('CreateTenant', { name, spec: { quota: {} } })
+    await call('CreateTenant', tenantRequest(name))
   }
 
   for (const tenant of ['shop', 'bank']) {

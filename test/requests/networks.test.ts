@@ -1,3 +1,4 @@
+import { tenantRequest } from '@keelson/coordinator/testing'
 import { afterAll, describe, expect, it } from 'vitest'
 import { startCluster } from './cluster.ts'
 import { createRoutedVm, EXTERNAL, network, nic, patchSpec, vm } from './examples.ts'
@@ -15,6 +16,7 @@ describe('requests that cannot be carried out', async () => {
   afterAll(() => cluster[Symbol.asyncDispose]())
 
   const { call, state } = cluster
+  await call('CreateTenant', tenantRequest('shop'))
   await createRoutedVm(cluster)
   await call(
     'CreateNetwork',
@@ -88,6 +90,7 @@ it('lets two networks divide one subnet of a physical segment', async () => {
     ['bank', '10.0.0.100-10.0.0.254'],
   ]) {
     const subnets = [{ cidr: '10.0.0.0/24', gateway: '10.0.0.1', excludedRanges: [range] }]
+    await cluster.call('CreateTenant', tenantRequest(name!))
     await cluster.call('CreateNetwork', { name, tenant: name, spec: { ...EXTERNAL, subnets } })
   }
 

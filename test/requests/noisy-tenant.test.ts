@@ -1,4 +1,5 @@
 /** A busy tenant costs no one their history, watches or protection against retries. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import { KeelsonError } from '@keelson/shared/errors'
 import { seededRng } from '@keelson/shared/runtime'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -29,7 +30,7 @@ beforeAll(async () => {
   cluster = await startCluster({ checked: false })
 
   for (const name of ['shop', 'shop-a', 'shop-b', 'bank']) {
-    await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+    await cluster.call('CreateTenant', tenantRequest(name))
     await cluster.call('CreateVolume', { name: 'own', spec: SIZE }, name)
   }
 

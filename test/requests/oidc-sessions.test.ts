@@ -1,4 +1,5 @@
 /** Single sign-on sessions are limited in number, and removed when they end. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import type { OidcSettings, UserToken } from '@keelson/shared/model'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { decideCreateOidcSession } from '../../coordinator/src/kinds/cluster/oidc/sessions.ts'
@@ -73,7 +74,7 @@ it('refuses a new session when the cluster has reached its session limit', () =>
 
 it('lets other users sign in while one tenant is at its session limit', async () => {
   for (const name of ['shop', 'shop-web', 'bank']) {
-    await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+    await cluster.call('CreateTenant', tenantRequest(name))
   }
 
   const sessions = Array.from({ length: 10_000 }, (_, n) =>

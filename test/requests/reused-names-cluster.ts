@@ -1,4 +1,5 @@
 /** A cluster in which every kind of reference names one tenant, node, VM and volume. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import { admitOidcSettings } from '../../coordinator/src/kinds/cluster/oidc/admit.ts'
 import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
 import { EXTERNAL, network, nic, vm } from './examples.ts'
@@ -86,7 +87,7 @@ async function referToWorkloads({ call, run }: BackupCluster): Promise<void> {
 
 async function referToTenant({ call, run, term }: BackupCluster): Promise<void> {
   for (const name of ['acme', 'acme-dev', 'other']) {
-    await call('CreateTenant', { name, spec: { quota: {} } })
+    await call('CreateTenant', tenantRequest(name))
   }
 
   for (const [message, request] of Object.entries(OWNED)) {

@@ -1,4 +1,5 @@
 /** Schedules on a whole coordinator, whose clock jumps from one due time to the next. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import type { GetScheduleResponse, ListBackupCoverageResponse } from '@keelson/shared/api'
 import type { ScheduleStatus } from '@keelson/shared/model'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -420,7 +421,7 @@ describe('a restore test', () => {
 describe('with tenants', () => {
   beforeEach(async () => {
     for (const name of ['bank', 'shop', 'shop-eu']) {
-      await cluster.call('CreateTenant', { name, spec: { quota: {} } })
+      await cluster.call('CreateTenant', tenantRequest(name))
       await cluster.call('CreateVolume', { name: 'db', tenant: name, spec: VOLUME })
     }
   })

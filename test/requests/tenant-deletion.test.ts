@@ -94,7 +94,7 @@ it('a tenant deletion pauses at a resource that was protected after it began, re
   for (const attempt of [
     () => cascade({ name: 'acme-dev' }),
     () => call('CreateVolume', { name: 'late', tenant: 'acme-dev', spec: SIZE }),
-    () => call('CreateTenant', { name: 'acme-new', spec: { quota: {} } }),
+    () => call('CreateTenant', { name: 'acme-new', spec: { parent: 'acme', quota: {} } }),
     () => call('DeleteBackup', { name: 'own' }, 'acme'),
   ]) {
     await expect(attempt()).rejects.toMatchObject({ reason: 'deleting' })

@@ -1,4 +1,5 @@
 /** Suspension, as the tenant's tokens and its nodes see it. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { isRead } from '../../coordinator/src/api/roles.ts'
 import { RULES } from '../../coordinator/src/api/tenancy/rules.ts'
@@ -16,7 +17,7 @@ beforeAll(async () => {
   cluster = await startCluster()
 
   for (const name of ['shop', 'shop-dev', 'bank']) {
-    await call('CreateTenant', { name, spec: { quota: {} } })
+    await call('CreateTenant', tenantRequest(name))
     await call('CreateNetwork', network('lan', '10.1.0'), name)
     const disks = [{ name: 'root', newVolume: { spec: SIZE } }]
     await call('CreateVirtualMachine', vm('web', { ...nic('lan'), disks }), name)

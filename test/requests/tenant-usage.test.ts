@@ -1,4 +1,5 @@
 /** External addresses, backups and traffic in the usage report. */
+import { tenantRequest } from '@keelson/coordinator/testing'
 import type { ListTenantUsageResponse, TenantUsage } from '@keelson/shared/api'
 import type { PortReading } from '@keelson/shared/model'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -21,6 +22,8 @@ let cluster: BackupCluster
 beforeAll(async () => {
   cluster = await startBackupCluster()
   const { call } = cluster
+  for (const name of ['shop', 'bank']) await call('CreateTenant', tenantRequest(name))
+
   await call('CreateNetwork', network('out', '192.0.2', { ...EXTERNAL, sharedWithChildren: true }))
   await call('CreateNetwork', network('lan', '10.1.0'), 'shop')
   await call(

@@ -1,7 +1,6 @@
 /** Adds `--tenant` to the subcommands of tenant-owned resources, and qualifies names with it. */
-import { type ObjectMeta, TenantServiceService } from '@keelson/shared/api'
+import type { ObjectMeta } from '@keelson/shared/api'
 import { contractOf, type ListRequest, type ResourceName } from '@keelson/shared/contract'
-import { isCode } from '@keelson/shared/errors'
 import { checkName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import type { Client } from '../client/index.ts'
 import { usageError } from '../errors/index.ts'
@@ -36,7 +35,6 @@ export function withTenantFlag(resource: ResourceName, verb: Verb | VerbGroup): 
   }
 
   const own = verb.flags?.tenant
-  if (own && verb.name === 'create') return withTenantWarning(verb)
   if (own && verb.name !== 'list') return verb
   return {
     ...verb,
@@ -60,31 +58,6 @@ export function withTenantFlag(resource: ResourceName, verb: Verb | VerbGroup): 
         flags,
         session: own ? session : { ...session, client },
       })
-    },
-  }
-}
-
-/** The API accepts an owner that has no tenant record, which at a terminal is usually a typo. */
-function withTenantWarning(verb: Verb): Verb {
-  return {
-    ...verb,
-    async run(invocation) {
-      const { flags, session } = invocation
-      const name = flags.tenant as string | undefined
-
-      if (name && session.terminal.stderr.isTTY) {
-        const client = await session.client()
-        // The command itself reports any other error.
-        await client.call(TenantServiceService.getTenant, { name }).catch((error) => {
-          if (!isCode(error, 'NOT_FOUND')) return
-
-          session.progress.warn(
-            `tenant "${name}" does not exist yet, so it has no quota of its own; check the spelling`,
-          )
-        })
-      }
-
-      await verb.run(invocation)
     },
   }
 }

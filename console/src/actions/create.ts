@@ -59,15 +59,22 @@ export const CREATE_TENANT: Action<Managed> = {
   title: 'New tenant',
   done: 'created',
   method: 'CreateTenant',
-  commandOf: (_, { cpus, machines, memory, name = '', storage }) =>
-    cli('tenant create', [name], { cpu: cpus, memory, storage, machines }),
+  commandOf: (_, { cpus, machines, memory, name = '', parent, storage }) =>
+    cli('tenant create', [name], { parent, cpu: cpus, memory, storage, machines }),
   makes: ({ name }) => `tenant/${name}`,
   fieldsOf: () => [
-    { ...nameField('tenant'), hint: 'The name sets the parent: shop-web is a child of shop.' },
+    { ...nameField('tenant'), hint: 'A hyphen makes a child: shop-web needs the parent shop.' },
+    {
+      ...TENANT_FIELD,
+      name: 'parent',
+      label: 'Parent',
+      errorPattern: /^(spec\.parent|tenant \S+ does not exist)/,
+      hint: "The parent's users have access to everything that this tenant owns.",
+    },
     ...quotaFields(UNBOUNDED),
   ],
-  async run(_, { name = '', ...values }, dryRun) {
-    const spec = { quota: applyFormToQuota(UNBOUNDED, values) }
+  async run(_, { name = '', parent = '', ...values }, dryRun) {
+    const spec = { parent, quota: applyFormToQuota(UNBOUNDED, values) }
     const { tenant } = await callApi(createTenant, { name, spec, dryRun })
     return `${name}: below ${tenant?.spec.parent}`
   },

@@ -13,10 +13,12 @@ import {
 } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
+import { ROOT_TENANT } from '@keelson/shared/model'
 import {
   admitNamed,
   admitOwner,
   admitTenantSpec,
+  checkParentIsNamed,
   checkTenantName,
   planTenantDeletion,
   refuseField,
@@ -39,9 +41,13 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
       const { submit, term } = authorizeMutation(current, context)
       const name = checkTenantName(request.name)
       const { kubernetes } = request
+      const spec = specOf.read(request.spec, 'spec')
+      const { identity } = context
+      checkParentIsNamed(name, spec, (identity.kind === 'user' && identity.tenant) || ROOT_TENANT)
+
       const committed = await submit('CreateTenant', {
         ...admitNamed(request),
-        spec: admitTenantSpec(name, specOf.read(request.spec, 'spec')),
+        spec: admitTenantSpec(name, spec),
         ...admitOwner(withDecodedOwner({ kubernetes })),
       })
 
@@ -50,7 +56,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
 
     async updateTenant(request, context) {
       const { submit, term } = authorizeMutation(current, context)
-      const { dryRun, kubernetes, name, removeLabels, setLabels, spec } = request
+      const { confirm = false, dryRun, kubernetes, name, removeLabels, setLabels, spec } = request
       const expectedResourceVersion = int64.read(
         request.expectedResourceVersion,
         'expected_resource_version',
@@ -66,6 +72,7 @@ export function tenantHandlers(current: CurrentTerm): ServiceHandlers<typeof Ten
         name,
         setLabels,
         removeLabels,
+        confirm,
         dryRun,
         expectedResourceVersion,
         ...(spec && { spec: admitTenantSpec(name, specOf.read(spec, 'spec')) }),

@@ -65,12 +65,7 @@ import { advanceRecovery } from './recovery.ts'
 import { createResyncController, type ResyncController } from './resyncs.ts'
 import { advanceSchedules } from './schedules.ts'
 import { createSchemaUpgradeController, type SchemaUpgradeDeps } from './schema-upgrade.ts'
-import {
-  createMissingTenants,
-  hasMissingTenant,
-  recordTenantTraffic,
-  recordTenantUsage,
-} from './tenants.ts'
+import { createTenantRecordController, recordTenantTraffic, recordTenantUsage } from './tenants.ts'
 import { createThrottle } from './throttle.ts'
 import { advanceEncryption } from './transit-encryption.ts'
 import { refreshVmSnapshots } from './vm-snapshots.ts'
@@ -192,7 +187,6 @@ export function startControllers(options: ControllerOptions): Controllers {
   const keeper = createResyncController(options)
   const resyncs = start('resyncs', RESYNCS_PERIOD_MS, () => keeper.pass)
   const carriers = start('carriers', 10_000, createAssignmentController)
-  const tenants = start('tenants', 10_000, (parts) => () => createMissingTenants(parts))
   const vmSnapshots = start(
     'vm-snapshots',
     10_000,
@@ -226,7 +220,7 @@ export function startControllers(options: ControllerOptions): Controllers {
     vmSnapshots,
     carriers,
     wireguard,
-    tenants,
+    start('tenants', 1_000, createTenantRecordController),
     start(
       'tenant-usage',
       TENANT_USAGE_PERIOD_MS,
@@ -257,7 +251,6 @@ export function startControllers(options: ControllerOptions): Controllers {
     }
 
     if (changes.some(({ kind }) => kind === 'settings')) resyncs.trigger()
-    if (changes.some(({ value }) => hasMissingTenant(pipeline.state, value))) tenants.trigger()
     if (changes.some(({ kind }) => kind === 'snapshot')) vmSnapshots.trigger()
     if (changes.some(({ kind }) => kind === 'wireguard' || kind === 'cluster')) wireguard.trigger()
     if (changes.some(concernsBackups)) backups.trigger()

@@ -1,5 +1,5 @@
 /** Controllers that create missing tenant records and record tenant usage. */
-import type { ObjectMeta, PortReading } from '@keelson/shared/model'
+import type { PortReading } from '@keelson/shared/model'
 import type { Clock } from '@keelson/shared/runtime'
 import {
   type Admission,
@@ -8,7 +8,7 @@ import {
   missingTenants,
   type NodePresence,
 } from '../kinds/index.ts'
-import { type RecordKind, type StateView, storedSchemaVersions } from '../state/index.ts'
+import { type RecordKind, storedSchemaVersions } from '../state/index.ts'
 import type { Pipeline } from '../store/commit/index.ts'
 import { type IsolationDeps, submitInBatches } from './isolation.ts'
 
@@ -27,24 +27,27 @@ function isStorable({ forms, state }: Pipeline, kind: RecordKind): boolean {
   return forms.has(kind, storedSchemaVersions(state.cluster.get('info')).written)
 }
 
-/** Whether the record's owner has no tenant record. */
-export function hasMissingTenant(state: StateView, record: unknown): boolean {
-  const { tenant } = (record as { readonly meta?: ObjectMeta } | undefined)?.meta ?? {}
-  return tenant !== undefined && !state.table('tenant').has(tenant)
-}
-
-/** Creates the missing records of the root tenant and of resource owners. */
-export async function createMissingTenants(deps: TenantDeps): Promise<void> {
+/** Creates the missing records of the root tenant and of resource owners. Returns whether it did. */
+export async function createMissingTenants(deps: TenantDeps): Promise<boolean> {
   const { admission, pipeline } = deps
   // A coordinator of an older version may still have to read what is stored.
-  if (!isStorable(pipeline, 'tenant')) return
+  if (!isStorable(pipeline, 'tenant')) return false
 
   const missing = missingTenants(pipeline.state).map((name) => ({ name, uid: admission.uuid() }))
-  await submitInBatches(deps, missing, {
+  return submitInBatches(deps, missing, {
     size: TENANTS_PER_COMMAND,
     subjectOf: ({ name }) => `tenant/${name}`,
     commandOf: (tenants) => admission.plain('MakeTenants', ACTOR, { tenants }),
   })
+}
+
+/** Only an earlier release can have stored an owner without a record, so once a term is enough. */
+export function createTenantRecordController(deps: TenantDeps): () => Promise<void> {
+  let isDone = false
+
+  return async () => {
+    if (!isDone) isDone = await createMissingTenants(deps)
+  }
 }
 
 /** Counts what every tenant has used since the last time. */

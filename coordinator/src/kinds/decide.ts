@@ -18,6 +18,7 @@ import { enforceProtection } from './common/protection.ts'
 import { decideWithCopySpace } from './copy-space.ts'
 import { withDeletions } from './deletions.ts'
 import { withFormerNames } from './former-names.ts'
+import { decideCreateExplicitTenant } from './implicit-tenants.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
@@ -36,6 +37,7 @@ import { protectTemporaryVolumes } from './vms/boot-disk/temporary-guard.ts'
 const EVERY = {
   AdvanceSchedule: (state: StateView, command: CommandOf<'AdvanceSchedule'>): Decision =>
     decideAdvanceSchedule(state, command, decideChecked),
+  CreateTenant: decideCreateExplicitTenant,
   DeleteNode: decideDeleteEmptyNode,
   DeleteTenant(state: StateView, command: CommandOf<'DeleteTenant'>): Decision {
     const { name } = command

@@ -1,5 +1,10 @@
 import { expect, it } from 'vitest'
-import { convergedReport, createPopulatedWorld, type World } from '../testing/index.ts'
+import {
+  convergedReport,
+  createPopulatedWorld,
+  tenantCommands,
+  type World,
+} from '../testing/index.ts'
 
 const SPEC = {
   sizeBytes: 2 ** 30,
@@ -18,6 +23,8 @@ function report(world: World): void {
 
 it('events and operations still belong to their tenant after the resource that they describe is deleted', () => {
   const world = createPopulatedWorld()
+  for (const command of tenantCommands(world, 'shop', 'bank')) world.decide(command)
+
   const { state } = world
   const first = state.lastEventSequence
   const named = { labels: {}, dryRun: false }

@@ -11,6 +11,7 @@ export * from './report.ts'
 export { createDecideScript } from './script-verbs.ts'
 export { newDisk, vmSpec, volumeDisk } from './script-vms.ts'
 export * from './show.ts'
+export * from './tenants.ts'
 export { arbitraryWalks, NODES, VOLUMES, type WalkAction, walkRunOptions } from './walk.ts'
 export {
   actionToCommands,

@@ -5,7 +5,7 @@
  *     tenant create shop --quota storage=100GiB [--classes gold] [--hosts rack=a]
  *         [--isolation Host] [--dry-run]
  *     tenant update | delete shop
- *     tenant make                            creates referenced tenants that have no record
+ *     tenant make                            creates the root tenant
  *     grant shop --enforced storage=10GiB --used storage=2GiB
  *     hold shop storage=5GiB                 holds this amount for ten minutes
  *     usage count | usage                    daily usage

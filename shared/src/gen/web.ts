@@ -1312,7 +1312,7 @@ export const watchTenants: Method<{ readonly labelSelector?: string; readonly re
   answer: () => WatchTenantsResponseShape,
 }
 
-export const updateTenant: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly kubernetes?: object; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateTenantResponse> = {
+export const updateTenant: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly kubernetes?: object; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object; readonly confirm?: boolean }, UpdateTenantResponse> = {
   path: '/keelson.v1.TenantService/UpdateTenant',
   answer: () => UpdateTenantResponseShape,
 }

@@ -61,7 +61,7 @@ export function networkTests(): void {
   })
 
   it('isolates tenants from each other and from the nodes', async () => {
-    await keelson('tenant create shop-dev')
+    await keelson('tenant create shop-dev --parent shop')
     const shop = await startPod('shop', 'web', 'a')
     const shared = await startPod('shop', 'shared', 'a', { 'cozystack.io/service': 'etcd' })
     const child = await startPod('shop-dev', 'web', 'b')

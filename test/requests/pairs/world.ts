@@ -107,7 +107,7 @@ async function createSharedResources({ call }: TestCluster): Promise<void> {
 
   await call('UpdateNode', { name: 'n5', setLabels: { reserved: 'true' } })
   await call('CreateTenant', { name: 'shop', spec: { quota: QUOTA, nodeSelector: '!reserved' } })
-  await call('CreateTenant', { name: 'shop-web', spec: { quota: {} } })
+  await call('CreateTenant', { name: 'shop-web', spec: { parent: 'shop', quota: {} } })
 
   const isolationLevel = 'ISOLATION_LEVEL_STORAGE'
   await call('CreateTenant', { name: 'bank', spec: { quota: QUOTA, isolationLevel } })

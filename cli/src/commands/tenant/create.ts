@@ -10,10 +10,13 @@ export const create = defineVerb({
   name: 'create',
   summary: 'create a tenant',
   description:
-    'The name sets the parent: "shop-web" is a child of "shop", and "shop" of the root tenant. ' +
+    'A hyphen makes a child: "shop-web" needs --parent shop, whose tokens then reach all that it owns. ' +
     "A tenant's quota is deducted from its parent's; without one, it shares the parent's quota.",
   args: { name: argument('name of the tenant: words of a-z and 0-9 with "-" between them') },
   flags: {
+    parent: text('name', "the name up to its last hyphen (default: your token's tenant, or root)", {
+      complete: 'tenant',
+    }),
     ...amountFlags,
     maxPriority,
     interfaceLimit,
@@ -26,15 +29,15 @@ export const create = defineVerb({
   },
   examples: [
     'tenant create shop --cpu 16 --memory 64GiB --storage 1TiB',
-    'tenant create shop-web --storage 200GiB --class-storage gold=50GiB',
-    'tenant create shop-test --dry-run',
+    'tenant create shop-web --parent shop --storage 200GiB --class-storage gold=50GiB',
+    'tenant create shop-test --parent shop --dry-run',
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
     const response = await client.call(TenantServiceService.createTenant, {
       name,
       spec: {
-        parent: '',
+        parent: flags.parent ?? '',
         quota: withAmounts(TenantResources.fromPartial({}), flags),
         isolationLevel: 0,
         maxPriority: flags.maxPriority,

@@ -2,6 +2,7 @@
 import { defineNoun, deleteVerb } from '../../noun/index.ts'
 import type { Resource } from '../../resource/index.ts'
 import { defineGroup, text, toggle } from '../../verb/index.ts'
+import { confirm } from './confirm.ts'
 import { create } from './create.ts'
 import { withCascade } from './delete.ts'
 import { tenantKind } from './kind.ts'
@@ -37,5 +38,6 @@ export const tenant = defineNoun('manage tenants and their quotas', definition, 
   defineGroup('kubeconfig', "give access to a tenant's Kubernetes namespace", [kubeconfig]),
   suspend,
   resume,
+  confirm,
   withCascade(deleteVerb(definition)),
 ])

@@ -64,10 +64,10 @@ function newNameField(type: DescMessage): { field: string; use: Reference } | un
   return undefined
 }
 
-/** The tenant in "shop/web", if it exists and the caller can act for it. */
-function tenantIn({ state, tenant }: Caller, name: string): string {
+/** The tenant in "shop/web", if the caller can act for it. */
+function tenantIn({ tenant }: Caller, name: string): string {
   const named = scopeOf(name)
-  return isWithin(named, tenant) && state.table('tenant').has(named) ? named : ''
+  return isWithin(named, tenant) ? named : ''
 }
 
 /** The source of a copy is the new owner's object, unless its name already means another. */

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest'
+import { tenantRequest } from '../../testing/index.ts'
 import { type Cluster, startCluster } from './fixture.ts'
 
 const GIB = 2 ** 30
@@ -76,6 +77,7 @@ it("a snapshot group across two child tenants is refused if the snapshots togeth
   await createTenant('shop', { snapshotBytes: GIB })
   const volumes = ['shop-a', 'shop-b']
   for (const name of volumes) {
+    await cluster.ask('CreateTenant', tenantRequest(name))
     await cluster.ask('CreateVolume', { name, tenant: name, spec: { sizeBytes: GIB, replicas: 2 } })
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { SCOPED_NAMES_SCHEMA } from '../../state/index.ts'
+import { tenantRequest } from '../../testing/index.ts'
 import { type Cluster, startCluster } from './fixture.ts'
 
 const SHOP = { tenant: 'shop' }
@@ -11,6 +12,8 @@ const COMPUTE = { vcpus: 1, memoryBytes: GIB }
 async function start(form?: number): Promise<Cluster> {
   const cluster = await startCluster(form)
   const { ask, report } = cluster
+  for (const name of ['bank', 'shop']) await ask('CreateTenant', tenantRequest(name))
+
   await ask('CreateVolume', { name: 'vault', tenant: 'bank', spec: SPEC })
   await ask('CreateVolume', { name: 'cart', tenant: 'shop', spec: SPEC })
 
@@ -155,6 +158,7 @@ describe('a tenant token', () => {
 
   it('creates resources that belong to the tenant or a descendant', async () => {
     const { ask, report, state } = await start()
+    await ask('CreateTenant', tenantRequest('shop-web'), SHOP)
     await ask('CreateVolume', { name: 'a', spec: SPEC }, SHOP)
     await ask('CreateVolume', { name: 'b', spec: SPEC, tenant: 'shop-web' }, SHOP)
     await ask('BatchCreateVolumes', { requests: [{ name: 'c', spec: SPEC }] }, SHOP)
@@ -210,7 +214,6 @@ describe('a tenant token', () => {
 
   it('is told when a shared quota is exhausted, but not which other tenants use that quota', async () => {
     const { ask } = await start()
-    for (const name of ['bank', 'shop']) await ask('CreateTenant', { name, spec: { quota: {} } })
     type Answer = { tenant: { meta: { resourceVersion: string }; spec: object } }
     const { tenant } = (await ask('GetTenant', { name: 'root' })) as Answer
     await ask('UpdateTenant', {
@@ -228,7 +231,6 @@ describe('a tenant token', () => {
 
   it('creates and deletes descendant tenants', async () => {
     const { ask, state } = await start()
-    await ask('CreateTenant', { name: 'shop', spec: { quota: {} } })
 
     const quota = { volumes: 1, extended: { message: 1, moment: 1 } }
     const made = await ask('CreateTenant', { name: 'shop-web', spec: { quota } }, SHOP)

@@ -100,6 +100,8 @@ it("a tenant cannot see an administrator's VM on the tenant's network, or give t
 it("a router peering is not inherited by another tenant's router that reuses the name of the deleted peer", async () => {
   // Only cluster-wide names can pass to another tenant.
   cluster = await startCluster(SCOPED_NAMES_SCHEMA - 1)
+  for (const name of ['shop', 'bank']) await create(ADMIN, 'Tenant', name, { quota: {} })
+
   const peers = () => cluster.state.table('router').get('gate')?.status.connectedPeers
   const createHub = (asker: TestCaller) => create(asker, 'Router', 'hub', { peers: ['gate'] })
   await create(BANK, 'Router', 'gate', { peers: ['hub'] })

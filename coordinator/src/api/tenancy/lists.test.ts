@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { tenantRequest } from '../../testing/index.ts'
 import { startCluster } from './fixture.ts'
 
 const SPEC = { sizeBytes: String(2 ** 30), replicas: 1 }
@@ -6,6 +7,8 @@ const SHOP = { tenant: 'shop' }
 
 it('a tenant filters, sorts and counts only its own resources', async () => {
   const { ask } = await startCluster()
+  for (const name of ['shop', 'bank']) await ask('CreateTenant', tenantRequest(name))
+
   for (const [name, tenant] of [
     ['a', 'bank'],
     ['b', 'shop'],

@@ -2,8 +2,9 @@
  * Every method that a tenant's token opens is asked by "shop" about its own things and about those
  * of "bank": no answer and no refusal tells anything of the bank.
  */
+
 import { errorChain, KeelsonError } from '@keelson/shared/errors'
-import { flatName, isWithin, localName, type ObjectMeta } from '@keelson/shared/model'
+import { flatName, isWithin, localName, type ObjectMeta, parentTenant } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import type { StateView } from '../../state/index.ts'
 import { type Cluster, startCluster } from './fixture.ts'
@@ -60,7 +61,7 @@ async function furnish({ ask, report }: Cluster): Promise<void> {
       await ask('CreateTenant', {
         name: tenant,
         labels,
-        spec: { quota: { networks: tenant === 'shop' ? 5 : 1 } },
+        spec: { parent: parentTenant(tenant), quota: { networks: tenant === 'shop' ? 5 : 1 } },
       })
     }
   }

@@ -142,7 +142,7 @@ it.each([
 })
 
 it('pending image uploads of all tenants that share a quota count against that quota', async () => {
-  await cluster.ask('CreateTenant', { name: 'shop-web', spec: { quota: {} } })
+  await cluster.ask('CreateTenant', { name: 'shop-web', spec: { parent: 'shop', quota: {} } })
   await upload({ tenant: 'shop-web' })
   await expect(upload(SHOP, { sizeBytes: 64 * MIB })).rejects.toThrow('other uploads use 1 KiB')
   await cluster.clock.advance(Date.now() + 3_600_000 - cluster.clock.now())

@@ -1,16 +1,17 @@
 import { expect, it } from 'vitest'
-import { createMissingTenants } from '../../controllers/tenants.ts'
 import type { WritablePipeline } from '../../store/commit/index.ts'
+import { tenantRequest } from '../../testing/index.ts'
 import { startCluster } from './fixture.ts'
 
 const SHOP = { tenant: 'shop' }
 
 it('a tenant sees why its operation is waiting, but not the remedy for administrators or names that belong to other tenants', async () => {
   const { ask, report, state, term } = await startCluster()
+  for (const name of ['shop', 'bank']) await ask('CreateTenant', tenantRequest(name))
+
   const spec = { sizeBytes: String(2 ** 30), replicas: 1 }
   await ask('CreateVolume', { name: 'ledger', tenant: 'bank', spec })
   await ask('CreateVolume', { name: 'data', spec }, SHOP)
-  await createMissingTenants(term)
   await report()
   await ask('ResizeVolume', { name: 'data', sizeBytes: String(2 ** 31) }, SHOP)
 

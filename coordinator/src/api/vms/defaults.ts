@@ -3,7 +3,7 @@
 import type { VirtualMachineServiceService } from '@keelson/shared/api'
 import { vmDefaultsCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { parseSetting, requireFound, SETTINGS, vmDefaultsOf } from '../../kinds/index.ts'
+import { parseSetting, requireTenant, SETTINGS, vmDefaultsOf } from '../../kinds/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
 import { resolveCaller } from '../names/index.ts'
@@ -16,7 +16,7 @@ export function vmDefaultsHandlers(
     async getVmDefaults({ tenant }, context) {
       requireReadAccess(context)
       const { pipeline, whole = pipeline.state } = current(context)
-      if (tenant) requireFound(pipeline.state.table('tenant').get(tenant), 'tenant', tenant)
+      if (tenant) requireTenant(pipeline.state, tenant)
 
       const owner = tenant || resolveCaller(whole, context).tenant
       const response = {

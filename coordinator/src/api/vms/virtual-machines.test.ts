@@ -12,7 +12,7 @@ import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
 import { seededRng } from '@keelson/shared/runtime'
 import { createFakeClock } from '@keelson/shared/testing'
 import { describe, expect, it } from 'vitest'
-import { createClusterState } from '../../state/index.ts'
+import { createClusterState, RECORD_SCHEMAS } from '../../state/index.ts'
 import { createAdmission, createPipeline } from '../../store/commit/index.ts'
 import { createMemoryDisk, openMemoryStore } from '../../store/index.ts'
 import {
@@ -21,6 +21,7 @@ import {
   initializeCluster,
   populate,
   stampedCommand,
+  tenantCommands,
 } from '../../testing/index.ts'
 import type { Term } from '../term.ts'
 import { virtualMachineHandlers } from './virtual-machines.ts'
@@ -42,7 +43,13 @@ async function start() {
   const parts = { store, state, checked: true, onFailure: () => undefined }
   const pipeline = createPipeline(parts)
   await pipeline.submit(initializeCluster(scene))
+
+  const forms = { written: RECORD_SCHEMAS.newest, oldest: RECORD_SCHEMAS.newest }
+  await pipeline.submit(stampedCommand(scene, 'SetRecordForms', 'forms', { forms }))
+
   for (const command of populate(scene)) await pipeline.submit(command)
+  for (const command of tenantCommands(scene, 't1')) await pipeline.submit(command)
+
   const admission = createAdmission({ clock: createFakeClock(), rng: seededRng(1) })
   const term = { pipeline, admission } as unknown as Term
   const service = virtualMachineHandlers(() => term) as Service
@@ -61,7 +68,10 @@ type Fields = DeepPartial<CreateVirtualMachineRequest>
 
 function creation(name: string, fields: Fields = {}, memoryGib = 1n): CreateVirtualMachineRequest {
   const disks = [
-    { name: 'root', source: { $case: 'newVolume' as const, value: { spec: { sizeBytes: GIB } } } },
+    {
+      name: 'root',
+      source: { $case: 'newVolume' as const, value: { spec: { sizeBytes: GIB, replicas: 1 } } },
+    },
   ]
 
   const compute = { vcpus: 1, memoryBytes: memoryGib * GIB }

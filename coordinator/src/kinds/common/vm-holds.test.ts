@@ -35,13 +35,14 @@ const HOLDS: readonly Hold[] = [
 function prepare(replicas: number, ...more: ScenarioStep[]): Promise<ModelCluster> {
   const others = [...'bcdef'].slice(replicas - 1)
   const setUp = [
+    'tenant make',
+    'tenant create shop',
     'volume delete v',
     ...others.map((node) => `node cordon ${node}`),
     ...[...'xy'].map((name) => `volume create ${name} --tenant shop --replicas ${replicas}`),
     ...others.map((node) => `node uncordon ${node}`),
     'vm create web --tenant shop --volumes x,y --nodes a',
     'vm update web --nodes a,b,c',
-    'tenant make',
   ]
 
   return prepareCluster({ prepare: [({ script }) => script(...setUp), ...more] })

@@ -1,6 +1,11 @@
-/** Reports tenants that have nearly used up a quota, or exceed it. */
+/** Reports tenants that have nearly used up a quota or exceed it, and those that nobody created. */
 
-import { formatQuotaAmount, quotaKeyLabel } from '../../kinds/index.ts'
+import {
+  describeImplicitTenant,
+  formatQuotaAmount,
+  implicitTenants,
+  quotaKeyLabel,
+} from '../../kinds/index.ts'
 import { type StateView, totalOwnUsage } from '../../state/index.ts'
 import type { FindingGroup } from './finding-group.ts'
 
@@ -13,8 +18,26 @@ interface Usage {
   readonly quota: number
 }
 
-/** Tenants that have nearly used a quota, or more. */
 export function tenantFindings(state: StateView): readonly FindingGroup[] {
+  return [...quotaFindings(state), implicitTenantFinding(state)]
+}
+
+function implicitTenantFinding(state: StateView): FindingGroup {
+  return {
+    reason: 'ImplicitTenant',
+    urgency: 'Soon',
+    one: 'Nobody created tenant {}: confirm it if it is meant, or delete it',
+    many: 'Nobody created {} tenants: confirm those that are meant, and delete the others',
+    command: 'keelson tenant confirm {}',
+    cases: implicitTenants(state).map((name) => ({
+      subject: `tenant/${name}`,
+      message: describeImplicitTenant(state, name),
+    })),
+  }
+}
+
+/** Tenants that have nearly used a quota, or more. */
+function quotaFindings(state: StateView): readonly FindingGroup[] {
   const cases = state
     .table('tenant')
     .sortedIds()

@@ -285,7 +285,11 @@ export const SCENARIOS: Readonly<Record<OperationKind, readonly [Scenario, ...Sc
     { prepare: ['tenant make', 'tenant create shop'], start: [deleteTenant] },
     {
       variant: 'with a volume',
-      prepare: ['volume create own --tenant shop --replicas 2', 'tenant make'],
+      prepare: [
+        'tenant make',
+        'tenant create shop',
+        'volume create own --tenant shop --replicas 2',
+      ],
       start: [deleteTenant],
     },
   ],

@@ -58,7 +58,11 @@ export interface TenantResources {
 
 /** Desired state of a tenant. */
 export interface TenantSpec {
-  /** Name of the parent; empty only for the root. Immutable. */
+  /**
+   * Name of the parent, whose tokens reach everything that this tenant owns; empty only for the
+   * root. A request may omit it if it is the caller's own tenant, or "root" for a cluster-wide
+   * token. Immutable.
+   */
   readonly parent: string
   /** Quota for the tenant and its descendants. Must fit within the parent's remaining quota. */
   readonly quota: TenantResources

@@ -2,6 +2,7 @@
 import { KeelsonError } from '@keelson/shared/errors'
 import { isWithin, type ScheduleSpec, sameData } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
+import { requireTenant } from '../../cluster/tenant/tenant.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { checkVersion, isRepeatedCreate, newMeta, requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
@@ -106,7 +107,7 @@ function checkReferences(
     }
 
     if (!before?.sourceTenants.includes(name)) {
-      requireFound(state.table('tenant').get(name), 'tenant', name)
+      requireTenant(state, name)
     }
   }
 

@@ -4,6 +4,7 @@ import type { UserToken } from '@keelson/shared/model'
 import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
+import { requireTenant } from '../tenant/tenant.ts'
 
 /** Stores the cluster ID and CA in an empty store. Does nothing if the store is initialized. */
 export function decideInitializeCluster(
@@ -67,7 +68,7 @@ export function decideCreateUserToken(
   command: CommandOf<'CreateUserToken'>,
 ): Decision {
   const { id, secretSha256, user, role, expiresAt, parentId, stamp, tenant } = command
-  if (tenant !== undefined) requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
+  if (tenant !== undefined) requireTenant(state, tenant)
 
   const draft = createDraft(state, stamp)
 

@@ -3,7 +3,7 @@ import { KeelsonError } from '@keelson/shared/errors'
 import type { OidcGroup, OidcSettings } from '@keelson/shared/model'
 import { createDraft, OIDC_PROVIDER, oidcProviderOf, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { requireFound } from '../../common/lookup.ts'
+import { requireTenant } from '../tenant/tenant.ts'
 
 function isSameClient(a: OidcSettings, b: OidcSettings): boolean {
   return a.issuer === b.issuer && a.clientId === b.clientId
@@ -48,7 +48,7 @@ export function decideSetOidcSettings(
   // Check only new mappings, so that an old one for a deleted tenant does not block the change.
   const added = settings.groups.filter((group) => !before || !hasGroup(before.settings, group))
   for (const { tenant } of added) {
-    if (tenant !== '') requireFound(state.table('tenant').get(tenant), 'tenant', tenant)
+    if (tenant !== '') requireTenant(state, tenant)
   }
 
   // Sessions are valid only in the epoch that issued them, and `flowKey` encrypts the sign-ins in

@@ -6,11 +6,12 @@ import { checkPolicy } from '../../../placement/index.ts'
 import { createDraft, KEPT_POLICIES, policyId, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
+import { requireTenant } from '../tenant/tenant.ts'
 
 /**
  * Stores a policy as the next version for its scope. An unchanged policy writes nothing. Raises
  * ABORTED if the newest version is not `expectedVersion`, INVALID_ARGUMENT for an invalid policy,
- * and NOT_FOUND for an unknown storage class.
+ * and NOT_FOUND for an unknown storage class or tenant.
  */
 export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'>): Decision {
   const { expectedVersion, policy, stamp } = command
@@ -23,6 +24,10 @@ export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'
   const id = policyId(policy.scope, policy.name)
   const versions = state.policies.get(id)?.versions ?? []
   const newest = versions.at(-1)
+
+  // An earlier release may have stored a policy without its tenant, which can still be changed.
+  if (policy.scope === 'Tenant' && !newest) requireTenant(state, policy.name)
+
   const version = newest?.version ?? 0
   if (expectedVersion !== version) {
     throw new KeelsonError(

@@ -1,5 +1,6 @@
 /** Validates the name and spec of a tenant. */
 
+import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkName,
   parentTenant,
@@ -23,6 +24,35 @@ export function checkTenantName(name: string): string {
   }
 
   return name
+}
+
+/** The CLI command that creates a tenant. */
+export function createTenantCommand(name: string): string {
+  const parent = parentTenant(name)
+  const isTopLevel = parent === ROOT_TENANT || parent === ''
+  return `keelson tenant create ${name}${isTopLevel ? '' : ` --parent ${parent}`}`
+}
+
+/**
+ * A parent's tokens reach everything that its children own, so a hyphen in a name must not choose
+ * one. Only `home`, the caller's own tenant, goes without saying. Raises INVALID_ARGUMENT.
+ */
+export function checkParentIsNamed(name: string, spec: TenantSpec, home: string): void {
+  const parent = parentTenant(name)
+  if (spec.parent !== '' || parent === home || name === ROOT_TENANT) return
+
+  const word = name.slice(home === ROOT_TENANT ? 0 : home.length + 1).replaceAll('-', '')
+  const sibling = home === ROOT_TENANT ? word : `${home}-${word}`
+  throw new KeelsonError(
+    'INVALID_ARGUMENT',
+    `spec.parent: is required, because the hyphen makes "${name}" a child of "${parent}"`,
+    {
+      details: [
+        `to give "${parent}" access to all that it owns: ${createTenantCommand(name)}`,
+        `otherwise choose a name such as "${sibling}"`,
+      ],
+    },
+  )
 }
 
 /** Validates and normalizes a tenant's spec, and fills in its parent. Raises INVALID_ARGUMENT. */

@@ -5,7 +5,7 @@ import { defineKind } from '../../kind.ts'
 import { decideGrantQuota, decideHoldBack } from './grant.ts'
 import { tenants } from './resource.ts'
 import { decideResumeTenant, decideSuspendTenant } from './suspension.ts'
-import { decideCreateTenant, decideMakeTenants, decideUpdateTenant } from './tenant.ts'
+import { decideMakeTenants, decideUpdateTenant } from './tenant.ts'
 import { decideRecordTraffic, type TrafficCounters, type TrafficSample } from './traffic.ts'
 import { decideRecordUsage, type MonthlyUsage } from './usage.ts'
 
@@ -13,6 +13,11 @@ declare module '../../../state/records.ts' {
   interface RecordTypes {
     /** Stored without the usage totals of its status, which are derived. */
     readonly tenant: Tenant & {
+      /**
+       * Whether a request created the tenant, or confirmed one that existed. Absent for the root
+       * and in data of releases before 0.6.0, which also created tenants implicitly.
+       */
+      readonly origin?: 'Created' | 'Confirmed'
       /** Set while a cascading deletion runs. */
       readonly deletion?: {
         readonly deleteBackups: boolean
@@ -43,6 +48,8 @@ declare module '../../common/command.ts' {
       /** The whole new spec. */
       readonly spec?: TenantSpec
       readonly kubernetes?: KubernetesObject
+      /** Accepts a tenant that was created implicitly. */
+      readonly confirm?: boolean
       /** 0 skips the version check. */
       readonly expectedResourceVersion: number
     }
@@ -57,7 +64,7 @@ declare module '../../common/command.ts' {
       readonly stopVms: boolean
     }
     readonly ResumeTenant: { readonly name: string }
-    /** Creates the root tenant, and the missing tenants that volumes and VMs refer to. */
+    /** Creates the root tenant, and the missing tenants that data of earlier releases refers to. */
     readonly MakeTenants: {
       readonly tenants: readonly { readonly name: string; readonly uid: string }[]
     }
@@ -82,7 +89,6 @@ declare module '../../common/command.ts' {
 export const tenant = defineKind({
   resource: tenants,
   decisions: {
-    CreateTenant: decideCreateTenant,
     UpdateTenant: decideUpdateTenant,
     SuspendTenant: decideSuspendTenant,
     ResumeTenant: decideResumeTenant,

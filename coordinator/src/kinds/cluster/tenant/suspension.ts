@@ -1,4 +1,4 @@
-/** Suspends and resumes tenants, and refuses writes that a suspension or deletion excludes. */
+/** Suspends and resumes tenants, and refuses writes that a tenant's state excludes. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { type ObjectMeta, ROOT_TENANT, sameData, type VirtualMachine } from '@keelson/shared/model'
 import {
@@ -12,7 +12,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseStillDeleting } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { refuseField } from '../../common/rules.ts'
-import { findTenant } from './tenant.ts'
+import { findTenant, requireTenant } from './tenant.ts'
 
 const MAX_REASON_LENGTH = 200
 
@@ -64,18 +64,20 @@ export function decideResumeTenant(
 }
 
 /**
- * Refuses writes, from any caller, that create a resource in a tenant that is being deleted, or
- * start a VM of a tenant that is suspended with `stopVms`.
+ * Refuses writes, from any caller, that create a resource in a tenant that does not exist or is
+ * being deleted, or start a VM of a tenant that is suspended with `stopVms`.
  */
 export function enforceTenantState(state: StateView, writes: readonly Write[]): void {
   for (const { id, kind, value } of writes) {
     if (value === undefined) continue
     if (kind === 'virtualMachine') refuseStartWhileSuspended(state, value)
 
-    // The deletion check applies only to new records, and not to operations.
+    // The other checks apply only to new records, and not to operations.
     if (kind === 'operation' || state.table(kind).has(id)) continue
 
     const { meta } = value as { readonly meta?: ObjectMeta }
+    if (meta?.tenant) requireTenant(state, meta.tenant)
+
     const tenantBeingDeleted = deletingTenantOf(state, kind === 'tenant' ? id : meta?.tenant)
     if (tenantBeingDeleted !== undefined) refuseStillDeleting('tenant', tenantBeingDeleted)
   }

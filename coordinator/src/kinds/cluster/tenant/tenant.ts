@@ -1,12 +1,11 @@
 /** Creates, updates and deletes tenants. */
+import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabels,
   parentTenant,
   ROOT_TENANT,
   sameData,
-  type Tenant,
   type TenantSpec,
-  tenantAncestry,
 } from '@keelson/shared/model'
 import {
   type Amounts,
@@ -29,6 +28,7 @@ import {
   requireFound,
 } from '../../common/lookup.ts'
 import { refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
+import { createTenantCommand } from './admit.ts'
 import { NO_AMOUNTS, withoutUsageTotals } from './present.ts'
 import { formatQuotaAmount, quotaKeyLabel, refuseOverQuota } from './quota.ts'
 import { checkQuotaNames } from './quota-names.ts'
@@ -36,6 +36,16 @@ import { checkQuotaNames } from './quota-names.ts'
 /** Returns the named tenant, or throws NOT_FOUND. */
 export function findTenant(state: StateView, name: string): RecordTypes['tenant'] {
   return requireFound(state.table('tenant').get(name), 'tenant', name)
+}
+
+/** Returns the tenant that a request gives something to. NOT_FOUND says how to create it. */
+export function requireTenant(state: StateView, name: string): RecordTypes['tenant'] {
+  const tenant = state.table('tenant').get(name)
+  if (tenant) return tenant
+
+  throw new KeelsonError('NOT_FOUND', `tenant "${name}" does not exist`, {
+    details: [`check the spelling, or create it: ${createTenantCommand(name)}`],
+  })
 }
 
 /** Creates a tenant under an existing parent. Repeating the same request changes nothing. */
@@ -64,20 +74,19 @@ export function decideCreateTenant(state: StateView, command: CommandOf<'CreateT
     return draft.decision({ name })
   }
 
-  // Throws if the parent does not exist.
-  findTenant(state, spec.parent)
+  requireTenant(state, spec.parent)
 
   const noPreviousQuota: Amounts = new Map()
   checkQuota(state, name, noPreviousQuota, amountsOf(spec.quota))
   checkClasses(state, spec)
 
   const meta = { ...newMeta(name, labels, stamp), ...(kubernetes && { kubernetes }) }
-  putTenant(draft, { meta, spec, status: withoutUsageTotals() })
+  putTenant(draft, { meta, spec, status: withoutUsageTotals(), origin: 'Created' })
   draft.event('Normal', 'TenantCreated', `tenant/${name}`, `below ${spec.parent}`)
   return draft.decision({ name })
 }
 
-function putTenant(draft: Draft, tenant: Tenant): void {
+function putTenant(draft: Draft, tenant: RecordTypes['tenant']): void {
   draft.put('tenant', tenant.meta.name, tenant)
 }
 
@@ -136,11 +145,12 @@ export function decideUpdateTenant(state: StateView, command: CommandOf<'UpdateT
   const isSpecChanged = !sameData(before.spec, spec)
   const generation = before.meta.generation + (isSpecChanged ? 1 : 0)
   const meta = { ...before.meta, labels, generation, ...(kubernetes && { kubernetes }) }
-  if (!isSpecChanged && describeDifferences(before.meta, meta).length === 0) {
+  const isConfirmed = command.confirm && before.origin === undefined
+  if (!isSpecChanged && !isConfirmed && describeDifferences(before.meta, meta).length === 0) {
     return draft.decision({ name })
   }
 
-  putTenant(draft, { ...before, meta, spec })
+  putTenant(draft, { ...before, meta, spec, ...(isConfirmed && { origin: 'Confirmed' }) })
 
   const excesses = [...newQuota].flatMap(([key, quota]) => {
     const usage = state.tenancy.load(name, key)
@@ -194,24 +204,10 @@ function listNames(names: readonly string[]): string {
   return `${names.slice(0, MAX_LISTED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
 }
 
-/**
- * The tenants that should have a record but do not: the root tenant, the tenants that resources
- * name as their owner, and their ancestors. Parents come before their children.
- */
-export function missingTenants(state: StateView): readonly string[] {
-  const missing = new Set<string>()
-  const table = state.table('tenant')
-  for (const name of [ROOT_TENANT, ...state.tenancy.names()]) {
-    for (const tenant of tenantAncestry(name)) {
-      if (!table.has(tenant)) missing.add(tenant)
-    }
-  }
+/** The message of the event that tells of a tenant which no request created. */
+export const IMPLICIT_TENANT_MESSAGE = 'for existing resources that name it'
 
-  const depth = (name: string) => tenantAncestry(name).length
-  return [...missing].sort((a, b) => depth(a) - depth(b) || (a < b ? -1 : 1))
-}
-
-/** Creates records, without a quota, for tenants that so far exist only as a name. */
+/** Creates records, without a quota, for the root and for owners in data of earlier releases. */
 export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTenants'>): Decision {
   const draft = createDraft(state, command.stamp)
   for (const { name, uid } of command.tenants) {
@@ -230,7 +226,7 @@ export function decideMakeTenants(state: StateView, command: CommandOf<'MakeTena
       status: withoutUsageTotals(),
     })
 
-    const message = name === ROOT_TENANT ? 'the first' : 'for existing resources that name it'
+    const message = name === ROOT_TENANT ? 'the first' : IMPLICIT_TENANT_MESSAGE
     draft.event('Normal', 'TenantCreated', `tenant/${name}`, message)
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Image } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
-import { requireFound } from '../../common/lookup.ts'
+import { requireTenant } from '../../cluster/tenant/tenant.ts'
 
 /** Identifies a file in the upload store. */
 export interface ImageFile {
@@ -18,7 +18,7 @@ export interface ImageFile {
  * administrator. Raises NOT_FOUND for an unknown tenant.
  */
 export function fileOwnerOf(state: StateView, tenant = ''): string {
-  return tenant && requireFound(state.table('tenant').get(tenant), 'tenant', tenant).meta.uid
+  return tenant && requireTenant(state, tenant).meta.uid
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   newDisk,
   observedPool,
   reportOf,
+  tenantCommands,
   vmSpec,
   type World,
   walkRunOptions,
@@ -25,6 +26,8 @@ const LABELS = ['', RACK_LABEL]
 /** Five nodes in three racks, each with a pool. */
 function createCluster(): World {
   const world = createWorld()
+  for (const command of tenantCommands(world, 'blue')) world.decide(command)
+
   const capabilities = ['file', 'drbd', 'kvm']
   world.run('CreateJoinToken', 'all', {
     id: 'all',

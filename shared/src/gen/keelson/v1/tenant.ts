@@ -173,7 +173,11 @@ export interface Tenant {
 
 /** Desired state of a tenant. */
 export interface TenantSpec {
-  /** Name of the parent; empty only for the root. Immutable. */
+  /**
+   * Name of the parent, whose tokens reach everything that this tenant owns; empty only for the
+   * root. A request may omit it if it is the caller's own tenant, or "root" for a cluster-wide
+   * token. Immutable.
+   */
   parent: string;
   /** Quota for the tenant and its descendants. Must fit within the parent's remaining quota. */
   quota:
@@ -500,7 +504,11 @@ export interface UpdateTenantRequest {
     | string[]
     | undefined;
   /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
-  specPatch?: TenantSpec | undefined;
+  specPatch?:
+    | TenantSpec
+    | undefined;
+  /** Accepts a tenant that a release before 0.6.0 created implicitly, which ends its finding. */
+  confirm?: boolean | undefined;
 }
 
 export interface UpdateTenantRequest_SetLabelsEntry {
@@ -3392,6 +3400,7 @@ function createBaseUpdateTenantRequest(): UpdateTenantRequest {
     expectedGeneration: undefined,
     updateMask: undefined,
     specPatch: undefined,
+    confirm: undefined,
   };
 }
 
@@ -3435,6 +3444,9 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
     }
     if (message.specPatch !== undefined) {
       TenantSpec.encode(message.specPatch, writer.uint32(90).fork()).join();
+    }
+    if (message.confirm !== undefined) {
+      writer.uint32(96).bool(message.confirm);
     }
     return writer;
   },
@@ -3543,6 +3555,14 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
             message.specPatch = TenantSpec.decode(reader, reader.uint32());
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.confirm = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3622,6 +3642,7 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
         : isSet(object.spec_patch)
         ? TenantSpec.fromJSON(object.spec_patch)
         : undefined,
+      confirm: isSet(object.confirm) ? globalThis.Boolean(object.confirm) : undefined,
     };
   },
 
@@ -3666,6 +3687,9 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
     if (message.specPatch !== undefined) {
       obj.specPatch = TenantSpec.toJSON(message.specPatch);
     }
+    if (message.confirm !== undefined) {
+      obj.confirm = message.confirm;
+    }
     return obj;
   },
 
@@ -3704,6 +3728,7 @@ export const UpdateTenantRequest: MessageFns<UpdateTenantRequest> = {
     message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
       ? TenantSpec.fromPartial(object.specPatch)
       : undefined;
+    message.confirm = object.confirm ?? undefined;
     return message;
   },
 };
@@ -5677,7 +5702,8 @@ export type TenantServiceService = typeof TenantServiceService;
 export const TenantServiceService = {
   /**
    * Creates a tenant; idempotent by name for the same parameters, ALREADY_EXISTS for others,
-   * RESOURCE_EXHAUSTED with numbers when its quota exceeds what the parent has left.
+   * RESOURCE_EXHAUSTED with numbers when its quota exceeds what the parent has left. A tenant must
+   * exist before anything is created for it.
    */
   createTenant: {
     path: "/keelson.v1.TenantService/CreateTenant" as const,
@@ -5801,7 +5827,8 @@ export const TenantServiceService = {
 export interface TenantServiceServer extends UntypedServiceImplementation {
   /**
    * Creates a tenant; idempotent by name for the same parameters, ALREADY_EXISTS for others,
-   * RESOURCE_EXHAUSTED with numbers when its quota exceeds what the parent has left.
+   * RESOURCE_EXHAUSTED with numbers when its quota exceeds what the parent has left. A tenant must
+   * exist before anything is created for it.
    */
   createTenant: handleUnaryCall<CreateTenantRequest, CreateTenantResponse>;
   /** Lists tenants in order of name. */
@@ -5837,7 +5864,8 @@ export interface TenantServiceServer extends UntypedServiceImplementation {
 export interface TenantServiceClient extends Client {
   /**
    * Creates a tenant; idempotent by name for the same parameters, ALREADY_EXISTS for others,
-   * RESOURCE_EXHAUSTED with numbers when its quota exceeds what the parent has left.
+   * RESOURCE_EXHAUSTED with numbers when its quota exceeds what the parent has left. A tenant must
+   * exist before anything is created for it.
    */
   createTenant(
     request: CreateTenantRequest,
