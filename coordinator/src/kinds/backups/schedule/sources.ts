@@ -26,6 +26,15 @@ export function isExcluded({ labels }: ObjectMeta): boolean {
   return labels['keelson.io/no-backup'] === 'true'
 }
 
+/** A corrupt VM record has a finding of its own, and must not hide those of all other sources. */
+function dataVolumesOf({ spec }: VirtualMachine): readonly string[] {
+  try {
+    return writableDisks(spec).map(volumeOf)
+  } catch {
+    return []
+  }
+}
+
 function sourceAt(state: StateView, subject: string): Source | undefined {
   const kind = subject.startsWith('vm/') ? 'vm' : 'volume'
   const id = subject.slice(kind.length + 1)
@@ -35,7 +44,7 @@ function sourceAt(state: StateView, subject: string): Source | undefined {
   if (vm?.diskImport || state.runningOperation('BackupRestore', subject)) return undefined
 
   const hasData = vm
-    ? writableDisks(vm.spec).length > 0
+    ? dataVolumesOf(vm).length > 0
     : !isImageCopy(id) && !isScratchVolume(meta) && !state.volumes.get(id)?.status.temporaryFor
 
   return hasData ? { kind, subject, meta } : undefined
@@ -64,7 +73,7 @@ export function vmsWithDisk(state: StateView, { kind, meta }: Source): VirtualMa
   if (kind === 'vm') return []
   return [...state.nodeIndex.vmsOf(meta.name)]
     .flatMap((name) => state.virtualMachines.get(name) ?? [])
-    .filter(({ spec }) => writableDisks(spec).some((disk) => volumeOf(disk) === meta.name))
+    .filter((vm) => dataVolumesOf(vm).includes(meta.name))
 }
 
 /** Returns a test for whether the schedule selects a source. */
