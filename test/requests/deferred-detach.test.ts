@@ -80,16 +80,13 @@ it.each([
   expect(cluster.state.volumes.get('web-data')!.status.attachments).toEqual(attachments)
 })
 
-it.each([
-  ['it was removed', removeDisk],
-  [
-    'its VM was deleted',
-    () => cluster.call('DeleteVirtualMachine', { name: 'web', force: true, keepVolumes: true }),
-  ],
-])('detaches a disk after an outage during which %s', async (_, action) => {
+it('detaches a disk after an outage during which it was removed, and its VM could not be deleted', async () => {
   agent.disconnect()
   await cluster.wait(20)
-  await action()
+  await expect(
+    cluster.call('DeleteVirtualMachine', { name: 'web', force: true, keepVolumes: true }),
+  ).rejects.toThrow(`may still run on ${agent.node}`)
+  await removeDisk()
   await cluster.wait(6)
   expect(attachedOn()).toEqual([agent.node])
   await cluster.connect([agent])

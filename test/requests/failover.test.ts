@@ -117,6 +117,8 @@ describe('on an offline node', () => {
 
     cutReplication()
     await cluster.wait(1)
+    await expect(deleteLost()).rejects.toThrow('it may still run VM "web"')
+    await cluster.wait(31)
     await deleteLost()
   })
 })

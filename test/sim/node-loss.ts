@@ -29,6 +29,10 @@ export async function deleteLostNode(
   expectations: Expectations,
   node: string,
 ): Promise<void> {
+  await request(world, ({ admission }) =>
+    admission.plain('ConfirmNodeOff', ACTOR, { node, why: 'it is destroyed' }),
+  )
+
   const state = world.state()!
   const { lost } = nodeLossImpact(state, node)
   world.note(`deleting ${node}, which loses ${lost.join(', ') || 'nothing'}`)

@@ -95,6 +95,12 @@ export async function deleteDestroyedNode({ admin, world }: Run, node: string): 
     return lost.includes(name) || replicas.every((one) => one.node === node)
   })
 
+  // The loss is announced first, because the confirmation gives up the node's unreplicated writes.
+  const isDeleted = !(await admin.send('LoseNode', { node, acceptDataLoss: lost.length > 0 }))
+  if (isDeleted) return volumes
+
+  await admin.send('ConfirmNodeOff', { node, why: 'it is destroyed' })
+
   for (const name of volumes.flatMap((volume) => [...state.nodeIndex.vmsOf(volume)])) {
     await admin.send('DeleteVirtualMachine', { name, keepVolumes: true, force: true })
   }

@@ -129,6 +129,7 @@ it('deletes a destroyed node that has a snapshot of a rescue disk', () =>
     faults.destroy(node)
     await wait(20_000)
 
+    await run('ConfirmNodeOff', { node, why: '' })
     await run('DeleteVirtualMachine', { name: 'web', keepVolumes: true, force: true })
     await run('LoseNode', { node, acceptDataLoss: true })
     await until(() => !state().nodes.has(node))

@@ -50,7 +50,8 @@ export const nodeDefinition: Resource<'Node'> = {
     description:
       'Fails while the node is online. A node that has pools requires --lost, which also ' +
       'removes its pools and replicas from the cluster state. Those replicas are rebuilt ' +
-      'elsewhere from the remaining ones.',
+      'elsewhere from the remaining ones. While the node may still run a VM or write to a ' +
+      'volume, the command fails: wait for the failover, or use node confirm-off.',
     flags: lostResourceFlags('node'),
     examples: ['node delete n7', 'node delete n7 --lost --dry-run', 'node delete n7 --lost'],
     check: (values) =>

@@ -21,6 +21,7 @@ import { checkNetworkLabels } from '../../networks/network/physical.ts'
 import { checkCanEncrypt } from '../../networks/transit-encryption/checks.ts'
 import { recordReboot } from '../../storage/replica/volume-record.ts'
 import { REPLACED } from '../../storage/volume/heal.ts'
+import { refuseUnfencedGuests } from '../../vms/vm/unfenced.ts'
 import { adoptProfiles } from '../profile/profile.ts'
 import { endDrain } from '../rebalance/operation-type.ts'
 import { deleteInventory } from './hardware.ts'
@@ -462,6 +463,8 @@ export function decideDeleteNode(state: StateView, command: CommandOf<'DeleteNod
       details: ['stop its agent before deleting the node'],
     })
   }
+
+  refuseUnfencedGuests(state, name, 'cannot be deleted')
 
   const draft = createDraft(state, stamp)
   endDrain(draft, `node/${name}`, 'Succeeded', `${name} is empty`)

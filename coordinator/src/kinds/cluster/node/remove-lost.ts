@@ -31,6 +31,7 @@ import { hasPeerWithAllWrites } from '../../storage/replica/newer-data.ts'
 import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { mayHaveWrittenAlone } from '../../storage/replica/safety-rule.ts'
 import { restoreInProgress, withAdoptedCopies } from '../../storage/replica/snapshot-copies.ts'
+import { isUsedOn } from '../../storage/replica/unreachable-node.ts'
 import {
   putVolume,
   volumeSubject,
@@ -40,6 +41,10 @@ import {
 import { dropSnapshots } from '../../storage/snapshot/consistency-group.ts'
 import { markSnapshotDeleting, putSnapshot } from '../../storage/snapshot/records.ts'
 import { recreateIfEmptied } from '../../storage/snapshot/rollback.ts'
+import {
+  isWriterFencedOrOutvoted,
+  refuseUnreachableWriter,
+} from '../../storage/volume/exclusive-access.ts'
 import { putReportedVolume } from '../../storage/volume/report.ts'
 import { markDeleting } from '../../storage/volume/volume.ts'
 import { needsPlacement } from '../../vms/vm/phase.ts'
@@ -49,6 +54,7 @@ import {
   withoutPlacement,
   withPlacement,
 } from '../../vms/vm/place.ts'
+import { refuseUnfencedGuests } from '../../vms/vm/unfenced.ts'
 import { deleteInventory } from './hardware.ts'
 import { refuseStillReplicating } from './still-running.ts'
 
@@ -135,7 +141,8 @@ export function snapshotsLostWith(
 /**
  * Marks a permanently lost node for deletion, and returns the volumes and snapshots that are
  * affected (`losses`). Later commands remove its resources. Throws FAILED_PRECONDITION if the node
- * is still reachable, or if data would be lost and `acceptDataLoss` is not set.
+ * is still reachable or may still use a VM or volume, or if data would be lost and `acceptDataLoss`
+ * is not set.
  */
 export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>): Decision {
   const { acceptDataLoss, node: name, stamp } = command
@@ -156,7 +163,6 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
     )
   }
 
-  // The node's VMs restart elsewhere at once, and would run twice if the node were still alive.
   refuseStillReplicating(state, name)
 
   // A dry run lists the data that would be lost, instead of being refused over it.
@@ -178,6 +184,11 @@ export function decideLoseNode(state: StateView, command: CommandOf<'LoseNode'>)
   }
 
   refuseVmsLosingDisks(state, name)
+
+  // The node's VMs and volumes are used elsewhere at once, so this needs what a failover needs.
+  refuseUnfencedGuests(state, name, 'cannot be deleted as lost')
+  refuseUnfencedWriter(state, name)
+
   notifyNodeDeleted(draft, `node/${name}`, name)
   draft.put('node', name, { ...node, meta: { ...node.meta, deletionRequestedAt: stamp.now } })
 
@@ -210,6 +221,17 @@ function refuseVmsLosingDisks(state: StateView, node: string): void {
         details: [`first detach the disk, or run: keelson vm delete ${vm} --force`],
       },
     )
+  }
+}
+
+/** Throws FAILED_PRECONDITION if the node may still write to a volume that outlives it. */
+function refuseUnfencedWriter(state: StateView, node: string): void {
+  for (const name of [...state.nodeIndex.volumesOn(node)].sort()) {
+    const volume = state.volumes.get(name)!
+    const isReleased = isUsedOn(volume, node) && hasReplicaElsewhere(state, name, node)
+    if (isReleased && !isWriterFencedOrOutvoted(state, volume, node)) {
+      refuseUnreachableWriter(state, volume, node, 'was last used')
+    }
   }
 }
 

@@ -95,8 +95,12 @@ function* faultsAt({ nodes, step }: Checkpoint): Generator<Fault> {
   }
 }
 
-/** A VM whose only replica is on the node has to be deleted first. */
+/** A node that may run a VM must be fenced first. A VM whose only replica it has must be deleted. */
 function deleteNode({ attempt, run }: ModelCluster, node: string): void {
+  if (!attempt('LoseNode', { node, acceptDataLoss: true })) return
+
+  run('ConfirmNodeOff', node, { node, why: '' })
+
   const refusal = attempt('LoseNode', { node, acceptDataLoss: true })
   if (!refusal) return
 

@@ -256,6 +256,10 @@ it('under DRBD 8.4, deleting the lost primary during a replica move makes the so
   await cluster.script('volume move v --from b --to d')
   await loseA(cluster)
   report(cluster, 'd', { without: 'a' })
+  expect(cluster.attempt('LoseNode', { node: 'a', acceptDataLoss: true })?.message).toContain(
+    'may still write',
+  )
+  cluster.run('ConfirmNodeOff', 'a', { node: 'a', why: '' })
   cluster.run('LoseNode', 'a', { node: 'a', acceptDataLoss: true })
   cluster.run('ForgetNode', 'a', { node: 'a' })
   expect(cluster.state.volumes.get('v')!.status.discardingNode).toBe('b')

@@ -30,6 +30,7 @@ import { detachFrom } from '../../storage/volume/attach.ts'
 import { markDeleting } from '../../storage/volume/volume.ts'
 import { detachRemovedDisks } from './hotplug.ts'
 import { withDerivedStatus } from './place.ts'
+import { refuseUnreachableGuest } from './unfenced.ts'
 import { newVolumesOf } from './volumes.ts'
 
 /** Deletes a VM, or has its engine stop it first; reports the volumes that are deleted with it. */
@@ -80,6 +81,9 @@ export function decideDeleteVirtualMachine(
   // waiting, unless this request forces the deletion or keeps those volumes.
   const isWaiting = vm.meta.deletionRequestedAt !== undefined && !canFinishVmDeletion(state, vm)
   if (isWaiting && !force && !keepVolumes) return draft.decision({ name, volumes })
+
+  // Force skips the wait for the engine, not the proof that an unreachable guest has stopped.
+  if (engine) refuseUnreachableGuest(state, name)
 
   for (const volume of volumes) refuseAttached(state, findVolume(state, volume))
   removeVm(draft, vm, volumes)

@@ -109,7 +109,7 @@ function findHolder(state: StateView, { name, node }: AssignmentRecord): string 
  * not fenced. A node is fenced if it is confirmed to be powered off, or has been without quorum for
  * the whole failover delay (`isOutvoted`).
  */
-function mayHoldVm(state: StateView, name: string, node: string): boolean {
+export function mayHoldVm(state: StateView, name: string, node: string): boolean {
   const id = assignmentRecordId(node, { kind: 'machine', name })
   const assignment = state.table('hostItem').get(id)
 

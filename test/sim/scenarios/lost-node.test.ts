@@ -1,0 +1,86 @@
+/** An administrator gives up a node that is only partitioned, and whose guests still run. */
+import { expect, it } from 'vitest'
+import { runScenario, type Scenario } from '../scenario.ts'
+
+const CONFIRM = /keelson node confirm-off/
+
+async function isolate({ faults, state, until }: Scenario, node: string): Promise<void> {
+  faults.isolate(node)
+  await until(() => state().nodes.get(node)!.status.phase === 'Offline')
+}
+
+it.each([2, 3])(
+  'a node is deleted as lost only after its VM with %d replicas has failed over',
+  (replicas) =>
+    runScenario({}, async (scenario) => {
+      const { attempt, createVm, guestsOf, isWriting, until, wait } = scenario
+      const node = await createVm('web', replicas)
+      const lose = () => attempt('LoseNode', { node, acceptDataLoss: false })
+      await isolate(scenario, node)
+
+      const refusal = await lose()
+      expect(refusal?.message).toContain('it may still run VM "web"')
+      expect(refusal?.details.join()).toMatch(/after the VM has failed over.*confirm-off/)
+
+      // The simulation fails if two guests run at any time.
+      for (let second = 0; await lose(); second++) {
+        expect(second).toBeLessThan(40)
+        await wait(1_000)
+      }
+
+      expect(guestsOf('web')).not.toContain(node)
+      await until(() => isWriting('web'))
+    }),
+)
+
+it('without quorum, a node is deleted as lost only after it is confirmed off', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { attempt, createVm, faults, guestsOf, run, state, until, wait } = scenario
+    const node = await createVm('web', 2)
+    await isolate(scenario, node)
+    await wait(120_000)
+
+    const refusal = await attempt('LoseNode', { node, acceptDataLoss: true })
+    expect(refusal?.details.join()).toMatch(CONFIRM)
+    expect(guestsOf('web')).toEqual([node])
+
+    faults.destroy(node)
+    await run('ConfirmNodeOff', { node, why: '' })
+    await run('LoseNode', { node, acceptDataLoss: true })
+    await until(() => !state().nodes.has(node) && guestsOf('web').length === 1)
+  }))
+
+it('a VM on a node without DRBD peers is not deleted by force until the node is confirmed off', () =>
+  runScenario({}, async (scenario) => {
+    const { attempt, createVm, faults, run, state, until, wait } = scenario
+    const node = await createVm('web', 1)
+    const deletion = { name: 'web', keepVolumes: true, force: true }
+    await isolate(scenario, node)
+    await wait(120_000)
+
+    const refusal = await attempt('DeleteVirtualMachine', deletion)
+    expect(refusal?.message).toContain(`VM "web" may still run on ${node}`)
+    expect(refusal?.details.join()).toMatch(CONFIRM)
+
+    faults.destroy(node)
+    await run('ConfirmNodeOff', { node, why: '' })
+    await run('DeleteVirtualMachine', deletion)
+    await run('LoseNode', { node, acceptDataLoss: true })
+    await until(() => !state().nodes.has(node))
+  }))
+
+it('a node that may still write to an attached volume is not deleted as lost', () =>
+  runScenario({ drbd: 8 }, async (scenario) => {
+    const { attempt, createVolume, run, state, wait } = scenario
+    await createVolume('data', { replicas: 2 })
+
+    const { node } = state().volumes.get('data')!.status.replicas[0]!
+    await run('AttachVolume', { volume: 'data', node, sharedMs: 0, force: false })
+    await wait(5_000)
+    await isolate(scenario, node)
+    await wait(30_000)
+
+    const refusal = await attempt('LoseNode', { node, acceptDataLoss: true })
+    expect(refusal?.message).toContain('may still write')
+    expect(refusal?.details.join()).toMatch(CONFIRM)
+  }))
