@@ -65,8 +65,8 @@ export function findVolumePlaces(
   options: PlaceOptions,
 ): Omit<VolumePlacement, 'report'> & { buildReport(): PlacementReport } {
   const view = fleetView(state)
-  const { copyBytes, replicated } = options
-  const volume = compileVolume(view, subject, demand, { copyBytes, replicated })
+  const { copyBytes, replicated, sectorBytes } = options
+  const volume = compileVolume(view, subject, demand, { copyBytes, replicated, sectorBytes })
   const chooser = view.chooser(volume.policy.weights)
   const { fleet } = view
   const chosenPools = isSatisfiable(volume)

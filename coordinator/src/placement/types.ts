@@ -19,6 +19,8 @@ export interface PlaceOptions {
   readonly replicated?: boolean
   /** Existing data that is copied to each new replica, and needs physical space. */
   readonly copyBytes?: number | undefined
+  /** The sector size of the existing data and replicas. */
+  readonly sectorBytes?: number | undefined
   /**
    * The original request, if the VM's demand is narrowed to nodes found earlier: tiebreakers go on
    * other nodes.

@@ -63,6 +63,8 @@ export interface PoolState {
   readonly metadata?: { readonly totalBytes: number; readonly freeBytes: number }
   /** Identical for all pools on a node that share backing storage, such as one file system. */
   readonly sharedSpace?: string
+  /** The logical sector size of its volumes, if they inherit that of the disks. Default: 512. */
+  readonly sectorBytes?: number
   /** Newly allocated space may expose data from its previous user. */
   readonly unzeroed?: boolean
   /** The free space is unknown until `preparePool` activates the pool, as after a boot. */

@@ -12,10 +12,12 @@ export const NO_CAPACITY: PoolCapacity = { totalBytes: 0, freeBytes: 0, reflink:
  * space is divided among them, so that the coordinator does not count it twice.
  */
 export function computePoolCapacity(view: NodeStorageView, listing: PoolListing): PoolCapacity {
-  const { metadata, supportsReflink: reflink, unzeroed } = listing.state
+  // The loop devices of file pools and the zvols of ZFS pools have 512-byte sectors on any disk.
+  const { metadata, sectorBytes = 512, supportsReflink: reflink, unzeroed } = listing.state
   return {
     ...shareOf(poolsSharingSpace(view, listing), listing),
     reflink,
+    sectorBytes,
     ...(metadata && {
       metadataTotalBytes: metadata.totalBytes,
       metadataFreeBytes: metadata.freeBytes,

@@ -93,6 +93,7 @@ export const poolKind: Kind<StoragePool> = {
       ['Metadata used', useOf(metadataOf(pool)), toneOfUse(metadataOf(pool))],
       ['Promised', exactSize(status?.promisedBytes)],
       ['Replicas', count(status?.replicaCount)],
+      ['Sector size', status?.sectorBytes ? `${status.sectorBytes} bytes` : ''],
       ['Snapshots are', snapshotsAre(known?.reflink)],
       ['Foreign files', status?.foreignFiles.join(', ') ?? '', 'warning'],
       ...lifeFields(meta, nowMs),

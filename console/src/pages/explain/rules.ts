@@ -21,6 +21,7 @@ const RULES: Readonly<Record<string, string>> = {
   'pool-open': 'Pool takes new volumes',
   'pool-wear': 'Disk wear is within the limit',
   'data-floor': 'Enough free data space',
+  'sector-size': 'Same sector size as the other replicas',
   'copy-space': 'Enough free space for the copied data',
   'metadata-floor': 'Enough free metadata space',
   replication: 'Can replicate',

@@ -18,7 +18,7 @@ import { replicationProblem } from '../../state/index.ts'
 import type { DomainRule } from '../fleet/index.ts'
 import { type EffectivePolicy, guaranteeRules, isEnforced } from '../policy/index.ts'
 import type { PlacementSubject } from '../types.ts'
-import type { FleetView, Rule } from '../view/index.ts'
+import type { FleetView, Mask, Rule } from '../view/index.ts'
 import { compileAffinityRules, shortLabel } from './affinity.ts'
 import {
   buildRuleMask,
@@ -30,6 +30,7 @@ import {
 import { ruleContradictions } from './contradictions.ts'
 import { whyCopyDoesNotFit } from './copy-space.ts'
 import { nodeRules, selectionRules, taintPreferences } from './node-rules.ts'
+import { chooseSectorBytes, sectorRulesFor } from './sector-size.ts'
 import { restrictToTenantNodes, volumeIsolation } from './tenant-rules.ts'
 
 /** A volume's demand, with unset fields filled in from its storage class. */
@@ -59,13 +60,23 @@ export function compileVolume(
   const { nodeCount, poolCount, poolNode } = view.fleet
 
   const ruleSet = volumeRules(view, subject, demand, options)
-  const { dynamicRules, mergeUnlabelled, policy, staticRules } = ruleSet
+  const { mergeUnlabelled, policy, staticRules } = ruleSet
   const affinityPreferences = ruleSet.affinity.preferences
   const { replicaRules, replicas, rules: ownRules, sizeBytes } = ruleSet.resolvedDemand
 
   // The mask flags the pools that pass all rules.
   const maskKey = staticRulesCacheKey(view, ruleSet, joinsExistingReplicas)
-  const mask = buildRuleMask(view.poolMasks, maskKey, staticRules, dynamicRules, poolCount)
+  const maskWith = (rules: readonly Rule[]): Mask =>
+    buildRuleMask(view.poolMasks, maskKey, staticRules, rules, poolCount)
+
+  const sectorRules = sectorRulesFor(view, subject, options.sectorBytes, () =>
+    replicas > 1
+      ? chooseSectorBytes(view, maskWith(ruleSet.dynamicRules).open, sizeBytes)
+      : undefined,
+  )
+
+  const dynamicRules = [...ruleSet.dynamicRules, ...sectorRules]
+  const mask = maskWith(dynamicRules)
   const preferences = weighPreferences(
     [...taintPreferences(view, ownRules.tolerations), ...affinityPreferences],
     nodeCount,

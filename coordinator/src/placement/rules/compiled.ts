@@ -20,6 +20,8 @@ export interface CompileOptions {
   readonly replicated?: boolean | undefined
   /** Existing data that is copied to each new replica, and needs physical space. */
   readonly copyBytes?: number | undefined
+  /** The sector size of the existing data and replicas. */
+  readonly sectorBytes?: number | undefined
 }
 
 /** The fields common to compiled volumes and VMs. */

@@ -7,6 +7,7 @@ import {
   poolId,
   quorumModeOf,
   type StateView,
+  volumeSectorBytes,
 } from '../../state/index.ts'
 import { vmReport, volumeReport } from '../explain/index.ts'
 import type { PlacedRules, ReplicaConstraints, VmRules, VolumeVotes } from '../guarantee/index.ts'
@@ -248,7 +249,9 @@ function replicaConstraintsOf(
   // Volumes that differ only in size share a cache entry, unless any workload has a group or
   // anti-affinity rule (`view.bound`), which might select this particular volume.
   const needsOwnMask = view.bound.size > 0
-  const key = needsOwnMask ? `volume/${name}` : JSON.stringify({ ...demand, sizeBytes: 0 })
+  const sectorBytes = volumeSectorBytes(view.state, record)
+  const sharedKey = JSON.stringify({ ...demand, sizeBytes: 0, sectorBytes })
+  const key = needsOwnMask ? `volume/${name}` : sharedKey
   return cached(key, () => compileVolume(view, { name, uid, labels }, demand).request)
 }
 

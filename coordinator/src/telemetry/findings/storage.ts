@@ -20,6 +20,7 @@ import {
 } from '../../state/index.ts'
 import { createCaseFinder, failedConditionCase } from './cases.ts'
 import { type FindingGroup, withCases } from './finding-group.ts'
+import { mixedSectorVolumes, overcommittedPools } from './pool-promises.ts'
 
 const casesOfPools = createCaseFinder<StoragePool>((pool) => {
   const { conditions } = pool.status
@@ -35,7 +36,14 @@ const degraded = createSelection(({ status }: Volume) => status.phase === 'Degra
 
 /** Findings about volumes and pools that still work. */
 export function storageFindings(state: StateView): readonly FindingGroup[] {
-  return [staleVolumes(state), ...poolFindings(state), missingVotes(state), singleReplicas(state)]
+  return [
+    staleVolumes(state),
+    ...poolFindings(state),
+    missingVotes(state),
+    singleReplicas(state),
+    overcommittedPools(state),
+    mixedSectorVolumes(state),
+  ]
 }
 
 /** The degraded volumes that healing leaves alone until an administrator decides. */

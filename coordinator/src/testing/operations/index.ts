@@ -4,3 +4,4 @@
  */
 export * from './cluster.ts'
 export * from './scenarios.ts'
+export * from './space.ts'

@@ -298,6 +298,7 @@ export const observedPoolCodec = to.record<pb.ObservedPool, model.ObservedPool>(
   metadataFreeBytes: to.unless(0n, to.int64),
   unzeroed: to.unless(false, to.bool),
   locked: to.optional(to.bool),
+  sectorBytes: to.optional(to.number),
 })
 
 export const knownPeersCodec = to.record<pb.KnownPeers, model.KnownPeers>({

@@ -566,6 +566,8 @@ export interface ObservedPool {
   readonly unzeroed?: boolean
   /** Whether its encrypted disks are present but not unlocked. */
   readonly locked?: boolean
+  /** Logical sector size of its volumes in bytes; absent while it is unknown. */
+  readonly sectorBytes?: number
 }
 
 /** A replica's peers in its node's desired state. Unlike DRBD's state, they are known right after a boot. */

@@ -1,6 +1,7 @@
 /** Prepares, lists and removes LVM pools. */
 import { KeelsonError } from '@keelson/shared/errors'
 import { checkPoolEmpty, vanishedPoolError } from '../checks.ts'
+import { readSectorBytes } from '../device-size.ts'
 import type {
   CallOptions,
   PoolConfig,
@@ -8,6 +9,7 @@ import type {
   PoolState,
   RemovePoolOptions,
 } from '../driver.ts'
+import { ifExists } from '../errno.ts'
 import {
   checkPoolRecord,
   deletePoolRecord,
@@ -78,7 +80,15 @@ export async function preparePool(
   // Extend last, so that the pool is usable even if a new disk cannot be added.
   contents = await extendPool(context, pool, contents, options)
   await clearPendingDisks(context, pool)
-  return describePool(pool, contents, hostFilter)
+  return readPoolState(pool, contents, hostFilter)
+}
+
+/** A logical volume has the largest sector size among the disks that it spans. */
+async function readPoolState(...args: Parameters<typeof describePool>): Promise<PoolState> {
+  const [, { group }] = args
+  const sizes = await Promise.all(group.disks.map(({ path }) => ifExists(readSectorBytes(path))))
+  const sectorBytes = Math.max(0, ...sizes.map((bytes) => bytes ?? 0))
+  return { ...describePool(...args), ...(sectorBytes > 0 && { sectorBytes }) }
 }
 
 /**
@@ -103,7 +113,7 @@ export async function listPool(
   ])
 
   return {
-    state: { ...describePool(pool, contents, hostFilter), ...(repair && { repair }) },
+    state: { ...(await readPoolState(pool, contents, hostFilter)), ...(repair && { repair }) },
     volumes,
     snapshots: contents.snapshots.map((item) => describeSnapshot(contents, item)),
     missingVolumes: recordedVolumeUids.filter((uid) => !presentUids.has(uid)),

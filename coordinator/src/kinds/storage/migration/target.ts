@@ -3,7 +3,7 @@
 import { isCode } from '@keelson/shared/errors'
 import type { Replica, Volume, VolumeSpec } from '@keelson/shared/model'
 import { demandOfVolume, placeTiebreaker, placeVolume } from '../../../placement/index.ts'
-import { dataBytesOf, type StateView } from '../../../state/index.ts'
+import { dataBytesOf, type StateView, volumeSectorBytes } from '../../../state/index.ts'
 import { type CommandOf, notPlaceable } from '../../common/index.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import {
@@ -19,6 +19,7 @@ import { placeAddedReplica } from '../replica/move-target.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
 import { checkVolumeNames, completeVolumeSpec } from '../replica/volume-record.ts'
 import { isReplicated } from '../volume/attach.ts'
+import { activeVmsOf } from './checks.ts'
 import { withExpectedBytes } from './space.ts'
 
 /** A request to migrate a volume. */
@@ -102,13 +103,19 @@ export function placeTarget(
     isReplicated(volume) ||
     alwaysUsesDrbd(state, spec)
 
+  // QEMU gives a guest the same sectors on any pool, so the disk of a stopped VM may change them.
+  const isStoppedDisk =
+    state.nodeIndex.vmsOf(meta.name).size > 0 && activeVmsOf(state, volume).length === 0
+
+  const sectorBytes = isStoppedDisk ? undefined : volumeSectorBytes(state, volume)
+
   // Place the first replica alone, then add the others one by one.
   const copyBytes = dataBytesOf(volume)
   const { places, report } = placeVolume(
     state,
     { ...meta, uid: stamp.uid },
     { ...demand, replicas: 1, replicaRules: [], rules: { ...demand.rules, nodes: [firstNode] } },
-    { explain: dryRun, replicated, copyBytes },
+    { explain: dryRun, replicated, copyBytes, sectorBytes },
   )
   if (places.length === 0) throw notPlaceable(report)
 

@@ -88,6 +88,7 @@ function withReport(pool: StoragePool, item: ObservedPool, now: number): Storage
       reflink: isReady ? item.reflink : pool.status.reflink,
       foreignFiles: item.orphans,
       ...(isReady && metadataOf(item)),
+      ...(isReady && item.sectorBytes !== undefined && { sectorBytes: item.sectorBytes }),
       ...(unzeroed && { unzeroed }),
     },
   }

@@ -22,6 +22,7 @@ import {
   replicationProblem,
   replicationProfileOf,
   type StateView,
+  volumeSectorBytes,
 } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
 import { findNode } from '../../common/lookup.ts'
@@ -422,7 +423,11 @@ function placeAmong(
       replicaRules: [],
       rules: { ...rules, nodes },
     },
-    { explain: dryRun, copyBytes: dataBytesOf(volume) + (needs?.extraCopyBytes ?? 0) },
+    {
+      explain: dryRun,
+      copyBytes: dataBytesOf(volume) + (needs?.extraCopyBytes ?? 0),
+      sectorBytes: volumeSectorBytes(state, volume),
+    },
   )
 }
 

@@ -1,0 +1,74 @@
+/** Reports pools and volumes whose writes can fail because of how they were once placed. */
+import { formatSize, isDiskful, type StoragePool } from '@keelson/shared/model'
+import {
+  createSelection,
+  poolId,
+  poolSectorBytes,
+  type StateView,
+  volumeSectorBytes,
+} from '../../state/index.ts'
+import type { FindingCase } from './cases.ts'
+import type { FindingGroup } from './finding-group.ts'
+
+/** Thin pools that have promised more than their size, although nobody has chosen that. */
+export function overcommittedPools(state: StateView): FindingGroup {
+  const cases = state.nodeIndex.candidates().flatMap((candidate): readonly FindingCase[] => {
+    const { overcommitPercent, pool, promisedBytes, thin, totalBytes } = candidate
+    const isChosen = overcommitPercent > 100 && pool.status.overcommitChosen
+    if (!thin || isChosen || totalBytes === 0 || promisedBytes <= totalBytes) return []
+
+    const promised = `${formatSize(promisedBytes)} of its ${formatSize(totalBytes)} are promised`
+    const remedy =
+      overcommitPercent > 100
+        ? 'set the ratio to 1 and move or delete volumes, or confirm it with --overcommit 2'
+        : 'extend it, or move or delete volumes and snapshots'
+
+    const subject = `pool/${poolId(pool.spec.node, pool.meta.name)}`
+    return [
+      { subject, message: `${promised}, so one volume can stop the writes of all; ${remedy}` },
+    ]
+  })
+
+  return {
+    reason: 'PoolOvercommitted',
+    urgency: 'Soon',
+    one: 'Pool {} is overcommitted',
+    many: '{} pools are overcommitted',
+    command: 'keelson pool update {} --overcommit 1',
+    commandOfMany: 'keelson pool list -o wide',
+    cases,
+  }
+}
+
+const withLargeSectors = createSelection(
+  ({ status }: StoragePool) => (status.sectorBytes ?? 0) > 512,
+)
+
+/** Volumes with a replica whose sectors are larger than those of another one. */
+export function mixedSectorVolumes(state: StateView): FindingGroup {
+  const nodes = new Set(withLargeSectors(state.pools).map(({ spec }) => spec.node))
+  const names = new Set([...nodes].flatMap((node) => [...state.nodeIndex.volumesOn(node)]))
+
+  const cases = [...names].sort().flatMap((name): readonly FindingCase[] => {
+    const volume = state.volumes.get(name)!
+    const neededBytes = volumeSectorBytes(state, volume) ?? 0
+    const odd = volume.status.replicas
+      .filter((replica) => isDiskful(replica) && replica.phase !== 'Deleting')
+      .find((replica) => (poolSectorBytes(state, replica) ?? 0) > neededBytes)
+    if (!odd) return []
+
+    const problem = `its replica on ${odd.node} has ${poolSectorBytes(state, odd)}-byte sectors, and rejects the ${neededBytes}-byte writes of the others`
+    const remedy = `keelson volume replica migrate ${name} --node ${odd.node}`
+    return [{ subject: `volume/${name}`, message: `${problem}; move it with "${remedy}"` }]
+  })
+
+  return {
+    reason: 'VolumeSectorsMixed',
+    urgency: 'Soon',
+    one: 'The replicas of volume {} have different sector sizes',
+    many: 'The replicas of {} volumes have different sector sizes',
+    command: 'keelson volume show {}',
+    commandOfMany: 'keelson volume list',
+    cases,
+  }
+}
