@@ -43,6 +43,7 @@ export function startJobRunner(
       scan: (options) => driver.scanSnapshot(pool, uid, options),
     }),
     writableDevice: (uid) => join(deviceDirectory, uid),
+    promisedBytesAt: async () => 0,
   }
 
   const events = new EventEmitter()

@@ -25,9 +25,11 @@ export interface SnapshotSource {
   scan(options: ScanOptions): Promise<ScanResult>
 }
 
-/** Both methods return undefined while the object is not ready on this node. */
+/** The lookups return undefined while the object is not ready on this node. */
 export interface NodeStorage {
   snapshot(uid: string): SnapshotSource | undefined
   /** For a replicated volume, the DRBD device of a Primary. */
   writableDevice(volumeUid: string): string | undefined
+  /** The free space that file pools need on the file system of this directory. */
+  promisedBytesAt(directory: string): Promise<number>
 }

@@ -1,11 +1,12 @@
 /**
  * Reserves physical pool space for every new volume that starts with data, whatever the request:
- * clones, restores, imports and volumes from images. Moves and storage migrations reserve theirs
+ * clones, restores, imports, volumes from images, and snapshots that are full copies. Moves and storage migrations reserve theirs
  * when they choose a target.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {
   hasSnapshotCopy,
+  type Image,
   isDiskful,
   isRestoring,
   type Replica,
@@ -16,7 +17,6 @@ import {
   demandOfVolume,
   effectivePolicy,
   type PoolLocation,
-  spareCopyBytes,
   whyCopyDoesNotFit,
 } from '../placement/index.ts'
 import {
@@ -32,13 +32,15 @@ import {
 import type { BackupRecord } from './backups/backup-job/records.ts'
 import type { Decision } from './common/command.ts'
 import { requireSnapshotSpace } from './snapshot-space.ts'
+import { imageCacheVolumeIn } from './storage/image-copy/index.ts'
 
 /** Placements that are tried before a request is refused. */
 const MAX_ATTEMPTS = 8
 
 interface Shortage {
   readonly pool: string
-  readonly volume: string
+  /** Such as 'volume "data"'. */
+  readonly subject: string
   readonly why: string
 }
 
@@ -71,15 +73,11 @@ export function decideWithCopySpace(
     }
   }
 
-  const { pool, volume, why } = shortages[0]!
-  throw new KeelsonError(
-    'RESOURCE_EXHAUSTED',
-    `volume "${volume}" does not fit in pool ${pool}: ${why}`,
-    {
-      reason: 'not-placeable',
-      details: ['free space in the pool, extend it, or wait for other copies to end'],
-    },
-  )
+  const { pool, subject, why } = shortages[0]!
+  throw new KeelsonError('RESOURCE_EXHAUSTED', `${subject} does not fit in pool ${pool}: ${why}`, {
+    reason: 'not-placeable',
+    details: ['free space in the pool, extend it, or wait for other copies to end'],
+  })
 }
 
 function withPoolsCordoned(state: StateView, shortages: readonly Shortage[]): StateView {
@@ -150,9 +148,8 @@ function estimatorFor(
   const { image, sizeBytes, sourceSnapshot } = volume.spec
 
   if (image !== undefined) {
-    // The image's file is the only hint before it is unpacked. The first replica clones its cache.
-    const bytes = Math.min(sizeBytes, state.table('image').get(image)?.status.fileBytes ?? 0)
-    return (one) => (one === volume.status.replicas[0] && sharesBlocks(state, one) ? 0 : bytes)
+    const record = state.table('image').get(image)
+    return record && ((one) => imageCopyBytes(state, record, volume, one))
   }
 
   if (sourceSnapshot !== '') {
@@ -169,42 +166,53 @@ function estimatorFor(
   const restore = writes.find((write) => write.kind === 'dataBackupRestore')?.value
   const disk = restore?.volumes.find(({ name }) => name === volume.meta.name)?.disk
   if (restore && disk !== undefined) {
-    const bytes = backupDataBytes(state, state.table('dataBackup').get(restore.backup)!, disk)
-    return () => Math.min(sizeBytes, bytes)
+    const bytes = backupDataBytes(state.table('dataBackup').get(restore.backup)!, disk)
+    return () => bytes
   }
 
-  // An import cannot know how sparse its disks are. It takes at most half of the spare space, which
-  // leaves the rest for healing, and stops if the pool runs short.
-  const shares = 2 * writes.filter(({ kind }) => kind === 'volume').length
-  const policy = effectivePolicy(state, demandOfVolume(volume))
-
-  return ({ node, pool }) => {
-    const spareBytes = spareCopyBytes(state.nodeIndex.candidate(poolId(node, pool))!, policy)
-    return Math.min(sizeBytes, Math.floor(spareBytes / shares))
-  }
+  // An import cannot know how sparse its disks are.
+  return () => sizeBytes
 }
 
-/** The largest known layer. Layers overlap, so their sum could refuse a restore that fits. */
-export function backupDataBytes(state: StateView, backup: BackupRecord, disk: string): number {
-  const { meta, repository, status, uploads } = backup
+/**
+ * The most that a replica's pool receives for a volume from an image. The size of the file says
+ * nothing, because it may be compressed, so the disk's size counts until the pool has cached it.
+ */
+function imageCopyBytes(state: StateView, image: Image, volume: Volume, replica: Replica): number {
+  const first = volume.status.replicas[0]!
+  const cacheName = imageCacheVolumeIn(state, image, first)
+  const isCached = image.status.copies.some((one) => one.volume === cacheName && one.written)
+  const cache = isCached ? state.volumes.get(cacheName) : undefined
+
+  // The report of the cache's size can arrive after that of its completion.
+  const dataBytes = (cache && dataBytesOf(cache)) || image.status.sizeBytes
+  if (replica !== first) return dataBytes
+
+  // The first replica is cloned from a snapshot of the cache.
+  const copyCount = (cache ? 0 : 1) + (sharesBlocks(state, first) ? 0 : 2)
+  return copyCount * dataBytes
+}
+
+/** The most that the restore of a disk writes. Its layers need not overlap, so they add up. */
+export function backupDataBytes({ status, uploads }: BackupRecord, disk: string): number {
   const index = status.disks.findIndex(({ name }) => name === disk)
-  const chain = uploads[index]?.layers?.map(({ lengthBytes }) => lengthBytes) ?? []
+  const { layerBytes, layers, sizeBytes } = status.disks[index]!
 
-  const lastFull = [...state.table('dataBackup').values()]
-    .filter((one) => one.repository === repository && one.status.sourceUid === status.sourceUid)
-    .filter((one) => one.meta.createdAt <= meta.createdAt)
-    .sort((a, b) => b.meta.createdAt - a.meta.createdAt)
-    .flatMap((one) => one.status.disks)
-    .find(({ layers, name }) => name === disk && layers === 1)
+  // The record of a backup that a scan has found has the length of its newest layer only.
+  const lengths = uploads[index]?.layers?.map(({ lengthBytes }) => lengthBytes) ?? [
+    layers === 1 ? layerBytes : sizeBytes,
+  ]
 
-  return Math.max(status.disks[index]!.layerBytes, lastFull?.layerBytes ?? 0, ...chain)
+  return Math.min(
+    sizeBytes,
+    lengths.reduce((sum, bytes) => sum + bytes, 0),
+  )
 }
 
 function sharesBlocks(state: StateView, { node, pool }: PoolLocation): boolean {
   return state.pools.get(poolId(node, pool))?.status.reflink === true
 }
 
-/** A snapshot alone is never refused here, because a nearly full pool still needs its backups. */
 function findShortage(state: StateView, writes: readonly Write[]): Shortage | undefined {
   const neededBytes = new Map<string, number>()
   const receivers = new Map<string, Volume>()
@@ -216,7 +224,11 @@ function findShortage(state: StateView, writes: readonly Write[]): Shortage | un
   for (const { id, kind, value } of writes) {
     if (kind === 'snapshot' && value && !state.snapshots.has(id)) {
       for (const copy of value.status.replicas) {
-        add(poolId(copy.node, copy.pool), incomingSnapshotBytes(value, copy))
+        const bytes = incomingSnapshotBytes(value, copy)
+        const id = poolId(copy.node, copy.pool)
+        const source = state.volumes.get(value.spec.volume)
+        add(id, bytes)
+        if (bytes > 0 && source && !receivers.has(id)) receivers.set(id, source)
       }
     }
 
@@ -233,7 +245,11 @@ function findShortage(state: StateView, writes: readonly Write[]): Shortage | un
   for (const [pool, volume] of receivers) {
     const policy = effectivePolicy(state, demandOfVolume(volume))
     const why = whyCopyDoesNotFit(state.nodeIndex.candidate(pool)!, policy, neededBytes.get(pool)!)
-    if (why !== null) return { pool, volume: volume.meta.name, why }
+    if (why === null) continue
+
+    const { name } = volume.meta
+    const subject = `${state.volumes.has(name) ? 'a snapshot of ' : ''}volume "${name}"`
+    return { pool, subject, why }
   }
 
   return undefined

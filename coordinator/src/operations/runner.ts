@@ -151,6 +151,20 @@ export function notifyNodeDeleted(draft: Draft, subject: string, node: string): 
 
 /** Undoes a running operation. Raises FAILED_PRECONDITION if that is impossible or unsafe. */
 export function cancelOperation(draft: Draft, operation: Operation): void {
+  undoOperation(draft, operation)
+  endOperation(draft, operation, 'Cancelled', `cancelled by ${draft.stamp.actor}`)
+}
+
+/** Undoes a running operation and fails it, if it could be cancelled. Returns whether it has. */
+export function tryFailOperation(draft: Draft, operation: Operation, message: string): boolean {
+  if (!canCancel(draft, operation)) return false
+
+  undoOperation(draft, operation)
+  endOperation(draft, operation, 'Failed', message)
+  return true
+}
+
+function undoOperation(draft: Draft, operation: Operation): void {
   const type = operationTypes()[operation.kind]
   const record = type.find(draft, operation)
   if (record) {
@@ -165,8 +179,6 @@ export function cancelOperation(draft: Draft, operation: Operation): void {
 
     if (undone[0] !== record) type.put(draft, undone[0])
   }
-
-  endOperation(draft, operation, 'Cancelled', `cancelled by ${draft.stamp.actor}`)
 }
 
 function canCancel({ stamp, state }: Draft, operation: Operation): boolean {

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { KeelsonError } from '@keelson/shared/errors'
 import { describeProcessExit, startCompanion } from '@keelson/shared/exec'
 import type { StepContext } from '../../reconcile/index.ts'
-import { freeBytesAt, requireFreeSpace } from './download.ts'
+import { requireFreeSpace, spareSpaceAt } from './download.ts'
 import { type Compression, invalidImageError, type SizeLimit } from './inspect.ts'
 import { sandboxCommand, timeLimitMs } from './sandbox.ts'
 
@@ -16,6 +16,8 @@ export interface Decompression {
   readonly from: string
   readonly to: string
   readonly limit: SizeLimit
+  /** The free space that pools on the same file system need. */
+  readonly promisedBytes: number
 }
 
 /** With its metadata, an image file can be larger than the disk in it. */
@@ -100,9 +102,9 @@ export async function decompress(
  */
 async function writeSparse(
   output: AsyncIterable<Buffer>,
-  { limit, to }: Decompression,
+  { limit, promisedBytes, to }: Decompression,
 ): Promise<void> {
-  const freeBytes = await freeBytesAt(to)
+  const space = await spareSpaceAt(to, promisedBytes)
   await using file = await open(to, 'w', 0o600)
 
   let offsetBytes = 0
@@ -114,7 +116,7 @@ async function writeSparse(
 
     if (!chunk.equals(ZEROS.subarray(0, chunk.length))) {
       storedBytes += chunk.length
-      requireFreeSpace(storedBytes, freeBytes)
+      requireFreeSpace(storedBytes, space)
 
       for (let done = 0; done < chunk.length; ) {
         const result = await file.write(chunk, done, chunk.length - done, offsetBytes + done)

@@ -16,6 +16,8 @@ export interface Download {
   /** SHA-256 or SHA-512 in lower-case hexadecimal. */
   readonly checksum: string
   readonly path: string
+  /** The free space that pools on the same file system need. */
+  readonly promisedBytes: number
   readonly signal: AbortSignal
   /** Called at the start, and then at most once per `STEP_PERCENT` downloaded. */
   readonly onProgress: (percent: number) => void
@@ -42,14 +44,14 @@ export async function download(request: Download): Promise<void> {
   const stallTimer = setTimeout(() => stall.abort(), STALL_MS)
   const abortOrStall = AbortSignal.any([signal, stall.signal])
 
-  const freeBytes = await freeBytesAt(path)
+  const space = await spareSpaceAt(path, request.promisedBytes)
   const hash = createHash(checksum.length > SHA256_HEX_LENGTH ? 'sha512' : 'sha256')
   let receivedBytes = 0
   let reportedPercent = 0
 
   try {
     const { parts: chunks, totalBytes } = await openSource(request, abortOrStall)
-    requireFreeSpace(totalBytes, freeBytes)
+    requireFreeSpace(totalBytes, space)
 
     // Report progress only now, so that the image's status keeps showing the previous attempt's
     // error until the server answers.
@@ -62,7 +64,7 @@ export async function download(request: Download): Promise<void> {
       hash.update(chunk)
       await file.writeFile(chunk)
       receivedBytes += chunk.length
-      requireFreeSpace(receivedBytes, freeBytes)
+      requireFreeSpace(receivedBytes, space)
 
       // `totalBytes` is 0 if the server has not given a size.
       const percent = totalBytes > 0 ? Math.floor((100 * receivedBytes) / totalBytes) : 0
@@ -121,17 +123,24 @@ async function openSource(
   return { totalBytes: first.sizeBytes, parts: parts() }
 }
 
-/** The free space on the file system of a path, minus the reserve. */
-export async function freeBytesAt(path: string): Promise<number> {
+/** What an image may take of a file system, and what must stay free there. */
+interface SpareSpace {
+  readonly spareBytes: number
+  readonly reserveBytes: number
+}
+
+/** The spare space on the file system of a path, of which pools need `promisedBytes`. */
+export async function spareSpaceAt(path: string, promisedBytes: number): Promise<SpareSpace> {
   const { bavail, bsize } = await statfs(dirname(path))
-  return bavail * bsize - RESERVE_BYTES
+  const reserveBytes = Math.max(RESERVE_BYTES, promisedBytes)
+  return { spareBytes: bavail * bsize - reserveBytes, reserveBytes }
 }
 
 /** Throws RESOURCE_EXHAUSTED if the bytes do not fit. */
-export function requireFreeSpace(bytes: number, freeBytes: number): void {
-  if (bytes <= freeBytes) return
+export function requireFreeSpace(bytes: number, { reserveBytes, spareBytes }: SpareSpace): void {
+  if (bytes <= spareBytes) return
 
-  const available = `only ${formatSize(Math.max(0, freeBytes))} free above its reserve of ${formatSize(RESERVE_BYTES)}`
+  const available = `only ${formatSize(Math.max(0, spareBytes))} free above its reserve of ${formatSize(reserveBytes)}`
   throw new KeelsonError(
     'RESOURCE_EXHAUSTED',
     `the image needs at least ${formatSize(bytes)}, but the node has ${available}`,

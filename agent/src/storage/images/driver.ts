@@ -41,13 +41,16 @@ const SWEEP_MS = 60_000
  */
 export function createImageDriver(
   node: Pick<NodeDriverDeps, 'dataDirectory' | 'deviceDirectory' | 'readUpload' | 'runner'>,
-  { clock, log }: Environment,
+  { clock, log, storage }: Environment,
 ): ItemDriver<'image', ImageStep> {
   const cache = openImageFileCache(join(node.dataDirectory, 'images'))
-  const deps: ImageStepDeps = { ...node, clock, cache }
+  const promisedBytesAt = async (directory: string): Promise<number> =>
+    (await storage?.promisedBytesAt(directory)) ?? 0
+
+  const deps: ImageStepDeps = { ...node, clock, cache, promisedBytesAt }
   let hasQemuImg = false
   let desiredUids: ReadonlySet<string> = new Set()
-  const running = new Map<string, AbortController>()
+  const running = new Map<string, { readonly cancel: AbortController; readonly step: ImageStep }>()
   let sweptAt = Number.NEGATIVE_INFINITY
 
   return {
@@ -57,9 +60,12 @@ export function createImageDriver(
     accept(items) {
       desiredUids = new Set(items.keys())
 
-      // Abort the work on a deleted image, so that it does not delay other images.
-      for (const [uid, cancel] of running) {
-        if (!items.has(uid)) cancel.abort()
+      // Abort the work on a deleted image, so that it does not delay other images, and the write to
+      // a deleted volume, whose pool may be full.
+      for (const [uid, { cancel, step }] of running) {
+        const isTargetGone =
+          step.type === 'Write' && storage !== undefined && !storage.writableDevice(step.volume.uid)
+        if (!items.has(uid) || isTargetGone) cancel.abort()
       }
     },
     async scan() {
@@ -83,7 +89,7 @@ export function createImageDriver(
       if (step.type === 'Remove') return cache.remove(step.uid)
 
       const cancel = new AbortController()
-      running.set(step.uid, cancel)
+      running.set(step.uid, { cancel, step })
       const stepContext = { ...context, signal: AbortSignal.any([context.signal, cancel.signal]) }
       try {
         if (step.type === 'Fetch') await fetchImage(deps, step.uid, step.source, stepContext)

@@ -51,6 +51,7 @@ async function fetchFile(file: Buffer) {
     cache,
     clock: systemClock,
     deviceDirectory: directory,
+    promisedBytesAt: async () => 0,
     readUpload: async (_, offset) => ({ data: file.subarray(offset), sizeBytes: file.length }),
   }
 

@@ -8,7 +8,12 @@ import { dirname, join } from 'node:path'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ImageVolume } from '@keelson/shared/node-items'
 import type { Clock } from '@keelson/shared/runtime'
-import { describeError, type NodeDriverDeps, type StepContext } from '../../reconcile/index.ts'
+import {
+  describeError,
+  type NodeDriverDeps,
+  type NodeStorage,
+  type StepContext,
+} from '../../reconcile/index.ts'
 import { findHolders } from '../pools/index.ts'
 import type { CachedImageRecord, ImageFileCache } from './cache.ts'
 import { decompress } from './decompress.ts'
@@ -27,6 +32,7 @@ export interface ImageStepDeps
   extends Pick<NodeDriverDeps, 'deviceDirectory' | 'readUpload' | 'runner'> {
   readonly clock: Clock
   readonly cache: ImageFileCache
+  readonly promisedBytesAt: NodeStorage['promisedBytesAt']
 }
 
 /** Where an image comes from. */
@@ -53,7 +59,9 @@ async function decompressAndValidate(
 ) {
   const compression = detectCompression(await readHead(originalPath))
   if (compression) {
-    await decompress({ compression, from: originalPath, to: partPath, limit }, context)
+    const promisedBytes = await deps.promisedBytesAt(dirname(partPath))
+    const job = { compression, from: originalPath, to: partPath, limit, promisedBytes }
+    await decompress(job, context)
   }
 
   const uncompressedPath = compression ? partPath : originalPath
@@ -105,6 +113,7 @@ export async function fetchImage(
         ...source,
         readUpload: deps.readUpload,
         path: partPath,
+        promisedBytes: await deps.promisedBytesAt(dirname(partPath)),
         signal: context.signal,
         onProgress,
       })

@@ -7,6 +7,7 @@ import type { NodeStorage } from '../../reconcile/index.ts'
 import type { StorageDriver } from '../pools/driver.ts'
 import type { ObservedItemStore } from './observed-items.ts'
 import { toPoolConfig } from './plan.ts'
+import { promisedBytesAt } from './promised-space.ts'
 
 /**
  * Gives drivers such as backup and export access to this node's snapshots and writable volume
@@ -33,6 +34,7 @@ export function createNodeStorage(
         scan: (options) => driver.scanSnapshot(config, uid, options),
       }
     },
+    promisedBytesAt: (directory) => promisedBytesAt(directory, desired(), observed.replicas),
     writableDevice(volumeUid) {
       const replica = desired()?.replicas.find((candidate) => candidate.volumeUid === volumeUid)
       const status = observed.replicas.get(volumeUid)

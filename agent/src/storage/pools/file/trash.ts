@@ -6,6 +6,7 @@
 import { rename, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncDirectory } from '@keelson/shared/exec'
+import { isThin, poolReserveBytes } from '@keelson/shared/model'
 import { checkSpace } from '../checks.ts'
 import type { PoolConfig, PoolState, ReclaimResult } from '../driver.ts'
 import { ifExists, wrapSystemErrors } from '../errno.ts'
@@ -157,6 +158,11 @@ export async function withSpace(
   request: FileSpaceRequest,
   action: () => Promise<void>,
 ): Promise<void> {
+  // What a thin pool allocates is a copy, which must leave the reserve to the other volumes.
+  const { freeBytes, totalBytes, trashBytes } = request.state
+  const reserveBytes = isThin(pool.kind) ? poolReserveBytes(totalBytes) : 0
+  const space = { freeBytes: Math.max(0, freeBytes - reserveBytes), trashBytes }
+
   const emptyAllTrash = () => emptyTrash(context, pool, directory, ALL_TRASH_CUTOFF)
-  await allocateWithTrashFallback(pool, request, request.state, emptyAllTrash, action)
+  await allocateWithTrashFallback(pool, request, space, emptyAllTrash, action)
 }

@@ -75,7 +75,7 @@ export function startInPlaceRestore(
   const volumes = matchDisks(vm, backup).map((disk) => {
     const volume = findVolume(draft.state, disk.volume)
     requireOverwritable(draft.state, volume, backup, disk.name)
-    reserveSpace(draft, volume, backupDataBytes(draft.state, backup, disk.name))
+    reserveSpace(draft, volume, backupDataBytes(backup, disk.name))
     renewGenerationIds(draft, disk.volume)
     return markRestoring(draft, backup, disk, vm.status.node)
   })

@@ -7,6 +7,7 @@ import { createDraft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
+import { stopAtReserve } from '../../storage/pool/reserve.ts'
 import { consistencyGroupOperation } from '../../storage/snapshot/consistency-group.ts'
 import { NODE_LOSS_POLICY } from '../../storage/volume/heal.ts'
 
@@ -17,7 +18,10 @@ export function decideAdvanceOperation(
 ): Decision {
   const draft = createDraft(state, stamp)
   const operation = state.operations.get(name)
-  if (operation?.phase === 'Running') advanceOperation(draft, operation, NODE_LOSS_POLICY)
+  if (operation?.phase === 'Running' && !stopAtReserve(draft, operation)) {
+    advanceOperation(draft, operation, NODE_LOSS_POLICY)
+  }
+
   return draft.decision({ name })
 }
 

@@ -3,6 +3,8 @@ import type { StoragePool } from '@keelson/shared/model'
 import { SPARSE_COPY_CAPABILITY } from '@keelson/shared/node-items'
 import { describe, expect, it } from 'vitest'
 import {
+  changePool,
+  fillVolume,
   type ModelCluster,
   prepareCluster,
   runSteps,
@@ -37,12 +39,7 @@ async function prepare(target: string, freeGib: number, vms = VMS): Promise<Mode
 
   const { state } = cluster
 
-  for (const id of ['x', 'y']) {
-    const volume = state.volumes.get(id)!
-    const replicas = volume.status.replicas.map((one) => ({ ...one, allocatedBytes: 10 * GIB }))
-    const value = { ...volume, status: { ...volume.status, replicas } }
-    state.apply([{ kind: 'volume', id, value }], state.revision + 1)
-  }
+  for (const id of ['x', 'y']) fillVolume(cluster, id, 10 * GIB)
 
   for (const id of state.pools.sortedIds()) {
     setPool(cluster, id, { freeBytes: (id === target ? freeGib : 5) * GIB })
@@ -51,15 +48,8 @@ async function prepare(target: string, freeGib: number, vms = VMS): Promise<Mode
   return cluster
 }
 
-function setPool(
-  { state }: ModelCluster,
-  id: string,
-  status: Partial<StoragePool['status']>,
-): void {
-  const pool = state.pools.get(id)!
-  const spec = { ...pool.spec, overcommitPercent: 1_000 }
-  const value = { ...pool, spec, status: { ...pool.status, ...status } }
-  state.apply([{ kind: 'pool', id, value }], state.revision + 1)
+function setPool(cluster: ModelCluster, id: string, status: Partial<StoragePool['status']>): void {
+  changePool(cluster, id, status, /* overcommitPercent */ 1_000)
 }
 
 function downgradeAgent({ state }: ModelCluster): void {

@@ -4,8 +4,9 @@ import { alignUp, type Image, VOLUME_ALIGNMENT_BYTES, type Volume } from '@keels
 import { type Draft, firstReplica } from '../../../state/index.ts'
 import { newMeta } from '../../common/lookup.ts'
 import { imageCacheVolumeIn } from '../image-copy/index.ts'
+import { whyReserveIsUsed } from '../migration/space.ts'
 import { newReplicas, type PoolLocation, requirePoolCapacity } from '../replica/allocation.ts'
-import { putVolume } from '../replica/volume-record.ts'
+import { putVolume, withStatus } from '../replica/volume-record.ts'
 import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 
 /**
@@ -20,6 +21,10 @@ export function prepareImageSource(draft: Draft, volume: Volume, imageName: stri
   const image = draft.get('image', imageName)
   const replica = firstReplica(volume)
   if (!image || !replica) return `image "${imageName}" is gone`
+
+  // The disk of a VM cannot be deleted when its pool is full, so it waits.
+  const shortage = whyReserveIsUsed(state, withStatus(volume, { replicas: [replica] }))
+  if (shortage !== undefined) return shortage
 
   const name = imageCacheVolumeIn(state, image, replica)
   const cacheVolume = draft.get('volume', name)
