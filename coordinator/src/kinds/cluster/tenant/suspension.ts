@@ -76,11 +76,16 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
     if (kind === 'operation' || state.table(kind).has(id)) continue
 
     const { meta } = value as { readonly meta?: ObjectMeta }
-    if (meta?.tenant) requireTenant(state, meta.tenant)
+    if (meta?.tenant && !awaitsRecord(state, meta.tenant)) requireTenant(state, meta.tenant)
 
     const tenantBeingDeleted = deletingTenantOf(state, kind === 'tenant' ? id : meta?.tenant)
     if (tenantBeingDeleted !== undefined) refuseStillDeleting('tenant', tenantBeingDeleted)
   }
+}
+
+/** During an upgrade from 0.1.0, the owners of resources cannot have tenant records yet. */
+function awaitsRecord(state: StateView, tenant: string): boolean {
+  return !state.table('tenant').has(ROOT_TENANT) && state.tenancy.standing(tenant).direct.size > 0
 }
 
 /**
