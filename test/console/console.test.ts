@@ -353,7 +353,7 @@ it('shows the sign-in page when the session is revoked', async () => {
   const visitor = await newVisitor(browser)
   const theirs = await enter(visitor)
   const { userTokens } = JSON.parse(await demo.keelson('cluster token list -o json'))
-  const [cookie] = await visitor.cookies()
+  const cookie = (await visitor.cookies()).find(({ httpOnly }) => httpOnly)
   const id = cookie?.value.split('.')[1]
   expect(userTokens.map((one: { id: string }) => one.id)).toContain(id)
   await demo.keelson(`cluster token delete ${id}`)

@@ -1,24 +1,18 @@
-/** Follows the coordinator's change stream across failovers, sleep and expired sessions. */
+/** Follows the coordinator's change stream across failovers and sleep. */
 import { ApiCallError, CODE, follow, watchChanges } from '@keelson/shared/web'
 import { connection } from './connection.ts'
 import { invalidateQueries } from './queries.ts'
+import { abandonSession, documentDiscarded } from './session.ts'
 
-/** Each attempt of a signed-out page is a denial in the audit log. */
-const RETRY_MS = { first: 500, longest: 5_000, longestSignedOut: 3_600_000 }
+const RETRY_MS = { first: 500, longest: 5_000 }
 /** The coordinator says something every 20 s. */
 const SILENT_MS = 45_000
-/** Dispatched after a sign-in. */
-export const SIGNED_IN = 'keelson-signed-in'
 
-/** Goes on for as long as the page is open. */
-export async function followChanges(): Promise<never> {
+/** Goes on for as long as the session. */
+export async function followChanges(): Promise<void> {
   let retryMs = RETRY_MS.first
-  addEventListener(SIGNED_IN, () => {
-    retryMs = RETRY_MS.first
-  })
 
-  for (;;) {
-    let isSignedOut = false
+  while (!documentDiscarded.aborted) {
     const over = new AbortController()
     let silence: ReturnType<typeof setTimeout> | undefined
 
@@ -38,13 +32,12 @@ export async function followChanges(): Promise<never> {
         invalidateQueries(kinds.length > 0 ? kinds : undefined)
       }
     } catch (error) {
-      isSignedOut = error instanceof ApiCallError && error.code === CODE.signedOut
-      if (isSignedOut) connection.isSignedOut()
+      if (error instanceof ApiCallError && error.code === CODE.signedOut) abandonSession()
       else connection.isLost()
     }
 
     clearTimeout(silence)
-    retryMs = Math.min(retryMs, isSignedOut ? RETRY_MS.longestSignedOut : RETRY_MS.longest)
+    retryMs = Math.min(retryMs, RETRY_MS.longest)
     await pause(retryMs)
     retryMs *= 2
   }
@@ -55,7 +48,7 @@ function pause(ms: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const over = new AbortController()
   const timer = setTimeout(resolve, ms)
-  for (const name of ['focus', 'online', SIGNED_IN]) {
+  for (const name of ['focus', 'online']) {
     addEventListener(name, () => resolve(), { signal: over.signal })
   }
 

@@ -1,4 +1,4 @@
-/** Tracks whether the coordinator is reachable and the user is signed in. */
+/** Tracks whether the coordinator is reachable. */
 import { serverNow } from '@keelson/shared/web'
 import { useLayoutEffect } from 'preact/hooks'
 import { useRedraw } from '../redraw.ts'
@@ -7,14 +7,13 @@ import { useRedraw } from '../redraw.ts'
 export interface Connection {
   /** Since when nothing is heard; undefined while something is. */
   readonly lostAt?: number | undefined
-  readonly isSignedOut?: boolean
 }
 
 let state: Connection = {}
 const listeners = new Set<() => void>()
 
 function set(next: Connection): void {
-  if (next.lostAt === state.lostAt && next.isSignedOut === state.isSignedOut) return
+  if (next.lostAt === state.lostAt) return
 
   state = next
   for (const listener of listeners) listener()
@@ -23,8 +22,7 @@ function set(next: Connection): void {
 /** Updated by the code that calls the coordinator. */
 export const connection = {
   isWell: () => set({}),
-  isLost: () => set({ ...state, lostAt: state.lostAt ?? serverNow() }),
-  isSignedOut: () => set({ isSignedOut: true }),
+  isLost: () => set({ lostAt: state.lostAt ?? serverNow() }),
 }
 
 /** The state of the connection as it changes. */

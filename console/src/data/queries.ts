@@ -5,7 +5,7 @@
 import { ApiCallError, CODE, callApiTimed, type Method } from '@keelson/shared/web'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { useRedraw } from '../redraw.ts'
-import { connection } from './connection.ts'
+import { abandonSession } from './session.ts'
 
 /** The current state of a query. */
 export interface QueryResult<Value> {
@@ -144,7 +144,7 @@ async function fetchAnswer(entry: Entry): Promise<void> {
       error instanceof ApiCallError ? error : new ApiCallError(CODE.invalid, String(error))
 
     tell(entry, { error: refusal })
-    if (refusal.code === CODE.signedOut) connection.isSignedOut()
+    if (refusal.code === CODE.signedOut) abandonSession()
     if (refusal.code === CODE.unavailable) entry.isStale = true
   }
 

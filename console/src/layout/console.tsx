@@ -1,6 +1,6 @@
 /** The root component: the layout, with the page that the URL selects. */
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
-import { useConnection, useIdentity, useStatus } from '../data/index.ts'
+import { hasSession, useConnection, useIdentity, useStatus } from '../data/index.ts'
 import { PAGES, type Page } from '../pages/index.ts'
 import { type HashRoute, useRoute } from '../route.ts'
 import { Dock, type Tab } from './dock.tsx'
@@ -13,9 +13,8 @@ import { TopBar } from './top-bar.tsx'
 
 export function Console() {
   const address = useRoute()
-  const { isSignedOut } = useConnection()
   const [first = '', code = ''] = address.path
-  if (isSignedOut || first === 'sign-in' || isCallback()) {
+  if (!hasSession || first === 'sign-in' || isCallback()) {
     return (
       <main class="out">
         <SignIn code={first === 'sign-in' ? code : ''} />

@@ -1,10 +1,23 @@
 /** The sign-in page: single sign-on, a link from the CLI, or a token. */
 import { ApiCallError, callApi, signIn } from '@keelson/shared/web'
+import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { CopyCommand } from '../components/index.ts'
-import { connection, refetchQueries, SIGNED_IN } from '../data/index.ts'
+import { beginSession } from '../data/index.ts'
 import { currentRoute, routeHref } from '../route.ts'
 import { finishSingleSignOn, isCallback, SingleSignOn } from './single-sign-on.tsx'
+
+/** Takes the place of a discarded document until the next one has loaded. */
+export function Interlude({ isSignedIn }: { readonly isSignedIn: boolean }): JSX.Element {
+  return (
+    <main class="out">
+      <div class="page login">
+        <h1 class="said">{isSignedIn ? 'Signing in…' : 'You are signed out'}</h1>
+        <p class="dim">Waiting for the coordinator.</p>
+      </div>
+    </main>
+  )
+}
 
 /** With a code in the address it signs in by itself. */
 export function SignIn({ code }: { readonly code: string }) {
@@ -18,17 +31,9 @@ export function SignIn({ code }: { readonly code: string }) {
     )
   }
 
-  const enter = async (proof: { readonly code: string } | { readonly token: string }) => {
-    try {
-      await callApi(signIn, proof)
-      if (currentRoute().path[0] === 'sign-in') location.replace(routeHref('overview'))
-
-      connection.isWell()
-      refetchQueries()
-      dispatchEvent(new Event(SIGNED_IN))
-    } catch (error) {
-      fail(error)
-    }
+  function enter(proof: { readonly code: string } | { readonly token: string }): void {
+    const hash = currentRoute().path[0] === 'sign-in' ? routeHref('overview') : location.hash
+    beginSession(async () => (await callApi(signIn, proof)).expiresAt!, hash).catch(fail)
   }
 
   useEffect(() => {
@@ -36,7 +41,7 @@ export function SignIn({ code }: { readonly code: string }) {
 
     // It works once, and has no place in the history.
     history.replaceState(null, '', routeHref('overview'))
-    void enter({ code })
+    enter({ code })
   }, [code])
   useEffect(() => {
     if (isCallback()) finishSingleSignOn().catch(fail)
@@ -71,7 +76,7 @@ export function SignIn({ code }: { readonly code: string }) {
         onSubmit={(event) => {
           event.preventDefault()
           const token = new FormData(event.currentTarget).get('token')
-          void enter({ token: String(token).trim() })
+          enter({ token: String(token).trim() })
         }}
       >
         <label>

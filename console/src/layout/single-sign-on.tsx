@@ -9,7 +9,7 @@ import {
   getSignInOptions,
 } from '@keelson/shared/web'
 import type { JSX } from 'preact'
-import { useQuery } from '../data/index.ts'
+import { beginSession, useQuery } from '../data/index.ts'
 
 /** Session storage ties the flow to this tab, so a link with another user's code is useless. */
 const FLOW = 'keelson.sign-in.flow'
@@ -25,9 +25,11 @@ export async function finishSingleSignOn(): Promise<void> {
   const request = { flowToken: sessionStorage.getItem(FLOW) ?? '', callbackQuery: location.search }
   sessionStorage.removeItem(FLOW)
   history.replaceState(null, '', '/#/sign-in')
-  await callApi(finishBrowserSignIn, request)
-  history.replaceState(null, '', `/${sessionStorage.getItem(PAGE) ?? ''}`)
-  location.reload()
+
+  const finish = async (): Promise<number> =>
+    (await callApi(finishBrowserSignIn, request)).userToken!.expiresAt!
+
+  await beginSession(finish, sessionStorage.getItem(PAGE) ?? '')
 }
 
 async function begin(tenant: string): Promise<void> {

@@ -1,8 +1,8 @@
 /** The top bar: search, data freshness and the signed-in user. */
-import { callApi, type GetIdentityResponse, serverNow, signOut } from '@keelson/shared/web'
+import { type GetIdentityResponse, serverNow } from '@keelson/shared/web'
 import { useEffect } from 'preact/hooks'
 import { State } from '../components/index.ts'
-import { connection, useConnection } from '../data/index.ts'
+import { endSession, useConnection } from '../data/index.ts'
 import { clock, duration } from '../format.ts'
 import { useRedraw } from '../redraw.ts'
 import { switchTheme } from './theme.ts'
@@ -43,7 +43,7 @@ export function TopBar({
             {who.tenant !== undefined && ` of ${who.tenant}`}
           </span>
         )}
-        <button type="button" class="button small" onClick={leave}>
+        <button type="button" class="button small" onClick={endSession}>
           Sign out
         </button>
         <button
@@ -61,9 +61,4 @@ export function TopBar({
       </div>
     </header>
   )
-}
-
-async function leave(): Promise<void> {
-  await callApi(signOut, {}).catch(() => undefined)
-  connection.isSignedOut()
 }

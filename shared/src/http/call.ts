@@ -21,7 +21,7 @@ export function createIncomingCall(
 ): IncomingCall {
   const { certificate, peer } = request
   const usesCookie = request.headers.origin && !SIGN_IN.test(method)
-  const token = usesCookie && readCookieToken(request.headers.cookie, clusterId)
+  const token = usesCookie && readCookieToken((name) => request.headers[name], clusterId)
   const shown = token ? { authorization: `Bearer ${token}` } : {}
   const headers: IncomingHttpHeaders = { ...shown, ...request.headers }
   const timeoutMs = timeoutOf(headers['grpc-timeout']?.toString())

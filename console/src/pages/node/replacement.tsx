@@ -21,7 +21,7 @@ interface Props {
   readonly onClose: () => void
 }
 
-/** The node's replacement. The browser stores it, because a swap can take days. */
+/** The node's replacement. The browser stores it for the session, because a swap takes a while. */
 export function useReplacement(
   node: string,
 ): [Replacement | undefined, (next?: Replacement) => void] {
@@ -64,7 +64,7 @@ export function ReplacementGuide({ disks, of: old, onClose, pools }: Props): JSX
           <ActionButtons actions={[DRAIN_DISK]} rows={[diskRow({ disk, node })]} noun="disk" />
         </Step>
         <Step of="Delete" due={due} title="Delete the pool">
-          <p>This browser keeps its settings for the last step.</p>
+          <p>This browser keeps its settings for the last step, until your session ends.</p>
           <ActionButtons actions={[DELETE_DRAINED_POOL]} rows={[pool]} noun="pool" />
         </Step>
         <Step of="Swap" due={due} title="Swap the disk">

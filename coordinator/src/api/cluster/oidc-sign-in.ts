@@ -3,7 +3,6 @@ import type { OidcServiceService } from '@keelson/shared/api'
 import { oidcGroupCodec, userTokenCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import type { CallContext, ServiceHandlers } from '@keelson/shared/grpc'
-import { sessionCookie } from '@keelson/shared/http'
 import { checkName, type OidcGroup, type UserToken } from '@keelson/shared/model'
 import { createUserToken } from '@keelson/shared/pki'
 import {
@@ -17,7 +16,7 @@ import { chooseGrant, grantsOf } from '../../kinds/index.ts'
 import { type OidcProvider, oidcProviderOf } from '../../state/index.ts'
 import { currentCall } from '../../telemetry/audit/index.ts'
 import { clientAddress } from '../audit/index.ts'
-import { cookieClusterId, type SignInOptions } from './sign-in.ts'
+import { keepInBrowser, type SignInOptions } from './sign-in.ts'
 
 type Options = Pick<SignInOptions, 'clock' | 'current' | 'rng'>
 
@@ -68,7 +67,7 @@ export function oidcSignInHandlers(options: Options): ServiceHandlers<typeof Oid
       const person = await finishBrowserFlow(provider, flow, callbackQuery)
       const { record, token } = await startSession(options, provider, person, flow.tenant)
       const { sessionSeconds } = provider.settings
-      context.tell('set-cookie', sessionCookie(cookieClusterId(current()), token, sessionSeconds))
+      keepInBrowser(context, current(), token, sessionSeconds)
       return { userToken: userTokenCodec.write(record) }
     },
 

@@ -8,7 +8,7 @@ import type { ClusterServiceService } from '@keelson/shared/api'
 import { roleCodec, userTokenCodec } from '@keelson/shared/codec'
 import { KeelsonError } from '@keelson/shared/errors'
 import { bearerToken, type CallContext, type ServiceHandlers } from '@keelson/shared/grpc'
-import { sessionCookie } from '@keelson/shared/http'
+import { expiredSessionCookie, sessionCookie } from '@keelson/shared/http'
 import type { UserToken } from '@keelson/shared/model'
 import { createUserToken, parseUserToken, type UserIdentity } from '@keelson/shared/pki'
 import type { Clock, Rng } from '@keelson/shared/runtime'
@@ -126,7 +126,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
       await term.pipeline.submit(sessionCommand(term, session))
 
       const seconds = Math.ceil((expiresAt - now) / 1_000)
-      context.tell('set-cookie', sessionCookie(cookieClusterId(term), issued.text, seconds))
+      keepInBrowser(context, term, issued.text, seconds)
       return { expiresAt: new Date(expiresAt) }
     },
 
@@ -134,7 +134,7 @@ export function signInHandlers(options: SignInOptions): SignInHandlers {
       const { name } = userIn(context)
       const term = current()
       const { id } = parseUserToken(tokenIn(context))
-      context.tell('set-cookie', sessionCookie(cookieClusterId(term), '', 0))
+      context.tell('set-cookie', expiredSessionCookie(cookieClusterId(term)))
 
       const { admission, pipeline } = term
       await pipeline.submit(admission.plain('DeleteUserToken', `user/${name}`, { id }))
@@ -159,8 +159,19 @@ function userIn(context: CallContext): UserIdentity {
   return context.identity as UserIdentity
 }
 
+/** Answers with the cookie of a session. */
+export function keepInBrowser(
+  context: CallContext,
+  term: Term,
+  token: string,
+  seconds: number,
+): void {
+  const header = (name: string): string | undefined => context.header(name)
+  context.tell('set-cookie', sessionCookie(header, cookieClusterId(term), token, seconds))
+}
+
 /** The ID that names the session cookie. */
-export function cookieClusterId({ pipeline }: Term): string {
+function cookieClusterId({ pipeline }: Term): string {
   return pipeline.state.cluster.get('info')?.clusterId ?? ''
 }
 
