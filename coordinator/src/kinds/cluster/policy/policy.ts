@@ -6,7 +6,7 @@ import { checkPolicy } from '../../../placement/index.ts'
 import { createDraft, KEPT_POLICIES, policyId, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { requireFound } from '../../common/lookup.ts'
-import { requireTenant } from '../tenant/tenant.ts'
+import { checkOwner } from '../tenant/tenant.ts'
 
 /**
  * Stores a policy as the next version for its scope. An unchanged policy writes nothing. Raises
@@ -26,7 +26,7 @@ export function decideSetPolicy(state: StateView, command: CommandOf<'SetPolicy'
   const newest = versions.at(-1)
 
   // An earlier release may have stored a policy without its tenant, which can still be changed.
-  if (policy.scope === 'Tenant' && !newest) requireTenant(state, policy.name)
+  if (policy.scope === 'Tenant' && !newest) checkOwner(state, policy.name)
 
   const version = newest?.version ?? 0
   if (expectedVersion !== version) {

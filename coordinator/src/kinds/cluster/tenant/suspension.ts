@@ -12,7 +12,7 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import { refuseStillDeleting } from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { refuseField } from '../../common/rules.ts'
-import { findTenant, requireTenant } from './tenant.ts'
+import { checkOwner, findTenant } from './tenant.ts'
 
 const MAX_REASON_LENGTH = 200
 
@@ -76,16 +76,11 @@ export function enforceTenantState(state: StateView, writes: readonly Write[]): 
     if (kind === 'operation' || state.table(kind).has(id)) continue
 
     const { meta } = value as { readonly meta?: ObjectMeta }
-    if (meta?.tenant && !awaitsRecord(state, meta.tenant)) requireTenant(state, meta.tenant)
+    if (meta?.tenant) checkOwner(state, meta.tenant)
 
     const tenantBeingDeleted = deletingTenantOf(state, kind === 'tenant' ? id : meta?.tenant)
     if (tenantBeingDeleted !== undefined) refuseStillDeleting('tenant', tenantBeingDeleted)
   }
-}
-
-/** During an upgrade from 0.1.0, the owners of resources cannot have tenant records yet. */
-function awaitsRecord(state: StateView, tenant: string): boolean {
-  return !state.table('tenant').has(ROOT_TENANT) && state.tenancy.standing(tenant).direct.size > 0
 }
 
 /**

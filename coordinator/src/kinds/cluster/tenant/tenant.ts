@@ -48,6 +48,13 @@ export function requireTenant(state: StateView, name: string): RecordTypes['tena
   })
 }
 
+/** The same check, except that during an upgrade from 0.1.0 no owner can have a record yet. */
+export function checkOwner(state: StateView, name: string): void {
+  const hasRecords = state.table('tenant').has(ROOT_TENANT)
+  const ownsResources = state.tenancy.standing(name).direct.size > 0
+  if (hasRecords || !ownsResources) requireTenant(state, name)
+}
+
 /** Creates a tenant under an existing parent. Repeating the same request changes nothing. */
 export function decideCreateTenant(state: StateView, command: CommandOf<'CreateTenant'>): Decision {
   const { kubernetes, labels, name, spec, stamp } = command
