@@ -24,11 +24,11 @@ it('a backup survives a killed coordinator, and can be restored with only the ba
   const created = await ask('volume create data --size 4MiB')
   await writeFile(created.volume.status.replicas[0].devicePath, data, { flag: 'r+', flush: true })
 
-  await ask('backup create monday --volume data --no-wait')
+  await ask('backup create monday --volume data --request-id monday --no-wait')
   await cluster.coordinator.stop('SIGKILL')
   cluster.coordinator = cluster.startCoordinator()
   await expect.poll(() => ask('backup list'), { interval: 1_000 }).toBeDefined()
-  await ask('backup create monday --volume data')
+  await ask('backup create monday --volume data --request-id monday')
   await ask('volume delete data')
   await ask('backup-target delete nas')
 

@@ -98,7 +98,7 @@ it.each<[string, () => unknown]>([
   expect(globSync(path('agent/images/*')).filter((file) => !file.endsWith('.json'))).toEqual([])
 })
 
-it('importing an OVA can be repeated, and exporting the VM yields the same disk', async () => {
+it('an OVA is imported only once under a name, and exporting the VM yields the same disk', async () => {
   const line = 'vm import erp --from erp.ova --disk-bus sata -o json'
   const { meta, spec } = JSON.parse(await ok(line)).virtualMachine
   expect(spec).toMatchObject({
@@ -111,7 +111,8 @@ it('importing an OVA can be repeated, and exporting the VM yields the same disk'
   })
   await expect.poll(() => ok('image list -o name')).toBe('')
   expect(uploadedFiles()).toEqual([])
-  expect(JSON.parse(await ok(line)).virtualMachine.meta.uid).toBe(meta.uid)
+  expect((await run(line)).stderr).toContain('name-in-use')
+  expect(await ok('vm show erp -o json')).toContain(meta.uid)
   expect((await run(`${line} --memory 64MiB`)).stderr).toContain('ALREADY_EXISTS')
   await ok('vm update erp --memory 64MiB')
   await expectDisk('erp-root')
@@ -125,11 +126,12 @@ it('a refused export does not overwrite an existing file', async () => {
 })
 
 it('creates an image from a volume, and keeps the image when the volume is deleted', async () => {
-  const shared = await run('image create all --from-volume shop/erp-root', ADMIN)
+  const shared = await run('image create all --from-volume shop/erp-root --shared', ADMIN)
   expect(shared.stderr).toContain('would be shared with all tenants')
   writeFileSync(path('image.yaml'), 'image: { meta: { name: base }, spec: { volume: erp-root } }')
   await ok('apply -f image.yaml')
-  await ok('image create base --from-volume erp-root')
+  await ok('apply -f image.yaml')
+  expect((await run('image create base --from-volume erp-root')).stderr).toContain('already exists')
 
   // The temporary snapshot is deleted in the background.
   await expect.poll(() => run('vm delete erp')).toMatchObject({ code: 0 })

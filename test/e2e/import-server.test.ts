@@ -131,7 +131,10 @@ it('an import transfers only allocated data, needs no extra quota, and does not 
   await expectCopy('web-example-sata0', ODD_NAME)
   expect(modifiedAt()).toBe(before)
 
-  expect(await ok('vm import web-example')).toContain('already imported')
+  expect(await run('vm import web-example')).toMatchObject({
+    code: 6,
+    stderr: expect.stringMatching(/VM "web-example" already exists, created \d+[sm] ago/),
+  })
   expect((await run('vm import web-example --source 99')).stderr).toContain('not from this source')
   await ok('tenant quota shop --storage 1GiB', ADMIN)
 })

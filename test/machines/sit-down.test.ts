@@ -107,12 +107,12 @@ it('takes a screenshot, and ends the console session when the VM stops', async (
   await expect.poll(refusal).toContain('the console is available only while it is running')
 })
 
-it('accepts a repeated "image create" from the same file, and deletes the stored file with the image', async () => {
+it('refuses a repeated "image create" from the same file, and deletes the stored file with the image', async () => {
   const files = () => readdir(join(cluster.directory, 'coordinator/images'))
   const [sum] = await files()
   const from = ['--from', join(cluster.directory, 'coordinator/images', sum!)]
   const create = (...more: string[]) => cluster.keelson('image', 'create', 'guest', ...more)
-  expect(await create(...from, '--sha256', sum!.toUpperCase())).toMatchObject({ code: 0 })
+  expect((await create(...from, '--sha256', sum!.toUpperCase())).stderr).toMatch('already exists')
   expect((await create(...from, '--sha256', '0'.repeat(64))).stderr).toMatch('checksum mismatch')
   expect((await create('--from', 'none.qcow2')).stderr).toMatch('nor a file that can be read')
   expect(await cluster.keelson('image', 'delete', 'guest')).toMatchObject({ code: 0 })

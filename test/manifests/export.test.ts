@@ -62,3 +62,16 @@ it('"keelson apply" refuses to change the URL of an existing image', async () =>
   const refused = await source.run('apply', MANIFEST.replace('os.qcow2', 'other.qcow2'))
   expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('spec.url') })
 })
+
+it('a manifest shares an image only with "private: false", and keeps that if it omits the field', async () => {
+  const isPrivate = async (): Promise<boolean> => (await source.show('image', 'os')).spec.private
+  expect(await isPrivate()).toBe(true)
+
+  await source.ok('apply', 'image: { meta: { name: os }, spec: { private: false } }')
+  await source.ok('apply', MANIFEST)
+  expect(await isPrivate()).toBe(false)
+  expect(await source.ok('export image')).toContain('private: false')
+
+  await source.ok('image update os --private')
+  expect(await isPrivate()).toBe(true)
+})

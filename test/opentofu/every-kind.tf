@@ -77,6 +77,7 @@ resource "keelson_image" "os" {
   labels     = { v = var.v }
   url        = "HTTP://127.0.0.1/os.qcow2"
   sha256     = "ABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABABAB"
+  private    = var.v == 1
   depends_on = [keelson_storage_class.gold]
 }
 

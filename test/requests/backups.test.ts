@@ -111,7 +111,7 @@ describe('a backup', () => {
   it.each(['CancelOperation', 'DeleteBackup'])('is cancelled by %s', async (method) => {
     cluster.store.faults.set('Upload', 'Hang')
     const operation = await start('CreateBackup', { name: 'a', volume: 'data' })
-    expect(await start('CreateBackup', { name: 'a', volume: 'data' })).toBe(operation)
+    await expect(cluster.backUp('a')).rejects.toMatchObject({ reason: 'name-in-use' })
     await expect(cluster.backUp('b')).rejects.toThrow('already being backed up')
     await expect(cluster.call('DeleteBackupTarget', { name: 'nas' })).rejects.toThrow('in use')
     await cluster.run(method, { name: method === 'DeleteBackup' ? 'a' : operation })
@@ -278,7 +278,9 @@ describe('a restore', () => {
   })
 
   it('overwrites no existing volume, and blocks use of the new volume until it is complete', async () => {
-    await expect(cluster.call('RestoreBackup', { backup: 'a' })).rejects.toThrow('"data" exists')
+    await expect(cluster.call('RestoreBackup', { backup: 'a' })).rejects.toThrow(
+      '"data" already exists',
+    )
     await start('RestoreBackup', { backup: 'a', name: 'copy' })
 
     const { attachments, phase } = cluster.state.volumes.get('copy')!.status

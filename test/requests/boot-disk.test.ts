@@ -56,7 +56,7 @@ async function createVm(replicas: number = 2, quota: object = {}): Promise<void>
 
 beforeEach(async () => {
   cluster = await startCluster()
-  const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64) }
+  const spec = { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), private: false }
   for (const name of ['old', 'new']) await cluster.call('CreateImage', { name, spec })
 })
 
@@ -249,6 +249,18 @@ it.each(['ReinstallVirtualMachine', 'RescueVirtualMachine'])(
     await expect(run(method, { ...WEB, image: 'internal' })).rejects.toThrow('does not exist')
   },
 )
+
+it('a repeated rescue is refused once its image was replaced', async () => {
+  await createVm()
+  await run('RescueVirtualMachine', NEW)
+  await run('RescueVirtualMachine', NEW)
+
+  const { spec } = cluster.state.table('image').get('new')!
+  await cluster.call('DeleteImage', { name: 'new' })
+  await cluster.wait(3)
+  await cluster.call('CreateImage', { name: 'new', spec })
+  await expect(run('RescueVirtualMachine', NEW)).rejects.toThrow('rescue mode')
+})
 
 it('a password reset reaches the guest once, after all checks, and is not stored', async () => {
   await createVm()

@@ -15,7 +15,10 @@ const OF_ADMINISTRATOR: Readonly<Record<string, object>> = {
   CreateNotificationTarget: { name: 'ops', spec: { url: 'http://127.0.0.1:1' } },
   CreateBackupTarget: { name: 'nas', spec: { location: '/mnt/backups' } },
   SetBackupTargetSecrets: { name: 'nas', recoveryKey: 'a'.repeat(64) },
-  CreateImage: { name: 'os', spec: { url: 'https://images.invalid/os', sha256: 'a'.repeat(64) } },
+  CreateImage: {
+    name: 'os',
+    spec: { url: 'https://images.invalid/os', sha256: 'a'.repeat(64), private: false },
+  },
 }
 
 const OF_TENANT: Readonly<Record<string, object>> = {

@@ -101,9 +101,15 @@ describe('a tenant', () => {
     },
   )
 
-  it('can repeat its create requests without an error', async () => {
+  it('can repeat its create requests, except that the name of its snapshot is in use', async () => {
     const { revision } = cluster.state
-    for (const [method, request] of STACK) await cluster.submit(method, request, 'shop')
+
+    for (const [method, request] of STACK) {
+      const repeated = cluster.submit(method, request, 'shop')
+      if (method !== 'CreateSnapshot') await repeated
+      else await expect(repeated).rejects.toThrow('snapshot "daily" already exists')
+    }
+
     expect(cluster.state.revision).toBe(revision)
   })
 

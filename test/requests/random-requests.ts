@@ -262,12 +262,17 @@ export const RESOURCES: Readonly<Record<string, Resource>> = {
   Image: {
     kind: 'image',
     weight: 1,
-    requests({ fresh, pick }) {
+    requests({ existing, fresh, pick }) {
+      const visibility = { private: pick([false, false, true]) }
       const url = `${pick(['https', 'https', 'HTTP', ' http'])}://images.invalid/disk.raw`
       return [
         () => [
           'CreateImage',
-          { ...fresh('image'), spec: { url, sha256: pick(['a', 'B']).repeat(64) } },
+          { ...fresh('image'), spec: { url, sha256: pick(['a', 'B']).repeat(64), ...visibility } },
+        ],
+        () => [
+          'UpdateImage',
+          { name: existing('image'), updateMask: 'private', specPatch: visibility },
         ],
       ]
     },

@@ -45,7 +45,7 @@ it("restores a VMInstance's manifest for its tenant, and starts the VM", async (
 
 it('refuses to restore under the name of an existing VMInstance, and gives a restored copy its own disks', async () => {
   await restore()
-  await expect(restore()).rejects.toThrow('VMInstance tenant-shop/web exists')
+  await expect(restore()).rejects.toThrow('VMInstance "tenant-shop/web" already exists')
   await expect(restore({ name: 'a'.repeat(52) })).rejects.toThrow('at most 51 characters')
 
   await restore({ name: 'copy' })

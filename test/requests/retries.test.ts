@@ -79,7 +79,9 @@ it('a repeated restore leaves the restored volume as it is', async () => {
   await cluster.run('RestoreBackup', fromBackup)
 
   const { revision } = cluster.state
-  await cluster.submit('RestoreSnapshot', fromSnapshot)
+  await expect(cluster.submit('RestoreSnapshot', fromSnapshot)).rejects.toMatchObject({
+    code: 'ALREADY_EXISTS',
+  })
   await expect(cluster.submit('RestoreBackup', fromBackup)).rejects.toMatchObject({
     code: 'ALREADY_EXISTS',
   })

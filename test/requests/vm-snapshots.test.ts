@@ -44,8 +44,10 @@ async function run(method: string, request: object, tenant?: string): Promise<vo
 }
 
 /** Returns the operation, before any node has reported. */
-async function begin(method: string, request: object): Promise<string> {
-  return ((await cluster.submit(method, request)) as { operation: string }).operation
+async function begin(method: string, request: object, idempotencyKey?: string): Promise<string> {
+  const options = idempotencyKey ? { idempotencyKey } : {}
+  const response = await cluster.submit(method, request, undefined, options)
+  return (response as { operation: string }).operation
 }
 
 /** "web", with a firmware disk and two disks that have these replica counts. */
@@ -174,11 +176,14 @@ describe('faults', () => {
     ['CloneVirtualMachine', { ...CLONE, snapshot: 'monday' }],
   ])('a new leader completes %s once, also if the client retries', async (method, request) => {
     await run('CreateVmSnapshot', SNAPSHOT)
-    const operation = await begin(method, request)
+
+    // A running rollback is also recognized without a key.
+    const key = method === 'RollbackVirtualMachine' ? undefined : 'a'
+    const operation = await begin(method, request, key)
     const phase = (): string | undefined => cluster.state.operations.get(operation)?.phase
     for (let leader = 0; leader < 5 && phase() === 'Running'; leader++) {
       await cluster.restart(await cluster.records())
-      if (phase() === 'Running') expect(await begin(method, request)).toBe(operation)
+      if (phase() === 'Running') expect(await begin(method, request, key)).toBe(operation)
 
       await cluster.connect()
     }

@@ -38,6 +38,9 @@ export async function request(world: World, make: (term: Term) => Command): Prom
         const known = KeelsonError.from(error)
         if (known.code === 'INTERNAL') throw error
         if (known.code === 'NOT_FOUND') return answerLost && isDeletion
+
+        // Each request has a name of its own, so only its earlier attempt can have taken it.
+        if (known.reason === 'name-in-use') return answerLost
         if (known.code !== 'UNAVAILABLE') return false
       }
     }

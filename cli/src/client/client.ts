@@ -6,6 +6,7 @@ import {
   callStream,
   callUnary,
   createChannel,
+  IDEMPOTENCY_KEY_HEADER,
   LAST_KNOWN_HEADER,
   openAddressBook,
   REVISION_HEADER,
@@ -15,10 +16,16 @@ import {
 } from '@keelson/shared/grpc'
 import type { Target } from '../context/index.ts'
 
-/** What verbs call. Both raise what the coordinator answers, and UNAVAILABLE without one. */
+/** What verbs call. All raise what the coordinator answers, and UNAVAILABLE without one. */
 export interface Client {
   /** One answer, within the user's `--timeout` unless `timeoutMs` is given. */
   call<Req, Res>(method: UnaryMethod<Req, Res>, request: Req, timeoutMs?: number): Promise<Res>
+  /** The same for a change that the key, if there is one, makes safe to repeat. */
+  callOnce<Req, Res>(
+    method: UnaryMethod<Req, Res>,
+    request: Req,
+    idempotencyKey: string | undefined,
+  ): Promise<Res>
   /** Many answers, for as long as they come or until `signal` aborts. */
   stream<Req, Res>(
     method: StreamMethod<Req, Res>,
@@ -83,6 +90,10 @@ export function createClient(target: Target, options: ClientOptions): Client {
         const metadata = { [LAST_KNOWN_HEADER]: 'yes' }
         return callUnary(channel, method, request, { timeoutMs, signal, metadata, onHeaders })
       }
+    },
+    callOnce(method, request, key) {
+      const metadata = key ? { [IDEMPOTENCY_KEY_HEADER]: key } : {}
+      return callUnary(channel, method, request, { timeoutMs, signal, metadata })
     },
     stream: (method, request, until) =>
       callStream(channel, method, request, {

@@ -112,6 +112,7 @@ export const COMMON_FLAGS: Readonly<Record<string, CommonFlag>> = {
   'output-file': { meaning: 'file to write', values: ['file'] },
   pool: { meaning: 'storage pool', values: ['name'] },
   replicas: { meaning: 'number of data replicas', values: ['count'] },
+  'request-id': { meaning: 'idempotency key that makes a retry safe', values: ['id'] },
   selector: { meaning: 'select by labels', values: ['selector'], short: 'l' },
   since: { meaning: 'how far back to look', values: ['duration'] },
   'sort-by': { meaning: 'column or field to sort by', values: ['column', 'field'] },

@@ -17,7 +17,7 @@ export function optionalWait(summary: string): Flag<boolean> {
   return { ...negatable(summary), absent: false }
 }
 
-/** For verbs that would destroy data if a retry ran them again. */
+/** For verbs whose retry would otherwise destroy data, or be refused for its name. */
 export const safeRetryFlags = {
   requestId: text('id', 'idempotency key: repeating the command with the same ID changes nothing'),
 } as const

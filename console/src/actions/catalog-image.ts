@@ -1,7 +1,7 @@
 /** Offers catalog images in the VM form, and imports one on first use. */
 import { IMAGE_CATALOG } from '@keelson/shared/image-catalog'
-import { localName } from '@keelson/shared/model'
-import { callApi, createImage, getImage } from '@keelson/shared/web'
+import { type Image, localName } from '@keelson/shared/model'
+import { ApiCallError, callApi, createImage, getImage } from '@keelson/shared/web'
 import { type UseOptions, useImageOptions } from '../forms/index.ts'
 
 const POLL_MS = 1_000
@@ -23,7 +23,7 @@ export const useBootImageOptions: UseOptions = (values) => {
 
 /** Imports an image and waits until it is ready. Closing the dialog only ends the wait. */
 export async function importCatalogImage(name: string, signal: AbortSignal): Promise<void> {
-  let { image } = await callApi(createImage, { name, spec: { catalog: name } })
+  let { image } = await startImport(name)
   while (image?.status.phase === 'Pending') {
     await new Promise((resolve) => setTimeout(resolve, POLL_MS))
     signal.throwIfAborted()
@@ -31,4 +31,17 @@ export async function importCatalogImage(name: string, signal: AbortSignal): Pro
   }
 
   if (image?.status.phase !== 'Ready') throw new Error(`image ${name}: ${image?.status.message}`)
+}
+
+/** An earlier attempt of the same dialog, or another user, may have finished the import. */
+async function startImport(name: string): Promise<{ readonly image?: Image | undefined }> {
+  try {
+    return await callApi(createImage, { name, spec: { catalog: name } })
+  } catch (error) {
+    if (!(error instanceof ApiCallError) || error.reason !== 'name-in-use') throw error
+
+    const existing = await callApi(getImage, { name })
+    if (existing.image?.spec.catalog !== name) throw error
+    return existing
+  }
 }

@@ -1,7 +1,7 @@
 /** Defines the dialogs that create and manage disk images. */
 import { IMAGE_CATALOG } from '@keelson/shared/image-catalog'
-import { type Image, qualifiedName, type Volume } from '@keelson/shared/model'
-import { callApi, createImage, deleteImage } from '@keelson/shared/web'
+import { type Image, isSharedImage, qualifiedName, type Volume } from '@keelson/shared/model'
+import { callApi, createImage, deleteImage, updateImage } from '@keelson/shared/web'
 import { useIdentity } from '../data/index.ts'
 import { bytes } from '../format.ts'
 import {
@@ -65,7 +65,8 @@ function imageCommand(values: Values): string {
     ...checksumOf(checksum),
     'from-volume': volume,
     'from-catalog': values.catalog,
-    private: isPrivate(values),
+    shared: Boolean(values.audience),
+    private: Boolean(values.catalog) && isPrivate(values),
     tenant,
   })
 }
@@ -169,8 +170,34 @@ export const IMAGE_FROM_VOLUME: Action<Volume> = {
     CREATE_IMAGE.run(row, { ...values, volume: row.meta.name }, dryRun, context),
 }
 
+/** Shares an administrator's image with all tenants, or makes it private. */
+function visibilityAction(isShared: boolean): Action<Image> {
+  return {
+    title: isShared ? 'Share with tenants' : 'Make private',
+    done: 'updated',
+    method: 'UpdateImage',
+    appliesTo(image) {
+      const { catalog, private: isPrivate } = image.spec
+      if (!isShared) return isSharedImage(image)
+
+      // An image that is shared without anyone's choice can be confirmed.
+      return !image.meta.tenant && (isPrivate ?? !catalog)
+    },
+    commandOf: ({ meta }) =>
+      cli('image update', [meta.name], { shared: isShared, private: !isShared }),
+    async run({ meta: { name }, spec }, _, dryRun) {
+      await callApi(updateImage, { name, spec: { ...spec, private: !isShared }, dryRun })
+      return isShared
+        ? 'every tenant can use it, and read all its data'
+        : 'is hidden from tenants; their volumes keep their data'
+    },
+  }
+}
+
 /** Actions on existing images, whose content is immutable. */
 export const IMAGE_ACTIONS: readonly Action<Image>[] = [
+  visibilityAction(true),
+  visibilityAction(false),
   labelsAction('image'),
   {
     ...deleteAction('image', deleteImage, () => 'is removed; volumes created from it are kept'),

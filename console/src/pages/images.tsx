@@ -1,5 +1,5 @@
 /** The page that lists and manages disk images and ISOs. */
-import type { Image } from '@keelson/shared/model'
+import { type Image, isSharedImage } from '@keelson/shared/model'
 import { getImage, listImages } from '@keelson/shared/web'
 import type { JSX } from 'preact'
 import {
@@ -41,7 +41,7 @@ export const Images = resourcePage({
     ['Created', ({ meta }) => ago(meta.createdAt), '-meta.createdAt'],
     [
       'Tenant',
-      ({ meta, spec }) => meta.tenant ?? (spec.private ? 'administrator' : 'shared'),
+      (image) => image.meta.tenant ?? (isSharedImage(image) ? 'shared' : 'administrator'),
       'meta.tenant',
     ],
   ],

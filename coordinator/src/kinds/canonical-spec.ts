@@ -1,5 +1,6 @@
 /** Converts a spec to its stored form: fills in defaults and normalizes names and sizes. */
 import type {
+  ImageSpec,
   NetworkSpec,
   NodeSpec,
   StoragePoolSpec,
@@ -14,6 +15,8 @@ import type { AnyResource } from './kind.ts'
 import { admitNetworkSpec } from './networks/network/index.ts'
 import { withStoredPrefix } from './networks/network/routed-prefix.ts'
 import { planDisks } from './storage/disk/plan.ts'
+import { admitImageSpec } from './storage/image/resource.ts'
+import { withVisibility } from './storage/image/visibility.ts'
 import { admitPoolSpec } from './storage/pool/admit.ts'
 import { admitVolumeSpec } from './storage/replica/admit.ts'
 import { admitVmSpec } from './vms/vm/admit.ts'
@@ -21,8 +24,12 @@ import { completeVmSpec } from './vms/vm/spec-defaults.ts'
 
 type Canonicalise = (spec: never, name: string, state: StateView) => object
 
-/** Kinds whose admission is not declared in `Resource.written`. */
+/** Kinds whose admission is not declared in `Resource.written`, or needs the state. */
 const BY_KIND: Readonly<Record<string, Canonicalise>> = {
+  image(spec: ImageSpec, name, state) {
+    const stored = state.table('image').get(name)
+    return withVisibility(admitImageSpec(spec), stored?.meta.tenant ?? '', stored?.spec)
+  },
   network: (spec: NetworkSpec, name, state) =>
     withStoredPrefix(admitNetworkSpec(spec), state.table('network').get(name)?.spec),
   node: ({ taints, witness, ...spec }: NodeSpec) => ({

@@ -401,10 +401,11 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
   'asking again changes nothing':
     () =>
     ({ world, command, decision }) => {
-      if (!decision || !REPEATABLE.has(command.type)) return
+      if (!decision || !(REPEATABLE.has(command.type) || COPYING.has(command.type))) return
 
-      const again = { ...command, stamp: world.stamp('again') }
-      expect(decide(world.state, again).writes).toEqual([])
+      const again = () => decide(world.state, { ...command, stamp: world.stamp('again') })
+      if (COPYING.has(command.type)) expect(again).toThrow('already exists')
+      else expect(again().writes).toEqual([])
     },
 
   'a decision fits one transaction and writes each record once':
@@ -430,6 +431,9 @@ const PROPERTIES: Readonly<Record<string, Property>> = {
   },
 }
 
+/** Commands that refuse a name in use. */
+const COPYING: ReadonlySet<Command['type']> = new Set(['CreateSnapshot', 'RestoreSnapshot'])
+
 /** Commands that are idempotent by name; the others answer NOT_FOUND or act again. */
 const REPEATABLE: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'CreateVolume',
@@ -438,8 +442,6 @@ const REPEATABLE: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'RefreshVirtualMachines',
   'ResizeVolume',
   'DeleteVolume',
-  'CreateSnapshot',
-  'RestoreSnapshot',
   'DeleteSnapshot',
   'CreatePool',
   'DeletePool',

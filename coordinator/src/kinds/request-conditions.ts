@@ -59,22 +59,26 @@ export function withIdempotencyKey(state: StateView, stamp: Stamp, decision: Dec
   if (!stamp.conditions?.key) return decision
 
   const { id, kinds, requestHash, tenant } = stamp.conditions.key
+  const ids = decision.outcome.snapshots ?? [decision.outcome.name]
   const value: AppliedRequest = {
     requestHash,
     tenant,
     time: stamp.now,
     operation: decision.outcome.operation ?? '',
-    resources: kinds.flatMap((kind) => resultOf(state, decision, kind) ?? []),
+    resources: kinds.flatMap((kind) =>
+      ids.flatMap((one) => resultOf(state, decision, kind, one) ?? []),
+    ),
   }
 
   return { ...decision, writes: [...decision.writes, { kind: 'idempotencyKey', id, value }] }
 }
 
-/** The record that the outcome names, if the decision wrote it or had nothing to write. */
+/** A record that the outcome names, if the decision wrote it or had nothing to write. */
 function resultOf(
   state: StateView,
-  { outcome: { name: id }, writes }: Decision,
+  { writes }: Decision,
   recordKind: RecordKind,
+  id: string,
 ): ResourceReference | undefined {
   const kind = recordKind as NamedKind
   const write = writes.find((one) => one.kind === kind && one.id === id)

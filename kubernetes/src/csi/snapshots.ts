@@ -2,7 +2,7 @@
 import { type Snapshot, SnapshotPhase } from '@keelson/shared/api'
 import { requiredName } from '@keelson/shared/csi'
 import type { Snapshot as CsiSnapshot, ControllerService as Methods } from '@keelson/shared/csi-api'
-import { ifFound } from '@keelson/shared/errors'
+import { ifFound, isCode } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
 import type { Cluster } from '../cluster/index.ts'
 import { paginateByName } from './page.ts'
@@ -22,14 +22,14 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
     async createSnapshot(request, context) {
       const volume = requiredName('source_volume_id', request.sourceVolumeId)
       const name = toKeelsonName(requiredName('name', request.name))
-      const { snapshot } = await api.snapshots.createSnapshot({ name, volume })
+      const snapshot = await takeOnce(api, name, volume)
       const deadlineMs = Math.min(context.deadlineMs, Date.now() + SOON_MS)
       const taken = { ...ofSnapshot(name), isSettled: isReady }
       const ready = await waitForResource(snapshots, taken, { ...context, deadlineMs }).catch(
         () => undefined,
       )
 
-      return { snapshot: csiSnapshot(ready ?? snapshot!) }
+      return { snapshot: csiSnapshot(ready ?? snapshot) }
     },
 
     async deleteSnapshot({ snapshotId }, context) {
@@ -50,6 +50,21 @@ export function snapshotHandlers({ api, snapshots }: Cluster): Handlers {
       const { items, nextToken } = paginateByName(there, maxEntries, startingToken)
       return { entries: items.map((item) => ({ snapshot: csiSnapshot(item) })), nextToken }
     },
+  }
+}
+
+/** CSI identifies a retry by the name, which Kubernetes derives from the object's UID. */
+async function takeOnce(api: Cluster['api'], name: string, volume: string): Promise<Snapshot> {
+  try {
+    return (await api.snapshots.createSnapshot({ name, volume })).snapshot!
+  } catch (error) {
+    if (!isCode(error, 'ALREADY_EXISTS')) throw error
+
+    // A volume outlives its snapshots, so its name cannot have passed to another volume.
+    const { snapshot } = await api.snapshots.getSnapshot({ name })
+    const source = await api.volumes.getVolume({ name: volume })
+    if (snapshot!.spec!.volume !== source.volume!.meta!.name) throw error
+    return snapshot!
   }
 }
 

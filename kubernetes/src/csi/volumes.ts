@@ -14,6 +14,7 @@ import type {
 } from '@keelson/shared/csi-api'
 import { ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
+import { cloneSnapshotName } from '@keelson/shared/model'
 import {
   type Cluster,
   isReplicated,
@@ -131,7 +132,9 @@ function refuseSize(error: unknown): never {
 /** What a new volume begins with. */
 interface Source {
   readonly kind: 'snapshot' | 'volume'
+  /** As the API's responses spell it. */
   readonly name: string
+  readonly uid: string
   readonly sizeBytes: bigint
 }
 
@@ -143,14 +146,16 @@ async function sourceOf(
   if (type?.$case === 'snapshot') {
     const name = requiredName('snapshot_id', type.value.snapshotId)
     const { snapshot } = await api.snapshots.getSnapshot({ name })
-    return { kind: 'snapshot', name, sizeBytes: snapshot!.status!.sizeBytes }
+    const { meta, status } = snapshot!
+    return { kind: 'snapshot', name: meta!.name, uid: meta!.uid, sizeBytes: status!.sizeBytes }
   }
 
   if (type === undefined) return undefined
 
   const name = requiredName('volume_id', type.value.volumeId)
   const { volume } = await api.volumes.getVolume({ name })
-  return { kind: 'volume', name, sizeBytes: volume!.spec!.sizeBytes }
+  const { meta, spec } = volume!
+  return { kind: 'volume', name: meta!.name, uid: meta!.uid, sizeBytes: spec!.sizeBytes }
 }
 
 interface Wanted {
@@ -197,18 +202,24 @@ async function make(
 
     if (!isCode(error, 'ALREADY_EXISTS')) throw error
 
-    // The pod may have been scheduled to another node since the first attempt.
+    // CSI identifies a retry by the name, which Keelson does not do for a copy. The pod may also
+    // have been scheduled to another node since the first attempt.
     const { volume } = await api.volumes.getVolume({ name })
     if (!isSame(volume!, wanted)) throw error
   }
 }
 
-function isSame({ spec }: Volume, { sizeBytes, source, classParameters }: Wanted): boolean {
+function isSame({ meta, spec }: Volume, { sizeBytes, source, classParameters }: Wanted): boolean {
   const { storageClass } = classParameters
   if (spec!.sizeBytes !== sizeBytes) return false
   if (storageClass !== '' && spec!.storageClass !== storageClass) return false
   if (classParameters.replicas > 0 && spec!.replicas !== classParameters.replicas) return false
-  return source?.kind === 'volume' || spec!.sourceSnapshot === (source?.name ?? '')
+
+  // A clone is restored from a hidden snapshot, whose name records the UID of the source.
+  const snapshot =
+    source?.kind === 'volume' ? cloneSnapshotName(source.uid, meta!.uid) : source?.name
+
+  return spec!.sourceSnapshot === (snapshot ?? '')
 }
 
 function isReady(item: Volume | undefined): boolean {

@@ -54,6 +54,7 @@ export type Reason =
   | 'too-large'
   | 'uid-mismatch'
   | 'already-applied'
+  | 'name-in-use'
 
 /** What an error may carry besides its message. */
 export interface ErrorOptions {

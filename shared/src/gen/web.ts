@@ -907,6 +907,11 @@ export const createImage: Method<{ readonly name?: string; readonly spec?: objec
   answer: () => CreateImageResponseShape,
 }
 
+export const updateImage: Method<{ readonly name?: string; readonly spec?: object; readonly expectedResourceVersion?: number; readonly dryRun?: boolean; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateImageResponse> = {
+  path: '/keelson.v1.ImageService/UpdateImage',
+  answer: () => UpdateImageResponseShape,
+}
+
 export const uploadImageFile: Method<{ readonly sha256?: string; readonly sizeBytes?: number; readonly offsetBytes?: number; readonly data?: string; readonly tenant?: string; readonly uploadId?: string }, UploadImageFileResponse> = {
   path: '/keelson.v1.ImageService/UploadImageFile',
   answer: () => UploadImageFileResponseShape,
@@ -2286,6 +2291,10 @@ export interface DeleteHardwareProfileResponse {
 }
 
 export interface CreateImageResponse {
+  readonly image?: model.Image
+}
+
+export interface UpdateImageResponse {
   readonly image?: model.Image
 }
 
@@ -5407,6 +5416,10 @@ const ImageCopyShape: Shape = {
   volume: '',
   written: false,
   message: '',
+}
+
+const UpdateImageResponseShape: Shape = {
+  image: { maybe: () => ImageShape },
 }
 
 const UploadImageFileResponseShape: Shape = {

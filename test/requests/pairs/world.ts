@@ -100,7 +100,7 @@ async function createSharedResources({ call }: TestCluster): Promise<void> {
   await call('CreateStorageClass', { name: 'standard', spec: { replicas: 2, poolKinds } })
   await call('CreateStorageClass', { name: 'gold', spec: { replicas: 2, pool: 'p0' } })
 
-  const image = { url: 'https://images.invalid/os.raw', sha256: 'a'.repeat(64) }
+  const image = { url: 'https://images.invalid/os.raw', sha256: 'a'.repeat(64), private: false }
   await call('CreateImage', { name: 'os', spec: image })
   await call('CreateBackupTarget', { name: 'nas', spec: { location: '/mnt/backups' } })
   await call('SetBackupTargetSecrets', { name: 'nas', ...SECRETS })

@@ -9,6 +9,7 @@ import {
   labels,
   mutationFlags,
   optionalArgument,
+  safeRetryFlags,
   text,
   toggle,
   waitFlags,
@@ -34,6 +35,7 @@ export const create = defineVerb({
     full: toggle('read all data, even if an incremental backup is possible'),
     tenant: tenantFlag,
     label: labels('labels to set; may be repeated'),
+    ...safeRetryFlags,
     ...mutationFlags,
     ...waitFlags,
   },
@@ -45,7 +47,7 @@ export const create = defineVerb({
     const name = args.name ?? defaultName(vm || volume, session.terminal.clock.now())
     const tenant = scopeOf(inTenant(flags.tenant, name)) || undefined
     const client = await session.client()
-    const response = await client.call(BackupServiceService.createBackup, {
+    const request = {
       name: localName(name),
       target,
       volume: inTenant(tenant, volume),
@@ -53,7 +55,13 @@ export const create = defineVerb({
       full,
       labels: { ...flags.label },
       dryRun,
-    })
+    }
+
+    const response = await client.callOnce(
+      BackupServiceService.createBackup,
+      request,
+      flags.requestId,
+    )
     if (dryRun) {
       const json = CreateBackupResponse.toJSON(response)
       return session.print(outcomeView(`backup/${name}`, 'would be created', json))

@@ -91,9 +91,8 @@ export const restore = defineVerb({
       )
     }
 
-    if (flags.restart || flags.requestId) {
-      throw usageError('--restart and --request-id need --in-place')
-    }
+    if (flags.restart) throw usageError('--restart needs --in-place')
+    if (flags.all && flags.requestId) throw usageError('--all excludes --request-id')
 
     const names =
       name === undefined
@@ -112,7 +111,7 @@ export const restore = defineVerb({
     }
 
     await runForEachResource(session, names, (backup) =>
-      begin(session, { ...request, backup }, flags.wait),
+      begin(session, { ...request, backup }, flags),
     )
   },
 })
@@ -121,10 +120,10 @@ export const restore = defineVerb({
 async function begin(
   session: Session,
   request: RestoreBackupRequest,
-  wait: boolean,
+  { requestId, wait }: { readonly requestId: string | undefined; readonly wait: boolean },
 ): Promise<View | (() => Promise<View>)> {
   const client = await session.client()
-  const begun = await client.call(BackupServiceService.restoreBackup, request)
+  const begun = await client.callOnce(BackupServiceService.restoreBackup, request, requestId)
   const name = (begun.virtualMachine ?? begun.volume)?.meta?.name ?? ''
   const subject = `${begun.virtualMachine ? 'vm' : 'volume'}/${name}`
   for (const note of begun.notes) session.progress.note(`${subject}: ${note}`)

@@ -1,16 +1,10 @@
 /** `keelson image catalog list`, and the import of a catalog image on first use. */
-import {
-  ClusterServiceService,
-  CreateImageRequest,
-  ImagePhase,
-  ImageServiceService,
-} from '@keelson/shared/api'
+import { ClusterServiceService, CreateImageRequest, ImagePhase } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { type CatalogImage, findCatalogImage, IMAGE_CATALOG } from '@keelson/shared/image-catalog'
 import { type Column, renderTable } from '../../output/index.ts'
-import { requireResponseField } from '../../resource/index.ts'
 import { defineVerb, type Session } from '../../verb/index.ts'
-import { getImage } from './from-image.ts'
+import { ensureImage, getImage } from './from-image.ts'
 import { waitForImage } from './wait.ts'
 
 const COLUMNS: readonly Column<CatalogImage>[] = [
@@ -79,9 +73,9 @@ export async function importIfMissing(
       tenant: image?.meta?.tenant ?? '',
     })
 
-    image = (await client.call(ImageServiceService.createImage, request)).image
+    image = await ensureImage(session, request)
   }
 
-  await waitForImage(session, requireResponseField(image, `image "${name}"`), 'ready')
+  await waitForImage(session, image, 'ready')
   return true
 }

@@ -1,6 +1,11 @@
 /** `keelson image create`: create a VM disk image from the catalog, a URL, a file or a volume. */
 
-import { CreateImageResponse, ImageServiceService } from '@keelson/shared/api'
+import {
+  type CreateImageRequest,
+  CreateImageResponse,
+  ImageServiceService,
+} from '@keelson/shared/api'
+import { isCode } from '@keelson/shared/errors'
 import { findCatalogImage } from '@keelson/shared/image-catalog'
 import { localName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../errors/index.ts'
@@ -10,13 +15,16 @@ import {
   defineVerb,
   labels,
   mutationFlags,
+  type Session,
+  safeRetryFlags,
   sizeBytes,
   text,
-  toggle,
   waitFlags,
 } from '../../verb/index.ts'
+import { getImage } from './from-image.ts'
 import { imageKind } from './kind.ts'
-import { uploadFile } from './upload.ts'
+import { privateOf, visibilityFlags } from './update.ts'
+import { type Upload, uploadFile } from './upload.ts'
 import { waitForImage } from './wait.ts'
 
 /** `image create`. */
@@ -27,8 +35,9 @@ export const create = defineVerb({
     'A node downloads the file, verifies its checksum and detects its format: raw, ISO, qcow2, ' +
     'VMDK or VHDX, optionally compressed with xz, gzip or zstd. ' +
     'Each pool downloads a copy on first use, so the URL must stay available. A local file is ' +
-    'uploaded to the coordinator and stored there. Repeating the command with the same ' +
-    'parameters is safe.',
+    'uploaded to the coordinator and stored there. Repeat the command to resume an ' +
+    "unfinished upload or download. An administrator's image is private unless it is from the " +
+    'catalog, or you pass --shared.',
   args: { name: argument('name of the image') },
   flags: {
     from: text('url|file', 'HTTP or HTTPS URL (administrators only), or a local file', {
@@ -39,13 +48,12 @@ export const create = defineVerb({
     sha256: text('sum', 'expected SHA-256 checksum of the file'),
     sha512: text('sum', 'expected SHA-512 checksum of the file'),
     maxSize: sizeBytes('refuse an image with a larger virtual size (default: 16TiB)', 'capacity'),
-    tenant: text(
-      'name',
-      "owning tenant (default: the token's tenant, or shared with all tenants)",
-      { complete: 'tenant' },
-    ),
-    private: toggle('do not share the image with tenants'),
+    tenant: text('name', "owning tenant (default: the token's tenant, or the administrator)", {
+      complete: 'tenant',
+    }),
+    ...visibilityFlags,
     label: labels('labels of the image; may be repeated'),
+    ...safeRetryFlags,
     ...mutationFlags,
     ...waitFlags,
   },
@@ -57,6 +65,7 @@ export const create = defineVerb({
     'image create own --from ./own.qcow2',
     'image create appliance --from ./appliance.vmdk.xz --tenant shop',
     'image create web-template --from-volume web-root',
+    'image create base --from-volume web-root --shared',
   ],
   async run({ args: { name }, flags, session }) {
     const { dryRun, from = '', fromVolume: volume, label, sha256 = '', sha512 = '' } = flags
@@ -71,6 +80,13 @@ export const create = defineVerb({
     if (from && volume) throw usageError('--from and --from-volume cannot be combined')
 
     const tenant = flags.tenant ?? scopeOf(name)
+    if (tenant && flags.shared) {
+      throw usageError("--shared excludes --tenant: a tenant's image is never shared")
+    }
+
+    // A coordinator before 0.6.0 would share the image unless it is told otherwise.
+    const isPrivate = privateOf(flags) ?? (catalog || tenant ? undefined : true)
+
     const isAddress = /^https?:/i.test(from)
     if (isAddress && (sha256 === '') === (sha512 === '')) {
       throw usageError(
@@ -79,26 +95,19 @@ export const create = defineVerb({
       )
     }
 
-    const upload = () => uploadFile(session, { path: from, sha256, sha512, tenant }, dryRun)
-    const spec =
-      isAddress || volume || catalog
-        ? { url: from, sha256, sha512 }
-        : { url: '', sha256: await upload(), sha512: '' }
+    const isFile = !isAddress && !volume && !catalog
+    const file = { path: from, sha256, sha512, tenant }
+    const upload = isFile ? await uploadFile(session, file, dryRun) : undefined
+    const source = upload
+      ? { url: '', sha256: upload.sha256, sha512: '' }
+      : { url: from, sha256, sha512, catalog, volume }
 
+    const spec = { ...source, maxSizeBytes: flags.maxSize, private: isPrivate }
+    const request = { name, dryRun, labels: { ...label }, tenant, spec }
     const client = await session.client()
-    const response = await client.call(ImageServiceService.createImage, {
-      name,
-      dryRun,
-      labels: { ...label },
-      tenant,
-      spec: {
-        ...spec,
-        catalog,
-        volume,
-        maxSizeBytes: flags.maxSize,
-        private: flags.private || undefined,
-      },
-    })
+    const response = await client
+      .callOnce(ImageServiceService.createImage, request, flags.requestId)
+      .catch((error: unknown) => findRepaired(session, request, upload, error))
     if (dryRun) {
       const json = CreateImageResponse.toJSON(response)
       return session.print(outcomeView(`image/${name}`, 'would be created', json))
@@ -109,3 +118,22 @@ export const create = defineVerb({
     await session.print(rowView(imageKind, image, CreateImageResponse.toJSON({ image })))
   },
 })
+
+/** The existing image, if the upload has replaced its lost file. Otherwise raises `refusal`. */
+async function findRepaired(
+  session: Session,
+  { name, tenant }: CreateImageRequest,
+  upload: Upload | undefined,
+  refusal: unknown,
+): Promise<CreateImageResponse> {
+  if (!upload?.wasMissing || !isCode(refusal, 'ALREADY_EXISTS')) throw refusal
+
+  const image = await getImage(session, name, tenant)
+  if (image.spec?.url !== '' || image.spec.sha256 !== upload.sha256) throw refusal
+
+  session.progress.note(
+    `image/${name} exists; its missing file is stored again, and nothing else changed`,
+  )
+
+  return { image }
+}

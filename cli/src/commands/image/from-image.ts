@@ -1,5 +1,6 @@
 /** Flags and helpers for creating volumes and VM disks from an image. */
 import {
+  type CreateImageRequest,
   type Image,
   ImageServiceService,
   type VirtualMachineSpec,
@@ -83,6 +84,25 @@ export async function getImage(session: Session, name: string, tenant: string): 
   })
 
   return requireResponseField(response.image, `image "${name}"`)
+}
+
+/**
+ * Creates an image that a command needs on its way, or returns the one of that name. An earlier or
+ * concurrent run may have finished the import.
+ */
+export async function ensureImage(session: Session, request: CreateImageRequest): Promise<Image> {
+  const client = await session.client()
+  try {
+    const { image } = await client.call(ImageServiceService.createImage, request)
+    return requireResponseField(image, `image "${request.name}"`)
+  } catch (error) {
+    if (!isCode(error, 'ALREADY_EXISTS')) throw error
+
+    const existing = await getImage(session, request.name, request.tenant)
+    const { catalog, sha256 } = existing.spec!
+    if (catalog !== request.spec!.catalog || sha256 !== request.spec!.sha256) throw error
+    return existing
+  }
 }
 
 /** Whether any of the VM's disks is created from an image. */

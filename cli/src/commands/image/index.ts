@@ -5,6 +5,7 @@ import { defineGroup, text } from '../../verb/index.ts'
 import { catalog } from './catalog.ts'
 import { create } from './create.ts'
 import { imageKind } from './kind.ts'
+import { update } from './update.ts'
 import { waitForImage } from './wait.ts'
 
 export const image = defineNoun(
@@ -25,5 +26,5 @@ export const image = defineNoun(
     wait: waitForImage,
     manifest: { spec: 'completed' },
   },
-  [create, defineGroup('catalog', 'list the official cloud images', [catalog])],
+  [create, update, defineGroup('catalog', 'list the official cloud images', [catalog])],
 )

@@ -1,5 +1,6 @@
 /** Defines the table columns and detail view of VM disk images. */
 import { type Image, type ImageCopy, imagePhaseToJSON } from '@keelson/shared/api'
+import { isSharedImage } from '@keelson/shared/model'
 import { type Column, enumLabel, exactSize, size, toneOf, yesNo } from '../../output/index.ts'
 import { identityFields, type Kind, lifeFields, metaColumns } from '../../resource/index.ts'
 
@@ -19,6 +20,7 @@ export const imageKind: Kind<Image> = {
     { title: 'SIZE', cell: ({ status }) => size(status?.sizeBytes || undefined), right: true },
     { title: 'FORMAT', cell: ({ status }) => status?.format ?? '' },
     { title: 'COPIES', cell: ({ status }) => String(status?.copies.length ?? 0), right: true },
+    { title: 'SHARED', cell: (image) => yesNo(isSharedImage(image)) },
     { title: 'MESSAGE', cell: ({ status }) => status?.message ?? '' },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
     { title: 'FROM', cell: sourceOf, wide: true },
@@ -36,7 +38,7 @@ export const imageKind: Kind<Image> = {
       ['Format', status?.format ?? ''],
       ['Compression', status?.compression ?? ''],
       ['From', sourceOf(image)],
-      ['Shared', yesNo(!meta?.tenant && !spec?.private)],
+      ['Shared', yesNo(isSharedImage(image))],
       ['SHA-256', status?.sha256 ?? spec?.sha256 ?? ''],
       ['SHA-512', spec?.sha512 ?? ''],
       ...lifeFields(meta, nowMs),

@@ -26,6 +26,12 @@ export interface FileRange {
   readonly sizeBytes: number
 }
 
+/** A file that the coordinator has now. */
+export interface Upload {
+  readonly sha256: string
+  readonly wasMissing: boolean
+}
+
 /** Expected checksums by hash algorithm; empty ones are not checked. */
 export type Checksums = Readonly<Record<string, string>>
 
@@ -33,13 +39,14 @@ const PIECE_BYTES = 2 ** 21
 
 /**
  * Uploads the parts of a file that the coordinator lacks, except in a dry run, and returns its
- * SHA-256. Throws DATA_LOSS for a checksum mismatch, and INVALID_ARGUMENT for an unreadable file.
+ * SHA-256 and whether there were any. Throws DATA_LOSS for a checksum mismatch, and
+ * INVALID_ARGUMENT for an unreadable file.
  */
 export async function uploadFile(
   session: Session,
   wanted: ImageFile,
   dryRun: boolean,
-): Promise<string> {
+): Promise<Upload> {
   const { path } = wanted
   await using file = await open(resolve(session.terminal.directory, path)).catch(({ code }) => {
     throw usageError(`--from ${path} is neither http://… nor a file that can be read (${code})`)
@@ -54,24 +61,25 @@ export async function uploadFile(
     sha256: wanted.sha256,
     sha512: wanted.sha512,
   })
-  if (!dryRun) await uploadRange(session, range, sha256, wanted.tenant)
-  return sha256
+
+  const wasMissing = !dryRun && (await uploadRange(session, range, sha256, wanted.tenant))
+  return { sha256, wasMissing }
 }
 
-/** Sends the part that the coordinator does not have yet. */
+/** Sends the part that the coordinator does not have yet. Returns whether there was one. */
 export async function uploadRange(
   session: Session,
   range: FileRange,
   sha256: string,
   tenant: string,
-): Promise<void> {
+): Promise<boolean> {
   const client = await session.client()
   const sizeBytes = BigInt(range.sizeBytes)
   let data: Buffer = Buffer.alloc(0)
   for (let offsetBytes = 0n; ; ) {
     const piece = { sha256, sizeBytes, offsetBytes, data, tenant, uploadId: '' }
     offsetBytes = (await client.call(ImageServiceService.uploadImageFile, piece)).receivedBytes
-    if (offsetBytes >= sizeBytes) return
+    if (offsetBytes >= sizeBytes) return data.length > 0
 
     session.progress.show(`${range.name}: ${size(offsetBytes)} of ${size(sizeBytes)} sent`)
     data = await readChunk(range, Number(offsetBytes))

@@ -17,6 +17,7 @@ import {
   mutationFlags,
   required,
   type Session,
+  safeRetryFlags,
   texts,
   waitFlags,
 } from '../../verb/index.ts'
@@ -37,6 +38,7 @@ export const create = defineVerb({
     volume: required(texts('name', 'volume to snapshot; may be repeated', { complete: 'volume' })),
     tenant: tenantFlag,
     label: labels('labels to set; may be repeated'),
+    ...safeRetryFlags,
     ...mutationFlags,
     ...waitFlags,
   },
@@ -50,19 +52,24 @@ export const create = defineVerb({
     const name = localName(args.name)
     const [volume = '', ...others] = new Set(flags.volume.map((one) => inTenant(tenant, one)))
     const request = { name, labels: { ...flags.label }, dryRun: flags.dryRun }
-    if (others.length === 0) return takeOne(session, { ...request, volume }, flags.wait)
+    if (others.length === 0) return takeOne(session, { ...request, volume }, flags)
 
-    await takeGroup(session, { ...request, volumes: [volume, ...others] }, flags.wait)
+    await takeGroup(session, { ...request, volumes: [volume, ...others] }, flags)
   },
 })
+
+interface TakeOptions {
+  readonly requestId: string | undefined
+  readonly wait: boolean
+}
 
 async function takeOne(
   session: Session,
   request: CreateSnapshotRequest,
-  wait: boolean,
+  { requestId, wait }: TakeOptions,
 ): Promise<void> {
   const client = await session.client()
-  const response = await client.call(SnapshotServiceService.createSnapshot, request)
+  const response = await client.callOnce(SnapshotServiceService.createSnapshot, request, requestId)
   if (request.dryRun) {
     const json = CreateSnapshotResponse.toJSON(response)
     return session.print(outcomeView(`snapshot/${request.name}`, 'would be taken', json))
@@ -82,10 +89,15 @@ async function takeOne(
 async function takeGroup(
   session: Session,
   request: CreateSnapshotGroupRequest,
-  wait: boolean,
+  { requestId, wait }: TakeOptions,
 ): Promise<void> {
   const client = await session.client()
-  const response = await client.call(SnapshotServiceService.createSnapshotGroup, request)
+  const response = await client.callOnce(
+    SnapshotServiceService.createSnapshotGroup,
+    request,
+    requestId,
+  )
+
   const { operation } = response
   if (request.dryRun) {
     const names = request.volumes.map(

@@ -1,7 +1,7 @@
 /** `keelson snapshot restore`: restore a snapshot to a new volume. */
 import { RestoreSnapshotResponse, SnapshotServiceService } from '@keelson/shared/api'
 import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutationFlags, waitFlags } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags, safeRetryFlags, waitFlags } from '../../verb/index.ts'
 import { copyFlags, copyRequestFields, volumeKind, waitForVolume } from '../volume/index.ts'
 
 /** `snapshot restore`. */
@@ -12,6 +12,7 @@ export const restore = defineVerb({
   args: { name: argument('name of the snapshot', 'snapshot') },
   flags: {
     ...copyFlags,
+    ...safeRetryFlags,
     ...mutationFlags,
     ...waitFlags,
   },
@@ -22,12 +23,18 @@ export const restore = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const response = await client.call(SnapshotServiceService.restoreSnapshot, {
+    const request = {
       snapshot: name,
       volume: flags.to,
       ...copyRequestFields(flags),
       dryRun: flags.dryRun,
-    })
+    }
+
+    const response = await client.callOnce(
+      SnapshotServiceService.restoreSnapshot,
+      request,
+      flags.requestId,
+    )
     if (response.warning) session.progress.warn(response.warning)
 
     if (flags.dryRun) {

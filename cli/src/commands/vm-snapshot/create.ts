@@ -8,6 +8,7 @@ import {
   labels,
   mutationFlags,
   optionalArgument,
+  safeRetryFlags,
   type Verb,
   waitFlags,
 } from '../../verb/index.ts'
@@ -25,14 +26,19 @@ export const create: Verb = defineVerb({
     vm: argument('name of the VM', 'vm'),
     name: optionalArgument('name of the snapshot (default: the VM and the time in UTC)'),
   },
-  flags: { label: labels('labels to set; may be repeated'), ...mutationFlags, ...waitFlags },
+  flags: {
+    label: labels('labels to set; may be repeated'),
+    ...safeRetryFlags,
+    ...mutationFlags,
+    ...waitFlags,
+  },
   examples: ['vm-snapshot create web', 'vm-snapshot create web before-upgrade'],
-  async run({ args, flags: { dryRun, label, wait }, session }) {
+  async run({ args, flags: { dryRun, label, requestId, wait }, session }) {
     const client = await session.client()
     const { createVmSnapshot, getVmSnapshot } = VmSnapshotServiceService
     const name = args.name ?? defaultName(args.vm, session.terminal.clock.now())
     const request = { name, virtualMachine: args.vm, labels: { ...label }, dryRun }
-    const response = await client.call(createVmSnapshot, request)
+    const response = await client.callOnce(createVmSnapshot, request, requestId)
     const begun = requireResponseField(response.vmSnapshot, `VM snapshot "${name}"`)
     const json = CreateVmSnapshotResponse.toJSON(response)
     if (dryRun) {

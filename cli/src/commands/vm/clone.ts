@@ -11,6 +11,7 @@ import {
   optionalArgument,
   renamed,
   required,
+  safeRetryFlags,
   text,
   texts,
   toggle,
@@ -42,6 +43,7 @@ export const clone: Verb = defineVerb({
     replicas: copyFlags.replicas,
     label: labels('labels of the new VM; may be repeated'),
     tenant: tenantFlag,
+    ...safeRetryFlags,
     ...mutationFlags,
     ...waitFlags,
   },
@@ -58,7 +60,7 @@ export const clone: Verb = defineVerb({
     const source = inTenant(flags.tenant, args.name ?? '')
     const client = await session.client()
     const { cloneVirtualMachine, getVirtualMachine } = VirtualMachineServiceService
-    const response = await client.call(cloneVirtualMachine, {
+    const request = {
       virtualMachine: source,
       snapshot: inTenant(scopeOf(source) || flags.tenant, flags.snapshot ?? ''),
       name: flags.to,
@@ -68,7 +70,9 @@ export const clone: Verb = defineVerb({
       storageClass: flags.class,
       replicas: flags.replicas,
       dryRun: flags.dryRun,
-    })
+    }
+
+    const response = await client.callOnce(cloneVirtualMachine, request, flags.requestId)
 
     const name = vmKind.id(requireResponseField(response.virtualMachine, `VM "${flags.to}"`))
     for (const note of response.notes) session.progress.note(`vm/${name}: ${note}`)

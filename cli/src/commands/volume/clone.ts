@@ -1,7 +1,7 @@
 /** `keelson volume clone`: clone a volume. */
 import { CloneVolumeResponse, GetVolumeResponse, VolumeServiceService } from '@keelson/shared/api'
 import { outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
-import { argument, defineVerb, mutationFlags, waitFlags } from '../../verb/index.ts'
+import { argument, defineVerb, mutationFlags, safeRetryFlags, waitFlags } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
 import { copyFlags, copyRequestFields } from './copy-flags.ts'
 import { volumeKind } from './kind.ts'
@@ -14,6 +14,7 @@ export const clone = defineVerb({
   args: { name: argument('name of the volume', 'volume') },
   flags: {
     ...copyFlags,
+    ...safeRetryFlags,
     ...mutationFlags,
     ...waitFlags,
   },
@@ -24,12 +25,18 @@ export const clone = defineVerb({
   ],
   async run({ args: { name }, flags, session }) {
     const client = await session.client()
-    const response = await client.call(VolumeServiceService.cloneVolume, {
+    const request = {
       volume: name,
       name: flags.to,
       ...copyRequestFields(flags),
       dryRun: flags.dryRun,
-    })
+    }
+
+    const response = await client.callOnce(
+      VolumeServiceService.cloneVolume,
+      request,
+      flags.requestId,
+    )
     if (response.warning) session.progress.warn(response.warning)
 
     if (flags.dryRun || !flags.wait) {

@@ -31,6 +31,7 @@ import type { CurrentTerm } from '../term.ts'
 
 type Method = ServiceMethods[string]
 type Handler = (request: Message, context: ConditionalContext) => Promise<Message>
+type Found = readonly [field: string, item: { readonly meta: ObjectMeta }]
 
 const KEY = /^[!-~]{1,128}$/
 const RESOURCES: readonly AnyResource[] = KINDS.flatMap(({ resource }) => resource ?? [])
@@ -91,7 +92,8 @@ export function withIdempotencyKeys(server: Server, current: CurrentTerm): Serve
           refuseField(IDEMPOTENCY_KEY_HEADER, 'was used for another request; choose a new one')
         }
 
-        return replay(method, applied, await readResources(state, applied, byPath, context))
+        const found = await readResources(state, applied, byPath, context)
+        return replay(method, applied, found)
       })
     }
 
@@ -134,6 +136,7 @@ function emptyResponse(method: Method): Message {
 
 function resourcesIn(method: Method, request: Message): readonly AnyResource[] {
   if (rpcMethodName(method.path) === 'UpdateLabels') return [findResource(request.kind as string)]
+  if (rpcMethodName(method.path) === 'CreateSnapshotGroup') return [findResource('snapshot')]
 
   const empty = emptyResponse(method)
   return RESOURCES.filter(({ message }) => {
@@ -142,14 +145,14 @@ function resourcesIn(method: Method, request: Message): readonly AnyResource[] {
   })
 }
 
-/** Those that still exist, by response field. The Get methods apply the caller's rights. */
+/** Those that still exist, each with its response field. The Get methods apply the caller's rights. */
 async function readResources(
   state: StateView,
   { resources }: AppliedRequest,
   byPath: ReadonlyMap<string, Handler>,
   context: CallContext,
-): Promise<Message> {
-  const found: Record<string, unknown> = {}
+): Promise<readonly Found[]> {
+  const found: Found[] = []
   for (const { id, kind, uid } of resources) {
     const record = state.table(kind).get(id)
     if (record?.meta.uid !== uid) continue
@@ -157,18 +160,28 @@ async function readResources(
     const resource = RESOURCES.find((one) => one.kind === kind)!
     const { get, item } = contractOf(resource.message)
     const request = requestFor(get, { name: qualifiedNameOf(resource, record) })
-    found[item] = (await byPath.get(get.path)!(request, { ...context, method: get.path }))[item]
+    const response = await byPath.get(get.path)!(request, { ...context, method: get.path })
+    found.push([item, response[item] as Found[1]])
   }
 
   return found
 }
 
 /** Raises ALREADY_EXISTS if the response would lack something that the caller needs. */
-function replay(method: Method, { operation, time }: AppliedRequest, found: Message): Message {
+function replay(
+  method: Method,
+  { operation, resources, time }: AppliedRequest,
+  found: readonly Found[],
+): Message {
   const name = rpcMethodName(method.path)
-  const [first] = Object.values(found) as { readonly meta: ObjectMeta }[]
+  const items = found.map(([, item]) => item)
+  const [first] = items
   if (name === 'UpdateLabels' && first) {
     return { labels: first.meta.labels, resourceVersion: first.meta.resourceVersion }
+  }
+
+  if (name === 'CreateSnapshotGroup' && first && items.length === resources.length) {
+    return { snapshots: items, operation }
   }
 
   const empty = emptyResponse(method)
@@ -181,7 +194,7 @@ function replay(method: Method, { operation, time }: AppliedRequest, found: Mess
   }
 
   if (Object.keys(empty).every(isKnown)) {
-    return { ...empty, ...(empty.operation === '' && { operation }), ...found }
+    return { ...empty, ...(empty.operation === '' && { operation }), ...Object.fromEntries(found) }
   }
 
   throw new KeelsonError(

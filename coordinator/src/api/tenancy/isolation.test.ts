@@ -218,7 +218,7 @@ it('a tenant can neither read nor search the URL of an image', async () => {
   )
 
   const url = 'https://images.example/debian.qcow2?signature=secret'
-  await create(ADMIN, 'Image', 'debian', { url, sha256: 'ab'.repeat(32) })
+  await create(ADMIN, 'Image', 'debian', { url, sha256: 'ab'.repeat(32), private: false })
   expect(JSON.stringify(await ask('GetImage', { name: 'debian' }, SHOP))).not.toContain('secret')
 
   const search = { where: [`spec.url=${url}`] }

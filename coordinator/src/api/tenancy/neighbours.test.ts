@@ -389,6 +389,7 @@ const QUESTIONS: Readonly<Record<string, About>> = {
   RecordImportProgress: ({ machine }) => [{ name: machine, complete: true }],
   ExportVolume: ({ volume }) => [{ name: volume }],
   UploadImageFile: ({ tenant }) => [{ tenant, sha256: 'a'.repeat(64) }],
+  UpdateImage: ({ tenant }) => [{ name: `${tenant}/os`, spec: { sha256: 'a'.repeat(64) }, dryRun }],
   DeleteImage: ({ tenant }) => [{ name: `${tenant}/os`, dryRun }],
   GetImage: () => [{ name: 'debian' }],
   ListStorageClasses: () => [{}],

@@ -114,9 +114,9 @@ it('a new tenant does not inherit the uploads of a deleted one with the same nam
   await expect(create(BANK)).rejects.toThrow('no file with that sha256 was uploaded')
 })
 
-it("tenants can neither see nor use the administrator's private image", async () => {
+it("tenants can neither see nor use the administrator's upload", async () => {
   await upload({})
-  await cluster.ask('CreateImage', { name: 'os', spec: { sha256, private: true } })
+  await cluster.ask('CreateImage', { name: 'os', spec: { sha256 } })
   await verify(16 * MIB)
   expect(await cluster.ask('ListImages', {}, SHOP)).not.toHaveProperty('images')
 
@@ -125,11 +125,14 @@ it("tenants can neither see nor use the administrator's private image", async ()
   }
 })
 
-it('a tenant can use a shared image but not delete it', async () => {
+it('a tenant can use a shared image but not change or delete it', async () => {
   await upload({})
-  await create({})
+  await cluster.ask('CreateImage', { name: 'os', spec: { sha256, private: false } })
   await verify(16 * MIB)
   await expect(cluster.ask('DeleteImage', { name: 'os' }, SHOP)).rejects.toThrow('does not own it')
+
+  const hide = { name: 'os', updateMask: 'private', specPatch: { private: true } }
+  await expect(cluster.ask('UpdateImage', hide, SHOP)).rejects.toThrow('does not own it')
   expect(await createVolume(SHOP, 'os')).toHaveProperty('volume.spec.image', 'os')
 })
 

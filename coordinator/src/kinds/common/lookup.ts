@@ -4,6 +4,7 @@ import {
   isHidden,
   type KubernetesObject,
   type Node,
+  nameInUse,
   type ObjectMeta,
   type OffConfirmation,
   type Snapshot,
@@ -96,7 +97,26 @@ export function newMeta(
 }
 
 /**
- * Whether a create request repeats an existing resource. Refused while the resource is being
+ * Raises ALREADY_EXISTS if `existing` has the name under which a request would capture or copy
+ * data. The result of such a request depends on its time, so the same parameters do not make it a
+ * retry. Only an idempotency key does, and that is answered before any decision.
+ */
+export function requireUnusedName(
+  noun: string,
+  existing: { readonly meta: ObjectMeta } | undefined,
+  { now }: Stamp,
+  remedy?: string,
+): void {
+  if (!existing) return
+
+  const { createdAt, deletionRequestedAt, name } = existing.meta
+  if (deletionRequestedAt !== undefined) refuseStillDeleting(noun, name)
+  throw nameInUse(noun, name, now - createdAt, remedy)
+}
+
+/**
+ * Whether a create request repeats an existing resource. Only for kinds whose spec determines the
+ * result; the others use `requireUnusedName`. Refused while the resource is being
  * deleted, and if its spec differs or, for kinds that tenants own, its `tenant`.
  */
 export function isRepeatedCreate<T extends object>(

@@ -10,6 +10,7 @@ import { backupFindings } from './backups.ts'
 import { type ExplainedGroup, explainFindings } from './causes.ts'
 import { type ControlPlaneStatus, clusterFindings } from './cluster.ts'
 import { convergenceFindings } from './convergence.ts'
+import { sharedImageFinding } from './images.ts'
 import { invalidRecords } from './invalid-records.ts'
 import { isolationFindings } from './isolation.ts'
 import { kubernetesFindings } from './kubernetes.ts'
@@ -65,6 +66,7 @@ export function findingsOf(state: StateView, around: ControlPlaneStatus): readon
     appFinding(around.unreadyApps, around.now),
     ...tenantFindings(state),
     ...isolationFindings(state),
+    sharedImageFinding(state),
     ...recoveryFindings(state),
     overdueMaintenance(state, around.now),
     invalidRecords(state),

@@ -33,11 +33,14 @@ func (r managed) Create(
 	}
 }
 
-// createNew refuses a name that is taken. The API would return the existing resource if it had the
-// same spec, and a later destroy would then delete what someone else created.
+// createNew refuses a name that is taken. For most kinds, the API would return the existing resource
+// if it had the same spec, and a later destroy would then delete what someone else created.
 func (r managed) createNew(ctx context.Context, plan api.Object) (api.Object, error) {
 	create := r.createCall(plan)
 	response, err := r.cluster.dryRun(ctx, create)
+	if api.HasReason(err, "name-in-use") {
+		return nil, fmt.Errorf("%w\nTo manage the existing %s, import it", err, r.noun)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,7 @@
 /** Maintains a Keelson volume and a PersistentVolumeClaim for each VMDisk. */
 
 import type { Volume } from '@keelson/shared/api'
-import { KeelsonError } from '@keelson/shared/errors'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { ownerReference } from '../../api-server/index.ts'
 import { tenantOf } from '../../cluster/index.ts'
 import type { Controller } from '../../controllers/index.ts'
@@ -87,7 +87,14 @@ export function createVmDiskController(world: ControllerContext): Controller {
       const { replicas, sizeBytes, storageClass } = wanted.spec
       const copy = { volume: beginning.volume.meta!.name, name: wanted.name }
       const like = { replicas, sizeBytes, storageClass }
-      await cluster.api.volumes.cloneVolume({ ...copy, ...owner, ...like })
+      await cluster.api.volumes.cloneVolume({ ...copy, ...owner, ...like }).catch(async (error) => {
+        if (!isCode(error, 'ALREADY_EXISTS')) throw error
+
+        // The watch may not have delivered the clone of an earlier pass yet.
+        const { volume } = await cluster.api.volumes.getVolume({ name: wanted.name })
+        if (volume?.meta?.kubernetes?.uid !== uid) throw error
+      })
+
       return undefined
     }
 

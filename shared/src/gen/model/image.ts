@@ -4,7 +4,7 @@ import { type ObjectMeta } from './common.ts'
 /** Lifecycle phase of an image. */
 export type ImagePhase = 'Pending' | 'Ready' | 'Failed' | 'Deleting'
 
-/** Desired state of an image. Immutable. */
+/** Desired state of an image. Only private can be changed. */
 export interface ImageSpec {
   /**
    * HTTP or HTTPS URL of the file, without credentials; only administrators can set it. Empty for
@@ -20,7 +20,11 @@ export interface ImageSpec {
   readonly maxSizeBytes?: number
   /** Volume to copy, instead of a URL or checksum. The image has the volume's data at its creation. */
   readonly volume?: string
-  /** Hides an image without a tenant from all tenants. A tenant's image is never shared. */
+  /**
+   * For an image without a tenant: true hides it from all tenants, and false lets all of them read
+   * it. If it is omitted, a new image is private unless it is from the catalog. An existing image
+   * without the field is shared. A tenant's image is never shared.
+   */
   readonly private?: boolean
   /**
    * Name of an official cloud image, such as "debian-13", instead of a URL or checksum. The leader
@@ -66,10 +70,7 @@ export interface ImageStatus {
   readonly sha256?: string
 }
 
-/**
- * A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned.
- * An image without a tenant is shared with all tenants, unless it is private.
- */
+/** A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned. */
 export interface Image {
   /** Resource metadata. */
   readonly meta: ObjectMeta

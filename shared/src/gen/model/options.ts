@@ -129,6 +129,7 @@ export const MAX_ITEMS = {
   UpdateBridgeRequest: {"updateMask":256},
   UpdateFloatingIpRequest: {"updateMask":256},
   UpdateHardwareProfileRequest: {"spec":40000,"updateMask":256,"specPatch":40000},
+  UpdateImageRequest: {"updateMask":256},
   UpdateLabelsRequest: {"setLabels":64,"removeLabels":1000},
   UpdateLoadBalancerRequest: {"updateMask":256},
   UpdateNetworkRequest: {"setLabels":64,"removeLabels":1000,"updateMask":256},
@@ -270,7 +271,7 @@ export const SPEC_REFERENCES = {
 export const IMMUTABLE_FIELDS = {
   BridgeSpec: ["node"],
   FloatingIpSpec: ["network","address"],
-  ImageSpec: ["url","sha256","sha512","maxSizeBytes","volume","private","catalog"],
+  ImageSpec: ["url","sha256","sha512","maxSizeBytes","volume","catalog"],
   LoadBalancerSpec: ["router","network","ipv6"],
   NetworkSpec: ["kind","vni","vlanId","physicalNetwork"],
   NewVolume: ["name"],

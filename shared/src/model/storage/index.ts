@@ -1,6 +1,7 @@
 /** Domain types and status helpers for pools, volumes, snapshots and DRBD replication. */
 
 export * from './backup.ts'
+export * from './image.ts'
 export * from './pool.ts'
 export * from './replication.ts'
 export * from './snapshot.ts'

@@ -14,7 +14,7 @@ import {
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
-import { formatSize, localName, qualifiedName, scopeOf } from '@keelson/shared/model'
+import { formatSize, localName, nameInUse, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { usageError } from '../../../errors/index.ts'
 import { requireResponseField, rowView } from '../../../resource/index.ts'
 import type { Session } from '../../../verb/index.ts'
@@ -28,6 +28,7 @@ import { type Ova, readOva } from './ova.ts'
 import { checkOvaBoot } from './ova-boot.ts'
 import { type DiskSource, diskName, type ImportFlags, importedSpec, wholeMib } from './spec.ts'
 import {
+  hasStagedImage,
   type ImportTarget,
   planImage,
   removeImages,
@@ -200,13 +201,19 @@ async function createFromImages(job: Import, images: DiskImages): Promise<Virtua
   return requireResponseField(virtualMachine, `VM "${vm.name}"`)
 }
 
-/** The VM of an earlier run of the same command. Raises for any other VM of that name. */
+/** The VM of an interrupted run of this command. Raises for any other VM of that name. */
 async function findResumed(
   job: Import,
   images: DiskImages,
   conflict: unknown,
 ): Promise<VirtualMachine> {
   const existing = await getVm(job).catch(() => Promise.reject(conflict))
+  const staged = images.filter((image) => image !== undefined)
+  if (!(await hasStagedImage(job.session, staged))) {
+    const ageMs = job.session.terminal.clock.now() - Number(existing.meta?.createdAt)
+    throw nameInUse('VM', job.vm.name, ageMs)
+  }
+
   const sources = images.map((image, index): DiskSource => {
     const source = existing.spec?.disks[index]?.source
     const spec = source?.$case === 'newVolume' ? source.value.spec : undefined

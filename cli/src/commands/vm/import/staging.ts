@@ -4,10 +4,10 @@
  */
 import { createHash } from 'node:crypto'
 import { CreateImageRequest, ImageServiceService } from '@keelson/shared/api'
-import { errorChain, isCode, KeelsonError } from '@keelson/shared/errors'
+import { errorChain, ifFound, isCode, KeelsonError } from '@keelson/shared/errors'
 import { localName, qualifiedName } from '@keelson/shared/model'
-import { requireResponseField } from '../../../resource/index.ts'
 import type { Session } from '../../../verb/index.ts'
+import { ensureImage } from '../../image/from-image.ts'
 import { uploadRange, verifiedSha256 } from '../../image/upload.ts'
 import { waitForImage } from '../../image/wait.ts'
 import type { OvaFile } from './ova.ts'
@@ -49,7 +49,6 @@ export async function stageImage(
   const { content, maxSizeBytes, name, sha256 } = staged
   await uploadRange(session, content, sha256, vm.tenant)
 
-  const client = await session.client()
   const request = CreateImageRequest.fromPartial({
     name,
     tenant: vm.tenant,
@@ -57,14 +56,9 @@ export async function stageImage(
     spec: { sha256, maxSizeBytes: BigInt(maxSizeBytes), private: true },
   })
 
-  const { image } = await client.call(ImageServiceService.createImage, request)
+  const image = await ensureImage(session, request)
   try {
-    const { status } = await waitForImage(
-      session,
-      requireResponseField(image, `image "${name}"`),
-      'ready',
-    )
-
+    const { status } = await waitForImage(session, image, 'ready')
     return Number(status?.sizeBytes)
   } catch (error) {
     if (!isCode(error, 'FAILED_PRECONDITION')) throw error
@@ -74,6 +68,19 @@ export async function stageImage(
       details: ['the VM was not created'],
     })
   }
+}
+
+/** Whether a temporary image is left. An import deletes them when it ends. */
+export async function hasStagedImage(
+  session: Session,
+  images: readonly StagedImage[],
+): Promise<boolean> {
+  const client = await session.client()
+  for (const { name } of images) {
+    if (await ifFound(client.call(ImageServiceService.getImage, { name }))) return true
+  }
+
+  return false
 }
 
 /** Deletes the images that exist. A failure is only a warning, so that it hides no other error. */

@@ -16,13 +16,7 @@ import { startOperation } from '../../../operations/index.ts'
 import { createDraft, createSelection, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { derivedUid } from '../../common/compose.ts'
-import {
-  findVm,
-  findVolume,
-  isRepeatedCreate,
-  newMeta,
-  refuseConflictingSpec,
-} from '../../common/lookup.ts'
+import { findVm, findVolume, newMeta, requireUnusedName } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied, refusePrecondition } from '../../common/refuse.ts'
 import { mayUseDisks } from '../../common/vm-holds.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
@@ -56,7 +50,7 @@ interface TakenDisk extends DiskUpload {
   readonly node: string
 }
 
-/** Starts a backup. The same name with the same parameters is the same backup. */
+/** Starts a backup. */
 export function decideCreateBackup(state: StateView, command: CommandOf<'CreateBackup'>): Decision {
   const { full, name, stamp, virtualMachine, volume } = command
   checkScopedName('backup', name)
@@ -67,16 +61,16 @@ export function decideCreateBackup(state: StateView, command: CommandOf<'CreateB
 
   refuseImageCacheName(volume)
 
-  const draft = createDraft(state, stamp)
-  const existing = state.table('dataBackup').get(name)
-  const target = command.target || existing?.spec.target || defaultTarget(state)
-  const spec = { target, volume, virtualMachine, full }
-  if (isRepeatedCreate('backup', existing, spec)) {
-    refuseOtherSource(state, existing!)
-    const operation = state.runningOperation('BackupCreate', `backup/${name}`)?.meta.name ?? ''
-    return draft.decision({ name, operation })
-  }
+  requireUnusedName(
+    'backup',
+    state.table('dataBackup').get(name),
+    stamp,
+    'choose another name, or omit it to get one with the time',
+  )
 
+  const draft = createDraft(state, stamp)
+  const target = command.target || defaultTarget(state)
+  const spec = { target, volume, virtualMachine, full }
   const vm = volume === '' ? withOwnDisks(state, findVm(state, virtualMachine)) : undefined
   const volumes = (vm?.spec.disks.map(volumeOf) ?? [volume]).map((one) => findVolume(state, one))
   const source = describeSource(state, volumes, vm)
@@ -126,15 +120,6 @@ function orderAfterOthers({ stamp, state }: Draft, tenant: string): { orderedAt?
   }
 
   return last > stamp.now ? { orderedAt: last + 1 } : {}
-}
-
-/** Success would tell the user that a new volume or VM has a backup. */
-function refuseOtherSource(state: StateView, backup: BackupRecord): void {
-  const { meta, spec, status } = backup
-  const source = state.volumes.get(spec.volume) ?? state.virtualMachines.get(spec.virtualMachine)
-  if (source && source.meta.uid !== status.sourceUid) {
-    refuseConflictingSpec('backup', meta.name, [`its source is an earlier ${nameSource(backup)}`])
-  }
 }
 
 /** A volume that another owner shares read-only is that owner's to back up. */

@@ -2,9 +2,8 @@
  * Plans the Kubernetes objects of a restored VMInstance. The restore gives the VM and its volumes
  * the names of those objects' records, and the Kubernetes layer creates the objects afterward.
  */
-import { KeelsonError } from '@keelson/shared/errors'
 import { kubernetesRecordName } from '@keelson/shared/kubernetes-names'
-import { checkName, type KubernetesObject, localName } from '@keelson/shared/model'
+import { checkName, type KubernetesObject, localName, nameInUse } from '@keelson/shared/model'
 import { vmEngineStatus } from '../../../state/index.ts'
 import { derivedUid } from '../../common/compose.ts'
 import { refuseInvalid } from '../../common/refuse.ts'
@@ -44,10 +43,13 @@ export function planInstance(context: RestoreContext, saved: SavedVm): PlannedIn
   const object = { ...saved.instance, name, uid: '' }
   const record = kubernetesRecordName(object, tenant)
   const title = `VMInstance ${object.namespace}/${name}`
-  if (draft.get('virtualMachine', record)) {
-    throw new KeelsonError('ALREADY_EXISTS', `${title} exists`, {
-      details: ['choose another name with --name, or delete the VMInstance, which keeps its disks'],
-    })
+  const existing = draft.get('virtualMachine', record)
+  if (existing) {
+    const ageMs = draft.stamp.now - existing.meta.createdAt
+    const remedy =
+      'choose another name with --name, or delete the VMInstance, which keeps its disks'
+
+    throw nameInUse('VMInstance', `${object.namespace}/${name}`, ageMs, remedy)
   }
 
   const disks: PlannedObject[] = []

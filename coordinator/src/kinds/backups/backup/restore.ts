@@ -1,5 +1,4 @@
 /** Starts a restore: creates empty volumes, with their VM. `restore-steps.ts` fills them. */
-import { KeelsonError } from '@keelson/shared/errors'
 import {
   checkLabels,
   checkName,
@@ -14,6 +13,7 @@ import { createDraft, type Draft, type StateView } from '../../../state/index.ts
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
+import { requireUnusedName } from '../../common/lookup.ts'
 import { refuseInvalid, refuseVolume } from '../../common/refuse.ts'
 import { copiedLabels, endEncryptionRequirement } from '../../copies/index.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
@@ -107,14 +107,9 @@ function newId(
 ): string {
   const noun = kind === 'volume' ? 'volume' : 'VM'
   const id = idFor(draft.state, kind, tenant, checkName(noun, localName(command.name || original)))
-  if (draft.get(kind, id)) {
-    throw new KeelsonError('ALREADY_EXISTS', `${noun} "${id}" exists`, {
-      details: [
-        'choose another name with --to',
-        ...(kind === 'volume' ? [] : ['or overwrite its disks with --in-place']),
-      ],
-    })
-  }
+  const inPlace = kind === 'volume' ? '' : ', or overwrite its disks with --in-place'
+  const remedy = `choose another name with --name${inPlace}`
+  requireUnusedName(noun, draft.get(kind, id), draft.stamp, remedy)
 
   return id
 }

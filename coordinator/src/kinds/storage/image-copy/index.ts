@@ -13,12 +13,14 @@ import {
   isImageCopy,
   isWithin,
   localName,
+  type ObjectMeta,
   type Volume,
   wasProvisioned,
 } from '@keelson/shared/model'
 import { startOperation } from '../../../operations/index.ts'
 import { type Draft, poolId, type StateView } from '../../../state/index.ts'
-import { requireFound } from '../../common/lookup.ts'
+import type { Stamp } from '../../common/command.ts'
+import { requireFound, requireUnusedName } from '../../common/lookup.ts'
 import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
 import { type PoolLocation, requirePoolCapacity } from '../replica/allocation.ts'
 
@@ -89,6 +91,37 @@ export function prepareVolumeFromImage(
   const message = `waiting for image ${spec.image}`
   startOperation(draft, 'VolumeClone', `volume/${meta.name}`, message, meta.uid)
   return { ...spec, sourceSnapshot: cloneSnapshotName(image.meta.uid, meta.uid) }
+}
+
+/**
+ * Whether the volume was created from an image whose name now belongs to another image. The name of
+ * the volume's source snapshot records the UID of its image.
+ */
+export function isFromReplacedImage(state: StateView, volume: Volume | undefined): boolean {
+  const image = state.table('image').get(volume?.spec.image ?? '')
+  if (!volume || !image) return false
+
+  return volume.spec.sourceSnapshot !== cloneSnapshotName(image.meta.uid, volume.meta.uid)
+}
+
+/**
+ * Images are immutable, so a create that names one can be repeated. Raises ALREADY_EXISTS for
+ * `existing` if one of its `volumes` has the data of an earlier image of that name instead.
+ */
+export function refuseReplacedImage(
+  state: StateView,
+  noun: string,
+  existing: { readonly meta: ObjectMeta },
+  volumes: readonly string[],
+  stamp: Stamp,
+): void {
+  const stale = volumes
+    .map((name) => state.volumes.get(name))
+    .find((one) => isFromReplacedImage(state, one))
+  if (!stale) return
+
+  const remedy = `it is from an earlier image "${stale.spec.image}", so choose another name, or delete it first`
+  requireUnusedName(noun, existing, stamp, remedy)
 }
 
 /**

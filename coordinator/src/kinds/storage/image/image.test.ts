@@ -201,5 +201,5 @@ it("does not show tenants an image's URL, or which node verifies the image", () 
   expect(shown(world.state)).toEqual(image)
 
   const { spec, status } = shown(createTenantView(world.state, 'shop'))
-  expect([spec, status.node]).toEqual([{ ...SPEC, url: '' }, ''])
+  expect([spec, status.node]).toEqual([{ ...SPEC, url: '', private: true }, ''])
 })

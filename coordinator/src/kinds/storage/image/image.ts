@@ -1,6 +1,6 @@
 /** Creates and deletes disk images. */
 
-import { formatSize, type Image, isHidden } from '@keelson/shared/model'
+import { formatSize, type Image, isHidden, sameData } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import { nearestQuota } from '../../cluster/tenant/quota.ts'
@@ -8,9 +8,9 @@ import type { CommandOf, Decision } from '../../common/command.ts'
 import {
   findVolume,
   isOnline,
-  isRepeatedCreate,
   newMeta,
   requireFound,
+  requireUnusedName,
 } from '../../common/lookup.ts'
 import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
 import { IMAGE_SANDBOX_CAPABILITY } from '../image-copy/index.ts'
@@ -18,29 +18,31 @@ import { refuseWithSnapshots } from '../replica/busy.ts'
 import { markDeleting } from '../volume/volume.ts'
 import { endExport, startExport } from '../volume-export/export.ts'
 import { awaitsDownload } from './files.ts'
+import { refuseSharingTenantData, withVisibility } from './visibility.ts'
 
 /** Nodes refuse larger images. */
 const MAX_IMAGE_BYTES = 16 * 2 ** 40
 
 /**
- * Creates an image, and assigns a node to download and verify it. Repeating the request changes
- * nothing, unless the image is not Ready and has no online node: then a node is assigned again.
+ * Creates an image, and assigns a node to download and verify it. Repeating the request resumes an
+ * unfinished import: if its node is offline, another one is assigned.
  */
-export function decideCreateImage(state: StateView, command: CommandOf<'CreateImage'>): Decision {
-  const { labels, name, spec, stamp, tenant = '' } = command
+export function decideCreateImage(state: StateView, request: CommandOf<'CreateImage'>): Decision {
+  const { labels, name, stamp, tenant = '' } = request
   const draft = createDraft(state, stamp)
   const existing = state.table('image').get(name)
+  const spec = withVisibility(request.spec, tenant, existing?.spec)
+  const command = { ...request, spec }
 
-  // Throws if an image of this name is being deleted, or has another spec or tenant.
-  const previous = isRepeatedCreate('image', existing, spec, tenant) ? existing : undefined
+  const previous = existing && isUnfinishedImport(existing, command) ? existing : undefined
+  if (!previous) requireUnusedName('image', existing, stamp)
+
   if (spec.volume !== undefined) {
-    if (!previous) createFromVolume(draft, command, spec.volume)
+    createFromVolume(draft, command, spec.volume)
     return draft.decision({ name })
   }
 
-  if (previous && (previous.status.phase === 'Ready' || isOnline(state, previous.status.node))) {
-    return draft.decision({ name })
-  }
+  if (previous && isOnline(state, previous.status.node)) return draft.decision({ name })
 
   // Only the sandbox can safely convert a tenant's untrusted file, or enforce a size limit.
   const needsSandbox = tenant !== '' || spec.maxSizeBytes !== undefined
@@ -54,6 +56,23 @@ export function decideCreateImage(state: StateView, command: CommandOf<'CreateIm
 
   startVerification(draft, command, node, previous)
   return draft.decision({ name })
+}
+
+/**
+ * Whether the image is still to be made from the file that the request asks for. An image from a
+ * volume never is, because it holds the volume's data of an earlier time.
+ */
+function isUnfinishedImport(
+  { meta, spec, status }: Image,
+  requested: CommandOf<'CreateImage'>,
+): boolean {
+  const isUnfinished = status.phase === 'Pending' || status.phase === 'Failed'
+  const tenant = meta.tenant ?? ''
+  const isSame =
+    tenant === (requested.tenant ?? '') &&
+    sameData(withVisibility(spec, tenant, spec), requested.spec)
+
+  return isUnfinished && isSame && spec.volume === undefined
 }
 
 /**
@@ -144,13 +163,7 @@ export function decideReportImageDownload(
 function createFromVolume(draft: Draft, command: CommandOf<'CreateImage'>, source: string): void {
   const { labels, name, spec, stamp, tenant = '' } = command
   const volume = findVolume(draft.state, source)
-  const owner = volume.meta.tenant
-  if (owner !== undefined && tenant === '' && !spec.private) {
-    refusePrecondition(
-      `volume "${source}" belongs to tenant "${owner}", and image "${name}" would be shared with all tenants`,
-      `add --tenant ${owner} or --private`,
-    )
-  }
+  if (tenant === '') refuseSharingTenantData(draft.state, name, spec)
 
   const { sizeBytes } = volume.spec
   const limitBytes = Math.min(spec.maxSizeBytes ?? MAX_IMAGE_BYTES, MAX_IMAGE_BYTES)

@@ -1,12 +1,13 @@
 /** Disk images from which volumes are created. */
 
 import type { Image, ImageSpec } from '@keelson/shared/model'
-import type { OwnedCreateFields } from '../../common/command.ts'
+import type { OwnedCreateFields, ReplaceSpecFields } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
 import { decideCreateImage, decideDeleteImage, decideReportImageDownload } from './image.ts'
 import { onNodes } from './on-nodes.ts'
 import { images } from './resource.ts'
 import { tenancy } from './tenancy.ts'
+import { decideUpdateImage } from './visibility.ts'
 
 declare module '../../../state/records.ts' {
   interface RecordTypes {
@@ -29,6 +30,7 @@ declare module '../../common/command.ts' {
         | { readonly phase: 'Pending' | 'Failed'; readonly message: string }
         | { readonly phase: 'Downloaded'; readonly sha256: string; readonly fileBytes: number }
     }
+    readonly UpdateImage: ReplaceSpecFields<ImageSpec>
     readonly DeleteImage: { readonly name: string }
   }
 }
@@ -39,6 +41,7 @@ export const image = defineKind({
   onNodes,
   decisions: {
     CreateImage: decideCreateImage,
+    UpdateImage: decideUpdateImage,
     DeleteImage: decideDeleteImage,
     ReportImageDownload: decideReportImageDownload,
   },

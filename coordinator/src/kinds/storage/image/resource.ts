@@ -31,6 +31,7 @@ export const images = defineResource({
     codec: imageSpecCodec,
     admit: admitImageSpec,
     creates: 'CreateImage',
+    updates: 'UpdateImage',
     deletes: 'DeleteImage',
   },
 })
@@ -41,7 +42,7 @@ export function admitImageSpec(spec: ImageSpec): ImageSpec {
   return {
     ...admitOrigin(spec),
     ...(maxSizeBytes && { maxSizeBytes }),
-    ...(spec.private && { private: true }),
+    ...(spec.private !== undefined && { private: spec.private }),
   }
 }
 

@@ -2,12 +2,12 @@
  * Declares which images are shared with tenants, and lets tenants create images from uploads or
  * their own volumes.
  */
-import type { Image } from '@keelson/shared/model'
+import { type Image, isSharedImage } from '@keelson/shared/model'
 import type { Tenancy } from '../../common/tenancy.ts'
 
-/** Tenant access to images. The administrator's images are shared unless they are private. */
+/** Tenant access to images. `visibility.ts` decides which are shared. */
 export const tenancy: Tenancy = {
-  isSharedWith: (_, { meta, spec }: Image) => meta.tenant === undefined && !spec.private,
+  isSharedWith: (_, image: Image) => isSharedImage(image),
   methods: { UploadImageFile: 'create' },
   fields: {
     // A checksum is looked up only among the uploads of the image's owner.

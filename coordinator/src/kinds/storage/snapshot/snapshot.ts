@@ -19,13 +19,7 @@ import {
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { idFor } from '../../common/ids.ts'
-import {
-  findSnapshot,
-  findVolume,
-  isRepeatedCreate,
-  newMeta,
-  refuseConflictingSpec,
-} from '../../common/lookup.ts'
+import { findSnapshot, findVolume, newMeta, requireUnusedName } from '../../common/lookup.ts'
 import { refuseInvalid, refuseOccupied, refuseVolume } from '../../common/refuse.ts'
 import { requireSnapshotCapacity } from '../replica/allocation.ts'
 import { disconnectedFromWriter, disconnectedReplicaPair } from '../replica/connections.ts'
@@ -42,10 +36,7 @@ export function decideCreateSnapshot(
   const { labels, name, stamp } = command
   const volume = findVolume(state, command.volume)
   const draft = createDraft(state, stamp)
-  const existing = state.snapshots.get(name)
-  if (isRepeatedCreate('snapshot', existing, { volume: command.volume })) {
-    return draft.decision({ name })
-  }
+  requireUnusedName('snapshot', state.snapshots.get(name), stamp)
 
   const sources = snapshotSourceReplicas(state, volume)
   const requested = { name, uid: stamp.uid, volume, sources }
@@ -65,17 +56,8 @@ export function decideCreateSnapshotGroup(
   const volumes = names.map((volume) => findVolume(state, volume))
   const draft = createDraft(state, stamp)
   const requested = volumes.map((volume) => ({ volume, name: groupMemberId(state, name, volume) }))
-  const existing = requested.filter(({ name, volume }) =>
-    isRepeatedCreate('snapshot', state.snapshots.get(name), { volume: volume.meta.name }),
-  )
-
-  // If all snapshots exist, the request is a retry. If only some do, their names are taken.
   const snapshots = requested.map((member) => member.name)
-  if (existing.length === requested.length) return draft.decision({ name, snapshots })
-
-  if (existing[0]) {
-    refuseConflictingSpec('snapshot', existing[0].name, ['it is not part of this snapshot group'])
-  }
+  for (const id of snapshots) requireUnusedName('snapshot', state.snapshots.get(id), stamp)
 
   const items = requested.map(({ volume, ...member }, index) => {
     if (volume.status.replicas.some(({ drbdNodeId }) => drbdNodeId === undefined)) {

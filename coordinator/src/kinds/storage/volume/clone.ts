@@ -34,7 +34,13 @@ import {
   type VolumeRecord,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { findSnapshot, findVolume, isOnline, newMeta } from '../../common/lookup.ts'
+import {
+  findSnapshot,
+  findVolume,
+  isOnline,
+  newMeta,
+  requireUnusedName,
+} from '../../common/lookup.ts'
 import { refusePrecondition } from '../../common/refuse.ts'
 import { requiresEncryption } from '../../copies/index.ts'
 import {
@@ -64,7 +70,6 @@ import { snapshotSourceReplicas, takeSnapshots } from '../snapshot/snapshot.ts'
 import { isLeftOutsideClass, leaveCrowdedGroups, requireTenantRules } from './copy-rules.ts'
 import {
   copiedSpec,
-  isRepeatedCopy,
   originOf,
   recordProtection,
   resolveCopySize,
@@ -90,14 +95,13 @@ export function decideRestoreSnapshot(
 ): Decision {
   const { stamp, volume: name } = command
   const snapshot = findSnapshot(state, command.snapshot)
+  requireUnusedName('volume', state.volumes.get(name), stamp)
+
   const source = findVolume(state, snapshot.spec.volume)
   const { choice, notes, spec } = restoredSpec(state, snapshot, source, command, isPlacedLater)
   const { sizeBytes } = spec
 
   const draft = createDraft(state, stamp)
-  const { tenant = '' } = originOf(command, source)
-  if (isRepeatedCopy(state.volumes.get(name), spec, tenant)) return draft.decision({ name })
-
   if (snapshot.status.phase !== 'Ready') {
     refusePrecondition(
       `snapshot "${command.snapshot}" is ${snapshot.status.phase}, only a Ready one can be restored`,
@@ -190,11 +194,9 @@ export function decideCloneVolume(
   const { labels, name, snapshotUid, stamp } = command
   const volume = findVolume(state, command.volume)
   const draft = createDraft(state, stamp)
-  const existing = state.volumes.get(name)
+  requireUnusedName('volume', state.volumes.get(name), stamp)
 
-  // A retry derives the same snapshot name, from the UID of the clone that already exists.
-  const cloneUid = existing?.meta.uid ?? stamp.uid
-  const snapshot = cloneSnapshotName(volume.meta.uid, cloneUid)
+  const snapshot = cloneSnapshotName(volume.meta.uid, stamp.uid)
   const { sizeBytes: sourceBytes } = volume.spec
   const sizeBytes = resolveCopySize(
     sourceBytes,
@@ -206,9 +208,6 @@ export function decideCloneVolume(
   // `notes` name the source's protections, such as encryption, that the clone does not inherit.
   const { choice, notes, spec: base } = copiedSpec(state, volume, command, snapshot)
   const spec = { ...base, sizeBytes }
-
-  const { tenant = '' } = originOf(command, volume)
-  if (isRepeatedCopy(existing, spec, tenant)) return draft.decision({ name })
 
   if (state.snapshots.has(snapshot)) {
     throw new KeelsonError('ABORTED', `snapshot "${snapshot}" exists; try again`)

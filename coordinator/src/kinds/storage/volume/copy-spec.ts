@@ -10,7 +10,7 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf } from '../../common/command.ts'
-import { isRepeatedCreate, type ResourceOrigin } from '../../common/lookup.ts'
+import type { ResourceOrigin } from '../../common/lookup.ts'
 import { isUnconstrained } from '../../common/rules.ts'
 import {
   copiedVolumeSpec,
@@ -117,19 +117,6 @@ export function recordProtection(
   if (notes.length > 0) {
     draft.event('Warning', 'CopyLessProtected', `volume/${name}`, notes.join('; '))
   }
-}
-
-/**
- * Whether a clone or restore request is a retry of the one that created `existing`. Encryption,
- * nodes and rules are not compared: they come from the source, which can change before the retry.
- */
-export function isRepeatedCopy(
-  existing: Volume | undefined,
-  { encrypted: _encrypted, nodes: _nodes, rules: _rules, ...requested }: Volume['spec'],
-  tenant: string,
-): boolean {
-  // The fields that are not compared keep their existing values, and so always match.
-  return isRepeatedCreate<object>('volume', existing, { ...existing?.spec, ...requested }, tenant)
 }
 
 /** The owner of a copy: the requested tenant, or else the tenant of the source. */

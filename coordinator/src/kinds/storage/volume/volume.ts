@@ -9,7 +9,7 @@ import { findVolume, isRepeatedCreate, newMeta } from '../../common/lookup.ts'
 import { refuseProtected } from '../../common/protection.ts'
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
-import { prepareVolumeFromImage, requireImage } from '../image-copy/index.ts'
+import { prepareVolumeFromImage, refuseReplacedImage, requireImage } from '../image-copy/index.ts'
 import { alwaysUsesDrbd, describeReplicaLocations, newReplicas } from '../replica/allocation.ts'
 import { refuseAttached, refuseInUse, refuseWithSnapshots } from '../replica/busy.ts'
 import {
@@ -33,6 +33,7 @@ export function decideCreateVolume(state: StateView, command: CommandOf<'CreateV
   const spec = completeVolumeSpec(state, defaulted)
   const requestedSpec = comparable({ meta, spec }).spec
   if (isRepeatedCreate('volume', existing && comparable(existing), requestedSpec)) {
+    refuseReplacedImage(state, 'volume', existing!, [name], stamp)
     return createDraft(state, stamp).decision({ name })
   }
 

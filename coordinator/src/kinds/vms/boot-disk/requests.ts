@@ -4,6 +4,7 @@ import {
   sameData,
   type VirtualMachine,
   type VirtualMachineDisk,
+  type VirtualMachineRescue,
   type Volume,
 } from '@keelson/shared/model'
 import { requireNoConflict, startOperation } from '../../../operations/index.ts'
@@ -26,7 +27,7 @@ import { refuseInvalid } from '../../common/refuse.ts'
 import { labelRequest, operationOfRequest, SUBJECT_LABEL } from '../../common/request-id.ts'
 import { refuseField } from '../../common/rules.ts'
 import { requireStartable } from '../../common/vm-holds.ts'
-import { requireImage } from '../../storage/image-copy/index.ts'
+import { isFromReplacedImage, requireImage } from '../../storage/image-copy/index.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { updateKeepingNode } from '../vm/interruption.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
@@ -99,7 +100,11 @@ export function decideRescue(
   const cloudInit = rescueCloudInit(state, vm, image, command)
 
   const current = intendedRescue(vm)
-  if (current?.image === command.image && sameData(current.cloudInit, cloudInit)) {
+  const isRepeated =
+    current?.image === command.image &&
+    sameData(current.cloudInit, cloudInit) &&
+    !isFromReplacedImage(state, state.volumes.get(current.volume))
+  if (isRepeated) {
     return draft.decision({ name, operation: runningRescueOperation(state, name) })
   }
 
@@ -204,9 +209,11 @@ function retriedReinstall(
 function intendedRescue({
   bootChange,
   status,
-}: VmRecord): Pick<Rescue, 'image' | 'cloudInit'> | undefined {
+}: VmRecord): Pick<VirtualMachineRescue, 'image' | 'cloudInit' | 'volume'> | undefined {
   if (!bootChange) return status.rescue
-  return bootChange.goal.type === 'Rescue' ? bootChange.goal : undefined
+
+  const { goal } = bootChange
+  return goal.type === 'Rescue' ? { ...goal, volume: goal.volume.name } : undefined
 }
 
 /** The name of the VM's running rescue or unrescue operation, or "" if there is none. */

@@ -16,7 +16,7 @@ import {
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { includeDecision } from '../../common/compose.ts'
-import { findVolume } from '../../common/lookup.ts'
+import { findVolume, requireUnusedName } from '../../common/lookup.ts'
 import { refusePrecondition, refuseVolume } from '../../common/refuse.ts'
 import { refuseField } from '../../common/rules.ts'
 import { whyReserveIsUsed } from '../../storage/migration/space.ts'
@@ -42,11 +42,7 @@ export function decideImportVm(
 
   // An import that a restore of the cluster state has interrupted cannot be resumed.
   const isResumable = existing?.diskImport && !existing.diskImport.isInterrupted
-  if (existing && !isResumable) {
-    throw new KeelsonError('ALREADY_EXISTS', `VM "${name}" exists`, {
-      details: ['an import never overwrites data: choose another name'],
-    })
-  }
+  if (!isResumable) requireUnusedName('VM', existing, stamp)
 
   // If the VM already exists, the create decision only checks that the request matches it.
   const draft = createDraft(state, stamp)

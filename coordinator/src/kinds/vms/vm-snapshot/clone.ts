@@ -22,7 +22,7 @@ import {
   findVm,
   findVolume,
   refuseConflictingSpec,
-  refuseStillDeleting,
+  requireUnusedName,
 } from '../../common/lookup.ts'
 import { refuseInvalid, refusePrecondition } from '../../common/refuse.ts'
 import {
@@ -60,7 +60,7 @@ interface CloneContext {
   readonly notes: Set<string>
 }
 
-/** Clones a VM or a VM snapshot. Repeating the request returns the existing clone. */
+/** Clones a VM or a VM snapshot. */
 export function decideCloneVm(state: StateView, command: CloneCommand): Decision {
   const { name, nodes = [], replicas = 0, stamp } = command
   checkScopedName('VM', name)
@@ -68,17 +68,7 @@ export function decideCloneVm(state: StateView, command: CloneCommand): Decision
   for (const node of nodes) findNode(state, node)
 
   const source = findSource(state, command)
-  const existing = state.virtualMachines.get(name)
-  if (existing) {
-    if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
-
-    if (existing.status.sourceUid !== source.meta.uid) {
-      refuseConflictingSpec('VM', name, [`it is not a clone of "${source.meta.name}"`])
-    }
-
-    const operation = state.runningOperation('VirtualMachineClone', `vm/${name}`)?.meta.name ?? ''
-    return createDraft(state, stamp).decision({ name, operation })
-  }
+  requireUnusedName('VM', state.virtualMachines.get(name), stamp)
 
   return createCloneThatFits(state, command, source)
 }

@@ -3,26 +3,19 @@ import {
   checkScopedName,
   plural,
   type VirtualMachineDisk,
-  type VmSnapshot,
   vmDiskSnapshotName,
 } from '@keelson/shared/model'
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type StateView, type VmRecord } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { idFor } from '../../common/ids.ts'
-import {
-  findVm,
-  findVolume,
-  isRepeatedCreate,
-  newMeta,
-  refuseConflictingSpec,
-} from '../../common/lookup.ts'
+import { findVm, findVolume, newMeta, requireUnusedName } from '../../common/lookup.ts'
 import { refuseWhileRead } from '../../storage/snapshot/snapshot.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { snapshotVmDisks } from './disks.ts'
 import { findVmSnapshot, markVmSnapshotDeleting, volumeSnapshotsOf } from './status.ts'
 
-/** Takes a VM snapshot. Repeating the request returns the same one. */
+/** Takes a VM snapshot. */
 export function decideCreateVmSnapshot(
   state: StateView,
   { labels, name, stamp, virtualMachine }: CommandOf<'CreateVmSnapshot'>,
@@ -31,14 +24,7 @@ export function decideCreateVmSnapshot(
   const vm = findVm(state, virtualMachine)
   const draft = createDraft(state, stamp)
 
-  const existing = state.table('vmSnapshot').get(name)
-  if (existing && isRepeatedCreate('VM snapshot', existing, { virtualMachine })) {
-    if (existing.status.vmUid !== vm.meta.uid) {
-      refuseConflictingSpec('VM snapshot', name, ['it was taken of an earlier VM with this name'])
-    }
-
-    return draft.decision({ name, operation: runningCreateOperation(state, existing) })
-  }
+  requireUnusedName('VM snapshot', state.table('vmSnapshot').get(name), stamp)
 
   function nameOf(disk: VirtualMachineDisk, uid: string): string {
     const { tenant = '' } = findVolume(state, volumeOf(disk)).meta
@@ -75,15 +61,6 @@ export function decideCreateVmSnapshot(
   const message = `${plural(disks.length, 'disk')} of vm/${virtualMachine}`
   draft.event('Normal', 'VmSnapshotCreated', `vm-snapshot/${name}`, message)
   return draft.decision({ name, operation })
-}
-
-/**
- * The name of the operation that is still taking the VM snapshot, or "". A single operation covers
- * all disks, and its subject is the snapshot of the first disk.
- */
-function runningCreateOperation(state: StateView, { status }: VmSnapshot): string {
-  const subject = `snapshot/${status.disks[0]?.snapshot}`
-  return state.runningOperation('SnapshotCreate', subject)?.meta.name ?? ''
 }
 
 /** Marks a VM snapshot for deletion. Its record stays until its volume snapshots are gone. */

@@ -22,6 +22,7 @@ import {
 import { notPlaceable } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import { allocatePorts } from '../../networks/network/port-allocation.ts'
+import { refuseReplacedImage } from '../../storage/image-copy/index.ts'
 import { checkVolumeNames } from '../../storage/replica/volume-record.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
 import { checkEngine } from './agent-engine.ts'
@@ -56,6 +57,9 @@ export function decideCreateVirtualMachine(
     if (existing.meta.deletionRequestedAt !== undefined) refuseStillDeleting('VM', name)
 
     refuseIfDifferent(existing, spec, command)
+
+    const volumes = newVolumesOf(existing.spec).map((volume) => volume.name)
+    refuseReplacedImage(state, 'VM', existing, volumes, stamp)
     return draft.decision({ name })
   }
 

@@ -31,7 +31,7 @@ export interface RpcStatus {
 export interface ErrorDetail {
   /**
    * Why an error of a broad code happened, for programs: "not-placeable", "breaks-redundancy",
-   * "in-use", "deleting", "compacted"; empty when the code says it all.
+   * "in-use", "name-in-use", "deleting", "compacted"; empty when the code says it all.
    */
   reason: string;
   /** Human-readable detail lines, such as the closest candidate or a suggested fix. */

@@ -20,6 +20,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
+import { FieldMask } from "../../google/protobuf/field_mask.ts";
 import { ObjectMeta, WatchType, watchTypeFromJSON, watchTypeToJSON } from "./common.ts";
 
 export const protobufPackage = "keelson.v1";
@@ -96,10 +97,7 @@ export function imagePhaseToJSON(object: ImagePhase): string {
   }
 }
 
-/**
- * A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned.
- * An image without a tenant is shared with all tenants, unless it is private.
- */
+/** A VM disk image. Each pool that needs it caches a copy, from which volumes are cloned. */
 export interface Image {
   /** Resource metadata. */
   meta:
@@ -113,7 +111,7 @@ export interface Image {
   status: ImageStatus | undefined;
 }
 
-/** Desired state of an image. Immutable. */
+/** Desired state of an image. Only private can be changed. */
 export interface ImageSpec {
   /**
    * HTTP or HTTPS URL of the file, without credentials; only administrators can set it. Empty for
@@ -133,7 +131,11 @@ export interface ImageSpec {
   volume?:
     | string
     | undefined;
-  /** Hides an image without a tenant from all tenants. A tenant's image is never shared. */
+  /**
+   * For an image without a tenant: true hides it from all tenants, and false lets all of them read
+   * it. If it is omitted, a new image is private unless it is from the catalog. An existing image
+   * without the field is shared. A tenant's image is never shared.
+   */
   private?:
     | boolean
     | undefined;
@@ -199,7 +201,7 @@ export interface CreateImageRequest {
   labels: { [key: string]: string };
   /** Validate the request without changing anything. */
   dryRun: boolean;
-  /** Tenant that owns it; empty for an image that all tenants can use. */
+  /** Tenant that owns it; empty for the administrator. */
   tenant: string;
 }
 
@@ -210,7 +212,41 @@ export interface CreateImageRequest_LabelsEntry {
 
 /** The image. */
 export interface CreateImageResponse {
-  /** The image as created, or as it was if it existed with the same parameters. */
+  /** The image. */
+  image: Image | undefined;
+}
+
+/** An image to change. */
+export interface UpdateImageRequest {
+  /** Resource name. */
+  name: string;
+  /** The whole new spec. */
+  spec:
+    | ImageSpec
+    | undefined;
+  /** Resource version that the change is based on; 0 skips the check. */
+  expectedResourceVersion: bigint;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?:
+    | string
+    | undefined;
+  /** ABORTED unless the resource has this meta.generation, which status changes do not raise. */
+  expectedGeneration?:
+    | bigint
+    | undefined;
+  /** Paths of the spec fields to take from spec_patch. Other fields keep their values. */
+  updateMask?:
+    | string[]
+    | undefined;
+  /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
+  specPatch?: ImageSpec | undefined;
+}
+
+/** The changed image. */
+export interface UpdateImageResponse {
+  /** The image after the change. */
   image: Image | undefined;
 }
 
@@ -1284,6 +1320,300 @@ export const CreateImageResponse: MessageFns<CreateImageResponse> = {
   },
   fromPartial<I extends Exact<DeepPartial<CreateImageResponse>, I>>(object: I): CreateImageResponse {
     const message = createBaseCreateImageResponse();
+    message.image = (object.image !== undefined && object.image !== null) ? Image.fromPartial(object.image) : undefined;
+    return message;
+  },
+};
+
+function createBaseUpdateImageRequest(): UpdateImageRequest {
+  return {
+    name: "",
+    spec: undefined,
+    expectedResourceVersion: 0n,
+    dryRun: false,
+    expectedUid: undefined,
+    expectedGeneration: undefined,
+    updateMask: undefined,
+    specPatch: undefined,
+  };
+}
+
+export const UpdateImageRequest: MessageFns<UpdateImageRequest> = {
+  encode(message: UpdateImageRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.spec !== undefined) {
+      ImageSpec.encode(message.spec, writer.uint32(18).fork()).join();
+    }
+    if (message.expectedResourceVersion !== 0n) {
+      if (BigInt.asUintN(64, message.expectedResourceVersion) !== message.expectedResourceVersion) {
+        throw new globalThis.Error("value provided for field message.expectedResourceVersion of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.expectedResourceVersion);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(32).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(42).string(message.expectedUid);
+    }
+    if (message.expectedGeneration !== undefined) {
+      if (BigInt.asUintN(64, message.expectedGeneration) !== message.expectedGeneration) {
+        throw new globalThis.Error("value provided for field message.expectedGeneration of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.expectedGeneration);
+    }
+    if (message.updateMask !== undefined) {
+      FieldMask.encode(FieldMask.wrap(message.updateMask), writer.uint32(58).fork()).join();
+    }
+    if (message.specPatch !== undefined) {
+      ImageSpec.encode(message.specPatch, writer.uint32(66).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateImageRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateImageRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.spec = ImageSpec.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.expectedResourceVersion = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.expectedGeneration = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.updateMask = FieldMask.unwrap(FieldMask.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.specPatch = ImageSpec.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UpdateImageRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      spec: isSet(object.spec) ? ImageSpec.fromJSON(object.spec) : undefined,
+      expectedResourceVersion: isSet(object.expectedResourceVersion)
+        ? BigInt(object.expectedResourceVersion)
+        : isSet(object.expected_resource_version)
+        ? BigInt(object.expected_resource_version)
+        : 0n,
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+      expectedGeneration: isSet(object.expectedGeneration)
+        ? BigInt(object.expectedGeneration)
+        : isSet(object.expected_generation)
+        ? BigInt(object.expected_generation)
+        : undefined,
+      updateMask: isSet(object.updateMask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.updateMask))
+        : isSet(object.update_mask)
+        ? FieldMask.unwrap(FieldMask.fromJSON(object.update_mask))
+        : undefined,
+      specPatch: isSet(object.specPatch)
+        ? ImageSpec.fromJSON(object.specPatch)
+        : isSet(object.spec_patch)
+        ? ImageSpec.fromJSON(object.spec_patch)
+        : undefined,
+    };
+  },
+
+  toJSON(message: UpdateImageRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.spec !== undefined) {
+      obj.spec = ImageSpec.toJSON(message.spec);
+    }
+    if (message.expectedResourceVersion !== 0n) {
+      obj.expectedResourceVersion = message.expectedResourceVersion.toString();
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    if (message.expectedGeneration !== undefined) {
+      obj.expectedGeneration = message.expectedGeneration.toString();
+    }
+    if (message.updateMask !== undefined) {
+      obj.updateMask = FieldMask.toJSON(FieldMask.wrap(message.updateMask));
+    }
+    if (message.specPatch !== undefined) {
+      obj.specPatch = ImageSpec.toJSON(message.specPatch);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UpdateImageRequest>, I>>(base?: I): UpdateImageRequest {
+    return UpdateImageRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UpdateImageRequest>, I>>(object: I): UpdateImageRequest {
+    const message = createBaseUpdateImageRequest();
+    message.name = object.name ?? "";
+    message.spec = (object.spec !== undefined && object.spec !== null) ? ImageSpec.fromPartial(object.spec) : undefined;
+    message.expectedResourceVersion =
+      (object.expectedResourceVersion !== undefined && object.expectedResourceVersion !== null)
+        ? BigInt(object.expectedResourceVersion)
+        : 0n;
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    message.expectedGeneration = (object.expectedGeneration !== undefined && object.expectedGeneration !== null)
+      ? BigInt(object.expectedGeneration)
+      : undefined;
+    message.updateMask = object.updateMask ?? undefined;
+    message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
+      ? ImageSpec.fromPartial(object.specPatch)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseUpdateImageResponse(): UpdateImageResponse {
+  return { image: undefined };
+}
+
+export const UpdateImageResponse: MessageFns<UpdateImageResponse> = {
+  encode(message: UpdateImageResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.image !== undefined) {
+      Image.encode(message.image, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UpdateImageResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUpdateImageResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.image = Image.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): UpdateImageResponse {
+    return { image: isSet(object.image) ? Image.fromJSON(object.image) : undefined };
+  },
+
+  toJSON(message: UpdateImageResponse): unknown {
+    const obj: any = {};
+    if (message.image !== undefined) {
+      obj.image = Image.toJSON(message.image);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<UpdateImageResponse>, I>>(base?: I): UpdateImageResponse {
+    return UpdateImageResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<UpdateImageResponse>, I>>(object: I): UpdateImageResponse {
+    const message = createBaseUpdateImageResponse();
     message.image = (object.image !== undefined && object.image !== null) ? Image.fromPartial(object.image) : undefined;
     return message;
   },
@@ -2457,12 +2787,12 @@ export const DeleteImageResponse: MessageFns<DeleteImageResponse> = {
   },
 };
 
-/** Images: create, list, watch, delete. */
+/** Images: create, list, watch, share, delete. */
 export type ImageServiceService = typeof ImageServiceService;
 export const ImageServiceService = {
   /**
-   * Imports and verifies an image; idempotent by name for the same parameters, ALREADY_EXISTS for
-   * others.
+   * Imports and verifies an image. Repeating the request resumes an unfinished import of a file;
+   * otherwise ALREADY_EXISTS if the name is in use.
    */
   createImage: {
     path: "/keelson.v1.ImageService/CreateImage" as const,
@@ -2472,6 +2802,19 @@ export const ImageServiceService = {
     requestDeserialize: (value: Buffer): CreateImageRequest => CreateImageRequest.decode(value),
     responseSerialize: (value: CreateImageResponse): Buffer => Buffer.from(CreateImageResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateImageResponse => CreateImageResponse.decode(value),
+  },
+  /**
+   * Shares an image with all tenants, or makes it private. INVALID_ARGUMENT if another field
+   * changes, FAILED_PRECONDITION if it would share a tenant's data.
+   */
+  updateImage: {
+    path: "/keelson.v1.ImageService/UpdateImage" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: UpdateImageRequest): Buffer => Buffer.from(UpdateImageRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): UpdateImageRequest => UpdateImageRequest.decode(value),
+    responseSerialize: (value: UpdateImageResponse): Buffer => Buffer.from(UpdateImageResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): UpdateImageResponse => UpdateImageResponse.decode(value),
   },
   /**
    * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
@@ -2536,10 +2879,15 @@ export const ImageServiceService = {
 
 export interface ImageServiceServer extends UntypedServiceImplementation {
   /**
-   * Imports and verifies an image; idempotent by name for the same parameters, ALREADY_EXISTS for
-   * others.
+   * Imports and verifies an image. Repeating the request resumes an unfinished import of a file;
+   * otherwise ALREADY_EXISTS if the name is in use.
    */
   createImage: handleUnaryCall<CreateImageRequest, CreateImageResponse>;
+  /**
+   * Shares an image with all tenants, or makes it private. INVALID_ARGUMENT if another field
+   * changes, FAILED_PRECONDITION if it would share a tenant's data.
+   */
+  updateImage: handleUnaryCall<UpdateImageRequest, UpdateImageResponse>;
   /**
    * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,
    * otherwise for a day. DATA_LOSS on a checksum mismatch (INVALID_ARGUMENT for a tenant's file),
@@ -2561,8 +2909,8 @@ export interface ImageServiceServer extends UntypedServiceImplementation {
 
 export interface ImageServiceClient extends Client {
   /**
-   * Imports and verifies an image; idempotent by name for the same parameters, ALREADY_EXISTS for
-   * others.
+   * Imports and verifies an image. Repeating the request resumes an unfinished import of a file;
+   * otherwise ALREADY_EXISTS if the name is in use.
    */
   createImage(
     request: CreateImageRequest,
@@ -2578,6 +2926,25 @@ export interface ImageServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateImageResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Shares an image with all tenants, or makes it private. INVALID_ARGUMENT if another field
+   * changes, FAILED_PRECONDITION if it would share a tenant's data.
+   */
+  updateImage(
+    request: UpdateImageRequest,
+    callback: (error: ServiceError | null, response: UpdateImageResponse) => void,
+  ): ClientUnaryCall;
+  updateImage(
+    request: UpdateImageRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: UpdateImageResponse) => void,
+  ): ClientUnaryCall;
+  updateImage(
+    request: UpdateImageRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: UpdateImageResponse) => void,
   ): ClientUnaryCall;
   /**
    * Uploads a chunk of an image file. The leader keeps the file while an image refers to it,

@@ -329,7 +329,7 @@ export interface CreateSnapshotGroupRequest_LabelsEntry {
 export interface CreateSnapshotGroupResponse {
   /** In the order of the volumes. */
   snapshots: Snapshot[];
-  /** Name of the operation to watch; empty if they existed. */
+  /** Name of the operation to watch. */
   operation: string;
 }
 
@@ -377,11 +377,11 @@ export interface CreateSnapshotRequest_LabelsEntry {
 
 /** The snapshot. */
 export interface CreateSnapshotResponse {
-  /** The snapshot, Pending unless it existed. */
+  /** The new snapshot. */
   snapshot:
     | Snapshot
     | undefined;
-  /** Name of the operation to watch; empty if the snapshot existed. */
+  /** Name of the operation to watch. */
   operation: string;
 }
 
@@ -496,11 +496,11 @@ export interface RestoreSnapshotRequest_LabelsEntry {
 
 /** The new volume. */
 export interface RestoreSnapshotResponse {
-  /** The volume, Pending unless it existed. */
+  /** The new volume. */
   volume:
     | Volume
     | undefined;
-  /** Name of the operation to watch; empty if the volume existed. */
+  /** Name of the operation to watch. */
   operation: string;
   /** Protection of the source that the new volume lacks, if any. */
   warning?: string | undefined;
@@ -3694,7 +3694,7 @@ export const DeleteSnapshotResponse: MessageFns<DeleteSnapshotResponse> = {
 /** Snapshots: create, list, watch, restore, delete. */
 export type SnapshotServiceService = typeof SnapshotServiceService;
 export const SnapshotServiceService = {
-  /** Takes a snapshot; idempotent by name for the same volume. */
+  /** Takes a snapshot; ALREADY_EXISTS if the name is in use. */
   createSnapshot: {
     path: "/keelson.v1.SnapshotService/CreateSnapshot" as const,
     requestStream: false as const,
@@ -3739,7 +3739,10 @@ export const SnapshotServiceService = {
       Buffer.from(WatchSnapshotsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchSnapshotsResponse => WatchSnapshotsResponse.decode(value),
   },
-  /** Creates a new volume with the snapshot's data, on the snapshot's nodes. */
+  /**
+   * Creates a new volume with the snapshot's data, on the snapshot's nodes. ALREADY_EXISTS if the
+   * name is in use.
+   */
   restoreSnapshot: {
     path: "/keelson.v1.SnapshotService/RestoreSnapshot" as const,
     requestStream: false as const,
@@ -3763,7 +3766,10 @@ export const SnapshotServiceService = {
       Buffer.from(DeleteSnapshotResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteSnapshotResponse => DeleteSnapshotResponse.decode(value),
   },
-  /** Takes consistent point-in-time snapshots of several volumes. */
+  /**
+   * Takes consistent point-in-time snapshots of several volumes. ALREADY_EXISTS if one of their
+   * names is in use.
+   */
   createSnapshotGroup: {
     path: "/keelson.v1.SnapshotService/CreateSnapshotGroup" as const,
     requestStream: false as const,
@@ -3790,7 +3796,7 @@ export const SnapshotServiceService = {
 } as const;
 
 export interface SnapshotServiceServer extends UntypedServiceImplementation {
-  /** Takes a snapshot; idempotent by name for the same volume. */
+  /** Takes a snapshot; ALREADY_EXISTS if the name is in use. */
   createSnapshot: handleUnaryCall<CreateSnapshotRequest, CreateSnapshotResponse>;
   /** Lists snapshots in order of name. */
   listSnapshots: handleUnaryCall<ListSnapshotsRequest, ListSnapshotsResponse>;
@@ -3798,18 +3804,24 @@ export interface SnapshotServiceServer extends UntypedServiceImplementation {
   getSnapshot: handleUnaryCall<GetSnapshotRequest, GetSnapshotResponse>;
   /** Streams snapshots and their changes. */
   watchSnapshots: handleServerStreamingCall<WatchSnapshotsRequest, WatchSnapshotsResponse>;
-  /** Creates a new volume with the snapshot's data, on the snapshot's nodes. */
+  /**
+   * Creates a new volume with the snapshot's data, on the snapshot's nodes. ALREADY_EXISTS if the
+   * name is in use.
+   */
   restoreSnapshot: handleUnaryCall<RestoreSnapshotRequest, RestoreSnapshotResponse>;
   /** Deletes a snapshot; FAILED_PRECONDITION while a restore reads it. */
   deleteSnapshot: handleUnaryCall<DeleteSnapshotRequest, DeleteSnapshotResponse>;
-  /** Takes consistent point-in-time snapshots of several volumes. */
+  /**
+   * Takes consistent point-in-time snapshots of several volumes. ALREADY_EXISTS if one of their
+   * names is in use.
+   */
   createSnapshotGroup: handleUnaryCall<CreateSnapshotGroupRequest, CreateSnapshotGroupResponse>;
   /** Rolls a volume back to one of its snapshots. FAILED_PRECONDITION while it is attached. */
   rollbackSnapshot: handleUnaryCall<RollbackSnapshotRequest, RollbackSnapshotResponse>;
 }
 
 export interface SnapshotServiceClient extends Client {
-  /** Takes a snapshot; idempotent by name for the same volume. */
+  /** Takes a snapshot; ALREADY_EXISTS if the name is in use. */
   createSnapshot(
     request: CreateSnapshotRequest,
     callback: (error: ServiceError | null, response: CreateSnapshotResponse) => void,
@@ -3867,7 +3879,10 @@ export interface SnapshotServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchSnapshotsResponse>;
-  /** Creates a new volume with the snapshot's data, on the snapshot's nodes. */
+  /**
+   * Creates a new volume with the snapshot's data, on the snapshot's nodes. ALREADY_EXISTS if the
+   * name is in use.
+   */
   restoreSnapshot(
     request: RestoreSnapshotRequest,
     callback: (error: ServiceError | null, response: RestoreSnapshotResponse) => void,
@@ -3899,7 +3914,10 @@ export interface SnapshotServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteSnapshotResponse) => void,
   ): ClientUnaryCall;
-  /** Takes consistent point-in-time snapshots of several volumes. */
+  /**
+   * Takes consistent point-in-time snapshots of several volumes. ALREADY_EXISTS if one of their
+   * names is in use.
+   */
   createSnapshotGroup(
     request: CreateSnapshotGroupRequest,
     callback: (error: ServiceError | null, response: CreateSnapshotGroupResponse) => void,

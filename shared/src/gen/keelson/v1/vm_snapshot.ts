@@ -99,11 +99,11 @@ export interface CreateVmSnapshotRequest_LabelsEntry {
 
 /** The VM snapshot. */
 export interface CreateVmSnapshotResponse {
-  /** The snapshot, Pending unless it existed. */
+  /** The new snapshot. */
   vmSnapshot:
     | VmSnapshot
     | undefined;
-  /** Name of the operation to watch; empty if the snapshot is complete, or after a dry run. */
+  /** Name of the operation to watch; empty after a dry run. */
   operation: string;
 }
 
@@ -1938,7 +1938,7 @@ export const DeleteVmSnapshotResponse: MessageFns<DeleteVmSnapshotResponse> = {
 export type VmSnapshotServiceService = typeof VmSnapshotServiceService;
 export const VmSnapshotServiceService = {
   /**
-   * Takes a snapshot of a running or stopped VM; idempotent by name for the same VM.
+   * Takes a snapshot of a running or stopped VM; ALREADY_EXISTS if the name is in use.
    * FAILED_PRECONDITION if the VM is migrating or a disk is not Ready, RESOURCE_EXHAUSTED if a pool
    * or quota is too small.
    */
@@ -2007,7 +2007,7 @@ export const VmSnapshotServiceService = {
 
 export interface VmSnapshotServiceServer extends UntypedServiceImplementation {
   /**
-   * Takes a snapshot of a running or stopped VM; idempotent by name for the same VM.
+   * Takes a snapshot of a running or stopped VM; ALREADY_EXISTS if the name is in use.
    * FAILED_PRECONDITION if the VM is migrating or a disk is not Ready, RESOURCE_EXHAUSTED if a pool
    * or quota is too small.
    */
@@ -2027,7 +2027,7 @@ export interface VmSnapshotServiceServer extends UntypedServiceImplementation {
 
 export interface VmSnapshotServiceClient extends Client {
   /**
-   * Takes a snapshot of a running or stopped VM; idempotent by name for the same VM.
+   * Takes a snapshot of a running or stopped VM; ALREADY_EXISTS if the name is in use.
    * FAILED_PRECONDITION if the VM is migrating or a disk is not Ready, RESOURCE_EXHAUSTED if a pool
    * or quota is too small.
    */

@@ -16,7 +16,7 @@ import {
 } from '@keelson/shared/api'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import { FIRMWARE_SLOT_BYTES } from '@keelson/shared/firmware-state'
-import { localName, qualifiedName } from '@keelson/shared/model'
+import { localName, nameInUse, qualifiedName } from '@keelson/shared/model'
 import { waitForOperation } from '../../../operation/index.ts'
 import { UNBOOTABLE_HINT } from '../boot-check.ts'
 import { type CopiedDisk, copyDisk, type DiskCopy, matchesSource } from './copy.ts'
@@ -45,8 +45,9 @@ export async function importVm(context: ImportContext, report: ImportReport): Pr
   if (existing && !(await isResumable(context, existing, origin))) {
     report.virtualMachine = existing
     report.result = 'already imported'
-    report.notKept.push('changes on the source since then; to copy them, delete the VM first')
-    return
+
+    const ageMs = session.terminal.clock.now() - Number(existing.meta?.createdAt)
+    throw nameInUse('VM', name, ageMs, 'to import the source as it is now, delete the VM first')
   }
 
   await using cleanup = new AsyncDisposableStack()
