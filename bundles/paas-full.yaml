@@ -42,6 +42,7 @@ components:
     apis: [cilium.io]
     address: https://helm.cilium.io
     chart: cilium
+    # The version of Cozystack's patched image, below.
     version: 1.19.5
     namespace: cozy-cilium
     privileged: true
@@ -117,7 +118,7 @@ components:
     apis: [kubeovn.io]
     address: https://kubeovn.github.io/kube-ovn
     chart: kube-ovn
-    version: v1.15.10
+    version: v1.15.24
     namespace: cozy-kubeovn
     privileged: true
     dependsOn: [cilium]
@@ -210,7 +211,7 @@ components:
     apis: [cert-manager.io]
     address: https://charts.jetstack.io
     chart: cert-manager
-    version: v1.20.2
+    version: v1.20.3
     namespace: cozy-cert-manager
     dependsOn: [cilium, kubeovn]
     values: { crds: { enabled: true, keep: true } }
@@ -234,13 +235,13 @@ components:
     apis: [monitoring.coreos.com]
     address: https://prometheus-community.github.io/helm-charts
     chart: prometheus-operator-crds
-    version: 25.0.0
+    version: 25.0.1
     namespace: cozy-victoria-metrics-operator
   victoria-metrics-operator:
     apis: [operator.victoriametrics.com]
     address: https://victoriametrics.github.io/helm-charts
     chart: victoria-metrics-operator
-    version: 0.61.0
+    version: 0.61.1
     namespace: cozy-victoria-metrics-operator
     dependsOn: [cert-manager, prometheus-operator-crds]
     values:
@@ -393,7 +394,7 @@ components:
     apis: [nvidia.com]
     address: https://helm.ngc.nvidia.com/nvidia
     chart: gpu-operator
-    version: v26.3.1
+    version: v26.3.3
     namespace: cozy-gpu-operator
     privileged: true
     dependsOn: [cilium, kubeovn]
@@ -421,7 +422,7 @@ components:
     apis: [k8s.mariadb.com]
     address: https://mariadb-operator.github.io/mariadb-operator
     chart: mariadb-operator
-    version: 25.10.2
+    version: 25.10.4
     namespace: cozy-mariadb-operator
     dependsOn: [cert-manager, prometheus-operator-crds, victoria-metrics-operator]
     values:
@@ -445,7 +446,7 @@ components:
     apis: [clickhouse.altinity.com, clickhouse-keeper.altinity.com]
     address: https://docs.altinity.com/clickhouse-operator
     chart: altinity-clickhouse-operator
-    version: 0.25.2
+    version: 0.25.6
     namespace: cozy-clickhouse-operator
     dependsOn: [victoria-metrics-operator]
     values:
@@ -496,7 +497,8 @@ components:
     apis: [opensearch.opster.io]
     address: https://opensearch-project.github.io/opensearch-k8s-operator
     chart: opensearch-operator
-    version: 2.8.0
+    # Later 2.8 charts install an alpha of the operator's version 3.
+    version: 2.8.2
     namespace: cozy-opensearch-operator
     dependsOn: [cilium, kubeovn]
     values:
@@ -636,7 +638,7 @@ components:
     optional: true
     address: https://raw.githubusercontent.com/kubernetes-csi/csi-driver-nfs/master/charts
     chart: csi-driver-nfs
-    version: 4.13.3
+    version: 4.13.4
     namespace: cozy-nfs-driver
     privileged: true
     dependsOn: [cilium, kubeovn]
@@ -670,7 +672,7 @@ components:
     apis: [external-secrets.io]
     address: https://charts.external-secrets.io
     chart: external-secrets
-    version: 0.10.4
+    version: 0.10.7
     namespace: cozy-external-secrets-operator
     dependsOn: [cilium, kubeovn]
   telepresence:

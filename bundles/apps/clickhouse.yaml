@@ -96,7 +96,7 @@ rules:
     message: backup.s3Bucket is missing
 
 values:
-  release: 24.9.2.42
+  release: 24.9.3.128
   domain: '%s.svc.${platform.?clusterDomain.orValue("cluster.local")}'
   keeper: ${name}-keeper
   # As the operator names them: each is a StatefulSet, and a service of the same name.
@@ -290,7 +290,7 @@ objects:
                             matchLabels: { clickhouse-keeper.altinity.com/chk: "${keeper}" }
                 containers:
                   - name: clickhouse-keeper
-                    image: docker.io/clickhouse/clickhouse-keeper:${release}
+                    image: docker.io/clickhouse/clickhouse-keeper:24.9.2.42
                     ports: [{ name: metrics, containerPort: 7000 }]
                     resources: ${keeperSizes}
     $if platform.?monitoring.orValue(false):

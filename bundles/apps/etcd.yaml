@@ -8,7 +8,7 @@ testStatus: Tested
 spec:
   version:
     type: string
-    default: 3.6.11
+    default: 3.6.14
     maxLength: 16
     pattern: '^[0-9]+\.[0-9]+\.[0-9]+$'
     description: etcd version.

@@ -246,7 +246,7 @@ rules:
     message: addons.hami needs addons.gpuOperator
 
 values:
-  releases: { v1.35: 1.35.6, v1.34: 1.34.9, v1.33: 1.33.13, v1.32: 1.32.13, v1.31: 1.31.14 }
+  releases: { v1.35: 1.35.8, v1.34: 1.34.11, v1.33: 1.33.13, v1.32: 1.32.13, v1.31: 1.31.14 }
   # It goes up one version at a time, as soon as the control plane has the last one.
   runs: ${live.?controlPlane.?status.?version.orValue("").split(".")}
   wanted: ${int(spec.version.substring(3))}
@@ -258,8 +258,8 @@ values:
   sidecars:
     # The kubelet applies a pod's fsGroup only to volumes with a file system type.
     provisioner: { version: v5.2.0, args: [--default-fstype=ext4] }
-    attacher: { version: v4.8.0, args: [] }
-    resizer: { version: v1.13.1, args: [--handle-volume-inuse-error=false] }
+    attacher: { version: v4.8.1, args: [] }
+    resizer: { version: v1.13.2, args: [--handle-volume-inuse-error=false] }
     snapshotter: { version: v8.3.0, args: [] }
   ingress: ${platform.?tenant.?ingress.orValue("")}
   domain: ${platform.?tenant.?host.orValue("")}
@@ -640,7 +640,7 @@ values:
   charts:
     cilium:
       repository: https://helm.cilium.io
-      version: 1.19.5
+      version: 1.19.7
       own: ${spec.addons.cilium.valuesOverride}
       # Two replicas need two nodes.
       defaults: { operator: { replicas: 1 } }
@@ -657,7 +657,7 @@ values:
       values: { args: [--kubelet-insecure-tls] }
     snapshot-controller:
       repository: https://piraeus.io/helm-charts
-      version: 3.0.5
+      version: 3.0.6
       own: {}
       values:
         webhook: { enabled: false }
@@ -676,7 +676,7 @@ values:
     $if spec.addons.certManager.enabled:
       cert-manager:
         repository: https://charts.jetstack.io
-        version: v1.20.2
+        version: v1.20.3
         own: ${spec.addons.certManager.valuesOverride}
         values: { crds: { enabled: true } }
     $if spec.addons.ingressNginx.enabled:
@@ -695,7 +695,7 @@ values:
     $if spec.addons.gpuOperator.enabled:
       gpu-operator:
         repository: https://helm.ngc.nvidia.com/nvidia
-        version: v26.3.1
+        version: v26.3.3
         own: ${spec.addons.gpuOperator.valuesOverride}
         values: {}
     $if spec.addons.hami.enabled:
@@ -729,7 +729,7 @@ values:
         values: {}
       fluent-bit:
         repository: https://fluent.github.io/helm-charts
-        version: 0.48.9
+        version: 0.48.10
         own: ${spec.addons.monitoringAgents.valuesOverride[?"fluent-bit"].orValue({})}
         values:
           dnsPolicy: Default

@@ -146,7 +146,7 @@ rules:
     message: bootstrap.backupName is missing
 
 values:
-  releases: { v8: 8.0.17-6, v7: 7.0.28-15, v6: 6.0.25-20 }
+  releases: { v8: 8.0.29-13, v7: 7.0.39-21, v6: 6.0.29-23 }
   sizes: ${sizing(spec.resources, spec.resourcesPreset)}
   single: [{ name: rs0, replicas: "${spec.replicas}", size: "${spec.size}" }]
   sets: "${spec.sharding ? dyn(spec.shardingConfig.shards) : dyn(single)}"

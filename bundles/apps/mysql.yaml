@@ -123,7 +123,7 @@ rules:
       set allowRootPasswordChange
 
 values:
-  releases: { v11.8: "11.8.5", v11.4: "11.4.9", v10.11: "10.11.15", v10.6: "10.6.24" }
+  releases: { v11.8: "11.8.10", v11.4: "11.4.14", v10.11: "10.11.20", v10.6: "10.6.28" }
   sizes: ${sizing(spec.resources, spec.resourcesPreset)}
   # The server itself needs some 60 MiB; connections and joins need their part of the rest.
   bufferPool: ${max(bytesOf(sizes.limits.memory) / 5 * 3 - 62914560, 8388608)}

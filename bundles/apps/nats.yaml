@@ -48,7 +48,7 @@ rules:
     message: cannot switch between one server and a cluster; create a new app and copy the data
 
 values:
-  release: 2.11.10
+  release: 2.11.17
   domain: ${tenant}.svc.${platform.?clusterDomain.orValue("cluster.local")}
   hasTls: ${spec.tls.?enabled.orValue(spec.external)}
   sizes: ${sizing(spec.resources, spec.resourcesPreset)}

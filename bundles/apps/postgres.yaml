@@ -22,6 +22,13 @@ spec:
       default: v18,
       description: Major version.,
     }
+  baseImage:
+    type: string
+    enum: ["", trixie]
+    default: ""
+    description: >-
+      Moves an app from before Keelson 0.6.0 to Debian 13, and rebuilds the indexes whose sort order
+      may change. New apps always get Debian 13.
   size: { is: size, default: 10Gi, description: Volume size per replica. }
   storageClass: { is: storageClass }
   resources: { is: resources }
@@ -178,11 +185,21 @@ values:
     && pod.metadata.?annotations[?"apps.keelson.io/quorum"].orValue("") == quorum
     && (!spec.backup.enabled
     || pod.spec.?initContainers.orValue([]).exists(c, c.name == "plugin-barman-cloud"))))}
-  releases: { v18: "18.1", v17: "17.7", v16: "16.11", v15: "15.15", v14: "14.20", v13: "13.22" }
+  releases:
+    trixie: { v18: "18.7", v17: "17.12", v16: "16.16", v15: "15.19", v14: "14.24", v13: "13.22" }
+    # The last builds for Debian 11.
+    bullseye: { v18: "18.6", v17: "17.11", v16: "16.15", v15: "15.19", v14: "14.24", v13: "13.22" }
+  # Another Debian release sorts text differently, so a database changes it only on request.
+  base: >-
+    ${spec.baseImage == "trixie" || live.?cluster.?spec.?imageName.orValue("-trixie").contains("-trixie")
+    ? "trixie" : "bullseye"}
+  hasBullseyePods: >-
+    ${instances.exists(one, live[?"pod-" + one].?spec.?containers.orValue([]).exists(c,
+    c.name == "postgres" && !c.?image.orValue("").contains("-trixie")))}
   phase: ${live.?cluster.?status.?phase.orValue("")}
   old: ${spec.bootstrap.oldName}
   keys: ${given(spec.backup.s3CredentialsSecret.name).orValue(name + "-s3-creds")}
-  image: ghcr.io/cloudnative-pg/postgresql:${releases[spec.version]}
+  image: ghcr.io/cloudnative-pg/postgresql:${releases[base][spec.version]}-standard-${base}
   groups: ${spec.databases.map(d, d + "_admin") + spec.databases.map(d, d + "_readonly")}
   # The operator refuses reserved and duplicate role names.
   lockedUsers: >-
@@ -226,6 +243,7 @@ values:
       done
       replicas=$(sql -c "SELECT client_addr FROM pg_stat_replication WHERE usename = 'streaming_replica'")
       for host in "$PGHOST" $replicas; do sql -h "$host" -f disconnect.sql >/dev/null; done
+      sh -eu reindex.sh || failed=yes
       [ -z "$pending" ] || echo "the operator has not applied $pending"
       [ -z "$pending$failed" ]
     pending.sql: |
@@ -324,6 +342,44 @@ values:
           EXECUTE format('GRANT SELECT ON ALL SEQUENCES IN SCHEMA %I TO %I', item.nspname, readers);
         END LOOP;
       END $body$;
+    # A move to another base image, or a restore of a backup from one, changes glibc and ICU.
+    reindex.sh: |
+      databases=$(psql -XAt -c "SELECT translate(encode(convert_to(datname, 'UTF8'), 'base64'), chr(10), '')
+        FROM pg_database WHERE datallowconn")
+      status=0
+      for encoded in $databases; do
+        PGDATABASE=$(echo "$encoded" | base64 -d) psql -Xq -v ON_ERROR_STOP=1 -f reindex.sql || status=1
+      done
+      exit $status
+    reindex.sql: |
+      -- initdb records the libraries' versions with every collation, whether it is used or not.
+      SELECT count(*) > 0 AS has_changed FROM pg_collation
+      WHERE collversion <> pg_collation_actual_version(oid)
+      AND collencoding IN (-1, pg_char_to_encoding(getdatabaseencoding())) \gset
+      \if :has_changed
+        SELECT datcollate NOT IN ('C', 'POSIX') OR datctype NOT IN ('C', 'POSIX')
+          OR coalesce(to_jsonb(d) ->> 'datlocprovider', 'c') = 'i' AS has_locale
+        FROM pg_database d WHERE datname = current_database() \gset
+
+        -- The collations C and POSIX are built in, so no index has a dependency on them.
+        SELECT format('REINDEX INDEX %s', indexrelid::regclass)
+        FROM pg_index JOIN pg_class i ON i.oid = indexrelid
+        WHERE indisvalid AND relkind = 'i' AND relpersistence <> 't'
+        AND relnamespace NOT IN ('pg_catalog'::regnamespace, 'pg_toast'::regnamespace)
+        AND (:'has_locale' OR EXISTS (SELECT FROM pg_depend
+            WHERE classid = 'pg_class'::regclass AND objid IN (indexrelid, indrelid)
+            AND refclassid = 'pg_collation'::regclass)
+          OR EXISTS (SELECT FROM pg_collation WHERE oid = ANY (indcollation)
+            AND collname NOT IN ('default', 'C', 'POSIX'))) \gexec
+
+        -- Last, so that a run that fails is repeated.
+        SET client_min_messages = warning;
+        SELECT format('ALTER DATABASE %I REFRESH COLLATION VERSION', datname) FROM pg_database d
+        WHERE datname = current_database() AND to_jsonb(d) ->> 'datcollversion' IS NOT NULL \gexec
+        SELECT format('ALTER COLLATION %s.%I REFRESH VERSION', collnamespace::regnamespace, collname)
+        FROM pg_collation WHERE collversion <> pg_collation_actual_version(oid)
+        AND collencoding IN (-1, pg_char_to_encoding(getdatabaseencoding())) \gexec
+      \endif
     disconnect.sql: |
       SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles u ON u.oid = usesysid
       WHERE backend_type IN ('client backend', 'walsender')
@@ -448,7 +504,8 @@ objects:
             labels: ${labels}
             annotations:
               checksum/grants: >-
-                ${sha256(json([grantFiles, spec.users.filter(user, spec.users[user].replication)]))}
+                ${sha256(json([grantFiles, spec.users.filter(user, spec.users[user].replication),
+                hasBullseyePods]))}
           spec:
             restartPolicy: OnFailure
             terminationGracePeriodSeconds: 1
@@ -570,6 +627,11 @@ progress: >-
   : pendingUsers.size() > 0 ? "; user " + pendingUsers[0] + " is being updated" : ""}
 
 warnings:
+  - $if base == "bullseye":
+      - "its base image, Debian 11, gets no more updates: set baseImage to trixie"
+  - $if (spec.baseImage != "" || spec.bootstrap.enabled) && "earlierGrants" in live:
+      - $if live.earlierGrants.?status.?succeeded.orValue(0) == 0:
+          - "the Job ${name}-grants, which rebuilds indexes after a change of the base image, has not finished"
   - $for condition in live.?cluster.?status.?conditions.orValue([]):
       - $if condition.type in ["ContinuousArchiving", "LastBackupSucceeded"]:
           - $if spec.backup.enabled && condition.reason.contains("Fail"):
@@ -606,7 +668,7 @@ monitoring:
       unit: s
 
 show:
-  version: '${live.?cluster.?status.?image.orValue(":").split(":")[1]}'
+  version: '${live.?cluster.?status.?image.orValue(":").split(":")[1].split("-")[0]}'
   storage: ${spec.replicas} × ${spec.size}
   # The plugin can take half an hour to record a backup in the ObjectStore.
   lastBackup: >-

@@ -53,13 +53,13 @@ spec:
         message: names must end with a letter or a digit
 
 values:
-  releases: { v4.2: "4.2.4", v4.1: "4.1.8", v4.0: "4.0.9", v3.13: "3.13.7" }
+  releases: { v4.2: "4.2.9", v4.1: "4.1.8", v4.0: "4.0.9", v3.13: "3.13.7" }
   # An older server does not start on the data of a newer one. An unfinished upgrade can be undone.
   newer: >-
     ${live.?servers.?status.?currentRevision.orValue("") !=
     live.?servers.?status.?updateRevision.orValue("") ? []
     : releases.filter(one, one > spec.version && live.?servers.?spec.?template.?spec.?containers
-    .orValue([]).exists(c, c.image.contains("rabbitmq:" + releases[one])))}
+    .orValue([]).exists(c, c.image.contains("rabbitmq:" + one.substring(1) + ".")))}
   release: ${releases[newer[?0].orValue(spec.version)]}
 
   # Those that are there stay, such as Cozystack's.

@@ -43,7 +43,7 @@ spec:
         message: the operator cannot change this on running servers; create a new app and copy the data
 
 values:
-  releases: { v8: "8.4.0", v7: "7.4.7" }
+  releases: { v8: "8.4.8", v7: "7.4.12" }
   sizes: ${sizing(spec.resources, spec.resourcesPreset)}
   pods: &pods
     app.kubernetes.io/part-of: redis-failover

@@ -147,7 +147,7 @@ itWithPostgres('says which operator is missing, and goes on when it is there', a
 
   const ready = { type: 'Ready', status: 'True', reason: 'ClusterIsReady', message: 'is ready' }
   const found = [{ ...ready, lastTransitionTime: '2026-01-01T00:00:00Z' }]
-  const image = 'ghcr.io/cloudnative-pg/postgresql:18.1'
+  const image = 'ghcr.io/cloudnative-pg/postgresql:18.7-standard-trixie'
   const status = JSON.stringify({ status: { readyInstances: 2, conditions: found, image } })
   const patch = ['--subresource', 'status', '--type', 'merge', '--patch', status]
   await kubectl('patch', 'clusters.postgresql.cnpg.io', 'postgres-db', ...IN, ...patch)
@@ -163,7 +163,7 @@ itWithPostgres('says which operator is missing, and goes on when it is there', a
   await ask('PATCH', `${operator}/clusters/postgres-db/status`, {
     status: { managedRolesStatus: { passwordStatus } },
   })
-  await shows(/^db +True +2 of 2 .* 18.1 +2 × 10Gi/m, 'get', 'postgres', 'db', ...IN)
+  await shows(/^db +True +2 of 2 .* 18.7 +2 × 10Gi/m, 'get', 'postgres', 'db', ...IN)
   await kubectl('delete', 'pods', '--selector=job-name=postgres-db-grants', ...IN)
 })
 

@@ -140,6 +140,7 @@ const INTEGRATION_TOOLS: readonly Tool[] = [
   ['amqp-get', 'amqp-tools', ['test/kubernetes/operators']],
   ['kcat', 'kcat', ['test/kubernetes/operators']],
   ['mariadb', 'mariadb-client-core', ['test/kubernetes/operators']],
+  ['/usr/lib/postgresql', 'postgresql', ['test/kubernetes/postgres-collations']],
   ['psql', 'postgresql-client', ['test/kubernetes/operators']],
   ['redis-cli', 'redis-tools', ['test/kubernetes/operators']],
   ['runc', 'runc', PODS],

@@ -286,7 +286,7 @@ describe('a RabbitMQ app', () => {
   })
 
   it.each([
-    ['2', '4.2.4', 'RabbitMQ cannot be downgraded: set version to v4.2'],
+    ['2', '4.2.9', 'RabbitMQ cannot be downgraded: set version to v4.2'],
     ['1', '4.1.8', ''],
   ])(
     'allows a downgrade only while the upgrade is unfinished (StatefulSet at revision %s of 2)',
@@ -337,7 +337,7 @@ describe('an Etcd app', () => {
       expect(render(change, live(3))).toMatchObject({
         isReady: false,
         progress: expect.stringMatching(/delete etcdmember a-x$/),
-        glance: { version: '3.6.11', storage: '3 × 4Gi' },
+        glance: { version: '3.6.14', storage: '3 × 4Gi' },
       })
     },
   )

@@ -27,11 +27,11 @@ function cloudNativePg(): Fields {
 }
 
 function mariaDb(): Fields {
-  return { cluster: { status: { conditions } }, servers: statefulSet({ image: 'mariadb:11.8.5' }) }
+  return { cluster: { status: { conditions } }, servers: statefulSet({ image: 'mariadb:11.8.10' }) }
 }
 
 function redis(): Fields {
-  const servers = statefulSet({ image: 'redis:8.4.0', env: [{ name: 'REDIS_PASSWORD' }] })
+  const servers = statefulSet({ image: 'redis:8.4.8', env: [{ name: 'REDIS_PASSWORD' }] })
   return { servers, sentinels: { status: { readyReplicas: 3 } } }
 }
 

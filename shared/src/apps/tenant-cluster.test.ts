@@ -29,7 +29,7 @@ const AVAILABLE = withStatus({
 })
 
 const RUNNING = {
-  controlPlane: controlPlane('v1.35.6'),
+  controlPlane: controlPlane('v1.35.8'),
   cluster: withStatus({ phase: 'Provisioned' }),
   kubeconfig: { metadata: { name: 'kubernetes-a-admin-kubeconfig' } },
   cloud: AVAILABLE,
@@ -82,7 +82,7 @@ it.each<[string, Instance['live'], Instance['spec']?]>([
   ['1 of at least 2 nodes of group md0', {}, { nodeGroups: { md0: { minReplicas: 2 } } }],
   ['node group md0 is being updated', { 'group-md0': nodes(1, 0) }],
   ['instance type "u1.medium" of node group md0 does not exist', { 'type-md0': undefined }],
-  ['being upgraded to 1.34.9', { controlPlane: controlPlane('v1.33.13') }],
+  ['being upgraded to 1.34.11', { controlPlane: controlPlane('v1.33.13') }],
   ['load balancer controller (Deployment kubernetes-a-cloud)', { cloud: withStatus({}) }],
   ['the CSI node plugin is not ready', { 'csi-check': withStatus({}) }],
   ['add-on cilium is not ready (detail)', { 'chart-cilium': release('False') }],

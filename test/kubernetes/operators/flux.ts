@@ -24,10 +24,10 @@ const IMAGES: Readonly<Record<string, string>> = {
   'helm-controller': 'ghcr.io/fluxcd/helm-controller:v1.5.5',
   'kustomize-controller': 'ghcr.io/fluxcd/kustomize-controller:v1.8.5',
   'notification-controller': 'ghcr.io/fluxcd/notification-controller:v1.8.4',
-  'cert-manager-controller': 'quay.io/jetstack/cert-manager-controller:v1.20.2',
-  'cert-manager-cainjector': 'quay.io/jetstack/cert-manager-cainjector:v1.20.2',
-  'cert-manager-webhook': 'quay.io/jetstack/cert-manager-webhook:v1.20.2',
-  'cert-manager-startupapicheck': 'quay.io/jetstack/cert-manager-startupapicheck:v1.20.2',
+  'cert-manager-controller': 'quay.io/jetstack/cert-manager-controller:v1.20.3',
+  'cert-manager-cainjector': 'quay.io/jetstack/cert-manager-cainjector:v1.20.3',
+  'cert-manager-webhook': 'quay.io/jetstack/cert-manager-webhook:v1.20.3',
+  'cert-manager-startupapicheck': 'quay.io/jetstack/cert-manager-startupapicheck:v1.20.3',
   'redis-operator': 'ghcr.io/freshworks-oss/redis-operator:v3.3.5',
 }
 

@@ -44,6 +44,14 @@ const PARTS = [
   'rabbitmq-topology-operator',
 ]
 
+/** What 0.4.0 pins, and the base image that its PostgreSQL keeps, by the image that is built. */
+const OTHER_TAGS: Readonly<Record<string, readonly string[]>> = {
+  'ghcr.io/cloudnative-pg/postgresql': ['15.15', '15.19-standard-bullseye'],
+  'docker.io/library/mariadb': ['11.8.5'],
+  'docker.io/library/rabbitmq': ['4.2.4-management'],
+  'docker.io/library/redis': ['8.4.0-alpine'],
+}
+
 const KCAT = 'registry.example/kcat:1'
 const SERVER = { replicas: 1, size: '3Gi' }
 const ACCESS = { roles: { admin: ['ann'] } }
@@ -144,6 +152,12 @@ describe.skipIf(lacksMariaDb(TITLE) || lacksParts(TITLE, ...PARTS))(TITLE, () =>
 
     for (const install of [installCloudNativePg, installMariaDb, installRabbitMq, installKafka]) {
       await install(node)
+    }
+
+    const built = (await node.exec('ctr', 'images', 'list', '--quiet')).split('\n')
+    for (const [repository, tags] of Object.entries(OTHER_TAGS)) {
+      const image = built.find((name) => name.startsWith(`${repository}:`))!
+      await node.exec('ctr', 'images', 'tag', image, ...tags.map((tag) => `${repository}:${tag}`))
     }
 
     await addImage(node, { name: KCAT, debian: ['kcat'], cmd: ['sleep', 'infinity'] })

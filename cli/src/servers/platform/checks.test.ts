@@ -126,12 +126,12 @@ it('the platform plan reuses the surviving Kubernetes control plane nodes, and f
 
 it.each([
   ['v1.34.1', 'installed', true, /^$/],
-  ['v1.34.3', 'upgrading', true, /^$/],
+  ['v1.34.11', 'upgrading', true, /^$/],
   ['v1.33.9', 'installed', true, /^warning: its pods restart/],
   ['v1.32.0', 'installed', true, /^fails: .* a CLI that has v1.33/],
-  ['v1.34.10', 'installed', true, /^fails: .* cannot be downgraded/],
+  ['v1.34.100', 'installed', true, /^fails: .* cannot be downgraded/],
   ['v1.33.9', 'upgrading', true, /^fails: .* was interrupted/],
-  ['v1.34.3', 'upgrading', false, /^fails: .* was interrupted/],
+  ['v1.34.11', 'upgrading', false, /^fails: .* was interrupted/],
   ['v1.34.1', 'installed', false, /^fails: .* first run keelson platform upgrade/],
 ] as const)(
   'the version check passes, warns or fails as expected for Kubernetes %s in the phase "%s" (upgrade requested: %s)',

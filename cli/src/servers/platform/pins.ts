@@ -9,27 +9,27 @@ export interface Pin {
 }
 
 /** The version of kubeadm, the kubelet and the control plane's images. */
-export const KUBERNETES_VERSION = 'v1.34.3'
+export const KUBERNETES_VERSION = 'v1.34.11'
 /** The sandbox image that this kubeadm expects. */
 export const PAUSE_IMAGE = 'registry.k8s.io/pause:3.10.1'
 
 const KUBERNETES = `https://dl.k8s.io/release/${KUBERNETES_VERSION}/bin/linux/amd64`
 
-/** The checksums are from Kubespray's `checksums.yml` at commit 46dbdd39. */
+/** The checksums are from Kubespray's `checksums.yml` at commit 46dbdd39, and Helm's release notes. */
 export const PINS: readonly Pin[] = [
   {
     url: `${KUBERNETES}/kubeadm`,
-    sha256: 'f9ce265434d306e59d800b26f3049b8430ba71f815947f4bacdcdc33359417fb',
+    sha256: 'bd3cbe40aff6c7b3b939243ebd80dbd7da207c0e594cfdd434295bf553ea7351',
     install: 'install $file bin/kubeadm',
   },
   {
     url: `${KUBERNETES}/kubelet`,
-    sha256: '0e759f40bbc717c05227ae3994b77786f58f59ffa0137a34958c6b26fa5bcbbd',
+    sha256: '4777a226b2ba3c1d656254bcf3f7ad471bf210042f361094216e51ab4fa9b4b6',
     install: 'install $file bin/kubelet',
   },
   {
     url: `${KUBERNETES}/kubectl`,
-    sha256: 'ab60ca5f0fd60c1eb81b52909e67060e3ba0bd27e55a8ac147cbc2172ff14212',
+    sha256: '8efbb9435132a190920eb65a47a8c1ecf755ad85ab57a600c9bedbab460bb7a8',
     install: 'install $file bin/kubectl',
   },
   {
@@ -53,8 +53,8 @@ export const PINS: readonly Pin[] = [
     install: 'tar -xozf $file -C bin --strip-components 1 --wildcards "*/etcd*"',
   },
   {
-    url: 'https://get.helm.sh/helm-v3.18.4-linux-amd64.tar.gz',
-    sha256: 'f8180838c23d7c7d797b208861fecb591d9ce1690d8704ed1e4cb8e2add966c1',
+    url: 'https://get.helm.sh/helm-v3.18.6-linux-amd64.tar.gz',
+    sha256: '3f43c0aa57243852dd542493a0f54f1396c0bc8ec7296bbb2c01e802010819ce',
     install: 'tar -xozf $file -C bin --strip-components 1 linux-amd64/helm',
   },
 ]

@@ -23,7 +23,7 @@ async function install(node: TestNode): Promise<void> {
   })
   await addImage(node, { ...PAUSE, name: 'docker.io/altinity/metrics-exporter:0.25.2' })
   await addImage(node, {
-    name: 'docker.io/clickhouse/clickhouse-server:24.9.2.42',
+    name: 'docker.io/clickhouse/clickhouse-server:24.9.3.128',
     debian: ['python3'],
     files: {
       '/opt/chdb': suppliedPart('chdb'),

@@ -24,7 +24,7 @@ export const BARMAN_MANIFEST = 'plugin-barman-cloud.yaml'
 
 /** Debian's PostgreSQL 15. */
 export const POSTGRES: ImageSpec = {
-  name: 'ghcr.io/cloudnative-pg/postgresql:15.15',
+  name: 'ghcr.io/cloudnative-pg/postgresql:15.19-standard-trixie',
   debian: ['postgresql-15'],
   user: 26,
   path: ['/usr/lib/postgresql/15/bin'],

@@ -16,7 +16,7 @@ export function lacksMariaDb(test: string): boolean {
 export const installMariaDb = once(async (node: TestNode) => {
   await addImage(node, partImage(OPERATOR, 'mariadb-operator', '/bin/mariadb-operator'))
   await addImage(node, {
-    name: 'docker.io/library/mariadb:11.8.5',
+    name: 'docker.io/library/mariadb:11.8.10',
     suite: 'trixie',
     debian: [
       'mariadb-server',

@@ -19,11 +19,11 @@ export function natsTests(tenant: () => Tenant): void {
   const readBack = (user: string) => request(user, '$JS.API.STREAM.MSG.GET.orders', '{"seq":1}')
 
   beforeAll(async () => {
-    const server = await operatorProgram('github.com/nats-io/nats-server/v2@v2.11.10')
+    const server = await operatorProgram('github.com/nats-io/nats-server/v2@v2.11.17')
     client = await operatorProgram('github.com/nats-io/nats.go@v1.46.1', 'examples/nats-req')
     const { node } = tenant()
     await addImage(node, {
-      name: 'docker.io/library/nats:2.11.10-alpine',
+      name: 'docker.io/library/nats:2.11.17-alpine',
       files: { '/usr/bin/nats-server': server },
       entrypoint: ['nats-server'],
     })

@@ -49,7 +49,7 @@ export function postgresTests(tenant: () => Tenant): void {
       "CREATE TABLE items (name text, tags hstore); INSERT INTO items VALUES ('apple')",
     )
     await sql('ann', 'CREATE TABLE cards (number text)', PAY)
-    expect(await app.status()).toMatchObject({ version: '15.15', storage: '1 × 1Gi' })
+    expect(await app.status()).toMatchObject({ version: '15.19', storage: '1 × 1Gi' })
     await expectMetrics(tenant(), 'Postgres', 'cnpg.io/cluster=postgres-db', 'metrics')
   })
 

@@ -15,7 +15,7 @@ const IMAGES = {
 export async function installRabbitMq(node: TestNode): Promise<void> {
   for (const [part, name] of Object.entries(IMAGES)) await addImage(node, partImage(name, part))
   await addImage(node, {
-    name: 'docker.io/library/rabbitmq:4.2.4-management',
+    name: 'docker.io/library/rabbitmq:4.2.9-management',
     conda: ['rabbitmq-server=4.2.4'],
     debian: ['bash'],
     script: `sed -i 's/^SYS_PREFIX=.*/SYS_PREFIX=/' opt/conda/lib/rabbitmq/sbin/rabbitmq-defaults

@@ -49,7 +49,7 @@ export function addRedisOperatorImage(node: TestNode, part = 'redis-operator'): 
 export async function installRedis(node: TestNode, part?: string): Promise<void> {
   await addRedisOperatorImage(node, part)
   await addImage(node, {
-    name: 'docker.io/library/redis:8.4.0-alpine',
+    name: 'docker.io/library/redis:8.4.8-alpine',
     suite: 'trixie',
     debian: ['redis-server'],
     workingDirectory: '/data',

@@ -8,7 +8,7 @@ import type { InitPlan, PlannedNode } from './plan.ts'
 import type { Workspace } from './workspace.ts'
 
 /** The newest Kubernetes that Talos 1.10 runs. */
-const OLDER_KUBERNETES_VERSION = 'v1.33.6'
+const OLDER_KUBERNETES_VERSION = 'v1.33.13'
 
 /** Control plane nodes hold storage and VMs too, so they also announce load balancer addresses. */
 const CONTROL_PLANE_PATCH = {
