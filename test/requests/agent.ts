@@ -33,6 +33,9 @@ interface PoolBehavior {
   readonly reflink: boolean
   /** No new snapshot completes. */
   readonly isSlow: boolean
+  readonly space?: { readonly totalBytes: number; readonly freeBytes: number }
+  /** The fraction of each replica that holds data. Default: none. */
+  readonly dataShare?: number
 }
 
 /** One node. Its desired state and guests outlive a coordinator. */
@@ -137,14 +140,14 @@ export function createTestAgent(
 
   function observe({ pipeline }: Term): ObservedState {
     const jobs = backupStore.report(desired!)
-    return convergedReport(
+    const report = convergedReport(
       pipeline.state,
       node,
       { items: [], ...desired! },
       {
         guests,
         finishesTasks: true,
-        pool: () => ({ reflink: pools.reflink }),
+        pool: () => ({ reflink: pools.reflink, ...pools.space }),
         replication: () => (apart.size > 0 ? { apart, ...quorum } : {}),
         isTaking: ({ intent, provisioned }) => pools.isSlow && intent === 'Present' && !provisioned,
         item({ kind, uid }) {
@@ -155,6 +158,16 @@ export function createTestAgent(
         },
       },
     )
+
+    const { dataShare } = pools
+    if (dataShare === undefined) return report
+
+    const replicas = report.replicas.map((one) => ({
+      ...one,
+      allocatedBytes: one.sizeBytes * dataShare,
+    }))
+
+    return { ...report, replicas }
   }
 
   return {

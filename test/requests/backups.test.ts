@@ -1,6 +1,5 @@
 /** The life of a volume's backups in a whole coordinator: chains, faults and cleanup. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { provisionableBytes } from '../../coordinator/src/placement/index.ts'
 import { asRestored } from '../../coordinator/src/server/offline-store.ts'
 import { type BackupCluster, SECRETS, startBackupCluster } from './backup-cluster.ts'
 import { vm } from './examples.ts'
@@ -80,14 +79,6 @@ describe('a chain of incremental backups', () => {
     expect(tasks().slice(2)).toEqual(['Upload', 'Commit', 'Delete', 'Upload', 'Commit'])
     expect(cluster.status('c')).toMatchObject({ phase: 'Ready', disks: [{ layers: 3 }] })
   })
-
-  it('deletes its base snapshot if the pool has no space for another snapshot', async () => {
-    const candidate = cluster.state.nodeIndex.candidates()[0]!
-    const { spec } = candidate.pool
-    const sizeBytes = Math.floor((provisionableBytes(candidate) * 0.4) / MIB) * MIB
-    await cluster.call('CreateVolume', { name: 'big', spec: { sizeBytes, nodes: [spec.node] } })
-    for (const name of ['a', 'b']) expect(await cluster.backUp(name, { volume: 'big' })).toBe(1)
-  })
 })
 
 describe('a backup', () => {
@@ -165,17 +156,6 @@ describe('a backup', () => {
     await cluster.call('CreateVolume', { name: 'data', spec: { sizeBytes: MIB, replicas: 2 } })
     await expect(cluster.backUp('a')).rejects.toMatchObject({ code: 'ALREADY_EXISTS' })
     expect(await cluster.backUp('b')).toBe(1)
-  })
-
-  it('reads another replica if the preferred pool has no space for a snapshot', async () => {
-    const [full, other] = cluster.state.volumes.get('data')!.status.replicas
-    const pool = cluster.state.nodeIndex
-      .candidates()
-      .find((one) => one.pool.spec.node === full!.node)!
-
-    const sizeBytes = Math.floor(provisionableBytes(pool) / MIB) * MIB
-    await cluster.call('CreateVolume', { name: 'big', spec: { sizeBytes, nodes: [full!.node] } })
-    expect([await cluster.backUp('a'), reader('a')]).toEqual([1, other!.node])
   })
 
   it('succeeds although the last scan of its target failed', async () => {

@@ -1,7 +1,7 @@
 /**
  * Reserves physical pool space for every new volume that starts with data, whatever the request:
- * clones, restores, imports, volumes from images, and snapshots that are full copies. Moves and storage migrations reserve theirs
- * when they choose a target.
+ * clones, restores, imports, volumes from images, and snapshots that are full copies. Moves and
+ * storage migrations reserve theirs when they choose a target.
  */
 import { KeelsonError } from '@keelson/shared/errors'
 import {

@@ -7,6 +7,7 @@ import {
   type Snapshot,
   SnapshotServiceService,
 } from '@keelson/shared/api'
+import { isCode } from '@keelson/shared/errors'
 import { localName, qualifiedName, scopeOf } from '@keelson/shared/model'
 import { inTenant, tenantFlag } from '../../noun/index.ts'
 import { listView, outcomeView, requireResponseField, rowView } from '../../resource/index.ts'
@@ -76,14 +77,24 @@ async function takeOne(
   }
 
   const begun = requireResponseField(response.snapshot, `snapshot "${request.name}"`)
-  // A moment that is missed takes its snapshots with it: only the operation says why.
-  if (wait && begun.status?.moment && response.operation !== '') {
-    await waitForOperation(session, response.operation)
-  }
-
-  const snapshot = wait ? await waitForSnapshot(session, begun, 'ready') : begun
+  const snapshot = wait ? await waitUntilTaken(session, begun, response.operation) : begun
   const json = CreateSnapshotResponse.toJSON({ ...response, snapshot })
   await session.print(rowView(snapshotKind, snapshot, json))
+}
+
+/** A snapshot that fails can be deleted at once. Only its operation then says why. */
+async function waitUntilTaken(
+  session: Session,
+  begun: Snapshot,
+  operation: string,
+): Promise<Snapshot> {
+  try {
+    return await waitForSnapshot(session, begun, 'ready')
+  } catch (error) {
+    const isDeleted = isCode(error, 'ABORTED') || isCode(error, 'NOT_FOUND')
+    if (isDeleted && operation !== '') await waitForOperation(session, operation)
+    throw error
+  }
 }
 
 async function takeGroup(

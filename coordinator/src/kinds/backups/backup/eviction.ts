@@ -10,7 +10,6 @@ import {
   poolReserveBytes,
   type Snapshot,
 } from '@keelson/shared/model'
-import { provisionableBytes } from '../../../placement/index.ts'
 import { type PoolCandidate, type StateView, snapshotDataBytes } from '../../../state/index.ts'
 import { isBackupSnapshot } from './base.ts'
 
@@ -30,9 +29,13 @@ export function isShortOfSpace(pool: PoolCandidate): boolean {
   return isNearReserve(pool, pool.overcommitPercent > 100 ? 0 : pool.promisedBytes)
 }
 
-/** The data that expendable snapshots can hold even if every volume is rewritten in full. */
-export function unpromisedBytes(pool: PoolCandidate): number {
-  return Math.max(0, provisionableBytes({ ...pool, overcommitPercent: 100 }))
+/**
+ * The data that expendable snapshots can hold even if every volume is rewritten in full. It does
+ * not follow the free space, whose reports lag behind deletions. A pool below its reserve has none.
+ */
+export function unpromisedBytes({ freeBytes, promisedBytes, totalBytes }: PoolCandidate): number {
+  const reserveBytes = poolReserveBytes(totalBytes)
+  return freeBytes < reserveBytes ? 0 : Math.max(0, totalBytes - reserveBytes - promisedBytes)
 }
 
 /** The snapshots whose copies in the pool are to be deleted now. */

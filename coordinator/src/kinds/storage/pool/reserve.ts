@@ -46,7 +46,7 @@ const RECEIVERS: Partial<Record<OperationKind, FindReceivers>> = {
   SnapshotCreate: (state, operation) => [unfilledCopies(state, subjectName(operation))],
 }
 
-/** Fails and undoes an operation whose copy has reached a pool's reserve. Returns whether it has. */
+/** Fails and undoes an operation whose copy has reached a reserve. Returns whether it has. */
 export function stopAtReserve(draft: Draft, operation: Operation): boolean {
   const { state } = draft
   for (const [volume, replicas] of RECEIVERS[operation.kind]?.(state, operation) ?? []) {

@@ -65,6 +65,14 @@ it('changes the sectors under a volume only if it is the disk of a stopped VM', 
   expect(cluster.attempt('MigrateVolume', request)).toBeUndefined()
 })
 
+it('does not pass the mixed sectors of a volume on to its clone', async () => {
+  const cluster = await prepare('bde')
+  await cluster.script('volume clone v --to copy')
+  cluster.settle()
+  expect(nodesOf(cluster, 'copy')).toMatch(/^a[cf]$/)
+  expect(cluster.state.volumes.get('copy')?.status.phase).toBe('Ready')
+})
+
 it('lets a mixed volume move to the smaller sectors only', async () => {
   const cluster = await prepare('bde')
   await expect(cluster.script('volume move v --from b --to e')).rejects.toThrow(REFUSAL)

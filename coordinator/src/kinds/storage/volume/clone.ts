@@ -29,8 +29,10 @@ import { demandOfVolume, placeTiebreaker } from '../../../placement/index.ts'
 import {
   createDraft,
   type Draft,
+  matchesSectors,
   poolId,
   type StateView,
+  smallestSectorBytes,
   type VolumeRecord,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
@@ -50,6 +52,7 @@ import {
   newTiebreaker,
   type PoolLocation,
   requirePoolCapacity,
+  requireSnapshotCapacity,
   withNewDataReplica,
   withSnapshotHoldersFirst,
 } from '../replica/allocation.ts'
@@ -113,10 +116,15 @@ export function decideRestoreSnapshot(
   const meta = newMeta(name, command.labels, stamp, originOf(command, source))
   const { preferred, fallbackPools } = restoreSources(state, snapshot)
   const allowsFewerReplicas = !command.replicas && !command.storageClass
-  createInSourcePools(draft, preferred, { meta, spec, ...choice }, sizeBytes, {
-    fallbackPools,
-    allowsFewerReplicas,
-  })
+  createInSourcePools(
+    draft,
+    preferred,
+    { meta, spec, ...choice },
+    {
+      fallbackPools,
+      allowsFewerReplicas,
+    },
+  )
   requireTenantRules(draft, name, source)
 
   // Leave the anti-affinity groups that this location violates.
@@ -221,8 +229,10 @@ export function decideCloneVolume(
   takeSnapshots(draft, [requested], snapshotLabels, isGroup)
 
   // Each pool needs space for both the snapshot and the new volume.
+  for (const source of sources) requireSnapshotCapacity(state, source, sourceBytes + sizeBytes)
+
   const meta = newMeta(name, labels, stamp, originOf(command, volume))
-  createInSourcePools(draft, sources, { meta, spec, ...choice }, sourceBytes + sizeBytes)
+  createInSourcePools(draft, sources, { meta, spec, ...choice })
   requireTenantRules(draft, name, volume)
 
   // Leave the anti-affinity groups that this location violates.
@@ -250,7 +260,7 @@ export function decideCloneFromHidden(
   const { choice, notes, spec } = copiedSpec(state, source, command, command.snapshot)
   const meta = newMeta(name, labels, stamp, originOf(command, source))
   const draft = createDraft(state, stamp)
-  createInSourcePools(draft, snapshot.status.replicas, { meta, spec, ...choice }, spec.sizeBytes)
+  createInSourcePools(draft, snapshot.status.replicas, { meta, spec, ...choice })
   recordProtection(draft, name, source, notes)
 
   const message = `copying ${source.meta.name} (${formatSize(spec.sizeBytes)})`
@@ -421,22 +431,26 @@ interface Fallbacks {
 
 /**
  * Creates a cloned or restored volume, with replicas in the pools that have its snapshot
- * (`sources`). Each of those pools must have `neededBytes` available. Any further replicas are
+ * (`sources`). Each of those pools must have space for the volume. Any further replicas are
  * placed normally, and get their data by a DRBD sync.
  */
 function createInSourcePools(
   draft: Draft,
   sources: readonly PoolLocation[],
   { meta, spec, ...choice }: Omit<VolumeRecord, 'status'>,
-  neededBytes: number,
   { allowsFewerReplicas = false, fallbackPools = [] }: Fallbacks = {},
 ): void {
   const { state } = draft
 
   // Choose the source pools, and check that each can hold a replica.
   const needsEncryption = requiresEncryption(state, spec)
-  const isAllowed = ({ node, pool }: PoolLocation): boolean =>
+  const isProtected = ({ node, pool }: PoolLocation): boolean =>
     !needsEncryption || state.pools.get(poolId(node, pool))?.spec.encryption !== undefined
+
+  // The copy of a volume with mixed sector sizes gets only one of them.
+  const sectorBytes = smallestSectorBytes(state, sources.filter(isProtected))
+  const isAllowed = (place: PoolLocation): boolean =>
+    isProtected(place) && matchesSectors(state, place, sectorBytes)
 
   const sourcePools = sources.filter(isAllowed).slice(0, spec.replicas)
   if (needsEncryption && sourcePools.length === 0) {
@@ -446,7 +460,7 @@ function createInSourcePools(
     )
   }
 
-  for (const source of sourcePools) requirePoolCapacity(state, source, neededBytes)
+  for (const source of sourcePools) requirePoolCapacity(state, source, spec.sizeBytes)
 
   const isReplicated = spec.replicas > 1 || alwaysUsesDrbd(state, spec)
   if (isReplicated) {
@@ -459,7 +473,7 @@ function createInSourcePools(
   let replicas: readonly Replica[] = newReplicas(state, sourcePools, noTiebreaker, isReplicated)
   while (replicas.length < spec.replicas) {
     const volume = { meta, spec, status: { ...status, replicas } }
-    const place = placeFurtherReplica(draft, volume, neededBytes, {
+    const place = placeFurtherReplica(draft, volume, {
       allowsFewerReplicas,
       fallbackPools: fallbackPools.filter(isAllowed),
     })
@@ -491,7 +505,6 @@ function createInSourcePools(
 function placeFurtherReplica(
   { stamp, state }: Draft,
   volume: Volume,
-  neededBytes: number,
   { allowsFewerReplicas, fallbackPools = [] }: Fallbacks,
 ): PoolLocation | undefined {
   try {
@@ -504,7 +517,7 @@ function placeFurtherReplica(
     if (!place && allowsFewerReplicas) return undefined
     if (!place) throw error
 
-    requirePoolCapacity(state, place, neededBytes)
+    requirePoolCapacity(state, place, volume.spec.sizeBytes)
     return place
   }
 }
