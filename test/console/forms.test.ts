@@ -134,6 +134,19 @@ it('guides the administrator of an empty cluster', async () => {
   })
 })
 
+it("shares an administrator's image with tenants, and makes it private again", async () => {
+  await cluster.ok(`image create template --from http://127.0.0.1/os --sha256 ${'a'.repeat(64)}`)
+  await user.visit('images/template')
+
+  await act('Share with tenants')
+  expect(await specOf('image', 'template')).toMatchObject({ private: false })
+  await user.audit('image-shared')
+
+  await act('Make private')
+  expect(await specOf('image', 'template')).toMatchObject({ private: true })
+  await cluster.ok('image delete template')
+})
+
 it('manages pools, storage classes and tokens', async () => {
   await user.visit('pools/sim-c-01%2Fmain')
   await act('Edit labels', { Labels: 'tier=gold' })

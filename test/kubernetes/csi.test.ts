@@ -257,6 +257,46 @@ it.each(COPIES)(
   },
 )
 
+it('answers a repeated snapshot, restore or clone, but not for another source', async () => {
+  const { call, close } = callerOf('controller.sock')
+  const volumeCapabilities = [
+    { accessMode: { mode: 1 }, accessType: { $case: 'block', value: {} } },
+  ]
+
+  const capacityRange = { requiredBytes: BigInt(4 * MIB), limitBytes: 0n }
+
+  const create = (name: string, type?: object) =>
+    call('createVolume', { name, capacityRange, volumeCapabilities, volumeContentSource: { type } })
+
+  const snapshot = (name: string, sourceVolumeId: string) =>
+    call('createSnapshot', { name, sourceVolumeId })
+
+  const copies = [
+    (source: string) => snapshot('again', source),
+    (volumeId: string) => create('cloned', { $case: 'volume', value: { volumeId } }),
+    (snapshotId: string) => create('restored', { $case: 'snapshot', value: { snapshotId } }),
+  ]
+
+  for (const name of ['one', 'two']) {
+    await create(name)
+    await snapshot(name, name)
+  }
+
+  for (const copy of copies) {
+    const first = await copy('one')
+    expect(await copy('one')).toEqual(first)
+    await expect(copy('two')).rejects.toThrow('ALREADY_EXISTS')
+  }
+
+  for (const snapshotId of ['again', 'one', 'two']) await call('deleteSnapshot', { snapshotId })
+
+  for (const volumeId of ['cloned', 'restored', 'one', 'two']) {
+    await call('deleteVolume', { volumeId })
+  }
+
+  close()
+})
+
 it('does not delete a volume with deletion protection', async () => {
   const controller = callerOf('controller.sock')
   await cluster.keelson('volume', 'create', 'kept', '--size', '4MiB')

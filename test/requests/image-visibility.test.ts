@@ -1,4 +1,4 @@
-/** A tenant gets the data of an administrator's image only if the administrator chose to share it. */
+/** A tenant gets the data of an administrator's image only while that is shared. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { startCluster, type TestCluster } from './cluster.ts'
 import { patchSpec, vm } from './examples.ts'

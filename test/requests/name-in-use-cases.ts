@@ -202,7 +202,7 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
     UnlockStoragePool UnrescueVirtualMachine VerifyBackup VerifyVolume WipeDisk WriteConsole`,
 }
 
-/** Text fields that are no source of data: "Message.field", "Message.*", or after a method's name. */
+/** Text fields that name no source, as "Message.field", "Message.*" or "Method:Message.field". */
 export const OTHER_FIELDS: Readonly<Record<string, string>> = {
   'names the new object': `
     CloneVirtualMachineRequest.name CloneVolumeRequest.name ImportVirtualMachineRequest.name

@@ -33,8 +33,8 @@ func (r managed) Create(
 	}
 }
 
-// createNew refuses a name that is taken. For most kinds, the API would return the existing resource
-// if it had the same spec, and a later destroy would then delete what someone else created.
+// createNew refuses a name that is taken. For most kinds, the API would return an existing
+// resource with the same spec, and a later destroy would then delete what someone else created.
 func (r managed) createNew(ctx context.Context, plan api.Object) (api.Object, error) {
 	create := r.createCall(plan)
 	response, err := r.cluster.dryRun(ctx, create)
