@@ -23,6 +23,8 @@ const PROBLEM_LABELS: Readonly<Record<string, StatusLabel>> = {
   HostUnsound: ['bad', 'Failing part'],
   PoolUnsound: ['bad', 'Disk failing'],
   PoolFull: ['bad', 'Pool full'],
+  PoolOvercommitted: ['warn', 'Pool overcommitted'],
+  VolumeSectorsMixed: ['warn', 'Mixed sector sizes'],
   PoolLocked: ['bad', 'Pool locked'],
   PoolKeyUnsaved: ['warn', 'Save pool key'],
   HostDeviates: ['warn', 'Deviates'],

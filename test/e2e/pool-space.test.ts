@@ -111,3 +111,31 @@ it('an overcommitted pool refuses a long backup chain and a compressed image tha
   expect(await pool.freeMib()).toBeGreaterThan(freeMib - 4)
   await fill('bank/books', 0, 128)
 })
+
+it('a restore fails and frees its data at once when a neighbour fills the pool to its reserve', async () => {
+  await using pool = await startSmallPool('--overcommit 4')
+  const { ask, fill } = pool
+  const copiedKib = (): Promise<number> =>
+    runTool('find', pool.directory, '-name', '*copy*', '-printf', '%k').then(Number)
+
+  const { volume } = await ask('volume create logs --size 64MiB --tenant shop')
+  const compressible = Buffer.alloc(32 * MIB, 'x')
+  await writeFile(volume.status.replicas[0].devicePath, compressible, { flag: 'r+', flush: true })
+  await fill('shop/logs', 32, 32)
+  await ask('backup create monday --volume shop/logs')
+
+  // The first half arrives quickly, and the second takes longer than the test.
+  await ask('backup-target update nas --bandwidth 128KiB')
+  await ask('backup restore shop/monday --name copy --no-wait')
+  await expect.poll(copiedKib, SLOWLY).toBeGreaterThan(24 * 1024)
+
+  await ask('volume create archive --size 400MiB --tenant bank')
+  await fill('bank/archive', 0, Math.floor((await pool.freeMib()) - 14))
+
+  const restore = async (): Promise<string> => JSON.stringify(await ask('operation list'))
+  await expect.poll(restore, SLOWLY).toContain('which its other volumes need')
+
+  // The trash would keep the file for at least 30 s.
+  await expect.poll(copiedKib, { interval: 500, timeout: 25_000 }).toBe(0)
+  await fill('bank/books', 0, 32)
+})

@@ -1,7 +1,8 @@
+import type { DesiredPool } from '@keelson/shared/model'
 import { expect, it } from 'vitest'
 import type { PoolState } from '../pools/driver.ts'
 import { MIB, poolWithFreeSpace, volume } from './fixture.ts'
-import { computePoolCapacity } from './pool-capacity.ts'
+import { computePoolCapacity, needsTrashSpace } from './pool-capacity.ts'
 import type { PoolListing } from './view.ts'
 
 function listing(state: Partial<PoolState>, ...sizes: readonly number[]): PoolListing {
@@ -51,4 +52,27 @@ it("a pool's reported capacity includes its metadata space, and says if the pool
     metadataFreeBytes: 4,
     unzeroed: true,
   })
+})
+
+it.each([
+  ['FILE_THIN', 500, 100, false],
+  ['FILE_THIN', 500, 480, true],
+  ['FILE_THIN', 40, 0, true],
+  ['FILE', 40, 100, false],
+] as const)(
+  'a %s pool of 1 GiB with %i MiB free and a %i MiB volume needs the space of its trash: %s',
+  (kind, freeMib, volumeMib, isNeeded) => {
+    const pool = listing({ freeBytes: freeMib * MIB, trashBytes: 480 * MIB }, volumeMib)
+    expect(needsTrashSpace({ kind } as DesiredPool, { kind: 'Listed', listing: pool })).toBe(
+      isNeeded,
+    )
+  },
+)
+
+it("reports a pool's sector size, which is 512 unless its disks decide it", () => {
+  const sizes = [{}, { sectorBytes: 4096 }].map(
+    (state) => computePoolCapacity(new Map(), listing(state)).sectorBytes,
+  )
+
+  expect(sizes).toEqual([512, 4096])
 })

@@ -253,6 +253,10 @@ export function createPoolScanner(options: PoolScannerOptions): PoolScanner {
       // These two change the pool as a whole, such as its free space, which only a scan updates.
       if (step.type === 'PreparePool' || step.type === 'Reclaim') record.isStale = true
 
+      // Only a scan shows the new trash, which a pool that is low on space has to empty at once.
+      const isRemoval = step.type === 'RemoveReplica' || step.type === 'RemoveSnapshot'
+      if (isRemoval && isLowOnSpace(record)) record.isStale = true
+
       // Update the cached listing now, and later also the listing that a running scan returns.
       const change = (listing: MutableListing) => applyStepResult(listing, step, outcome.result)
       if (record.runningScan) record.changesDuringScan.push(change)

@@ -74,5 +74,14 @@ export function describeRemoval(current: StorageTestContext): void {
       expect(await restarted.reclaim(pool)).toEqual({ removedCount: 1, freedBytes: trashBytes })
       expect((await restarted.listPool(pool)).state.trashBytes).toBe(0)
     })
+    it('leaves the trash at once in an urgent reclaim call', async () => {
+      const { h, driver, pool } = current()
+      await driver.preparePool(pool)
+      await h.write(await driver.ensureVolume(pool, DATA), 0, TEXT)
+      await driver.removeVolume(pool, DATA.uid)
+
+      expect(await driver.reclaim(pool, { isUrgent: true })).toMatchObject({ removedCount: 1 })
+      expect((await driver.listPool(pool)).state.trashBytes).toBe(0)
+    })
   })
 }
