@@ -263,7 +263,7 @@ objects:
                 readinessProbe: { httpGet: { path: /healthz, port: metrics } }
                 livenessProbe: { httpGet: { path: /healthz, port: metrics }, failureThreshold: 5 }
               $if !usesNginx:
-                image: docker.io/library/traefik:v3.7.19
+                image: docker.io/library/traefik:v3.7.20
                 command: [traefik, --configFile=/etc/traefik/static.yaml]
                 volumeMounts: [{ name: config, mountPath: /etc/traefik }]
                 # The ping answers before the routes are loaded.
@@ -354,7 +354,7 @@ monitoring:
         expr: sum by (entrypoint) (traefik_open_connections{$app})
 
 show:
-  version: '${usesNginx ? "ingress-nginx 1.15.1" : "Traefik 3.7.19"}'
+  version: '${usesNginx ? "ingress-nginx 1.15.1" : "Traefik 3.7.20"}'
   services: ["${name}-controller"]
 
 example:

@@ -20,7 +20,7 @@ const MODULES = ['ndk_http', 'ngx_http_lua', 'ngx_http_headers_more_filter']
 
 /** Traefik from conda-forge. */
 export const TRAEFIK: ImageSpec = {
-  name: 'docker.io/library/traefik:v3.7.19',
+  name: 'docker.io/library/traefik:v3.7.20',
   debian: ['libc6'],
   conda: ['traefik=3.7'],
 }
