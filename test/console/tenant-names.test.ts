@@ -54,7 +54,15 @@ it('two tenants create resources with the same names, and the administrator can 
       .toMatchObject({ phase: 'VIRTUAL_MACHINE_PHASE_RUNNING', node: 'sim-a-01' })
   }
 
-  const { page, visit } = await signInWith('--user root')
+  const admin = await signInWith('--user root')
+  const { page, visit } = admin
+  await visit('tenants')
+  await admin.open('New tenant', { Name: 'shop-web' })
+  await admin.dialog.getByText('the hyphen makes "shop-web" a child of "shop"').waitFor()
+  await admin.fill({ Parent: 'shop' })
+  expect(await admin.command()).toBe('keelson tenant create shop-web --parent shop')
+  await admin.submit()
+
   await visit('machines')
   await page.getByRole('row').getByText('bank/web', { exact: true }).click()
 
