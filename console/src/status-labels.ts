@@ -24,6 +24,7 @@ const PROBLEM_LABELS: Readonly<Record<string, StatusLabel>> = {
   PoolUnsound: ['bad', 'Disk failing'],
   PoolFull: ['bad', 'Pool full'],
   PoolOvercommitted: ['warn', 'Pool overcommitted'],
+  PoolTooSmall: ['warn', 'Pool too small'],
   VolumeSectorsMixed: ['warn', 'Mixed sector sizes'],
   PoolLocked: ['bad', 'Pool locked'],
   PoolKeyUnsaved: ['warn', 'Save pool key'],

@@ -3,7 +3,7 @@ import { formatSize, type PlacementReport } from '@keelson/shared/model'
 import type { Fleet, VolumeRequest } from '../fleet/index.ts'
 import { type CompiledVolume, volumeContradictions } from '../rules/index.ts'
 import type { PlaceOptions } from '../types.ts'
-import type { FleetView } from '../view/index.ts'
+import { type FleetView, growthToProvision } from '../view/index.ts'
 import { type CandidateEvaluator, createPoolEvaluator } from './evaluate.ts'
 import {
   buildPlacementReport,
@@ -213,7 +213,7 @@ function suggestSpaceFix(
   trial.setPoolCapacity(row, fleet.poolProvisioned[row]! + volume.request.sizeBytes)
   if (!volumeFits(trial, volume, volume.request)) return ''
 
-  const missing = formatSize(evaluator.missing(row))
+  const missing = formatSize(growthToProvision(view.pools[row]!, evaluator.missing(row)))
   return `add ${missing} to pool ${evaluator.node(row)}/${evaluator.pool(row)}`
 }
 

@@ -1,5 +1,5 @@
 /** Computes how much space can still be provisioned in a pool. */
-import { poolReserveBytes } from '@keelson/shared/model'
+import { POOL_RESERVE_PERCENT, poolReserveBytes } from '@keelson/shared/model'
 import type { PoolCandidate } from '../../state/index.ts'
 
 /** The pool fields that the computation reads. */
@@ -31,4 +31,10 @@ export function provisionableBytes(pool: PoolSpace): number {
   }
 
   return sizeBytes - poolReserveBytes(pool.totalBytes) - provisionedBytes
+}
+
+/** The growth after which a pool can provision `missingBytes` more. Its reserve grows with it. */
+export function growthToProvision(pool: PoolSpace, missingBytes: number): number {
+  if (!pool.thin || pool.overcommitPercent > 100) return missingBytes
+  return Math.ceil((missingBytes * 100) / (100 - POOL_RESERVE_PERCENT))
 }

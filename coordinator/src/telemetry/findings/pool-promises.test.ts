@@ -4,7 +4,11 @@ import { mixedSectorVolumes, overcommittedPools } from './pool-promises.ts'
 
 it('reports a pool that is overcommitted until someone chooses that, or its volumes fit', async () => {
   const cluster = await prepareCluster({})
-  const subjects = (): string[] => overcommittedPools(cluster.state).cases.map((one) => one.subject)
+  const subjects = (): string[] =>
+    overcommittedPools(cluster.state).flatMap(({ cases, reason }) =>
+      cases.map(({ subject }) => `${reason} ${subject}`),
+    )
+
   const setRatio = (overcommitPercent: number): void =>
     void cluster.run('SetPoolOvercommit', 'p', { name: 'p', node: 'f', overcommitPercent })
 
@@ -12,13 +16,13 @@ it('reports a pool that is overcommitted until someone chooses that, or its volu
   expect(subjects()).toEqual([])
 
   await cluster.script('volume create large --size 150GiB --replicas 1 --nodes f')
-  expect(subjects()).toEqual(['pool/f/p'])
+  expect(subjects()).toEqual(['PoolOvercommitted pool/f/p'])
 
   setRatio(200)
   expect(subjects()).toEqual([])
 
   setRatio(100)
-  expect(subjects()).toEqual(['pool/f/p'])
+  expect(subjects()).toEqual(['PoolTooSmall pool/f/p'])
 
   await cluster.script('volume delete large')
   cluster.settle()

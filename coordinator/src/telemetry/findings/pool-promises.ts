@@ -2,6 +2,7 @@
 import { formatSize, isDiskful, type StoragePool } from '@keelson/shared/model'
 import {
   createSelection,
+  type PoolCandidate,
   poolId,
   poolSectorBytes,
   type StateView,
@@ -11,32 +12,47 @@ import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
 
 /** Thin pools that have promised more than their size, although nobody has chosen that. */
-export function overcommittedPools(state: StateView): FindingGroup {
-  const cases = state.nodeIndex.candidates().flatMap((candidate): readonly FindingCase[] => {
-    const { overcommitPercent, pool, promisedBytes, thin, totalBytes } = candidate
-    const isChosen = overcommitPercent > 100 && pool.status.overcommitChosen
-    if (!thin || isChosen || totalBytes === 0 || promisedBytes <= totalBytes) return []
+export function overcommittedPools(state: StateView): readonly FindingGroup[] {
+  const pools = state.nodeIndex
+    .candidates()
+    .filter(
+      ({ promisedBytes, thin, totalBytes }) => thin && totalBytes > 0 && promisedBytes > totalBytes,
+    )
 
-    const promised = `${formatSize(promisedBytes)} of its ${formatSize(totalBytes)} are promised`
-    const remedy =
-      overcommitPercent > 100
-        ? 'set the ratio to 1 and move or delete volumes, or confirm it with --overcommit 2'
-        : 'extend it, or move or delete volumes and snapshots'
+  const unchosen = pools.filter(
+    ({ overcommitPercent, pool }) => overcommitPercent > 100 && !pool.status.overcommitChosen,
+  )
 
-    const subject = `pool/${poolId(pool.spec.node, pool.meta.name)}`
-    return [
-      { subject, message: `${promised}, so one volume can stop the writes of all; ${remedy}` },
-    ]
-  })
+  return [
+    {
+      reason: 'PoolOvercommitted',
+      urgency: 'Soon',
+      one: 'Pool {} is overcommitted by a former default',
+      many: '{} pools are overcommitted by a former default',
+      command: 'keelson pool update {} --overcommit 1',
+      commandOfMany: 'keelson pool list -o wide',
+      cases: unchosen.map((pool) =>
+        caseOf(pool, 'end that with "pool update --overcommit 1", or confirm it with 2'),
+      ),
+    },
+    {
+      reason: 'PoolTooSmall',
+      urgency: 'Soon',
+      one: 'Pool {} is too small for its volumes',
+      many: '{} pools are too small for their volumes',
+      command: 'keelson placement rebalance plan',
+      cases: pools
+        .filter(({ overcommitPercent }) => overcommitPercent <= 100)
+        .map((pool) => caseOf(pool, 'extend it, or move or delete volumes and snapshots')),
+    },
+  ]
+}
 
+function caseOf({ pool, promisedBytes, totalBytes }: PoolCandidate, remedy: string): FindingCase {
+  const promised = `${formatSize(promisedBytes)} of its ${formatSize(totalBytes)} are promised`
   return {
-    reason: 'PoolOvercommitted',
-    urgency: 'Soon',
-    one: 'Pool {} is overcommitted',
-    many: '{} pools are overcommitted',
-    command: 'keelson pool update {} --overcommit 1',
-    commandOfMany: 'keelson pool list -o wide',
-    cases,
+    subject: `pool/${poolId(pool.spec.node, pool.meta.name)}`,
+    message: `${promised}, so one volume can stop the writes of all; ${remedy}`,
   }
 }
 

@@ -41,7 +41,7 @@ export function storageFindings(state: StateView): readonly FindingGroup[] {
     ...poolFindings(state),
     missingVotes(state),
     singleReplicas(state),
-    overcommittedPools(state),
+    ...overcommittedPools(state),
     mixedSectorVolumes(state),
   ]
 }

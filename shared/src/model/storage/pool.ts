@@ -69,7 +69,7 @@ export function wasPoolProvisioned({ totalBytes }: StoragePool['status']): boole
 }
 
 /** The share of a thin pool that is never provisioned. It covers metadata, and late reports. */
-const POOL_RESERVE_PERCENT = 5
+export const POOL_RESERVE_PERCENT = 5
 
 /** What volumes may write until their pool has been scanned, and deletions have freed space. */
 export const POOL_REACTION_BYTES = 8 * 2 ** 30

@@ -81,3 +81,14 @@ it('lets a mixed volume move to the smaller sectors only', async () => {
   cluster.settle()
   expect(nodesOf(cluster, 'v')).toMatch(/^a[cf]$/)
 })
+
+it('gives a volume with default settings as many replicas as one sector size allows', async () => {
+  const cluster = await prepare('c')
+  await cluster.script(
+    'node cordon d',
+    'node cordon e',
+    'node cordon f',
+    'volume create x --size 1GiB',
+  )
+  expect(nodesOf(cluster, 'x')).toBe('ab')
+})
