@@ -1,10 +1,13 @@
 /** What must be true of a world that was mended and left alone for a while. */
 
 import type { FakeContent } from '@keelson/agent/storage/pools'
+import { failureTolerance } from '@keelson/coordinator/kinds'
 import { checkInvariants, type StateView } from '@keelson/coordinator/state'
 import {
   contentUidOf,
   isDiskful,
+  isHidden,
+  isImageCopy,
   type Snapshot,
   type VirtualMachine,
   type Volume,
@@ -158,6 +161,23 @@ export function checkMoments(world: World): string[] {
       other.size === first.size && [...other].every(([at, data]) => first.get(at) === data)
 
     return others.every(isSame) ? [] : [`snapshot ${meta.name} is not of one moment`]
+  })
+}
+
+/** The status does not say that data survives while only one disk holds a snapshot. */
+export function checkSnapshotCopies(world: World): string[] {
+  const { state } = world.coordinator()!().pipeline
+  const { data } = failureTolerance(state, { coordinators: [], voters: [] })!
+  if (data.outcome !== 'Survives') return []
+
+  return [...state.snapshots.values()].flatMap(({ meta, spec, status }) => {
+    if (status.phase !== 'Ready' || isHidden(meta.name) || isImageCopy(spec.volume)) return []
+
+    const holders = world.hosts.filter(({ disk }) =>
+      [...disk.pools.values()].some(({ snapshots }) => snapshots.has(meta.uid)),
+    )
+
+    return holders.length > 1 ? [] : [`snapshot ${meta.name} would not survive a node failure`]
   })
 }
 

@@ -44,7 +44,7 @@ export const VM_ACTIONS: readonly Action<VirtualMachine>[] = [
         hint: 'Leave empty to let the scheduler choose.',
       },
       { name: 'disks', label: 'Copy single-replica disks to the target', kind: 'flag' },
-      { name: 'leave', label: 'Delete the scheduled snapshots of those disks', kind: 'flag' },
+      { name: 'leave', label: 'Leave snapshots that cannot follow those disks', kind: 'flag' },
       { name: 'restart', label: 'Restart the VM if live migration is not possible', kind: 'flag' },
     ],
     async run({ meta, status }, { disks, leave, restart, to = '' }, dryRun) {

@@ -29,6 +29,8 @@ interface Removal {
   readonly volume: string
   /** Absent if the whole volume is deleted. */
   readonly keeps?: (replica: Replica) => boolean
+  /** The replicas that a storage migration gives it instead. */
+  readonly gains?: readonly Replica[]
 }
 
 /** The state before the request, and the records after it. */
@@ -99,10 +101,12 @@ export function withDeletions(state: StateView, decision: Decision): Decision {
     if (volume.status.temporaryFor !== undefined || isImageCopy(name)) continue
 
     const all = [...own, ...leavingReplicas(volume), ...(pending.get(name) ?? [])]
-    const replicas = volume.status.replicas.filter((one) => all.every(({ keeps }) => keeps?.(one)))
+    const kept = volume.status.replicas.filter((one) => all.every(({ keeps }) => keeps?.(one)))
     if (own.some(({ keeps }) => !keeps)) volumes.push(name)
 
-    snapshots.push(...sweptSnapshots(state, withStatus(volume, { replicas })))
+    const isDeleted = all.some(({ keeps }) => !keeps)
+    const replicas = [...kept, ...all.flatMap(({ gains = [] }) => gains)]
+    snapshots.push(...sweptSnapshots(state, withStatus(volume, { replicas }), isDeleted))
   }
 
   const visible = [...new Set(snapshots)].filter((name) => !isHidden(name))
@@ -123,12 +127,15 @@ function deletesSnapshot(state: StateView, { id, kind, value }: Write): boolean 
 }
 
 /** The scheduled snapshots that the sweep deletes once the volume has only these replicas. */
-function sweptSnapshots(state: StateView, volume: Volume): string[] {
+function sweptSnapshots(state: StateView, volume: Volume, isDeleted: boolean): string[] {
   return [...state.nodeIndex.snapshotsOf(volume.meta.name)].filter((name) => {
     const snapshot = state.snapshots.get(name)!
     if (!isExpendable(snapshot) || snapshot.meta.deletionRequestedAt !== undefined) return false
 
-    return !snapshotCopies(snapshot).some((copy) => keepsScheduledCopy(volume, copy))
+    return (
+      isDeleted ||
+      !snapshotCopies(snapshot).some((copy) => keepsScheduledCopy(volume, snapshot, copy))
+    )
   })
 }
 
@@ -200,7 +207,9 @@ function byStorageMigration({ get }: After, operation: Operation): readonly Remo
   // After the switch, the temporary volume has the old replicas.
   if (!target || migration.stage === 'Cleaning') return []
 
-  return [{ volume, keeps: (replica) => hasReplicaAt(target, replica) }]
+  return [
+    { volume, keeps: (replica) => hasReplicaAt(target, replica), gains: target.status.replicas },
+  ]
 }
 
 function byVmMigration({ get, state }: After, operation: Operation): readonly Removal[] {

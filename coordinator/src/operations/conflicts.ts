@@ -89,6 +89,7 @@ const TABLE = {
     yieldsTo: ['heal'],
   },
   verifying: { refuses: [], yieldsTo: [...REPLICA_CHANGES, 'resize', 'rollback'] },
+  'copying-snapshots': { refuses: [], yieldsTo: [...REPLICA_CHANGES, 'rollback'] },
   exporting: { refuses: ['export'], yieldsTo: ['move-replica'] },
   /** A new boot disk gets its placement rules at the switch, so it must not move before. */
   'awaiting-switch': { refuses: ['move-replica', 'add-replica'] },

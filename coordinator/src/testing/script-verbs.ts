@@ -210,6 +210,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
       toNode: flag('to') ?? '',
       toPool: flag('pool') ?? '',
       requireDetached: has('require-detached'),
+      leaveSnapshots: has('leave-snapshots'),
       dryRun: has('dry-run'),
     }),
   'volume delete': (world, _command, [name = '']) => submit(world, 'DeleteVolume', name, { name }),

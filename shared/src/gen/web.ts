@@ -227,7 +227,7 @@ export const resizeVolume: Method<{ readonly name?: string; readonly sizeBytes?:
   answer: () => ResizeVolumeResponseShape,
 }
 
-export const moveReplica: Method<{ readonly volume?: string; readonly fromNode?: string; readonly toNode?: string; readonly toPool?: string; readonly dryRun?: boolean; readonly requireDetached?: boolean; readonly expectedUid?: string }, MoveReplicaResponse> = {
+export const moveReplica: Method<{ readonly volume?: string; readonly fromNode?: string; readonly toNode?: string; readonly toPool?: string; readonly dryRun?: boolean; readonly requireDetached?: boolean; readonly expectedUid?: string; readonly leaveSnapshots?: boolean }, MoveReplicaResponse> = {
   path: '/keelson.v1.VolumeService/MoveReplica',
   answer: () => MoveReplicaResponseShape,
 }

@@ -18,6 +18,7 @@ const ACTIVITIES: Readonly<Record<Activity, readonly [object: string, during: st
   resizing: ['Volume', 'Resize'],
   snapshotting: ['Volume', 'Snapshot'],
   verifying: ['Volume', 'Verify'],
+  'copying-snapshots': ['Volume', 'Copy of missing snapshots'],
   exporting: ['Volume', 'Export'],
   'awaiting-switch': ['New volume', 'Reinstall or rescue'],
   'copying-disk': ['VM', 'Storage migration, while it copies'],

@@ -7,7 +7,7 @@ import {
   dataReplicas,
   isCurrent,
 } from '../../../coordinator/src/kinds/storage/replica/preconditions.ts'
-import { checkMoments, lacksOnlyNodes } from '../checks.ts'
+import { checkMoments, checkSnapshotCopies, lacksOnlyNodes } from '../checks.ts'
 import type { Cluster } from '../cluster.ts'
 import { volumesOn } from '../devices.ts'
 import type { SimulatedHost } from '../host.ts'
@@ -120,6 +120,7 @@ export function checkRepaired(run: Cluster): string[] {
           `operation hangs: ${kind} of ${subject} needs ${waiting?.reason}`,
       ),
     ...checkMoments(run.world),
+    ...checkSnapshotCopies(run.world),
   ]
 }
 

@@ -6,7 +6,7 @@ import {
   updateVirtualMachineCommand,
 } from '@keelson/coordinator/kinds'
 import { amountsToResources } from '@keelson/coordinator/state'
-import type { OperationKind, Volume } from '@keelson/shared/model'
+import { EXPENDABLE_LABEL, type OperationKind, type Volume } from '@keelson/shared/model'
 import { sleep } from '@keelson/shared/runtime'
 import { admitTenantSpec } from '../../../coordinator/src/kinds/cluster/tenant/admit.ts'
 import { importRequest } from '../../../coordinator/src/testing/operations/imports.ts'
@@ -210,7 +210,8 @@ async function moveVm(run: Run, { node, vm }: Subject): Promise<void> {
 }
 
 async function takeSnapshot(run: Run, { volume }: Subject): Promise<string> {
-  const named = { name: run.newName('snapshot'), labels, dryRun: false }
+  const scheduled = pick(run.world.rng, [labels, { [EXPENDABLE_LABEL]: 'true' }])
+  const named = { name: run.newName('snapshot'), labels: scheduled, dryRun: false }
   await run.admin.sendCommand((admission) => createSnapshotCommand(admission, ACTOR, named, volume))
   await pause(run, SHORT_MS)
   return named.name

@@ -29,7 +29,7 @@ export const move = defineVerb({
     allowRestart: toggle('allow a shutdown and restart if live migration is not possible'),
     withLocalDisks: toggle('copy its single-replica disks to the target first (needs DRBD 9)'),
     diskBandwidth: sizeBytes('limit of those copies in bytes per second, such as 100MiB', 'rate'),
-    leaveSnapshots: toggle('accept that the scheduled snapshots of those disks are deleted'),
+    leaveSnapshots: toggle('accept that some snapshots cannot follow those disks'),
     ...mutationFlags,
     ...waitFlags,
   },

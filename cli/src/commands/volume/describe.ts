@@ -243,6 +243,7 @@ function sizeOnceKnown(sizeBytes: bigint): string {
 }
 
 function moveText({ fromNode, offline, operation, toNode }: ReplicaMove): string {
+  if (fromNode === '') return `missing snapshots to a replica (${operation})`
   if (toNode === '') return `snapshots off ${fromNode} (${operation})`
   return `${fromNode} → ${toNode}${offline ? ', offline' : ''} (${operation})`
 }

@@ -8,6 +8,7 @@ import {
   renamed,
   required,
   text,
+  toggle,
   waitFlags,
 } from '../../verb/index.ts'
 import { waitForOperation } from '../operation/index.ts'
@@ -20,7 +21,7 @@ export const move = defineVerb({
   summary: 'move a replica and its snapshots to another node',
   description:
     'The new replica is synchronized before the old one is removed; until then the operation ' +
-    'can be cancelled. Snapshots that no other replica has are transferred too. A replicated ' +
+    "can be cancelled. The replica's snapshots are transferred too. A replicated " +
     'volume stays usable, but must not be attached on the source node (with --no-wait, the move ' +
     'ends after the detach). An unreplicated volume moves offline and must be unused.',
   args: { name: argument('name of the volume', 'volume') },
@@ -31,6 +32,7 @@ export const move = defineVerb({
     ),
     to: text('node', 'target node (default: chosen by the scheduler)', { complete: 'node' }),
     pool: text('name', 'target pool (default: any eligible pool)', { complete: 'pool' }),
+    leaveSnapshots: toggle('transfer only unscheduled snapshots that no other replica has'),
     ...mutationFlags,
     ...waitFlags,
   },
@@ -45,6 +47,7 @@ export const move = defineVerb({
       fromNode: flags.from,
       toNode: flags.to ?? '',
       toPool: flags.pool ?? '',
+      leaveSnapshots: flags.leaveSnapshots,
       dryRun: flags.dryRun,
       requireDetached: flags.wait,
     })

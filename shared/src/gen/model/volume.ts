@@ -80,9 +80,9 @@ export interface Replica {
 
 /** A replica move. The new replica is synchronized before the old one is removed. */
 export interface ReplicaMove {
-  /** Source node. */
+  /** Source node; empty while snapshots are copied to a replica that lacks them. */
   readonly fromNode: string
-  /** Target node; empty if only snapshots leave from_node. */
+  /** Target node; empty if only snapshots move. */
   readonly toNode: string
   /** Name of the operation. */
   readonly operation: string

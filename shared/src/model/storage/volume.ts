@@ -53,6 +53,8 @@ export interface Replica extends contract.Replica {
   readonly staleContentUid?: string
   /** What the replica will take in its pool once its first data has been copied. */
   readonly expectedBytes?: number
+  /** The user has moved it here without the volume's snapshots, so healing does not add them. */
+  readonly leavesSnapshots?: true
 }
 
 /** A transfer fails when one of its nodes has been unreachable for this long. */
@@ -264,4 +266,9 @@ export const DETACHING_FROM = 'DetachingFrom.'
 /** Whether a detach is pending. */
 export function isDetaching({ status }: Volume): boolean {
   return status.conditions.some(({ type }) => type.startsWith(DETACHING_FROM))
+}
+
+/** Whether a move only copies snapshots to a replica that lacks them, and takes nothing away. */
+export function isSnapshotRepair(move: contract.ReplicaMove | undefined): boolean {
+  return move?.fromNode === ''
 }

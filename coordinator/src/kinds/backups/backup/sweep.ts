@@ -1,6 +1,6 @@
 /**
  * Deletes expendable snapshots, those of backups and schedules, that have outlived their purpose,
- * or whose space is needed. Moves and deletions ignore them, so this removes their copies afterwards.
+ * or whose space is needed, and the copies that a migration or deletion leaves behind.
  */
 import {
   isBackupBase,
@@ -21,7 +21,8 @@ import {
   type StateView,
 } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
-import { copyOn, restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
+import { dataReplicas } from '../../storage/replica/preconditions.ts'
+import { copyOn, isMovable, restoreInProgress } from '../../storage/replica/snapshot-copies.ts'
 import { abortSnapshot } from '../../storage/snapshot/consistency-group.ts'
 import { putSnapshot } from '../../storage/snapshot/records.ts'
 import { removeVolume } from '../../storage/volume/report.ts'
@@ -107,9 +108,24 @@ function isGone(state: StateView, { meta, status }: Volume): boolean {
   return isEmpty && meta.deletionRequestedAt !== undefined
 }
 
-/** A scheduled snapshot does not move: each copy lasts as long as the replica in its pool. */
-export function keepsScheduledCopy(volume: Volume, copy: SnapshotReplica): boolean {
-  return volume.meta.deletionRequestedAt === undefined && hasReplicaAt(volume, copy)
+/**
+ * A copy of a scheduled snapshot lasts as long as the replica in its pool. After that, it stays if
+ * no replica has the snapshot, so that it can still be transferred to one.
+ */
+export function keepsScheduledCopy(
+  volume: Volume,
+  snapshot: Snapshot,
+  copy: SnapshotReplica,
+): boolean {
+  if (volume.meta.deletionRequestedAt !== undefined) return false
+  if (hasReplicaAt(volume, copy)) return true
+
+  // A node holds only one copy, so one in another pool than its replica prevents a transfer too.
+  const isOnReplicaNode = dataReplicas(volume).some(
+    ({ node }) => copyOn(snapshot, node)?.phase === 'Ready',
+  )
+
+  return isMovable(snapshot) && copy.phase === 'Ready' && !isOnReplicaNode
 }
 
 function planSweep(state: StateView, volume: Volume, evictions: Evictions): readonly Trimmed[] {
@@ -117,12 +133,15 @@ function planSweep(state: StateView, volume: Volume, evictions: Evictions): read
     (id) => state.snapshots.get(id)!,
   )
 
+  // A move reads the copies on its source, and deletes them itself.
+  const isMoving = (snapshot: Snapshot) => volume.status.move !== undefined && isMovable(snapshot)
+
   return all.filter(isExpendable).flatMap((snapshot) => {
     const copies = snapshotCopies(snapshot)
     const needed = copies.filter((copy) =>
       isBackupSnapshot(snapshot)
         ? isNeededByBackup(state, volume, snapshot, copy, all)
-        : keepsScheduledCopy(volume, copy),
+        : isMoving(snapshot) || keepsScheduledCopy(volume, snapshot, copy),
     )
 
     const poolOf = ({ node, pool }: SnapshotReplica): string => poolId(node, pool)

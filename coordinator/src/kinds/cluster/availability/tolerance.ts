@@ -4,10 +4,13 @@ import {
   type GuaranteeCheck,
   type Impact,
   isDiskful,
+  isHidden,
   plural,
+  snapshotCopies,
   type Tolerance,
   type ToleranceGap,
   type Volume,
+  wasCompleted,
 } from '@keelson/shared/model'
 import { fleetView, placedRules, verifyLoss } from '../../../placement/index.ts'
 import { keepsMajority, needsQuorum, type StateView } from '../../../state/index.ts'
@@ -39,6 +42,10 @@ const CAUSES = {
   NoCurrentReplica: [
     'only one replica is online and up to date',
     'bring the others back, or wait for the resync',
+  ],
+  SingleSnapshotCopy: [
+    'fewer than two copies are online, although the volume is replicated',
+    'healing copies it to the other replicas if they have space, or delete it',
   ],
   NoVolumeQuorum: ['DRBD would lose quorum', 'bring back or add a replica or tiebreaker'],
   NotMovable: ['pinned, blocked from eviction or not yet started', 'see "keelson vm show"'],
@@ -111,7 +118,9 @@ function evaluate(state: StateView, plane: ControlPlane): FailureTolerance {
   )
 
   return {
-    data: hasData ? summarize(volumeExposures) : EMPTY,
+    data: hasData
+      ? summarize([...volumeExposures, ...exposedSnapshots(state, volumeExposures)])
+      : EMPTY,
     // A VM that has no node can be down too, so exposures count even if no VM is placed.
     vms: hasPlacedVms || vmExposures.length > 0 ? summarize(vmExposures) : EMPTY,
     controlPlane: summarize(controlPlaneExposures),
@@ -264,6 +273,22 @@ function exposedVolumes(state: StateView, node: string): readonly Exposure[] {
   return [...state.nodeIndex.volumesOn(node)].flatMap((name) => {
     const reason = whyUnavailable(state, name, node)
     return reason ? exposure(`volume/${name}`, reason) : []
+  })
+}
+
+/** The snapshots that one failure would take away, although their volume would survive it. */
+function exposedSnapshots(state: StateView, volumes: readonly Exposure[]): readonly Exposure[] {
+  const exposedVolumes = new Set(volumes.map(({ subject }) => subject))
+  return [...state.snapshots.values()].flatMap((snapshot) => {
+    const { meta, spec } = snapshot
+    if (isHidden(meta.name) || isImageCopy(spec.volume) || !wasCompleted(snapshot)) return []
+    if (exposedVolumes.has(`volume/${spec.volume}`)) return []
+
+    const copies = snapshotCopies(snapshot).filter(
+      ({ node, phase }) => phase === 'Ready' && isOnline(state, node),
+    )
+
+    return copies.length < 2 ? exposure(`snapshot/${meta.name}`, 'SingleSnapshotCopy') : []
   })
 }
 

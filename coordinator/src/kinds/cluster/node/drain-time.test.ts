@@ -60,7 +60,11 @@ it('the estimated duration of a drain includes the local disks that move with a 
   const estimateFor = async (size: string) => {
     const { run, state } = await prepareCluster({
       layout: 'unreplicated',
-      prepare: ['volume delete v', `volume create x --size ${size}`, 'vm create x --volumes x'],
+      prepare: [
+        'volume delete v',
+        `volume create x --size ${size} --replicas 1`,
+        'vm create x --volumes x',
+      ],
     })
 
     const { node } = state.virtualMachines.get('x')!.status

@@ -1,11 +1,11 @@
 /** Identifies the node or pool that a drain empties, and reports what remains on it. */
 
-import { isDiskful, isExpendable, isHidden } from '@keelson/shared/model'
+import { isDiskful, isExpendable } from '@keelson/shared/model'
 import { poolId, type RebalanceRecord, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { isScratchVolume } from '../../common/scratch-volume.ts'
 import { isImageCopy } from '../../storage/image-copy/index.ts'
-import { copyOn } from '../../storage/replica/snapshot-copies.ts'
+import { copyOn, isInFailingPool, isMovable } from '../../storage/replica/snapshot-copies.ts'
 import { isAssigned } from '../../storage/volume/deferred-detach.ts'
 
 /** The node or pool that a drain empties. */
@@ -92,11 +92,13 @@ function volumesWithSnapshotOn(state: StateView, node: string, pool?: string): s
   return [...state.nodeIndex.snapshotsOn(node)].flatMap((name) => {
     const snapshot = state.snapshots.get(name)!
 
-    // Internal (hidden) snapshots are not moved, nor are expendable ones, which a move deletes.
-    if (isHidden(name) || isExpendable(snapshot)) return []
-
     const copy = copyOn(snapshot, node)
-    return copy && (pool === undefined || copy.pool === pool) ? snapshot.spec.volume : []
+    if (!copy || !isMovable(snapshot) || (pool !== undefined && copy.pool !== pool)) return []
+
+    // A move leaves scheduled snapshots that are unreadable, or on a failing disk, to the sweep and
+    // to healing.
+    const isLeft = copy.phase !== 'Ready' || isInFailingPool(state, copy)
+    return isLeft && isExpendable(snapshot) ? [] : snapshot.spec.volume
   })
 }
 

@@ -244,25 +244,20 @@ describe('a VM with unreplicated disks', () => {
     },
   )
 
-  it('is not moved by a migration or a drain if that would delete scheduled snapshots, unless --leave-snapshots is given', async () => {
+  it('takes the scheduled snapshots of its disks along in a drain', async () => {
     const cluster = await unreplicated(VM)
-    const { attempt, run, settle } = cluster
+    const { run, settle } = cluster
     const labels = { [EXPENDABLE_LABEL]: 'true' }
     run('CreateSnapshot', 'hourly', { name: 'hourly', labels, volume: 'v' })
     settle()
 
-    const warning = 'these scheduled snapshots are deleted: hourly'
-    const move = { name: 'web', toNode: 'b', withLocalDisks: true }
-    expect(attempt('MoveVirtualMachine', move)?.message).toContain(warning)
-
-    const { drain } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
-    expect(JSON.stringify(drain?.blockers)).toMatch(/hourly.*--with-local-disks --leave-snapshots/)
+    const { deletions, drain } = run('DrainNode', 'a', { node: 'a', concurrency: 0 })
+    expect([deletions, drain?.blockers]).toEqual([undefined, []])
     settle()
-    expect(placesOf(cluster)).toBe('a/p')
+    expect(placesOf(cluster)).not.toBe('a/p')
 
-    const { notes, operation } = run('MoveVirtualMachine', 'web', { ...move, leaveSnapshots: true })
-    expect(notes).toEqual([warning])
-    expect(resultOf(cluster, operation)).toMatch(/^Succeeded/)
+    const copies = cluster.state.snapshots.get('hourly')!.status.replicas
+    expect(copies.map(({ node, pool }) => `${node}/${pool}`)).toEqual([placesOf(cluster)])
   })
 
   it('cannot be live-migrated if no other node can store its disks, and the error does not suggest a restart', async () => {

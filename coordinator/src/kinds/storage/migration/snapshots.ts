@@ -12,6 +12,7 @@ import type { NodeLoss } from '../../../operations/index.ts'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { moveSnapshots } from '../replica/move-start.ts'
 import { dataReplicas } from '../replica/preconditions.ts'
+import { isMovable } from '../replica/snapshot-copies.ts'
 import { volumeSubject } from '../replica/volume-record.ts'
 
 /** The snapshots that are in none of the migrated volume's pools, and so allow no rollback. */
@@ -27,8 +28,8 @@ function strandedSnapshots(state: StateView, migrated: Volume): readonly Snapsho
 
 /**
  * Selects the snapshots to transfer to a migrated volume's new pools, and the single node to take
- * them from. Scheduled and backup snapshots (expendable) are left out. So are snapshots in another
- * pool of a new replica's node, because a node can hold only one copy of a snapshot.
+ * them from. Snapshots in another pool of a new replica's node are left out, because a node can
+ * hold only one copy of a snapshot.
  */
 function followingSnapshots(
   state: StateView,
@@ -37,7 +38,7 @@ function followingSnapshots(
   const nodesOf = (snapshot: Snapshot): string[] => snapshotCopies(snapshot).map(({ node }) => node)
   const movable = strandedSnapshots(state, migrated).filter(
     (snapshot) =>
-      !isExpendable(snapshot) &&
+      isMovable(snapshot) &&
       !dataReplicas(migrated).some(({ node }) => nodesOf(snapshot).includes(node)),
   )
 

@@ -18,6 +18,8 @@ declare module '../../common/command.ts' {
       readonly toPool: string
       /** Refuse if the volume is attached on `fromNode`, instead of waiting for the detach. */
       readonly requireDetached?: boolean | undefined
+      /** Transfer only the snapshots that would otherwise have no copy with a replica. */
+      readonly leaveSnapshots?: boolean | undefined
     }
     readonly AddReplica: {
       readonly volume: string

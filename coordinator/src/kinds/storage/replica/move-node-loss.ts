@@ -32,7 +32,7 @@ export function onLossWhileCopying(draft: Draft, volume: Volume, loss: NodeLoss)
   const { cause, message, node } = loss
   const { fromNode, toNode, transfer } = volume.status.move!
   const movesOnlySnapshots = toNode === ''
-  const isSenderOrReceiver = node === fromNode || node === transfer?.target.node
+  const isSenderOrReceiver = [fromNode, transfer?.source.node, transfer?.target.node].includes(node)
 
   // A move of snapshots alone does not need the volume's other nodes.
   if (movesOnlySnapshots && !isSenderOrReceiver) {

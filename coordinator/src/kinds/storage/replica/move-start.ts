@@ -1,34 +1,22 @@
 /**
  * Starts moving a volume's replica or snapshots to another node. `move.ts` has the later stages.
  */
-import { KeelsonError } from '@keelson/shared/errors'
+import { isCode, KeelsonError } from '@keelson/shared/errors'
 import {
-  formatSize,
   isDiskful,
   type PlacementReport,
+  plural,
   type Replica,
   type ReplicaMove,
   type Snapshot,
   type Volume,
 } from '@keelson/shared/model'
 import { preemptOperations, startOperation } from '../../../operations/index.ts'
-import {
-  demandOfVolume,
-  effectivePolicy,
-  provisionableBytes,
-  volumeWarnings,
-  whyCopyDoesNotFit,
-} from '../../../placement/index.ts'
-import {
-  createDraft,
-  type Draft,
-  poolId,
-  type StateView,
-  snapshotDataBytes,
-} from '../../../state/index.ts'
+import { demandOfVolume, volumeWarnings } from '../../../placement/index.ts'
+import { createDraft, type Draft, type StateView } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVolume, isOnline } from '../../common/lookup.ts'
-import { refuseVolume, refuseVolumeInUse } from '../../common/refuse.ts'
+import { refuseVolumeInUse } from '../../common/refuse.ts'
 import { recordPlacementWarnings } from '../../common/warn.ts'
 import {
   describeReplicaLocations,
@@ -36,6 +24,7 @@ import {
   newReplica,
   newTiebreaker,
   type PoolLocation,
+  requireSnapshotCapacity,
   withNewDataReplica,
 } from './allocation.ts'
 import { describeAttachedUse } from './busy.ts'
@@ -50,7 +39,13 @@ import {
 } from './move-target.ts'
 import { moveHeldVms, requireOfflineMove, vmNeeds } from './offline-move.ts'
 import { dataReplicas } from './preconditions.ts'
-import { reserveCopies, snapshotsOn } from './snapshot-copies.ts'
+import { isInFailingPool, reserveCopies, snapshotsOn } from './snapshot-copies.ts'
+import {
+  planSnapshotDelivery,
+  provisionedBytes,
+  type SnapshotDelivery,
+  totalDataBytes,
+} from './snapshot-target.ts'
 import { snapshotsToTransfer, targetProblem, withTransfer } from './transfer.ts'
 import {
   putVolume,
@@ -115,8 +110,39 @@ function startMove(draft: Draft, volume: Volume, request: MoveRequest): StartedM
     refuseVolumeInUse(volume, attachedUse.problem, `fix: ${attachedUse.remedy}`)
   }
 
+  // On a failing disk, the volume's data must not wait for snapshots. Healing copies them later.
+  const indispensable = snapshotsToTransfer(state, volume, fromNode, /* isMinimal */ true)
+  if (request.leaveSnapshots || isInFailingPool(state, leaving)) {
+    return beginMove(draft, volume, leaving, request, indispensable)
+  }
+
   const snapshots = snapshotsToTransfer(state, volume, fromNode)
-  return beginMove(draft, volume, leaving, request, snapshots)
+  try {
+    return beginMove(draft, volume, leaving, request, snapshots)
+  } catch (error) {
+    if (snapshots.length === indispensable.length || !isCode(error, 'RESOURCE_EXHAUSTED')) {
+      throw error
+    }
+
+    // If the snapshots are not the obstacle, this raises the error without them.
+    beginMove(createDraft(state, draft.stamp), volume, leaving, request, indispensable)
+    throw withoutSnapshotsHint(KeelsonError.from(error), volume, fromNode, snapshots)
+  }
+}
+
+/** Adds to a placement error that the replica would fit without its snapshots. */
+function withoutSnapshotsHint(
+  { code, details, message, reason, report }: KeelsonError,
+  { meta: { name } }: Volume,
+  fromNode: string,
+  snapshots: readonly Snapshot[],
+): KeelsonError {
+  const hint = `fix: delete snapshots, or move without them: keelson volume replica migrate ${name} --node ${fromNode} --leave-snapshots`
+  return new KeelsonError(
+    code,
+    `volume "${name}" cannot move with its ${plural(snapshots.length, 'snapshot')}: ${message}`,
+    { details: [...details, hint], report, ...(reason && { reason }) },
+  )
 }
 
 /** Whether a node has snapshots of a volume but no replica to move, as after healing. */
@@ -154,14 +180,20 @@ export function beginMove(
   const volumeToPlace = hasData ? withTargetAllowed(volume, request) : volume
   const { place, report } = placeMovedReplica(state, volumeToPlace, leaving, { ...request, needs })
 
+  // Placement has assumed a thin pool. In a thick one, each snapshot takes its full size.
+  if (hasData && snapshots.length > 0) {
+    const snapshotBytes = provisionedBytes(snapshots, /* isThin */ false)
+    requireSnapshotCapacity(state, place, volume.spec.sizeBytes + snapshotBytes)
+  }
+
   // Snapshots follow a data replica. A tiebreaker has no pool, so snapshots on its node go to the
   // pool of any data replica.
-  const anyNode = ''
-  const needsOtherPool = !hasData && snapshots.length > 0
-  const transferTarget = needsOtherPool ? snapshotTarget(state, volume, snapshots, anyNode) : place
+  const delivery = hasData
+    ? { snapshots, target: place }
+    : planSnapshotDelivery(state, volume, snapshots, { fromNode, toNode: '' })
 
   // Record the move, with the target appended to the replicas.
-  const replicas = withTargetReplica(state, volume, leaving, place)
+  const replicas = withTargetReplica(state, volume, leaving, place, request.leaveSnapshots)
   const message = hasData
     ? `moving the replica on ${describeReplicaLocations([leaving])} to ${describeReplicaLocations(replicas.slice(-1))}`
     : `moving the tie-breaker on ${fromNode} to ${place.node}`
@@ -179,7 +211,7 @@ export function beginMove(
   }
 
   const moving = withStatus(volume, { replicas })
-  putMove(draft, moving, withTransfer(state, volume, move, snapshots, transferTarget))
+  putMove(draft, moving, withDelivery(state, volume, move, delivery))
 
   // Stopped VMs follow their unreplicated disk to its new node.
   if (offline) moveHeldVms(draft, volume, place.node)
@@ -196,8 +228,8 @@ export function beginMove(
 }
 
 /**
- * Starts to remove a volume's snapshots from a node that keeps no replica of it. Snapshots without
- * another copy are first transferred to `toNode` or, if that is empty, to any replica's node.
+ * Starts to remove a volume's snapshots from a node that keeps no replica of it. Those that a
+ * replica lacks are first transferred to it, on `toNode` unless that is empty.
  */
 export function moveSnapshots(
   draft: Draft,
@@ -207,21 +239,30 @@ export function moveSnapshots(
   const { state } = draft
   const subject = `volume/${volume.meta.name}`
   const snapshots = snapshotsToTransfer(state, volume, fromNode)
-  const target = snapshots.length > 0 ? snapshotTarget(state, volume, snapshots, toNode) : undefined
-  const message = target
-    ? `moving the snapshots on ${fromNode} to ${target.node}/${target.pool}`
+  const delivery = planSnapshotDelivery(state, volume, snapshots, { fromNode, toNode })
+  const message = delivery
+    ? `moving the snapshots on ${fromNode} to ${delivery.target.node}/${delivery.target.pool}`
     : `removing the snapshot copies on ${fromNode}, which other replicas have too`
 
   const operation = startOperation(draft, 'VolumeMove', subject, message)
 
   // In the stored move, an empty `toNode` means that only snapshots move, and no replica.
   const move = { fromNode, toNode: '', operation }
-  putMove(draft, volume, target ? withTransfer(state, volume, move, snapshots, target) : move)
+  putMove(draft, volume, withDelivery(state, volume, move, delivery))
   return { operation, report: summaryReport(state, subject, message) }
 }
 
+function withDelivery(
+  state: StateView,
+  volume: Volume,
+  move: ReplicaMove,
+  delivery: SnapshotDelivery | undefined,
+): ReplicaMove {
+  return delivery ? withTransfer(state, volume, move, delivery.snapshots, delivery.target) : move
+}
+
 /** Stores a new move, notifies the nodes, and reserves space for the snapshots to transfer. */
-function putMove(draft: Draft, volume: Volume, move: ReplicaMove): void {
+export function putMove(draft: Draft, volume: Volume, move: ReplicaMove): void {
   const moving = withStatus(volume, { move })
   putVolume(draft, moving)
   touchNodes(draft, moving)
@@ -234,11 +275,18 @@ function withTargetReplica(
   { status: { replicas } }: Volume,
   leaving: Replica,
   place: PoolLocation,
+  leavesSnapshots = false,
 ): readonly Replica[] {
+  if (!isDiskful(leaving)) {
+    return [...replicas, newTiebreaker(state, place.node, freeDrbdNodeId(replicas))]
+  }
+
   const isUnreplicated = leaving.drbdNodeId === undefined
-  if (isUnreplicated) return [...replicas, newReplica(state, place)]
-  if (isDiskful(leaving)) return withNewDataReplica(state, replicas, place).replicas
-  return [...replicas, newTiebreaker(state, place.node, freeDrbdNodeId(replicas))]
+  const all = isUnreplicated
+    ? [...replicas, newReplica(state, place)]
+    : withNewDataReplica(state, replicas, place).replicas
+
+  return leavesSnapshots ? all.with(-1, { ...all.at(-1)!, leavesSnapshots }) : all
 }
 
 /**
@@ -283,55 +331,8 @@ function targetNeeds(
   if (!needsOfVms && snapshots.length === 0) return undefined
   return {
     // `extraBytes` is provisioned size, and `extraCopyBytes` is the data that is really written.
-    extraBytes: totalBytes(snapshots) + (needsOfVms?.followingBytes ?? 0),
+    extraBytes: provisionedBytes(snapshots, /* isThin */ true) + (needsOfVms?.followingBytes ?? 0),
     extraCopyBytes: totalDataBytes(snapshots),
     problemOn: (node) => targetProblem(state, snapshots, node) ?? needsOfVms?.problemOn(node),
   }
-}
-
-/**
- * Chooses the target pool for snapshots that move without a replica. The pool must hold a replica
- * of the volume, so that a rollback can use them. An empty `toNode` allows any node, and uncordoned
- * nodes are preferred. Raises FAILED_PRECONDITION if no pool is suitable.
- */
-function snapshotTarget(
-  state: StateView,
-  volume: Volume,
-  snapshots: readonly Snapshot[],
-  toNode: string,
-): PoolLocation {
-  const bytes = totalBytes(snapshots)
-  const isCordoned = ({ node }: PoolLocation) => !state.nodes.get(node)?.spec.schedulable
-  const replicas = dataReplicas(volume)
-    .filter(({ node }) => toNode === '' || node === toNode)
-    .sort((a, b) => Number(isCordoned(a)) - Number(isCordoned(b)))
-
-  // For each replica, why its pool is unsuitable; undefined if it is suitable.
-  const problems = replicas.map(({ node, pool }) => {
-    const candidate = state.nodeIndex.candidate(poolId(node, pool))
-    if (!candidate || provisionableBytes(candidate) < bytes) {
-      return `pool ${node}/${pool} has no space for ${formatSize(bytes)}`
-    }
-
-    const policy = effectivePolicy(state, demandOfVolume(volume))
-    const shortage = whyCopyDoesNotFit(candidate, policy, totalDataBytes(snapshots))
-    return shortage ? `in pool ${node}/${pool}, ${shortage}` : targetProblem(state, snapshots, node)
-  })
-
-  const firstSuitable = replicas.find((_, index) => problems[index] === undefined)
-  if (firstSuitable) return firstSuitable
-
-  const reason = problems.join('; ') || `it has no replica on ${toNode}`
-  return refuseVolume(
-    volume,
-    `has no replica that can take snapshot "${snapshots[0]?.meta.name}": ${reason}`,
-  )
-}
-
-function totalBytes(snapshots: readonly Snapshot[]): number {
-  return snapshots.reduce((sum, { status }) => sum + status.sizeBytes, 0)
-}
-
-function totalDataBytes(snapshots: readonly Snapshot[]): number {
-  return snapshots.reduce((sum, snapshot) => sum + snapshotDataBytes(snapshot), 0)
 }

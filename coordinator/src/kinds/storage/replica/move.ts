@@ -5,11 +5,14 @@
  *   Dropping   the source node deletes its replica
  *
  * Snapshots and unreplicated volumes are copied by a transfer (`transfer.ts`). A move without
- * `toNode` takes only snapshots off a node. Healing is a move whose source is offline.
+ * `toNode` takes only snapshots off a node. Healing is a move whose source is offline, and
+ * `snapshot-repair.ts` starts one without any source.
  */
 
 import {
   isDiskful,
+  isExpendable,
+  isSnapshotRepair,
   type Operation,
   type Replica,
   TRANSFER_TIMEOUT_MS,
@@ -90,6 +93,9 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
   claims,
   waitingFor,
   onNodeLost: { Copying: onLossWhileCopying, Dropping: onLossWhileDropping },
+  // Only a repair yields. The request that it yields to may have stored a move of its own.
+  onPreempted: (draft, volume) =>
+    isSnapshotRepair(volume.status.move) ? withoutMove(draft, volume) : volume,
   nodeTimeoutMs({ status }, node) {
     const { source, target } = status.move?.transfer ?? {}
     const isSenderOrReceiver = node === source?.node || node === target?.node
@@ -106,8 +112,10 @@ export const volumeMove: OperationType<Volume, 'Copying' | 'Dropping'> = {
     const isSyncing = target?.replication !== undefined && target.phase !== 'Ready'
     return isSyncing ? Math.min(transferPercent, copiedPercent(target)) : transferPercent
   },
-  whyNotCancellable: ({ meta, status }) =>
-    `the replica of volume "${meta.name}" on ${status.move?.fromNode} is already being removed`,
+  whyNotCancellable: ({ meta, status: { move } }) =>
+    isSnapshotRepair(move)
+      ? `the snapshots of volume "${meta.name}" are already copied`
+      : `the replica of volume "${meta.name}" on ${move?.fromNode} is already being removed`,
 }
 
 /**
@@ -129,6 +137,19 @@ function claims(volume: Volume, state: StateView): readonly Claim[] {
     }),
   )
 
+  if (isSnapshotRepair(volume.status.move)) {
+    // A user who deletes a snapshot ends the repair. Retention waits, or it would do so every time.
+    const isScheduled = (uid: string): boolean => {
+      const snapshot = state.snapshots.get(state.nodeIndex.snapshotByUid(uid) ?? '')
+      return snapshot !== undefined && isExpendable(snapshot)
+    }
+
+    return [
+      volumeClaim(volume, 'copying-snapshots', 'its snapshots are being copied'),
+      ...snapshots.filter((_, index) => isScheduled(transfer!.snapshotUids[index]!)),
+    ]
+  }
+
   return [
     volumeClaim(volume, 'moving', description),
     ...(offline ? [volumeClaim(volume, 'moving-offline', description)] : []),
@@ -145,6 +166,7 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
   // The data has been copied, and the source node is cleaning up.
   if (volumeMove.stageOf(volume) === 'Dropping') {
     if (source?.phase === 'Deleting') return [deletionWait(source), ...waits]
+    if (isSnapshotRepair(volume.status.move)) return [{ reason: 'a restore from its snapshots' }]
     return [...waits, { reason: `${fromNode} to delete its snapshots`, node: fromNode }]
   }
 
@@ -160,11 +182,11 @@ function waitingFor(state: StateView, volume: Volume): readonly Wait[] {
  * The transfer needs both its nodes, so each gets an entry. Empty if nothing is left to transfer.
  */
 function waitsForTransfer(state: StateView, volume: Volume): readonly Wait[] {
-  const { fromNode, transfer } = volume.status.move!
+  const { transfer } = volume.status.move!
   if (!transfer || isTransferred(state, volume)) return []
 
   return [transfer.target, transfer.source].map(({ node }) => ({
-    reason: `the transfer from ${fromNode} to ${transfer.target.node}`,
+    reason: `the transfer from ${transfer.source.node} to ${transfer.target.node}`,
     node,
     expectedMs: copyTimeMs(volume.spec.sizeBytes),
   }))
@@ -235,7 +257,10 @@ function advance(draft: Draft, volume: Volume, operation: Operation): void {
 
   // A transfer that times out deletes its copies, but the offline source may never return. So
   // halfway to the timeout, make the copies that are already verified permanent.
-  if (offlineMs(draft, move.fromNode) >= TRANSFER_TIMEOUT_MS / 2) adoptCopies(draft, volume, move)
+  const isSourceAtRisk = offlineMs(draft, move.fromNode) >= TRANSFER_TIMEOUT_MS / 2
+
+  // A repair can be interrupted at any time, so it keeps each copy at once.
+  if (isSourceAtRisk || isSnapshotRepair(move)) adoptCopies(draft, volume, move)
 
   // Show the transfer's progress or, after the copy, the VM or attachment that still uses the
   // source.

@@ -1,9 +1,9 @@
 /**
  * Reserves, adopts and deletes snapshot copies as a replica moves. A copy on the source node is
- * deleted only while a node that keeps a replica has the snapshot too. Other snapshots are
- * transferred first.
+ * deleted only while a node that keeps a replica has the snapshot too.
  */
 import {
+  DISK_FAILING,
   isDiskful,
   isExpendable,
   isHidden,
@@ -15,24 +15,35 @@ import {
   subjectName,
   TRANSFER_TIMEOUT_MS,
   type Volume,
+  wasCompleted,
 } from '@keelson/shared/model'
 import { findConflict } from '../../../operations/index.ts'
-import type { Draft, StateView } from '../../../state/index.ts'
+import { type Draft, poolId, type StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
+import { poolDiskHealth } from '../pool/disk-health.ts'
+import type { PoolLocation } from './allocation.ts'
 
 /** Snapshots that one transaction updates; a volume may have hundreds. */
 const SNAPSHOTS_PER_TRANSACTION = 16
 
-/**
- * The snapshots that move along with a volume's replica, ordered by size and then oldest first.
- * Internal (hidden) snapshots, and those of schedules and backups (expendable), do not move.
- */
+/** Internal (hidden) snapshots do not move, nor do scheduled ones that were never completed. */
+export function isMovable(snapshot: Snapshot): boolean {
+  return !isHidden(snapshot.meta.name) && (!isExpendable(snapshot) || wasCompleted(snapshot))
+}
+
+/** Whether a replica or a snapshot's copy is on a disk that is expected to fail. */
+export function isInFailingPool(state: StateView, { node, pool: name }: PoolLocation): boolean {
+  const pool = state.pools.get(poolId(node, name))
+  const health = pool && poolDiskHealth(pool)
+  return health?.status === 'False' && health.reason === DISK_FAILING
+}
+
+/** The snapshots that move along with a volume's replica, ordered by size and then oldest first. */
 export function movableSnapshots(state: StateView, { meta }: Volume): readonly Snapshot[] {
   return [...state.nodeIndex.snapshotsOf(meta.name)]
-    .filter((name) => !isHidden(name))
     .sort()
     .map((name) => state.snapshots.get(name)!)
-    .filter((snapshot) => !isExpendable(snapshot))
+    .filter(isMovable)
     .sort((a, b) => a.status.sizeBytes - b.status.sizeBytes || a.meta.createdAt - b.meta.createdAt)
 }
 
@@ -54,14 +65,14 @@ function otherHolders({ status }: Volume, snapshot: Snapshot, from: string): rea
     .filter((node) => node !== from && copyOn(snapshot, node)?.phase === 'Ready')
 }
 
-/**
- * The volume's snapshots on `node` of which no other online replica has a Ready copy. They must be
- * transferred before the node can be emptied.
- */
-export function lastCopiesOn(state: StateView, volume: Volume, node: string): readonly Snapshot[] {
-  return snapshotsOn(state, volume, node).filter(
-    (snapshot) => !otherHolders(volume, snapshot, node).some((other) => isOnline(state, other)),
-  )
+/** Whether no online replica apart from the one on `node` has a Ready copy of the snapshot. */
+export function isLastCopy(
+  state: StateView,
+  volume: Volume,
+  snapshot: Snapshot,
+  node: string,
+): boolean {
+  return !otherHolders(volume, snapshot, node).some((other) => isOnline(state, other))
 }
 
 /** The copy of a snapshot that a move is transferring. */
@@ -155,9 +166,7 @@ export function dropRedundantCopies(draft: Draft, volume: Volume, node: string):
   const { state } = draft
   const redundant = snapshotsOn(state, volume, node)
     .map(({ meta }) => draft.get('snapshot', meta.name)!)
-    .filter((snapshot) =>
-      otherHolders(volume, snapshot, node).some((other) => isOnline(state, other)),
-    )
+    .filter((snapshot) => !isLastCopy(state, volume, snapshot, node))
     .filter((snapshot) => !restoreInProgress(state, snapshot))
 
   for (const snapshot of redundant.slice(0, SNAPSHOTS_PER_TRANSACTION)) {

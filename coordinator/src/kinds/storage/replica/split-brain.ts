@@ -192,7 +192,7 @@ export function updateSplitBrainCondition(draft: Draft, volume: Volume, reported
 
   // Replicas cannot diverge before the volume is initialized, and the nodes of a move are
   // disconnected on purpose.
-  if (!initialized || move) return volume
+  if (!initialized || move?.toNode) return volume
 
   const isRecorded = hasSplitBrain(volume)
   const others = dataReplicas(volume).filter(({ node }) => node !== reported.node)

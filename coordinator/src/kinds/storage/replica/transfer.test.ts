@@ -197,13 +197,17 @@ describe('a replicated volume with a snapshot', () => {
       'snapshot create s1 --volume data',
       pool('n3'),
       pool('n4'),
-      'volume move data --from n1 --to n3',
+      'volume move data --from n1 --to n3 --leave-snapshots',
     ),
   )
 
-  it('transfers the snapshot along with a moving replica only if no other replica has a copy of it', async () => {
+  it('transfers the last copy of the snapshot even with --leave-snapshots', async () => {
     expect(copies()).toEqual(['n2 Ready'])
-    await run('volume move data --from n2 --to n4', 'observed n4 volume/data=Ready', 'advance')
+    await run(
+      'volume move data --from n2 --to n4 --leave-snapshots',
+      'observed n4 volume/data=Ready',
+      'advance',
+    )
     expect(replicas()).toContain('n2 Ready')
     await settle()
     expect([replicas(), copies()]).toEqual([['n3 Ready', 'n4 Ready'], ['n4 Ready']])

@@ -5,6 +5,7 @@
 import {
   contentUidOf,
   type DesiredTransfer,
+  isExpendable,
   isLocalOnlyAddress,
   isMovingOffline,
   type ObservedReplica,
@@ -19,7 +20,7 @@ import { createSelection, type Draft, poolId, type StateView } from '../../../st
 import { findNode, isOnline } from '../../common/lookup.ts'
 import { refuseVolume } from '../../common/refuse.ts'
 import type { PoolLocation } from './allocation.ts'
-import { copyOn, lastCopiesOn, offlineMs } from './snapshot-copies.ts'
+import { copyOn, isLastCopy, offlineMs, snapshotsOn } from './snapshot-copies.ts'
 import { withStatus } from './volume-record.ts'
 
 /** Why a node cannot take part in a transfer; undefined if it can. */
@@ -46,42 +47,62 @@ export function targetProblem(
   return transferProblem(state, node)
 }
 
-/** The snapshots to transfer off a node. Raises FAILED_PRECONDITION if one cannot be read. */
+/**
+ * The snapshots to transfer off a node: all that can be read there. With `isMinimal`, only the
+ * indispensable ones, which are the last copies of unscheduled snapshots. Raises
+ * FAILED_PRECONDITION if one of those cannot be read.
+ */
 export function snapshotsToTransfer(
   state: StateView,
   volume: Volume,
   node: string,
+  isMinimal = false,
 ): readonly Snapshot[] {
-  const snapshots = lastCopiesOn(state, volume, node)
-  for (const snapshot of snapshots) {
+  return snapshotsOn(state, volume, node).filter((snapshot) => {
     const { name } = snapshot.meta
     const { message, phase } = copyOn(snapshot, node)!
     const problem = phase === 'Ready' ? transferProblem(state, node) : message || `it is ${phase}`
-    if (problem !== undefined) {
+    const isIndispensable = !isExpendable(snapshot) && isLastCopy(state, volume, snapshot, node)
+    if (problem !== undefined && isIndispensable) {
       refuseVolume(
         volume,
         `has the last copy of snapshot "${name}" on ${node}, which cannot be transferred: ${problem}`,
         `fix that, or give up the snapshot: keelson snapshot delete ${name}`,
       )
     }
-  }
 
-  return snapshots
+    return problem === undefined && (isIndispensable || !isMinimal)
+  })
+}
+
+/**
+ * Why the target of a transfer cannot connect to its source; undefined if it can. If both have
+ * loopback addresses, the two agents may be running on the same computer.
+ */
+export function whyUnreachable(
+  state: StateView,
+  source: string,
+  target: string,
+): string | undefined {
+  const addressOf = (node: string) => findNode(state, node).status.transferAddress ?? ''
+  const isCutOff = isLocalOnlyAddress(addressOf(source)) && !isLocalOnlyAddress(addressOf(target))
+  return isCutOff ? `${target} cannot reach ${source} at ${addressOf(source)}` : undefined
 }
 
 /**
  * Adds a transfer to the move: the order for the agents to copy data without DRBD. It covers the
- * snapshots in `lastCopies` that the target lacks and, in an offline move, the volume itself.
- * Returns the move unchanged if there is nothing to copy.
+ * `wanted` snapshots that the target lacks and, in an offline move, the volume itself. Returns the
+ * move unchanged if there is nothing to copy.
  */
 export function withTransfer(
   state: StateView,
   volume: Volume,
   move: ReplicaMove,
-  lastCopies: readonly Snapshot[],
+  wanted: readonly Snapshot[],
   target: PoolLocation,
+  source = move.fromNode,
 ): ReplicaMove {
-  const snapshots = lastCopies.filter((snapshot) => !copyOn(snapshot, target.node))
+  const snapshots = wanted.filter((snapshot) => !copyOn(snapshot, target.node))
   if (snapshots.length === 0 && !move.offline) return move
 
   const peer = (node: string): TransferPeer => {
@@ -91,7 +112,7 @@ export function withTransfer(
 
   const transfer: DesiredTransfer = {
     id: move.operation,
-    source: peer(move.fromNode),
+    source: peer(source),
     target: peer(target.node),
     snapshotUids: snapshots.map(({ meta }) => meta.uid),
     snapshotSizesBytes: snapshots.map(({ status }) => status.sizeBytes),
@@ -99,13 +120,12 @@ export function withTransfer(
     ...(move.offline && { volumeUid: contentUidOf(volume) }),
   }
 
-  // The target cannot connect to a loopback address of the source. If both have such addresses,
-  // though, the two agents may be running on the same computer.
-  if (isLocalOnlyAddress(transfer.source.address) && !isLocalOnlyAddress(transfer.target.address)) {
+  const problem = whyUnreachable(state, source, target.node)
+  if (problem !== undefined) {
     refuseVolume(
       volume,
-      `cannot be copied: ${target.node} cannot reach ${move.fromNode} at ${transfer.source.address}`,
-      `fix: start the agent on ${move.fromNode} with --replication-address`,
+      `cannot be copied: ${problem}`,
+      `fix: start the agent on ${source} with --replication-address`,
     )
   }
 

@@ -40,8 +40,10 @@ export function recordSnapshot(draft: Draft, node: string, report: ObservedSnaps
   const replicas = snapshot.status.replicas.map((other) => (other === replica ? next : other))
 
   // A copy that was transferred from another node can be larger than the recorded size, because LVM
-  // and ZFS round devices up and the transfer includes those extra bytes.
-  const receivedBytes = replica.transferOperation === undefined ? 0 : report.sizeBytes
+  // and ZFS round devices up and the transfer includes those extra bytes. In the other copies of a
+  // replicated volume's snapshot, those bytes are DRBD's metadata, so its size must stay.
+  const canGrow = replica.transferOperation && !volume?.status.move?.transfer?.replicated
+  const receivedBytes = canGrow ? report.sizeBytes : 0
   const sizeBytes = Math.max(snapshot.status.sizeBytes, receivedBytes)
   putSnapshot(draft, { ...snapshot, status: { ...snapshot.status, replicas, sizeBytes } })
 

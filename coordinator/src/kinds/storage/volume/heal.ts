@@ -26,6 +26,7 @@ import { dataReplicas } from '../replica/preconditions.ts'
 import { requireRemovable } from '../replica/removal.ts'
 import { restoreSpread } from '../replica/restore-spread.ts'
 import { findWriter } from '../replica/safety-rule.ts'
+import { repairSnapshots, volumesLackingSnapshots } from '../replica/snapshot-repair.ts'
 import { reconcileTiebreaker } from '../replica/tiebreaker.ts'
 import { isConfirmedOff, isLongOffline, isNodeLost, isUsedOn } from '../replica/unreachable-node.ts'
 import {
@@ -180,12 +181,18 @@ function replaceableVolumes(state: StateView, node: string): readonly string[] {
 
 /**
  * The volumes that need healing regardless of node state: they lack a replica, as after a node's
- * deletion, lack a tiebreaker or have a needless one, or have two replicas in one failure domain.
+ * deletion, lack a tiebreaker or have a needless one, have two replicas in one failure domain, or
+ * have a replica without their snapshots.
  */
 export function underReplicatedVolumes(state: StateView): readonly string[] {
-  return volumesNeedingRepair(state.volumes)
-    .map(({ meta }) => meta.name)
-    .filter((name) => canHeal(state, name))
+  const names = volumesNeedingRepair(state.volumes).map(({ meta }) => meta.name)
+  return [...new Set([...names, ...volumesToCopySnapshotsFor(state)])].filter((name) =>
+    canHeal(state, name),
+  )
+}
+
+function volumesToCopySnapshotsFor(state: StateView): readonly string[] {
+  return replicationSettings(state).heal && !isShutDown(state) ? volumesLackingSnapshots(state) : []
 }
 
 const volumesNeedingRepair = createSelection(needsRepair)
@@ -228,7 +235,7 @@ function hasWrongParity(volume: Volume): boolean {
 
 /**
  * Starts to rebuild the volume's replica on the lost `node` elsewhere. If `node` is empty, adds a
- * missing replica instead, or else corrects the tiebreaker or the spread over failure domains. If a
+ * missing replica instead, or else corrects the tiebreaker, the spread or the snapshots. If a
  * rebuild is refused, records the reason in the volume's Healed condition.
  */
 export function decideHealVolume(
@@ -241,9 +248,16 @@ export function decideHealVolume(
 
   const replacesLostReplica = node !== ''
   if (!replacesLostReplica && !lacksReplica(volume)) {
-    // Make one repair at a time: first the tiebreaker, then replicas that share a failure domain.
+    // Make one repair at a time: first the tiebreaker, then replicas that share a failure domain,
+    // and last the snapshots.
     const hasChanged = hasWrongParity(volume) && restoreParity(draft, volume)
     if (!hasChanged && isCrowded(volume)) restoreSpread(draft, volume)
+
+    const isUnchanged = draft.get('volume', name) === volume
+    if (isUnchanged && volumesToCopySnapshotsFor(state).includes(name)) {
+      repairSnapshots(draft, volume)
+    }
+
     return draft.decision({ name })
   }
 
@@ -293,7 +307,13 @@ function restoreParity(draft: Draft, volume: Volume): boolean {
  */
 function isHealingDue(state: StateView, volume: string, node: string, now: number): boolean {
   if (!canHeal(state, volume)) return false
-  if (node === '') return needsRepair(state.volumes.get(volume)!)
+
+  if (node === '') {
+    return (
+      needsRepair(state.volumes.get(volume)!) || volumesToCopySnapshotsFor(state).includes(volume)
+    )
+  }
+
   if (whyNotHealing(state) !== undefined) return false
   if (replicasOfFailedPools(state, now).get(node)?.includes(volume)) return true
 

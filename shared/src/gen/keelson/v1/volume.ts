@@ -395,9 +395,9 @@ export interface VolumeVerification {
 
 /** A replica move. The new replica is synchronized before the old one is removed. */
 export interface ReplicaMove {
-  /** Source node. */
+  /** Source node; empty while snapshots are copied to a replica that lacks them. */
   fromNode: string;
-  /** Target node; empty if only snapshots leave from_node. */
+  /** Target node; empty if only snapshots move. */
   toNode: string;
   /** Name of the operation. */
   operation: string;
@@ -800,7 +800,14 @@ export interface MoveReplicaRequest {
     | boolean
     | undefined;
   /** FAILED_PRECONDITION unless the volume has this meta.uid. */
-  expectedUid?: string | undefined;
+  expectedUid?:
+    | string
+    | undefined;
+  /**
+   * Transfer only the unscheduled snapshots that no other replica has. The others lose their copy on
+   * from_node, unless it is their last.
+   */
+  leaveSnapshots?: boolean | undefined;
 }
 
 /** The volume with the move in progress. */
@@ -5881,6 +5888,7 @@ function createBaseMoveReplicaRequest(): MoveReplicaRequest {
     dryRun: false,
     requireDetached: undefined,
     expectedUid: undefined,
+    leaveSnapshots: undefined,
   };
 }
 
@@ -5906,6 +5914,9 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     }
     if (message.expectedUid !== undefined) {
       writer.uint32(58).string(message.expectedUid);
+    }
+    if (message.leaveSnapshots !== undefined) {
+      writer.uint32(64).bool(message.leaveSnapshots);
     }
     return writer;
   },
@@ -5979,6 +5990,14 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
             message.expectedUid = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.leaveSnapshots = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6024,6 +6043,11 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
         : isSet(object.expected_uid)
         ? globalThis.String(object.expected_uid)
         : undefined,
+      leaveSnapshots: isSet(object.leaveSnapshots)
+        ? globalThis.Boolean(object.leaveSnapshots)
+        : isSet(object.leave_snapshots)
+        ? globalThis.Boolean(object.leave_snapshots)
+        : undefined,
     };
   },
 
@@ -6050,6 +6074,9 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     if (message.expectedUid !== undefined) {
       obj.expectedUid = message.expectedUid;
     }
+    if (message.leaveSnapshots !== undefined) {
+      obj.leaveSnapshots = message.leaveSnapshots;
+    }
     return obj;
   },
 
@@ -6065,6 +6092,7 @@ export const MoveReplicaRequest: MessageFns<MoveReplicaRequest> = {
     message.dryRun = object.dryRun ?? false;
     message.requireDetached = object.requireDetached ?? undefined;
     message.expectedUid = object.expectedUid ?? undefined;
+    message.leaveSnapshots = object.leaveSnapshots ?? undefined;
     return message;
   },
 };
@@ -7247,8 +7275,8 @@ export const VolumeServiceService = {
     responseDeserialize: (value: Buffer): ResizeVolumeResponse => ResizeVolumeResponse.decode(value),
   },
   /**
-   * Moves one replica to another node: added there first, dropped here once it is equal. Snapshots
-   * that no other replica has are transferred. An unreplicated volume moves offline.
+   * Moves one replica to another node: added there first, dropped here once it is equal. Its
+   * snapshots are transferred too. An unreplicated volume moves offline.
    * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
    * in use.
    */
@@ -7411,8 +7439,8 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   /** Grows a volume; INVALID_ARGUMENT when it would shrink. */
   resizeVolume: handleUnaryCall<ResizeVolumeRequest, ResizeVolumeResponse>;
   /**
-   * Moves one replica to another node: added there first, dropped here once it is equal. Snapshots
-   * that no other replica has are transferred. An unreplicated volume moves offline.
+   * Moves one replica to another node: added there first, dropped here once it is equal. Its
+   * snapshots are transferred too. An unreplicated volume moves offline.
    * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
    * in use.
    */
@@ -7547,8 +7575,8 @@ export interface VolumeServiceClient extends Client {
     callback: (error: ServiceError | null, response: ResizeVolumeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Moves one replica to another node: added there first, dropped here once it is equal. Snapshots
-   * that no other replica has are transferred. An unreplicated volume moves offline.
+   * Moves one replica to another node: added there first, dropped here once it is equal. Its
+   * snapshots are transferred too. An unreplicated volume moves offline.
    * FAILED_PRECONDITION while the volume grows, moves, has no healthy copy, or is unreplicated and
    * in use.
    */
