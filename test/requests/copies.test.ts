@@ -14,7 +14,7 @@ const CLONE = { virtualMachine: 'web', name: 'copy', start: true }
 function disks(count: number, spec: object = {}): object[] {
   return Array.from({ length: count }, (_, index) => ({
     name: `d${index}`,
-    newVolume: { spec: { sizeBytes: MIB, ...spec } },
+    newVolume: { spec: { sizeBytes: MIB, replicas: 1, ...spec } },
   }))
 }
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { startCluster } from './cluster.ts'
 import { vm } from './examples.ts'
 
-const SIZE = { sizeBytes: 2 ** 20 }
+const SIZE = { sizeBytes: 2 ** 20, replicas: 1 }
 const GROUP = { name: 'pair', relation: 'RULE_RELATION_APART' }
 
 it("a cloned volume stays in its source's anti-affinity groups, except for a group that would make it unplaceable", async () => {
