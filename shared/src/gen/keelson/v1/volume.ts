@@ -606,7 +606,7 @@ export interface CloneVolumeRequest_LabelsEntry {
 
 /** The copy. */
 export interface CloneVolumeResponse {
-  /** Name of the operation to watch; empty if the volume existed. */
+  /** Name of the operation to watch. */
   operation: string;
   /** Protection of the source that the new volume lacks, if any. */
   warning?: string | undefined;
@@ -7208,7 +7208,8 @@ export type VolumeServiceService = typeof VolumeServiceService;
 export const VolumeServiceService = {
   /**
    * Places and creates a volume; idempotent by name for the same parameters, ALREADY_EXISTS for
-   * others, RESOURCE_EXHAUSTED with a PlacementReport when it fits nowhere.
+   * others or if its image was replaced, RESOURCE_EXHAUSTED with a PlacementReport when it fits
+   * nowhere.
    */
   createVolume: {
     path: "/keelson.v1.VolumeService/CreateVolume" as const,
@@ -7385,7 +7386,7 @@ export const VolumeServiceService = {
       Buffer.from(ResolveSplitBrainResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResolveSplitBrainResponse => ResolveSplitBrainResponse.decode(value),
   },
-  /** Creates a point-in-time clone of a volume. */
+  /** Creates a point-in-time clone of a volume. ALREADY_EXISTS if the name is in use. */
   cloneVolume: {
     path: "/keelson.v1.VolumeService/CloneVolume" as const,
     requestStream: false as const,
@@ -7425,7 +7426,8 @@ export const VolumeServiceService = {
 export interface VolumeServiceServer extends UntypedServiceImplementation {
   /**
    * Places and creates a volume; idempotent by name for the same parameters, ALREADY_EXISTS for
-   * others, RESOURCE_EXHAUSTED with a PlacementReport when it fits nowhere.
+   * others or if its image was replaced, RESOURCE_EXHAUSTED with a PlacementReport when it fits
+   * nowhere.
    */
   createVolume: handleUnaryCall<CreateVolumeRequest, CreateVolumeResponse>;
   /** Creates many volumes; each succeeds or fails by itself, in order. */
@@ -7469,7 +7471,7 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
   verifyVolume: handleUnaryCall<VerifyVolumeRequest, VerifyVolumeResponse>;
   /** Resolves a split brain by discarding the changes of one replica. */
   resolveSplitBrain: handleUnaryCall<ResolveSplitBrainRequest, ResolveSplitBrainResponse>;
-  /** Creates a point-in-time clone of a volume. */
+  /** Creates a point-in-time clone of a volume. ALREADY_EXISTS if the name is in use. */
   cloneVolume: handleUnaryCall<CloneVolumeRequest, CloneVolumeResponse>;
   /**
    * Streams a temporary snapshot of the volume as a qcow2 file. FAILED_PRECONDITION if no snapshot
@@ -7483,7 +7485,8 @@ export interface VolumeServiceServer extends UntypedServiceImplementation {
 export interface VolumeServiceClient extends Client {
   /**
    * Places and creates a volume; idempotent by name for the same parameters, ALREADY_EXISTS for
-   * others, RESOURCE_EXHAUSTED with a PlacementReport when it fits nowhere.
+   * others or if its image was replaced, RESOURCE_EXHAUSTED with a PlacementReport when it fits
+   * nowhere.
    */
   createVolume(
     request: CreateVolumeRequest,
@@ -7731,7 +7734,7 @@ export interface VolumeServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResolveSplitBrainResponse) => void,
   ): ClientUnaryCall;
-  /** Creates a point-in-time clone of a volume. */
+  /** Creates a point-in-time clone of a volume. ALREADY_EXISTS if the name is in use. */
   cloneVolume(
     request: CloneVolumeRequest,
     callback: (error: ServiceError | null, response: CloneVolumeResponse) => void,
