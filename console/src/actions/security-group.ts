@@ -164,7 +164,7 @@ export const SECURITY_GROUP_ACTIONS: readonly Action<SecurityGroup>[] = [
     'security-group',
     deleteSecurityGroup,
     ({ status }: SecurityGroup) =>
-      `no longer applies to ${countWithNoun(status.machineCount, 'VM')}; a VM without a group accepts all traffic`,
+      `no longer applies to ${countWithNoun(status.machineCount, 'VM')}; a VM that leaves its last group stays closed`,
   ),
 ]
 
@@ -186,7 +186,7 @@ export const GROUPS_FIELD: Field = {
   label: 'Security groups',
   kind: 'multi',
   useOptions: useGroupOptions,
-  hint: 'A VM without a group accepts all traffic.',
+  hint: 'A VM accepts all traffic until it joins a group, and stays closed if it leaves its last.',
   errorPattern: /^the security group/,
 }
 

@@ -7,6 +7,7 @@ import {
   type AssignmentKey,
   assignmentSubject,
   DUAL_PRIMARY_MS,
+  needsClosedRecord,
   routersNeedingFailover,
   staleAssignments,
   TRACKED_KINDS,
@@ -40,7 +41,12 @@ interface Selector {
 
 function createSelector(
   state: StateView,
-  { dependsOn = [], item: kind, table, waiting }: TrackedOnNodes,
+  {
+    dependsOn = [],
+    item: kind,
+    table,
+    waiting,
+  }: Pick<TrackedOnNodes, 'dependsOn' | 'item' | 'table' | 'waiting'>,
 ): Selector {
   const all = (): readonly string[] => state.table(table).sortedIds()
   const resourceOf = (name: string): AssignedResource => ({ kind, name })
@@ -65,7 +71,8 @@ function createSelector(
 
 /**
  * Sends changed networks, routers and VMs to their nodes, fails over NAT gateways, gives VMs the
- * addresses of a new routed prefix, and attaches volumes on the nodes that are to run their VMs.
+ * addresses of a new routed prefix, attaches volumes on the nodes that are to run their VMs, and
+ * records which VMs are in security groups.
  */
 export function createAssignmentController(
   deps: IsolationDeps & {
@@ -81,6 +88,13 @@ export function createAssignmentController(
   const selectors = TRACKED_KINDS.toSorted(
     (a, b) => Number('waiting' in a) - Number('waiting' in b),
   ).map((onNodes) => createSelector(state, onNodes))
+
+  const groupMembers = createSelector(state, {
+    item: 'machine',
+    table: 'virtualMachine',
+    dependsOn: ['securityGroup'],
+    waiting: () => [],
+  })
 
   return async (signal) => {
     await submitInBatches(deps, routersNeedingFailover(state), {
@@ -104,6 +118,19 @@ export function createAssignmentController(
       for (const selector of selectors) selector.putBack()
       throw error
     }
+
+    const unrecorded = await findInBatches(clock, groupMembers.take(), (some) =>
+      some.flatMap(({ name }) =>
+        tryInspectRecord(deps, `vm/${name}`, () => needsClosedRecord(state, name)) ? name : [],
+      ),
+    )
+
+    await submitInBatches(deps, unrecorded, {
+      size: VMS_PER_COMMAND,
+      signal,
+      subjectOf: (name) => `vm/${name}`,
+      commandOf: (vms) => admission.plain('RecordClosedVms', ACTOR, { vms }),
+    })
   }
 
   async function tellAll(

@@ -22,6 +22,7 @@ import { decideCreateExplicitTenant } from './implicit-tenants.ts'
 import type { Decisions } from './kind.ts'
 import { decideUpdateLabels } from './labels.ts'
 import { enforceLimits } from './limits/index.ts'
+import { withVmsKeptClosed } from './networks/security-group/firewall.ts'
 import { decideCleanUpLostNode, decideDeleteEmptyNode } from './node-removal.ts'
 import { decideRecordObserved } from './observed.ts'
 import { objectsBlockingDeletion, withOwners } from './ownership.ts'
@@ -79,7 +80,7 @@ export function decide(state: StateView, command: Command): Decision {
     ? withDeletionConsent(state, command, withDeletions(state, decideChecked(state, command, true)))
     : decideUnchecked(state, command)
 
-  const counted = withUsageCounted(state, stamp, decision)
+  const counted = withUsageCounted(state, stamp, withVmsKeptClosed(state, decision))
   return withIdempotencyKey(state, stamp, withFormerNames(state, stamp, counted))
 }
 

@@ -14,7 +14,7 @@ import {
 } from '@keelson/shared/model'
 import { createOverlayMap, type MapLike } from './overlay-map.ts'
 import type { Write } from './records.ts'
-import type { NodeRecord } from './recovery.ts'
+import type { ClosedDirections, NodeRecord, VmRecord } from './recovery.ts'
 
 /** An interface of a VM in a network of ours. */
 export interface Port {
@@ -23,6 +23,8 @@ export interface Port {
   readonly machine: string
   /** The VM's labels, which security groups select by. */
   readonly labels: Readonly<Record<string, string>>
+  /** What is closed while no security group selects the VM. */
+  readonly closed?: ClosedDirections | undefined
   /** The VM's tenant; empty for the administrator's VMs. */
   readonly tenant: string
   readonly interface: string
@@ -111,7 +113,7 @@ export function tunnelAddressOf(node: Node | undefined): string {
 }
 
 /** Interfaces on networks defined only on the nodes have no allocation. */
-function seatsOfVm({ meta, spec, status }: VirtualMachine): readonly Seat[] {
+function seatsOfVm({ closed, meta, spec, status }: VmRecord): readonly Seat[] {
   const { engine, node, phase, targetNode } = status
   // A VM without an engine is run externally, and is assumed to have started.
   const isUp = phase === 'Running' || phase === 'Migrating' || (phase === 'Starting' && !engine)
@@ -123,6 +125,7 @@ function seatsOfVm({ meta, spec, status }: VirtualMachine): readonly Seat[] {
     id: `${uid}-${name}`,
     machine,
     labels,
+    closed,
     tenant,
     interface: name,
     key,

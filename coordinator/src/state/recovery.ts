@@ -125,7 +125,12 @@ export interface VmRecord extends VirtualMachine {
   /** Where it starts once its backup is restored. It also holds its quota meanwhile. */
   readonly pendingStart?: ReservedCompute & { readonly operation: string }
   readonly diskImport?: DiskImport
+  /** What its security groups last closed. It applies while the VM is in no group. */
+  readonly closed?: ClosedDirections
 }
+
+/** The directions in which a VM has only the connections that a rule allows. */
+export type ClosedDirections = readonly ('Ingress' | 'Egress')[]
 
 /** Nodes that may be running, and have not reported since the restore. */
 export const unreportedNodes = createSelection(

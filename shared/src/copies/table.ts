@@ -52,6 +52,7 @@ export const COPY_RULES = {
     stopGrace: DROP,
     foundGuest: DROP,
     bootChange: DROP,
+    closed: ['keep', 'keep', 'keep', 'drop'],
   },
   Volume: { meta: KEEP, spec: KEEP, status: RENEW },
   ObjectMeta: {
@@ -155,6 +156,7 @@ export const COPY_RULES = {
     rollback: DROP,
     rescue: DROP,
     reinstalls: DROP,
+    closedReason: RENEW,
   },
   VolumeSpec: {
     sizeBytes: KEEP,

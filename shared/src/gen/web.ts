@@ -2643,6 +2643,7 @@ export interface DeleteRouterResponse {
 
 export interface GetSettingsResponse {
   readonly settings: readonly model.Setting[]
+  readonly tenantEgress?: model.TenantEgress
 }
 
 export interface CheckSettingsResponse {
@@ -3290,6 +3291,7 @@ const NetworkLinkShape: Shape = {
   physicalFunction: { maybe: '' },
   neighbour: { maybe: () => LinkNeighbourShape },
   ipAddresses: { maybe: [''] },
+  ipSubnets: { maybe: [''] },
 }
 
 const LinkBondShape: Shape = {
@@ -4418,6 +4420,7 @@ const VirtualMachineStatusShape: Shape = {
   machineType: { maybe: '' },
   rescue: { maybe: () => VirtualMachineRescueShape },
   reinstalls: { maybe: 0 },
+  closedReason: { maybe: '' },
 }
 
 const HostReservationShape: Shape = {
@@ -6192,6 +6195,7 @@ const DeleteRouterResponseShape: Shape = {
 
 const GetSettingsResponseShape: Shape = {
   settings: [() => SettingShape],
+  tenantEgress: { maybe: () => TenantEgressShape },
 }
 
 const SettingShape: Shape = {
@@ -6201,6 +6205,16 @@ const SettingShape: Shape = {
   description: '',
   accepts: '',
   choices: [''],
+}
+
+const TenantEgressShape: Shape = {
+  blocked: [''],
+  allowed: [() => AllowedDestinationShape],
+}
+
+const AllowedDestinationShape: Shape = {
+  cidr: '',
+  port: 0,
 }
 
 const CheckSettingsResponseShape: Shape = {

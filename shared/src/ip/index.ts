@@ -68,6 +68,46 @@ export function parseIpRange(text: string): IpRange | undefined {
   return { ...first, last: last.last }
 }
 
+/** The fewest subnets that make up a range. */
+export function cidrsOf({ family, first, last }: IpRange): string[] {
+  const cidrs: string[] = []
+  for (let next = first; next <= last; ) {
+    let hostBits = BITS[family]
+    while (next % (1n << hostBits) !== 0n || next + (1n << hostBits) - 1n > last) hostBits--
+
+    cidrs.push(`${formatIpAddress(family, next)}/${BITS[family] - hostBits}`)
+    next += 1n << hostBits
+  }
+
+  return cidrs
+}
+
+/** A subnet with one TCP and UDP port, or with port 0 for all traffic. */
+export interface Destination {
+  readonly cidr: string
+  readonly port: number
+}
+
+/**
+ * Parses a list such as "10.0.0.7:53,10.5.0.0/24,10.6.0.1-10.6.0.9,[fd00::7]:443". Undefined if an
+ * entry is invalid.
+ */
+export function parseDestinations(list: string): Destination[] | undefined {
+  const destinations: Destination[] = []
+  for (const entry of list === '' ? [] : list.split(',').map((one) => one.trim())) {
+    const withPort = /^\[(.+)\]:(\d+)$/.exec(entry) ?? /^([^:]+):(\d+)$/.exec(entry)
+    const [addresses, port] = withPort ? [withPort[1]!, Number(withPort[2])] : [entry, 0]
+    const range = /%|-.*-/.test(addresses)
+      ? undefined
+      : (parseCidrRange(addresses) ?? parseIpRange(addresses))
+    if (!range || (withPort && (port < 1 || port > 65_535))) return undefined
+
+    destinations.push(...cidrsOf(range).map((cidr) => ({ cidr, port })))
+  }
+
+  return destinations
+}
+
 /** Whether ranges have an address in common. */
 export function overlaps(a: IpRange, b: IpRange): boolean {
   return a.family === b.family && a.first <= b.last && b.first <= a.last

@@ -29,6 +29,12 @@ const dhcp = v.object({
 
 const subnet = v.object({ cidr, gateway: ipAddressOrEmpty, dhcp: v.optional(dhcp) })
 
+const tenantEgress = v.object({
+  blocked: v.pipe(v.array(cidr), v.minLength(1, 'needs a range')),
+  /** Exceptions, for one TCP and UDP port, or with port 0 for all traffic. */
+  allowed: v.array(v.object({ cidr, port: integer(0, 65_535) })),
+})
+
 const spec = v.object({
   name: displayName,
   key: datapathKey,
@@ -54,6 +60,8 @@ const spec = v.object({
   isPublic: v.optional(v.boolean()),
   /** Guests derive their IPv6 addresses from router advertisements. */
   slaac: v.optional(v.boolean()),
+  /** What confined ports must not reach outside of Keelson's networks. */
+  tenantEgress: v.optional(tenantEgress),
 })
 
 /** The item "network". */

@@ -32,6 +32,8 @@ const spec = v.object({
   tunnelAddress: ipAddressOrEmpty,
   /** The migration target, which receives the port's packets too. */
   next: v.optional(v.object({ node: nodeName, tunnelAddress: ipAddressOrEmpty })),
+  /** The network's `tenantEgress` applies to it. */
+  isConfined: v.optional(v.boolean()),
   /** Bandwidth limit for each direction. */
   limitKbps: v.optional(integer(1, 2 ** 32 - 1)),
 })

@@ -23,6 +23,7 @@ import {
   type SysReader,
   uint,
 } from '../sysfs/index.ts'
+import type { LinkAddresses } from './link-addresses.ts'
 import { isGuestLink, linkKind } from './link-kind.ts'
 import type { OvsLinks, OvsReader } from './ovs-database.ts'
 
@@ -42,7 +43,7 @@ export function linkNames(reader: SysReader, ovs?: OvsLinks): readonly string[] 
 /** Sources of link information other than the kernel. */
 export interface LinkSources {
   readonly ovs: OvsReader
-  readonly addresses: ReadonlyMap<string, readonly string[]>
+  readonly addresses: ReadonlyMap<string, LinkAddresses>
   /** Or why they are not known. */
   readonly adapters: AdapterInfos
   readonly neighbours: LldpNeighbours | string
@@ -70,10 +71,9 @@ export async function collectNics(
   const links: NetworkLink[] = []
   for (const name of names) {
     await breathe()
-    const ipAddresses = addresses.get(name)
     const link = {
       ...(await readLink(context, name, known, shown, adapters)),
-      ...(ipAddresses && { ipAddresses }),
+      ...addresses.get(name),
     }
     if (isUnsteady(name)) {
       gap(`links[${name}].carrier`, 'the link is flapping')

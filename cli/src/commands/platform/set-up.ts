@@ -1,6 +1,6 @@
 /** The course of `platform install` and `platform upgrade`, which `node add` also takes. */
 import { resolve } from 'node:path'
-import { NodeServiceService } from '@keelson/shared/api'
+import { NodeServiceService, SettingServiceService } from '@keelson/shared/api'
 import { requestFor } from '@keelson/shared/contract'
 import { KeelsonError } from '@keelson/shared/errors'
 import { isPlatformReady, PLATFORM_ROLE_LABEL } from '@keelson/shared/model'
@@ -91,6 +91,13 @@ export async function setUpPlatform(
 
   const downloads = await fetchDownloads(session, plan.sources)
   if (isUpgrade) await upgradeNodes(session, plan, servers, downloads)
+
+  // Tenants are kept from the rest of the nodes' subnet.
+  const values = { 'network.load-balancer-range': plan.addresses }
+  await (await session.client()).call(SettingServiceService.updateSettings, {
+    values,
+    dryRun: false,
+  })
 
   await installPlatform(session, plan, servers, {
     downloads,

@@ -28,7 +28,7 @@ export const securityGroup = defineNoun(
       description:
         'Ingress to a member VM is denied unless a rule in one of its groups allows it. Egress ' +
         'is unrestricted until one of its groups has an egress rule. Rules are stateful: ' +
-        'replies always pass.',
+        'replies always pass. A VM that leaves its last group stays closed.',
       examples: [
         'security-group create web --select tier=web --in tcp:443 --in icmp --tenant shop',
         'security-group create db --select tier=db --in tcp:5432=web --out any=10.0.0.0/8',

@@ -91,6 +91,7 @@ export const vmKind: Kind<VirtualMachine> = {
       ['Runs', runPolicy(vm)],
       ...holdFields(vm),
       ...rescueFields(vm),
+      ['Firewall', status?.closedReason ? `closed: ${status.closedReason}` : '', 'warning'],
       ['Node', status?.node ?? ''],
       ['Migrating to', status?.targetNode ?? '', 'warning'],
       ...engineFields(status?.engine),

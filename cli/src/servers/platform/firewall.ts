@@ -3,6 +3,8 @@ import { addressOf, NAT_INTERFACE } from '../setup/index.ts'
 import { CONTROL_PORTS, POD_INTERFACES, WORKER_PORTS } from './layout.ts'
 import type { PlatformNode, PlatformPlan } from './survey.ts'
 
+const MAX_POD_CONNECTIONS = 65_536
+
 /** The nftables rules of every Kubernetes node. `nodes` includes a witness. */
 export function renderFirewall(
   { podNetwork, podSubnet, serviceSubnet }: PlatformPlan,
@@ -22,6 +24,10 @@ table inet keelson-kubernetes {
     type ipv4_addr
     elements = { ${[...addresses].join(', ')} }
   }
+  set connections {
+    type ipv4_addr
+    flags dynamic
+  }
   chain input {
     type filter hook input priority filter - 1
     iifname "${pods}" goto pod_to_node
@@ -32,6 +38,8 @@ table inet keelson-kubernetes {
     # NetworkPolicies cover only the pods' IPv4 addresses.
     iifname "${pods}" meta nfproto ipv6 drop
     iifname "${pods}" ip saddr != ${podSubnet} drop
+    # One pod must not fill the node's conntrack table.
+    iifname "${pods}" ct state new add @connections { ip saddr ct count over ${MAX_POD_CONNECTIONS} } drop
     iifname "${pods}" ip daddr 169.254.0.0/16 drop
     iifname "${pods}" ip daddr @nodes goto pod_to_node
     # Others reach pods only through a load balancer, which checks their address before SNAT hides it.
@@ -42,6 +50,8 @@ table inet keelson-kubernetes {
   }
   chain postrouting {
     type nat hook postrouting priority srcnat + 1
+    # NFS servers trust source ports below 1024.
+    ip saddr ${podSubnet} ip daddr != ${podSubnet} meta l4proto { tcp, udp } masquerade to :20000-65535 fully-random
     ip saddr ${podSubnet} ip daddr != ${podSubnet} masquerade fully-random
   }
   chain pod_to_node {

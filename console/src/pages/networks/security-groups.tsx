@@ -15,7 +15,8 @@ export const SecurityGroups = resourcePage({
   title: 'Security groups',
   noun: 'security group',
   command: 'security-group',
-  about: 'A security group is a stateful firewall for VMs. A VM without one accepts all traffic.',
+  about:
+    'A security group is a stateful firewall for VMs. A VM that was never in one accepts all traffic.',
   source: {
     method: listSecurityGroups,
     on: ['securityGroup', 'vm'],

@@ -163,6 +163,9 @@ export function VmSecurityGroups({ of: vm }: Props): JSX.Element {
     parseSelector(spec.machineSelector)(vm.meta.labels),
   )
 
+  const { closedReason } = vm.status
+  const empty = `None. The VM ${closedReason ? `is closed: ${closedReason}` : 'accepts all traffic'}.`
+
   return (
     <Section
       title="Security groups"
@@ -170,9 +173,7 @@ export function VmSecurityGroups({ of: vm }: Props): JSX.Element {
         groups && <ActionButtons actions={[membershipAction(groups)]} rows={[vm]} noun="VM" small />
       }
     >
-      {groups && (
-        <Links page="security-groups" of={groups} empty="None. The VM accepts all traffic." />
-      )}
+      {groups && <Links page="security-groups" of={groups} empty={empty} />}
     </Section>
   )
 }

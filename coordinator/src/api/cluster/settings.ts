@@ -1,8 +1,8 @@
 /** The gRPC handlers of SettingService, which reads and changes cluster settings. */
 import type { SettingServiceService } from '@keelson/shared/api'
-import { settingCodec } from '@keelson/shared/codec'
+import { settingCodec, tenantEgressCodec } from '@keelson/shared/codec'
 import type { ServiceHandlers } from '@keelson/shared/grpc'
-import { currentSettings, parseSettings, presentSettings } from '../../kinds/index.ts'
+import { currentSettings, parseSettings, presentSettings, tenantEgress } from '../../kinds/index.ts'
 import { requireReadAccess } from '../authorization.ts'
 import { authorizeMutation } from '../mutation.ts'
 import type { CurrentTerm } from '../term.ts'
@@ -15,8 +15,12 @@ export function settingHandlers(
       requireReadAccess(context)
       const { pipeline } = current(context)
       const values = currentSettings(pipeline.state)
+      const egress = tenantEgress(pipeline.state)
       await pipeline.settled()
-      return { settings: presentSettings(values).map(settingCodec.write) }
+      return {
+        settings: presentSettings(values).map(settingCodec.write),
+        tenantEgress: egress && tenantEgressCodec.write(egress),
+      }
     },
 
     async checkSettings(request, context) {

@@ -6,7 +6,7 @@ import type {
   VirtualMachineDisk,
   VirtualMachineSpec,
 } from '@keelson/shared/model'
-import type { VmRecord } from '../../state/index.ts'
+import type { ClosedDirections, VmRecord } from '../../state/index.ts'
 
 type DiskSource = VirtualMachineDisk['source']
 
@@ -75,17 +75,18 @@ function withOwnAffinities(
   return { ...rules, affinities }
 }
 
-/** What snapshots and backups record of a VM's virtual hardware. */
+/** What snapshots and backups record of a VM's virtual hardware and firewall. */
 export interface SavedHardware {
   /** Undefined for version 1. */
   readonly hardwareVersion?: number | undefined
   readonly machineType?: string | undefined
+  readonly closed?: ClosedDirections | undefined
 }
 
-/** The newly created VM with the virtual hardware of its source. */
+/** The newly created VM with the virtual hardware and firewall of its source. */
 export function copiedVmRecord(
   mode: CopyMode,
-  { hardwareVersion, machineType }: SavedHardware,
+  { closed, hardwareVersion, machineType }: SavedHardware,
   created: VmRecord,
 ): VmRecord {
   const status: VmRecord['status'] = { ...created.status, ...(machineType && { machineType }) }
@@ -94,6 +95,7 @@ export function copiedVmRecord(
     spec: created.spec,
     status: copyFields('VirtualMachineStatus', mode, status, created.status),
     ...(hardwareVersion && { hardwareVersion }),
+    ...(closed && { closed }),
   }
 
   return copyFields('VirtualMachine', mode, source, created)

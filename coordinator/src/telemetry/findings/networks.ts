@@ -1,10 +1,12 @@
 /** Reports failed tunnels, unencrypted traffic, and networks out of addresses. */
 import { isLocalOnlyAddress } from '@keelson/shared/model'
 import {
+  isConfined,
   rolloutWaits,
   routedRangeUsage,
   SETTINGS,
   subnetUsage,
+  tenantEgress,
   transitEncryptionStatus,
 } from '../../kinds/index.ts'
 import { type StateView, tunnelAddressOf } from '../../state/index.ts'
@@ -44,6 +46,14 @@ export function networkFindings(state: StateView): readonly FindingGroup[] {
       cases: sendsPlainTextUnasked(state) ? [{ subject: 'cluster/transit-encryption' }] : [],
     },
     {
+      reason: 'TenantsReachLan',
+      urgency: 'Soon',
+      one: "Tenants' VMs and pods can reach the servers' own network",
+      many: "Tenants' VMs and pods can reach the servers' own network",
+      command: 'keelson cluster settings set network.tenant-lan-access=none',
+      cases: openLan(state),
+    },
+    {
       reason: 'NetworkFull',
       urgency: 'Soon',
       one: 'Network {} is running out of addresses',
@@ -74,6 +84,15 @@ function brokenTunnels(state: StateView): readonly FindingCase[] {
       ({ node, problem }) => problem !== '' && state.nodes.get(node)?.status.phase === 'Online',
     )
     .map(({ node, problem }) => ({ subject: `node/${node}`, message: problem }))
+}
+
+function openLan(state: StateView): readonly FindingCase[] {
+  if (tenantEgress(state) || !state.table('tenant').sortedIds().some(isConfined)) return []
+
+  const message =
+    'network.tenant-lan-access is all; instead of none, you can list the services that tenants need, such as 10.0.0.20:9000'
+
+  return [{ subject: 'cluster/settings', message }]
 }
 
 function fullNetworks(state: StateView): readonly FindingCase[] {

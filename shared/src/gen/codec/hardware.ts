@@ -329,6 +329,7 @@ export const networkLinkCodec = to.record<pb.NetworkLink, model.NetworkLink>({
   physicalFunction: to.optional(to.text),
   neighbour: to.optional(linkNeighbourCodec),
   ipAddresses: to.unlessEmpty(to.texts),
+  ipSubnets: to.unlessEmpty(to.texts),
 })
 
 export const nicFactsCodec = to.record<pb.NicFacts, model.NicFacts>({

@@ -11,3 +11,13 @@ export const settingCodec = to.record<pb.Setting, model.Setting>({
   accepts: to.text,
   choices: to.texts,
 })
+
+export const allowedDestinationCodec = to.record<pb.AllowedDestination, model.AllowedDestination>({
+  cidr: to.text,
+  port: to.number,
+})
+
+export const tenantEgressCodec = to.record<pb.TenantEgress, model.TenantEgress>({
+  blocked: to.texts,
+  allowed: to.list(allowedDestinationCodec),
+})

@@ -168,6 +168,7 @@ export const virtualMachineStatusCodec = to.record<pb.VirtualMachineStatus, mode
   machineType: to.optional(to.text),
   rescue: to.optional(virtualMachineRescueCodec),
   reinstalls: to.optional(to.number),
+  closedReason: to.optional(to.text),
 })
 
 export const virtualMachineCodec = to.record<pb.VirtualMachine, model.VirtualMachine>({

@@ -599,6 +599,8 @@ export interface NetworkLink {
   readonly neighbour?: LinkNeighbour
   /** IP addresses on the link, excluding link-local ones. */
   readonly ipAddresses?: readonly string[]
+  /** Subnets of those addresses, such as "192.0.2.0/24". */
+  readonly ipSubnets?: readonly string[]
 }
 
 /** Network links. */

@@ -15,3 +15,19 @@ export interface Setting {
   /** All valid values; empty if they cannot be listed. */
   readonly choices: readonly string[]
 }
+
+/** Addresses that tenants may reach. */
+export interface AllowedDestination {
+  /** Subnet, such as "10.0.0.20/32". */
+  readonly cidr: string
+  /** TCP and UDP port; 0 allows all traffic. */
+  readonly port: number
+}
+
+/** What tenants' VMs and pods may reach outside the cluster. */
+export interface TenantEgress {
+  /** Private ranges and the nodes' subnets, as CIDRs. */
+  readonly blocked: readonly string[]
+  /** Exceptions from blocked. */
+  readonly allowed: readonly AllowedDestination[]
+}

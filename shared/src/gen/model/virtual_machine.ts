@@ -337,6 +337,8 @@ export interface VirtualMachineStatus {
   readonly rescue?: VirtualMachineRescue
   /** Number of completed reinstalls. */
   readonly reinstalls?: number
+  /** Set while the VM is closed because it has left its last security group. Says how to open it. */
+  readonly closedReason?: string
 }
 
 /**

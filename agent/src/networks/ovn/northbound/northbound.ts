@@ -10,6 +10,7 @@ import type { Row } from '../row-diff.ts'
 import { bandwidthRows } from './bandwidth.ts'
 import { dhcpRows, dhcpRowTags } from './dhcp.ts'
 import { dnsPortTag, dnsRows, dnsRowTag } from './dns.ts'
+import { egressRows } from './egress.ts'
 import { isolationRows } from './isolation.ts'
 import { balancerRowTags } from './load-balancers.ts'
 import { metadataRows } from './metadata.ts'
@@ -81,7 +82,7 @@ export const NORTHBOUND_COLUMNS = {
   Port_Group: ['name', 'ports', 'acls', 'external_ids'],
   Address_Set: ['name', 'addresses', 'external_ids'],
   QoS: ['direction', 'priority', 'match', 'bandwidth', 'external_ids'],
-  ACL: ['direction', 'priority', 'match', 'action', 'external_ids'],
+  ACL: ['direction', 'priority', 'match', 'action', 'options', 'external_ids'],
 } as const
 
 /** The rows of one network or router, which can be written without those of the others. */
@@ -179,6 +180,7 @@ function networkRows(network: Network, routers: readonly Router[]): readonly Row
     ...dhcpRows(network),
     ...(isolatePorts ? isolationRows(network) : []),
     ...publicIpv6Rows(network, router),
+    ...egressRows(network, router),
   ]
 }
 

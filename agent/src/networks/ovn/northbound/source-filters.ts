@@ -78,7 +78,7 @@ function policyRow(uid: string, priority: number, match: string): Row {
 }
 
 /** Matches packets whose source or destination is in one of the ranges; there must be some. */
-function isIn(end: 'src' | 'dst', ranges: readonly string[]): string {
+export function isIn(end: 'src' | 'dst', ranges: readonly string[]): string {
   const byVersion = Map.groupBy(ranges, (range) => (isIpv6(range) ? 6 : 4))
   const matches = [...byVersion].map(
     ([version, own]) => `ip${version}.${end} == {${own.join(', ')}}`,

@@ -6,6 +6,7 @@ import { type CopyMode, copyRule } from '@keelson/shared/copies'
 import { overlaps, parseIpAddress } from '@keelson/shared/ip'
 import {
   localName,
+  parseSelector,
   type VirtualMachine,
   type VirtualMachineDisk,
   type VirtualMachineInterface,
@@ -16,6 +17,7 @@ import { derivedUid, includeDecision } from '../../common/compose.ts'
 import { idFor } from '../../common/ids.ts'
 import { copiedLabels, copiedVmLabels, copiedVmRecord, copiedVmSpec } from '../../copies/index.ts'
 import { assignableRanges } from '../../networks/network/subnets.ts'
+import { closedBy, closedForCopy } from '../../networks/security-group/firewall.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { admitVmSpec } from '../../vms/vm/admit.ts'
 import { decideCreateVirtualMachine } from '../../vms/vm/create.ts'
@@ -78,7 +80,16 @@ export function createRestoredVm(
   )
 
   const created = inSavedForm(draft.get('virtualMachine', name)!, saved.spec)
-  const vm = copiedVmRecord(mode, saved, created)
+  const groups = saved.securityGroups.filter(({ spec }) =>
+    parseSelector(spec.machineSelector)(saved.labels),
+  )
+
+  const closed = closedForCopy(draft.state, created, {
+    ...source,
+    closed: saved.closed ?? closedBy(groups),
+  })
+
+  const vm = copiedVmRecord(mode, { ...saved, closed }, created)
   draft.put('virtualMachine', name, vm)
   labelVolumes(context, mode, vm, instance)
   restoreRouting(context, saved, isRecovery, mode === 'replace' ? name : undefined)

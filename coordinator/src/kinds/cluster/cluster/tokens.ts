@@ -16,7 +16,7 @@ export function decideInitializeCluster(
   const existing = state.cluster.get('info')
   if (existing) return draft.decision({ name: existing.clusterId })
 
-  draft.put('cluster', 'info', { clusterId, createdAt: stamp.now })
+  draft.put('cluster', 'info', { clusterId, createdAt: stamp.now, tenantLanAccess: '' })
   draft.put('authority', 'ca', authority)
   draft.event('Normal', 'ClusterCreated', 'cluster/info', `cluster ${clusterId}`)
   return draft.decision({ name: clusterId })

@@ -7,6 +7,7 @@ import { parseMemory } from '@keelson/shared/model'
 import { DEFAULT_FAILOVER_AFTER_MS } from '@keelson/shared/node-items'
 import {
   isTransitEncryptionOn,
+  isTransitEncryptionUnset,
   setTransitEncryption,
 } from '../../networks/transit-encryption/rollout.ts'
 import { replicationField } from '../../storage/replication/settings.ts'
@@ -14,6 +15,7 @@ import { defaultCpuModel, HOST_MODEL, setDefaultCpuModel } from '../../vms/vm/cp
 import { setVmEngine } from '../../vms/vm/engine-setting.ts'
 import { failoverAfterMs, setFailoverAfter } from '../../vms/vm/failover-delay.ts'
 import { defineSetting } from './define.ts'
+import { ALL_OF_LAN, DESTINATIONS, lanAccessStorage } from './lan-access.ts'
 import {
   BASE_URL,
   DAILY_WINDOW,
@@ -35,11 +37,24 @@ export const SETTINGS = {
     type: orWord(BASE_URL, 'none', ''),
     default: '',
   }),
+  loadBalancerRange: defineSetting({
+    name: 'network.load-balancer-range',
+    description: 'Addresses of Kubernetes load balancers, which tenants may reach',
+    type: DESTINATIONS,
+    default: '',
+  }),
   subnetDefaults: defineSetting({
     name: 'network.subnet-defaults',
     description: 'Give new subnets in manifests a gateway and DHCP',
     type: ON_OFF,
     default: false,
+  }),
+  tenantLanAccess: defineSetting({
+    name: 'network.tenant-lan-access',
+    description: "Private and node addresses that tenants' VMs and pods may reach",
+    type: orWord(DESTINATIONS, ALL_OF_LAN, ALL_OF_LAN),
+    default: '',
+    ...lanAccessStorage,
   }),
   transitEncryption: defineSetting({
     name: 'network.transit-encryption',
@@ -47,6 +62,7 @@ export const SETTINGS = {
     type: ON_OFF,
     default: false,
     read: isTransitEncryptionOn,
+    isUnset: isTransitEncryptionUnset,
     write: setTransitEncryption,
   }),
   nodeOfflineAfterMs: defineSetting({

@@ -14,6 +14,7 @@ import { checksumOf, type DesiredResource } from '../../common/on-nodes.ts'
 import { portNamer, privateDomainOf } from './port-names.ts'
 import type { NetworkRecord } from './records.ts'
 import { securityGroupItems } from './security-groups.ts'
+import { isConfined, tenantEgress } from './tenant-egress.ts'
 
 interface PortItems {
   readonly items: readonly PresentItem<'port'>[]
@@ -37,9 +38,11 @@ export function desiredNetwork(
   const network = state.table('network').get(name)
   if (!network) return undefined
 
-  const item = networkItem(state, network, node)
   const groups = securityGroupItems(state, network, node)
   const ports = portItems(state, network)
+  const plain = networkItem(state, network, node)
+  const egress = [...ports.limits.keys()].some(isConfined) ? tenantEgress(state) : undefined
+  const item = { ...plain, spec: { ...plain.spec, tenantEgress: egress } }
   return {
     uid: item.uid,
     spec: item.spec,
@@ -86,6 +89,7 @@ function portItems(state: StateView, network: NetworkRecord): PortItems {
         addresses: ipAddresses,
         ...placeOf(node),
         next: targetNode === '' ? undefined : placeOf(targetNode),
+        isConfined: isConfined(port.tenant) || undefined,
         limitKbps: Math.round(limit / 1_000) || undefined,
       }
 

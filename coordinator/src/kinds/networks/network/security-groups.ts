@@ -37,8 +37,6 @@ export function securityGroupItems(
 ): readonly PresentItem<'securityGroup'>[] {
   const table = state.table('securityGroup')
   const groups = table.sortedIds().map((name) => table.get(name)!)
-  if (groups.length === 0) return []
-
   const plugged = state.plugged.of(network.meta.name)
   const within = routedNetworks(state, network.meta.name).map((name) => state.plugged.of(name))
   const basis = [...groups, ...within]
@@ -80,6 +78,33 @@ function makeItems(
   }
 
   const byNode = new Map<string, PresentItem<'securityGroup'>[]>()
+  const inGroups = new Set<Port>()
+
+  function addItems(
+    id: string,
+    name: string,
+    members: readonly Port[],
+    rules: readonly GroupRuleSpec[],
+  ): void {
+    // A migration target gets a port and its groups together, so the port is never open there.
+    const places = members.flatMap(({ id, node, targetNode }) =>
+      targetNode === ''
+        ? { id, node }
+        : [
+            { id, node },
+            { id, node: targetNode },
+          ],
+    )
+
+    for (const [node, there] of Map.groupBy(places, (place) => place.node)) {
+      const own = { name, ports: there.map(({ id }) => id).sort(), rules }
+      const uid = `${id}-${network.meta.uid}`
+      const items = byNode.get(node) ?? []
+      byNode.set(node, items)
+      items.push({ kind: 'securityGroup', uid, intent: 'Present', spec: own })
+    }
+  }
+
   for (const group of groups) {
     const members = ports.filter(selectsPort(group))
     if (members.length === 0) continue
@@ -93,23 +118,16 @@ function makeItems(
       return isForAll ? what : { ...what, peers }
     })
 
-    // A migration target gets a port and its groups together, so the port is never open there.
-    const places = members.flatMap(({ id, node, targetNode }) =>
-      targetNode === ''
-        ? { id, node }
-        : [
-            { id, node },
-            { id, node: targetNode },
-          ],
-    )
+    addItems(group.meta.uid, group.meta.name, members, rules)
+    for (const port of members) inGroups.add(port)
+  }
 
-    for (const [node, there] of Map.groupBy(places, (place) => place.node)) {
-      const own = { name: group.meta.name, ports: there.map(({ id }) => id).sort(), rules }
-      const uid = `${group.meta.uid}-${network.meta.uid}`
-      const items = byNode.get(node) ?? []
-      byNode.set(node, items)
-      items.push({ kind: 'securityGroup', uid, intent: 'Present', spec: own })
-    }
+  // The ports that have left their last group are in groups that allow nothing.
+  for (const direction of ['Ingress', 'Egress'] as const) {
+    const members = ports.filter((port) => port.closed?.includes(direction) && !inGroups.has(port))
+    const nothing: GroupRuleSpec = { direction, protocol: 'Any', fromPort: 0, toPort: 0, peers: [] }
+    const name = `closed-${direction.toLowerCase()}`
+    addItems(name, name, members, [nothing])
   }
 
   return byNode

@@ -5,9 +5,11 @@ import type { SecurityGroup, SecurityRule, TraceStep } from '@keelson/shared/mod
 import type { StateView } from '../../../state/index.ts'
 import { assignmentRecordId } from '../../common/assignment.ts'
 import { findVm, isOnline } from '../../common/lookup.ts'
+import { describeClosed } from '../security-group/firewall.ts'
 import { routedNetworks } from './routed-networks.ts'
 import { isInRoutedRange, networksWithPrefixFrom } from './routed-ranges.ts'
 import { selectsPort } from './security-groups.ts'
+import { isConfined, stopsConnection, tenantEgress } from './tenant-egress.ts'
 import { type TracedPackets, traceLoadBalancer } from './trace-load-balancer.ts'
 import {
   afterDnat,
@@ -125,6 +127,7 @@ function follow(state: StateView, from: TraceEndpoint, to: TraceEndpoint, packet
   const checks = [
     () => nodeStep(state, from),
     () => groupStep(state, from, to, packet, 'Egress'),
+    () => (via ? undefined : lanStep(state, from, to, packet)),
     () => routeStep(state, from, next),
     () => dnat?.step ?? unassignedStep(state, to),
     () => nodeStep(state, target),
@@ -138,6 +141,29 @@ function follow(state: StateView, from: TraceEndpoint, to: TraceEndpoint, packet
   }
 
   return { arrives: true, steps }
+}
+
+/** Stops a tenant's connections to the servers' own network. */
+function lanStep(
+  state: StateView,
+  from: TraceEndpoint,
+  to: TraceEndpoint,
+  { port, protocol }: Packet,
+): TraceStep | undefined {
+  const egress = isConfined(from.port?.tenant ?? '') ? tenantEgress(state) : undefined
+  const isOnWire = state.table('network').get(from.network)!.spec.kind !== 'Geneve'
+  const isInside = isOnWire
+    ? to.port !== undefined && to.network === from.network
+    : !findExternalNetwork(state, from.network) ||
+      state.table('network').get(to.network)?.spec.kind === 'Geneve'
+
+  const hasPort = protocol === 'Tcp' || protocol === 'Udp'
+  if (!egress || isInside || !stopsConnection(egress, to.address, hasPort ? port : 0)) {
+    return undefined
+  }
+
+  const message = `tenants do not reach private addresses or the nodes' subnets; an administrator can add ${to.address} to the setting network.tenant-lan-access`
+  return { subject: `vm/${from.port!.machine}`, passes: false, message }
 }
 
 /** Stops connections from outside to the routed IPv6 address of a VM that is in no group. */
@@ -194,6 +220,10 @@ function groupStep(
       .filter((rule) => rule.direction === direction)
       .map((rule) => ({ group: meta.name, rule })),
   )
+
+  if (groups.length === 0 && port.closed?.includes(direction)) {
+    return { subject: `vm/${port.machine}`, passes: false, message: describeClosed(port.closed) }
+  }
 
   const isOpen = groups.length === 0 || (direction === 'Egress' && rules.length === 0)
   if (isOpen) return undefined

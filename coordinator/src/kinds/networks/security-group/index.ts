@@ -2,6 +2,7 @@
 import type { SecurityGroupSpec } from '@keelson/shared/model'
 import type { OwnedCreateFields, ReplaceSpecFields } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
+import { decideRecordClosedVms } from './firewall.ts'
 import { decideCreateGroup, decideDeleteGroup, decideUpdateGroup } from './group.ts'
 import { securityGroups } from './resource.ts'
 import { tenancy } from './tenancy.ts'
@@ -11,6 +12,7 @@ declare module '../../common/command.ts' {
     readonly CreateSecurityGroup: OwnedCreateFields<SecurityGroupSpec>
     readonly UpdateSecurityGroup: ReplaceSpecFields<SecurityGroupSpec>
     readonly DeleteSecurityGroup: { readonly name: string }
+    readonly RecordClosedVms: { readonly vms: readonly string[] }
   }
 }
 
@@ -22,5 +24,6 @@ export const securityGroup = defineKind({
     CreateSecurityGroup: decideCreateGroup,
     UpdateSecurityGroup: decideUpdateGroup,
     DeleteSecurityGroup: decideDeleteGroup,
+    RecordClosedVms: decideRecordClosedVms,
   },
 })

@@ -31,6 +31,7 @@ import {
   copiedVmSpec,
   type LabelSource,
 } from '../../copies/index.ts'
+import { closedForCopy } from '../../networks/security-group/firewall.ts'
 import { refuseImageCacheName } from '../../storage/image-copy/index.ts'
 import { checkReplicas } from '../../storage/replica/admit.ts'
 import {
@@ -182,7 +183,12 @@ function createVm({ command, draft, notes, source }: CloneContext, request: VmFr
   createVmFromVolumes(draft, relocation ? halted : request)
 
   const created = draft.get('virtualMachine', name)!
+  const original = isSnapshot(source)
+    ? { name: source.spec.virtualMachine, uid: source.status.vmUid }
+    : source.meta
+
   const hardware = {
+    closed: closedForCopy(draft.state, created, { ...original, closed: source.closed }),
     hardwareVersion: source.hardwareVersion,
     machineType: source.status.machineType,
   }

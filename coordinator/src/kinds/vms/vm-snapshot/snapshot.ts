@@ -10,6 +10,7 @@ import { createDraft, type StateView, type VmRecord } from '../../../state/index
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { idFor } from '../../common/ids.ts'
 import { findVm, findVolume, newMeta, requireUnusedName } from '../../common/lookup.ts'
+import { closedDirections } from '../../networks/security-group/firewall.ts'
 import { refuseWhileRead } from '../../storage/snapshot/snapshot.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { snapshotVmDisks } from './disks.ts'
@@ -42,8 +43,10 @@ export function decideCreateVmSnapshot(
   }
 
   const { hardwareVersion }: VmRecord = vm
+  const closed = closedDirections(state, vm)
   draft.put('vmSnapshot', name, {
     ...(hardwareVersion && { hardwareVersion }),
+    ...(closed && { closed }),
     vmLabels: vm.meta.labels,
     meta: newMeta(name, labels, stamp, { tenant: vm.meta.tenant ?? '' }),
     spec: { virtualMachine },

@@ -145,8 +145,8 @@ export function markVmSnapshotDeleting(draft: Draft, snapshot: VmSnapshot): void
   })
 }
 
-/** A stored VM snapshot, with the hardware version and labels that its clones need. */
-export interface VmSnapshotRecord extends VmSnapshot, Pick<VmRecord, 'hardwareVersion'> {
+/** A stored VM snapshot, with the hardware version, firewall and labels that its clones need. */
+export interface VmSnapshotRecord extends VmSnapshot, Pick<VmRecord, 'closed' | 'hardwareVersion'> {
   /** Absent in the snapshots of earlier releases. */
   readonly vmLabels?: Labels
 }

@@ -2,6 +2,7 @@
 import { virtualMachineCodec } from '@keelson/shared/codec'
 import { findNode } from '../../common/lookup.ts'
 import { defineResource } from '../../kind.ts'
+import { closedReason } from '../../networks/security-group/firewall.ts'
 import { vmCheck } from './convergence.ts'
 
 /** VMs in the API. The locality and status of each disk are derived when a VM is read. */
@@ -16,7 +17,7 @@ export const virtualMachines = defineResource({
     return ({ meta, status }) =>
       (node === '' || status.node === node) && (tenant === '' || meta.tenant === tenant)
   },
-  derived: ['status.disks.local', 'status.disks.message'],
+  derived: ['status.disks.local', 'status.disks.message', 'status.closedReason'],
   present(vm, { state }) {
     const { disks, node } = vm.status
     const derivedDisks = disks.map((disk) => {
@@ -30,6 +31,8 @@ export const virtualMachines = defineResource({
       return { ...disk, local: local === true, message }
     })
 
-    return { ...vm, status: { ...vm.status, disks: derivedDisks } }
+    const reason = closedReason(state, vm)
+    const status = { ...vm.status, disks: derivedDisks, ...(reason && { closedReason: reason }) }
+    return { ...vm, status }
   },
 })

@@ -1751,6 +1751,8 @@ export interface NetworkLink {
     | undefined;
   /** IP addresses on the link, excluding link-local ones. */
   ipAddresses: string[];
+  /** Subnets of those addresses, such as "192.0.2.0/24". */
+  ipSubnets: string[];
 }
 
 /** An LLDP neighbor (IEEE 802.1AB). */
@@ -7276,6 +7278,7 @@ function createBaseNetworkLink(): NetworkLink {
     physicalFunction: undefined,
     neighbour: undefined,
     ipAddresses: [],
+    ipSubnets: [],
   };
 }
 
@@ -7361,6 +7364,9 @@ export const NetworkLink: MessageFns<NetworkLink> = {
     }
     for (const v of message.ipAddresses) {
       writer.uint32(218).string(v!);
+    }
+    for (const v of message.ipSubnets) {
+      writer.uint32(226).string(v!);
     }
     return writer;
   },
@@ -7594,6 +7600,14 @@ export const NetworkLink: MessageFns<NetworkLink> = {
             message.ipAddresses.push(reader.string());
             continue;
           }
+          case 28: {
+            if (tag !== 226) {
+              break;
+            }
+
+            message.ipSubnets.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7678,6 +7692,11 @@ export const NetworkLink: MessageFns<NetworkLink> = {
         ? object.ipAddresses.map((e: any) => globalThis.String(e))
         : globalThis.Array.isArray(object?.ip_addresses)
         ? object.ip_addresses.map((e: any) => globalThis.String(e))
+        : [],
+      ipSubnets: globalThis.Array.isArray(object?.ipSubnets)
+        ? object.ipSubnets.map((e: any) => globalThis.String(e))
+        : globalThis.Array.isArray(object?.ip_subnets)
+        ? object.ip_subnets.map((e: any) => globalThis.String(e))
         : [],
     };
   },
@@ -7765,6 +7784,9 @@ export const NetworkLink: MessageFns<NetworkLink> = {
     if (message.ipAddresses?.length) {
       obj.ipAddresses = message.ipAddresses;
     }
+    if (message.ipSubnets?.length) {
+      obj.ipSubnets = message.ipSubnets;
+    }
     return obj;
   },
 
@@ -7806,6 +7828,7 @@ export const NetworkLink: MessageFns<NetworkLink> = {
       ? LinkNeighbour.fromPartial(object.neighbour)
       : undefined;
     message.ipAddresses = object.ipAddresses?.map((e) => e) || [];
+    message.ipSubnets = object.ipSubnets?.map((e) => e) || [];
     return message;
   },
 };

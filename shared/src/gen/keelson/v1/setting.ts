@@ -49,6 +49,24 @@ export interface GetSettingsRequest {
 export interface GetSettingsResponse {
   /** Settings in order of name. */
   settings: Setting[];
+  /** The result of network.tenant-lan-access; absent if tenants may reach everything. */
+  tenantEgress?: TenantEgress | undefined;
+}
+
+/** What tenants' VMs and pods may reach outside the cluster. */
+export interface TenantEgress {
+  /** Private ranges and the nodes' subnets, as CIDRs. */
+  blocked: string[];
+  /** Exceptions from blocked. */
+  allowed: AllowedDestination[];
+}
+
+/** Addresses that tenants may reach. */
+export interface AllowedDestination {
+  /** Subnet, such as "10.0.0.20/32". */
+  cidr: string;
+  /** TCP and UDP port; 0 allows all traffic. */
+  port: number;
 }
 
 /** Values to normalize. */
@@ -293,13 +311,16 @@ export const GetSettingsRequest: MessageFns<GetSettingsRequest> = {
 };
 
 function createBaseGetSettingsResponse(): GetSettingsResponse {
-  return { settings: [] };
+  return { settings: [], tenantEgress: undefined };
 }
 
 export const GetSettingsResponse: MessageFns<GetSettingsResponse> = {
   encode(message: GetSettingsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.settings) {
       Setting.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.tenantEgress !== undefined) {
+      TenantEgress.encode(message.tenantEgress, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -325,6 +346,14 @@ export const GetSettingsResponse: MessageFns<GetSettingsResponse> = {
             message.settings.push(Setting.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tenantEgress = TenantEgress.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -340,6 +369,11 @@ export const GetSettingsResponse: MessageFns<GetSettingsResponse> = {
   fromJSON(object: any): GetSettingsResponse {
     return {
       settings: globalThis.Array.isArray(object?.settings) ? object.settings.map((e: any) => Setting.fromJSON(e)) : [],
+      tenantEgress: isSet(object.tenantEgress)
+        ? TenantEgress.fromJSON(object.tenantEgress)
+        : isSet(object.tenant_egress)
+        ? TenantEgress.fromJSON(object.tenant_egress)
+        : undefined,
     };
   },
 
@@ -347,6 +381,9 @@ export const GetSettingsResponse: MessageFns<GetSettingsResponse> = {
     const obj: any = {};
     if (message.settings?.length) {
       obj.settings = message.settings.map((e) => Setting.toJSON(e));
+    }
+    if (message.tenantEgress !== undefined) {
+      obj.tenantEgress = TenantEgress.toJSON(message.tenantEgress);
     }
     return obj;
   },
@@ -357,6 +394,181 @@ export const GetSettingsResponse: MessageFns<GetSettingsResponse> = {
   fromPartial<I extends Exact<DeepPartial<GetSettingsResponse>, I>>(object: I): GetSettingsResponse {
     const message = createBaseGetSettingsResponse();
     message.settings = object.settings?.map((e) => Setting.fromPartial(e)) || [];
+    message.tenantEgress = (object.tenantEgress !== undefined && object.tenantEgress !== null)
+      ? TenantEgress.fromPartial(object.tenantEgress)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseTenantEgress(): TenantEgress {
+  return { blocked: [], allowed: [] };
+}
+
+export const TenantEgress: MessageFns<TenantEgress> = {
+  encode(message: TenantEgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.blocked) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.allowed) {
+      AllowedDestination.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TenantEgress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTenantEgress();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.blocked.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.allowed.push(AllowedDestination.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): TenantEgress {
+    return {
+      blocked: globalThis.Array.isArray(object?.blocked) ? object.blocked.map((e: any) => globalThis.String(e)) : [],
+      allowed: globalThis.Array.isArray(object?.allowed)
+        ? object.allowed.map((e: any) => AllowedDestination.fromJSON(e))
+        : [],
+    };
+  },
+
+  toJSON(message: TenantEgress): unknown {
+    const obj: any = {};
+    if (message.blocked?.length) {
+      obj.blocked = message.blocked;
+    }
+    if (message.allowed?.length) {
+      obj.allowed = message.allowed.map((e) => AllowedDestination.toJSON(e));
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<TenantEgress>, I>>(base?: I): TenantEgress {
+    return TenantEgress.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TenantEgress>, I>>(object: I): TenantEgress {
+    const message = createBaseTenantEgress();
+    message.blocked = object.blocked?.map((e) => e) || [];
+    message.allowed = object.allowed?.map((e) => AllowedDestination.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAllowedDestination(): AllowedDestination {
+  return { cidr: "", port: 0 };
+}
+
+export const AllowedDestination: MessageFns<AllowedDestination> = {
+  encode(message: AllowedDestination, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cidr !== "") {
+      writer.uint32(10).string(message.cidr);
+    }
+    if (message.port !== 0) {
+      writer.uint32(16).uint32(message.port);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AllowedDestination {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAllowedDestination();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cidr = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.port = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AllowedDestination {
+    return {
+      cidr: isSet(object.cidr) ? globalThis.String(object.cidr) : "",
+      port: isSet(object.port) ? globalThis.Number(object.port) : 0,
+    };
+  },
+
+  toJSON(message: AllowedDestination): unknown {
+    const obj: any = {};
+    if (message.cidr !== "") {
+      obj.cidr = message.cidr;
+    }
+    if (message.port !== 0) {
+      obj.port = Math.round(message.port);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AllowedDestination>, I>>(base?: I): AllowedDestination {
+    return AllowedDestination.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AllowedDestination>, I>>(object: I): AllowedDestination {
+    const message = createBaseAllowedDestination();
+    message.cidr = object.cidr ?? "";
+    message.port = object.port ?? 0;
     return message;
   },
 };

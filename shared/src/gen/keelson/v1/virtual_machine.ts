@@ -719,7 +719,11 @@ export interface VirtualMachineStatus {
     | VirtualMachineRescue
     | undefined;
   /** Number of completed reinstalls. */
-  reinstalls?: number | undefined;
+  reinstalls?:
+    | number
+    | undefined;
+  /** Set while the VM is closed because it has left its last security group. Says how to open it. */
+  closedReason?: string | undefined;
 }
 
 /** The temporary system that a VM boots in rescue mode. */
@@ -2672,6 +2676,7 @@ function createBaseVirtualMachineStatus(): VirtualMachineStatus {
     machineType: undefined,
     rescue: undefined,
     reinstalls: undefined,
+    closedReason: undefined,
   };
 }
 
@@ -2736,6 +2741,9 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     }
     if (message.reinstalls !== undefined) {
       writer.uint32(328).uint32(message.reinstalls);
+    }
+    if (message.closedReason !== undefined) {
+      writer.uint32(362).string(message.closedReason);
     }
     return writer;
   },
@@ -2913,6 +2921,14 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
             message.reinstalls = reader.uint32();
             continue;
           }
+          case 45: {
+            if (tag !== 362) {
+              break;
+            }
+
+            message.closedReason = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2985,6 +3001,11 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
         : undefined,
       rescue: isSet(object.rescue) ? VirtualMachineRescue.fromJSON(object.rescue) : undefined,
       reinstalls: isSet(object.reinstalls) ? globalThis.Number(object.reinstalls) : undefined,
+      closedReason: isSet(object.closedReason)
+        ? globalThis.String(object.closedReason)
+        : isSet(object.closed_reason)
+        ? globalThis.String(object.closed_reason)
+        : undefined,
     };
   },
 
@@ -3050,6 +3071,9 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
     if (message.reinstalls !== undefined) {
       obj.reinstalls = Math.round(message.reinstalls);
     }
+    if (message.closedReason !== undefined) {
+      obj.closedReason = message.closedReason;
+    }
     return obj;
   },
 
@@ -3090,6 +3114,7 @@ export const VirtualMachineStatus: MessageFns<VirtualMachineStatus> = {
       ? VirtualMachineRescue.fromPartial(object.rescue)
       : undefined;
     message.reinstalls = object.reinstalls ?? undefined;
+    message.closedReason = object.closedReason ?? undefined;
     return message;
   },
 };

@@ -15,9 +15,10 @@ import type {
   VirtualMachineSpec,
 } from '@keelson/shared/model'
 import { parseSelector } from '@keelson/shared/model'
-import type { StateView, VmRecord } from '../../../../state/index.ts'
+import type { ClosedDirections, StateView, VmRecord } from '../../../../state/index.ts'
 import type { Labels } from '../../../common/command.ts'
 import { reservedIpsOf } from '../../../networks/network/floating-ips.ts'
+import { closedBy } from '../../../networks/security-group/firewall.ts'
 
 /** An object as a manifest for `apply` would describe it. Names are IDs. */
 export interface SavedObject<Spec> {
@@ -32,6 +33,8 @@ export interface SavedObject<Spec> {
 export interface SavedVm extends SavedObject<VirtualMachineSpec> {
   /** Absent for version 1. */
   readonly hardwareVersion?: number
+  /** Absent if it was never in a security group, and in the backups of earlier releases. */
+  readonly closed?: ClosedDirections
   /** Its VMInstance, with the manifest. */
   readonly instance?: KubernetesObject | undefined
   readonly addresses: readonly Pick<VirtualMachineInterface, 'macAddress' | 'ipAddresses'>[]
@@ -67,6 +70,7 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
     meta.tenant === vm.meta.tenant && parseSelector(spec.machineSelector)(vm.meta.labels)
 
   const groups = [...state.table('securityGroup').values()].filter(selectsVm)
+  const closed = closedBy(groups) ?? vm.closed
   const floatingIps = reservedIpsOf(state, vm.meta.name).map(({ meta, spec, status }) =>
     toSavedObject({ meta, spec: { ...spec, address: status.address } }),
   )
@@ -74,6 +78,7 @@ export function saveVm(state: StateView, vm: VmRecord): SavedVm {
   return {
     ...toSavedObject(vm),
     ...(floatingIps.length > 0 && { floatingIps }),
+    ...(closed && { closed }),
     ...(vm.hardwareVersion && { hardwareVersion: vm.hardwareVersion }),
     ...(vm.meta.kubernetes?.manifest && { instance: vm.meta.kubernetes }),
     addresses: vm.status.interfaces.map(({ ipAddresses, macAddress }) => ({

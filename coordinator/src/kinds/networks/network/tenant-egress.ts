@@ -1,0 +1,120 @@
+/**
+ * Decides which addresses outside the cluster tenants must not reach. Their traffic leaves from
+ * within the servers' network, often with a node's own address, which file servers and BMCs trust.
+ */
+import {
+  cidrsOf,
+  contains,
+  type Destination,
+  overlaps,
+  parseCidrRange,
+  parseDestinations,
+  parseIpAddress,
+} from '@keelson/shared/ip'
+import {
+  type HardwareSection,
+  type NicFacts,
+  ROOT_TENANT,
+  type TenantEgress,
+} from '@keelson/shared/model'
+import { createSelection, createTally, type StateView } from '../../../state/index.ts'
+import { ALL_OF_LAN } from '../../cluster/setting/lan-access.ts'
+import { SETTINGS } from '../../cluster/setting/settings.ts'
+import type { NetworkRecord } from './records.ts'
+import { assignableRanges } from './subnets.ts'
+
+/** Private, shared, link-local and benchmarking ranges. The NAT link is in the last of them. */
+const PRIVATE = [
+  '10.0.0.0/8',
+  '100.64.0.0/10',
+  '169.254.0.0/16',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  '198.18.0.0/15',
+  'fc00::/7',
+]
+
+const DNS_PORT = 53
+
+const subnetLists = createTally((section: HardwareSection) => {
+  const links = section.name === 'nics' ? (section.facts as NicFacts | undefined)?.links : undefined
+  return (links ?? []).flatMap(({ ipSubnets = [] }) => ipSubnets).join()
+})
+
+const administratorNetworks = createSelection(({ meta }: NetworkRecord) => !meta.tenant)
+
+/** Whether a tenant's VMs are kept from the LAN. The root tenant is the platform's own. */
+export function isConfined(tenant: string): boolean {
+  return tenant !== '' && tenant !== ROOT_TENANT
+}
+
+/** Every network asks once for each of its nodes. */
+const known = new WeakMap<StateView, { revision: number; egress: TenantEgress | undefined }>()
+
+/** The rules for all tenants' VMs and pods; undefined if they may reach everything. */
+export function tenantEgress(state: StateView): TenantEgress | undefined {
+  const { revision } = state
+  if (known.get(state)?.revision !== revision) known.set(state, { revision, egress: derive(state) })
+  return known.get(state)!.egress
+}
+
+function derive(state: StateView): TenantEgress | undefined {
+  const access = SETTINGS.tenantLanAccess.read(state)
+  if (access === ALL_OF_LAN) return undefined
+
+  const privateRanges = PRIVATE.map((cidr) => parseCidrRange(cidr)!)
+  const publicSubnets = nodeSubnets(state).filter(
+    (cidr) => !privateRanges.some((range) => contains(range, parseCidrRange(cidr)!)),
+  )
+
+  // Tenants choose the DNS servers of their own networks, so those do not count.
+  const dnsServers = administratorNetworks(state.table('network')).flatMap(({ spec }) =>
+    spec.subnets.flatMap(({ dhcp }) => dhcp?.dnsServers ?? []),
+  )
+
+  const allowed: readonly Destination[] = [
+    ...parseDestinations(access)!,
+    ...parseDestinations(SETTINGS.loadBalancerRange.read(state))!,
+    ...[...new Set(dnsServers)]
+      .flatMap((server) => parseDestinations(server) ?? [])
+      .map(({ cidr }) => ({ cidr, port: DNS_PORT })),
+    ...publishedRanges(state).map((cidr) => ({ cidr, port: 0 })),
+  ]
+
+  return { blocked: [...PRIVATE, ...publicSubnets], allowed }
+}
+
+function nodeSubnets(state: StateView): readonly string[] {
+  const all = [...subnetLists(state.inventory).keys()].flatMap((list) => list.split(','))
+  return [...new Set(all)].filter((cidr) => parseCidrRange(cidr)).sort()
+}
+
+/** Where shared external networks have their floating IPs and load balancers. */
+function publishedRanges(state: StateView): readonly string[] {
+  const external = administratorNetworks(state.table('network')).filter(
+    ({ spec }) => spec.kind !== 'Geneve' && spec.sharedWithChildren,
+  )
+
+  const servers = nodeSubnets(state).map((cidr) => parseCidrRange(cidr)!)
+  return external.flatMap(({ spec: { routedRanges = [], subnets } }) => {
+    // Without exclusions, Keelson's share of the nodes' own subnet cannot be told from the rest.
+    const own = subnets.filter(
+      ({ cidr, excludedRanges }) =>
+        !cidr.includes(':') &&
+        (excludedRanges.length > 0 || !servers.some((one) => overlaps(one, parseCidrRange(cidr)!))),
+    )
+
+    return [...own.flatMap(assignableRanges).flatMap(cidrsOf), ...routedRanges]
+  })
+}
+
+/** Whether the rules stop a connection. */
+export function stopsConnection(
+  { allowed, blocked }: TenantEgress,
+  address: string,
+  port: number,
+): boolean {
+  const target = parseIpAddress(address)!
+  const has = (cidr: string): boolean => contains(parseCidrRange(cidr)!, target)
+  return blocked.some(has) && !allowed.some((one) => has(one.cidr) && [0, port].includes(one.port))
+}
