@@ -1,5 +1,10 @@
 /** Actions that change a VM's description, size, disks and interfaces. */
-import { checkName, type VirtualMachine, type VirtualMachineInterface } from '@keelson/shared/model'
+import {
+  checkName,
+  localName,
+  type VirtualMachine,
+  type VirtualMachineInterface,
+} from '@keelson/shared/model'
 import { callApi, callApiJson, getVirtualMachine, updateVirtualMachine } from '@keelson/shared/web'
 import {
   applyCommand,
@@ -61,11 +66,11 @@ function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMac
     },
     ...action,
     async run({ meta: { name } }, values, dryRun) {
-      await retryOnConflict(async () => {
+      const { warning } = await retryOnConflict(async () => {
         const { meta, spec } = (await callApiJson<VmJson>(getVirtualMachine, { name }))
           .virtualMachine
 
-        await callApi(updateVirtualMachine, {
+        return callApi(updateVirtualMachine, {
           name,
           spec: { ...spec, ...patch(spec, values) },
           expectedResourceVersion: Number(meta.resourceVersion),
@@ -73,7 +78,7 @@ function specAction({ describe, patch, ...action }: SpecEdit): Action<VirtualMac
         })
       })
 
-      return describe(values)
+      return [describe(values), warning].filter(Boolean).join('; ')
     },
   }
 }
@@ -138,7 +143,12 @@ export const RESIZE_VM: Action<VirtualMachine> = specAction({
 export const ATTACH_VOLUME: Action<VirtualMachine> = specAction({
   title: 'Attach volume',
   fieldsOf: ([vm]) => [
-    deviceNameField('disk', vm?.spec.disks),
+    {
+      ...deviceNameField('disk', vm?.spec.disks),
+      required: false,
+      initial: '',
+      hint: "Leave empty for the disk's former name, or else the volume's.",
+    },
     {
       name: 'volume',
       label: 'Volume',
@@ -155,11 +165,17 @@ export const ATTACH_VOLUME: Action<VirtualMachine> = specAction({
       options: ['Read-only disk', 'CD-ROM'],
     },
   ],
-  patch: ({ disks = [] }, { mode, name = '', volume }) => {
-    const added = { name, volume, readOnly: mode !== '', ...(mode === 'CD-ROM' && { bus: 'Sata' }) }
+  patch: ({ disks = [] }, { mode, name, volume = '' }) => {
+    const added = {
+      name: name || localName(volume),
+      volume,
+      readOnly: mode !== '',
+      ...(mode === 'CD-ROM' && { bus: 'Sata' }),
+    }
+
     return { disks: [...disks, added] }
   },
-  describe: ({ name, volume }) => `gets ${volume} as the disk ${name}`,
+  describe: ({ name, volume }) => `gets ${volume} as ${name ? `the disk ${name}` : 'a disk'}`,
 })
 
 /** Detaches a disk and keeps its volume. */

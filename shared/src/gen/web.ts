@@ -402,7 +402,7 @@ export const watchVirtualMachines: Method<{ readonly labelSelector?: string; rea
   answer: () => WatchVirtualMachinesResponseShape,
 }
 
-export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object; readonly graceSeconds?: number; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object }, UpdateVirtualMachineResponse> = {
+export const updateVirtualMachine: Method<{ readonly name?: string; readonly spec?: object; readonly setLabels?: Readonly<Record<string, string>>; readonly removeLabels?: readonly string[]; readonly expectedResourceVersion?: number; readonly runPolicy?: model.RunPolicy; readonly dryRun?: boolean; readonly kubernetes?: object; readonly graceSeconds?: number; readonly expectedUid?: string; readonly expectedGeneration?: number; readonly updateMask?: string; readonly specPatch?: object; readonly force?: boolean }, UpdateVirtualMachineResponse> = {
   path: '/keelson.v1.VirtualMachineService/UpdateVirtualMachine',
   answer: () => UpdateVirtualMachineResponseShape,
 }

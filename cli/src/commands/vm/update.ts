@@ -2,6 +2,7 @@
  * `keelson vm update`: change a VM's CPUs, memory, disks, networks, labels, rules or run policy.
  */
 import {
+  DiskBus,
   RunPolicy,
   UpdateVirtualMachineRequest,
   UpdateVirtualMachineResponse,
@@ -21,6 +22,7 @@ import {
   type Session,
   text,
   texts,
+  toggle,
   wholeNumber,
 } from '../../verb/index.ts'
 import { placementView } from '../volume/index.ts'
@@ -63,6 +65,7 @@ export const update = defineVerb({
     memory: memoryBytes('guest memory, such as 16GiB'),
     volume: diskFlags.volume,
     detach: texts('name', 'disks to detach, by name; their volumes are kept'),
+    force: toggle('detach the boot or firmware disk even from a running VM'),
     network,
     unplug: texts('name', 'interfaces to remove, by name, such as eth1'),
     ...hardwareFlags,
@@ -112,6 +115,7 @@ export const update = defineVerb({
     const request = UpdateVirtualMachineRequest.fromPartial({
       name,
       dryRun: flags.dryRun,
+      ...(flags.force && { force: true }),
       setLabels: { ...flags.label },
       removeLabels: [...flags.removeLabel],
       ...(runPolicy !== undefined && { runPolicy }),
@@ -187,6 +191,12 @@ function changed(
   const { cpu, detach, memory, network, unplug, volume } = flags
   const missing = detach.find((name) => !spec.disks.some((disk) => disk.name === name))
   if (missing !== undefined) throw usageError(`--detach: the VM has no disk "${missing}"`)
+
+  // The coordinator keeps a firmware disk that a spec omits, so this would silently do nothing.
+  const firmware = spec.disks.find(({ bus }) => bus === DiskBus.DISK_BUS_FIRMWARE)
+  if (firmware && detach.includes(firmware.name) && (spec.compute?.tpm || spec.compute?.firmware)) {
+    throw usageError(`--detach: "${firmware.name}" holds the VM's UEFI variables and TPM state`)
+  }
 
   const kept = spec.disks.filter(({ name }) => !detach.includes(name))
   const loose = unplug.find((name) => !spec.interfaces.some((one) => one.name === name))

@@ -6,7 +6,7 @@ import type {
   UpdateVirtualMachineRequest,
   VirtualMachineServiceService,
 } from '@keelson/shared/api'
-import { ComputeDemand } from '@keelson/shared/api'
+import { ComputeDemand, DiskBus } from '@keelson/shared/api'
 import { findLoginWarning } from '@keelson/shared/cloud-init'
 import {
   engineReportCodec,
@@ -218,17 +218,19 @@ function change(
 ): CommandOf<'UpdateVirtualMachine'> {
   const { dryRun, name, removeLabels, runPolicy, setLabels, spec } = request
   const asked = spec && readSpec(spec)
+  const omitsBus = spec?.disks.map(({ bus }) => bus === DiskBus.DISK_BUS_UNSPECIFIED)
   return updateVirtualMachineCommand(admission, actor, {
     name,
     setLabels,
     removeLabels,
     dryRun,
+    force: request.force,
     graceSeconds: request.graceSeconds,
     expectedResourceVersion: int64.read(
       request.expectedResourceVersion,
       'expected_resource_version',
     ),
-    ...(asked && { spec: completeVmSpec(pipeline.state, name, asked) }),
+    ...(asked && { spec: completeVmSpec(pipeline.state, name, asked, {}, omitsBus) }),
     ...(runPolicy !== undefined && { runPolicy: runPolicyCodec.read(runPolicy, 'run_policy') }),
     ...withDecodedOwner({ kubernetes: request.kubernetes }),
   })

@@ -29,6 +29,7 @@ import { refuseField } from '../../common/rules.ts'
 import { requireStartable } from '../../common/vm-holds.ts'
 import { isFromReplacedImage, requireImage } from '../../storage/image-copy/index.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
+import { findBootDisk, refuseDataDiskAsBootDisk } from '../vm/boot-role.ts'
 import { updateKeepingNode } from '../vm/interruption.ts'
 import { LIBVIRT } from '../vm/libvirt.ts'
 import { refuseVm } from '../vm/place.ts'
@@ -54,6 +55,8 @@ export function decideReinstall(
   refuseInRescue(vm)
 
   const image = findImage(state, command.image)
+  refuseDataDiskAsBootDisk(state, vm)
+
   const disk = bootDiskOf(vm)
   const oldVolume = findVolume(state, volumeOf(disk))
 
@@ -262,10 +265,8 @@ function findImage(state: StateView, name: string): Image {
   return requireImage(state, name, Number.POSITIVE_INFINITY)
 }
 
-/** The VM's first writable disk, not counting the firmware disk. Raises if there is none. */
-function bootDiskOf({ meta, spec }: VirtualMachine): VirtualMachineDisk {
-  const disk = spec.disks.find(({ bus, readOnly }) => !readOnly && bus !== 'Firmware')
-  return disk ?? refuseVm(meta.name, 'has no writable disk')
+function bootDiskOf(vm: VirtualMachine): VirtualMachineDisk {
+  return findBootDisk(vm) ?? refuseVm(vm.meta.name, 'has no writable disk')
 }
 
 function identityOf({ meta: { name, uid } }: Volume): VolumeIdentity {

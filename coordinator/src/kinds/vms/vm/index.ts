@@ -48,6 +48,8 @@ declare module '../../common/command.ts' {
       readonly spec?: VirtualMachineSpec
       readonly runPolicy?: RunPolicy
       readonly graceSeconds?: number | undefined
+      /** Unplugs the boot or firmware disk even from a running guest. */
+      readonly force?: boolean | undefined
       /** Keeps the reservation, for an operation that halts the VM and will start it again. */
       readonly keepsNode?: boolean
       /** The Kubernetes object that manages the VM. An empty name returns control to Keelson. */

@@ -12,6 +12,7 @@ import { type NewVolumeOwner, withDefaultStorage } from '../../storage/volume/de
 import { isAgentEngine } from './agent-engine.ts'
 import { resolveCpuModel } from './cpu-model.ts'
 import { withDescription } from './description.ts'
+import { withKnownDisks, withReturningDisks } from './detached-disks.ts'
 import { withImportedHardware } from './imported-hardware.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { freeVolumeName, withReinstalledNames } from './volume-names.ts'
@@ -21,21 +22,25 @@ const FIRMWARE_BYTES = 2 ** 22
 /**
  * Resolves the CPU model, and adds a disk for TPM and UEFI state. An existing VM keeps its earlier
  * values, so that a request can be repeated. Raises FAILED_PRECONDITION if there is no baseline
- * model, or if a TPM is added to a libvirt VM that has no firmware disk.
+ * model, or if a TPM is added to a libvirt VM that has no firmware disk. `omitsBus` says for each
+ * disk whether the request named no bus.
  */
 export function completeVmSpec(
   state: StateView,
   name: string,
   requested: VirtualMachineSpec,
   origin: ResourceOrigin = {},
+  omitsBus: readonly boolean[] = [],
 ): VirtualMachineSpec {
   const existing = state.virtualMachines.get(name)
 
   // Fill in omitted fields from the stored spec, and from the default storage class.
-  const stored = existing?.spec
-  let spec = withDescription(requested, stored)
+  const known = existing && withKnownDisks(state, existing)
+  const stored = known?.spec
+  let spec = existing ? withReturningDisks(state, existing, requested, omitsBus) : requested
+  spec = withDescription(spec, stored)
   spec = withImportedHardware(spec, stored)
-  spec = withReinstalledNames(spec, existing)
+  spec = withReinstalledNames(spec, known)
   spec = withDeletionProtection(spec, stored)
 
   const tenant = (existing?.meta ?? origin).tenant ?? ''

@@ -4,6 +4,7 @@ import type { StateView, VmRecord } from '../../../state/index.ts'
 import type { CommandOf, Decision } from '../../common/command.ts'
 import { findVm } from '../../common/lookup.ts'
 import { requireStartable } from '../../common/vm-holds.ts'
+import { bootChangeWarnings, refuseUnpluggingSystemDisks } from './boot-role.ts'
 import { vmRunState } from './run-state.ts'
 import { decideUpdateVirtualMachine } from './update.ts'
 
@@ -23,7 +24,9 @@ export function decideUpdateRequest(
   const written = writes.filter((write) => write.kind === 'virtualMachine')
   const after = written.find(({ id }) => id === name)?.value ?? before
 
-  const notes = cloudInitWarnings(before, after)
+  if (!command.force) refuseUnpluggingSystemDisks(before, after)
+
+  const notes = [...bootChangeWarnings(before, after), ...cloudInitWarnings(before, after)]
   const { hold: startBlocker } = vmRunState(state, after)
   if (startBlocker && (runPolicy || spec)) {
     notes.push(`the VM cannot run yet: ${startBlocker.message}`)

@@ -27,7 +27,9 @@ import { requireFloatingIpInterfaces } from '../../networks/network/floating-ips
 import { allocatePorts, withGuestAddresses } from '../../networks/network/port-allocation.ts'
 import { volumeOf } from '../../storage/volume/writers.ts'
 import { checkCloudInitContent } from '../cloud-init/index.ts'
+import { recordDiskChanges } from './boot-role.ts'
 import { canFinishVmDeletion, finishVmDeletion } from './delete.ts'
+import { withKnownDisks } from './detached-disks.ts'
 import { checkHotplug, detachRemovedDisks } from './hotplug.ts'
 import { LIBVIRT } from './libvirt.ts'
 import { recordVmPlacementWarnings } from './migration.ts'
@@ -101,7 +103,7 @@ export function decideUpdateVirtualMachine(
   if (placement?.node === '') throw notPlaceable(placement.report)
 
   const next = withNodeAfterUpdate(state, before, vm, placement, command)
-  draft.put('virtualMachine', name, next)
+  draft.put('virtualMachine', name, command.spec ? recordDiskChanges(state, before, next) : next)
 
   // Only a whole new spec can add or remove disks and interfaces, or change other settings.
   if (command.spec) {
@@ -229,15 +231,14 @@ function changedSpec(
 
   // Do not apply storage classes to unchanged disks again: a class may have changed since the disk
   // was created with it, which would make the disk look modified.
+  const known = withKnownDisks(state, before)
   const disks = spec.disks.flatMap((disk) =>
-    usesExistingVolume(before, disk)
-      ? disk
-      : completeDisks(state, { ...spec, disks: [disk] }).disks,
+    usesExistingVolume(known, disk) ? disk : completeDisks(state, { ...spec, disks: [disk] }).disks,
   )
 
   const completed = withGuestAgentChoiceKept({ ...spec, disks }, before.spec)
   const currentVolumes = new Set(before.spec.disks.map(volumeOf))
-  for (const disk of completed.disks) refuseNewVolume(state, before, disk)
+  for (const disk of completed.disks) refuseNewVolume(state, known, disk)
 
   // A disk that the VM already has is checked again if it is writable: it may have been read-only.
   const writableOrAddedDisks = completed.disks.filter(

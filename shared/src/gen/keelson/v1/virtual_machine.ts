@@ -1150,7 +1150,11 @@ export interface UpdateVirtualMachineRequest {
     | string[]
     | undefined;
   /** New values for the fields in update_mask; an omitted one is reset. Excludes spec. */
-  specPatch?: VirtualMachineSpec | undefined;
+  specPatch?:
+    | VirtualMachineSpec
+    | undefined;
+  /** Unplug the boot or firmware disk of a running VM, which is otherwise refused. */
+  force?: boolean | undefined;
 }
 
 export interface UpdateVirtualMachineRequest_SetLabelsEntry {
@@ -6676,6 +6680,7 @@ function createBaseUpdateVirtualMachineRequest(): UpdateVirtualMachineRequest {
     expectedGeneration: undefined,
     updateMask: undefined,
     specPatch: undefined,
+    force: undefined,
   };
 }
 
@@ -6725,6 +6730,9 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     }
     if (message.specPatch !== undefined) {
       VirtualMachineSpec.encode(message.specPatch, writer.uint32(194).fork()).join();
+    }
+    if (message.force !== undefined) {
+      writer.uint32(200).bool(message.force);
     }
     return writer;
   },
@@ -6849,6 +6857,14 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
             message.specPatch = VirtualMachineSpec.decode(reader, reader.uint32());
             continue;
           }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6938,6 +6954,7 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
         : isSet(object.spec_patch)
         ? VirtualMachineSpec.fromJSON(object.spec_patch)
         : undefined,
+      force: isSet(object.force) ? globalThis.Boolean(object.force) : undefined,
     };
   },
 
@@ -6988,6 +7005,9 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     if (message.specPatch !== undefined) {
       obj.specPatch = VirtualMachineSpec.toJSON(message.specPatch);
     }
+    if (message.force !== undefined) {
+      obj.force = message.force;
+    }
     return obj;
   },
 
@@ -7028,6 +7048,7 @@ export const UpdateVirtualMachineRequest: MessageFns<UpdateVirtualMachineRequest
     message.specPatch = (object.specPatch !== undefined && object.specPatch !== null)
       ? VirtualMachineSpec.fromPartial(object.specPatch)
       : undefined;
+    message.force = object.force ?? undefined;
     return message;
   },
 };
