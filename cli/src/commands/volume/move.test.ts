@@ -64,6 +64,7 @@ describe('volume move', () => {
         toPool: '',
         dryRun: false,
         requireDetached: true,
+        leaveSnapshots: false,
       },
     ])
   })
