@@ -114,6 +114,7 @@ const DEFINITIONS: Readonly<Record<Tier, readonly Definition[]>> = {
     tests('backups to S3', 0.8),
     long(tests('switches', 0.7)),
     tests('fencing', 0.7),
+    tests('ntfy', 0.2),
     long(withNodeLoader(tests('talos', 0.5))),
     long(tests('console', 0.9)),
     long(tests('packages', 0.9, [SERVER])),

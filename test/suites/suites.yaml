@@ -52,6 +52,11 @@
   versions: [restic, seaweedfs]
   leavesOut: NFS, HTTPS, other S3 servers, Btrfs
 
+- integration: Notifications
+  suites: [ntfy]
+  real: ntfy
+  leavesOut: Slack, Discord, Teams, PagerDuty
+
 - integration: Power fencing
   suites: [fencing]
   real: Fence agents

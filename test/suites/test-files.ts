@@ -30,6 +30,7 @@ const RULES = [
   { part: 'talos', path: /^test\/talos\/(?!hardware)/ },
   { part: 'opentofu', path: /^test\/opentofu\/(?!coverage)/ },
   { part: 'examples', path: /^test\/examples\// },
+  { part: 'ntfy', path: /^test\/monitoring\/ntfy\./ },
   { part: 'fencing', path: /^test\/fencing\// },
   { part: 'packages', path: /^test\/package\/(debian|npm)\./ },
   { part: 'etcd network faults', path: /^test\/chaos\/bad-network\./ },

@@ -82,9 +82,8 @@ export function ntfyRequests({ clusterId, message, secrets }: Delivery): Webhook
   const headers: Record<string, string> = {
     'content-type': 'text/plain; charset=utf-8',
     'x-title': `=?UTF-8?B?${title}?=`,
-    // These override the URL's query.
+    // This overrides the URL's query. X-Template cannot: any value, even "no", turns templates on.
     'x-markdown': 'no',
-    'x-template': 'no',
   }
 
   if (message.changes?.opened.some(({ urgency }) => urgency === 'Now')) {
