@@ -29,6 +29,7 @@ it('handles the loss of a node whose VM records are too large to update in one t
   cluster.agents[0]!.disconnect()
   await cluster.wait(17)
   expect(phasesOf(cluster)).toEqual(new Set(['Unknown']))
+  await cluster.call('ConfirmNodeOff', { name: 'n0' })
   await cluster.call('DeleteNode', { name: 'n0', lost: true, acceptDataLoss: true })
   await cluster.wait(1)
   expect([cluster.state.nodes.has('n0'), cluster.problems]).toEqual([false, []])
