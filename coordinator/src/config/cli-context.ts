@@ -27,8 +27,13 @@ export async function readContextToken(path: string): Promise<string | undefined
 /** Writes a file (0600) with one context, named "default", and the directory it is in. */
 export async function writeContext(path: string, context: CliContext): Promise<void> {
   const file = { currentContext: 'default', contexts: [{ name: 'default', ...context }] }
+  const text = stringify(file)
+
+  // A restart on a full disk must succeed, or nothing would report the disk.
+  if (existsSync(path) && (await readFile(path, 'utf8')) === text) return
+
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
-  await writeFileDurably(path, stringify(file), { mode: 0o600 })
+  await writeFileDurably(path, text, { mode: 0o600 })
 }
 
 /** Replaces the CA certificates of the context, if it exists. Coordinators may share the file. */

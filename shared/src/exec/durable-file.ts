@@ -25,6 +25,13 @@ export async function writeFileDurably(
     await file.writeFile(data)
     await file.chmod(options.mode ?? 0o600)
     await file.sync()
+  } catch (error) {
+    // On a full disk, the partial file would take the last space.
+    await unlink(temporary).catch(() => undefined)
+
+    // The errors of an open file name no path.
+    if (error instanceof Error) error.message += ` '${path}'`
+    throw error
   } finally {
     await file.close()
   }

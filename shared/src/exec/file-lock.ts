@@ -83,7 +83,10 @@ async function isStillAt(path: string, handle: FileHandle): Promise<boolean> {
 
 async function claimed(path: string, handle: FileHandle): Promise<FileLock> {
   await handle.truncate(0)
-  await handle.writeFile(`${process.pid}\n`)
+
+  // The ID only helps the operator, so a full disk must not prevent the start.
+  await handle.writeFile(`${process.pid}\n`).catch(() => undefined)
+
   let released: Promise<void> | undefined
   return {
     path,
