@@ -168,6 +168,16 @@ it('a node that was away for a month rejoins without a join token, unless it was
   })
 })
 
+it("replaces a node certificate that was issued while the coordinator's clock was ahead", async () => {
+  behindMs = -DAY_MS
+  const agent = await startAgent('n1', await joinToken())
+  await expect(agent.connect()).rejects.toMatchObject({ code: 'UNAUTHENTICATED' })
+
+  behindMs = 0
+  await agent.connect()
+  expect(validityOf((await identityOf('n1')).certificatePem).notBefore).toBeLessThan(Date.now())
+})
+
 it("renews an expired node certificate only for a caller with both its private key and the node's machine.key", async () => {
   await enrollAMonthAgo('n1')
   const { authorityPem, certificatePem, privateKeyPem } = await identityOf('n1')

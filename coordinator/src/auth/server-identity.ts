@@ -5,22 +5,35 @@ import { isIP } from 'node:net'
 import { hostname, networkInterfaces } from 'node:os'
 import { type CertificateSource, createCertificateSource } from '@keelson/shared/grpc'
 import type { Logger } from '@keelson/shared/logging'
-import { issueCoordinatorClient, issueServerCertificate, renewalTime } from '@keelson/shared/pki'
-import type { Clock, Timer } from '@keelson/shared/runtime'
+import {
+  BACKDATED_MS,
+  issueCoordinatorClient,
+  issueServerCertificate,
+  validityOf,
+} from '@keelson/shared/pki'
+import { type Clock, type Rng, startReconcileLoop } from '@keelson/shared/runtime'
 import type { RunOptions } from '../config/index.ts'
 import type { Keyring, LoadedCas } from './authority/index.ts'
 
-const SERVER_CERTIFICATE_VALID_FOR_MS = 30 * 24 * 3600 * 1000
+const DAY_MS = 24 * 3_600_000
+/** In both directions, so that a node whose clock is wrong can connect and be reported. */
+const SERVER_CERTIFICATE_VALID_FOR_MS = 30 * DAY_MS
+const RENEW_AFTER_MS = 20 * DAY_MS
+const CHECK_MS = 2_000
 /** It is looked at when a call begins. */
 const CLIENT_CERTIFICATE_VALID_FOR_MS = 3_600_000
-/** Longest delay of a timer; certificates live longer. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1
+
+interface IdentityDeps {
+  readonly clock: Clock
+  readonly rng: Rng
+  readonly log: Pick<Logger, 'error' | 'info'>
+}
 
 /** A certificate for this process, made again at each start and renewed while it runs. */
 export async function serverIdentity(
   keyring: Keyring,
   options: RunOptions,
-  { clock, log }: { readonly clock: Clock; readonly log: Pick<Logger, 'error'> },
+  { clock, log, rng }: IdentityDeps,
 ) {
   const names = serverNames(options)
   let authorities = keyring.current()
@@ -29,6 +42,7 @@ export async function serverIdentity(
       commonName: 'keelson-coordinator',
       ...names,
       validForMs: SERVER_CERTIFICATE_VALID_FOR_MS,
+      backdatedMs: SERVER_CERTIFICATE_VALID_FOR_MS,
     })
 
   const source = createCertificateSource(authorities.bundlePem, await issue())
@@ -47,22 +61,23 @@ export async function serverIdentity(
     else source.replace(source.current(), next.bundlePem)
   })
 
-  const renewal: { timer: Timer | undefined } = { timer: undefined }
+  // A timer for the whole lifetime would miss a correction of the clock, as by NTP after a boot.
+  const renewal = startReconcileLoop({
+    name: 'server-certificate',
+    clock,
+    rng,
+    periodMs: CHECK_MS,
+    async pass() {
+      const { notBefore } = validityOf(source.current().certificatePem)
+      const ageMs = clock.now() - (notBefore + SERVER_CERTIFICATE_VALID_FOR_MS)
+      if (ageMs >= -BACKDATED_MS && ageMs < RENEW_AFTER_MS) return
 
-  const schedule = () => {
-    const dueInMs = renewalTime(source.current().certificatePem) - clock.now()
-    renewal.timer = clock.after(Math.min(Math.max(dueInMs, 1_000), LONGEST_TIMER_MS), async () => {
-      try {
-        await renew()
-      } catch (err) {
-        log.error({ err }, 'the server certificate cannot be renewed')
-      }
+      await renew()
+      log.info({ ageMs }, 'the server certificate was renewed')
+    },
+    onError: (err) => log.error({ err }, 'the server certificate cannot be renewed'),
+  })
 
-      schedule()
-    })
-  }
-
-  schedule()
   return { source, renewal }
 }
 

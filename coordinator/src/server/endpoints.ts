@@ -184,7 +184,7 @@ export async function openEndpoints(
       startMs = tookMs
     },
     async close() {
-      identity.renewal.timer?.cancel()
+      await identity.renewal.stop()
       await authorityLoop.stop()
       await downloads.stop()
       await notifications.stop()

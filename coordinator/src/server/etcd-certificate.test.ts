@@ -56,10 +56,11 @@ it.each([{ address: '127.0.0.1' }, { address: '192.0.2.1', withLoopback: true }]
     await expect.poll(problem).toBe('')
     expect(await renew(200)).toMatch(/is valid until/)
 
-    // The clock is wrong, and is then corrected.
-    await expect(renew(-5_000)).rejects.toThrow('the etcd CA is not valid')
+    // Whatever this server's clock shows, its peers accept the certificate that it is left with.
+    expect(await renew(-5_000)).toMatch(/is valid until/)
+    await expect(renew(-20_000)).rejects.toThrow('the etcd CA is not valid')
+    await expect(renew(5_000)).rejects.toThrow('the etcd CA is not valid')
     expect(await renew(1_000)).toMatch(/^renewed/)
-    expect(await renew(0)).toMatch(/^renewed/)
-    await expect.poll(problem).toBe('')
+    expect(await problem()).toBe('')
   },
 )

@@ -6,13 +6,13 @@ import { KeelsonError } from '@keelson/shared/errors'
 import { writeFileDurably } from '@keelson/shared/exec'
 import {
   type AuthorityOptions,
+  isEtcdCertificateDue,
   issueEtcdCertificate,
-  renewalTime,
   validityOf,
 } from '@keelson/shared/pki'
 
 /**
- * Renews the certificate after two thirds of its life, or if it is not yet valid, and describes the
+ * Renews the certificate if it is due, and describes the
  * result. The key stays, so that readers never see a mismatched pair.
  */
 export async function renewEtcdCertificate(
@@ -22,7 +22,7 @@ export async function renewEtcdCertificate(
   const path = join(directory, 'member.pem')
   const current = await read(path)
   const now = options.clock.now()
-  if (now >= validityOf(current).notBefore && now < renewalTime(current)) {
+  if (!isEtcdCertificateDue(current, now)) {
     return `${path} is valid until ${expiryOf(current)}`
   }
 

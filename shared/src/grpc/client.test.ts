@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import { createServer as createTcpServer } from 'node:net'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { KeelsonError } from '../errors/index.ts'
 import { startPortHere } from '../port/index.ts'
+import { createFakeClock } from '../testing/index.ts'
 import { createCertificateSource } from './certificates.ts'
 import { callStream, callUnary, openSession } from './client.ts'
 import type { DuplexSession } from './duplex.ts'
@@ -40,6 +41,21 @@ describe("a client's TLS and credentials handling", () => {
       code: 'UNAUTHENTICATED',
       message: `the server at ${address} cannot prove that it belongs to this cluster`,
       cause: { message: expect.stringMatching(/certificate/) },
+    })
+  })
+
+  it.each([
+    ['ahead', '2090-01-01T08', '2090-01-01T06:00:00.000Z to 2090-01-01T09:00:00.000Z'],
+    ['behind', '2020-01-01T08', '2020-01-01T06:00:00.000Z to 2020-01-01T09:00:00.000Z'],
+  ])("names the certificate's dates if the server's clock is %s", async (_, hour, dates) => {
+    const other = await createTestCluster(createFakeClock({ now: Date.parse(`${hour}:00:00Z`) }))
+    onTestFinished(() => other.close())
+
+    const { address } = await other.start(echo)
+    const call = callUnary(other.channel({ servers: [address] }), TestService.say, 'hi')
+    await expect(call).rejects.toMatchObject({
+      code: 'UNAUTHENTICATED',
+      message: expect.stringContaining(`is valid from ${dates}, but the time here is 20`),
     })
   })
 

@@ -10,6 +10,7 @@ import { errorChain, KeelsonError } from '../errors/index.ts'
 import { LONGEST_TIMER_MS } from '../runtime/index.ts'
 import { COORDINATORS_HEADER } from './address-book.ts'
 import { LEADER_ONLY_HEADER } from './calls.ts'
+import { withCertificateDates } from './certificate-dates.ts'
 import type { Channel, Connection } from './channel.ts'
 import { createConnectionRace } from './connection-race.ts'
 import { createDuplexSession, type DuplexSession } from './duplex.ts'
@@ -218,7 +219,8 @@ async function onAnyServer<T>(
       channel.prefer(connection)
       return result
     } catch (error) {
-      const known = explain(error, connection.address, channel, options)
+      const { address } = connection
+      const known = await withCertificateDates(explain(error, address, channel, options), address)
       const elsewhere = isServiceError(error)
         ? isSafeToRetryElsewhere(error)
         : known.code === 'UNAVAILABLE'

@@ -111,6 +111,16 @@ describe('the certificate authority', () => {
     })
   })
 
+  it.each([
+    ['a year ahead', START + 365 * DAY_MS],
+    ['at 1970', 0],
+  ])('is valid for years if it was created with a clock %s', async (_, now) => {
+    const pair = await createAuthority({ name: 'keelson', clock: clockAt(now), rng: systemRng })
+    const { notAfter, notBefore } = validityOf(pair.certificatePem)
+    expect(notBefore).toBeLessThan(START)
+    expect(notAfter).toBeGreaterThan(START + 5 * 365 * DAY_MS)
+  })
+
   it('never issues a certificate that outlives the CA', async () => {
     const pair = await createAuthority({ name: 'keelson', ...options })
     const { notAfter } = validityOf(pair.certificatePem)

@@ -18,6 +18,13 @@ import {
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
 const DAY_MS = 24 * 3_600_000
 const AUTHORITY_VALID_FOR_MS = 3650 * DAY_MS
+/**
+ * The beginning of certificates that must hold even if a clock is wrong. A CA's is one, because
+ * clients pin it, so its dates cannot be corrected later.
+ */
+export const LONG_AGO = Date.UTC(2000, 0, 1)
+/** A clock that shows an earlier time is wrong, and must not shorten the life of a CA. */
+const EARLIEST_TIME = Date.UTC(2026, 0, 1)
 /** The default lifetime of an agent's certificate: there is no revocation list to maintain. */
 export const AGENT_CERTIFICATE_VALID_FOR_MS = DAY_MS
 /** A request of this project has under 600 bytes. */
@@ -51,6 +58,8 @@ export interface CertificateRequest {
   readonly usage: Usage | readonly Usage[]
   readonly names: readonly { readonly type: 'dns' | 'ip' | 'url'; readonly value: string }[]
   readonly validForMs: number
+  /** How long before now it begins; `BACKDATED_MS` by default. */
+  readonly backdatedMs?: number | undefined
 }
 
 /** Where an authority takes time and serial numbers from. */
@@ -68,10 +77,11 @@ export async function createAuthority(
 ): Promise<KeyPairPem> {
   const x509 = await library()
   const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+  const madeAt = Math.max(options.clock.now(), EARLIEST_TIME)
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     name: commonName(options.name),
     serialNumber: serialNumber(options.rng),
-    ...period(options.clock, AUTHORITY_VALID_FOR_MS),
+    ...period(LONG_AGO, madeAt + AUTHORITY_VALID_FOR_MS),
     signingAlgorithm: ALGORITHM,
     keys,
     extensions: [
@@ -99,7 +109,10 @@ export async function loadAuthority(
     certificatePem,
     fingerprint: authorityFingerprint(certificatePem),
     async sign(request) {
-      assert(request.validForMs > 0, `validForMs is ${request.validForMs}`)
+      const { backdatedMs = BACKDATED_MS, validForMs } = request
+      assert(validForMs > 0, `validForMs is ${validForMs}`)
+
+      const now = clock.now()
       const certificate = await x509.X509CertificateGenerator.create({
         subject: [
           ...commonName(request.commonName),
@@ -108,7 +121,7 @@ export async function loadAuthority(
         ],
         issuer: issuer.subjectName,
         serialNumber: serialNumber(rng),
-        ...period(clock, request.validForMs, notAfter),
+        ...period(now - backdatedMs, Math.min(now + validForMs, notAfter)),
         publicKey: request.publicKey,
         signingKey,
         signingAlgorithm: ALGORITHM,
@@ -129,7 +142,7 @@ export async function loadAuthority(
 }
 
 /** What a coordinator's certificate is for: the names and addresses people reach it under. */
-export interface ServerCertificateRequest {
+export interface ServerCertificateRequest extends Pick<CertificateRequest, 'backdatedMs'> {
   readonly commonName: string
   readonly dnsNames: readonly string[]
   readonly ipAddresses: readonly string[]
@@ -154,6 +167,7 @@ export async function issueServerCertificate(
       ...request.ipAddresses.map((value) => ({ type: 'ip' as const, value })),
     ],
     validForMs: request.validForMs,
+    backdatedMs: request.backdatedMs,
   })
 
   return {
@@ -258,12 +272,11 @@ async function readPair({ certificatePem, privateKeyPem }: KeyPairPem) {
   }
 }
 
-/** First and last moment, cut to seconds as certificates do, and never past the issuer's end. */
-function period(clock: Clock, validForMs: number, latest = Number.POSITIVE_INFINITY) {
-  const now = clock.now()
+/** First and last moment, cut to seconds as certificates do. */
+function period(from: number, until: number): { notBefore: Date; notAfter: Date } {
   return {
-    notBefore: new Date(Math.floor((now - BACKDATED_MS) / 1000) * 1000),
-    notAfter: new Date(Math.floor(Math.min(now + validForMs, latest) / 1000) * 1000),
+    notBefore: new Date(Math.floor(from / 1000) * 1000),
+    notAfter: new Date(Math.floor(until / 1000) * 1000),
   }
 }
 

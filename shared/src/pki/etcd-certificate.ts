@@ -3,8 +3,9 @@
  * because it accepts every certificate of that CA, and agents must not reach the store.
  */
 import { createPublicKey } from 'node:crypto'
-import { type AuthorityOptions, loadAuthority } from './authority.ts'
+import { type AuthorityOptions, LONG_AGO, loadAuthority } from './authority.ts'
 import { parseBundle } from './bundle.ts'
+import { validityOf } from './certificate.ts'
 
 const VALID_FOR_MS = 365 * 24 * 3_600_000
 
@@ -33,5 +34,13 @@ export async function issueEtcdCertificate(
     usage: ['serverAuth', 'clientAuth'],
     names: addresses.map((value) => ({ type: 'ip', value })),
     validForMs: VALID_FOR_MS,
+    // A member whose clock is behind, as after a dead battery, must still accept its peers.
+    backdatedMs: options.clock.now() - LONG_AGO,
   })
+}
+
+/** Whether a certificate is in the last third of its year, or is not yet valid. */
+export function isEtcdCertificateDue(certificatePem: string, now: number): boolean {
+  const { notAfter, notBefore } = validityOf(certificatePem)
+  return now < notBefore || now >= notAfter - VALID_FOR_MS / 3
 }

@@ -56,8 +56,11 @@ export async function fetchPinnedAuthority(
   return authority.toString()
 }
 
-/** The certificates the other side sent, leaf first. */
-function presentedChain(address: string, options: PinningOptions): Promise<X509Certificate[]> {
+/** The certificates the other side sent, leaf first. They are unverified, so trust none of them. */
+export function presentedChain(
+  address: string,
+  options: PinningOptions,
+): Promise<X509Certificate[]> {
   const { host, port } = splitAddress(address)
   const timeoutMs = options.timeoutMs ?? 10_000
   return new Promise((resolve, reject) => {

@@ -76,9 +76,12 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   let source: CertificateSource | undefined
   let isDisowned = false
   let notice: TrustNotice | undefined
+  /** A certificate that was out of date when it arrived, which shows only that the clocks differ. */
+  let misdated: Identity | undefined
 
   async function take(next: Identity): Promise<CertificateSource> {
     await store.save(next)
+    misdated = isOutOfDate(next) ? next : undefined
     return use(next)
   }
 
@@ -103,7 +106,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     }
 
     if (identity === undefined) return join(signal, notJoined())
-    if (isExpired(identity)) return recover(identity, signal)
+    if (needsReplacing(identity)) return recover(identity, signal)
 
     const text = isDisowned ? await joinToken() : undefined
     if (text !== undefined && parseJoinToken(text).id !== identity.joinTokenId) {
@@ -117,20 +120,20 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     return source ?? use(identity)
   }
 
-  /** Replaces an expired certificate, with a join token if the coordinator refuses to renew it. */
+  /** Replaces an out-of-date certificate, with a join token if the coordinator refuses to renew it. */
   async function recover(old: Identity, signal: AbortSignal): Promise<CertificateSource> {
     try {
       return await replace(old, signal)
     } catch (error) {
       if (isCode(error, 'UNAVAILABLE')) throw error
-      return join(signal, expired(old, error))
+      return join(signal, outOfDate(old, clock.now(), error))
     }
   }
 
   async function replace(old: Identity, signal: AbortSignal): Promise<CertificateSource> {
     const machineKey = await store.machineKey()
     const next = await renew(old, {
-      isExpired: isExpired(old),
+      isExpired: isOutOfDate(old),
       machineKey,
       servers: servers(),
       signal,
@@ -156,8 +159,15 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     return take(next)
   }
 
-  function isExpired({ certificatePem }: Identity): boolean {
-    return clock.now() >= validityOf(certificatePem).notAfter
+  /** A certificate begins in the future if the coordinator's clock was ahead when it was issued. */
+  function isOutOfDate({ certificatePem }: Identity): boolean {
+    const { notAfter, notBefore } = validityOf(certificatePem)
+    return clock.now() < notBefore || clock.now() >= notAfter
+  }
+
+  /** The next certificate would be as misdated, so it is used until the coordinator refuses it. */
+  function needsReplacing(current: Identity): boolean {
+    return current !== misdated && isOutOfDate(current)
   }
 
   async function renewIfDue(signal: AbortSignal): Promise<void> {
@@ -183,7 +193,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
   return {
     async source(signal) {
       // A reconnect does not wait for a renewal, which may hang on a lost leader.
-      if (source && identity && !isDisowned && !isExpired(identity)) return source
+      if (source && identity && !isDisowned && !needsReplacing(identity)) return source
       return queue.run('identity', () => ready(signal))
     },
     follow(next) {
@@ -192,6 +202,7 @@ export function createCredentials(options: CredentialsOptions): Credentials {
     },
     disowned() {
       isDisowned = true
+      misdated = undefined
     },
     status: loop.status,
     stop: loop.stop,
@@ -211,14 +222,21 @@ function notJoined(): KeelsonError {
 }
 
 function isDue({ certificatePem }: Identity, now: number): boolean {
-  const issuedAt = validityOf(certificatePem).notBefore + BACKDATED_MS
-  return now >= Math.min(issuedAt + RENEW_AFTER_MS, renewalTime(certificatePem))
+  const { notBefore } = validityOf(certificatePem)
+  const dueAt = Math.min(notBefore + BACKDATED_MS + RENEW_AFTER_MS, renewalTime(certificatePem))
+  return now < notBefore || now >= dueAt
 }
 
-function expired(identity: Identity, cause: unknown): KeelsonError {
+function outOfDate(identity: Identity, now: number, cause: unknown): KeelsonError {
+  const { notBefore } = validityOf(identity.certificatePem)
+  const problem =
+    now < notBefore
+      ? `is not valid before ${new Date(notBefore).toISOString()}`
+      : `expired at ${endOf(identity)}`
+
   return new KeelsonError(
     'UNAUTHENTICATED',
-    `the certificate of this node expired at ${endOf(identity)}`,
+    `the certificate of this node ${problem}, and the time here is ${new Date(now).toISOString()}`,
     { cause, details: [...JOIN_ADVICE, 'until then its volumes are served as they were'] },
   )
 }
