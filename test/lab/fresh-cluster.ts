@@ -1,6 +1,6 @@
-/** Three fresh Debian servers with one blank disk each, local mirrors and a workstation. */
+/** Three fresh Debian 13 servers with one blank disk each, local mirrors and a workstation. */
 import { execFileSync } from 'node:child_process'
-import { readFile, symlink } from 'node:fs/promises'
+import { readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { GiB } from './disks.ts'
 import { startLab } from './lab.ts'
@@ -21,11 +21,11 @@ export interface FreshCluster extends AsyncDisposable {
   keelson(commandLine: string): Promise<string>
 }
 
-/** Emulated nodes stall for many seconds, which must not start elections. */
-const SLOW_NODE = `[Manager]
-DefaultTimeoutStartSec=15min
-DefaultEnvironment=ETCD_HEARTBEAT_INTERVAL=1500 ETCD_ELECTION_TIMEOUT=10000 KEELSON_LEASE_SECONDS=30
-`
+/** The only account that accepts the workstation's SSH key. */
+export const OPERATOR = { name: 'admin', password: 'lab-password' } as const
+
+/** Lets commands without a terminal use sudo. */
+export const SUDO_WITHOUT_PASSWORD = `echo '${OPERATOR.name} ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/lab`
 
 /** Heartbeats come first on the only CPU. Timer slack makes the Go runtime poll less. */
 const PRIORITIES: Readonly<Record<string, string>> = {
@@ -56,10 +56,16 @@ export function buildImage(script: string, ...args: string[]): string {
   return execFileSync(join(import.meta.dirname, 'image', script), args, { encoding: 'utf8' }).trim()
 }
 
-/** Does what an operator's Debian installer would: network, mirror, host key and root's key. */
+/** Does what an operator's Debian installer would: network, mirror, host key and a user with sudo. */
 export async function installServer(host: LabServer, { home }: Workstation): Promise<void> {
-  await host.write('/root/.ssh/authorized_keys', await readFile(join(home, '.ssh/id_ed25519.pub')))
-  await host.write('/etc/systemd/system.conf.d/lab.conf', SLOW_NODE)
+  const { name, password } = OPERATOR
+  await host.ok(`set -e
+    useradd --create-home --shell /bin/bash --groups sudo ${name}
+    echo ${name}:${password} | chpasswd
+    ${SUDO_WITHOUT_PASSWORD}`)
+
+  const key = await readFile(join(home, '.ssh/id_ed25519.pub'))
+  await host.write(`/home/${name}/.ssh/authorized_keys`, key)
   await host.write('/etc/systemd/system/lab-server.service', BOOT_UNIT)
 
   for (const [unit, dropIn] of Object.entries(PRIORITIES)) {
@@ -75,7 +81,7 @@ export async function installServer(host: LabServer, { home }: Workstation): Pro
     rm /etc/ssh/ssh_host_ed25519_key*
     ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
     systemctl enable -q --now lab-server
-    systemctl start ssh
+    systemctl restart ssh
     sync`)
 }
 
@@ -84,11 +90,16 @@ export async function hostKeyOf(host: LabServer): Promise<string> {
   return (await host.ok('ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub')).split(' ')[1]!
 }
 
-/** Needs LAB_DRBD9_KO and LAB_DRBD_DEBS. With LAB_UML, the servers run User Mode Linux. */
+/**
+ * Needs LAB_DRBD9_KO and LAB_DRBD_DEBS. With LAB_UML, the servers run User Mode Linux. LAB_SUITE
+ * selects another Debian release.
+ */
 export async function startFreshCluster(name: string): Promise<FreshCluster> {
+  process.env.LAB_SUITE ??= 'trixie'
+
   await using stack = new AsyncDisposableStack()
   const uml = process.env.LAB_UML
-  const disks = [{ name: 'd1', sizeBytes: 4 * GiB }]
+  const disks = [{ name: 'd1', sizeBytes: 32 * GiB }]
   const lab = stack.use(
     await (uml
       ? startUmlLab(name, uml)
@@ -96,6 +107,8 @@ export async function startFreshCluster(name: string): Promise<FreshCluster> {
   )
 
   const workstation = stack.use(await startWorkstation(lab))
+  await writeFile(join(workstation.home, '.ssh/config'), `Host n?\n  User ${OPERATOR.name}\n`)
+
   const drbdPackage = join(workstation.home, 'drbd.deb')
   buildImage('drbd-package', drbdPackage)
   await symlink(join(buildImage('fresh'), 'mirror'), join(workstation.home, 'www/debian'))
@@ -109,9 +122,7 @@ export async function startFreshCluster(name: string): Promise<FreshCluster> {
     drbdPackages: [drbdPackage, linbitPackage('drbd-utils')],
     setupFlags: uml ? '--emulation' : '',
     async keelson(commandLine) {
-      const { code, output, stdout } = await workstation.run(
-        `./keelson --timeout 20m ${commandLine}`,
-      )
+      const { code, output, stdout } = await workstation.run(`./keelson ${commandLine}`)
       if (code !== 0) throw new Error(`keelson ${commandLine} exited with ${code}:\n${output}`)
       return stdout
     },

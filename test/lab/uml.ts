@@ -37,8 +37,7 @@ const NETWORK = `
 
 /** Go preempts with signals, which do not preserve all vector registers here. */
 const KERNEL_ARGS = `mem=1536M con=null ssl=null con0=null,fd:1 loglevel=4 audit=0 net.ifnames=0
-  systemd.show_status=0 systemd.default_timeout_start_sec=900
-  systemd.setenv=GODEBUG=asyncpreemptoff=1`.split(/\s+/)
+  systemd.show_status=0 systemd.setenv=GODEBUG=asyncpreemptoff=1`.split(/\s+/)
 
 /**
  * Boots three servers from `parts`, a directory with the kernel `linux` and its `usr/lib/modules`.
@@ -129,7 +128,7 @@ function createServer(site: Site, id: number): LabServer & AsyncDisposable {
 
   let kernel: ChildProcess | undefined
   mkdirSync(cwd)
-  execFileSync('truncate', ['-s', '8G', 'state', 'd1'], { cwd })
+  execFileSync('truncate', ['-s', '32G', 'state', 'd1'], { cwd })
 
   function boot(): Promise<void> {
     if (kernel) throw new Error(`${name} runs already`)

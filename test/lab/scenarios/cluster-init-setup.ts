@@ -3,14 +3,11 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { codeBlocks } from '../../docs/markdown.ts'
-import { type FreshCluster, hostKeyOf } from '../fresh-cluster.ts'
+import { type FreshCluster, hostKeyOf, OPERATOR, SUDO_WITHOUT_PASSWORD } from '../fresh-cluster.ts'
 import { GATEWAY, WEB_SERVER } from '../workstation.ts'
 import { checkNatGuard } from './nat-guard.ts'
 
-const TUTORIAL = readFileSync(
-  new URL('../../../docs/tutorial/first-cluster.md', import.meta.url),
-  'utf8',
-)
+const README = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8')
 
 const SERVERS = 'ssh://n1 ssh://n2 ssh://n3'
 
@@ -21,11 +18,14 @@ metadata: { name: one-cpu }
 spec: { reserve: { cpus: 0, memory: 768MiB } }
 `
 
-function tutorialCommand(start: string): string {
-  const lines = codeBlocks(TUTORIAL).flatMap((block) => block.split('\n'))
-  const command = lines.find((line) => line.startsWith(`./keelson ${start}`))
-  assert.ok(command, `the tutorial has no ${start}`)
-  return command
+/** One of the README's first four commands, without its comment. */
+function readmeCommand(words: string): string {
+  const command = codeBlocks(README)[0]!
+    .split('\n')
+    .find((line) => line.includes(words))
+
+  assert.ok(command, `the README does not begin with ${words}`)
+  return command.replace(/\s+#.*/, '')
 }
 
 function onAll({ lab }: FreshCluster, script: string): Promise<string[]> {
@@ -67,29 +67,25 @@ export async function checkPreflight(cluster: FreshCluster): Promise<void> {
   await onAll(cluster, '! test -e /etc/keelson && ! command -v etcd')
 }
 
-/** Runs the tutorial's command on a terminal, and answers its questions. */
-export async function initCluster({
-  drbdPackages,
-  keelson,
-  setupFlags,
-  workstation,
-}: FreshCluster): Promise<void> {
-  const command = `${tutorialCommand('cluster init')} ${setupFlags}`
-  let tuning: Promise<string> | undefined
-  const { code, output } = await workstation.run(command, {
-    answers: { 'Trust these': 'y', 'DRBD source': drbdPackages.join(' '), 'Apply this plan': 'y' },
-    killWhen(text) {
-      // Emulated nodes miss heartbeats.
-      if (text.includes('using the context')) {
-        tuning ??= keelson('cluster settings set node.offline-after=90s vm.failover-after=2m')
-      }
+/** Runs the README's first two commands, and answers the questions on a terminal. */
+export async function initCluster(cluster: FreshCluster): Promise<void> {
+  const { drbdPackages, setupFlags, workstation } = cluster
+  const installed = await workstation.run(readmeCommand('make install'))
+  assert.equal(installed.code, 0, installed.output)
 
-      return false
+  await onAll(cluster, 'rm /etc/sudoers.d/lab')
+  const { code, output } = await workstation.run(`${readmeCommand('cluster init')} ${setupFlags}`, {
+    answers: {
+      'Trust these': 'y',
+      'sudo password': OPERATOR.password,
+      'DRBD source': drbdPackages.join(' '),
+      'Apply this plan': 'y',
     },
   })
 
-  await tuning
+  await onAll(cluster, SUDO_WITHOUT_PASSWORD)
   assert.equal(code, 0, output.slice(-3_000))
+  assert.match(output, /sudo password/)
   assert.match(output, /New VMs fail over automatically/)
 }
 
@@ -106,20 +102,18 @@ export async function checkCluster(cluster: FreshCluster): Promise<void> {
   )
 }
 
-/** Fits the defaults to the lab's small nodes, then runs the tutorial's other two commands. */
+/** Fits the defaults to the lab's small nodes, then runs the README's other two commands. */
 export async function createFirstVm(cluster: FreshCluster): Promise<void> {
   const { keelson, lab, workstation } = cluster
   const profile = join(workstation.home, 'one-cpu.yaml')
   writeFileSync(profile, PROFILE)
-  await keelson(
-    `cluster settings set image.mirror=http://${WEB_SERVER} vm.cpus=1 vm.memory=192MiB vm.disk-size=48MiB`,
-  )
+  await keelson(`cluster settings set image.mirror=http://${WEB_SERVER} vm.cpus=1 vm.memory=192MiB`)
   await keelson(`profile create ${profile}`)
   for (const { name } of lab.hosts) await keelson(`profile apply ${name} --profile one-cpu --yes`)
-  const created = await workstation.run(tutorialCommand('vm create'))
+  const created = await workstation.run(readmeCommand('vm create'))
   assert.equal(created.code, 0, created.output)
 
-  const shell = await workstation.run(`echo hostname | ${tutorialCommand('vm ssh')}`)
+  const shell = await workstation.run(`echo hostname | ${readmeCommand('vm ssh')}`)
   assert.match(shell.stdout, /^web$/m, shell.output)
 }
 

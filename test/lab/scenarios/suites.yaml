@@ -103,10 +103,10 @@
 
 - integration: Three-server setup
   suites: [cluster-init]
-  real: Debian 12, etcd, DRBD 9 with LINBIT's tools and units, LVM, OVN
+  real: Debian 13 with `sudo` and default timeouts, etcd, DRBD 9 with LINBIT's tools and units, LVM, OVN, WireGuard
   simulated: guest image
   versions: [drbd9, linbit/drbd-utils, fresh/systemd]
-  leavesOut: "`sudo`, Debian 13, default timeouts; KVM, if the nodes run User Mode Linux"
+  leavesOut: KVM and Debian's kernel, if the nodes run User Mode Linux
 
 - integration: DRBD 9 through DKMS
   suites: [dkms]
