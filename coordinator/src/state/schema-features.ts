@@ -3,6 +3,7 @@
  * therefore need a newer schema version.
  */
 import { takesTraffic } from '@keelson/shared/copies'
+import { isSnapshotRepair } from '@keelson/shared/model'
 import type { RecordKind, RecordTypes } from './records.ts'
 
 /** By kind, names what a record has that an older coordinator would mishandle, if anything. */
@@ -145,4 +146,6 @@ export const NEW_IN_SCHEMA_25: NewFeatures = {
 }
 
 /** Features that need schema version 26. */
-export const NEW_IN_SCHEMA_26: NewFeatures = {}
+export const NEW_IN_SCHEMA_26: NewFeatures = {
+  volume: ({ status }) => (isSnapshotRepair(status.move) ? 'repair of snapshot copies' : undefined),
+}

@@ -14,7 +14,13 @@ import {
   whyPoolClosed,
 } from '@keelson/shared/model'
 import { claimsOn, startOperation } from '../../../operations/index.ts'
-import { createTally, type Draft, poolId, type StateView } from '../../../state/index.ts'
+import {
+  createTally,
+  type Draft,
+  poolId,
+  type StateView,
+  storedSchemaVersions,
+} from '../../../state/index.ts'
 import { putMove } from './move-start.ts'
 import { dataReplicas } from './preconditions.ts'
 import { copyOn, isInFailingPool, isMovable, movableSnapshots } from './snapshot-copies.ts'
@@ -25,6 +31,9 @@ import { volumeSubject } from './volume-record.ts'
 /** The pause after a move has failed or was cancelled, so that a copy is not tried endlessly. */
 const RETRY_AFTER_MS = 10 * 60_000
 
+/** The first schema version with moves that have no source node. */
+const SCHEMA = 26
+
 /** Snapshots of one volume on the same nodes have one key, so there are few keys to check. */
 const snapshotsByHolders = createTally((snapshot: Snapshot) => {
   const nodes = snapshot.status.replicas.map(({ node }) => node)
@@ -33,6 +42,9 @@ const snapshotsByHolders = createTally((snapshot: Snapshot) => {
 
 /** The volumes with a replica that lacks one of their snapshots. */
 export function volumesLackingSnapshots(state: StateView): readonly string[] {
+  // During an upgrade, a coordinator that cannot finish such a move may still become the leader.
+  if (storedSchemaVersions(state.cluster.get('info')).written < SCHEMA) return []
+
   const names = [...snapshotsByHolders(state.snapshots).keys()].flatMap((key) => {
     const [name = '', ...holders] = key.split(' ')
     const volume = state.volumes.get(name)
