@@ -52,6 +52,86 @@ afterEach(async () => {
   expect(ended.problems).toEqual([])
 })
 
+async function assignToShop({ call }: BackupCluster, ...backups: string[]): Promise<void> {
+  await call('CreateTenant', { name: 'shop', spec: { quota: {} } })
+  for (const name of backups) await call('AssignBackup', { name, tenant: 'shop' })
+}
+
+describe("the backups of another cluster's tenant", () => {
+  async function connectSiteB(): Promise<BackupCluster> {
+    const manifests = new Map(cluster.store.manifests)
+    cluster.store.manifests.clear()
+
+    const site = await startBackupCluster(cluster.store, 2)
+    for (const name of ['shop', 'bank']) await site.call('CreateTenant', { name, spec: { quota: {} } })
+    for (const [uid, stored] of manifests) cluster.store.manifests.set(uid, stored)
+
+    await site.run('ScanBackupTarget', NAS)
+    return site
+  }
+
+  function forgetTenantUids(): void {
+    for (const { manifest } of cluster.store.manifests.values()) delete manifest.record.tenantUid
+  }
+
+  it.each(['with', 'without'])('never go to a tenant of the same name, %s a recorded UID', async (uid) => {
+    if (uid === 'without') forgetTenantUids()
+
+    await using site = await connectSiteB()
+    expect(await site.call('ListBackups', {}, 'shop')).toMatchObject({ backups: [] })
+    expect(await site.call('ListBackups', { where: ['status.formerTenant=shop'] })).toMatchObject({
+      backups: [{ meta: { name: 'a', tenant: undefined } }],
+    })
+    await expect(site.call('RestoreBackup', { backup: 'a' }, 'shop')).rejects.toMatchObject({
+      code: 'NOT_FOUND',
+    })
+    await expect(site.call('AssignBackup', { name: 'a', tenant: 'shop' }, 'shop')).rejects.toMatchObject({
+      code: 'PERMISSION_DENIED',
+    })
+  })
+
+  it('stay with the tenant that the administrator chooses, who learns nothing of the former one', async () => {
+    await using site = await connectSiteB()
+    await expect(site.call('AssignBackup', { name: 'a', tenant: 'bnak' })).rejects.toThrow('does not exist')
+    await site.call('AssignBackup', { name: 'a', tenant: 'bank' })
+    await site.run('ScanBackupTarget', NAS)
+
+    const seen = [
+      await site.call('GetBackup', { name: 'a' }, 'bank'),
+      await site.run('RestoreBackup', { backup: 'a' }, 'bank'),
+    ]
+
+    expect(inspect(seen, { depth: null })).not.toContain('shop')
+    expect(site.state.virtualMachines.sortedIds()).toEqual(['bank/web'])
+  })
+
+  it('are taken from the tenant that an earlier release gave them to', async () => {
+    await using site = await connectSiteB()
+    await site.call('AssignBackup', { name: 'a', tenant: 'shop' })
+
+    const records = [...(await site.records())]
+    await site.restart(new Map(records.map(([key, text]) => [key, text.replace('hasCheckedOwner', 'x')])))
+    await site.connect()
+    await site.run('ScanBackupTarget', NAS)
+    expect(await site.call('ListBackups', {}, 'shop')).toMatchObject({ backups: [] })
+    expect(await site.call('ListBackups', {})).toMatchObject({ backups: [{ meta: { name: 'a' } }] })
+  })
+
+  it('differ from those without a recorded UID whose source the tenant still has', async () => {
+    forgetTenantUids()
+    await cluster.run('DeleteBackupTarget', NAS)
+    await cluster.call('CreateBackupTarget', NAS)
+    await cluster.run('SetBackupTargetSecrets', { name: 'nas', ...SECRETS })
+    expect(cluster.state.table('dataBackup').sortedIds()).toEqual(['shop/a'])
+  })
+
+  it("differ from a tenant's own, which cannot be assigned", async () => {
+    await expect(cluster.call('AssignBackup', { name: 'shop/a', tenant: 'bank' })).rejects.toThrow(
+      'belongs to the owner of its source',
+    )
+  })
+})
+
 describe('an empty cluster', () => {
   it("lists the backups, and restores a tenant's VM with its identity and networks", async () => {
     await cluster.run('CreateBackup', { name: 'b', virtualMachine: 'web' }, 'shop')
@@ -60,6 +140,7 @@ describe('an empty cluster', () => {
     ).toEqual([1, 1, 1])
 
     await using fresh = await startBackupCluster(cluster.store, 2)
+    await assignToShop(fresh, 'a', 'b')
     expect(fresh.state.table('dataBackup').sortedIds()).toEqual(['shop/a', 'shop/b'])
     expect(fresh.status('shop/b')!.disks.map(({ layers }) => layers)).toEqual([2, 2, 2])
     await fresh.call('CreateNetwork', PUBLIC)
@@ -92,6 +173,7 @@ describe('an empty cluster', () => {
 
     await using fresh = await startBackupCluster(cluster.store, 2)
     expect(fresh.state.table('dataBackupTarget').get('nas')?.status.message).toContain('not all')
+    await assignToShop(fresh, 'a')
     expect(await fresh.call('RestoreBackup', { backup: 'shop/a', dryRun: true })).toMatchObject({
       virtualMachine: { meta: { tenant: 'shop' } },
       notes: expect.arrayContaining([expect.stringContaining('network "out" does not exist')]),

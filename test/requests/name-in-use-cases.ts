@@ -199,7 +199,8 @@ export const OTHER_METHODS: Readonly<Record<string, string>> = {
     ProtectVirtualMachine ProtectVolume RemoveReplica ResetVirtualMachinePassword ResizeVolume
     ResolveSplitBrain RestoreDisk RestoreNode RestoreStoragePool ResumeRebalance ResumeTenant
     ScanBackupTarget ShutDownCluster StartCluster SuspendTenant TestNotificationTarget
-    UnlockStoragePool UnrescueVirtualMachine VerifyBackup VerifyVolume WipeDisk WriteConsole`,
+    UnlockStoragePool UnrescueVirtualMachine VerifyBackup VerifyVolume WipeDisk WriteConsole
+    AssignBackup`,
 }
 
 /** Text fields that name no source, as "Message.field", "Message.*" or "Method:Message.field". */

@@ -2,6 +2,7 @@
  * A name that is used again inherits nothing. The kinds, fields and list methods come from the
  * registry and the API, and the whole store is searched, so a new reference cannot go unnoticed.
  */
+import type { ListBackupsResponse } from '@keelson/shared/api'
 import { type DescMessage, ScalarType, typeOf } from '@keelson/shared/fields'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { OWNED_KINDS } from '../../coordinator/src/kinds/index.ts'
@@ -26,7 +27,7 @@ const BY_UID = 'matched by UID'
 /** The same for each kind of name. */
 const MAY_REMAIN: Readonly<Record<keyof typeof NAMES, Readonly<Record<string, string>>>> = {
   tenant: {
-    'deletedTenant.id': 'keeps groups, usage and backups from the new tenant',
+    'deletedTenant.id': 'keeps groups and usage from the new tenant',
     'tenantUsage.id': 'kept for billing, and hidden from the new tenant',
     'dataBackup.source.vm.routers.spec.peers': 'peerings are never restored',
   },
@@ -197,8 +198,10 @@ it('a new tenant inherits nothing from a deleted tenant of the same name', async
 
   await using recovered = await startBackupCluster(store, 2)
   await recovered.wait(5)
-  expect(recovered.state.table('dataBackup').idsWithPrefix('acme/')).toEqual(['acme/new'])
-  expect(recovered.status('own')?.phase).toBe('Ready')
+  expect(recovered.state.table('dataBackup').sortedIds()).toEqual(['new', 'of-vm', 'of-volume', 'own'])
+
+  const { backups } = (await recovered.call('ListBackups', {})) as ListBackupsResponse
+  expect(new Set(backups.flatMap(({ status }) => status?.formerTenantUid ?? [])).size).toBe(2)
 })
 
 it('a new VM and volume inherit no snapshots, backups, floating IP or request IDs from deleted ones of the same name', async () => {

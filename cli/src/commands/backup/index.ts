@@ -1,6 +1,7 @@
 /** `keelson backup`: create, verify and restore backups of volumes and VMs. */
 import { defineNoun } from '../../noun/index.ts'
 import { text } from '../../verb/index.ts'
+import { assign } from './assign.ts'
 import { create } from './create.ts'
 import { backupKind } from './kind.ts'
 import { restore } from './restore.ts'
@@ -25,5 +26,5 @@ export const backup = defineNoun(
     },
     wait: waitForBackup,
   },
-  [create, restore, verify, status],
+  [create, restore, verify, assign, status],
 )

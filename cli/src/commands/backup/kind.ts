@@ -49,12 +49,15 @@ export const backupKind: Kind<Backup> = {
     { title: 'DATA', cell: (item) => total(item, 'layerBytes'), right: true },
     { title: 'VERIFIED', cell: ({ status }) => age(status?.verifiedAt, nowMs), wide: true },
     { title: 'TENANT', cell: ({ meta }) => meta?.tenant ?? '', wide: true },
+    { title: 'FORMER-TENANT', cell: ({ status }) => status?.formerTenant ?? '', wide: true },
     ...metaColumns<Backup>(nowMs),
   ],
   describe(item, to, nowMs) {
     const { meta, spec, status } = item
     to.fields([
       ...identityFields(meta),
+      ['Former tenant', status?.formerTenant ?? ''],
+      ['Former tenant UID', status?.formerTenantUid ?? ''],
       ['Source', sourceOf(item)],
       ['Source UID', status?.sourceUid ?? ''],
       ['Source deleted', timeAndAge(status?.sourceDeletedAt, nowMs)],

@@ -11,15 +11,24 @@ export async function backupsOfMissing(
   options: RecoveryOptions,
   tenant = '',
 ): Promise<readonly string[]> {
-  const { items } = await listAll<Backup>(session, 'Backup', { tenant })
-  if (items.length === 0) {
-    throw new KeelsonError(
-      'NOT_FOUND',
-      `there are no backups${tenant && ` of tenant "${tenant}"`}`,
-      {
-        details: ['to import those of another cluster: keelson backup-target create --help'],
-      },
+  const listed = (await listAll<Backup>(session, 'Backup', { tenant })).items
+
+  // A former tenant's VMs would become the administrator's, without their networks.
+  const items = listed.filter(({ status }) => !status?.formerTenant)
+  for (const former of new Set(listed.flatMap(({ status }) => status?.formerTenant ?? []))) {
+    session.progress.warn(
+      `skipping the backups of the former tenant "${former}"; to give them an owner: keelson backup assign --all --tenant ${former}`,
     )
+  }
+
+  if (items.length === 0) {
+    const subject = tenant ? `of tenant "${tenant}"` : 'to restore'
+    throw new KeelsonError('NOT_FOUND', `there are no backups ${subject}`, {
+      details: [
+        'to import those of another cluster: keelson backup-target create --help',
+        'to give imported backups to a tenant: keelson backup assign --help',
+      ],
+    })
   }
 
   const covered = new Set<string>()

@@ -1,6 +1,7 @@
-/** Forms that create, restore, verify and delete backups. */
+/** Forms that create, restore, verify, assign and delete backups. */
 import { type Backup, localName } from '@keelson/shared/model'
 import {
+  assignBackup,
   callApi,
   createBackup,
   deleteBackup,
@@ -160,6 +161,18 @@ export const BACKUP_ACTIONS: readonly Action<Backup>[] = [
       if (status.phase !== 'Ready') throw new Error(`is ${status.phase}, not Ready`)
       if (!dryRun) await callApi(verifyBackup, { name })
       return 'is read from the target, and its checksums are compared'
+    },
+  },
+  {
+    title: 'Assign to a tenant',
+    done: 'assigned',
+    method: 'AssignBackup',
+    appliesTo: ({ status }) => status.formerTenant !== undefined,
+    fieldsOf: () => [{ ...TENANT_FIELD, placeholder: 'The new owner', required: true }],
+    commandOf: ({ meta }, { tenant }) => cli('backup assign', [meta.name], { tenant }),
+    async run({ meta: { name } }, { tenant = '' }, dryRun) {
+      await callApi(assignBackup, { name, tenant, dryRun })
+      return `belongs to tenant ${tenant}, who can restore and delete it`
     },
   },
   labelsAction('backup'),

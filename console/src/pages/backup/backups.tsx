@@ -22,6 +22,7 @@ function Contents({ of: { meta, status } }: { readonly of: Backup }): JSX.Elemen
         of={[
           ['Verified', agoOrNever(status.verifiedAt)],
           ['Schedule', meta.labels['keelson.io/schedule'] ?? 'none'],
+          ['Former tenant', status.formerTenant ?? 'none'],
         ]}
       />
       <Section title="Contents" note={`as of ${formatDateTime(meta.createdAt)} UTC`}>

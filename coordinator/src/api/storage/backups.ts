@@ -61,6 +61,12 @@ export function backupHandlers(current: CurrentTerm): ServiceHandlers<typeof Bac
       return { operation: outcome.operation ?? '' }
     },
 
+    async assignBackup(request, context) {
+      const { submit, term } = authorizeMutation(current, context)
+      const committed = await submit('AssignBackup', request)
+      return { backup: presentCommitted(term, backups, committed.outcome.name, committed) }
+    },
+
     async deleteBackup(request, context) {
       const { submit, term } = authorizeMutation(current, context)
       return {

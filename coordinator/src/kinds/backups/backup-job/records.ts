@@ -54,6 +54,8 @@ export interface BackupRecord extends Backup {
   readonly uploads: readonly DiskUpload[]
   /** The target may hold data of this backup, which a failure or deletion has to remove. */
   readonly hasData: boolean
+  /** An imported backup's owner is proven or assigned. Earlier releases went by the name. */
+  readonly hasCheckedOwner?: true
   /** Its repository has damage, so the next backup must be a full one. */
   readonly endsChain?: true
   /**

@@ -9,7 +9,8 @@ import { type BackupTarget, backupOrder } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
 import { applyHealth } from '../backup/damage.ts'
 import { backupsIn } from '../backup/lookup.ts'
-import { importBackup, reassignBackupsOfDeletedTenants } from '../backup/manifest.ts'
+import { importBackup } from '../backup/manifest.ts'
+import { checkImportedOwners } from '../backup/owner.ts'
 import { chooseNode, endJobs, failureOf, jobsOf, NO_NODE, startJob } from '../backup-job/jobs.ts'
 import type { BackupJob, BackupRecord, ScanOptions, TargetRecord } from '../backup-job/records.ts'
 import {
@@ -186,7 +187,7 @@ function importPage(draft: Draft, { meta }: BackupTarget, job: BackupJob): strin
     }
   }
 
-  return imported > 0 || reassignBackupsOfDeletedTenants(draft, BATCH / 2) ? undefined : problems
+  return imported > 0 || checkImportedOwners(draft, BATCH / 2) ? undefined : problems
 }
 
 function finishScan(draft: Draft, name: string): void {

@@ -1,10 +1,11 @@
-/** Backups of volumes and VMs: create, restore, verify and delete. */
+/** Backups of volumes and VMs: create, restore, verify, assign and delete. */
 import type { BackupSpec } from '@keelson/shared/model'
 import type { Labels } from '../../common/command.ts'
 import { defineKind } from '../../kind.ts'
 import { decidePruneBackup } from './advance.ts'
 import { decideCreateBackup } from './create.ts'
 import { decideDeleteBackup } from './delete.ts'
+import { decideAssignBackup } from './owner.ts'
 import { backups, tenancy } from './resource.ts'
 import { decideRestoreBackup } from './restore.ts'
 import { decideCleanUpRestore } from './restore-steps.ts'
@@ -37,6 +38,7 @@ declare module '../../common/command.ts' {
       readonly isTenant?: boolean
     }
     readonly VerifyBackup: { readonly name: string }
+    readonly AssignBackup: { readonly name: string; readonly tenant: string }
     readonly DeleteBackup: { readonly name: string }
     readonly PruneBackup: { readonly name: string }
     /** `name` is that of the restore's operation. */
@@ -58,6 +60,7 @@ export const backup = defineKind({
     CreateBackup: decideCreateBackup,
     RestoreBackup: decideRestoreBackup,
     VerifyBackup: decideVerifyBackup,
+    AssignBackup: decideAssignBackup,
     DeleteBackup: decideDeleteBackup,
     PruneBackup: decidePruneBackup,
     CleanUpRestore: decideCleanUpRestore,

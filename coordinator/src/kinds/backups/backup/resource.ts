@@ -3,6 +3,7 @@ import { backupCodec } from '@keelson/shared/codec'
 import type { Tenancy } from '../../common/tenancy.ts'
 import { defineResource, selectByTenant } from '../../kind.ts'
 import { backupCheck } from './convergence.ts'
+import { withFormerTenant } from './owner.ts'
 
 /** Backups in the API. */
 export const backups = defineResource({
@@ -10,6 +11,8 @@ export const backups = defineResource({
   kind: 'dataBackup',
   codec: backupCodec,
   convergence: backupCheck,
+  present: withFormerTenant,
+  derived: ['status.formerTenant', 'status.formerTenantUid'],
   selects: selectByTenant,
 })
 

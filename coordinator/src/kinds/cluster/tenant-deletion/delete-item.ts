@@ -1,7 +1,7 @@
 /** Deletes one resource of a tenant through its kind's regular delete command and checks. */
 import { requireNoConflict } from '../../../operations/index.ts'
 import { createDraft, type Stamp, type StateView } from '../../../state/index.ts'
-import { giveToAdministrator } from '../../backups/backup/manifest.ts'
+import { changeOwner } from '../../backups/backup/owner.ts'
 import type { Decision } from '../../common/command.ts'
 import { decideDeleteGroup, decideUpdateGroup } from '../../networks/security-group/group.ts'
 import { decideRemoveTenant } from '../../tenant-removal.ts'
@@ -82,7 +82,7 @@ function keepBackup(state: StateView, { name, stamp }: Target): Decision {
   const draft = createDraft(state, stamp)
   const backup = state.table('dataBackup').get(name)!
   const labels = { ...backup.meta.labels, 'keelson.io/deleted-tenant': backup.meta.tenant! }
-  const newName = giveToAdministrator(draft, { ...backup, meta: { ...backup.meta, labels } })
+  const newName = changeOwner(draft, { ...backup, meta: { ...backup.meta, labels } }, '')
 
   draft.event('Normal', 'BackupKept', `backup/${newName}`, `was ${name}, whose tenant is deleted`)
   return draft.decision({ name: newName })
