@@ -1,9 +1,10 @@
 /** Backup jobs with real restic and a directory target, when something goes wrong. */
 import { globSync, statSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { MAX_LAYERS } from '@keelson/shared/backup-format'
+import type { BackupTask } from '@keelson/shared/node-items'
 import { openRepository } from '@keelson/shared/restic'
 import {
   afterAll,
@@ -141,6 +142,29 @@ describe('a backup target', () => {
     expect(await readdir(empty)).toEqual([])
   })
 
+  it('is told from a copy of itself by the token of the last scan', async () => {
+    const check = tasks.check() as BackupTask<'Check'>
+    const original = createClient(node, { location, writer: 'one' })
+    const copy = createClient(node, { location: join(location, 'copy'), writer: 'one' })
+    await original.ok({ ...check, newToken: 'old' })
+    await cp(join(location, 'keelson'), join(location, 'copy/keelson'), { recursive: true })
+    expect(await original.ok({ ...check, token: 'old', newToken: 'new' })).toMatchObject({
+      token: 'new',
+    })
+
+    await original.ok({ ...check, token: 'new' })
+    expect((await copy.run({ ...check, token: 'new' })).status).toEqual({
+      failure: 'Unreachable',
+      isSeparate: true,
+    })
+
+    await original.ok({ ...check, token: 'new', newToken: 'newest' })
+    expect(globSync('token-*', { cwd: join(location, 'keelson') }).sort()).toEqual([
+      'token-one-new',
+      'token-one-newest',
+    ])
+  })
+
   it('refuses a wrong key', async () => {
     expect((await client.run(tasks.check('f'.repeat(64)))).status.failure).toBe('WrongKey')
     expect(await client.ok({ ...tasks.scan(), dataKey: 'wrong' })).toEqual({
@@ -148,7 +172,7 @@ describe('a backup target', () => {
       health: [expect.objectContaining({ intact: [], error: expect.any(String) })],
       problems: [expect.stringContaining('recovery key does not open')],
     })
-    expect(await client.ok(tasks.check())).toEqual({ repositories: 1 })
+    expect(await client.ok(tasks.check())).toEqual({ repositories: 1, isLocal: true })
   })
 
   it('allows restores but no deletions while another process has locked it', async () => {
@@ -205,6 +229,22 @@ describe('in a damaged backup repository', () => {
     expect(files('corrupt-*')).toHaveLength(1)
     await client.ok(tasks.delete('second'))
     expect(await client.restore('third', SIZE)).toBe(await node.checksum(SOURCE, SIZE))
+  })
+
+  it('a full backup does not reuse a corrupt chunk that the sample has missed', async () => {
+    const pack = files('data/*/*').sort((a, b) => statSync(b).size - statSync(a).size)[0]!
+    const data = await readFile(pack)
+
+    // Every chunk is hit, and the pack is too large for the sample at this bandwidth.
+    for (let offset = 1_000; offset < data.length - 1_000; offset += 50_000) data[offset]! ^= 1
+    await writeFile(pack, data)
+
+    const bandwidthBytesPerSecond = Math.floor(data.length / 11)
+    await createClient(node, { location, bandwidthBytesPerSecond }).backUp('second', SIZE)
+    expect((await node.history()).warnings).toEqual([
+      expect.stringContaining('does not return the data'),
+    ])
+    expect(await client.restore('second', SIZE)).toBe(checksum)
   })
 
   it('a pack file with a damaged header is repaired without losing any of its data', async () => {

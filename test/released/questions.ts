@@ -262,6 +262,7 @@ export const QUESTIONS: Readonly<Record<string, object | ((answers: Answers) => 
   WatchBackups: {},
   RestoreBackup: { backup: 'sunday', name: 'other', dryRun },
   VerifyBackup: { name: 'sunday' },
+  AssignBackup: { name: 'sunday', tenant: 'root', dryRun },
   DeleteBackup: { name: 'mail-sunday', dryRun },
   CreateSchedule: {
     name: 'next',

@@ -63,7 +63,10 @@ describe("the backups of another cluster's tenant", () => {
     cluster.store.manifests.clear()
 
     const site = await startBackupCluster(cluster.store, 2)
-    for (const name of ['shop', 'bank']) await site.call('CreateTenant', { name, spec: { quota: {} } })
+    for (const name of ['shop', 'bank']) {
+      await site.call('CreateTenant', { name, spec: { quota: {} } })
+    }
+
     for (const [uid, stored] of manifests) cluster.store.manifests.set(uid, stored)
 
     await site.run('ScanBackupTarget', NAS)
@@ -74,25 +77,34 @@ describe("the backups of another cluster's tenant", () => {
     for (const { manifest } of cluster.store.manifests.values()) delete manifest.record.tenantUid
   }
 
-  it.each(['with', 'without'])('never go to a tenant of the same name, %s a recorded UID', async (uid) => {
-    if (uid === 'without') forgetTenantUids()
+  it.each(['with', 'without'])(
+    'never go to a tenant of the same name, %s a recorded UID',
+    async (uid) => {
+      if (uid === 'without') forgetTenantUids()
 
-    await using site = await connectSiteB()
-    expect(await site.call('ListBackups', {}, 'shop')).toMatchObject({ backups: [] })
-    expect(await site.call('ListBackups', { where: ['status.formerTenant=shop'] })).toMatchObject({
-      backups: [{ meta: { name: 'a', tenant: undefined } }],
-    })
-    await expect(site.call('RestoreBackup', { backup: 'a' }, 'shop')).rejects.toMatchObject({
-      code: 'NOT_FOUND',
-    })
-    await expect(site.call('AssignBackup', { name: 'a', tenant: 'shop' }, 'shop')).rejects.toMatchObject({
-      code: 'PERMISSION_DENIED',
-    })
-  })
+      await using site = await connectSiteB()
+      expect(await site.call('ListBackups', {}, 'shop')).toMatchObject({ backups: [] })
+      expect(await site.call('ListBackups', { where: ['status.formerTenant=shop'] })).toMatchObject(
+        {
+          backups: [{ meta: { name: 'a', tenant: undefined } }],
+        },
+      )
+      await expect(site.call('RestoreBackup', { backup: 'a' }, 'shop')).rejects.toMatchObject({
+        code: 'NOT_FOUND',
+      })
+      await expect(
+        site.call('AssignBackup', { name: 'a', tenant: 'shop' }, 'shop'),
+      ).rejects.toMatchObject({
+        code: 'PERMISSION_DENIED',
+      })
+    },
+  )
 
   it('stay with the tenant that the administrator chooses, who learns nothing of the former one', async () => {
     await using site = await connectSiteB()
-    await expect(site.call('AssignBackup', { name: 'a', tenant: 'bnak' })).rejects.toThrow('does not exist')
+    await expect(site.call('AssignBackup', { name: 'a', tenant: 'bnak' })).rejects.toThrow(
+      'does not exist',
+    )
     await site.call('AssignBackup', { name: 'a', tenant: 'bank' })
     await site.run('ScanBackupTarget', NAS)
 
@@ -110,7 +122,9 @@ describe("the backups of another cluster's tenant", () => {
     await site.call('AssignBackup', { name: 'a', tenant: 'shop' })
 
     const records = [...(await site.records())]
-    await site.restart(new Map(records.map(([key, text]) => [key, text.replace('hasCheckedOwner', 'x')])))
+    await site.restart(
+      new Map(records.map(([key, text]) => [key, text.replace('hasCheckedOwner', 'x')])),
+    )
     await site.connect()
     await site.run('ScanBackupTarget', NAS)
     expect(await site.call('ListBackups', {}, 'shop')).toMatchObject({ backups: [] })

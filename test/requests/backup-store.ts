@@ -1,5 +1,5 @@
 /** A backup target in memory, for the jobs of test agents. It can outlive a cluster. */
-import type { BackupManifest } from '@keelson/shared/backup-format'
+import { type BackupManifest, READ_CYCLE_MS } from '@keelson/shared/backup-format'
 import type { DesiredItem, DesiredState, ObservedItem } from '@keelson/shared/model'
 import {
   type BackupFailure,
@@ -21,6 +21,10 @@ export interface BackupStore {
   readonly faults: Map<BackupTask['type'], BackupFailure | 'Hang'>
   /** The repositories whose source is recorded as deleted. */
   readonly deleted: Set<string>
+  /** Nodes that have nothing at the location, or a copy of the target that no other node writes. */
+  readonly mounts: Map<string, 'Missing' | 'Copy' | 'OwnDisk'>
+  /** Backups whose corruption only a scan finds that reads the given moment of the cycle. */
+  readonly rot: Map<string, number>
   /** Runs a node's new jobs; returns whether there were any. */
   run(node: string, desired: DesiredState): boolean
   report(desired: DesiredState): readonly ObservedItem[]
@@ -36,20 +40,40 @@ export function createBackupStore(): BackupStore {
   const faults: BackupStore['faults'] = new Map()
   const results = new Map<string, Status>()
   const deleted = new Set<string>()
+  const mounts: BackupStore['mounts'] = new Map()
+  const rot: BackupStore['rot'] = new Map()
   let writer: string | undefined
   let password: string | undefined
 
-  function health(): Status['health'] {
+  function health({ readData, readPeriod }: BackupTask<'Scan'>): Status['health'] {
+    const { from = 0, to = 0 } = readPeriod ?? {}
+
+    const isFound = (uid: string, repository: string): boolean => {
+      if (!rot.has(uid)) return false
+      if (Array.isArray(readData) ? readData.includes(repository) : readData) return true
+      return Math.ceil((from - rot.get(uid)!) / READ_CYCLE_MS) * READ_CYCLE_MS + rot.get(uid)! < to
+    }
+
     const groups = Map.groupBy(manifests.values(), ({ repository }) => repository)
-    return Array.from(groups, ([repository, backups]) => ({
-      repository,
-      intact: backups.map(({ manifest }) => manifest.uid),
-      damaged: [],
-      isSourceDeleted: deleted.has(repository),
-    }))
+    return Array.from(groups, ([repository, backups]) => {
+      const uids = backups.map(({ manifest }) => manifest.uid)
+      const corrupt = uids.filter((uid) => isFound(uid, repository))
+      return {
+        repository,
+        intact: uids.filter((uid) => !corrupt.includes(uid)),
+        damaged: corrupt.map((backup) => ({ backup, defect: 'Corrupt' })),
+        isSourceDeleted: deleted.has(repository),
+      }
+    })
   }
 
-  function perform({ target, task }: ItemSpec<'backupJob'>, desired: DesiredState): Status {
+  function perform(
+    { target, task }: ItemSpec<'backupJob'>,
+    desired: DesiredState,
+    node: string,
+  ): Status {
+    const mount = mounts.get(node)
+    if (mount === 'Missing') return { failure: 'Unreachable' }
     if (task.type === 'Check' && (task.takeOver || !writer)) writer = target.writer
 
     const otherWriter = target.writer && target.writer !== writer ? writer : undefined
@@ -59,15 +83,26 @@ export function createBackupStore(): BackupStore {
         password ??= task.repository.password
         if (password !== task.repository.password) return { failure: 'WrongKey' }
 
+        if (mount === 'Copy' && task.token && !task.newToken) {
+          return { failure: 'Unreachable', isSeparate: true }
+        }
+
         for (const [name, isDeleted] of Object.entries(task.deletedSources ?? {})) {
           deleted[isDeleted ? 'add' : 'delete'](name)
         }
 
-        return { repositories: manifests.size, otherWriter, writeError: otherWriter && 'Denied' }
+        return {
+          repositories: manifests.size,
+          otherWriter,
+          writeError: otherWriter && 'Denied',
+          token: otherWriter ? undefined : task.newToken,
+          isLocal: mount === 'OwnDisk',
+        }
       case 'Scan': {
         const unknown = [...manifests.keys()].filter((uid) => !task.known?.includes(uid))
         const next = unknown.sort().find((uid) => uid > (task.after ?? ''))
-        return next ? { found: [manifests.get(next)!], next } : { health: health() }
+        const page = next ? { found: [manifests.get(next)!], next } : { health: health(task) }
+        return { ...page, hasReadPeriod: true }
       }
       case 'Upload':
         if (otherWriter) return { failure: 'Denied', otherWriter }
@@ -94,6 +129,8 @@ export function createBackupStore(): BackupStore {
     manifests,
     log,
     deleted,
+    mounts,
+    rot,
     faults,
     run(node, desired) {
       const before = log.length
@@ -106,7 +143,7 @@ export function createBackupStore(): BackupStore {
         if (failure === 'Hang') continue
 
         log.push({ node, task })
-        results.set(uid, failure ? { failure } : perform(job, desired))
+        results.set(uid, failure ? { failure } : perform(job, desired, node))
       }
 
       return log.length > before
@@ -129,5 +166,5 @@ function upload(task: BackupTask<'Upload'>, { snapshots }: DesiredState, id: str
   }
 
   const layer = { id, lengthBytes: 1024, sha256: id }
-  return { layers: [...(task.base?.layers ?? []), layer], canBeBase: true }
+  return { layers: [...(task.base?.layers ?? []), layer], canBeBase: true, isReadBack: true }
 }

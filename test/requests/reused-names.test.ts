@@ -198,7 +198,12 @@ it('a new tenant inherits nothing from a deleted tenant of the same name', async
 
   await using recovered = await startBackupCluster(store, 2)
   await recovered.wait(5)
-  expect(recovered.state.table('dataBackup').sortedIds()).toEqual(['new', 'of-vm', 'of-volume', 'own'])
+  expect(recovered.state.table('dataBackup').sortedIds()).toEqual([
+    'new',
+    'of-vm',
+    'of-volume',
+    'own',
+  ])
 
   const { backups } = (await recovered.call('ListBackups', {})) as ListBackupsResponse
   expect(new Set(backups.flatMap(({ status }) => status?.formerTenantUid ?? [])).size).toBe(2)
@@ -238,6 +243,7 @@ it('a new node gets none of the desired state of a deleted node of the same name
   agents[3]!.disconnect()
   for (const agent of agents) agent.losePeer('n3')
   await cluster.wait(10)
+  await call('ConfirmNodeOff', { name: 'n3' })
   await call('DeleteNode', { name: 'n3', lost: true })
   await cluster.wait(21)
   expectForgotten('node')

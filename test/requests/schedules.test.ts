@@ -181,6 +181,19 @@ describe('a backup schedule', () => {
     expect(points()).toEqual(['data@0300'])
   })
 
+  it('retries at once on request, instead of waiting for the delay', async () => {
+    await create(BACKUP)
+    cluster.store.faults.set('Upload', 'Other')
+    await cluster.run('RunSchedule', { name: 'plan' })
+    await cluster.wait(15)
+    expect(statusOf().currentRun).toMatchObject({ sequence: 1 })
+
+    cluster.store.faults.clear()
+    await cluster.run('RunSchedule', { name: 'plan' })
+    await cluster.wait(3)
+    expect(statusOf().lastRun).toMatchObject({ sequence: 1, succeeded: 1, failed: 0 })
+  })
+
   it('neither repeats a cancelled backup nor waits forever for a stuck one', async () => {
     await create(BACKUP)
     cluster.store.faults.set('Upload', 'Hang')

@@ -53,3 +53,12 @@ export function isValidLocation(location: string): boolean {
   if (!isS3Location(location)) return /^\/[^/\p{Cc}]\P{Cc}*$/u.test(location)
   return /^https?:\/\/[\w.:[\]-]+(\/[\w.-]+)+\/?$/.test(location) && URL.canParse(location)
 }
+
+/** Scans read every pack of a target once in this time. Coordinators and nodes must agree on it. */
+export const READ_CYCLE_MS: number = 28 * 24 * 3_600_000
+
+/** A part of that cycle, in epoch milliseconds. It includes `from`, but not `to`. */
+export interface ReadPeriod {
+  readonly from: number
+  readonly to: number
+}

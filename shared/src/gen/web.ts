@@ -532,6 +532,11 @@ export const verifyBackup: Method<{ readonly name?: string; readonly expectedUid
   answer: () => VerifyBackupResponseShape,
 }
 
+export const assignBackup: Method<{ readonly name?: string; readonly tenant?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, AssignBackupResponse> = {
+  path: '/keelson.v1.BackupService/AssignBackup',
+  answer: () => AssignBackupResponseShape,
+}
+
 export const deleteBackup: Method<{ readonly name?: string; readonly dryRun?: boolean; readonly expectedUid?: string }, DeleteBackupResponse> = {
   path: '/keelson.v1.BackupService/DeleteBackup',
   answer: () => DeleteBackupResponseShape,
@@ -1940,6 +1945,10 @@ export interface RestoreBackupResponse {
 
 export interface VerifyBackupResponse {
   readonly operation: string
+}
+
+export interface AssignBackupResponse {
+  readonly backup?: model.Backup
 }
 
 export interface DeleteBackupResponse {
@@ -4688,6 +4697,8 @@ const BackupStatusShape: Shape = {
   damaged: false,
   sourceDeletedAt: { maybe: TIME },
   orderedAt: { maybe: TIME },
+  formerTenant: { maybe: '' },
+  formerTenantUid: { maybe: '' },
 }
 
 const BackupDiskShape: Shape = {
@@ -4727,6 +4738,10 @@ const VerifyBackupResponseShape: Shape = {
   operation: '',
 }
 
+const AssignBackupResponseShape: Shape = {
+  backup: { maybe: () => BackupShape },
+}
+
 const DeleteBackupResponseShape: Shape = {
   backup: { maybe: () => BackupShape },
 }
@@ -4756,6 +4771,8 @@ const BackupTargetStatusShape: Shape = {
   scannedAt: { maybe: TIME },
   writeError: { maybe: '' },
   otherWriter: { maybe: '' },
+  fullyReadAt: { maybe: TIME },
+  localTo: { maybe: '' },
 }
 
 const UpdateBackupTargetResponseShape: Shape = {
@@ -4942,6 +4959,7 @@ const BackupCoverageShape: Shape = {
   scheduled: false,
   overdue: false,
   unavailableCount: { maybe: 0 },
+  lastFullReadAt: { maybe: TIME },
 }
 
 const BackupSummaryShape: Shape = {

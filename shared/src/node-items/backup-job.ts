@@ -40,6 +40,10 @@ const task = v.variant('type', [
     takeOver: v.optional(v.boolean()),
     /** Whether the volume or VM of a repository was deleted, to be recorded in the target. */
     deletedSources: v.optional(v.record(repositoryName, v.boolean())),
+    /** A file that another node has left in the target. It must exist, unless `newToken` is set. */
+    token: v.optional(itemUid),
+    /** Leave this token, and remove this cluster's others except for `token`. */
+    newToken: v.optional(itemUid),
   }),
   /** Reports one page of `found` and `health`, with `next` and `problems`. */
   v.object({
@@ -52,8 +56,12 @@ const task = v.variant('type', [
     known: v.optional(v.array(backupUid)),
     /** Read all data instead of a sample: of every repository, or of these. */
     readData: v.optional(v.union([v.boolean(), v.array(repositoryName)])),
+    /** Also read the packs that are due in this period, and report `hasReadPeriod`. */
+    readPeriod: v.optional(v.object({ from: v.number(), to: v.number() })),
+    /** A larger sample for each repository. */
+    sampleBytes: v.optional(integer(0)),
   }),
-  /** Stores a snapshot on this node as a layer, and reports `layers`. */
+  /** Stores a snapshot on this node as a layer, reads it back, and reports `layers`. */
   v.object({
     type: v.literal('Upload'),
     repository,
@@ -66,7 +74,7 @@ const task = v.variant('type', [
     /** Read all data of the repository first, instead of a sample. */
     readData: v.optional(v.boolean()),
   }),
-  /** Completes a backup: checks that its layers exist, and stores the manifest. */
+  /** Completes a backup: checks that its layers exist, stores the manifest and reads it back. */
   v.object({ type: v.literal('Commit'), repository, manifest: backupManifest }),
   /** Writes one disk to a new volume, reads it back and compares checksums. */
   v.object({
@@ -129,6 +137,16 @@ const status = v.object({
   layers: v.optional(layerChain),
   /** Whether the pool can use the uploaded snapshot as the base of a later upload. */
   canBeBase: v.optional(v.boolean()),
+  /** The new layer was read back from the target. Earlier releases do not do that. */
+  isReadBack: v.optional(v.boolean()),
+  /** The scan has read its `readPeriod`, which earlier releases ignore. */
+  hasReadPeriod: v.optional(v.boolean()),
+  /** The `newToken` that a check has left in the target. */
+  token: v.optional(v.string()),
+  /** The target is a directory on one of the node's own disks. */
+  isLocal: v.optional(v.boolean()),
+  /** The node has a target at the location, but one without the `token`. */
+  isSeparate: v.optional(v.boolean()),
   /** How many volumes and VMs have a repository in the target. */
   repositories: v.optional(integer(0)),
   found: v.optional(v.array(v.object({ repository: v.string(), manifest: backupManifest }))),

@@ -4,10 +4,13 @@
  */
 export { BackupError, isFailure } from './errors.ts'
 export * from './inspect.ts'
+export type { ReadDepth } from './read-plan.ts'
 export * from './repair.ts'
 export * from './repository.ts'
 export {
   deleteFile,
+  hashFile,
+  isLocalDirectory,
   isTarget,
   listFiles,
   listTarget,

@@ -2,15 +2,13 @@
  * Finds the snapshots of a restic repository that cannot be read, without writing to it. `restic
  * check` says that a pack is missing, but not which snapshots need it.
  */
-import { randomInt } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import { isS3Location } from '../backup-format/index.ts'
 import { isFailure } from './errors.ts'
 import { type PackIndex, readPackIndex } from './pack-index.ts'
+import { packsToRead, type ReadDepth } from './read-plan.ts'
 import { isId, type Repository, type ResticSnapshot } from './repository.ts'
-import { hashFile, listFiles } from './target.ts'
-
-/** How many packs are read to compare their checksums. The sizes of all are always compared. */
-export type ReadDepth = 'Sample' | 'All'
+import { evictFile, hashFile, listFiles } from './target.ts'
 
 /**
  * Every inspection finds Missing data, and one that reads it finds Corrupt data. Invalid content
@@ -34,10 +32,6 @@ export interface Damage {
   readonly salvage: readonly string[]
 }
 
-const SAMPLE_BYTES = 32 * 2 ** 20
-const SAMPLE_PACKS = 64
-/** With a bandwidth limit, the sample takes at most this long. */
-const SAMPLE_SECONDS = 10
 const MAX_REPORT_LENGTH = 4 * 2 ** 20
 
 /** Undefined for an intact repository, which takes one restic run to establish. */
@@ -105,6 +99,23 @@ export async function listPacks({
   return new Map([...files].filter(([id]) => isId(id)))
 }
 
+/** Runs `store`, and makes sure that the next read of its packs comes from the target itself. */
+export async function withoutCaching<T>(
+  repository: Repository,
+  store: () => Promise<T>,
+): Promise<T> {
+  const { name, options, target } = repository
+  if (isS3Location(target.location)) return store()
+
+  const before = await listPacks(repository)
+  const result = await store()
+  for (const id of (await listPacks(repository)).keys()) {
+    if (!before.has(id)) await evictFile(target, `${name}/${packPath(id)}`, options.signal)
+  }
+
+  return result
+}
+
 /** restic names each file after its SHA-256. */
 async function isCorrupt(repository: Repository, path: string): Promise<boolean> {
   const { name, options, target } = repository
@@ -112,6 +123,8 @@ async function isCorrupt(repository: Repository, path: string): Promise<boolean>
     hashFile(target, `${name}/${path}`, options.signal)
 
   try {
+    await evictFile(target, `${name}/${path}`, options.signal)
+
     const sha256 = await hash().catch(hash)
     return sha256 !== undefined && !path.endsWith(sha256)
   } catch (error) {
@@ -133,19 +146,13 @@ async function isBadSector(
 
 async function findCorruptPacks(repository: Repository, depth: ReadDepth): Promise<string[]> {
   const bytesPerSecond = repository.target.bandwidthBytesPerSecond || Infinity
-  const all = [...(await listPacks(repository))]
-  const start = randomInt(all.length + 1)
-  const sample = [...all.slice(start), ...all.slice(0, start)].slice(0, SAMPLE_PACKS)
-  let leftBytes = Math.min(SAMPLE_BYTES, bytesPerSecond * SAMPLE_SECONDS)
+  const sizes = await listPacks(repository)
   const corrupt: string[] = []
-  for (const [id, sizeBytes] of depth === 'All' ? all : sample) {
-    if (depth === 'Sample' && sizeBytes > leftBytes) continue
-
-    leftBytes -= sizeBytes
+  for (const id of packsToRead(sizes, depth, bytesPerSecond)) {
     if (await isCorrupt(repository, packPath(id))) corrupt.push(id)
 
     const { signal } = repository.options
-    await delay((1_000 * sizeBytes) / bytesPerSecond, undefined, { signal })
+    await delay((1_000 * sizes.get(id)!) / bytesPerSecond, undefined, { signal })
   }
 
   return corrupt

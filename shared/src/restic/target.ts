@@ -16,6 +16,11 @@ import { deleteObject, getObject, listObjects, putObject } from './s3.ts'
 /** Enough for the packs of a repository of 50 TiB. */
 const MAX_LISTING_BYTES = 256 * 2 ** 20
 
+/** As `stat` names them. It calls ext4 "ext2/ext3". */
+const LOCAL_FILE_SYSTEMS: ReadonlySet<string> = new Set(
+  'ext2/ext3 xfs btrfs zfs f2fs jfs exfat msdos ntfs tmpfs ramfs overlayfs'.split(' '),
+)
+
 /** The URL or absolute path of a file in a target. */
 export function locate({ location }: BackupTargetAccess, path: string): string {
   return `${location.replace(/(?<!\/)\/+$/, '')}/${path}`
@@ -67,6 +72,21 @@ export async function hashFile(
   return data && hash('sha256', data)
 }
 
+/** Drops a file from this computer's page cache, which would hide what a share has stored. */
+export async function evictFile(
+  target: BackupTargetAccess,
+  path: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  if (isS3Location(target.location)) return
+
+  // The read that follows reports a missing or unreadable file.
+  const args = [`if=${locate(target, path)}`, 'iflag=nocache', 'count=0', 'status=none']
+  await createLocalRunner()
+    .run({ file: 'dd', args, timeoutMs: 60_000, signal })
+    .catch(() => signal?.throwIfAborted())
+}
+
 /** Creates or replaces a file in an existing directory. A failure can leave part of it. */
 export async function writeFile(
   target: BackupTargetAccess,
@@ -116,6 +136,17 @@ export async function targetBytes(
   const output = await runOnFile(target, ['stat', '--file-system', '--format=%b %S'], '', signal)
   const [blocks, blockBytes] = output.split(' ')
   return Number(blocks) * Number(blockBytes) || Infinity
+}
+
+/** Whether the target is a directory on one of this computer's own disks. */
+export async function isLocalDirectory(
+  target: BackupTargetAccess,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  if (isS3Location(target.location)) return false
+
+  const type = await runOnFile(target, ['stat', '--file-system', '--format=%T'], '', signal)
+  return LOCAL_FILE_SYSTEMS.has(type.trim())
 }
 
 /** Deletes one file, if it exists. */

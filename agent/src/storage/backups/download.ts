@@ -80,11 +80,19 @@ export async function verifyBackup(
 
   const addProgress = startProgress(context, 'verifying', downloadBytes(disks))
   for (const disk of disks) {
-    for (const index of disk.layers.keys()) {
-      const chunks = downloadLayer(repository, disk, index, addProgress)
-      await readQcow2(chunks, disk.sizeBytes, async () => undefined)
-    }
+    for (const index of disk.layers.keys()) await verifyLayer(repository, disk, index, addProgress)
   }
+}
+
+/** Downloads and decodes one layer, and discards the data. */
+export async function verifyLayer(
+  repository: Repository,
+  disk: ManifestDisk,
+  index: number,
+  addProgress: (bytes: number) => void,
+): Promise<void> {
+  const chunks = downloadLayer(repository, disk, index, addProgress)
+  await readQcow2(chunks, disk.sizeBytes, async () => undefined)
 }
 
 /**

@@ -12,10 +12,12 @@ import { isCode } from '@keelson/shared/errors'
 import type { BackupTask } from '@keelson/shared/node-items'
 import {
   BackupError,
+  isFailure,
   pruneDespiteDamage,
   type Repository,
   type ResticSnapshot,
   repairRepository,
+  withoutCaching,
 } from '@keelson/shared/restic'
 import { backupOf, committedBackups, MANIFEST_FILE, planDeletion, tagsFor } from './catalog.ts'
 
@@ -37,7 +39,29 @@ export async function commitBackup(
   ]
 
   const json = `${JSON.stringify(manifest, undefined, 2)}\n`
-  await repository.store(MANIFEST_FILE, [Buffer.from(json)], tags)
+  const id = await withoutCaching(repository, () =>
+    repository.store(MANIFEST_FILE, [Buffer.from(json)], tags),
+  )
+
+  // restic authenticates what it reads, so this fails unless the target has stored it intact.
+  await text(repository.read(id, MANIFEST_FILE)).catch((error) => discard(repository, id, error))
+}
+
+/**
+ * Rethrows the error of reading a new snapshot back. A damaged one is forgotten, because it would
+ * keep deletions from freeing space. If another job's lock prevents that, it goes with its backup.
+ */
+export async function discard(repository: Repository, id: string, error: unknown): Promise<never> {
+  if (!isFailure(error, 'Damaged')) throw error
+
+  await repository.forget([id]).catch(() => undefined)
+  throw new BackupError(
+    'Damaged',
+    'the backup target does not return the data that it was sent; check its disks',
+    {
+      details: error.details,
+    },
+  )
 }
 
 /**

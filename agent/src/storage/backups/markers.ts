@@ -1,6 +1,7 @@
 /**
  * Maintains the plain files in a target's marker directory. They name the cluster that writes to
- * the target and the sources that were deleted, and reserve the space that a deletion needs.
+ * the target and the sources that were deleted, show that nodes share the target, and reserve the
+ * space that a deletion needs.
  */
 import { randomBytes } from 'node:crypto'
 import { isS3Location, MARKER_REPOSITORY } from '@keelson/shared/backup-format'
@@ -8,6 +9,7 @@ import type { BackupTargetAccess } from '@keelson/shared/node-items'
 import {
   BackupError,
   deleteFile,
+  hashFile,
   isFailure,
   listFiles,
   listTarget,
@@ -17,8 +19,8 @@ import {
 import { isEphemeral } from '../pools/index.ts'
 import { type JobContext, JobError } from './context.ts'
 
-/** Followed by a cluster's ID or a repository's name. */
-type Prefix = 'writer-' | 'deleted-'
+/** Followed by a cluster's ID, a repository's name or a token. */
+type Prefix = 'writer-' | 'deleted-' | `token-${string}-`
 
 const RESERVE = 'reserve'
 const RESERVE_BYTES = 16 * 2 ** 20
@@ -97,6 +99,36 @@ export async function claimTarget(
   const addition = [writer, true] as const
   const removals = otherWriters.map((clusterId) => [clusterId, false] as const)
   await setMarkers(target, 'writer-', [addition, ...removals], context)
+}
+
+const tokenPrefix = ({ writer }: BackupTargetAccess): Prefix => `token-${writer}-`
+
+/** Leaves a token for the other nodes. They look for `previous` until the coordinator has it. */
+export async function renewToken(
+  target: BackupTargetAccess,
+  token: string,
+  previous: string | undefined,
+  context: JobContext,
+): Promise<void> {
+  const present = await readMarkers(target, tokenPrefix(target), context)
+  const outdated = present.filter((one) => one !== token && one !== previous)
+  const removals = outdated.map((one) => [one, false] as const)
+  await setMarkers(target, tokenPrefix(target), [[token, true], ...removals], context)
+}
+
+/** Throws unless this node sees the token that another has left. */
+export async function requireToken(
+  target: BackupTargetAccess,
+  token: string,
+  { signal }: JobContext,
+): Promise<void> {
+  // The file is opened by name, because NFS clients cache listings for up to a minute.
+  if (await hashFile(target, pathOf(tokenPrefix(target) + token), signal)) return
+
+  const message =
+    'the location holds a separate copy of the backup target; mount the same shared file system at that path on every node, or use S3'
+
+  throw new JobError(new BackupError('Unreachable', message), { isSeparate: true })
 }
 
 /** Throws if the backup target is a directory that would be lost with the agent's container. */

@@ -1,14 +1,10 @@
-/**
- * Checks access to a backup target (an S3 bucket or directory), and lists the backups in it with
- * their health.
- */
+/** Lists the backups in a backup target (an S3 bucket or directory) with their health. */
 
 import { type BackupManifest, SOURCE_REPOSITORY, sourceAccess } from '@keelson/shared/backup-format'
 import type { BackupTargetAccess, BackupTask, RepositoryHealth } from '@keelson/shared/node-items'
 import {
   indexStrayPacks,
   isFailure,
-  isTarget,
   listTarget,
   openRepository,
   type Repository,
@@ -16,17 +12,10 @@ import {
 } from '@keelson/shared/restic'
 import { describeError } from '../../reconcile/index.ts'
 import { committedBackups } from './catalog.ts'
-import { type JobContext, JobError, type JobResult } from './context.ts'
+import type { JobContext, JobResult } from './context.ts'
 import { healthOf, type Survey, surveyRepository } from './health.ts'
 import { readManifest, requireLayers } from './manifests.ts'
-import {
-  claimTarget,
-  readMarkers,
-  requireDurable,
-  requireWriter,
-  setMarkers,
-  testWrite,
-} from './markers.ts'
+import { readMarkers, requireWriter } from './markers.ts'
 
 const PAGE_BACKUPS = 20
 const PAGE_REPOSITORIES = 20
@@ -34,51 +23,6 @@ const PAGE_BYTES = 256 * 1024
 const MAX_PROBLEMS = 20
 /** Sorts after every backup UID. */
 const REPOSITORY_END = '~'
-
-/**
- * Tests a backup target's credentials and recovery key, initializing the target if requested, and
- * counts its repositories. Unless the target is read-only, also registers this cluster as its
- * writer and tests a write. A refused write is returned as `writeError`, because restores still
- * work.
- */
-export async function checkTarget(
-  target: BackupTargetAccess,
-  task: BackupTask<'Check'>,
-  context: JobContext,
-): Promise<JobResult> {
-  // A directory or bucket counts as an initialized target once it has this restic repository.
-  const markerRepository = openRepository(target, task.repository, context)
-  if (task.create && !(await isTarget(target, context.signal))) {
-    await requireDurable(target, context)
-    await markerRepository.ensure()
-  }
-
-  await requireTarget(target, context.signal)
-
-  // The listing fails if the recovery key is wrong.
-  await markerRepository.snapshots()
-
-  const repositoryCount = (await listRepositories(target, context)).length
-
-  // A read-only target has no writer.
-  const { writer: clusterId } = target
-  if (!clusterId) return { repositories: repositoryCount }
-
-  try {
-    await requireDurable(target, context)
-    await claimTarget(target, clusterId, task.takeOver ?? false, context)
-
-    // Note on the target which repositories hold backups of a source that has been deleted.
-    await setMarkers(target, 'deleted-', Object.entries(task.deletedSources ?? {}), context)
-    await testWrite(target, context)
-    return { repositories: repositoryCount }
-  } catch (error) {
-    if (!isFailure(error, 'Denied', 'Full', 'Other')) throw error
-
-    const result = error instanceof JobError ? error.result : {}
-    return { ...result, repositories: repositoryCount, writeError: describeError(error) }
-  }
-}
 
 /**
  * Lists one page of the target's complete backups that are not in `task.known`, with the health of
@@ -96,6 +40,7 @@ export async function scanTarget(
   const found: { repository: string; manifest: BackupManifest }[] = []
   const problems: string[] = []
   const health: RepositoryHealth[] = []
+  const page = { found, health, problems, ...(task.readPeriod && { hasReadPeriod: true }) }
 
   // Marker files name the repositories that hold the backups of a source that has been deleted.
   const deletedSources = new Set(await readMarkers(target, 'deleted-', context))
@@ -164,17 +109,17 @@ export async function scanTarget(
         found.push({ repository: name, manifest })
       })
 
-      if (isPageFull()) return { found, health, problems, next: `${name}/${backup}` }
+      if (isPageFull()) return { ...page, next: `${name}/${backup}` }
     }
 
     if (isPageFull() || health.length >= PAGE_REPOSITORIES) {
-      return { found, health, problems, next: `${name}/${REPOSITORY_END}` }
+      return { ...page, next: `${name}/${REPOSITORY_END}` }
     }
   }
 
   // A share that was unmounted during the scan must fail it, or its backups would appear lost.
   await requireTarget(target, context.signal)
-  return { found, health, problems }
+  return page
 }
 
 /**
@@ -184,12 +129,12 @@ export async function scanTarget(
  */
 async function surveyAndReindex(
   repository: Repository,
-  { readData = false }: BackupTask<'Scan'>,
+  { readData = false, readPeriod, sampleBytes }: BackupTask<'Scan'>,
   context: JobContext,
 ): Promise<Survey> {
   // `readData` asks to read all data, either of every repository or of those that it lists.
   const readsAll = typeof readData === 'boolean' ? readData : readData.includes(repository.name)
-  const depth = readsAll ? 'All' : 'Sample'
+  const depth = readsAll ? 'All' : { period: readPeriod, sampleBytes }
 
   // Retry once: a killed restic process must not make all the repository's backups unreadable.
   const survey = await surveyRepository(repository, depth).catch((error) => {
@@ -212,7 +157,8 @@ async function surveyAndReindex(
   return surveyRepository(repository, depth)
 }
 
-async function listRepositories(
+/** The names of the repositories of volumes and VMs, in order. */
+export async function listRepositories(
   target: BackupTargetAccess,
   { signal }: JobContext,
 ): Promise<string[]> {

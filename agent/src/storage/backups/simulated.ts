@@ -62,10 +62,13 @@ function simulate({ target: { location }, task }: ItemSpec<'backupJob'>): JobRep
 
       return ready({ repositories: new Set(stored.map(({ repository }) => repository)).size })
     case 'Scan':
-      return ready({ found: stored.filter(({ manifest }) => !task.known?.includes(manifest.uid)) })
+      return ready({
+        found: stored.filter(({ manifest }) => !task.known?.includes(manifest.uid)),
+        hasReadPeriod: true,
+      })
     case 'Upload':
       if (location.endsWith('/full')) return failed('Full', 'the backup target is full')
-      return ready({ layers: layersOf(task), canBeBase: true })
+      return ready({ layers: layersOf(task), canBeBase: true, isReadBack: true })
     case 'Commit':
       target.backups.set(task.manifest.uid, {
         repository: task.repository.name,

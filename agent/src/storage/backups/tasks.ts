@@ -5,13 +5,14 @@
 
 import type { ItemSpec } from '@keelson/shared/node-items'
 import { openRepository, requireTarget } from '@keelson/shared/restic'
+import { checkTarget } from './check.ts'
 import type { JobContext, JobResult } from './context.ts'
 import { verifyBackup } from './download.ts'
 import { throwWithHealth } from './health.ts'
 import { commitBackup, deleteBackups } from './manifests.ts'
 import { requireDurable, requireWriter, withReserve } from './markers.ts'
 import { restoreDisk } from './restore.ts'
-import { checkTarget, scanTarget } from './scan.ts'
+import { scanTarget } from './scan.ts'
 import { uploadLayer } from './upload.ts'
 
 /**

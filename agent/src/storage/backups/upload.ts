@@ -3,14 +3,20 @@ import { createHash } from 'node:crypto'
 import { type BackupLayer, MAX_LAYERS } from '@keelson/shared/backup-format'
 import { isCode, KeelsonError } from '@keelson/shared/errors'
 import type { BackupTask } from '@keelson/shared/node-items'
-import { type Repository, repairRepository } from '@keelson/shared/restic'
+import {
+  isFailure,
+  type Repository,
+  repairRepository,
+  withoutCaching,
+} from '@keelson/shared/restic'
 import type { RangeSink, SnapshotSource } from '../../reconcile/index.ts'
 import { type ClusterMap, clusterSizeFor, createClusterMap, writeQcow2 } from '../qcow2/index.ts'
 import { openBlockDevice } from '../transfer/index.ts'
 import { layerFile, tagsFor } from './catalog.ts'
 import { type JobContext, type JobResult, startProgress } from './context.ts'
+import { verifyLayer } from './download.ts'
 import { healthOf, surveyRepository } from './health.ts'
-import { listSnapshots } from './manifests.ts'
+import { discard, listSnapshots } from './manifests.ts'
 
 type Upload = BackupTask<'Upload'>
 
@@ -27,6 +33,23 @@ interface LayerPlan {
  * backup only once a manifest names it.
  */
 export async function uploadLayer(
+  repository: Repository,
+  task: Upload,
+  context: JobContext,
+): Promise<JobResult> {
+  try {
+    return await attemptUpload(repository, task, context)
+  } catch (error) {
+    if (!isFailure(error, 'Damaged')) throw error
+
+    // restic does not store a chunk again that it believes it has, even if that copy is corrupt.
+    // Reading all data finds such chunks and takes them out of the index.
+    context.log.warn({ err: error }, 'the upload found damage; repairing the repository')
+    return attemptUpload(repository, { ...task, readData: true }, context)
+  }
+}
+
+async function attemptUpload(
   repository: Repository,
   task: Upload,
   context: JobContext,
@@ -48,9 +71,14 @@ export async function uploadLayer(
       (await planIncremental(source, task, intactIds, context)) ??
       (await planFull(source, task, context))
 
-    const layer = await storeLayer(repository, task.backup, path, plan, context)
-    result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase }
+    const layer = await withoutCaching(repository, () =>
+      storeLayer(repository, task.backup, path, plan, context),
+    )
+
+    result = { layers: [...plan.below, layer], canBeBase: plan.canBeBase, isReadBack: true }
   })
+
+  await readBack(repository, task, result.layers!, context)
 
   // An incremental upload has found all layers of the previous backup, while a full upload may be
   // due to their loss. Only `readData`, which reads everything, can clear a backup marked corrupt.
@@ -67,6 +95,23 @@ export async function uploadLayer(
   // A repository that was empty before this upload has no earlier backups to list.
   const snapshots = intactIds.size > 0 ? await listSnapshots(repository) : []
   return { ...result, health: [healthOf(repository, { snapshots, defects: new Map() })] }
+}
+
+/** Reads the new layer as a restore would, including the chunks that it shares with older ones. */
+async function readBack(
+  repository: Repository,
+  { sizeBytes }: Upload,
+  layers: readonly BackupLayer[],
+  context: JobContext,
+): Promise<void> {
+  const { id, lengthBytes } = layers.at(-1)!
+  const addProgress = startProgress(context, 'reading back', lengthBytes)
+  await verifyLayer(
+    repository,
+    { name: 'new', sizeBytes, layers },
+    layers.length - 1,
+    addProgress,
+  ).catch((error) => discard(repository, id, error))
 }
 
 async function intactSnapshotIds(repository: Repository): Promise<ReadonlySet<string>> {

@@ -11,16 +11,14 @@ import { readSecrets, saveKey, secretFlags, sendSecrets } from './secrets.ts'
 import { changedSpec, specFlags } from './spec.ts'
 import { printTarget } from './wait.ts'
 
-const DEFAULT_DIRECTORY = '/var/backups/keelson'
-
 /** `backup-target create`. */
 export const create = defineVerb({
   name: 'create',
   summary: 'connect an S3 bucket or a directory for backups',
   description:
     'Backups are encrypted with a recovery key. Use --save-key for a new target. For disaster ' +
-    'recovery, use --key-file: the backups in the target are then imported. The default ' +
-    `location is ${DEFAULT_DIRECTORY}/<name>.`,
+    'recovery, use --key-file: the backups in the target are then imported. A directory ' +
+    'must be a share that every node with a pool mounts at that path.',
   args: { name: argument('name of the backup target') },
   flags: {
     ...specFlags,
@@ -35,8 +33,11 @@ export const create = defineVerb({
     'backup-target create nas --location /mnt/backups --key-file nas.key --read-only',
   ],
   async run({ args: { name }, flags, session }) {
-    const defaults = BackupTargetSpec.fromPartial({ location: `${DEFAULT_DIRECTORY}/${name}` })
-    const spec = changedSpec(defaults, flags)
+    if (!flags.location) {
+      throw usageError('--location is required: an S3 URL, or a directory that all nodes share')
+    }
+
+    const spec = changedSpec(BackupTargetSpec.fromPartial({}), flags)
     const secrets = await readSecrets(session, flags)
     if (secrets.recoveryKey === '') {
       throw usageError('a recovery key is required: pass --save-key for a new one, or --key-file')

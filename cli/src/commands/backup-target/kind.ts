@@ -26,6 +26,7 @@ export const backupTargetKind: Kind<BackupTarget> = {
     to.fields([
       ...identityFields(meta),
       ['Location', spec?.location ?? ''],
+      ['On the disk of', status?.localTo ?? ''],
       ['Region', spec?.region ?? ''],
       ['Phase', phaseOf(target), toneOf(phaseOf(target))],
       ['Message', status?.message ?? ''],
@@ -40,6 +41,7 @@ export const backupTargetKind: Kind<BackupTarget> = {
       ['Bandwidth per job', bandwidth ? `${size(bandwidth)}/s` : 'unlimited'],
       ['Jobs per node', count(spec?.maxJobsPerNode)],
       ['Last scan', status?.scanning ? 'in progress' : timeAndAge(status?.scannedAt, nowMs)],
+      ['Last full read', timeAndAge(status?.fullyReadAt, nowMs) || 'never'],
       ...lifeFields(meta, nowMs),
     ])
   },

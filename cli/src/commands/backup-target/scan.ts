@@ -10,10 +10,11 @@ export const scan = defineVerb({
   summary: 'check a backup target and import the backups in it',
   description:
     'Marks the backups whose data is missing or corrupt as Damaged, and imports those that the ' +
-    'cluster does not list. The cluster also scans each target every 6 hours.',
+    'cluster does not list. Every node with a pool checks its access, and about 4 GiB of the ' +
+    'data are read. The cluster also scans each target every 6 hours, and reads all of it in 28 days.',
   args: { name: argument('name of the backup target', 'backup-target') },
   flags: {
-    readData: toggle('compare the checksums of all data instead of a sample'),
+    readData: toggle('compare the checksums of all data now'),
     ...waitFlags,
   },
   examples: ['backup-target scan offsite', 'backup-target scan nas --read-data --timeout 8h'],

@@ -55,6 +55,12 @@ async function warnOfProblems(session: Session, { meta, status }: BackupTarget):
     )
   }
 
+  if (status?.localTo) {
+    session.progress.warn(
+      `the directory is on a disk of ${status.localTo}, so the backups would be lost with that node; use S3, or a share on another computer`,
+    )
+  }
+
   const where = [`spec.target=${meta?.name}`, 'status.damaged=true']
   const { items } = await listAll<Backup>(session, 'Backup', { where })
   if (items.length > 0) {

@@ -23,6 +23,7 @@ function columns(nowMs: number): readonly Column<BackupCoverage>[] {
     { title: 'SCHEDULED', cell: ({ scheduled }) => yesNo(scheduled) },
     { title: 'BACKUPS', cell: ({ backupCount }) => count(backupCount), right: true },
     { title: 'NEWEST', cell: ({ lastBackupAt }) => age(lastBackupAt, nowMs) },
+    { title: 'FULL-READ', cell: ({ lastFullReadAt }) => age(lastFullReadAt, nowMs) },
     { title: 'RESTORED', cell: ({ lastRestoreAt }) => age(lastRestoreAt, nowMs) },
   ]
 }
@@ -30,7 +31,7 @@ function columns(nowMs: number): readonly Column<BackupCoverage>[] {
 /** `backup status`. */
 export const status = defineVerb({
   name: 'status',
-  summary: 'show the newest backup and last restore of each VM and volume',
+  summary: 'show the newest backup, last full read and last restore of each VM and volume',
   description:
     'Only backups that can be restored count: not damaged ones, or those in a failed target. ' +
     'A backup is overdue once its schedule has been due twice since the newest good one. ' +

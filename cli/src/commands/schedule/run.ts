@@ -24,7 +24,8 @@ export const run = defineVerb({
   summary: 'run a schedule now',
   description:
     'Works on a suspended schedule too, and applies the retention rules. Fails if a source ' +
-    'still fails after its retries. The run continues if the command times out.',
+    'still fails after its retries. If a run is waiting for a retry, that starts now. The run ' +
+    'continues if the command times out.',
   args: { name: argument('name of the schedule', 'schedule') },
   flags: {
     releaseHeld: toggle('also expire what has been held since a restore of the cluster state'),

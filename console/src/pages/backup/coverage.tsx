@@ -38,6 +38,7 @@ const COLUMNS: readonly Column<BackupCoverage>[] = [
   ['Tenant', ({ tenant }) => tenant || 'administrator'],
   ['Scheduled', ({ scheduled }) => (scheduled ? 'yes' : 'no')],
   ['Last backup', ({ lastBackupAt }) => agoOrNever(lastBackupAt)],
+  ['Last full read', ({ lastFullReadAt }) => agoOrNever(lastFullReadAt)],
   ['Last restore', ({ lastRestoreAt }) => agoOrNever(lastRestoreAt)],
   ['Backups', ({ backupCount }) => count(backupCount), 'num'],
 ]

@@ -10,6 +10,7 @@ import { CREATE_TARGET, TARGET_ACTIONS } from './target-actions.tsx'
 function stateOf({ spec, status }: BackupTarget): StatusLabel {
   if (status.scanning) return ['work', 'Scanning']
   if (status.phase === 'Ready' && status.writeError) return ['warn', 'Not writable']
+  if (status.phase === 'Ready' && status.localTo) return ['warn', 'On one node']
   if (status.phase === 'Ready') return ['ok', spec.readOnly ? 'Read-only' : 'Ready']
   return status.phase === 'Failed' ? ['bad', 'Failed'] : ['hold', 'Pending']
 }
@@ -31,13 +32,19 @@ export const BackupTargets = resourcePage({
   properties: [
     ['Location', ({ spec }) => spec.location || 'hidden'],
     ['Last scan', ({ status }) => agoOrNever(status.scannedAt)],
+    ['Last full read', ({ status }) => agoOrNever(status.fullyReadAt)],
     [
       'Bandwidth',
       ({ spec: { bandwidthBytesPerSecond: limit } }) => (limit ? `${bytes(limit)}/s` : 'unlimited'),
     ],
   ],
   sections: ({ of: { status } }) => {
-    const note = status.message || status.writeError
+    const note =
+      status.message ||
+      status.writeError ||
+      (status.localTo &&
+        `The directory is on a disk of ${status.localTo}, so the backups would be lost with that node.`)
+
     return note ? <p class="note">{note}</p> : null
   },
   create: CREATE_TARGET,

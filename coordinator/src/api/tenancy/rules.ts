@@ -66,6 +66,7 @@ export const RULES: Readonly<Record<string, TenantMethodRule>> = {
   SetBackupTargetSecrets: 'closed',
   ScanBackupTarget: 'closed',
   DeleteBackupTarget: 'closed',
+  AssignBackup: 'closed',
 
   // Apps in Kubernetes. The Kubernetes layer also receives the tenant, and checks it again.
   ListAppKinds: SEEN,

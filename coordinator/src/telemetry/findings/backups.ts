@@ -8,6 +8,7 @@ import {
   STALE_BACKUP_MS,
 } from '../../kinds/index.ts'
 import type { StateView } from '../../state/index.ts'
+import { backupTargetFindings } from './backup-targets.ts'
 import type { FindingCase } from './cases.ts'
 import type { FindingGroup } from './finding-group.ts'
 
@@ -25,6 +26,7 @@ export function backupFindings(state: StateView, now: number): readonly FindingG
     overdueBackups(coverage),
     staleBackups(coverage),
     missingBackups(state, coverage, now),
+    ...backupTargetFindings(state, now),
   ]
 }
 

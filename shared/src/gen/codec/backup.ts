@@ -33,6 +33,8 @@ export const backupStatusCodec = to.record<pb.BackupStatus, model.BackupStatus>(
   damaged: to.bool,
   sourceDeletedAt: to.optional(to.time),
   orderedAt: to.optional(to.time),
+  formerTenant: to.optional(to.text),
+  formerTenantUid: to.optional(to.text),
 })
 
 export const backupCodec = to.record<pb.Backup, model.Backup>({

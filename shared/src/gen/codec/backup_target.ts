@@ -21,6 +21,8 @@ export const backupTargetStatusCodec = to.record<pb.BackupTargetStatus, model.Ba
   scannedAt: to.optional(to.time),
   writeError: to.optional(to.text),
   otherWriter: to.optional(to.text),
+  fullyReadAt: to.optional(to.time),
+  localTo: to.optional(to.text),
 })
 
 export const backupTargetCodec = to.record<pb.BackupTarget, model.BackupTarget>({

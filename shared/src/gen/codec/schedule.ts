@@ -65,6 +65,7 @@ export const backupCoverageCodec = to.record<pb.BackupCoverage, model.BackupCove
   scheduled: to.bool,
   overdue: to.bool,
   unavailableCount: to.optional(to.number),
+  lastFullReadAt: to.optional(to.time),
 })
 
 export const backupSummaryCodec = to.record<pb.BackupSummary, model.BackupSummary>({

@@ -63,6 +63,13 @@ export interface BackupStatus {
    * because the clock was wrong.
    */
   readonly orderedAt?: number
+  /**
+   * The tenant that made a backup that now belongs to the administrator: one that was deleted, or
+   * one of another cluster. See AssignBackup.
+   */
+  readonly formerTenant?: string
+  /** UID of that tenant; absent in the backups of early releases. */
+  readonly formerTenantUid?: string
 }
 
 /** A point-in-time copy of a volume or VM in a backup target. It outlives its source. */

@@ -41,6 +41,13 @@ export interface BackupTargetStatus {
    * takes the target over. Hidden from tenants.
    */
   readonly otherWriter?: string
+  /** When the scans last finished reading all stored data, which takes them 28 days. */
+  readonly fullyReadAt?: number
+  /**
+   * The node on whose own disk the directory is, so that the backups would be lost with that node.
+   * Hidden from tenants.
+   */
+  readonly localTo?: string
 }
 
 /** An S3 bucket or a directory that holds encrypted backups. */

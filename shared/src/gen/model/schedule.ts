@@ -129,6 +129,8 @@ export interface BackupCoverage {
   readonly overdue: boolean
   /** Further backups, whose target cannot be opened now. Absent for none. */
   readonly unavailableCount?: number
+  /** When all data of one of the backups was last read from its target and found intact. */
+  readonly lastFullReadAt?: number
 }
 
 /** Totals of the backup coverage. */

@@ -7,6 +7,7 @@ import { createTally, type Draft, type StateView } from '../../../state/index.ts
 import { derivedUid } from '../../common/compose.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { offlineMs } from '../../storage/replica/snapshot-copies.ts'
+import { accessOf, needsTargets } from './node-faults.ts'
 import type { BackupJob, BackupRecord } from './records.ts'
 
 /** Long enough for an agent upgrade or a reboot. */
@@ -41,13 +42,23 @@ export function canRunJobs(state: StateView, node: string): boolean {
   return state.nodes.get(node)?.status.capabilities.includes('backupJob') ?? false
 }
 
-/** The preferred node if it is usable, or else the least busy one. */
-export function chooseNode(state: StateView, preferred = ''): string | undefined {
-  const isUsable = (node: string): boolean => isOnline(state, node) && canRunJobs(state, node)
-  if (isUsable(preferred)) return preferred
+/**
+ * A node that can reach the target, as far as that is known: the preferred one, or else the least
+ * busy. Nodes without a pool need not mount a directory, so they come last.
+ */
+export function chooseNode(state: StateView, target: string, preferred = ''): string | undefined {
+  function doubt(node: string): number {
+    const access = accessOf(state, target, node)
+    if (!needsTargets(state, node) || access?.isSeparate) return 3
+    return access?.fault ? 2 : Number(access?.writeError !== undefined)
+  }
 
-  const usable = state.nodes.sortedIds().filter(isUsable)
-  return usable.sort((a, b) => jobCount(state, a) - jobCount(state, b))[0]
+  const usable = state.nodes
+    .sortedIds()
+    .filter((one) => isOnline(state, one) && canRunJobs(state, one))
+
+  const load = (node: string): number => (node === preferred ? -1 : jobCount(state, node))
+  return usable.sort((a, b) => doubt(a) - doubt(b) || load(a) - load(b))[0]
 }
 
 /** The name and password of a backup's repository, which open no other. */
@@ -91,14 +102,17 @@ export function startJob(
 
 /** Removes an owner's finished jobs, and cancels the others. */
 export function endJobs(draft: Draft, owner: string): void {
-  for (const job of jobsOf(draft.state, owner)) {
-    draft.remove('dataBackupJob', job.id)
-    if (!draft.state.nodes.has(job.node)) continue
+  for (const job of jobsOf(draft.state, owner)) endJob(draft, job)
+}
 
-    draft.touchNode(job.node)
-    const id = `cancelled/${job.uid}`
-    if (job.phase === 'Pending') draft.put('dataBackupJob', id, { ...job, id, phase: 'Cancelled' })
-  }
+/** Removes a finished job, or cancels a running one. */
+export function endJob(draft: Draft, job: BackupJob): void {
+  draft.remove('dataBackupJob', job.id)
+  if (!draft.state.nodes.has(job.node)) return
+
+  draft.touchNode(job.node)
+  const id = `cancelled/${job.uid}`
+  if (job.phase === 'Pending') draft.put('dataBackupJob', id, { ...job, id, phase: 'Cancelled' })
 }
 
 /** The error of the first job that has failed. */

@@ -2,7 +2,7 @@
  * The types in which backups, restores, jobs and target secrets are stored. Their table names must
  * sort after "cluster", hence the prefix.
  */
-import type { BackupLayer } from '@keelson/shared/backup-format'
+import type { BackupLayer, ReadPeriod } from '@keelson/shared/backup-format'
 import type { Backup, BackupTarget, RunPolicy } from '@keelson/shared/model'
 import type { ItemPart, ItemSpec } from '@keelson/shared/node-items'
 
@@ -34,15 +34,56 @@ export interface ScanOptions {
   /** Read all data instead of a sample: of every repository, or of these. */
   readonly readData?: boolean | readonly string[] | undefined
   readonly takeOver?: boolean | undefined
+  /** A user asked for it, so it reads the whole backlog and a larger sample. */
+  readonly isRequested?: boolean | undefined
+}
+
+/** A scan in progress. */
+export interface Scan extends ScanOptions {
+  /** The part of the cycle that it reads. Removed if its node turns out not to support that. */
+  readonly period?: ReadPeriod | undefined
+  /** Set once its node has opened the target, while the other nodes check it. */
+  readonly opened?: { readonly node: string; readonly repositories: number } | undefined
+}
+
+/** How far the scans have read a target; see `full-read.ts`. */
+export interface ReadCursor {
+  /** Where the last period ended. */
+  readonly position: number
+  /** The position at which the current round through all packs began. */
+  readonly roundStart: number
+  /** The last complete round has read every pack that existed at this time. */
+  readonly readSince?: number
+}
+
+/** What one node has found of a target. */
+export interface NodeAccess {
+  readonly nodeUid: string
+  /** Absent if a check is due. */
+  readonly checkedAt?: number | undefined
+  /** Why the node cannot open the target. */
+  readonly fault?: string | undefined
+  readonly writeError?: string | undefined
+  /** The directory is on one of the node's own disks. */
+  readonly isLocal?: boolean | undefined
+  /** The node has another copy of the target, in which no other node would find its backups. */
+  readonly isSeparate?: boolean | undefined
 }
 
 /** A target, with the fields that the API does not show. */
 export interface TargetRecord extends BackupTarget {
   /** Of the running scan. */
-  readonly scan?: ScanOptions | undefined
+  readonly scan?: Scan | undefined
   readonly nextScanAt?: number
   /** Repositories with corrupt data, which the next scan reads in full. */
   readonly suspects?: readonly string[] | undefined
+  /** The last scan was completed, and no further node has lost the target since. */
+  readonly isScanCurrent?: boolean
+  readonly readCursor?: ReadCursor
+  /** By the name of the node. */
+  readonly nodes?: Readonly<Record<string, NodeAccess>>
+  /** The file that the last scan left in the target; see `backup-target/node-checks.ts`. */
+  readonly token?: string | undefined
 }
 
 /** A backup, with the fields that the API does not show. */
@@ -56,6 +97,11 @@ export interface BackupRecord extends Backup {
   readonly hasData: boolean
   /** An imported backup's owner is proven or assigned. Earlier releases went by the name. */
   readonly hasCheckedOwner?: true
+  /**
+   * Set if its own layers were read back: to that time, or for an incremental backup to the last
+   * full read of its base, which is 0 if there was none.
+   */
+  readonly readAt?: number
   /** Its repository has damage, so the next backup must be a full one. */
   readonly endsChain?: true
   /**

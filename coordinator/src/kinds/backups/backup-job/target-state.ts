@@ -2,7 +2,9 @@
 import { compact } from '@keelson/shared/hardware'
 import { type BackupTargetStatus, sameData } from '@keelson/shared/model'
 import type { Draft } from '../../../state/index.ts'
-import type { BackupJob, TargetRecord } from './records.ts'
+import { endJob } from './jobs.ts'
+import { summarizeAccess } from './node-faults.ts'
+import type { BackupJob, NodeAccess, TargetRecord } from './records.ts'
 
 /** The time between regular scans. */
 export const SCAN_INTERVAL_MS = 6 * 3_600_000
@@ -43,29 +45,100 @@ export function requestScan(draft: Draft, name: string, delayMs = 0, suspect?: s
   })
 }
 
-/** Marks a target as one that cannot be opened, and plans the next attempt. */
+/** Marks a target as one that cannot be opened. */
 export function failTarget(draft: Draft, name: string, message: string): void {
   if (draft.get('dataBackupTarget', name)!.status.phase !== 'Failed') {
     draft.event('Warning', 'BackupTargetFailed', `backup-target/${name}`, message)
   }
 
   putTargetStatus(draft, name, { phase: 'Failed', message })
-  requestScan(draft, name, RETRY_MS)
 }
 
-/** Takes in a node's report on a job. Scans evaluate their own jobs. */
+/**
+ * Records what nodes have found just now, and updates the target's status. Undefined forgets a
+ * node.
+ */
+export function putAccess(
+  draft: Draft,
+  name: string,
+  found: Readonly<Record<string, Partial<NodeAccess> | undefined>>,
+): void {
+  const target = draft.get('dataBackupTarget', name)!
+  const nodes = { ...target.nodes }
+  for (const [node, changes] of Object.entries(found)) {
+    const nodeUid = draft.state.nodes.get(node)?.meta.uid
+    const before = nodes[node]?.nodeUid === nodeUid ? nodes[node] : undefined
+    if (!changes || !nodeUid) delete nodes[node]
+    else nodes[node] = compact({ ...before, nodeUid, checkedAt: draft.stamp.now, ...changes })
+  }
+
+  const hasNewFault = Object.keys(found).some(
+    (one) => nodes[one]?.fault && !target.nodes?.[one]?.fault,
+  )
+
+  const next = { ...target, nodes, ...(hasNewFault && { isScanCurrent: false }) }
+  const { fault, localTo, writeError } = summarizeAccess(next)
+  draft.put('dataBackupTarget', name, next)
+  putTargetStatus(draft, name, { localTo, writeError })
+
+  // A new target becomes Ready in its first scan, once all nodes have answered.
+  const { phase, scannedAt } = target.status
+  if (fault) {
+    failTarget(draft, name, fault)
+  } else if (phase === 'Failed' && scannedAt !== undefined) {
+    putTargetStatus(draft, name, { phase: 'Ready', message: '' })
+  }
+}
+
+/** Makes a new check due on the nodes whose last result matches. Their faults stay until then. */
+export function recheckNodes(
+  draft: Draft,
+  name: string,
+  matches: (access: NodeAccess) => boolean,
+): void {
+  const target = draft.get('dataBackupTarget', name)!
+  const nodes = Object.entries(target.nodes ?? {}).map(([node, access]) => {
+    const { checkedAt: _, ...due } = access
+    return [node, matches(access) ? due : access]
+  })
+
+  const next = { ...target, nodes: Object.fromEntries(nodes) }
+  if (!sameData(next, target)) draft.put('dataBackupTarget', name, next)
+}
+
+/** The ID of the job that checks a target from a node. */
+export function checkJobId({ meta }: TargetRecord, node: string): string {
+  return `${meta.uid}/node-${node}`
+}
+
+function recordProblem(
+  draft: Draft,
+  { node, target }: BackupJob,
+  problem: Partial<NodeAccess>,
+): void {
+  // A check that began before the failure must not clear it.
+  const check = draft.get('dataBackupJob', checkJobId(draft.get('dataBackupTarget', target)!, node))
+  if (check) endJob(draft, check)
+
+  putAccess(draft, target, { [node]: problem })
+}
+
+/** Takes in a node's report on a job. Scans and checks evaluate their own jobs. */
 export function recordJobResult(draft: Draft, job: BackupJob): void {
-  const { node, phase, status, target: name } = job
+  const { message, phase, status, target: name } = job
   const { type } = job.spec.task
   const before = draft.get('dataBackupTarget', name)?.status
   if (!before || phase === 'Pending' || type === 'Check' || type === 'Scan') return
 
-  const message = `on ${node}: ${job.message}`
   const isWrite = type !== 'Restore' && type !== 'Verify'
-  if (status.failure === 'Unreachable') return failTarget(draft, name, message)
+  if (status.failure === 'Unreachable') {
+    recordProblem(draft, job, { fault: message })
+    return requestScan(draft, name, RETRY_MS)
+  }
 
   if (isWrite && (status.failure === 'Full' || status.failure === 'Denied')) {
-    putTargetStatus(draft, name, { writeError: message, otherWriter: status.otherWriter })
+    recordProblem(draft, job, { writeError: message })
+    putTargetStatus(draft, name, { otherWriter: status.otherWriter })
   }
 
   // Only a scan can tell whether the fault is in one repository or in the whole target.
@@ -75,10 +148,11 @@ export function recordJobResult(draft: Draft, job: BackupJob): void {
     (isWrite && status.failure === 'Damaged')
   if (isDoubtful) requestScan(draft, name, type === 'Delete' ? RETRY_MS : 0)
   if (phase !== 'Ready') return
-  if (type === 'Commit') putTargetStatus(draft, name, { writeError: undefined })
-  if (type === 'Delete' && before.writeError) requestScan(draft, name, RETRY_MS)
-  if (before.phase !== 'Failed') return
 
-  putTargetStatus(draft, name, { phase: 'Ready', message: '' })
-  requestScan(draft, name)
+  // A job's success is no check, but suggests that the nodes with a problem would pass one now.
+  if (type === 'Delete' && before.writeError) requestScan(draft, name, RETRY_MS)
+
+  if (before.phase === 'Failed' || (before.writeError && type === 'Commit')) {
+    recheckNodes(draft, name, ({ fault, writeError }) => (fault ?? writeError) !== undefined)
+  }
 }

@@ -4,8 +4,12 @@ import {
   type ConvergenceCheck,
   notReady,
   type Problem,
+  SETUP_DELAY_MS,
   TRANSFER_DELAY_MS,
 } from '../../common/convergence.ts'
+import { isOnline } from '../../common/lookup.ts'
+import { canRunJobs } from '../backup-job/jobs.ts'
+import { nameNodes, needsTargets } from '../backup-job/node-faults.ts'
 
 const TARGET_FAILED: Problem = {
   reason: 'BackupTargetFailed',
@@ -22,18 +26,35 @@ const TARGET_UNWRITABLE: Problem = {
   many: '{} backup targets cannot be written',
 }
 
+const TARGET_UNCHECKED: Problem = {
+  reason: 'BackupTargetUnchecked',
+  urgency: 'Soon',
+  one: 'Backup target {} cannot be used by all nodes',
+  many: '{} backup targets cannot be used by all nodes',
+}
+
 const TARGET_NOT_READY = notReady('BackupTargetNotReady', 'backup target')
 
-/** A target is as requested when a node has opened it, and the last write has not failed. */
+/** A target is as requested when every node with a pool has opened it, and no write fails. */
 export const backupTargetCheck: ConvergenceCheck<RecordTypes['dataBackupTarget']> = {
   title: 'backup target',
-  divergences({ status: { message, phase, writeError } }) {
+  divergences({ status: { message, phase, writeError } }, state) {
     if (phase === 'Failed') return [{ problem: TARGET_FAILED, message }]
 
     if (phase === 'Pending') {
       return [{ problem: TARGET_NOT_READY, message, delayMs: TRANSFER_DELAY_MS }]
     }
 
-    return writeError ? [{ problem: TARGET_UNWRITABLE, message: writeError }] : []
+    if (writeError) return [{ problem: TARGET_UNWRITABLE, message: writeError }]
+
+    const lacking = state.nodes
+      .sortedIds()
+      .filter(
+        (node) => needsTargets(state, node) && isOnline(state, node) && !canRunJobs(state, node),
+      )
+    if (lacking.length === 0) return []
+
+    const advice = `install restic on ${nameNodes(lacking)}: apt-get install restic`
+    return [{ problem: TARGET_UNCHECKED, message: advice, delayMs: SETUP_DELAY_MS }]
   },
 }

@@ -20,7 +20,7 @@ export const backupTargets = defineResource({
     if (!isTenant) return target
 
     const spec = { ...target.spec, location: '', region: '' }
-    const { otherWriter: _writer, writeError: _error, ...status } = target.status
+    const { otherWriter: _writer, writeError: _error, localTo: _node, ...status } = target.status
     return { ...target, spec, status: { ...status, message: '' } }
   },
   written: {

@@ -1,9 +1,9 @@
 /**
- * Scans a backup target: opens it with its key, and then, page by page, imports unknown backups and
- * compares the known ones with what it holds.
+ * Scans a backup target: opens it with its key, has the other nodes check it, and then, page by
+ * page, imports unknown backups and compares the known ones with what it holds.
  */
 
-import { dataKeyOf, MARKER_REPOSITORY, repositoryAccess } from '@keelson/shared/backup-format'
+import { dataKeyOf, type ReadPeriod } from '@keelson/shared/backup-format'
 import { errorChain } from '@keelson/shared/errors'
 import { type BackupTarget, backupOrder } from '@keelson/shared/model'
 import type { Draft, StateView } from '../../../state/index.ts'
@@ -11,29 +11,49 @@ import { applyHealth } from '../backup/damage.ts'
 import { backupsIn } from '../backup/lookup.ts'
 import { importBackup } from '../backup/manifest.ts'
 import { checkImportedOwners } from '../backup/owner.ts'
-import { chooseNode, endJobs, failureOf, jobsOf, NO_NODE, startJob } from '../backup-job/jobs.ts'
-import type { BackupJob, BackupRecord, ScanOptions, TargetRecord } from '../backup-job/records.ts'
+import { duePeriod, wholeCycle, withPeriodRead } from '../backup-job/full-read.ts'
+import { chooseNode, endJobs, failureOf, NO_NODE, startJob } from '../backup-job/jobs.ts'
+import { summarizeAccess } from '../backup-job/node-faults.ts'
+import type {
+  BackupJob,
+  BackupRecord,
+  Scan,
+  ScanOptions,
+  TargetRecord,
+} from '../backup-job/records.ts'
 import {
   failTarget,
   isScanDue,
+  putAccess,
   putTargetStatus,
+  RETRY_MS,
+  recheckNodes,
+  requestScan,
   SCAN_INTERVAL_MS,
 } from '../backup-job/target-state.ts'
 import { deletedSources, importDeletedSources } from './deleted-sources.ts'
+import { advanceNodeChecks, checkTask, foundBy } from './node-checks.ts'
 
 /** Backups that one transaction imports. */
 const BATCH = 50
 /** Bounds the size of a job. The node reads the manifests of further known backups needlessly. */
 const MAX_KNOWN = 5_000
 const MAX_EVENTS = 10
+/** Shared by all repositories. A user who asks for a scan of a small target gets all of it read. */
+const REQUESTED_SAMPLE_BYTES = 4 * 2 ** 30
 
 /** Starts a scan from the beginning, with the options of the one that it replaces. */
 export function beginScan(draft: Draft, target: TargetRecord, options: ScanOptions = {}): void {
+  const { now } = draft.stamp
   const { scan: running, suspects = [], ...rest } = target
   const earlier = running?.readData || []
-  const scan: ScanOptions = {
-    readData: options.readData || earlier === true || [...new Set([...earlier, ...suspects])],
+  const readsAll = options.readData === true || earlier === true
+  const isRequested = options.isRequested ?? false
+  const scan: Scan = {
+    readData: readsAll || [...new Set([...earlier, ...suspects])],
     takeOver: options.takeOver || running?.takeOver || false,
+    isRequested,
+    period: readsAll ? wholeCycle(now) : duePeriod(target, now, isRequested),
   }
 
   const { name, uid } = target.meta
@@ -41,7 +61,7 @@ export function beginScan(draft: Draft, target: TargetRecord, options: ScanOptio
   draft.put('dataBackupTarget', name, {
     ...rest,
     scan,
-    nextScanAt: draft.stamp.now + SCAN_INTERVAL_MS,
+    nextScanAt: now + SCAN_INTERVAL_MS,
   })
 
   // A known target keeps its phase, so that its finding does not come and go with each attempt.
@@ -50,38 +70,78 @@ export function beginScan(draft: Draft, target: TargetRecord, options: ScanOptio
   putTargetStatus(draft, name, { phase, message, scanning: true })
 }
 
-/** Starts a regular scan, or takes the next step of the running one, if that is due. */
+/** Starts a regular scan, or takes the next step of the running one or of the nodes' checks. */
 export function advanceScan(draft: Draft, target: TargetRecord): void {
-  if (!target.status.scanning) {
-    if (isScanDue(target, draft.stamp.now) && chooseNode(draft.state)) beginScan(draft, target)
+  const { meta, scan, status } = target
+  if (!status.scanning) {
+    const isDue = isScanDue(target, draft.stamp.now) && chooseNode(draft.state, meta.name)
+    if (isDue) beginScan(draft, target)
+    else if (status.scannedAt !== undefined) advanceNodeChecks(draft, target)
     return
   }
 
-  const [job] = jobsOf(draft.state, target.meta.uid)
-  if (!job) return startCheck(draft, target)
+  const job = draft.get('dataBackupJob', jobId(target))
+  if (!job && !scan?.opened) return startCheck(draft, target)
+
+  // Reading pages can take hours, in which a new node must not wait for its check.
+  const awaitsNodes = scan?.opened && advanceNodeChecks(draft, target)
+  if (awaitsNodes) return
+  if (!job) return finishChecks(draft, target, scan!.opened!)
 
   const failure = failureOf(draft, [job])
-  if (failure) return failScan(draft, target, failure)
+  if (failure) return failScan(draft, target, failure, job)
   if (job.phase !== 'Ready') return
-  if (job.spec.task.type === 'Check') finishCheck(draft, target, job)
+  if (job.spec.task.type === 'Check') finishOpening(draft, target, job)
   else finishPage(draft, target, job)
 }
 
-function finishCheck(draft: Draft, target: TargetRecord, job: BackupJob): void {
+function jobId({ meta }: TargetRecord): string {
+  return `${meta.uid}/scan`
+}
+
+function finishOpening(draft: Draft, target: TargetRecord, job: BackupJob): void {
   const { name, uid } = target.meta
-  const { otherWriter, repositories, writeError } = job.status
+  const { otherWriter, repositories = 0 } = job.status
+  const scan = { ...target.scan, opened: { node: job.node, repositories } }
+
+  // A node that could not write has left the previous token in place.
+  const token = job.status.token ?? target.token
+  endJobs(draft, uid)
+  draft.put('dataBackupTarget', name, { ...target, scan, token })
+  putTargetStatus(draft, name, { otherWriter })
+  recheckNodes(draft, name, () => true)
+  putAccess(draft, name, { [job.node]: foundBy(job) })
+}
+
+function finishChecks(
+  draft: Draft,
+  target: TargetRecord,
+  opened: NonNullable<Scan['opened']>,
+): void {
+  const { name } = target.meta
+  const { fault } = summarizeAccess(target)
+  const isEmpty = opened.repositories === 0 && backupsIn(draft.state, name).length === 0
+
+  // A new target that the nodes do not share must take no backups, and its location can change.
+  // One that has backups is still listed, because a single node can restore them.
+  if (fault && isEmpty && target.status.scannedAt === undefined) {
+    return failScan(draft, target, fault)
+  }
+
   const scannedAt = target.status.scannedAt ?? draft.stamp.now
-  putTargetStatus(draft, name, { phase: 'Ready', message: '', otherWriter, writeError, scannedAt })
+  putTargetStatus(draft, name, {
+    phase: fault ? 'Failed' : 'Ready',
+    message: fault ?? '',
+    scannedAt,
+  })
+
+  if (isEmpty) return finishScan(draft, name, wholeCycle(draft.stamp.now))
 
   // A deletion rewrites packs, which a scan would take for lost ones.
   const isPruning = [...draft.state.table('dataBackupJob').values()].some(
     (one) => one.target === name && one.spec.task.type === 'Delete' && one.phase === 'Pending',
   )
-  if (isPruning) return
-
-  endJobs(draft, uid)
-  if (repositories || backupsIn(draft.state, name).length > 0) startPage(draft, target, job)
-  else finishScan(draft, name)
+  if (!isPruning) startPage(draft, target, opened.node)
 }
 
 function finishPage(draft: Draft, target: TargetRecord, job: BackupJob): void {
@@ -94,13 +154,24 @@ function finishPage(draft: Draft, target: TargetRecord, job: BackupJob): void {
     draft.event('Warning', 'BackupUnreadable', `backup-target/${name}`, problem)
   }
 
-  if (problems[0]) {
+  // The scans that follow will not return to this period, so the next one makes up for it.
+  for (const { error, repository } of job.status.health ?? []) {
+    if (error) requestScan(draft, name, SCAN_INTERVAL_MS, repository)
+  }
+
+  if (problems[0] && target.status.phase !== 'Failed') {
     putTargetStatus(draft, name, { message: `not all backups are readable: ${problems[0]}` })
   }
 
+  // An agent of an earlier release has read only a sample, unless it was to read everything.
+  const hasRead = job.status.hasReadPeriod || target.scan?.readData === true
+  const scan = { ...target.scan, period: hasRead ? target.scan?.period : undefined }
+  const next = { ...draft.get('dataBackupTarget', name)!, scan }
+  draft.put('dataBackupTarget', name, next)
+
   endJobs(draft, uid)
-  if (job.status.next) startPage(draft, target, job)
-  else finishScan(draft, name)
+  if (job.status.next) startPage(draft, next, job.node, job.status.next)
+  else finishScan(draft, name, scan.period)
 }
 
 /** Pages are in order of repository, so one that is in a page's range but not on it is gone. */
@@ -125,38 +196,44 @@ function preferredNode(state: StateView, target: string): string | undefined {
 
 function startCheck(draft: Draft, target: TargetRecord): void {
   const { meta, scan, spec, status } = target
-  const node = chooseNode(draft.state, preferredNode(draft.state, meta.name))
+  const node = chooseNode(draft.state, meta.name, preferredNode(draft.state, meta.name))
   if (!node) return failScan(draft, target, NO_NODE)
 
-  const { recoveryKey } = draft.get('dataBackupSecret', meta.name)!
-  const repository = repositoryAccess(recoveryKey, MARKER_REPOSITORY)
-
-  // If a known target looks empty, its share is not mounted.
-  const create = !spec.readOnly && status.scannedAt === undefined
-  const job = { id: `${meta.uid}/scan`, node, target: meta.name }
-  startJob(draft, job, {
-    type: 'Check',
-    repository,
-    create,
-    takeOver: scan?.takeOver,
-    deletedSources: deletedSources(draft.state, meta.name),
-  })
+  startJob(
+    draft,
+    { id: jobId(target), node, target: meta.name },
+    {
+      ...checkTask(draft.state, target),
+      // If a known target looks empty, its share is not mounted.
+      create: !spec.readOnly && status.scannedAt === undefined,
+      takeOver: scan?.takeOver,
+      deletedSources: deletedSources(draft.state, meta.name),
+      newToken: draft.stamp.uid,
+    },
+  )
 }
 
-function startPage(draft: Draft, { meta, scan }: TargetRecord, previous: BackupJob): void {
+function startPage(draft: Draft, target: TargetRecord, node: string, after?: string): void {
+  const { meta, scan } = target
   const { recoveryKey } = draft.get('dataBackupSecret', meta.name)!
   const known = backupsIn(draft.state, meta.name)
     .filter(({ hasData }) => hasData)
     .map((backup) => backup.meta.uid)
 
-  const after = previous.status.next
-  startJob(draft, previous, {
-    type: 'Scan',
-    dataKey: dataKeyOf(recoveryKey),
-    after,
-    known: known.slice(0, MAX_KNOWN),
-    readData: scan?.readData,
-  })
+  const shareBytes = Math.floor(REQUESTED_SAMPLE_BYTES / (scan?.opened?.repositories || 1))
+  startJob(
+    draft,
+    { id: jobId(target), node, target: meta.name },
+    {
+      type: 'Scan',
+      dataKey: dataKeyOf(recoveryKey),
+      after,
+      known: known.slice(0, MAX_KNOWN),
+      readData: scan?.readData,
+      readPeriod: scan?.period,
+      sampleBytes: scan?.isRequested ? shareBytes : undefined,
+    },
+  )
 }
 
 /** Returns the page's problems, or undefined as long as it imports backups. */
@@ -190,17 +267,28 @@ function importPage(draft: Draft, { meta }: BackupTarget, job: BackupJob): strin
   return imported > 0 || checkImportedOwners(draft, BATCH / 2) ? undefined : problems
 }
 
-function finishScan(draft: Draft, name: string): void {
-  const { scan: _, ...target } = draft.get('dataBackupTarget', name)!
-  draft.put('dataBackupTarget', name, target)
-  putTargetStatus(draft, name, { scanning: false, scannedAt: draft.stamp.now })
+function finishScan(draft: Draft, name: string, read: ReadPeriod | undefined): void {
+  const { now } = draft.stamp
+  const { scan: _, ...idle } = draft.get('dataBackupTarget', name)!
+  const target = { ...idle, isScanCurrent: true }
+  draft.put('dataBackupTarget', name, read ? withPeriodRead(target, read, now) : target)
+  putTargetStatus(draft, name, { scanning: false, scannedAt: now })
+
+  const hasBacklog = read && now - read.to > SCAN_INTERVAL_MS
+  if (hasBacklog) requestScan(draft, name)
 }
 
 /** The next attempt reads the same data, but must not take the target over by surprise. */
-function failScan(draft: Draft, target: TargetRecord, message: string): void {
+function failScan(draft: Draft, target: TargetRecord, message: string, job?: BackupJob): void {
   const { name, uid } = target.meta
   endJobs(draft, uid)
-  draft.put('dataBackupTarget', name, { ...target, scan: { ...target.scan, takeOver: false } })
+
+  const scan = { readData: target.scan?.readData }
+  draft.put('dataBackupTarget', name, { ...target, scan, isScanCurrent: false })
   putTargetStatus(draft, name, { scanning: false })
-  failTarget(draft, name, message)
+  requestScan(draft, name, RETRY_MS)
+
+  // The next attempt then prefers another node.
+  if (job?.phase === 'Failed') putAccess(draft, name, { [job.node]: { fault: job.message } })
+  else failTarget(draft, name, message)
 }

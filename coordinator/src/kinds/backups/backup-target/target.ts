@@ -105,7 +105,7 @@ export function decideScanTarget(
     draft.event('Normal', 'BackupTargetUpdated', `backup-target/${name}`, 'takeover requested')
   }
 
-  beginScan(draft, target, { readData, takeOver })
+  beginScan(draft, target, { readData, takeOver, isRequested: true })
   return draft.decision({ name })
 }
 

@@ -31,6 +31,7 @@ import { dataReplicas } from '../../storage/replica/preconditions.ts'
 import { copyOn } from '../../storage/replica/snapshot-copies.ts'
 import { writerNodes } from '../../storage/snapshot/consistency-group.ts'
 import { canRunJobs } from '../backup-job/jobs.ts'
+import { accessOf } from '../backup-job/node-faults.ts'
 import type { BackupRecord } from '../backup-job/records.ts'
 import { backupsIn, isSameRepository, putBackup } from './lookup.ts'
 import type { Chain } from './manifest.ts'
@@ -180,7 +181,8 @@ export function chooseReplica(state: StateView, volume: Volume, backup: BackupRe
   const cost = ({ node }: Replica): number =>
     Number(writerNodes(volume).includes(node)) + (state.nodes.get(node)?.spec.schedulable ? 0 : 2)
 
-  const ranked = able.toSorted((a, b) => cost(a) - cost(b))
+  const reaching = able.filter(({ node }) => !accessOf(state, backup.spec.target, node)?.fault)
+  const ranked = (reaching.length > 0 ? reaching : able).toSorted((a, b) => cost(a) - cost(b))
   const withSpace = ranked.filter((one) => hasSpaceForSnapshot(state, volume, one))
   return withSpace.find(({ node }) => node === base?.node) ?? withSpace[0] ?? ranked[0]!
 }

@@ -44,6 +44,12 @@ function readsAll({ spec: { task } }: BackupJob, repository: string): boolean {
   return typeof readData === 'boolean' ? readData : readData.includes(repository)
 }
 
+function isExamined({ status: { health = [] } }: BackupJob, uid: string): boolean {
+  return health.some(
+    ({ damaged, intact }) => intact.includes(uid) || damaged.some(({ backup }) => backup === uid),
+  )
+}
+
 /** The verdict of a job on a backup, if it changes anything. */
 function newVerdict(backup: BackupRecord, job: BackupJob): Verdict | undefined {
   const health = job.status.health?.find(({ repository }) => repository === backup.repository)
@@ -97,6 +103,14 @@ export function applyHealth(
   // The cause may have passed, and the next regular scan is hours away.
   if (changes.length > 0 && job.status.health.some(({ error }) => error)) {
     requestScan(draft, job.target, RETRY_MS)
+  }
+
+  // A backup that was completed after the node looked may build on the corrupt data.
+  for (const { backup } of changes.filter(({ verdict }) => verdict.defect === 'Corrupt')) {
+    const hasNewer = backupsInRepository(draft.state, backup).some(
+      ({ meta, status }) => status.phase === 'Ready' && !isExamined(job, meta.uid),
+    )
+    if (hasNewer) requestScan(draft, job.target, 0, backup.repository)
   }
 
   return changes.length <= BATCH

@@ -70,7 +70,7 @@ function waitingWith(state: StateView, backup: BackupRecord): readonly BackupRec
 function startPrune(draft: Draft, backup: BackupRecord): void {
   const { state } = draft
   const obstacle = obstacleOf(state, backup)
-  const node = !obstacle && chooseNode(state, backup.status.disks[0]?.node)
+  const node = !obstacle && chooseNode(state, backup.spec.target, backup.status.disks[0]?.node)
   if (!node) return explain(draft, backup, obstacle ?? NO_NODE)
 
   // After a restore of older cluster state, a backup that completed later looks like a failed one.

@@ -92,9 +92,12 @@ function savedVmOf({ backup, notes, tenant }: RestoreContext): SavedVm | undefin
   if (!vm || vm.tenant === tenant) return vm
 
   // A tenant that was assigned the backup must not learn the former tenant's name.
-  if (tenant !== '') notes.add('another tenant made the backup, so the VM gets no interfaces')
-  else {
-    notes.add(`its tenant "${vm.tenant}" was deleted or is another cluster's, so the VM gets no tenant and no interfaces`)
+  if (tenant !== '') {
+    notes.add('another tenant made the backup, so the VM gets no interfaces')
+  } else {
+    notes.add(
+      `its tenant "${vm.tenant}" was deleted or is another cluster's, so the VM gets no tenant and no interfaces`,
+    )
     notes.add(
       `to restore it for the current tenant of that name: --name ${vm.tenant}/${localName(vm.name)}`,
     )

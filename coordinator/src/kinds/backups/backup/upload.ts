@@ -17,6 +17,7 @@ import type { Draft, StateView } from '../../../state/index.ts'
 import { isOnline } from '../../common/lookup.ts'
 import { copyOn } from '../../storage/replica/snapshot-copies.ts'
 import { writerNodes } from '../../storage/snapshot/consistency-group.ts'
+import { lastFullRead } from '../backup-job/full-read.ts'
 import { INTERRUPTED } from '../backup-job/interrupted.ts'
 import {
   chooseNode,
@@ -30,10 +31,11 @@ import {
   repositoryOf,
   startJob,
 } from '../backup-job/jobs.ts'
+import { accessOf } from '../backup-job/node-faults.ts'
 import type { BackupJob, BackupRecord } from '../backup-job/records.ts'
 import { baseOf, endChain, markAsBase } from './base.ts'
 import { hasCorruption, recordUploadChecks } from './damage.ts'
-import { putBackup, targetClaim } from './lookup.ts'
+import { backupsInRepository, putBackup, targetClaim } from './lookup.ts'
 import { manifestOf, summarize } from './manifest.ts'
 import { preemptionReason } from './preemption.ts'
 import { isPruning } from './prune.ts'
@@ -92,9 +94,22 @@ function failOnError(draft: Draft, backup: BackupRecord): StepResult<BackupRecor
   const jobs = jobsOf(draft.state, backup.meta.uid)
   const failure = backup.isInterrupted
     ? INTERRUPTED
-    : (jobError(jobs) ?? snapshotFailure(draft, backup) ?? quotaFailure(draft.state, backup, jobs))
+    : (jobError(jobs) ??
+      separateTarget(draft.state, backup) ??
+      snapshotFailure(draft, backup) ??
+      quotaFailure(draft.state, backup, jobs))
 
   return failure ? abandon(draft, backup, failure) : undefined
+}
+
+/** No other node would find what this one stores. */
+function separateTarget(state: StateView, { spec, status }: BackupRecord): string | undefined {
+  for (const { node } of status.disks) {
+    const access = accessOf(state, spec.target, node)
+    if (access?.isSeparate) return `on ${node}: ${access.fault}`
+  }
+
+  return undefined
 }
 
 function abandon(draft: Draft, backup: BackupRecord, message: string): StepResult<BackupRecord> {
@@ -130,15 +145,31 @@ function advanceUpload(draft: Draft, backup: BackupRecord, operation: Operation)
     return putBackup(draft, backup, { phase: 'Running', message: 'waiting for a deletion' })
   }
 
+  // The new jobs repair the repository first.
+  if (mayReuseCorruption(state, backup)) return endJobs(draft, backup.meta.uid)
+
   const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
   if (uploaded.length < backup.uploads.length) startUploads(draft, backup, uploaded.length > 0)
   else if (!commit) startCommit(draft, backup, uploaded)
 
-  const progress = progressOf(state, 'uploading', jobs)
+  const progress = progressOf(state, isReadingBack(jobs) ? 'reading back' : 'uploading', jobs)
   recordProgress(draft, operation.meta.name, progress)
 
   const charged = { ...backup, hasData: true, chargedBytes: uploadBytes(jobs) }
   putBackup(draft, charged, { phase: 'Running', message: progress.message })
+}
+
+/** Whether corruption was found in the repository after an upload had started. */
+function mayReuseCorruption(state: StateView, backup: BackupRecord): boolean {
+  const isUnaware = ({ spec: { task } }: BackupJob): boolean =>
+    task.type === 'Upload' && !task.readData
+
+  return jobsOf(state, backup.meta.uid).some(isUnaware) && hasCorruption(state, backup)
+}
+
+function isReadingBack(jobs: readonly BackupJob[]): boolean {
+  const pending = jobs.filter(({ phase }) => phase === 'Pending')
+  return pending.length > 0 && pending.every(({ message }) => message === 'reading back')
 }
 
 function jobId({ meta }: BackupRecord, step: number | 'commit'): string {
@@ -219,7 +250,7 @@ function uploadBase(
 }
 
 function startCommit(draft: Draft, backup: BackupRecord, uploaded: readonly BackupJob[]): void {
-  const node = chooseNode(draft.state, uploaded[0]!.node) ?? uploaded[0]!.node
+  const node = chooseNode(draft.state, backup.spec.target, uploaded[0]!.node) ?? uploaded[0]!.node
   const chains = uploaded.map(({ status }) => status.layers!)
   const repository = repositoryOf(draft.state, backup)
   const job = { id: jobId(backup, 'commit'), node, target: backup.spec.target }
@@ -228,6 +259,7 @@ function startCommit(draft: Draft, backup: BackupRecord, uploaded: readonly Back
 
 function finishWhenCommitted(draft: Draft, backup: BackupRecord): StepResult<BackupRecord> {
   if (draft.get('dataBackupJob', jobId(backup, 'commit'))?.phase !== 'Ready') return undefined
+  if (mayReuseCorruption(draft.state, backup)) return undefined
 
   const uploaded = backup.uploads.flatMap((_, index) => finishedUpload(draft, backup, index) ?? [])
   const disks = uploaded.map(({ status }, index) => ({
@@ -248,8 +280,35 @@ function finishWhenCommitted(draft: Draft, backup: BackupRecord): StepResult<Bac
   }
 
   const completedAt = draft.stamp.now
-  putBackup(draft, { ...backup, uploads }, { phase: 'Ready', message: '', disks, completedAt })
+  const readAt = readTime(draft, backup, uploaded)
+  putBackup(
+    draft,
+    { ...backup, uploads, ...(readAt !== undefined && { readAt }) },
+    { phase: 'Ready', message: '', disks, completedAt },
+  )
 
   const bytes = disks.reduce((sum, { layerBytes }) => sum + layerBytes, 0)
   return [backup, `backed up ${formatSize(bytes)}`]
+}
+
+/** The `readAt` of a backup that has just been uploaded. */
+function readTime(
+  { stamp, state }: Draft,
+  backup: BackupRecord,
+  uploaded: readonly BackupJob[],
+): number | undefined {
+  if (!uploaded.every(({ status }) => status.isReadBack)) return undefined
+
+  const times = uploaded.map(({ status }) => {
+    const below = status.layers!.at(-2)
+    if (!below) return stamp.now
+
+    const base = backupsInRepository(state, backup).find(({ uploads }) =>
+      uploads.some(({ layers }) => layers?.at(-1)?.id === below.id),
+    )
+
+    return (base && lastFullRead(state, base)) ?? 0
+  })
+
+  return Math.min(...times)
 }

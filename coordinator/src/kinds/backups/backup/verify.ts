@@ -99,7 +99,7 @@ function startVerify(draft: Draft, backup: BackupRecord, operation: Operation): 
   const { meta, spec, status } = backup
   if (isPruning(state, backup)) return
 
-  const node = chooseNode(state, status.disks[0]?.node)
+  const node = chooseNode(state, spec.target, status.disks[0]?.node)
   if (!node) return endOperation(draft, operation, 'Failed', NO_NODE)
 
   const job = { id: `${meta.uid}/verify`, node, target: spec.target }

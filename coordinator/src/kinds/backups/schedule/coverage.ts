@@ -2,6 +2,7 @@
 
 import type { Backup, BackupCoverage, BackupSummary, Schedule } from '@keelson/shared/model'
 import type { StateView } from '../../../state/index.ts'
+import { lastFullRead } from '../backup-job/full-read.ts'
 import { isMisdated } from './clock.ts'
 import { dueBefore } from './cron.ts'
 import { goodBackups } from './recovery-points.ts'
@@ -83,6 +84,7 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
     const newestAt = newestOf(good, now)?.meta.createdAt ?? now
     const isStale = expected.length === 0 && !isDisk && now - newestAt >= STALE_BACKUP_MS
 
+    const lastFullReadAt = latest(backups.map((backup) => lastFullRead(state, backup)))
     rows.push({
       kind: source.kind,
       subject: source.subject,
@@ -94,6 +96,7 @@ export function backupCoverage(state: StateView, now: number, visible = state): 
         newestOf(backups, now)?.meta.createdAt,
         latest(backups.map(({ status }) => status.restoredAt)),
       ),
+      ...(lastFullReadAt !== undefined && { lastFullReadAt }),
       scheduled: expected.length > 0,
       overdue: isStale || expected.some(({ isOverdue }) => isOverdue(source)),
     })

@@ -15,7 +15,8 @@ import {
 } from '@keelson/shared/model'
 import { createGrouping, type StateView } from '../../../state/index.ts'
 import { isPartial } from '../../vms/vm-snapshot/status.ts'
-import { SCHEDULE_LABEL } from '../backup-job/records.ts'
+import { lastFullRead } from '../backup-job/full-read.ts'
+import { type BackupRecord, SCHEDULE_LABEL } from '../backup-job/records.ts'
 import type { ScheduleRecord } from './records.ts'
 import { expiredPoints, type RecoveryPoint } from './retention.ts'
 import { allSources, type Source, selectorOf } from './sources.ts'
@@ -29,12 +30,12 @@ export interface SourceRecoveryPoint extends RecoveryPoint {
 
 const DAY_MS = 86_400_000
 
-const backupsBySource = createGrouping<Backup>(({ status }) => status.sourceUid)
+const backupsBySource = createGrouping<BackupRecord>(({ status }) => status.sourceUid)
 const snapshotsByVm = createGrouping<VmSnapshot>(({ status }) => status.vmUid)
 const snapshotsByVolume = createGrouping<Snapshot>(({ spec }) => spec.volume)
 
 /** The complete, undamaged backups of a source, newest first. An empty target means any. */
-export function goodBackups(state: StateView, { meta }: Source, target = ''): Backup[] {
+export function goodBackups(state: StateView, { meta }: Source, target = ''): BackupRecord[] {
   return backupsBySource(state.table('dataBackup'), meta.uid)
     .filter((backup) => healthOf(backup) === 'Good' && (!target || backup.spec.target === target))
     .sort((a, b) => backupOrder(b) - backupOrder(a))
@@ -102,17 +103,19 @@ export function expiredPointsOf(
   const precedesDamage = ({ createdAt, health }: SourceRecoveryPoint): boolean =>
     health === 'Good' && damaged.some((one) => createdAt < one.createdAt)
 
-  // While the target cannot be checked, the backups that the rules keep may be gone.
-  const isUnchecked =
-    state.table('dataBackupTarget').get(schedule.spec.target)?.status.phase === 'Failed'
+  // While the target cannot be checked, the backups that the rules keep may be gone. One that only
+  // some nodes lack is still scanned, and would fill up without retention.
+  const stored = state.table('dataBackupTarget').get(schedule.spec.target)
+  const isUnchecked = stored?.status.phase === 'Failed' && !stored.isScanCurrent
 
   const expired = expiredPoints(own, schedule.spec, now).filter(
     (point) => !precedesDamage(point) && !(isUnchecked && point.health === 'Good'),
   )
   if (expired.length === 0) return []
 
-  const tested = lastTested(state, source, schedule.spec.target)
-  return expired.filter(({ meta }) => meta.uid !== tested?.meta.uid)
+  const { target } = schedule.spec
+  const proven = [lastTested(state, source, target), lastRead(state, source, target)]
+  return expired.filter(({ meta }) => !proven.some((backup) => backup?.meta.uid === meta.uid))
 }
 
 /** The schedule's backups whose volume or VM was deleted more than `keepDeletedDays` ago. */
@@ -179,4 +182,12 @@ function lastTested(state: StateView, source: Source, target: string): Backup | 
   )
   if (!isTested) return undefined
   return goodBackups(state, source, target).find(({ status }) => status.restoredAt !== undefined)
+}
+
+/** The backup whose data was read in full most recently; of several, the newest. */
+function lastRead(state: StateView, source: Source, target: string): Backup | undefined {
+  const readAt = (backup: BackupRecord): number => lastFullRead(state, backup) ?? 0
+  return goodBackups(state, source, target)
+    .filter((backup) => readAt(backup) > 0)
+    .sort((a, b) => readAt(b) - readAt(a))[0]
 }

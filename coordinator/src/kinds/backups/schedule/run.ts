@@ -37,21 +37,31 @@ export function isScheduleActive(schedule: ScheduleRecord, now: number): boolean
   return currentRun !== undefined || now >= nextRunAt || needsReplanning(schedule, now)
 }
 
-/** Starts a run on request. */
+/** Starts a run on request, or makes the retries of the current one due now. */
 export function decideRunSchedule(
   state: StateView,
   { name, releaseHeld, stamp }: CommandOf<'RunSchedule'>,
 ): Decision {
   const schedule = requireFound(state.table('schedule').get(name), 'schedule', name)
-  if (schedule.status.currentRun) {
+  const { heldBefore: _, ...released } = schedule
+  const run = schedule.status.currentRun ? retryNow : startRun
+  const draft = createDraft(state, stamp)
+  draft.put('schedule', name, run(releaseHeld ? released : schedule, stamp.now))
+
+  const message = schedule.status.currentRun ? 'retry requested' : 'run requested'
+  draft.event('Normal', 'ScheduleStarted', `schedule/${name}`, message)
+  return draft.decision({ name })
+}
+
+function retryNow(schedule: ScheduleRecord, now: number): ScheduleRecord {
+  const { name } = schedule.meta
+  const progress = schedule.progress!
+  if (!progress.tasks.some(({ since }) => since > now)) {
     refuseOccupied(`schedule "${name}" is already running`, `keelson schedule show ${name}`)
   }
 
-  const draft = createDraft(state, stamp)
-  const { heldBefore: _, ...released } = schedule
-  draft.put('schedule', name, startRun(releaseHeld ? released : schedule, stamp.now))
-  draft.event('Normal', 'ScheduleStarted', `schedule/${name}`, 'run requested')
-  return draft.decision({ name })
+  const tasks = progress.tasks.map((task) => ({ ...task, since: Math.min(task.since, now) }))
+  return { ...schedule, progress: { ...progress, tasks } }
 }
 
 /** Takes the next step, and writes nothing if there is none. */

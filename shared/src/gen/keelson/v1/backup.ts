@@ -168,7 +168,18 @@ export interface BackupStatus {
    * Replaces meta.created_at for ordering backups. Set only if an earlier backup has a later date,
    * because the clock was wrong.
    */
-  orderedAt?: Date | undefined;
+  orderedAt?:
+    | Date
+    | undefined;
+  /**
+   * The tenant that made a backup that now belongs to the administrator: one that was deleted, or
+   * one of another cluster. See AssignBackup.
+   */
+  formerTenant?:
+    | string
+    | undefined;
+  /** UID of that tenant; absent in the backups of early releases. */
+  formerTenantUid?: string | undefined;
 }
 
 /** One volume in a backup. */
@@ -280,6 +291,24 @@ export interface VerifyBackupRequest {
 export interface VerifyBackupResponse {
   /** Operation to watch. */
   operation: string;
+}
+
+/** A backup and its new owner. */
+export interface AssignBackupRequest {
+  /** Resource name. */
+  name: string;
+  /** The new owner, which must exist. */
+  tenant: string;
+  /** Validate the request without changing anything. */
+  dryRun: boolean;
+  /** FAILED_PRECONDITION unless the resource has this meta.uid. */
+  expectedUid?: string | undefined;
+}
+
+/** The assigned backup. */
+export interface AssignBackupResponse {
+  /** The backup, under its new name. */
+  backup: Backup | undefined;
 }
 
 /** Filter and page of a listing. */
@@ -612,6 +641,8 @@ function createBaseBackupStatus(): BackupStatus {
     damaged: false,
     sourceDeletedAt: undefined,
     orderedAt: undefined,
+    formerTenant: undefined,
+    formerTenantUid: undefined,
   };
 }
 
@@ -646,6 +677,12 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     }
     if (message.orderedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.orderedAt), writer.uint32(82).fork()).join();
+    }
+    if (message.formerTenant !== undefined) {
+      writer.uint32(90).string(message.formerTenant);
+    }
+    if (message.formerTenantUid !== undefined) {
+      writer.uint32(98).string(message.formerTenantUid);
     }
     return writer;
   },
@@ -743,6 +780,22 @@ export const BackupStatus: MessageFns<BackupStatus> = {
             message.orderedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.formerTenant = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.formerTenantUid = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -791,6 +844,16 @@ export const BackupStatus: MessageFns<BackupStatus> = {
         : isSet(object.ordered_at)
         ? fromJsonTimestamp(object.ordered_at)
         : undefined,
+      formerTenant: isSet(object.formerTenant)
+        ? globalThis.String(object.formerTenant)
+        : isSet(object.former_tenant)
+        ? globalThis.String(object.former_tenant)
+        : undefined,
+      formerTenantUid: isSet(object.formerTenantUid)
+        ? globalThis.String(object.formerTenantUid)
+        : isSet(object.former_tenant_uid)
+        ? globalThis.String(object.former_tenant_uid)
+        : undefined,
     };
   },
 
@@ -826,6 +889,12 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     if (message.orderedAt !== undefined) {
       obj.orderedAt = message.orderedAt.toISOString();
     }
+    if (message.formerTenant !== undefined) {
+      obj.formerTenant = message.formerTenant;
+    }
+    if (message.formerTenantUid !== undefined) {
+      obj.formerTenantUid = message.formerTenantUid;
+    }
     return obj;
   },
 
@@ -844,6 +913,8 @@ export const BackupStatus: MessageFns<BackupStatus> = {
     message.damaged = object.damaged ?? false;
     message.sourceDeletedAt = object.sourceDeletedAt ?? undefined;
     message.orderedAt = object.orderedAt ?? undefined;
+    message.formerTenant = object.formerTenant ?? undefined;
+    message.formerTenantUid = object.formerTenantUid ?? undefined;
     return message;
   },
 };
@@ -2026,6 +2097,200 @@ export const VerifyBackupResponse: MessageFns<VerifyBackupResponse> = {
   },
 };
 
+function createBaseAssignBackupRequest(): AssignBackupRequest {
+  return { name: "", tenant: "", dryRun: false, expectedUid: undefined };
+}
+
+export const AssignBackupRequest: MessageFns<AssignBackupRequest> = {
+  encode(message: AssignBackupRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.tenant !== "") {
+      writer.uint32(18).string(message.tenant);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(24).bool(message.dryRun);
+    }
+    if (message.expectedUid !== undefined) {
+      writer.uint32(34).string(message.expectedUid);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AssignBackupRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAssignBackupRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tenant = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.expectedUid = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AssignBackupRequest {
+    return {
+      name: isSet(object.name) ? globalThis.String(object.name) : "",
+      tenant: isSet(object.tenant) ? globalThis.String(object.tenant) : "",
+      dryRun: isSet(object.dryRun)
+        ? globalThis.Boolean(object.dryRun)
+        : isSet(object.dry_run)
+        ? globalThis.Boolean(object.dry_run)
+        : false,
+      expectedUid: isSet(object.expectedUid)
+        ? globalThis.String(object.expectedUid)
+        : isSet(object.expected_uid)
+        ? globalThis.String(object.expected_uid)
+        : undefined,
+    };
+  },
+
+  toJSON(message: AssignBackupRequest): unknown {
+    const obj: any = {};
+    if (message.name !== "") {
+      obj.name = message.name;
+    }
+    if (message.tenant !== "") {
+      obj.tenant = message.tenant;
+    }
+    if (message.dryRun !== false) {
+      obj.dryRun = message.dryRun;
+    }
+    if (message.expectedUid !== undefined) {
+      obj.expectedUid = message.expectedUid;
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AssignBackupRequest>, I>>(base?: I): AssignBackupRequest {
+    return AssignBackupRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AssignBackupRequest>, I>>(object: I): AssignBackupRequest {
+    const message = createBaseAssignBackupRequest();
+    message.name = object.name ?? "";
+    message.tenant = object.tenant ?? "";
+    message.dryRun = object.dryRun ?? false;
+    message.expectedUid = object.expectedUid ?? undefined;
+    return message;
+  },
+};
+
+function createBaseAssignBackupResponse(): AssignBackupResponse {
+  return { backup: undefined };
+}
+
+export const AssignBackupResponse: MessageFns<AssignBackupResponse> = {
+  encode(message: AssignBackupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.backup !== undefined) {
+      Backup.encode(message.backup, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AssignBackupResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAssignBackupResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.backup = Backup.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): AssignBackupResponse {
+    return { backup: isSet(object.backup) ? Backup.fromJSON(object.backup) : undefined };
+  },
+
+  toJSON(message: AssignBackupResponse): unknown {
+    const obj: any = {};
+    if (message.backup !== undefined) {
+      obj.backup = Backup.toJSON(message.backup);
+    }
+    return obj;
+  },
+
+  create<I extends Exact<DeepPartial<AssignBackupResponse>, I>>(base?: I): AssignBackupResponse {
+    return AssignBackupResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AssignBackupResponse>, I>>(object: I): AssignBackupResponse {
+    const message = createBaseAssignBackupResponse();
+    message.backup = (object.backup !== undefined && object.backup !== null)
+      ? Backup.fromPartial(object.backup)
+      : undefined;
+    return message;
+  },
+};
+
 function createBaseListBackupsRequest(): ListBackupsRequest {
   return {
     labelSelector: "",
@@ -2937,7 +3202,7 @@ export const DeleteBackupResponse: MessageFns<DeleteBackupResponse> = {
   },
 };
 
-/** Backups: create, list, watch, restore, verify, delete. */
+/** Backups: create, list, watch, restore, verify, assign, delete. */
 export type BackupServiceService = typeof BackupServiceService;
 export const BackupServiceService = {
   /**
@@ -3011,6 +3276,20 @@ export const BackupServiceService = {
     responseDeserialize: (value: Buffer): VerifyBackupResponse => VerifyBackupResponse.decode(value),
   },
   /**
+   * Gives a tenant a backup that a scan imported, or whose tenant was deleted. Its name moves to
+   * the tenant's scope. FAILED_PRECONDITION for other backups, and while it is in use.
+   */
+  assignBackup: {
+    path: "/keelson.v1.BackupService/AssignBackup" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AssignBackupRequest): Buffer => Buffer.from(AssignBackupRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AssignBackupRequest => AssignBackupRequest.decode(value),
+    responseSerialize: (value: AssignBackupResponse): Buffer =>
+      Buffer.from(AssignBackupResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AssignBackupResponse => AssignBackupResponse.decode(value),
+  },
+  /**
    * Deletes a backup, or cancels one in progress. Data that other backups need is kept.
    * FAILED_PRECONDITION while it is being restored.
    */
@@ -3045,6 +3324,11 @@ export interface BackupServiceServer extends UntypedServiceImplementation {
   restoreBackup: handleUnaryCall<RestoreBackupRequest, RestoreBackupResponse>;
   /** Reads all data of a backup from the target and compares its checksums. */
   verifyBackup: handleUnaryCall<VerifyBackupRequest, VerifyBackupResponse>;
+  /**
+   * Gives a tenant a backup that a scan imported, or whose tenant was deleted. Its name moves to
+   * the tenant's scope. FAILED_PRECONDITION for other backups, and while it is in use.
+   */
+  assignBackup: handleUnaryCall<AssignBackupRequest, AssignBackupResponse>;
   /**
    * Deletes a backup, or cancels one in progress. Data that other backups need is kept.
    * FAILED_PRECONDITION while it is being restored.
@@ -3148,6 +3432,25 @@ export interface BackupServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: VerifyBackupResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Gives a tenant a backup that a scan imported, or whose tenant was deleted. Its name moves to
+   * the tenant's scope. FAILED_PRECONDITION for other backups, and while it is in use.
+   */
+  assignBackup(
+    request: AssignBackupRequest,
+    callback: (error: ServiceError | null, response: AssignBackupResponse) => void,
+  ): ClientUnaryCall;
+  assignBackup(
+    request: AssignBackupRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AssignBackupResponse) => void,
+  ): ClientUnaryCall;
+  assignBackup(
+    request: AssignBackupRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AssignBackupResponse) => void,
   ): ClientUnaryCall;
   /**
    * Deletes a backup, or cancels one in progress. Data that other backups need is kept.

@@ -36,9 +36,9 @@ export const BackupTargetPhase = {
   BACKUP_TARGET_PHASE_UNSPECIFIED: 0,
   /** BACKUP_TARGET_PHASE_PENDING - Waiting for its secrets, or being checked by a node. Next: Ready, Failed. */
   BACKUP_TARGET_PHASE_PENDING: 1,
-  /** BACKUP_TARGET_PHASE_READY - A node has opened the target with the recovery key. Next: Failed. */
+  /** BACKUP_TARGET_PHASE_READY - Every node with a pool has opened the same target with the recovery key. Next: Failed. */
   BACKUP_TARGET_PHASE_READY: 2,
-  /** BACKUP_TARGET_PHASE_FAILED - A scan or job could not open the target; see message. Next: Pending, Ready. */
+  /** BACKUP_TARGET_PHASE_FAILED - Some nodes cannot open the target; the message names them. Next: Pending, Ready. */
   BACKUP_TARGET_PHASE_FAILED: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -144,7 +144,18 @@ export interface BackupTargetStatus {
    * ID of another cluster that writes to the target. This cluster can then only read it, until it
    * takes the target over. Hidden from tenants.
    */
-  otherWriter?: string | undefined;
+  otherWriter?:
+    | string
+    | undefined;
+  /** When the scans last finished reading all stored data, which takes them 28 days. */
+  fullyReadAt?:
+    | Date
+    | undefined;
+  /**
+   * The node on whose own disk the directory is, so that the backups would be lost with that node.
+   * Hidden from tenants.
+   */
+  localTo?: string | undefined;
 }
 
 /** A target to create. */
@@ -235,7 +246,7 @@ export interface SetBackupTargetSecretsResponse {
 export interface ScanBackupTargetRequest {
   /** Resource name. */
   name: string;
-  /** Compare the checksums of all stored data, instead of a sample. */
+  /** Compare the checksums of all stored data, instead of the part that is due. */
   readData?:
     | boolean
     | undefined;
@@ -607,6 +618,8 @@ function createBaseBackupTargetStatus(): BackupTargetStatus {
     scannedAt: undefined,
     writeError: undefined,
     otherWriter: undefined,
+    fullyReadAt: undefined,
+    localTo: undefined,
   };
 }
 
@@ -629,6 +642,12 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
     }
     if (message.otherWriter !== undefined) {
       writer.uint32(50).string(message.otherWriter);
+    }
+    if (message.fullyReadAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.fullyReadAt), writer.uint32(58).fork()).join();
+    }
+    if (message.localTo !== undefined) {
+      writer.uint32(66).string(message.localTo);
     }
     return writer;
   },
@@ -694,6 +713,22 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
             message.otherWriter = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.fullyReadAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.localTo = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -726,6 +761,16 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
         : isSet(object.other_writer)
         ? globalThis.String(object.other_writer)
         : undefined,
+      fullyReadAt: isSet(object.fullyReadAt)
+        ? fromJsonTimestamp(object.fullyReadAt)
+        : isSet(object.fully_read_at)
+        ? fromJsonTimestamp(object.fully_read_at)
+        : undefined,
+      localTo: isSet(object.localTo)
+        ? globalThis.String(object.localTo)
+        : isSet(object.local_to)
+        ? globalThis.String(object.local_to)
+        : undefined,
     };
   },
 
@@ -749,6 +794,12 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
     if (message.otherWriter !== undefined) {
       obj.otherWriter = message.otherWriter;
     }
+    if (message.fullyReadAt !== undefined) {
+      obj.fullyReadAt = message.fullyReadAt.toISOString();
+    }
+    if (message.localTo !== undefined) {
+      obj.localTo = message.localTo;
+    }
     return obj;
   },
 
@@ -763,6 +814,8 @@ export const BackupTargetStatus: MessageFns<BackupTargetStatus> = {
     message.scannedAt = object.scannedAt ?? undefined;
     message.writeError = object.writeError ?? undefined;
     message.otherWriter = object.otherWriter ?? undefined;
+    message.fullyReadAt = object.fullyReadAt ?? undefined;
+    message.localTo = object.localTo ?? undefined;
     return message;
   },
 };

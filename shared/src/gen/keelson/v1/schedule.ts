@@ -302,7 +302,11 @@ export interface BackupCoverage {
    */
   overdue: boolean;
   /** Further backups, whose target cannot be opened now. Absent for none. */
-  unavailableCount?: number | undefined;
+  unavailableCount?:
+    | number
+    | undefined;
+  /** When all data of one of the backups was last read from its target and found intact. */
+  lastFullReadAt?: Date | undefined;
 }
 
 /** Totals of the backup coverage. */
@@ -1431,6 +1435,7 @@ function createBaseBackupCoverage(): BackupCoverage {
     scheduled: false,
     overdue: false,
     unavailableCount: undefined,
+    lastFullReadAt: undefined,
   };
 }
 
@@ -1459,6 +1464,9 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     }
     if (message.unavailableCount !== undefined) {
       writer.uint32(64).uint32(message.unavailableCount);
+    }
+    if (message.lastFullReadAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.lastFullReadAt), writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1540,6 +1548,14 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
             message.unavailableCount = reader.uint32();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.lastFullReadAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1578,6 +1594,11 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
         : isSet(object.unavailable_count)
         ? globalThis.Number(object.unavailable_count)
         : undefined,
+      lastFullReadAt: isSet(object.lastFullReadAt)
+        ? fromJsonTimestamp(object.lastFullReadAt)
+        : isSet(object.last_full_read_at)
+        ? fromJsonTimestamp(object.last_full_read_at)
+        : undefined,
     };
   },
 
@@ -1607,6 +1628,9 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     if (message.unavailableCount !== undefined) {
       obj.unavailableCount = Math.round(message.unavailableCount);
     }
+    if (message.lastFullReadAt !== undefined) {
+      obj.lastFullReadAt = message.lastFullReadAt.toISOString();
+    }
     return obj;
   },
 
@@ -1623,6 +1647,7 @@ export const BackupCoverage: MessageFns<BackupCoverage> = {
     message.scheduled = object.scheduled ?? false;
     message.overdue = object.overdue ?? false;
     message.unavailableCount = object.unavailableCount ?? undefined;
+    message.lastFullReadAt = object.lastFullReadAt ?? undefined;
     return message;
   },
 };
