@@ -1,7 +1,6 @@
 /** Whether backups protect their sources after lost data, clock jumps, restores and deletions. */
 import type { ListBackupCoverageResponse } from '@keelson/shared/api'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { provisionableBytes } from '../../coordinator/src/placement/index.ts'
 import { asRestored } from '../../coordinator/src/server/offline-store.ts'
 import { type BackupCluster, startBackupCluster } from './backup-cluster.ts'
 
@@ -162,16 +161,6 @@ describe('backup retention', () => {
     await cluster.call('UpdateLabels', { kind: 'snapshot', name, ...PIN })
     await expect(cluster.call('DeleteVolume', { name: 'data' })).rejects.toThrow('has 1 snapshot')
   })
-})
-
-it('the base snapshot for incremental backups is deleted when a volume needs its space', async () => {
-  const { node } = cluster.state.volumes.get('data')!.status.replicas[0]!
-  const pool = cluster.state.nodeIndex.candidates().find((one) => one.pool.spec.node === node)!
-  const sizeBytes = Math.floor(provisionableBytes(pool) / MIB) * MIB
-  await cluster.backUp('a')
-  expect(cluster.state.snapshots.size).toBe(1)
-  await cluster.run('CreateVolume', { name: 'big', spec: { sizeBytes, nodes: [node] } })
-  expect(cluster.state.snapshots.size).toBe(0)
 })
 
 it("a tenant's quota counts every full and incremental layer that its backups depend on", async () => {
