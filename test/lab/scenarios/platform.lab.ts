@@ -339,6 +339,7 @@ function threeServers(): void {
   })
 
   it('removes a lost server from Kubernetes\' etcd, and a working server with "platform remove --node"', async () => {
+    await keelson('node confirm-off a')
     await keelson('vm delete counter --force')
     await keelson('node delete a --lost --accept-data-loss')
     await keelson(`platform install --skip-bundle ${YES}`)
